@@ -6,9 +6,11 @@ timestamps would stutter. An unusual interval is therefore believed only if the 
 
 from __future__ import annotations
 
+from collections.abc import Sequence
+
 import numpy as np
 
-from stabilize.core import CameraPath, Float
+from stabilize.core import CameraPath, Float, Timeline
 from stabilize.geometry.parameters import CaptureTimeParameters
 from stabilize.geometry.similarity import Complex, to_complex
 from stabilize.geometry.smoothing import in_frames, running_median
@@ -18,11 +20,17 @@ INTERVAL_MIN, INTERVAL_MAX = 0.25, 4.0  # limits relative to the median interval
 
 def capture_intervals(camera: CameraPath, parameters: CaptureTimeParameters | None = None) -> Float:
     """Return the times (n-1,) between the captures of neighbouring frames, relative to the median interval."""
-    parameters = parameters or CaptureTimeParameters()
-    intervals = camera.timeline.intervals.clip(INTERVAL_MIN, INTERVAL_MAX)
-    sigma_frames = in_frames(parameters.evidence_sigma_s, camera.timeline.interval_s)
-    shift = to_complex(camera.step)[:, 1]  # translation x + iy of each pair
-    for shot in camera.shots:
+    shift = to_complex(camera.step)[:, 1]
+    return intervals_from_shifts(shift, camera.timeline, camera.shots, parameters or CaptureTimeParameters())
+
+
+def intervals_from_shifts(
+    shift: Complex, timeline: Timeline, shots: Sequence[slice], parameters: CaptureTimeParameters
+) -> Float:
+    """Return the `capture_intervals` (n-1,), given the translation x + iy (n-1,) of each pair."""
+    intervals = timeline.intervals.clip(INTERVAL_MIN, INTERVAL_MAX)
+    sigma_frames = in_frames(parameters.evidence_sigma_s, timeline.interval_s)
+    for shot in shots:
         pairs = slice(shot.start, max(shot.stop - 1, shot.start))
         if shot.stop - shot.start > 2 and np.ptp(intervals[pairs]):
             intervals[pairs] = _shot_intervals(intervals[pairs], shift[pairs], sigma_frames, parameters)

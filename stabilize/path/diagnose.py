@@ -10,6 +10,7 @@ import numpy as np
 
 from stabilize.core import Float, Motion
 from stabilize.geometry.crop import half_span, output_span
+from stabilize.geometry.frame_rate import rate_factor
 from stabilize.geometry.similarity import Complex, to_complex
 from stabilize.geometry.smoothing import gaussian_mean, in_frames, running_maximum, true_runs
 from stabilize.notes import path as notes
@@ -21,7 +22,7 @@ from stabilize.path.crop_solver.tripod import largest_still_view
 from stabilize.path.measure import SolvedPath, at_crop_limit, path_steps, shake
 from stabilize.path.parameters import DEFAULT_PARAMETERS, DiagnosisParameters, PathParameters
 from stabilize.path.residual import Residual, excess_jerk, jerky_stretches, scene_drift
-from stabilize.path.shake import ROLL_RADIUS_UNITS, frame_shake, output_steps
+from stabilize.path.shake import ROLL_RADIUS_UNITS, output_steps
 from stabilize.path.similarity import SimilarityPath
 from stabilize.settings import AxisStrength, PathConfig
 from stabilize.settings.keyframes import values_at
@@ -46,20 +47,23 @@ def diagnose(
     thresholds = parameters.diagnosis
     if config.strength == AxisStrength(0.0, 0.0, 0.0):  # no stabilisation is requested
         return ()
-    timeline, poor = motion.timeline, _poor_stretches(residual, motion.timeline.interval_s, parameters)
+    timeline, visible = motion.timeline, _at_reference_rate(residual, path)
+    poor = _poor_stretches(residual, visible, timeline.interval_s, parameters)
     at_limit = at_crop_limit(path, values_at(config.max_crop, timeline.time_s))
-    own = _path_acceleration(_without_intended_motion(path, config.strength), residual)
+    own = _path_acceleration(
+        _without_intended_motion(path, config.strength), residual, rate_factor(timeline.interval_s)
+    )
     # Other limits help only where the path itself shakes, rather than what it failed to measure.
     unsteady = [
         part
         for part in poor
-        if own[part].sum() > thresholds.path_acceleration_fraction * np.nansum(residual.jerk_after[part])
+        if own[part].sum() > thresholds.path_acceleration_fraction * np.nansum(visible.jerk_after[part])
     ]
     limited = [part for part in unsteady if at_limit[part].any()]
     is_bound = at_limit.mean() >= AT_LIMIT_FRAMES and config.solver == "l1" and not config.tripod
     follows = motion.subject is not None and (config.steady == "subject" or config.center or config.aspect)
     warnings = [*_unlocked(motion, path, config, parameters)] if config.tripod and not follows else []
-    if disputed := [part for part in poor if _shakes_apart(residual, part, timeline.interval_s, thresholds)]:
+    if disputed := [part for part in poor if _shakes_apart(visible, part, timeline.interval_s, thresholds)]:
         warnings.append(notes.other_layer_shakes(timeline.ranges_s(disputed)))
 
     def advice() -> Iterator[Note]:
@@ -86,9 +90,39 @@ def diagnose(
     return (*warnings, *islice(advice(), ADVICE_MAX))
 
 
-def _path_acceleration(path: SolvedPath, residual: Residual) -> Float:
-    """Return the acceleration (n,) of the output's path in units, or 0 where the residual motion is unknown."""
-    acceleration = np.abs(frame_shake(_output_steps(path), path.timeline.interval_s).acceleration) * path.width_share
+def _acceleration(steps: Complex, span_frames: float) -> Float:
+    """Return the centre's acceleration (n,) from steps (n-1, 2), in units per `span_frames` squared; NaN at the ends.
+
+    The differences are taken across that span, because scaling those of adjacent frames would amplify their noise.
+    """
+    lag = round(span_frames)
+    acceleration = np.full(len(steps) + 1, np.nan)
+    if len(steps) >= 2 * lag:
+        travel = np.convolve(steps[:, 1], np.ones(lag), "valid")
+        acceleration[lag:-lag] = np.abs(travel[lag:] - travel[:-lag]) * (span_frames / lag) ** 2
+    return acceleration
+
+
+def _at_reference_rate(residual: Residual, path: SolvedPath) -> Residual:
+    """Above 30 fps, raise the jerks to the background's acceleration across 1/30 s.
+
+    The acceleration per frame of the same shake falls with the square of the frame rate.
+    """
+    span_frames = rate_factor(path.timeline.interval_s)
+    if span_frames == 1:
+        return residual
+    before = np.nan_to_num(_acceleration(residual.step_before, span_frames))
+    after = np.nan_to_num(_acceleration(residual.step_after, span_frames)) * path.width_share
+    return replace(
+        residual,
+        jerk_before=np.maximum(residual.jerk_before, before),
+        jerk_after=np.maximum(residual.jerk_after, after),
+    )
+
+
+def _path_acceleration(path: SolvedPath, residual: Residual, span_frames: float = 1.0) -> Float:
+    """Return the `_acceleration` (n,) of the output's path, or 0 where the residual motion is unknown."""
+    acceleration = np.nan_to_num(_acceleration(_output_steps(path), span_frames)) * path.width_share
     return np.where(np.isnan(residual.jerk_after), 0.0, acceleration)
 
 
@@ -177,11 +211,16 @@ def _crop_to_lock(path: SolvedPath, pairs: slice, parameters: DiagnosisParameter
     return float(np.ceil(20 * (1 - np.hypot(pose[:, 0], pose[:, 1]).min())) / 20)
 
 
-def _poor_stretches(residual: Residual, interval_s: float, parameters: PathParameters) -> list[slice]:
-    """Return the frame ranges in which most of a visible shake remains or the output has a new jerk."""
+def _poor_stretches(
+    residual: Residual, visible: Residual, interval_s: float, parameters: PathParameters
+) -> list[slice]:
+    """Return the frame ranges in which most of a visible shake remains or the output has a new jerk.
+
+    `visible` is the result of `_at_reference_rate`.
+    """
     thresholds = parameters.diagnosis
     sigma = in_frames(thresholds.window_s, interval_s)
-    before, after = (gaussian_mean(np.nan_to_num(jerk), sigma) for jerk in (residual.jerk_before, residual.jerk_after))
+    before, after = (gaussian_mean(np.nan_to_num(jerk), sigma) for jerk in (visible.jerk_before, visible.jerk_after))
     shaky = after > np.maximum(thresholds.visible_acceleration, thresholds.shaky_fraction * before)
     excess = excess_jerk(residual, interval_s, parameters=parameters.repair)
     for part in jerky_stretches(excess, interval_s, parameters=parameters.repair):
@@ -191,7 +230,7 @@ def _poor_stretches(residual: Residual, interval_s: float, parameters: PathParam
 
 def _shakes_apart(residual: Residual, part: slice, interval_s: float, parameters: DiagnosisParameters) -> bool:
     """Return whether the tracked background is steady for at least a second while most of the input shakes."""
-    background = np.abs(np.diff(residual.step_before[part, 1]))
+    background = _acceleration(residual.step_before[part], rate_factor(interval_s))
     if np.isfinite(background).sum() * interval_s < 1:
         return False
     return bool(np.nanmean(background) < parameters.other_layer_fraction * np.nanmean(residual.jerk_before[part]))

@@ -10,6 +10,8 @@ import numpy as np
 from numpy.typing import NDArray
 
 from stabilize.core import Float, StablePath
+from stabilize.geometry.capture_time import intervals_from_shifts
+from stabilize.geometry.parameters import CaptureTimeParameters
 from stabilize.geometry.similarity import Complex, compose, inverse
 from stabilize.path.prepare.parameters import SweepParameters
 from stabilize.path.prepare.sweeps import between_sweeps
@@ -126,7 +128,11 @@ def shake_in_pairs(runs: list[slice], path: SolvedPath, residual: Residual | Non
     if residual is not None:
         measured = np.array([residual.step_before, residual.step_after])
         steps = np.where(np.isfinite(measured).all(axis=(0, 2))[:, None], measured, steps)
-    before, after = (shake_of_steps([one[run] for run in runs], path.timeline.interval_s) for one in steps)
+    intervals = path_intervals(path)
+    run_intervals = [intervals[run] for run in runs]
+    before, after = (
+        shake_of_steps([one[run] for run in runs], path.timeline.interval_s, run_intervals) for one in steps
+    )
     return before, in_output(after, path)
 
 
@@ -140,9 +146,12 @@ def in_output(shake: Shake, path: SolvedPath) -> Shake:
 def shake_along(path: SolvedPath) -> tuple[Float, Float]:
     """Return the distance (n,) of the input and the output from their smoothed paths, in units; 0 within a sweep."""
     before, after = np.zeros((2, len(path.timeline)))
+    intervals = path_intervals(path)
     for distance, poses in zip((before, after), path.poses(), strict=True):
         for part in steadied_parts(path):
-            distance[part] = np.abs(frame_shake(path_steps(poses[part]), path.timeline.interval_s).shift)
+            pairs = slice(part.start, part.stop - 1)
+            part_shake = frame_shake(path_steps(poses[part]), path.timeline.interval_s, intervals[pairs])
+            distance[part] = np.abs(part_shake.shift)
     return before, after
 
 
@@ -157,14 +166,22 @@ def steadied_parts(path: SolvedPath) -> list[slice]:
     ]
 
 
+def path_intervals(path: SolvedPath) -> Float:
+    """Return the times (n-1,) between captures, relative to their median, so that a dropped frame is not shake."""
+    shift = path_steps(path.poses()[0])[:, 1]
+    return intervals_from_shifts(shift, path.timeline, path.shots, CaptureTimeParameters())
+
+
 def path_steps(poses: Complex) -> Complex:
     """Return the steps (n-1, 2) between poses (n, 2)."""
     return compose(inverse(poses[1:]), poses[:-1])
 
 
-def shake_of_steps(parts: list[Complex], interval_s: float) -> Shake:
-    """Return the shake of some parts of a path, each given by its steps (m, 2)."""
-    shakes = [frame_shake(steps, interval_s) for steps in parts]
+def shake_of_steps(parts: list[Complex], interval_s: float, intervals: list[Float] | None = None) -> Shake:
+    """Return the shake of some parts of a path, each given by its steps (m, 2) and `path_intervals` (m,)."""
+    shakes = [
+        frame_shake(steps, interval_s, intervals[index] if intervals else None) for index, steps in enumerate(parts)
+    ]
     shift, roll = (np.concatenate([[], *(getattr(one, name) for one in shakes)]) for name in ("shift", "roll"))
     return Shake(50 * rms(shift), float(np.degrees(rms(roll))))
 

@@ -51,7 +51,7 @@ class DiagnosisParameters:
     window_s: float = 0.3
     """Standard deviation of the Gaussian window in which accelerations and speeds are averaged."""
     visible_acceleration: float = 2 / 320
-    """Mean acceleration of the output that viewers see as shake."""
+    """Mean acceleration of the output that viewers see as shake; above 30 fps, per (1/30 s) squared."""
     shaky_fraction: float = 0.6
     """Fraction of the input's acceleration that must also remain for the output to be reported as shaky."""
     path_acceleration_fraction: float = 0.5

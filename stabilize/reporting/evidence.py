@@ -22,6 +22,7 @@ from stabilize.path.measure import (
     at_crop_limit,
     cropping_ratio,
     in_output,
+    path_intervals,
     shake,
     shake_in_pairs,
     shake_of_steps,
@@ -184,4 +185,6 @@ def subject_shake(path: SolvedPath) -> tuple[Shake, Shake] | None:
     before, after = (
         [np.column_stack([np.ones(part.stop - part.start), moved[part]]) for part in parts] for moved in (shift, shown)
     )
-    return shake_of_steps(before, interval_s), shake_of_steps(after, interval_s)
+    intervals = path_intervals(path)
+    part_intervals = [intervals[part] for part in parts]
+    return shake_of_steps(before, interval_s, part_intervals), shake_of_steps(after, interval_s, part_intervals)
