@@ -48,7 +48,7 @@ class Shot:
 
     def cropped(self, crop: np.ndarray) -> np.ndarray:
         """Return the poses (n, 2) in the scene of windows that have the poses `crop` (n, 2) in the input frames."""
-        return self.filmed[:, :1] * crop + self.filmed * [0, 1]
+        return np.asarray(self.filmed[:, :1] * crop + self.filmed * [0, 1])
 
 
 RENDERED_CASES = (

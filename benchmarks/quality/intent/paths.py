@@ -10,6 +10,7 @@ import numpy as np
 from stabilize import pipeline
 from stabilize.config import Config
 from stabilize.core import FrameGeometry, Motion, MotionModel, PairStatus, Timeline
+from stabilize.path.similarity import SimilarityPath
 from stabilize.pipeline.parameters import Parameters
 
 from .cases import HEIGHT, WIDTH, Shot
@@ -49,6 +50,8 @@ def solve_shot(shot: Shot, config: Config, parameters: Parameters | None = None)
     start_s = time.process_time()
     path = pipeline.solve_motion(motion, config, parameters=parameters).path
     cpu_s = time.process_time() - start_s
+    if not isinstance(path, SimilarityPath):
+        raise TypeError("this solver's path can be scored only with --render")
     # Fit a similarity to the whole warp, so that the wobble correction counts too.
     source = path.source_points(slice(0, len(shot.filmed)), np.column_stack([GRID.real, GRID.imag]) / UNIT_PX)
     source_px = UNIT_PX * (source[..., 0] + 1j * source[..., 1])

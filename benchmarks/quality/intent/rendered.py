@@ -84,22 +84,22 @@ def draw_frame(pose: np.ndarray, width: int, rng: np.random.Generator) -> np.nda
 def _texture() -> np.ndarray:
     noise = np.random.default_rng(0).standard_normal((TILE_TEXELS, TILE_TEXELS), np.float32)
     texture = gaussian_filter(noise, 2, mode="wrap")
-    return texture / texture.std()
+    return np.asarray(texture / texture.std())
 
 
 def measure_crop(before: np.ndarray, after: np.ndarray) -> tuple[complex, complex]:
     """Return the pose of the 640x360 image `after` in `before`: found with ORB, and refined with Lucas-Kanade."""
-    orb = cv2.ORB_create(400, nlevels=4, fastThreshold=10)
+    orb = cv2.ORB.create(400, nlevels=4, fastThreshold=10)
     keys_before, descriptors_before = orb.detectAndCompute(before, None)
     keys_after, descriptors_after = orb.detectAndCompute(after, None)
     matcher = cv2.BFMatcher(cv2.NORM_HAMMING, crossCheck=True)
     matches = matcher.match(descriptors_after, descriptors_before) if keys_before and keys_after else []
-    points = np.float32([keys_after[match.queryIdx].pt for match in matches])
-    coarse = _fit_similarity(points, np.float32([keys_before[match.trainIdx].pt for match in matches]))
+    points = np.array([keys_after[match.queryIdx].pt for match in matches], np.float32)
+    coarse = _fit_similarity(points, np.array([keys_before[match.trainIdx].pt for match in matches], np.float32))
 
     aligned = cv2.warpAffine(before, coarse, (WIDTH, HEIGHT), flags=cv2.INTER_LINEAR | cv2.WARP_INVERSE_MAP)
-    grid = np.float32([(x, y) for x in range(40, WIDTH, 40) for y in range(40, HEIGHT, 40)])
-    tracked, _, _ = cv2.calcOpticalFlowPyrLK(after, aligned, grid, None, winSize=(31, 31), maxLevel=1)
+    grid = np.array([(x, y) for x in range(40, WIDTH, 40) for y in range(40, HEIGHT, 40)], np.float32)
+    tracked, _, _ = cv2.calcOpticalFlowPyrLK(after, aligned, grid, np.empty_like(grid), winSize=(31, 31), maxLevel=1)
     factor, _, shift = [1, 1j] @ _fit_similarity(grid, cv2.transform(tracked.reshape(-1, 1, 2), coarse))
     centre = complex(WIDTH - 1, HEIGHT - 1) / 2
     return factor, factor * centre + shift - centre

@@ -3,7 +3,9 @@
 from __future__ import annotations
 
 from collections import defaultdict
+from collections.abc import Callable
 from dataclasses import dataclass, replace
+from typing import Any
 
 import numpy as np
 
@@ -13,7 +15,7 @@ from .cases import Case, Shot
 from .scores import RADIUS_PX, Scores, find_holds, rates_agree, velocity
 
 # Each score's heading, unit and number of decimals, and how the cases of a row are combined.
-COLUMNS = {
+COLUMNS: dict[str, tuple[str, str, int, Callable[[list[float]], Any]]] = {
     "rest": ("rest", "", 2, np.mean),
     "rest_allowed": ("rest*", "", 2, np.mean),
     "hold_px_s": ("hold", "px/s", 2, np.mean),
@@ -63,7 +65,7 @@ def _cells(results: list[Result]) -> list[str]:
 
 def frame_rate_lines(results: list[Result]) -> list[str]:
     """Return a line for each motion that was run at several frame rates."""
-    groups = defaultdict(dict)
+    groups: dict[Case, dict[int, Scores]] = defaultdict(dict)
     for result in sorted(results, key=lambda result: result.case.fps):
         if not result.case.duplicates:
             groups[replace(result.case, fps=0)][result.case.fps] = result.scores
@@ -88,7 +90,7 @@ def _panel(result: Result) -> Panel:
     time_s = (np.arange(len(shot.filmed) - 1) + 0.5) / shot.fps
     filmed, intended, output = (_components(poses, shot.fps) for poses in (shot.filmed, shot.intended, result.output))
     moving = [name for name, values in intended.items() if values.any()] or ["x"]
-    marks = [
+    marks: list[Line | Spans] = [
         Spans(np.array([(hold.start, hold.stop - 1) for hold in find_holds(shot)]) / shot.fps),
         Line(time_s, filmed[moving[0]], f"input {moving[0]}", GREY, width_px=0.5),
         *(Line(time_s, values, name, colour(index)) for index, (name, values) in enumerate(output.items())),

@@ -37,12 +37,12 @@ class Scores:
 
 def relative(reference: np.ndarray, poses: np.ndarray) -> np.ndarray:
     """Return poses (n, 2) in the coordinates of the frames with the poses `reference` (n, 2)."""
-    return (poses - reference * [0, 1]) / reference[:, :1]
+    return np.asarray((poses - reference * [0, 1]) / reference[:, :1])
 
 
 def velocity(poses: np.ndarray, fps: int, lag: int = 1) -> np.ndarray:
     """Return the change of pose per second (n - lag, 2) over `lag` frames, in the earlier frame's coordinates."""
-    return (poses[lag:] - poses[:-lag]) / poses[:-lag, :1] * fps / lag
+    return np.asarray((poses[lag:] - poses[:-lag]) / poses[:-lag, :1] * fps / lag)
 
 
 def find_holds(shot: Shot) -> list[slice]:
@@ -106,11 +106,11 @@ def _velocity_error_px_s(shot: Shot, error: np.ndarray) -> float:
 
 def _speed_px_s(poses: np.ndarray, fps: int, lag: int) -> np.ndarray:
     """Return the speed (n - lag,) of the fastest point at `RADIUS_PX` from the centre."""
-    return np.abs(velocity(poses, fps, lag)) @ [RADIUS_PX, 1]
+    return np.asarray(np.abs(velocity(poses, fps, lag)) @ [RADIUS_PX, 1])
 
 
 def _apply(poses: np.ndarray, points: np.ndarray) -> np.ndarray:
-    return poses[:, :1] * points + poses[:, 1:]
+    return np.asarray(poses[:, :1] * points + poses[:, 1:])
 
 
 def _mean(values: np.ndarray) -> float:
@@ -118,4 +118,4 @@ def _mean(values: np.ndarray) -> float:
 
 
 def _rms(values: np.ndarray) -> float:
-    return _mean(np.abs(values) ** 2) ** 0.5
+    return float(_mean(np.abs(values) ** 2) ** 0.5)

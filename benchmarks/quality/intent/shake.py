@@ -63,7 +63,7 @@ def _angles_rad(level: Level, recorded: bool) -> np.ndarray:
     if recorded:
         log = read_log(TEST_DATA / level.log)
         time_s = np.arange(log.time_s[0], log.time_s[-1], 1 / SAMPLE_RATE_HZ)
-        rates = [np.interp(time_s, log.time_s, axis) for axis in log.gyro_rad_s.T]
+        rates = np.array([np.interp(time_s, log.time_s, axis) for axis in log.gyro_rad_s.T])
         # Mirroring extends a short recording without a jump in velocity.
         rates = np.pad(rates, ((0, 0), (0, count - len(time_s))), "reflect")
         rates = sosfiltfilt(butter(4, BAND_HZ[1], fs=SAMPLE_RATE_HZ, output="sos"), rates)
@@ -76,4 +76,4 @@ def _angles_rad(level: Level, recorded: bool) -> np.ndarray:
     settling = SETTLING_S * SAMPLE_RATE_HZ
     angles = sosfiltfilt(butter(4, BAND_HZ, "bandpass", fs=SAMPLE_RATE_HZ, output="sos"), angles)[:, settling:-settling]
     angles = angles[np.argsort(angles.std(axis=1))]
-    return angles * level.rms_px / (FOCAL_PX * np.hypot(*angles[1:].std(axis=1)))
+    return np.asarray(angles * level.rms_px / (FOCAL_PX * np.hypot(*angles[1:].std(axis=1))))
