@@ -58,6 +58,8 @@ class SolverInput:
     """(n-1,) acceleration of the tracked points that the camera path does not explain, and no crop can remove."""
     parameters: PathParameters = DEFAULT_PARAMETERS
     """The tunable thresholds."""
+    is_held: NDArray[np.bool_] | None = None
+    """(n-1,) the pairs in which the output should stand still; None if holds were not searched for."""
 
     @property
     def is_cropped(self) -> bool:

@@ -107,7 +107,7 @@ def _run_rounds(data: SolverInput, shot: slice, first: Float | None) -> tuple[Fl
             solution = first
         else:
             window_solutions |= _solve_stale_windows(data, shot, state, room, solved=window_solutions)
-            solution = cross_fade([window_solutions[window.start] for window in shot_windows(shot)])
+            solution = cross_fade([window_solutions[window.start] for window in shot_windows(shot, data.interval_s)])
 
         previous = state
         may_reweight = index < parameters.reweighting_rounds
@@ -164,7 +164,7 @@ def _solve_stale_windows(
     """Solve the time windows that have a stale frame or are not yet `solved`. Their first frames identify them."""
     windows = [
         window
-        for window in shot_windows(shot)
+        for window in shot_windows(shot, data.interval_s)
         if window.start not in solved or state.stale[relative_to_shot(window, shot)].any()
     ]
     solutions = map_windows(partial(_solve_window, data, shot, state, room), windows)
@@ -247,7 +247,9 @@ def _revise_weights(data: SolverInput, shot: slice, state: _RoundState, pose: Fl
     """Reweight the objective for the crop poses (n, 4), and mark the frames whose weights grew noticeably as stale."""
     weights = state.weights
     factors = []
-    for window in shot_windows(shot):  # Windows bound the memory, which is several hundred bytes per frame.
+    for window in shot_windows(
+        shot, data.interval_s
+    ):  # Windows bound the memory, which is several hundred bytes per frame.
         frames = relative_to_shot(window, shot)
         revised = reweight_objective(weights.part(frames), data, window, pose[frames])
         factors.append(np.column_stack([revised.view, revised.zoom]))
@@ -261,7 +263,7 @@ def _activate_zoom_limit(data: SolverInput, shot: slice, state: _RoundState, pos
     """Record the frames that zoom too fast. They are stale unless their window was already solved with the limit."""
     too_fast = zooms_too_fast(data, shot, pose)
     stale = state.stale.copy()
-    for window in shot_windows(shot):
+    for window in shot_windows(shot, data.interval_s):
         frames = relative_to_shot(window, shot)
         if not state.zoomed_too_fast[frames].any():
             stale[frames] |= too_fast[frames]

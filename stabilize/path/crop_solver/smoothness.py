@@ -68,7 +68,7 @@ def choose_smoothness(
     """
     choose = partial(_choose_in_window, data, parameters or data.parameters.smoothness)
     try:
-        columns = cross_fade(map_windows(choose, shot_windows(shot)))
+        columns = cross_fade(map_windows(choose, shot_windows(shot, data.interval_s)))
     except SolveError as error:
         logger.info("%s: keeping the configured smoothing time, because a trial failed: %s", describe_shot(shot), error)
         return data.smoothness_s(shot), None

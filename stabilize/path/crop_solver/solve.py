@@ -16,6 +16,7 @@ from stabilize.geometry.crop import IDENTITY, relax_edge_wobble
 from stabilize.geometry.smoothing import true_runs
 from stabilize.notes import path as path_notes
 from stabilize.path.crop_solver.inputs import SolverInput, find_sweep_pairs, solver_input
+from stabilize.path.crop_solver.intent import with_intent
 from stabilize.path.crop_solver.loop import solve_shot
 from stabilize.path.crop_solver.smoothness import choose_smoothness, chooses_smoothness
 from stabilize.path.parameters import DEFAULT_PARAMETERS, PathParameters
@@ -59,6 +60,11 @@ def solve_path(
         # Leave a little wobble at the frame's edges instead of cropping more. A locked view would reveal it.
         camera = relax_edge_wobble(camera)
     data = replace(solver_input(camera, config, parameters=parameters), error=error, jitter=jitter)
+    shots = [shot for shot in camera.shots if shot.stop - shot.start > 1]
+    for shot in shots:
+        _log_sweeps(data, shot)
+    if chooses_smoothness(data):
+        data = with_intent(data, camera)
     frame_count = len(camera.timeline)
     # These start as the configured times. Each shot's choice is written into them before that shot is solved.
     chosen_s = data.smoothness_s(slice(0, frame_count)) if chooses_smoothness(data) else None
@@ -66,11 +72,9 @@ def solve_path(
 
     pose = np.tile(IDENTITY, (frame_count, 1))
     is_solved = np.zeros(frame_count, bool)
-    shots = [shot for shot in camera.shots if shot.stop - shot.start > 1]
     failures: list[tuple[slice, SolveError]] = []
     frames_done = 0
     for shot in shots:
-        _log_sweeps(data, shot)
         try:
             if _needs_solving(data, shot):
                 first_solution = None

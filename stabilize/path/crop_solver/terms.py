@@ -49,6 +49,7 @@ def objective_terms(data: SolverInput, frames: slice, shake: Float, zoom: Float,
     """
     camera, config, parameters = data.camera, data.config, data.parameters.objective
     terms = _smoothing_terms(data, frames, shake, zoom, roll)
+    terms += _hold_terms(data, frames)
     if config.horizon_deg is not None and camera.level is not None:
         tilt_limit = np.radians(values_at(config.horizon_deg, data.time_s[frames]))
         terms += _horizon_terms(camera.level[frames], tilt_limit, parameters.horizon)
@@ -94,6 +95,20 @@ def _smoothing_terms(data: SolverInput, frames: slice, shake: Float, zoom: Float
         _squared_term(zoom_acceleration.on_path(SMOOTH_PATH), stiffness * zoom_weight[inner]),
         _squared_term(zoom_acceleration, zoom_acceleration_factor * zoom_weight[inner]),
     ]
+
+
+def _hold_terms(data: SolverInput, frames: slice) -> list[Term]:
+    """Return penalties on the output's speed and the crop's zoom speed in holds."""
+    pairs = slice(frames.start, frames.stop - 1)
+    if data.is_held is None or not data.is_held[pairs].any():
+        return []
+    weight = data.is_held[pairs, None] / (data.parameters.holds.creep_acceleration * data.interval_s**2)
+    intervals, steps = data.intervals[pairs], steps_to_stabilise(data, frames)
+    speed = differences(steps, intervals, orders=1)[0]
+    # The crop follows the camera's roll, but not its measured zoom, whose errors would become breathing.
+    roll_steps = np.column_stack([steps[:, 0] / np.abs(steps[:, 0]), np.zeros(len(steps))])
+    roll_and_zoom_speed = differences(roll_steps, intervals, orders=1)[0]
+    return [_squared_term(speed, weight * SHIFT), _squared_term(roll_and_zoom_speed, weight * (1 - SHIFT))]
 
 
 def _scale_differences(intervals: Float, roll: Float) -> list[Difference]:

@@ -1,6 +1,6 @@
 """Divide a long shot into overlapping time windows, process them in parallel, and join the results.
 
-This bounds the memory of one solve. A shot of up to WINDOW_FRAMES + OVERLAP_FRAMES frames is a single window.
+This bounds the memory of one solve. A shot of up to about 110 s is a single window.
 """
 
 from __future__ import annotations
@@ -19,12 +19,16 @@ from stabilize.runtime.parallel import cores
 WINDOW_FRAMES = 3000
 # Number of frames that neighbouring windows have in common. Their results are cross-faded there.
 OVERLAP_FRAMES = 300
+# Both lengths apply to this frame interval. At higher rates they are multiplied, so that a cross-fade stays as slow.
+USUAL_INTERVAL_S, MULTIPLE_MAX = 1 / 30, 8
 
 
-def shot_windows(shot: slice) -> list[slice]:
+def shot_windows(shot: slice, interval_s: float = USUAL_INTERVAL_S) -> list[slice]:
     """Return the frame ranges of the overlapping windows that cover a shot, as indices into the whole video."""
-    starts = range(shot.start, max(shot.stop - OVERLAP_FRAMES, shot.start + 1), WINDOW_FRAMES)
-    return [slice(start, min(start + WINDOW_FRAMES + OVERLAP_FRAMES, shot.stop)) for start in starts]
+    multiple = min(max(round(USUAL_INTERVAL_S / interval_s), 1), MULTIPLE_MAX)
+    stride, overlap = multiple * WINDOW_FRAMES, multiple * OVERLAP_FRAMES
+    starts = range(shot.start, max(shot.stop - overlap, shot.start + 1), stride)
+    return [slice(start, min(start + stride + overlap, shot.stop)) for start in starts]
 
 
 def relative_to_shot(window: slice, shot: slice) -> slice:
@@ -49,10 +53,11 @@ def cross_fade(parts: list[Float]) -> Float:
 
     The crop constraints are convex, so a blend of two crop poses that lie inside the frame lies inside it too.
     """
-    joined = np.concatenate([parts[0], *(part[OVERLAP_FRAMES:] for part in parts[1:])])
-    fade_in = smoothstep(np.arange(OVERLAP_FRAMES, dtype=float), -1, OVERLAP_FRAMES)
-    fade_in = fade_in.reshape(-1, *[1] * (joined.ndim - 1))
+    multiple = len(parts[0]) // (WINDOW_FRAMES + OVERLAP_FRAMES)  # The first of several windows has the full length.
+    stride, overlap = multiple * WINDOW_FRAMES, multiple * OVERLAP_FRAMES
+    joined = np.concatenate([parts[0], *(part[overlap:] for part in parts[1:])])
+    fade_in = smoothstep(np.arange(overlap, dtype=float), -1, overlap).reshape(-1, *[1] * (joined.ndim - 1))
     for index, part in enumerate(parts[1:], start=1):
-        overlap = joined[index * WINDOW_FRAMES :][:OVERLAP_FRAMES]
-        overlap += fade_in * (part[:OVERLAP_FRAMES] - overlap)
+        shared = joined[index * stride :][:overlap]
+        shared += fade_in * (part[:overlap] - shared)
     return joined

@@ -1,4 +1,4 @@
-"""The tunable parameters for sweeps, the subject and its framing. They are groups of `PathParameters`.
+"""The tunable parameters for sweeps, holds, the subject and its framing. They are groups of `PathParameters`.
 
 Lengths are in units of half the frame's long side, so 1 px of a 640 px frame is 1/320. A `sigma_s` is the standard
 deviation of a Gaussian window in seconds. `docs/method.md` has the equations, and `docs/decisions.md` gives the reasons
@@ -150,3 +150,66 @@ class FramingParameters:
     """Locates the head."""
     acceleration_limit: AccelerationLimitParameters = field(default_factory=AccelerationLimitParameters)
     """Limits the acceleration of the corridor relative to the background."""
+
+
+@parameter_class
+class HoldParameters:
+    """The division of a shot into holds and moves. Costs are natural logarithms of the RMS shake, times seconds."""
+
+    move_cost: float = 0.7
+    """Cost of a move per second. A move wins over a hold if it explains half of the RMS motion (log 2)."""
+    segment_cost_s: float = 4.5
+    """Cost of one more segment. At 3.5, the slow sway of real standing shots is divided into holds and moves."""
+    noise: float = 3e-4
+    """RMS shake in units that tracking errors alone may cause."""
+    crop_fraction: float = 0.9
+    """Fraction of the crop limit that a hold may need. The rest is left for the wobble correction."""
+    zoom_speed_max: float = 0.01
+    """Relative change of scale per second above which the camera walks or zooms."""
+    step_error_max: float = 4e-4
+    """Largest typical standard error of the steps in a hold, in units. Larger ones add up to a visible drift."""
+    subject_speed_max: float = 0.01
+    """Speed in units per second at which the path may follow a subject in a hold."""
+    run_out_speed_min: float = 0.3
+    """Speed in units per second from which a run-out beside a hold passes into the output unchanged."""
+    run_out_fraction_max: float = 0.3
+    """Largest fraction of a hold that run-outs may take up. With more, the camera has hardly stood."""
+    sway_ratio: float = 5.0
+    """A move that stays within this multiple of a neighbouring hold's RMS shake is sway."""
+    jolt_s: float = 0.45
+    """A briefer move is a jolt."""
+    jolt_cost_max_s: float = 0.8
+    """Largest product of a jolt's size, in units, and the duration of the hold that absorbs it."""
+    move_min_s: float = 0.95
+    """A briefer move between holds is smoothed instead of kept. With shake, this time grows to twice as long."""
+    tremor_sigma_s: float = 0.1
+    """*Tremor* is the distance of the path from its mean in this window."""
+    jolt_tremor: float = 0.015
+    """Tremor in units above which a move is too violent to start or end at a hold."""
+    jolt_tremor_ratio: float = 10.0
+    """Multiple of the calmer neighbouring hold's median tremor that is added to that limit."""
+    release_s: float = 5.0
+    """Time on both sides of a brief or violent move in which nothing is held."""
+    lull_ratio: float = 2.0
+    """A hold is part of a pan if an even move through its neighbours leaves at most this multiple of its shake."""
+    ramps_s: tuple[float, ...] = (0.2, 0.5, 1.0, 2.0)
+    """Times that are tried for an even pan to reach its speed."""
+    eased_misfit: tuple[float, float] = (0.06, 0.12)
+    """RMS distance from an eased move, relative to its length, up to which it is kept fully, and at all."""
+    hold_min_s: float = 0.5
+    """Shortest hold."""
+    unsteady_hold_min_s: float = 1.5
+    """Shortest hold next to a move, if the camera shakes."""
+    ease_s: float = 0.9
+    """Time by which a hold is shortened next to a move, if the camera shakes."""
+    steady_shake: float = 0.01
+    """Shake in units at which half of those two times applies."""
+    settled_ratio: float = 2.0
+    """A move has ended when the camera is within this multiple of its median distance from the held view."""
+    creep_acceleration: float = 3e-5
+    """Acceleration of a held view, in units per second squared, that a gain in field of view justifies. It is too small
+    to see, but keeps a single bump from setting the crop of a hold that lasts many minutes."""
+    block_s: float = 0.1
+    """Resolution of the boundaries."""
+    segment_max_s: float = 60.0
+    """Longest segment, which bounds the time of the search. A longer hold is joined from several."""

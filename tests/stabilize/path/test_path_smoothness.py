@@ -40,7 +40,11 @@ def test_light_sway_is_removed_for_little_crop(speed):
     (auto, left), (fixed, left_fixed) = (solved(intended, sway(time_s, 5), one) for one in (PathConfig(), FIXED))
     assert left.std(axis=0).max() < 0.5 * left_fixed.std(axis=0).min()
     assert np.mean(fixed.width_share**2 - auto.width_share**2) < 0.08
-    assert auto.smoothness_range_s[0] > 1.5 and fixed.smoothness_range_s is None
+    assert fixed.smoothness_range_s is None
+    if speed:
+        assert auto.smoothness_range_s[0] > 1.5
+    else:  # A hold needs no longer time.
+        assert np.ptp(left, axis=0).max() < 1
 
 
 @pytest.mark.slow
