@@ -83,6 +83,8 @@ def test_stmaps_make_the_rendered_frames(cases: Cases, tmp_path: Path, kind: str
     case.handed(tmp_path / f"map.%03d.{suffix}")
     for number, (filmed, steady) in enumerate(zip(case.filmed, case.steady, strict=True), start=1):
         made, inside = by_stmap(tmp_path / f"map.{number:03}.{suffix}", filmed)
+        if kind == "expanded":  # Where a frame touches the canvas's edge, the black that it blends with is not mapped.
+            inside = np.pad(inside[2:-2, 2:-2], 2)
         assert inside.mean() > 0.7 if kind == "expanded" else inside.all()
         assert np.abs(made.astype(int) - steady)[inside].max() <= 1
 
