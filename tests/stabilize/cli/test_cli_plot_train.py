@@ -41,7 +41,8 @@ def test_plot_and_analyze_give_the_shake_that_solve_prints(tmp_path: Path, capfd
     printed = json.loads(capfd.readouterr().out)
     assert run_process(["plot", str(motion), str(path), "-o", str(page)]) == 0
     cells = "<td>{shift_percent:.3f}<td>{roll_deg:.3f}"
-    counts = [page.read_text("utf-8").count(cells.format(**printed[key])) for key in ("shake_before", "shake_after")]
+    rows = {"input": printed["shake_before"], "output": printed["shake_after"]}
+    counts = [page.read_text("utf-8").count(label + cells.format(**shake)) for label, shake in rows.items()]
     assert counts == [2, 1]
 
     summary = summarize_analysis(eventful_motion())
