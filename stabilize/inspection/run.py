@@ -19,10 +19,9 @@ from stabilize.inspection.tracks import TrackRecorder
 from stabilize.motion.display import displayed
 from stabilize.notes.inspection import other_flow_files
 from stabilize.notes.note import Note
-from stabilize.path.solvers import check_solver
 from stabilize.pipeline.plan import RunPlan, plan_run
 from stabilize.pipeline.request import Request
-from stabilize.pipeline.sinks import require_networks
+from stabilize.pipeline.sinks import check_components
 from stabilize.pipeline.source import Source, inspect_video, with_saved_part
 from stabilize.reporting.solution import Solution
 from stabilize.runtime import spool
@@ -142,8 +141,7 @@ def write_inspection(
     request.check_run(plan, None if saved is None else saved.timeline)
     if saved is not None:
         check_video(plan.info, saved)
-    check_solver(plan.config.path.solver)
-    require_networks(plan.config.render)
+    check_components(plan)
     target, names, long_side = request.target, request.panels(has_fill=plan.border != "crop"), request.long_side(plan)
     if request.suffix not in (".png", ".html"):
         writers.sheet_writer(plan.info, target, plan.config.encode, (long_side, long_side)).dry_run()

@@ -247,9 +247,8 @@ def _revise_weights(data: SolverInput, shot: slice, state: _RoundState, pose: Fl
     """Reweight the objective for the crop poses (n, 4), and mark the frames whose weights grew noticeably as stale."""
     weights = state.weights
     factors = []
-    for window in shot_windows(
-        shot, data.interval_s
-    ):  # Windows bound the memory, which is several hundred bytes per frame.
+    # Windows bound the memory, which is several hundred bytes per frame.
+    for window in shot_windows(shot, data.interval_s):
         frames = relative_to_shot(window, shot)
         revised = reweight_objective(weights.part(frames), data, window, pose[frames])
         factors.append(np.column_stack([revised.view, revised.zoom]))

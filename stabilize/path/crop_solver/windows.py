@@ -11,6 +11,7 @@ from concurrent.futures import ThreadPoolExecutor
 import numpy as np
 
 from stabilize.core import Float
+from stabilize.geometry.frame_rate import REFERENCE_INTERVAL_S, rate_factor
 from stabilize.geometry.smoothing import smoothstep
 from stabilize.runtime import heap
 from stabilize.runtime.parallel import cores
@@ -19,13 +20,11 @@ from stabilize.runtime.parallel import cores
 WINDOW_FRAMES = 3000
 # Number of frames that neighbouring windows have in common. Their results are cross-faded there.
 OVERLAP_FRAMES = 300
-# Both lengths apply to this frame interval. At higher rates they are multiplied, so that a cross-fade stays as slow.
-USUAL_INTERVAL_S, MULTIPLE_MAX = 1 / 30, 8
 
 
-def shot_windows(shot: slice, interval_s: float = USUAL_INTERVAL_S) -> list[slice]:
+def shot_windows(shot: slice, interval_s: float = REFERENCE_INTERVAL_S) -> list[slice]:
     """Return the frame ranges of the overlapping windows that cover a shot, as indices into the whole video."""
-    multiple = min(max(round(USUAL_INTERVAL_S / interval_s), 1), MULTIPLE_MAX)
+    multiple = round(rate_factor(interval_s))  # keeps the duration of a cross-fade at high frame rates
     stride, overlap = multiple * WINDOW_FRAMES, multiple * OVERLAP_FRAMES
     starts = range(shot.start, max(shot.stop - overlap, shot.start + 1), stride)
     return [slice(start, min(start + stride + overlap, shot.stop)) for start in starts]
