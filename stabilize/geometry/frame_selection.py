@@ -20,7 +20,7 @@ def frames_without(duplicate: NDArray[np.bool_] | Float32 | None) -> Index | Non
     """Return the indices of the distinct frames, given which pairs (n-1,) end in a duplicate; None if none does."""
     if duplicate is None or not duplicate.any():
         return None
-    return np.flatnonzero(np.append(0, duplicate) == 0)
+    return np.flatnonzero(np.append(True, duplicate == 0))
 
 
 def originals(distinct: Index, count: int) -> Index:
