@@ -47,9 +47,20 @@ stop_if_failed() {
     [[ ! -e $stage_folder/failed ]] || exit 1
 }
 
+# A long log is often cut to its end, so the errors of background stages are repeated there.
+_repeat_failures() {
+    local name
+    for name in "${stage_names[@]}"; do
+        [[ -e $stage_folder/$name.log ]] && grep -qs 'FAILED$' "$stage_folder/$name.row" || continue
+        printf '\n== %s failed. Its last lines were:\n' "$name"
+        tail -n 30 "$stage_folder/$name.log"
+    done
+}
+
 _report_stages() {
     local status=$? name
     for name in "${!stage_pids[@]}"; do await "$name"; done
+    _repeat_failures
     printf '\n%-28s %7s %7s  %s\n' stage start/s time/s result
     for name in "${stage_names[@]}"; do
         cat "$stage_folder/$name.row" 2>/dev/null || { echo "$name: interrupted" && status=1; }
