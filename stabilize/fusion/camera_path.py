@@ -23,7 +23,7 @@ from stabilize.fusion.pair_motion import (
     pairs_of_shot,
 )
 from stabilize.fusion.parameters import DEFAULT_FUSION, FusionParameters
-from stabilize.fusion.pumping import pumping, scale_jitter
+from stabilize.fusion.pumping import shot_scale_error
 from stabilize.geometry.frame_selection import originals, select_frames
 from stabilize.geometry.similarity import to_complex
 from stabilize.geometry.smoothing import in_frames
@@ -78,7 +78,11 @@ def camera_path(
     local_motion_to_wobble = window_wobble if is_window else accumulate_wobble
     for shot in motion.shots:
         local_motion_to_wobble(wobble[shot], in_frames(config.wobble_s, interval_s))
-    scale_error = _estimate_scale_error(motion, step, parameters) if config.wobble_s else np.zeros(len(wobble))
+    scale_error = np.zeros(len(wobble))
+    if config.wobble_s:
+        # Live video keeps its breathing, because a window ends before the scale has come back.
+        room = None if is_window else config.wobble_limit - _largest_wobble(wobble)
+        scale_error = _estimate_scale_error(motion, step, room, parameters)
     _add_scale_error(wobble, scale_error, mesh_nodes(motion))
     kept_fraction = limit_wobble(wobble, config.wobble_limit)
     step = _rectify_steps(step, wobble, scale_error * kept_fraction, mesh_nodes(motion))
@@ -131,16 +135,21 @@ def _rolling_shutter(rotation: RotationFields, frames: slice) -> Float:
     return rotation.shutter(frames).clip(-SHUTTER_UNITS_MAX, SHUTTER_UNITS_MAX)
 
 
-def _estimate_scale_error(motion: Motion, step: Float, parameters: FusionParameters) -> Float:
-    """Return the fraction (n,) by which pumping and jitter of the scale enlarge each frame."""
+def _largest_wobble(wobble: Float16) -> Float:
+    """Return the largest displacement (n,) of any node in x or y, in units."""
+    largest = [np.abs(wobble[frames]).max(axis=(1, 2, 3)) for frames in spool.chunks(len(wobble), wobble)]
+    return np.concatenate(largest, dtype=np.float64)
+
+
+def _estimate_scale_error(motion: Motion, step: Float, room: Float | None, parameters: FusionParameters) -> Float:
+    """Return the fraction (n,) by which pumping, jitter and breathing enlarge each frame; see `shot_scale_error`."""
     interval_s = motion.timeline.interval_s
     coverage = np.where(motion.status == PairStatus.OK, motion.coverage, 0).astype(np.float64)
     scale_error = np.zeros(len(motion.timeline))
     for shot in motion.shots:
         pairs = pairs_of_shot(shot)
-        pumped = pumping(step[pairs], interval_s, parameters.pumping)
-        jitter = scale_jitter(step[pairs], pumped, coverage[pairs], interval_s, parameters.pumping)
-        scale_error[shot] = pumped + jitter
+        shot_room = None if room is None else room[shot]
+        scale_error[shot] = shot_scale_error(step[pairs], coverage[pairs], shot_room, interval_s, parameters.pumping)
     return scale_error
 
 
