@@ -7,7 +7,7 @@ import cv2
 import numpy as np
 import pytest
 
-from benchmarks.quality.disturbances import DISTURBANCES, Footage
+from benchmarks.quality.disturbances import DISTURBANCES, Footage, interpolate_frames
 from benchmarks.quality.jerk import jerks
 from benchmarks.quality.robustness import CLIPS, apply_assignment, draw_cases, warped_tracks
 from benchmarks.tracks import three_frame_tracks
@@ -18,8 +18,9 @@ NOISE = np.random.default_rng(0).integers(0, 255, (2, 22, 40), np.uint8)
 WORLD, OTHER = (cv2.resize(noise, (320, 176), interpolation=cv2.INTER_CUBIC) for noise in NOISE)
 
 
-def disturbed(name, seed=0):
-    clean = Footage.of([WORLD] * FRAMES, [OTHER] * FRAMES, np.zeros((FRAMES, 2)))
+def disturbed(name, seed=0, factor=1):
+    count = (FRAMES - 1) * factor + 1
+    clean = Footage.of([WORLD] * count, [OTHER] * count, np.zeros((count, 2)), factor)
     return DISTURBANCES[name](clean, np.random.default_rng(seed))
 
 
@@ -40,6 +41,17 @@ def test_a_disturbance_is_seeded_and_changes_the_clip(name):
     assert np.array_equal(clip.images, again.images) and clip.crf == again.crf
     assert clip.crf > 18 or not np.array_equal(clip.images, [WORLD] * FRAMES)
     assert len(clip.frame) == FRAMES and clip.frame[-1] < len(clip.images)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("name", sorted({*DISTURBANCES} - {"noise", "duplicates"}))  # those two are drawn per frame
+def test_a_disturbance_keeps_its_timing_at_a_higher_frame_rate(name):
+    assert np.array_equal(disturbed(name, factor=2).images[::2], disturbed(name).images)
+
+
+def test_interpolated_frames_divide_the_motion_evenly():
+    expected = np.array([WORLD[:, shift : shift + 200] for shift in range(5)])
+    assert np.abs(interpolate_frames([expected[0], expected[4]], 4) - expected.astype(int)).mean() < 1
 
 
 def test_frames_of_the_other_shot_are_not_judged():

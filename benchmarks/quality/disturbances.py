@@ -1,12 +1,14 @@
 """Disturbances with random parameters, applied to the luma of a real clip. Lengths are px at a long side of 640.
 
 Each one records what it does to the scene's geometry, so that the tracks of the clean clip remain the ground truth.
+Times count the frames of the recording, so a disturbance stays the same when frames are interpolated between them.
 """
 
 from __future__ import annotations
 
 from collections.abc import Callable
 from dataclasses import dataclass, replace
+from itertools import pairwise
 
 import cv2
 import numpy as np
@@ -39,12 +41,25 @@ class Footage:
     """(n,) whether the frame belongs to another shot."""
     warps: tuple[Warp, ...] = ()
     crf: int = 18
+    factor: int = 1
+    """Number of clean frames for each frame of the recording."""
 
     @classmethod
-    def of(cls, images: list[Gray], other: list[Gray], camera_px: Float) -> Footage:
+    def of(cls, images: list[Gray], other: list[Gray], camera_px: Float, factor: int = 1) -> Footage:
         """Return an undisturbed clip."""
         count = len(images)
-        return cls(images, other, camera_px, np.arange(count), np.zeros(count, bool), np.zeros(count, bool))
+        hidden, absent = np.zeros((2, count), bool)
+        return cls(images, other, camera_px, np.arange(count), hidden, absent, factor=factor)
+
+    @property
+    def time(self) -> Float:
+        """The time (n,) of each clean frame, in frames of the recording."""
+        return np.arange(len(self.frame)) / self.factor
+
+    @property
+    def duration(self) -> int:
+        """The number of frames of the recording."""
+        return len(self.frame[:: self.factor])
 
     def edited(self, edit: Callable[[NDArray[np.float32], int], NDArray[np.floating]]) -> Footage:
         """Return the clip with `edit(image, index)` applied to each image."""
@@ -71,9 +86,30 @@ class Footage:
         return indices[1], indices[0]
 
 
+def interpolate_frames(images: list[Gray], factor: int) -> list[Gray]:
+    """Insert `factor` - 1 frames into each pair, by blending both frames along their optical flow."""
+    if factor == 1:
+        return images
+    dis = cv2.DISOpticalFlow.create(cv2.DISOPTICAL_FLOW_PRESET_MEDIUM)
+    pixels = np.moveaxis(np.indices(images[0].shape, np.float32)[::-1], 0, -1)
+
+    def sample(image: Gray, offset: NDArray[np.floating]) -> Gray:
+        x, y = cv2.split(pixels + offset)
+        return np.asarray(cv2.remap(image, x, y, cv2.INTER_CUBIC, borderMode=cv2.BORDER_REPLICATE), np.uint8)
+
+    result = images[:1]
+    for before, after in pairwise(map(np.ascontiguousarray, images)):
+        flow = np.asarray(dis.calc(before, after, np.empty(0, np.float32)), np.float32)
+        for phase in (index / factor for index in range(1, factor)):
+            blend = (1 - phase) * sample(before, -phase * flow) + phase * sample(after, (1 - phase) * flow)
+            result.append(np.rint(blend).astype(np.uint8))
+        result.append(after)
+    return result
+
+
 def bump(clip: Footage, rng: Generator) -> Footage:
     """A knock: the camera rings at 3 to 9 Hz, and comes back to rest within a second or two."""
-    time_s = np.maximum(np.arange(len(clip.images)) - rng.integers(15, 35), 0)[:, None] / RATE
+    time_s = np.maximum(clip.time - rng.integers(15, 35), 0)[:, None] / RATE
     ringing = np.sin(2 * np.pi * rng.uniform(3, 9, 2) * time_s) * np.exp(-time_s / rng.uniform(0.15, 0.4))
     shift = (ringing * rng.uniform(2, 9, 2)).astype(np.float32)
     return replace(clip.warped(lambda _, index: shift[index]), camera_px=clip.camera_px + shift)
@@ -84,7 +120,7 @@ def row_vibration(clip: Footage, rng: Generator) -> Footage:
     waves, step, angle = rng.uniform(1, 3), rng.uniform(1.5, 3), rng.uniform(-0.5, 0.5)
     peak = (rng.uniform(0.7, 2) * np.array([np.cos(angle), np.sin(angle)])).astype(np.float32)
     per_row = 2 * np.pi * waves / len(clip.images[0])
-    return clip.warped(lambda points, index: np.sin(per_row * points[..., 1:] + step * index) * peak)
+    return clip.warped(lambda points, index: np.sin(per_row * points[..., 1:] + step * index / clip.factor) * peak)
 
 
 def occluder(clip: Footage, rng: Generator) -> Footage:
@@ -92,7 +128,7 @@ def occluder(clip: Footage, rng: Generator) -> Footage:
     height, width = clip.images[0].shape
     length, top = round(rng.uniform(0.3, 1.3) * width), rng.choice([-40, rng.uniform(0, 0.3) * height])
     body = cv2.resize(clip.other[0], (length, height + 80)).astype(np.float32)
-    speed = rng.uniform(18, 45) * rng.choice([-1, 1])
+    speed = rng.uniform(18, 45) * rng.choice([-1, 1]) / clip.factor
     index = np.arange(len(clip.images))
     at = np.column_stack([(width - length) / 2 + speed * (index - index.mean()), np.full(len(index), top)])
     at += clip.camera_px - clip.camera_px[len(index) // 2]
@@ -116,7 +152,7 @@ def particles(clip: Footage, rng: Generator) -> Footage:
 
     def edit(image: NDArray[np.float32], index: int) -> NDArray[np.float32]:
         flakes = np.zeros(image.shape, np.uint8)
-        places = (start + velocity * index + clip.camera_px[index]) % size
+        places = (start + velocity * clip.time[index] + clip.camera_px[index]) % size
         for (x, y), radius in zip(places, 3 * near[:, 0], strict=True):
             cv2.circle(flakes, (round(16 * x), round(16 * y)), round(16 * radius), 255, -1, cv2.LINE_AA, 4)
         return np.asarray(image + (235 - image) * (flakes / np.float32(255)))
@@ -128,15 +164,15 @@ def local_light(clip: Footage, rng: Generator) -> Footage:
     """Rolling bands from mains flicker, or two or three spotlights that move and switch."""
     x, y = clip.grid
     if rng.random() < 0.5:
-        depth, per_row, step = rng.uniform(0.08, 0.25), rng.uniform(8, 30) / len(y), rng.uniform(0.8, 3)
+        depth, per_row, step = rng.uniform(0.08, 0.25), rng.uniform(8, 30) / len(y), rng.uniform(0.8, 3) / clip.factor
         return clip.edited(lambda image, index: image * (1 - depth + depth * np.sin(per_row * y[:, :1] + step * index)))
     ambient, beams = rng.uniform(0.15, 0.5), rng.random((rng.integers(2, 4), 5))
 
     def edit(image: NDArray[np.float32], index: int) -> NDArray[np.float32]:
-        light = np.full_like(image, ambient)
+        light, time = np.full_like(image, ambient), clip.time[index]
         for slope, width, period, sweep, phase in beams.tolist():
-            if (index / (4 + 12 * period) + phase) % 1 < 0.5:
-                centre = x.shape[1] * (0.5 + 0.35 * float(np.sin(index * (0.05 + 0.15 * sweep) + 6 * phase)))
+            if (time / (4 + 12 * period) + phase) % 1 < 0.5:
+                centre = x.shape[1] * (0.5 + 0.35 * float(np.sin(time * (0.05 + 0.15 * sweep) + 6 * phase)))
                 light += 0.8 * np.exp(-(((x - centre + (2 * slope - 1) * (y - len(y) / 2)) / (60 + 60 * width)) ** 2))
         return image * light
 
@@ -145,17 +181,17 @@ def local_light(clip: Footage, rng: Generator) -> Footage:
 
 def exposure_steps(clip: Footage, rng: Generator) -> Footage:
     """The exposure jumps by up to 1.5 stops, a few times; one of them may be a flash of a single frame."""
-    count = len(clip.images)
+    count = clip.duration
     steps = np.sort(rng.integers(5, count - 5, rng.integers(2, 6)))
     stops = rng.uniform(-1, 0.5, len(steps) + 1)[np.searchsorted(steps, np.arange(count))]
     stops[rng.integers(5, count - 5)] += rng.choice([0, 1.2])
-    return clip.edited(lambda image, index: image * float(2 ** stops[index]))
+    return clip.edited(lambda image, index: image * float(2 ** stops[index // clip.factor]))
 
 
 def blur(clip: Footage, rng: Generator) -> Footage:
     """The focus hunts: the blur swells to a sigma of 2 to 6 px and fades."""
-    sigma, middle, length = rng.uniform(2, 6), rng.uniform(0.3, 0.7) * len(clip.images), rng.uniform(4, 20)
-    sigmas = np.maximum(sigma * np.exp(-(((np.arange(len(clip.images)) - middle) / length) ** 2)), 0.1)
+    sigma, middle, length = rng.uniform(2, 6), rng.uniform(0.3, 0.7) * clip.duration, rng.uniform(4, 20)
+    sigmas = np.maximum(sigma * np.exp(-(((clip.time - middle) / length) ** 2)), 0.1)
     return clip.edited(lambda image, index: np.asarray(cv2.GaussianBlur(image, (0, 0), sigmas[index])))
 
 
@@ -168,13 +204,13 @@ def noise(clip: Footage, rng: Generator) -> Footage:
 def overlay(clip: Footage, rng: Generator) -> Footage:
     """Text, a logo, a display, a dashboard or dirt."""
     draw = list(OVERLAYS.values())[rng.integers(len(OVERLAYS))]
-    images = [draw(np.dstack([image] * 3), index)[..., 1].copy() for index, image in enumerate(clip.images)]
-    return replace(clip, images=images)
+    drawn = (draw(np.dstack([image] * 3), index // clip.factor) for index, image in enumerate(clip.images))
+    return replace(clip, images=[image[..., 1].copy() for image in drawn])
 
 
 def transition(clip: Footage, rng: Generator) -> Footage:
     """A dissolve or a wipe of 6 to 20 frames, from or to another shot."""
-    progress = ((np.arange(len(clip.images)) - rng.integers(8, 14)) / rng.integers(6, 21)).clip(0, 1)
+    progress = ((clip.time - rng.integers(8, 14)) / rng.integers(6, 21)).clip(0, 1)
     own = progress[:: rng.choice([-1, 1])]
     across, is_wipe = clip.grid[0] / clip.images[0].shape[1], rng.random() < 0.5
 

@@ -8,6 +8,9 @@ path, so the disturbance cannot mislead the metric. A case passes if
   which the scene is hidden; with row vibration, at most 0.4 of the disturbed input's; and
 - its worst jerk, in source pixels, is at most the input's plus 1 px.
 
+`--fps` repeats the cases at other frame rates. Above 30 fps, frames are interpolated before they are disturbed, and
+only the recorded ones are scored, so the motion and the limits stay the same. At 24 fps, the clip plays more slowly.
+
 Choose parameters with `--clips tuning`, and report `--clips held-out` with a seed that was not used for that.
 """
 
@@ -22,6 +25,7 @@ from dataclasses import asdict, dataclass, fields, is_dataclass, replace
 from functools import partial, reduce
 from itertools import groupby, islice
 from multiprocessing import get_context
+from operator import attrgetter
 from pathlib import Path
 from tempfile import TemporaryDirectory
 from typing import Any
@@ -43,7 +47,7 @@ from ..peers import WORK
 from ..scenes import clip_file
 from ..study import TEXT, Results, Study, table
 from ..tracks import three_frame_tracks
-from .disturbances import DISTURBANCES, RATE, Footage
+from .disturbances import DISTURBANCES, RATE, Footage, interpolate_frames
 from .jerk import ALLOWED_PX, jerks, output_jerks
 
 CLIPS = {
@@ -54,6 +58,7 @@ CLIPS = {
     + [f"gyro/{name}.mp4" for name in ("karma", "euroc", "pantilt", "hero7_eis")],
 }
 FRAMES = 75
+FRAME_RATES = (24, 30, 60, 120, 240)
 TRIPODS, BUMPED_TRIPODS = 0.12, 0.6  # fraction of all cases, and of those with a bump
 CLEAN_RATIO, CLEAN_MARGIN_PX, VIBRATION_RATIO = 1.5, 0.1, 0.4
 PASS_RATE_MIN = 0.9
@@ -70,9 +75,11 @@ class Case:
     other: str
     """The clip that supplies an occluder or a second shot."""
     seed: int
+    fps: int = RATE
 
     def __str__(self) -> str:
-        return f"{Path(self.clip).stem}{' (tripod)' * self.tripod}: {' + '.join(self.disturbances)} #{self.seed}"
+        clip = Path(self.clip).stem + " (tripod)" * self.tripod + f" at {self.fps} fps" * (self.fps != RATE)
+        return f"{clip}: {' + '.join(self.disturbances)} #{self.seed}"
 
 
 @dataclass(frozen=True, slots=True)
@@ -125,16 +132,18 @@ def draw_cases(clips: Sequence[str], count: int, seed: int) -> list[Case]:
 
 
 def measure(cases: Sequence[Case], parameters: MotionParameters = PARAMETERS) -> list[Result]:
-    """Run some cases of the same clip and camera."""
+    """Run some cases of the same clip, camera and frame rate."""
     images = _images(cases[0].clip)
     images = [images[0]] * FRAMES if cases[0].tripod else images
     tracks = list(three_frame_tracks(images))
-    clean = Footage.of(images, [], _camera_px(tracks))
-    clean_jerks, clean_zoom = output_jerks(tracks, _solve(clean, parameters).path)
+    factor = max(cases[0].fps // RATE, 1)
+    clean = Footage.of(interpolate_frames(images, factor), [], _camera_px(tracks, factor), factor)
+    clean_jerks, clean_zoom = output_jerks(tracks, _solve(clean, cases[0].fps, parameters).path, clean.frame[::factor])
     results = []
     for case in cases:
         other = [np.asarray(cv2.resize(image, images[0].shape[::-1]), np.uint8) for image in _images(case.other)]
-        clip = Footage.of(images, other, clean.camera_px)
+        shows_other_moving = "transition" in case.disturbances
+        clip = replace(clean, other=interpolate_frames(other, factor) if shows_other_moving else other)
         for name in case.disturbances:
             clip = DISTURBANCES[name](clip, np.random.default_rng([case.seed, list(DISTURBANCES).index(name)]))
         results.append(_judge(case, clip, tracks, clean_jerks * clean_zoom, parameters))
@@ -144,9 +153,10 @@ def measure(cases: Sequence[Case], parameters: MotionParameters = PARAMETERS) ->
 def _judge(
     case: Case, clip: Footage, clean_tracks: Sequence[Float], clean_acceleration: Float, parameters: MotionParameters
 ) -> Result:
-    solution, tracks = _solve(clip, parameters), list(warped_tracks(clean_tracks, clip))
-    before, (after, zoom) = jerks(tracks), output_jerks(tracks, solution.path, clip.frame)
-    visible, present = (np.convolve(flags, np.ones(3), "same") == 0 for flags in (clip.hidden, clip.absent))
+    solution, tracks = _solve(clip, case.fps, parameters), list(warped_tracks(clean_tracks, clip))
+    frame, hidden, absent = (values[:: clip.factor] for values in (clip.frame, clip.hidden, clip.absent))
+    before, (after, zoom) = jerks(tracks), output_jerks(tracks, solution.path, frame)
+    visible, present = (np.convolve(flags, np.ones(3), "same") == 0 for flags in (hidden, absent))
     input_px, output_px, clean_px = np.nanmean(np.array([before, after * zoom, clean_acceleration])[:, visible], axis=1)
     has_vibration = "row_vibration" in case.disturbances
     limit_px = VIBRATION_RATIO * input_px if has_vibration else CLEAN_RATIO * clean_px + CLEAN_MARGIN_PX
@@ -158,12 +168,12 @@ def _judge(
 
 
 def warped_tracks(tracks: Sequence[Float], clip: Footage) -> Iterator[Float]:
-    """Yield where the tracks (3, k, 2) of the clean frames lie in the disturbed ones."""
+    """Yield where the tracks (3, k, 2) of the recorded frames lie in the disturbed ones."""
     for first, three in enumerate(tracks):
         moved = three.copy()
         for warp in clip.warps:
             for offset, points in enumerate(moved):
-                points += warp(points, first + offset)  # noqa: PLW2901 - in place
+                points += warp(points, (first + offset) * clip.factor)  # noqa: PLW2901 - in place
         yield moved
 
 
@@ -173,20 +183,21 @@ def _images(clip: str) -> list[Gray]:
     return [image[: height // 2 * 2, : width // 2 * 2] for image in images]
 
 
-def _camera_px(tracks: Sequence[Float]) -> Float:
-    """Return the shake (n, 2) of the scene, without its pans."""
+def _camera_px(tracks: Sequence[Float], factor: int) -> Float:
+    """Return the shake (n, 2) of the scene, without its pans, with `factor` samples for each recorded frame."""
     steps = [np.median(three[2] - three[1], axis=0) if three.size else np.zeros(2) for three in tracks]
     path = np.cumsum([np.zeros(2), steps[0], *steps], axis=0)
-    return np.asarray(path - smooth(path, 0.5 * RATE))
+    shake, recorded = path - smooth(path, 0.5 * RATE), factor * np.arange(len(path))
+    return np.column_stack([np.interp(np.arange(recorded[-1] + 1), recorded, axis) for axis in shake.T])
 
 
-def _solve(clip: Footage, parameters: MotionParameters) -> Solution:
+def _solve(clip: Footage, fps: int, parameters: MotionParameters) -> Solution:
     with TemporaryDirectory() as folder:
         video = Path(folder, "input.mp4")
         with av.open(str(video), "w") as output:
             # Without cpu-independent, x264's AVX-512 code gives other results from run to run.
             options = {"preset": "veryfast", "crf": str(clip.crf), "threads": "1", "x264-params": "cpu-independent=1"}
-            stream: Any = output.add_stream("libx264", RATE, options)
+            stream: Any = output.add_stream("libx264", fps, options)
             context = stream.codec_context
             context.height, context.width = clip.images[0].shape
             chroma = np.full((context.height // 2, context.width), 128, np.uint8)
@@ -197,7 +208,8 @@ def _solve(clip: Footage, parameters: MotionParameters) -> Solution:
 
 
 def _groups(cases: Sequence[Case]) -> list[list[Case]]:
-    return [list(group) for _, group in groupby(sorted(cases), lambda case: (case.clip, case.tripod))]
+    footage = attrgetter("clip", "tripod", "fps")
+    return [list(group) for _, group in groupby(sorted(cases, key=lambda case: (footage(case), case)), footage)]
 
 
 def run_cases(cases: Sequence[Case], jobs: int | None, parameters: MotionParameters = PARAMETERS) -> Iterator[Result]:
@@ -260,11 +272,14 @@ def apply_assignment(parameters: Any, assignment: str) -> Any:
 
 
 def main(arguments: Sequence[str]) -> int:
-    """Print each case and a table; return 0 if 90 % pass and none is worse than its input without a warning."""
+    """Print each case and tables; return 0 if 90 % pass and none is worse than its input without a warning."""
     parser = make_parser("quality.robustness", __doc__)
     parser.add_argument("--clips", choices=CLIPS, default="tuning")
     parser.add_argument("--cases", type=int, default=96, help="number of cases (default: %(default)s)")
     parser.add_argument("--seed", type=int, default=0)
+    parser.add_argument(
+        "--fps", nargs="+", type=int, choices=FRAME_RATES, default=[RATE], help="run every case at these frame rates"
+    )
     parser.add_argument("--only", nargs="+", choices=DISTURBANCES, metavar="NAME", help="run only the cases with these")
     parser.add_argument("--jobs", type=int, default=os.cpu_count(), help="processes (default: %(default)s)")
     parser.add_argument(
@@ -279,14 +294,15 @@ def main(arguments: Sequence[str]) -> int:
         parameters = reduce(apply_assignment, args.set, PARAMETERS)
     except ValueError as error:
         parser.error(f"--set: {error}")
-    cases = draw_cases(CLIPS[args.clips], args.cases, args.seed)
+    cases = [replace(one, fps=fps) for one in draw_cases(CLIPS[args.clips], args.cases, args.seed) for fps in args.fps]
     results = []
     chosen = [one for one in cases if {*one.disturbances} & {*(args.only or DISTURBANCES)}]
     for result in run_cases(chosen, args.jobs, parameters):
         print(result, flush=True)
         results.append(result)
     passed, silent = sum(one.passed for one in results), sum(one.silently_worse for one in results)
-    print(pass_rates({args.clips: [one.as_dict() for one in results]}))
+    for fps in args.fps:
+        print(f"\n{fps} fps:", pass_rates({args.clips: [one.as_dict() for one in results if one.case.fps == fps]}))
     WORK.mkdir(exist_ok=True)
     (WORK / "robustness.json").write_text(json.dumps([asdict(one) for one in results], indent=1))
     return int(not results or passed < PASS_RATE_MIN * len(results) or silent > 0)
