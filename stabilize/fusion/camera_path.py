@@ -9,6 +9,7 @@ from __future__ import annotations
 import logging
 
 import numpy as np
+from numpy.typing import NDArray
 
 from stabilize.core import CameraPath, Float, Float16, Float32, Motion, PairStatus
 from stabilize.fusion.anchoring import anchor_shot
@@ -43,7 +44,7 @@ def camera_path(
     *,
     tripod: bool = False,
     is_window: bool = False,
-    hold_duplicates: bool = False,
+    hold_duplicates: NDArray[np.bool_] | bool = False,
     parameters: FusionParameters = DEFAULT_FUSION,
 ) -> CameraPath:
     """Return the camera path of all frames, with one step and one standard error for each pair.
@@ -55,11 +56,11 @@ def camera_path(
         tripod: Whether the view will be locked. If so, unknown motion is taken to be zero, because an interpolation
             error would displace all later frames. The wobble then also includes the slow change of perspective.
         is_window: Whether the motion is a short part of live video, whose last frames are not the end of the shot.
-        hold_duplicates: Whether to leave out the duplicate frames that no log covers. Each then gets its original's
-            wobble and no motion, and is marked in `CameraPath.duplicate`.
+        hold_duplicates: Whether to freeze duplicate frames, for all pairs or for each (n-1,). A frozen one gets its
+            original's wobble and no motion, and is marked in `CameraPath.duplicate`.
         parameters: The tunable thresholds.
     """
-    if hold_duplicates and (distinct := distinct_frames(motion, rotation, parameters)) is not None:
+    if (distinct := distinct_frames(motion, hold_duplicates)) is not None:
         frame_count = len(motion.timeline)
         logger.info("%d of %d frames are duplicates, and are left out", frame_count - len(distinct), frame_count)
         distinct_motion = without_duplicates(motion, distinct)

@@ -1,12 +1,9 @@
-"""Leave duplicate frames out of the inputs of fusion.
+"""Decide which duplicate frames are *frozen*, and leave those out of the inputs of fusion.
 
-A duplicate frame repeats the one before it, so the camera seems to stop for one pair. Fusion and the default solver
-work on the distinct frames, and each duplicate is warped like its original. A path that was smooth through the
-duplicate would shift it to where the camera should be, which makes a moving subject jump.
-
-Where a gyro log has samples, duplicates stay in: `gyro.blend` treats each as a pair of zero duration, and the solver
-shifts them along the path. Action cameras repeat every other frame in low light, and their pans would judder otherwise.
-They also stay in during a brief gap in the log, because a switch between shifted and frozen duplicates would be seen.
+A duplicate frame repeats the one before it, so everything seems to stop for one pair. Normally it stays in the camera
+path, and the solver shifts it to where the camera should be, which keeps the background's motion even. A subject that
+the camera follows would jump by the same distance. There the duplicate is frozen instead: fusion and the default solver
+work without it, and it gets the warp of its original.
 """
 
 from __future__ import annotations
@@ -15,34 +12,75 @@ from dataclasses import replace
 from typing import Any
 
 import numpy as np
+from numpy.typing import NDArray
 
-from stabilize.core import PAIR_FRACTIONS, Motion, Timeline
+from stabilize.core import PAIR_FRACTIONS, Float, Motion, Timeline
 from stabilize.core.matches import no_matches
 from stabilize.fusion.gyro.rotation_fields import RotationFields
-from stabilize.fusion.parameters import DEFAULT_FUSION, FusionParameters
+from stabilize.fusion.pair_motion import pairs_of_shot
+from stabilize.fusion.parameters import DuplicateParameters
 from stabilize.geometry.frame_selection import Index, frames_without, select_subject, take_rows
 from stabilize.geometry.rotation import HorizonError
-from stabilize.geometry.smoothing import true_runs
+from stabilize.geometry.similarity import Complex
+from stabilize.geometry.smoothing import gaussian_mean, in_frames
+from stabilize.geometry.subject import displacement_at
+from stabilize.geometry.visual_motion import apply_homographies
+from stabilize.settings import PathConfig
 
 MOTION_PAIR_ARRAYS = ("H_next_prev", "mesh", "status", "model", "coverage", "residual", *PAIR_FRACTIONS)
 ROTATION_FRAME_ARRAYS = ("orientation", "line_turn", "line_shift", "known", "wobble", "agreement", "capture_s")
 
 
-def distinct_frames(
-    motion: Motion, rotation: RotationFields | None = None, parameters: FusionParameters = DEFAULT_FUSION
-) -> Index | None:
-    """Return the indices of all frames except the duplicates outside a gyro log, or None if no frame is left out."""
-    if motion.duplicate is None or rotation is None:
-        return frames_without(motion.duplicate)
-    brief_gap_pairs_max = min(
-        parameters.brief_log_gap_s / motion.timeline.interval_s,
-        parameters.brief_log_gap_fraction * len(rotation.known),
-    )
-    is_left_out = np.zeros(len(rotation.known), bool)
-    for gap in true_runs(~rotation.known):
-        if gap.stop - gap.start > brief_gap_pairs_max:
-            is_left_out[gap] = motion.duplicate[gap] > 0
-    return frames_without(is_left_out)
+def frozen_duplicates(motion: Motion, config: PathConfig, parameters: DuplicateParameters) -> NDArray[np.bool_]:
+    """Return which pairs (n-1,) end in a duplicate whose shift would make a followed subject jump."""
+    frozen, subject = np.zeros(len(motion.status), bool), motion.subject
+    if motion.duplicate is None or subject is None or config.steady == "background":
+        return frozen
+    is_duplicate = motion.duplicate > 0
+    sigma_frames = in_frames(parameters.velocity_sigma_s, motion.timeline.interval_s)
+    for pairs in map(pairs_of_shot, motion.shots):
+        if not is_duplicate[pairs].any():
+            continue
+        is_known = motion.measured[pairs] & ~is_duplicate[pairs]
+        is_present = subject.share[pairs] > 0
+        weight, centre = subject.weight[pairs] * is_known * is_present, subject.centre[pairs]
+        own_shift = displacement_at(subject.step[pairs], centre)
+        jump_if_shifted = _mean_speed(own_shift - background_shift(motion, pairs, centre), weight, sigma_frames)
+        # A crop that follows the subject keeps it in place, however it moves in the input.
+        crop_follows = config.center or config.aspect is not None
+        jump_if_frozen = 0.0 if crop_follows else _mean_speed(own_shift, weight, sigma_frames)
+        is_followed = is_present & (jump_if_frozen < parameters.followed_speed_ratio * jump_if_shifted)
+        frozen[pairs] = is_followed & (jump_if_shifted > parameters.subject_jump_min)
+    return frozen & is_duplicate
+
+
+def hard_to_shift(motion: Motion, parameters: DuplicateParameters) -> NDArray[np.bool_]:
+    """Return in which pairs (n-1,) the solver would shift a duplicate only a part of the way.
+
+    That happens in a fast pan, and where it blends in a subject's motion. Frame interpolation needs a path that either
+    moves evenly through a duplicate or stands still, so it has these duplicates frozen.
+    """
+    shift = background_shift(motion, slice(None), np.zeros((len(motion.status), 2)))
+    weight = motion.measured * (1.0 if motion.duplicate is None else 1.0 - motion.duplicate)
+    speed = _mean_speed(shift, weight, in_frames(parameters.velocity_sigma_s, motion.timeline.interval_s))
+    is_fast = speed > parameters.full_shift_max
+    return is_fast if motion.subject is None else is_fast | (motion.subject.share[:-1] > 0)
+
+
+def background_shift(motion: Motion, pairs: slice | Index, points: Float) -> Complex:
+    """Return the displacement x + iy (m,) of the background at one point (m, 2) in each pair."""
+    return np.asarray((apply_homographies(motion.H_next_prev[pairs], points[:, None])[:, 0] - points) @ (1, 1j))
+
+
+def _mean_speed(shift: Complex, weight: Float, sigma_frames: float) -> Float:
+    """Return the length (m,) of the weighted mean of the shifts (m,) around each pair, in which shake cancels."""
+    x, y, total = gaussian_mean(np.column_stack([shift.real * weight, shift.imag * weight, weight]), sigma_frames).T
+    return np.asarray(np.hypot(x, y) / np.maximum(total, 1e-6))
+
+
+def distinct_frames(motion: Motion, frozen: NDArray[np.bool_] | bool = True) -> Index | None:
+    """Return the indices of all frames except the frozen duplicates, or None if no frame is left out."""
+    return None if motion.duplicate is None else frames_without((motion.duplicate > 0) & frozen)
 
 
 def without_duplicates(motion: Motion, distinct: Index) -> Motion:

@@ -7,7 +7,9 @@ A *precision* is an inverse variance. In names, `log` is the gyro log, not a log
 from __future__ import annotations
 
 from collections.abc import Iterator
+from contextlib import contextmanager
 from dataclasses import dataclass
+from typing import Any
 
 import numpy as np
 from numpy.typing import NDArray
@@ -19,6 +21,7 @@ from stabilize.fusion.parameters import FusionParameters
 from stabilize.fusion.prior import smooth_uncertain
 from stabilize.fusion.uncertainty import image_error
 from stabilize.geometry.crop import IDENTITY
+from stabilize.geometry.frame_selection import Index, take_rows
 from stabilize.geometry.grid import node_positions
 from stabilize.geometry.similarity import nearest_similarity, to_real
 from stabilize.geometry.visual_motion import bridge_gaps, nodes_in_next_frame
@@ -83,10 +86,14 @@ def apply_prior(
     The local motion is smoothed too, in place. Without `interpolate_gaps`, the camera is assumed to rest in a gap.
     """
     step, interval_s = measurements.step.copy(), motion.timeline.interval_s
+    is_duplicate = np.zeros(len(step), bool) if motion.duplicate is None else motion.duplicate > 0
     for pairs in map(pairs_of_shot, motion.shots):
         is_known = measurements.is_known[pairs]
+        # A duplicate frame says nothing about the camera's velocity, so the pairs on both sides of it are neighbours.
+        moving = np.flatnonzero(~is_duplicate[pairs])
         if interpolate_gaps:
-            bridge_gaps(step[pairs], is_known, interval_s, parameters=parameters.gaps)
+            with _edit_rows(step[pairs], moving) as moving_step:
+                bridge_gaps(moving_step, is_known[moving], interval_s, parameters=parameters.gaps)
         if motion.error is None:
             continue
         is_still = motion.model[pairs] == MotionModel.STILL
@@ -95,8 +102,21 @@ def apply_prior(
         error[~(is_known & motion.measured[pairs])] = error.max(initial=0)
         # A trusted log has already smoothed the step. A smaller error keeps the prior from smoothing it again.
         error *= 1 - measurements.trust[pairs]
-        smooth_uncertain(step[pairs], local[pairs], error, interval_s, parameters.prior)
+        with _edit_rows(step[pairs], moving) as moving_step, _edit_rows(local[pairs], moving) as moving_local:
+            smooth_uncertain(moving_step, moving_local, error[moving], interval_s, parameters.prior)
     return step
+
+
+@contextmanager
+def _edit_rows(values: NDArray[Any], rows: Index) -> Iterator[NDArray[Any]]:
+    """Yield the given rows of a possibly disk-backed array as one array, and write its changes back."""
+    if len(rows) == len(values):
+        yield values
+        return
+    selected = take_rows(values, rows)
+    yield selected
+    for chunk in spool.chunks(len(rows), selected, values):
+        values[rows[chunk]] = selected[chunk]
 
 
 def pairs_of_shot(shot: slice) -> slice:

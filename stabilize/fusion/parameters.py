@@ -16,6 +16,24 @@ from stabilize.runtime.parameter_class import parameter_class
 
 
 @parameter_class
+class DuplicateParameters:
+    """Which duplicate frames are frozen (`fusion.duplicates`), and when the user is told of stutter."""
+
+    velocity_sigma_s: float = 0.5
+    """Standard deviation of the window in which velocities are averaged. It is the time scale of shake."""
+    followed_speed_ratio: float = 0.5
+    """A subject is followed if its speed in the frame is below this fraction of its speed against the background."""
+    subject_jump_min: float = 1.0 * PX
+    """The smallest jump of a followed subject for which a duplicate is frozen, in units."""
+    full_shift_max: float = 10.0 * PX
+    """With frame interpolation, duplicates are frozen if the camera moves further in one pair, in units."""
+    visible_stutter: float = 2.0 * PX
+    """The distance by which something must fall behind at a duplicate to cause a note, in units."""
+    stutter_area_min: float = 0.1
+    """The fraction of the frame that must fall behind that far, unless a subject does."""
+
+
+@parameter_class
 class FusionParameters:
     """The thresholds by which the visual motion, a gyro log and the prior are combined."""
 
@@ -44,10 +62,8 @@ class FusionParameters:
 
     It leaves out the parallax that a gyroscope cannot see, because that makes the rotation no less safe to correct.
     """
-    brief_log_gap_s: float = 1.0
-    """Longest gap in a gyro log in which duplicate frames are not left out. A GoPro's log can end 1 s early."""
-    brief_log_gap_fraction: float = 0.25
-    """Such a gap must also be at most this fraction of the video."""
+    duplicates: DuplicateParameters = field(default_factory=DuplicateParameters)
+    """Which duplicate frames get the warp of their original."""
 
 
 DEFAULT_FUSION = FusionParameters()

@@ -84,6 +84,14 @@ def sharpness_flickers(fraction: float) -> Note:
     return Note("sharpness_flickers", "note", text, Message(Option("--deblur", True), " sharpens them"))
 
 
+def duplicates_stutter(count: int, first_s: float, fps: float) -> Note:
+    """Something stops or jumps at duplicate frames, which no warp can prevent."""
+    where = "a duplicate frame of the input," if count == 1 else f"{count} duplicate frames of the input, first"
+    rate = Option("--output-fps", round(fps) if round(fps, 3).is_integer() else round(fps, 3))
+    remedy = Message(rate, " replaces duplicates by interpolated frames")
+    return Note("duplicates_stutter", "note", f"motion stutters at {where} at {first_s:.2f} s", remedy)
+
+
 def single_object() -> Note:
     """There is no background to track."""
     text = "only one small part of the frame can be tracked"

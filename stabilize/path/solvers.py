@@ -146,7 +146,7 @@ def finished(path: SimilarityPath, correction: LensCorrection | None, config: Pa
 
 
 def _least_squares(task: SolverTask) -> SolvedPath:
-    """Solve the distinct frames, and give each duplicate the warp of its original."""
+    """Solve without the frozen duplicates (`CameraPath.duplicate`), and give each the warp of its original."""
     task = _with_typical_end_errors(task)
     distinct = frames_without(task.camera.duplicate)
     if distinct is None:

@@ -11,6 +11,7 @@ import numpy as np
 
 from stabilize.core import CameraPath, Motion
 from stabilize.fusion.camera_path import camera_path, vertex_flow
+from stabilize.fusion.duplicates import frozen_duplicates, hard_to_shift
 from stabilize.fusion.gyro.horizon import horizon_notes
 from stabilize.fusion.gyro.rotation_fields import rotation_fields
 from stabilize.fusion.parameters import FusionParameters
@@ -39,6 +40,7 @@ from stabilize.pipeline.analysis import motion_look_ahead
 from stabilize.pipeline.focus import focus_remedies, with_focus
 from stabilize.pipeline.parameters import DEFAULT_PARAMETERS, Parameters
 from stabilize.pipeline.rules import check_quality, pinning_conflict, quality_conflict
+from stabilize.pipeline.stutter import stutter_notes
 from stabilize.pipeline.tracking_notes import overlay_notes, untracked_warnings
 from stabilize.rendering.warp.size import reframed_geometry, with_output_aspect
 from stabilize.reporting.evidence import evidence, subject_shake
@@ -80,6 +82,7 @@ def solve_with(
     if residual is not None:
         settings = replace(config.held_path, tripod=config.path.tripod and config.path.solver not in NETWORKS)
         notes += diagnose(motion, path, residual, settings, _unused_options(config, stereo), parameters=parameters.path)
+        notes += stutter_notes(motion, residual, video, parameters.fusion.duplicates)
     can_pin = pinning_conflict(config.render, stereo=stereo, reshaped=any(path.margin)) is None
     notes += untracked_warnings(motion, used.rotation, config.motion) + overlay_notes(motion, can_pin=can_pin)
     remedies = focus_remedies(motion, config, parameters=parameters)
@@ -212,12 +215,14 @@ def solved_path(
 
     speed_up = config.render.hyperlapse
     fuse = config.fuse if speed_up is None else scale_wobble_window(config.fuse, speed_up, parameters=parameters.path)
-    # The other built-in solvers, and a hyperlapse, neither skip duplicates nor hold the perspective of a tripod.
+    # The other built-in solvers, and a hyperlapse, neither freeze duplicates nor hold the perspective of a tripod.
     is_default_task = is_default_or_plugin(config.path.solver) and speed_up is None
     tripod = is_default_task and config.path.tripod
-    camera = camera_path(
-        motion, fuse, fields, tripod=tripod, hold_duplicates=is_default_task, parameters=parameters.fusion
-    )
+    frozen = frozen_duplicates(motion, config.path, parameters.fusion.duplicates)
+    if config.render.has_new_pictures:
+        frozen |= hard_to_shift(motion, parameters.fusion.duplicates)
+    frozen &= is_default_task
+    camera = camera_path(motion, fuse, fields, tripod=tripod, hold_duplicates=frozen, parameters=parameters.fusion)
     if refine is not None:
         camera = refine(camera, correction)
 

@@ -226,7 +226,7 @@ def _sources(  # noqa: PLR0917
     matching = FrameMatcher(frames, path.timeline, str(info.path))
     checked = matching if framing is None else ActiveAreas(matching, framing, config.pin_overlays)
     sources = (source for source in checked if needed.contains(source.frame.pts))
-    return checked, drop_duplicates(sources, path.shots) if config.has_new_pictures else sources
+    return checked, drop_duplicates(sources, path.shots, path) if config.has_new_pictures else sources
 
 
 def chosen_frames(frames: Iterable[Frame], timeline: Timeline) -> Iterator[Frame]:

@@ -47,7 +47,11 @@ class Solution:
 
     def as_rendered(self, config: RenderConfig) -> Solution:
         """Leave out the notes about faults that these render settings correct."""
-        is_corrected = {"overlay": config.pin_overlays, "sharpness_flickers": config.deblur}
+        is_corrected = {
+            "overlay": config.pin_overlays,
+            "sharpness_flickers": config.deblur,
+            "duplicates_stutter": config.has_new_pictures,
+        }
         return self.without_notes(*(kind for kind, corrected in is_corrected.items() if corrected))
 
     def report(

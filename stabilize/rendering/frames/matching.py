@@ -38,6 +38,11 @@ class SourceFrame:
     """Its pixels; only the active area, if it has black bars."""
     whole: Frame | None = None
     """The decoded frame with its bars; None if it has none."""
+    path_times_s: tuple[float, float] | None = None
+    """The times on the path at which a retimed output reaches and leaves this frame; None if both are `time_s`.
+
+    They differ where the path stands still during the frame's duplicates (`rendering.retiming.duplicates`).
+    """
 
     @cached_property
     def overview(self) -> Float32:

@@ -20,6 +20,7 @@ from stabilize.rendering.frames.matching import SourceFrame
 from stabilize.rendering.frames.network_view import NetworkView
 from stabilize.rendering.frames.rgb import add_difference, frame_to_rgb, rgb_to_frame, signal_levels
 from stabilize.rendering.frames.window import Window
+from stabilize.rendering.retiming.duplicates import path_time_between, path_times_s
 from stabilize.rendering.retiming.scene_motion import SceneMotion, estimate_scene_motion, motion_at
 from stabilize.rendering.retiming.schedule import Slot
 from stabilize.rendering.warp.backends import Warp
@@ -73,8 +74,9 @@ def with_interpolation(composer: Composer, config: RenderConfig) -> Composer:
     def fill(window: Window, slot: Slot, path: StablePath, out: Frame, warp: Warp) -> Float32 | None:
         here, there = window.centre.time_s, _next_time_s(window, path)
         if there is None:
-            return composer.fill(window, replace(slot, time_s=here), path, out, warp)
+            return composer.fill(window, replace(slot, time_s=path_times_s(window.centre)[0]), path, out, warp)
         fraction, following = (slot.time_s - here) / (there - here), replace(window, position=window.position + 1)
+        slot = replace(slot, time_s=path_time_between(window.centre, following.centre, slot.time_s))
         if SNAP_FRACTION < fraction < 1 - SNAP_FRACTION:
             return interpolate(IntermediateFrame((window, following), fraction, slot, path), composer, out, warp)
         return composer.fill(window if fraction < 0.5 else following, slot, path, out, warp)
@@ -108,7 +110,8 @@ def _flow_interpolator() -> Interpolator:
 
 def _pair_motion(moment: IntermediateFrame, size: tuple[int, int]) -> PairMotion:
     """Estimate the scene's motion between two frames, in the output's view at the time midway between them."""
-    half_way_s = sum(one.centre.time_s for one in moment.sides) / 2
+    earlier, later = (one.centre for one in moment.sides)
+    half_way_s = path_time_between(earlier, later, (earlier.time_s + later.time_s) / 2)
     fields = [moment.path.field(one.centre.index, half_way_s) for one in moment.sides]
     first, second = (_warp_luma(one.centre, field, size) for one, field in zip(moment.sides, fields, strict=True))
     return PairMotion(

@@ -51,7 +51,7 @@ def log_until(true_shift, frame):
 
 def fuse(measured, rotation):
     fields = None if rotation is None else rotation_fields(rotation, (ROWS, COLS))
-    return camera_path(measured, FuseConfig(), fields, hold_duplicates=True)
+    return camera_path(measured, FuseConfig(), fields)
 
 
 def rms(differences):
@@ -76,17 +76,9 @@ def test_a_log_lowers_both_the_stated_and_the_true_error(noisy, true_shift):
     assert shake_error / 2 < np.median(with_log.error[~DUPLICATE]) < 2 * shake_error
 
 
-@pytest.mark.slow_after_first
-@pytest.mark.parametrize("covered_frames", [60, 0, PAIRS + 1])
-def test_a_duplicate_gets_the_warp_of_its_original_where_no_log_covers_it(noisy, true_shift, covered_frames):
-    path = stabilize.solve(noisy, gyro=log_until(true_shift, covered_frames))
-    changes = np.diff(path.crop_pose, axis=0)
-    is_covered = np.arange(1, PAIRS + 1) < covered_frames
-    np.testing.assert_array_equal(~changes.any(axis=1), DUPLICATE & ~is_covered)
-
-
-def test_a_log_that_ends_just_before_the_video_does_not_change_the_cadence(noisy, true_shift):
-    assert fuse(noisy, log_until(true_shift, PAIRS - 12)).duplicate is None
+def test_a_duplicate_does_not_slow_the_uncertain_steps_beside_it(noisy):
+    frozen = camera_path(noisy, FuseConfig(), hold_duplicates=True)
+    np.testing.assert_allclose(fuse(noisy, None).step, frozen.step, atol=0.01 * PX)
 
 
 @pytest.mark.slow_after_first

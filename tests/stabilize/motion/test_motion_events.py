@@ -49,15 +49,12 @@ def test_the_shake_is_measured_on_a_vehicle_that_hides_the_scene():
 
 
 @pytest.mark.slow
-def test_a_duplicate_is_shown_like_its_original():
+def test_duplicates_are_detected_and_add_no_jerk():
     offsets = shake(40)
     source = np.repeat(np.arange(40), np.where(np.arange(40) % 5 == 2, 2, 1))
     motion = measure([seen(WORLD, offset) for offset in offsets[source]])[0]
     np.testing.assert_array_equal(motion.duplicate, np.diff(source) == 0)
     path, plain = solve(motion), solve(measure([seen(WORLD, offset) for offset in offsets])[0])
-    for copy in np.flatnonzero(motion.duplicate) + 1:
-        fields = (path.field(frame, path.timeline.time_at(frame)).source_px for frame in (copy - 1, copy))
-        np.testing.assert_array_equal(*fields)
     assert np.abs(np.diff(path.crop_pose - plain.crop_pose[source], 2, axis=0)).max() * WIDTH / 2 < 0.3
 
 

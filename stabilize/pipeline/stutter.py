@@ -1,0 +1,62 @@
+"""Tell the user where duplicate frames still stutter: a warp evens out the motion of only one layer of the scene."""
+
+from __future__ import annotations
+
+import numpy as np
+
+from stabilize.core import Float, Motion
+from stabilize.fusion.duplicates import background_shift
+from stabilize.fusion.parameters import DuplicateParameters
+from stabilize.geometry.frame_selection import Index
+from stabilize.geometry.grid import node_positions, sample
+from stabilize.geometry.subject import displacement_at
+from stabilize.notes.note import Note
+from stabilize.notes.path import duplicates_stutter
+from stabilize.path.residual import Residual
+from stabilize.runtime import spool
+from stabilize.video.probe import MediaInfo
+
+
+def stutter_notes(
+    motion: Motion, residual: Residual, video: MediaInfo | None, parameters: DuplicateParameters
+) -> tuple[Note, ...]:
+    """Return a note if the background, the subject or another object visibly stops or jumps at a duplicate frame."""
+    if motion.duplicate is None:
+        return ()
+    is_duplicate, timeline = motion.duplicate > 0, motion.timeline
+    # Each of these pairs leads into a frame that is then repeated, and shows the motion that the duplicate lacks.
+    pairs = np.flatnonzero(is_duplicate[1:] & ~is_duplicate[:-1] & motion.measured[:-1])
+    of_background = np.abs(residual.step_after[pairs + 1, 1] - residual.step_after[pairs, 1])
+    of_objects = _object_speed(motion, pairs, parameters.stutter_area_min)
+    stutter = np.fmax.reduce([of_background, of_objects, _subject_speed(motion, pairs)])
+    frames = pairs[stutter > parameters.visible_stutter] + 2
+    if not len(frames):
+        return ()
+    last = len(timeline) - 1
+    fps = last / timeline.time_at(last) if video is None else float(video.video.average_rate)
+    return (duplicates_stutter(len(frames), timeline.time_at(frames[0]), fps),)
+
+
+def _subject_speed(motion: Motion, pairs: Index) -> Float:
+    """Return how far (m,) the subject moves against the background in some pairs, in units; 0 where it is unknown."""
+    subject = motion.subject
+    if subject is None:
+        return np.zeros(len(pairs))
+    centre = subject.centre[pairs]
+    background = background_shift(motion, pairs, centre)
+    is_known = (subject.share[pairs] > 0) & (subject.weight[pairs] > 0)
+    return np.where(is_known, np.abs(displacement_at(subject.step[pairs], centre) - background), 0.0)
+
+
+def _object_speed(motion: Motion, pairs: Index, area: float) -> Float:
+    """Return the motion (m,) against the background that the fraction `area` of the cells exceeds, in units."""
+    speed = np.zeros(len(pairs))
+    if motion.match_residual is None:
+        return speed
+    rows, cols = motion.match_residual.shape[1:3]
+    centres = node_positions(rows, cols, (1 - 1 / cols, 1 - 1 / rows)).reshape(1, -1, 2)
+    for chunk in spool.chunks(len(pairs), motion.mesh, motion.match_residual):
+        matches = motion.match_residual[pairs[chunk]].reshape(-1, rows * cols, 2)
+        background = sample(motion.mesh[pairs[chunk]], np.broadcast_to(centres, matches.shape), (1, 1))
+        speed[chunk] = np.quantile(np.nan_to_num(np.linalg.norm(matches - background, axis=2)), 1 - area, axis=1)
+    return speed
