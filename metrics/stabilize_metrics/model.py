@@ -15,7 +15,7 @@ from stabilize_metrics.video import VideoInfo
 SCORES = "stabilize_metrics.model.Judgement.scores"  # the group of their old names
 SCHEMA = 1
 # Increase this whenever a score of any mode changes: stored scores of another version are not reused.
-VERSION = "9"
+VERSION = "10"
 SKIPPED = "were skipped"  # ends each note about frames that were not measured, also in stored scores
 
 Better = Literal["higher", "lower", "neither"]

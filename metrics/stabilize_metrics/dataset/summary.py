@@ -16,7 +16,9 @@ from stabilize_metrics.names import AREA_NOTE, HEADLINE, definitions, label, uni
 from stabilize_metrics.protocols import violation
 from stabilize_metrics.tables import ARROWS, NO_VALUE, Cell, Table, best_cells, number
 
-ADDED_SCORES = ("worst_jerk",)  # the last columns of every CSV, so that scripts find the released ones where they were
+# New columns go to the end of a CSV, so that scripts find the released ones where they were.
+SPEED_SCORES = ("rest", "travel", "mean_zoom_speed")  # after "metrics_version"
+ADDED_SCORES = ("worst_jerk", *SPEED_SCORES)  # after "failures"
 TABLE_SCORES = {
     "robust": (
         *("stability", "shake", "breathing", "visible", "empty", "distortion", "wobble", "sharpness", "itf"),
@@ -142,8 +144,8 @@ def csv_table(table: Table, mode: str) -> Table:
     """Return a table that names its definitions in every row, after the released columns: CSV has no caption."""
     rows = tuple((*row, mode, VERSION) for row in table.rows)
     header = (*table.header, "mode", "metrics_version")
-    # In the papers' modes, the retained area comes last, so that the released columns keep their positions.
-    order = sorted(range(len(header)), key=lambda column: mode != "robust" and header[column] == "visible")
+    last = SPEED_SCORES if mode == "robust" else ("visible",)  # so that the released columns keep their positions
+    order = sorted(range(len(header)), key=lambda column: header[column] in last)
     lines = [tuple(line[column] for column in order) for line in (header, *rows)]
     return replace(table, header=lines[0], rows=tuple(lines[1:]))
 

@@ -36,6 +36,7 @@ def path_chart(judgements: Sequence[Judgement]) -> Chart:
     if len(judgements) == 1:
         curves.append((judgements[0], "subject_in", "subject (input)", OUTPUT_COLOURS[2]))
         curves.append((judgements[0], "subject_out", "subject (output)", OUTPUT_COLOURS[1]))
+    shading = _rest_shading(judgements[0]) if len(judgements) == 1 else []
     panels = []
     for title, column, span_min in PATH_PANELS:
         lines = [
@@ -43,8 +44,15 @@ def path_chart(judgements: Sequence[Judgement]) -> Chart:
             for one, side, label, colour in curves
             if (values := one.frames.get(column.format(side))) is not None
         ]
-        panels.append(Panel(title, lines, y_span_min=span_min))
+        panels.append(Panel(title, [*shading, *lines], y_span_min=span_min))
     return Chart(panels)
+
+
+def _rest_shading(judgement: Judgement) -> list[Spans]:
+    """Return the mark of the times at which an output is at rest, if there are any."""
+    at_rest = np.pad(judgement.frames.get("rest", np.zeros(0)) == 1, 1)
+    frames = np.flatnonzero(np.diff(at_rest)).reshape(-1, 2) - (0, 1)
+    return [Spans(judgement.frames["t_s"][frames], "output at rest")] if len(frames) else []
 
 
 def spectrum_chart(judgements: Sequence[Judgement]) -> Chart:

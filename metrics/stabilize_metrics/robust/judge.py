@@ -16,6 +16,7 @@ from stabilize_metrics.robust.geometry import EDGES
 from stabilize_metrics.robust.jerk import added_jerks, jerks, worst
 from stabilize_metrics.robust.layers import competing_ranges, layer_notes
 from stabilize_metrics.robust.measure import Measured, Overlap, Overlays, Track, measure
+from stabilize_metrics.robust.rest import Speeds, measure_speeds
 from stabilize_metrics.robust.sweeps import split_at, sweeps
 from stabilize_metrics.robust.wobble import wobble_map
 from stabilize_metrics.swap import swap_notes
@@ -93,6 +94,8 @@ def judge_robust(
     ref_motion = motion(measured.ref, ref.size) if ref else None
     wobble_out, wobble_in = _wobble(measured.out), _wobble(measured.ref)
     scores = _motion_scores(out_motion, ref_motion, measured.out)
+    out_speeds = _speeds(measured.out)
+    scores += _speed_scores(out_speeds, _speeds(measured.ref), measured.out)
     scores += _jerk_scores(measured, out, ref)
     if subjects is not None:
         scores += _subject_scores(subjects, measured, out, ref)
@@ -107,7 +110,8 @@ def judge_robust(
             extra |= {f"hz_{name}": known.vibration.windows.hz, f"spectrum_{name}": spectrum}
     notes = _swap_notes(scores) + _notes(measured, out_motion, out) + ((SUBJECT_NOTE,) if subjects else ())
     notes += layer_notes({"output": _competition(measured.out), "input": _competition(measured.ref)})
-    return Judgement("robust", out, ref, tuple(scores), notes, _columns(measured, ref, subjects), extra)
+    columns = _columns(measured, ref, subjects) | {name: values(out_speeds) for name, _, _, values in SPEED_SCORES}
+    return Judgement("robust", out, ref, tuple(scores), notes, columns, extra)
 
 
 def _vibration_px(low_hz: float, high_hz: float, derivative: int = 0) -> Callable[[Motion], float]:
@@ -144,6 +148,25 @@ def _motion_scores(out_motion: Motion | None, ref_motion: Motion | None, track: 
             reason,
         )
         for name, unit, better, score in MOTION_SCORES
+    ]
+
+
+SPEED_SCORES: tuple[tuple[str, str, Better, Callable[[Speeds], Series]], ...] = (
+    ("rest", "share", "higher", lambda speeds: speeds.rest),
+    ("travel", "px at 1920 / s", "lower", lambda speeds: REPORT_LONG_SIDE_PX * speeds.travel),
+    ("mean_zoom_speed", "% / s", "lower", lambda speeds: 100 * speeds.zoom_speed),
+)
+
+
+def _speeds(track: Track) -> Speeds:
+    return measure_speeds(np.array(track.t_s), np.array(track.step), track.key_steps)
+
+
+def _speed_scores(out: Speeds, ref: Speeds, track: Track) -> list[Score]:
+    reason = "" if np.isfinite(out.rest).any() else "the motion could not be tracked for a continuous third of a second"
+    return [
+        Score(name, out.mean(values(out)), unit, better, ref.mean(values(ref)), track.failures, len(track.step), reason)
+        for name, unit, better, values in SPEED_SCORES
     ]
 
 

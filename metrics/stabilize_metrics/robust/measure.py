@@ -22,6 +22,7 @@ from stabilize_metrics.robust.groups import cell_moves
 from stabilize_metrics.robust.layers import has_competing_layer
 from stabilize_metrics.robust.motion import Mask, Matrix, PairMotion, Points, detect, fit, is_cut, similarity, track
 from stabilize_metrics.robust.path import CUT
+from stabilize_metrics.robust.rest import KeyFrames, KeyStep, track_key_step
 from stabilize_metrics.robust.wobble import COLUMNS, ROWS, residuals
 from stabilize_metrics.video import FramePairs, Gray, GrayFrame, Size, VideoInfo
 
@@ -69,10 +70,13 @@ class Track:
     itf_db: list[float] = field(default_factory=list)
     aligned_itf_db: list[float] = field(default_factory=list)
     competes: list[bool] = field(default_factory=list)  # whether a second layer could be the scene
+    key_steps: list[KeyStep] = field(default_factory=list)  # one per tracked pair of key frames
 
-    def add(self, t_s: float, step: Step | None) -> None:
+    def add(self, t_s: float, step: Step | None, key_step: KeyStep | None = None) -> None:
         """Add a frame with the step that leads to it, which the first frame lacks."""
         self.t_s.append(t_s)
+        if key_step is not None:
+            self.key_steps.append(key_step)
         if step is not None:
             self.step.append(step.step)
             self.grid.append(step.grid)
@@ -142,6 +146,11 @@ class _Pair:
     ref: GrayFrame | None
     ref_is_new: bool = False
     """False if the input frame is missing, or was paired before."""
+    out_key: GrayFrame | None = None
+    """The previous key frame, if the output frame is one."""
+    ref_key: GrayFrame | None = None
+    out_key_step: KeyStep | None = None
+    ref_key_step: KeyStep | None = None
     ref_step: Step | None = None
     points: Points = field(default_factory=lambda: np.empty((0, 2), np.float32))
     """Corners of the output frame."""
@@ -165,7 +174,7 @@ def measure(
     work, result = work or Work(), Measured(Track(), Track(), Overlap())
     of_input = overlays[1] if untracked[1] is None else untracked[1]
     detected = work.map(partial(_detect_and_track_input, (overlays[0], of_input), work), _with_last_input(pairs))
-    tracked = _recorded(work.map(partial(_track_output, untracked[0]), with_previous(detected)), result)
+    tracked = _recorded(work.map(partial(_track_output, overlays[0], untracked[0]), with_previous(detected)), result)
     if ref is None:
         deque(tracked, maxlen=0)
         return result
@@ -179,9 +188,10 @@ def measure(
 
 def _with_last_input(pairs: FramePairs) -> Iterator[tuple[_Pair, GrayFrame | None]]:
     """Yield each pair with the last input frame before it."""
-    last = None
+    last, out_keys, ref_keys = None, KeyFrames(), KeyFrames()
     for out, ref in pairs:
-        yield _Pair(out, ref, ref is not None and (last is None or ref.index != last.index)), last
+        is_new = ref is not None and (last is None or ref.index != last.index)
+        yield _Pair(out, ref, is_new, out_keys.advance(out), ref_keys.advance(ref) if ref and is_new else None), last
         last = ref or last
 
 
@@ -191,22 +201,27 @@ def _detect_and_track_input(overlays: Overlays, work: Work, item: tuple[_Pair, G
         prev, gray = last.gray, pair.ref.gray
         key = "step", last.index, pair.ref.index
         step = work.of_input.cached(key, lambda: measure_step(prev, gray, detect(prev, overlays[1])))
+    if pair.ref and pair.ref_key:
+        pair = replace(pair, ref_key_step=track_key_step(pair.ref_key, pair.ref, overlays[1]))
     return replace(pair, ref_step=step, points=detect(pair.out.gray, overlays[0]))
 
 
-def _track_output(untracked: Mask | None, item: tuple[_Pair | None, _Pair]) -> _Pair:
+def _track_output(overlay: Mask | None, untracked: Mask | None, item: tuple[_Pair | None, _Pair]) -> _Pair:
     prev, pair = item
     if prev is None:
         return pair
+    if pair.out_key:
+        excluded = overlay if untracked is None else untracked
+        pair = replace(pair, out_key_step=track_key_step(pair.out_key, pair.out, excluded))
     points = prev.points if untracked is None else detect(prev.out.gray, untracked)
     return replace(pair, out_step=measure_step(prev.out.gray, pair.out.gray, points))
 
 
 def _recorded(pairs: Iterable[_Pair], result: Measured) -> Iterator[_Pair]:
     for pair in pairs:
-        result.out.add(pair.out.t_s, pair.out_step)
+        result.out.add(pair.out.t_s, pair.out_step, pair.out_key_step)
         if pair.ref and pair.ref_is_new:
-            result.ref.add(pair.ref.t_s, pair.ref_step)
+            result.ref.add(pair.ref.t_s, pair.ref_step, pair.ref_key_step)
         yield pair
 
 
