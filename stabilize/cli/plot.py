@@ -56,7 +56,7 @@ def plot(paths: Paths, output: Page = None, overwrite: Overwrite = False) -> Non
             )
     with progress(True) as step, file_errors():
         if target.suffix.lower() in IMAGE_SUFFIXES:
-            write_bytes(target, path_image(solved, motions, target.suffix, step), paths, overwrite)
+            write_bytes(target, path_image(solved, motions, target.suffix, step, evidence=evidence), paths, overwrite)
         else:
             write_text(target, path_page(solved, evidence=evidence, motions=motions, progress=step), paths, overwrite)
     say(target)

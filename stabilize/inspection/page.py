@@ -87,10 +87,10 @@ def write_page(
     check_video_size(video.stat().st_size, target)
     if is_uncropped:
         title += " (rendered uncropped; the timeline shows the zoom and crop that the path was solved with)"
-    series = Series(solution.path, start_s=start_s)
+    series = Series(solution.path, start_s=start_s, holds_s=solution.evidence.holds_s)
     panels = run_panels(solution, motion, rotation, start_s=start_s, progress=progress)
     x_range = start_s, float(series.time_s[-1])
-    events = frame_events(solution.path, motion)
+    events = frame_events(solution.path, motion, series.holds_s)
     data = {
         "videoTimes": _json_numbers(_video_times_s(video, solution.path), 6),
         "times": _json_numbers(series.time_s, 6),

@@ -72,10 +72,15 @@ def path_page(
 
 
 def path_image(
-    paths: Mapping[str, SolvedPath], motions: Mapping[str, Motion], suffix: str, progress: StageProgress | None = None
+    paths: Mapping[str, SolvedPath],
+    motions: Mapping[str, Motion],
+    suffix: str,
+    progress: StageProgress | None = None,
+    *,
+    evidence: Mapping[str, Evidence] | None = None,
 ) -> bytes:
     """Return the timeline of `path_page`, without its table, as a file with one of `charts.IMAGE_SUFFIXES`."""
-    title, _, panels = _compare(paths, {}, motions, progress)
+    title, _, panels = _compare(paths, evidence or {}, motions, progress)
     return charts.render_image(charts.Chart(panels, title=title), suffix)
 
 
@@ -86,7 +91,10 @@ def _compare(
     progress: StageProgress | None,
 ) -> tuple[str, list[str], list[charts.Panel]]:
     """Return the title, the table's rows as HTML, and the panels of the timeline."""
-    outputs = [Series(path, name, charts.colour(index)) for index, (name, path) in enumerate(paths.items())]
+    outputs = [
+        Series(path, name, charts.colour(index), holds_s=evidence[name].holds_s if name in evidence else ())
+        for index, (name, path) in enumerate(paths.items())
+    ]
     rows = [_table_rows(series, evidence.get(series.label), has_output=True) for series in outputs]
     analyses = []
     for index, (name, motion) in enumerate(motions.items(), len(outputs)):
@@ -99,6 +107,7 @@ def _compare(
     curves = path_panels(_distinct_inputs(all_series), outputs, progress)
     curves += tracking_panels(analyses) if analyses else []
     panels = [events_panel(series, motion, f"Events in {series.label}") for series, motion in analyses]
+    panels += [events_panel(series, None, f"Events in {series.label}") for series in outputs if series.holds_s]
     panels += [replace(panel, height_px=PANEL_HEIGHT_PX) for panel in curves]
     return "Camera paths: " + ", ".join(series.label for series in all_series), rows, panels
 

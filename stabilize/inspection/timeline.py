@@ -20,6 +20,7 @@ from stabilize.inspection.timeline_weights import source_weights
 from stabilize.path.measure import SolvedPath
 from stabilize.path.similarity import SimilarityPath
 from stabilize.reporting.displayed import EDGES, displayed_edge_crop
+from stabilize.reporting.holds import Holds
 from stabilize.reporting.solution import Solution
 from stabilize.runtime.progress import StageProgress
 from stabilize_system.charts import COLOURS, GREY, Band, Events, Line, Mark, Panel, Spans
@@ -31,6 +32,7 @@ WEIGHT_COLOURS = (GREEN, PURPLE, ORANGE)
 POSITIONS = (("Camera x (px, right)", 2.0), ("Camera y (px, down)", 2.0), ("Camera roll (°, clockwise)", 0.2))
 VELOCITIES = (("Velocity x (px/s)", 10.0), ("Velocity y (px/s)", 10.0), ("Roll rate (°/s)", 1.0))
 PANEL_HEIGHT_PX = 84
+HELD = "held still"
 
 
 @dataclass(frozen=True, slots=True)
@@ -43,6 +45,8 @@ class Series:
     start_s: float = 0.0
     """Position of its first frame on the time axis."""
     style: Literal["solid", "dotted"] = "solid"
+    holds_s: Holds = ()
+    """When its output stands still."""
 
     @property
     def time_s(self) -> Float:
@@ -52,6 +56,10 @@ class Series:
     def line(self, values: Float) -> Line:
         """Return the curve of some values (n,) with this label and colour."""
         return Line(self.time_s, values, self.label, self.colour, style=self.style)
+
+    def hold_marks(self) -> list[Mark]:
+        """Return the shading of the holds, if there are any."""
+        return [Spans(self.start_s + np.array(self.holds_s), HELD, GREEN)] if self.holds_s else []
 
 
 def run_panels(
@@ -63,7 +71,7 @@ def run_panels(
     progress: StageProgress | None = None,
 ) -> list[Panel]:
     """Return the timeline of one run. Panels whose values are not known are left out."""
-    output = Series(solution.path, start_s=start_s)
+    output = Series(solution.path, start_s=start_s, holds_s=solution.evidence.holds_s)
     panels = path_panels([replace(output, label="input", colour=GREY)], [output], progress)
     if motion is None:
         return panels
@@ -99,9 +107,10 @@ def path_panels(
             low, high = solved[0].low[:, axis], solved[0].high[:, axis]
             marks.append(Band(outputs[0].time_s, low, high, "crop corridor", outputs[0].colour))
         panels.append(_panel(title, [*marks, cuts], span_min))
+    holds = outputs[0].hold_marks() if len(outputs) == 1 else []
     for axis, (title, span_min) in enumerate(VELOCITIES):
         lines = [series.line(velocity(series.path, position)[:, axis]) for series, position in curves]
-        panels.append(_panel(title, lines, span_min))
+        panels.append(_panel(title, [*lines, *holds], span_min))
     return panels + _crop_panels(outputs) if outputs else panels
 
 
@@ -133,9 +142,13 @@ def tracking_panels(analyses: Sequence[tuple[Series, Motion]], other_errors: Seq
     ]
 
 
-def frame_events(path: SolvedPath, motion: Motion | None = None) -> dict[str, NDArray[np.bool_]]:
-    """Return the frames (n,) at which each kind of event occurs. Without the motion, only the cuts are known."""
+def frame_events(path: SolvedPath, motion: Motion | None = None, holds_s: Holds = ()) -> dict[str, NDArray[np.bool_]]:
+    """Return the frames (n,) at which each kind of event occurs. Without the motion, only cuts and holds are known."""
     events = {"cut": np.isin(np.arange(len(path.timeline)), [shot.start for shot in path.shots[1:]])}
+    if holds_s:
+        events[HELD] = np.zeros(len(path.timeline), bool)
+        for first, last in np.searchsorted(path.timeline.time_s, holds_s):
+            events[HELD][first:last] = True
     if motion is not None:
         untracked = ~motion.measured & (motion.status != PairStatus.CUT)
         events["not tracked"] = at_frames(untracked, motion, path) > 0
@@ -146,9 +159,9 @@ def frame_events(path: SolvedPath, motion: Motion | None = None) -> dict[str, ND
 
 
 def events_panel(series: Series, motion: Motion | None, title: str = "Events") -> Panel:
-    """Return a strip that marks cuts, duplicate frames and frames that were tracked badly or not at all."""
-    events, time_s = frame_events(series.path, motion), series.time_s
-    marks: list[Mark] = []
+    """Return a strip that marks holds, cuts, duplicate frames and frames that were tracked badly or not at all."""
+    events, time_s = frame_events(series.path, motion, series.holds_s), series.time_s
+    marks = series.hold_marks()
     for name, colour in (("not tracked", RED), ("roughly tracked", GREY)):
         if name in events:
             intervals = [(time_s[run.start], time_s[run.stop]) for run in true_runs(events[name])]

@@ -138,9 +138,15 @@ def shake_in_pairs(runs: list[slice], path: SolvedPath, residual: Residual | Non
 
 def in_output(shake: Shake, path: SolvedPath) -> Shake:
     """Refer a shake to the long side of the output, which differs from the input's if the output has a margin."""
+    scale = max(path.geometry.half_extent) / output_half_long_side(path)
+    return replace(shake, shift_percent=shake.shift_percent * scale)
+
+
+def output_half_long_side(path: SolvedPath) -> float:
+    """Return half of the long side of the output, including its margin, in units."""
     geometry = path.geometry
     extent = np.array(geometry.half_extent) * (1 + 2 * np.array(path.margin) / (geometry.width, geometry.height))
-    return replace(shake, shift_percent=shake.shift_percent * max(geometry.half_extent) / float(extent.max()))
+    return float(extent.max())
 
 
 def shake_along(path: SolvedPath) -> tuple[Float, Float]:

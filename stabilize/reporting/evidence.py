@@ -33,7 +33,8 @@ from stabilize.path.prepare.subject import displacement
 from stabilize.path.residual import Residual
 from stabilize.path.shake import SHAKE_SIGMA_S, rms
 from stabilize.path.similarity import SimilarityPath
-from stabilize.reporting.tracking import Tracking, long_runs, pair_count
+from stabilize.reporting.holds import held_fraction, output_holds
+from stabilize.reporting.tracking import SUPPORT_MIN, Tracking, long_runs, pair_count
 from stabilize.settings import Border
 
 
@@ -89,14 +90,20 @@ class Evidence:
     """Cropping ratio relative to the largest window with the output's aspect ratio; None unless it is reframed."""
     gyro_sync: GyroSync | None = None
     """The gyro log's `offset_s`, `video_start_s`, `readout_s`, `focal_px` and `ois`; None if they are not known."""
+    held_fraction: float | None = None
+    """Fraction of the time in which the output is known to stand still; None if that could not be measured."""
+    holds_s: tuple[tuple[float, float], ...] = ()
+    """Start and end of each of those holds, in seconds from the first frame, before any retiming."""
 
     def __post_init__(self) -> None:
         shares = (self.crop_kept, self.least_crop_kept, self.crop_breathing, self.crop_limit, self.at_crop_limit)
         if not all(0 <= share < np.inf for share in (*shares, self.crop_speed)) or self.unmeasured < 0:
             raise ValueError("crop statistics and the number of unmeasured pairs must be finite, and 0 or more")
-        fractions = self.support, self.gyro_fraction or 0, self.shake_fraction or 0
+        fractions = self.support, self.gyro_fraction or 0, self.shake_fraction or 0, self.held_fraction or 0
         if not all(0 <= fraction <= 1 for fraction in fractions):
-            raise ValueError("support, gyro_fraction and shake_fraction must be 0 to 1")
+            raise ValueError("support, gyro_fraction, shake_fraction and held_fraction must be 0 to 1")
+        if not all(0 <= start_s < end_s < np.inf for start_s, end_s in self.holds_s):
+            raise ValueError("the times of a hold must be finite, 0 or more, and in order")
         if not 0 <= self.filled <= self.most_filled <= 1:
             raise ValueError("filled fractions must be 0 to 1, and their mean must not exceed their maximum")
 
@@ -125,6 +132,7 @@ def evidence(  # noqa: PLR0917
         before, after = shake(path, residual)
     else:
         before, after = shake_in_pairs(runs, path, residual)
+    holds = None if residual is None or tracking.support < SUPPORT_MIN else output_holds(path, residual)
     return Evidence(
         unmeasured=unmeasured,
         gyro_used=gyro_used,
@@ -147,6 +155,8 @@ def evidence(  # noqa: PLR0917
         shake_fraction=0.0 if unknown else pair_count(runs) / pairs,
         zoom_range=zoom_range(path),
         window_cropping_ratio=window_cropping_ratio(path),
+        held_fraction=None if holds is None else held_fraction(holds, path),
+        holds_s=holds or (),
     )
 
 

@@ -140,6 +140,7 @@ def evidence_rows(source: Report | Evidence, summary: str, frames: int, shots: i
         ("frames", frames_text(frames, shots, source.unmeasured, _bridging(source))),
         *([("gyro log", _gyro_use(source.gyro_fraction))] if source.gyro_used else []),
         *([("smoothing", smoothing_text(source.smoothness_range_s))] if source.smoothness_range_s else []),
+        *([("held still", _held(source.held_fraction, len(source.holds_s)))] if source.held_fraction else []),
         ("cropping ratio", _cropping(source)),
         *([] if source.border == "crop" else [("filled", _filled(source))]),
         *([] if source.shake_unknown else _shake_rows(source)),
@@ -160,6 +161,10 @@ def _shake_rows(source: Report | Evidence) -> list[tuple[str, str]]:
 def measured_part_text(fraction: float | None) -> str:
     """Return the remark to append to a shake value that covers only this fraction of the frames, if it needs one."""
     return f", measured in {100 * fraction:.0f} % of the frames" if fraction and fraction < MEASURED_THROUGHOUT else ""
+
+
+def _held(fraction: float, holds: int) -> str:
+    return f"{_percent(fraction)} of the time" + (f", in {holds} holds" if holds > 1 else "")
 
 
 def _gyro_use(fraction: float | None) -> str:

@@ -52,7 +52,7 @@ PATH = FileKind(
     "solve the path again",
     "shot_stops",
     # Schema 3 has one array more, `weight`, which nothing needs; schema 4 has no bars (`read_video_header`).
-    # Schema 6 lacks the optional `gyro_sync` of the evidence.
+    # Schema 6 lacks the optional `gyro_sync` and `held_fraction` of the evidence, and the array `holds_s`.
     {3: lambda _: None, 4: lambda _: None, 5: _schema_6, 6: lambda _: None},
 )
 
@@ -85,7 +85,7 @@ def save_path(
     name, fmt = next((name, fmt) for name, fmt in PATH_FORMATS.items() if isinstance(path, fmt.kind))
     header = video_header(path.timeline, path.geometry, source) | {
         "kind": name,
-        "evidence": asdict(replace(evidence, notes=())),
+        "evidence": asdict(replace(evidence, notes=(), holds_s=())),
         "notes": _limit_notes(evidence.notes),
         name: dict(fmt.facts(path)),
     }
@@ -93,6 +93,7 @@ def save_path(
         "pts": path.timeline.pts,
         "shot_stops": np.array([shot.stop for shot in path.shots], np.int64),
         "edge_crop": path.edge_crop.astype(np.float32),  # for other programs: it follows from the rest
+        "holds_s": np.array(evidence.holds_s, np.float64).reshape(-1, 2),  # may be too many for the header
         **fmt.arrays(path),
     }
     write_archive(target, PATH, header, arrays, overwrite)
@@ -149,6 +150,9 @@ def _read_shots(archive: Archive, frames: int) -> Shots:
 def _read_evidence(archive: Archive, path: SolvedPath) -> Evidence:
     notes = tuple(Note(**record) for record in msgspec.convert(archive.header["notes"], list[NoteRecord]))
     evidence = msgspec.convert(archive.header["evidence"], Evidence)
+    if evidence.held_fraction:
+        holds_s = archive.array("holds_s", np.float64, (None, 2), len(path.timeline))
+        evidence = replace(evidence, holds_s=tuple(map(tuple, holds_s.tolist())))
     zoom = evidence.zoom_range or zoom_range(path)
     return replace(evidence, notes=notes, zoom_range=zoom, window_cropping_ratio=window_cropping_ratio(path))
 
