@@ -29,7 +29,7 @@ HOLD_S_MIN = 0.5  # A swaying camera is at rest for a moment whenever it turns b
 def output_holds(path: SolvedPath, residual: Residual) -> Holds | None:
     """Return the output's holds, which contain no cut or untracked pair; None if too little was tracked to tell."""
     time_s = path.timeline.time_s
-    tracked = _lasting_runs(np.isfinite(residual.step_after).all(axis=1), time_s)
+    tracked = _lasting_runs(np.asarray(np.isfinite(residual.step_after).all(axis=1)), time_s)
     if not tracked:
         return None
     at_rest = np.zeros(len(time_s) - 1, bool)

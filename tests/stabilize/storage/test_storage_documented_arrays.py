@@ -38,7 +38,7 @@ def test_the_arrays_of_a_motion(tmp_path):
 def test_the_arrays_of_a_path(tmp_path, kind):
     path = {"similarity": similarity_path, "rotation": rotation_path}[kind]()
     save_path(path, EVIDENCE, tmp_path / "a.npz")
-    assert_documented(tmp_path / "a.npz", ["Path files", f"{kind.title()} paths"], shots=len(path.shots))
+    assert_documented(tmp_path / "a.npz", ["Path files", f"{kind.title()} paths"], shots=len(path.shots), holds=0)
 
 
 def test_the_example_gives_the_true_shift_and_the_reported_zoom(tmp_path, monkeypatch):
