@@ -32,7 +32,7 @@ from . import judge
 from .gate_cases import CASES, DISTURBED, GENERATED_CASES, GENERATED_DISTURBED
 from .peers import Encoder, PeerError, ours, run_arguments
 from .quality import robustness
-from .tracks import track_acceleration
+from .tracks import acceleration_of, region_frames, speeds_of, three_frame_tracks
 
 Results = dict[str, float]
 """By metric."""
@@ -48,7 +48,7 @@ SENSITIVE_CRFS = (*INPUT_CRFS, 14.5, 15.5, 16.5, 17.5)
 # range, that measure ignores the encodings on which the stabiliser goes wrong.
 NOISE_FACTOR = 3.0
 VIEW_EVERY = 15  # frames
-HIGHER_IS_BETTER = {"view", "tracked"}
+HIGHER_IS_BETTER = {"view", "tracked", "rest"}
 # A few encodings can agree by chance, so a tolerance is at least (fraction of the value, absolute value).
 TOLERANCES_MIN = {
     "acceleration": (0.05, 0.02),
@@ -56,6 +56,9 @@ TOLERANCES_MIN = {
     "jitter": (0.05, 0.1),
     "view": (0.0, 0.01),
     "tracked": (0.0, 0.05),
+    "rest": (0.0, 0.15),  # One disturbed frame ends the rest for a ninth of a cut of 3 s.
+    "travel": (0.05, 0.5),  # px/s; a third of the speed at which rest ends
+    "zoom_speed": (0.10, 0.15),  # the mean, in %/s; likewise about a third
 }
 
 
@@ -76,16 +79,22 @@ def measure(name: str, crf: float) -> Results:
     with tempfile.TemporaryDirectory() as folder:
         source, output = case.scene.write(Path(folder, "input.mp4"), crf), Path(folder, "output.mp4")
         _stabilise(source, output, ("--no-cache", *case.options))
-        tracks = track_acceleration(output, case.region, slice(case.measured_from, None))
+        images = list(region_frames(output, case.region, slice(case.measured_from, None)))
+        positions, fps = list(three_frame_tracks(images)), judge.frame_rate(output)
+        tracks = acceleration_of(positions)
         views = [judge.visible_share(H) for H in judge.placements(source, output, VIEW_EVERY)]
         if not tracks.tracked or not views:
             return dict.fromkeys(TOLERANCES_MIN, np.nan)
+        speeds = speeds_of(images, positions, fps)
         return {
             "acceleration": tracks.mean_px,
             "worst_jerk": tracks.worst_px,
-            "jitter": tracks.jitter_px(judge.frame_rate(output)),
+            "jitter": tracks.jitter_px(fps),
             "view": float(np.median(views)),
             "tracked": tracks.tracked,
+            "rest": float(np.nanmean(speeds.rest)),
+            "travel": judge.LONG_SIDE * float(np.nanmean(speeds.travel)),
+            "zoom_speed": 100 * float(np.nanmean(speeds.zoom_speed)),
         }
 
 
@@ -157,8 +166,8 @@ def tolerances(encodings: Sequence[Results]) -> Results:
 
 
 def _new_baseline(encodings: Sequence[Results], old: CaseBaseline | None) -> CaseBaseline:
-    """Return the baseline of a case, with the `old` tolerances if there are any."""
-    allowed = tolerances(encodings) if old is None else {metric: entry[1] for metric, entry in old.items()}
+    """Return the baseline of a case, with the `old` tolerances of the metrics that have one."""
+    allowed = tolerances(encodings) | {metric: entry[1] for metric, entry in (old or {}).items()}
     return {
         metric: [round(value, 3) for value in (median, allowed[metric], encodings[0][metric])]
         for metric, median in medians(encodings).items()

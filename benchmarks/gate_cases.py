@@ -4,9 +4,12 @@ from __future__ import annotations
 
 from dataclasses import dataclass, replace
 
+import cv2
+import numpy as np
+
 from .gyro.recordings import RECORDINGS
 from .quality import robustness
-from .scenes import OVERLAYS, SAMPLES, Scene, bars, clip_file, lowered, timelapse
+from .scenes import OVERLAYS, SAMPLES, Image, Scene, bars, clip_file, lowered, timelapse
 from .tracks import WHOLE_FRAME, Region
 
 
@@ -23,6 +26,10 @@ class Case:
     """The first frame that is measured."""
     is_sensitive: bool = False
     """Whether the results vary so much between encodings of the input that a single one proves little."""
+
+
+def _shrink(image: Image, _: int) -> Image:
+    return np.asarray(cv2.resize(image, (640, 360), interpolation=cv2.INTER_AREA), np.uint8)
 
 
 def _with_log(name: str, first: int = 0, frames: int = 90) -> Case:
@@ -47,6 +54,10 @@ CASES: dict[str, Case] = {
     **GENERATED_CASES,
     **{clip: Case(Scene(clip), is_sensitive=clip in SENSITIVE) for clip in CLEAN.split()},
     "static_box": Case(Scene("static_box", 30)),
+    # Two standing shots that should be held, and a forward move with duplicate frames.
+    "lawn": Case(Scene("viewing/lawn.mp4", frames=75, edit=_shrink)),
+    "belfry": Case(Scene("viewing/belfry.mp4", 60, 90, _shrink)),
+    "pothole": Case(Scene("viewing/pothole.mp4", frames=60), region=(0, 0.15, 1, 0.85)),
     "timestamp": Case(Scene("plaza", edit=OVERLAYS["timestamp"])),
     "subtitles": Case(Scene("hippo", edit=OVERLAYS["subtitles"])),
     "watermark": Case(Scene("citywalk", edit=OVERLAYS["watermark"])),

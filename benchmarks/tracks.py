@@ -1,14 +1,15 @@
 """Track acceleration and worst jerk: steadiness measured on pixels, without a motion model.
 
 Corners spread over each frame are tracked to the previous and the next frame. The median length of their second
-differences is the acceleration of that frame. Lengths are px at a long side of 640.
+differences is the acceleration of that frame. Lengths are px at a long side of 640. The same tracks also give
+the rest, travel and zoom speed of `stabilize metrics`.
 """
 
 from __future__ import annotations
 
 from collections import deque
-from collections.abc import Iterable, Iterator
-from dataclasses import dataclass
+from collections.abc import Iterable, Iterator, Sequence
+from dataclasses import dataclass, replace
 from itertools import islice
 from pathlib import Path
 from typing import Any
@@ -16,7 +17,11 @@ from typing import Any
 import cv2
 import numpy as np
 
-from .judge import FORWARD_BACKWARD_PX, MIN_INLIERS, SMOOTH_S, Float, Gray, frames, smooth, spread_corners
+from stabilize_metrics.robust.motion import fit, similarity
+from stabilize_metrics.robust.rest import KeyFrames, Speeds, measure_speeds, track_key_step
+from stabilize_metrics.video import GrayFrame
+
+from .judge import FORWARD_BACKWARD_PX, LONG_SIDE, MIN_INLIERS, SMOOTH_S, Float, Gray, frames, smooth, spread_corners
 
 Region = tuple[float, float, float, float]
 """Left, top, right and bottom, as fractions of the frame's width and height."""
@@ -64,8 +69,26 @@ class Acceleration:
 
 def track_acceleration(video: Path, region: Region = WHOLE_FRAME, part: slice = slice(None)) -> Acceleration:
     """Measure a `part` of the frames of a video, using only the corners inside `region`."""
-    images = (cropped(frame, region) for frame in islice(frames(video), part.start, part.stop))
-    return acceleration_of(three_frame_tracks(images))
+    return acceleration_of(three_frame_tracks(region_frames(video, region, part)))
+
+
+def region_frames(video: Path, region: Region, part: slice) -> Iterator[Gray]:
+    """Yield a region of each frame in a part of a video."""
+    return (cropped(frame, region) for frame in islice(frames(video), part.start, part.stop))
+
+
+def speeds_of(images: Sequence[Gray], tracks: Sequence[Float], fps: float) -> Speeds:
+    """Measure rest, travel and zoom speed from the second image on, given the images' `three_frame_tracks`."""
+    size = images[0].shape[1], images[0].shape[0]
+    motions = (fit(*positions[1:].astype(np.float32)) for positions in tracks)
+    steps_px = np.array([similarity(motion, size) if motion else np.full(4, np.nan) for motion in motions])
+    to_long_sides = np.array([1 / LONG_SIDE, 1 / LONG_SIDE, 1, 1])
+    t_s, key_frames, key_steps = np.arange(len(images) - 1) / fps, KeyFrames(), []
+    for frame in map(GrayFrame, range(len(t_s)), t_s, images[1:]):
+        if (previous := key_frames.advance(frame)) and (key := track_key_step(previous, frame)):
+            step_px = key.step * (max(size), max(size), 1, 1)  # A region's long side need not be the frame's.
+            key_steps.append(replace(key, step=step_px * to_long_sides))
+    return measure_speeds(t_s, steps_px * to_long_sides, key_steps)
 
 
 def acceleration_of(tracks: Iterable[Float]) -> Acceleration:

@@ -25,6 +25,15 @@ def test_a_pan_has_no_acceleration_and_no_jitter(monkeypatch):
     assert found.jitter_px(5) < 0.05
 
 
+@pytest.mark.parametrize("step_px", [0, 3])
+def test_travel_is_in_pixels_of_the_frame_also_in_a_region(step_px):
+    world = cv2.resize(np.random.default_rng(0).integers(0, 255, (15, 30), np.uint8), None, fx=8, fy=8)
+    images = [world[:, step_px * index :][:, :200] for index in range(7)]
+    speeds = tracks.speeds_of(images, list(tracks.three_frame_tracks(images)), 12)
+    assert 640 * speeds.travel == pytest.approx(12 * step_px, abs=0.2)
+    assert (speeds.rest == (step_px == 0)).all()
+
+
 def test_a_jump_of_20_px_in_one_frame_is_a_jerk_of_40(monkeypatch):
     found = measured(monkeypatch, [0, 0, 0, 20, 0, 0, 0])
     assert found.per_frame_px[1:-1] == pytest.approx([0, 20, 40, 20, 0], abs=0.1)
