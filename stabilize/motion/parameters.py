@@ -37,7 +37,8 @@ class ShotParameters:
     histogram_change_min: float = 0.25
     """Fraction of the histogram that must change at a cut, if the correlation lies between those two."""
     flash_frames: int = 3
-    """Number of frames on each side of a cut that are compared, so that a shorter flash is no cut."""
+    """Number of frames on each side of a cut that are compared, so that a shorter flash is no cut. Above 30 fps,
+    they are about 1/30 s apart, except in live video."""
     duplicate_ratio: float = 0.1
     """Largest displacement of a duplicate frame, as a fraction of that of the frames around it."""
 
@@ -69,16 +70,16 @@ class LookAheadParameters:
     """The number of later frames that each stage waits for (`motion.stream`)."""
 
     smoother_frames: int = 30
-    """Look-ahead of the Kalman smoother of the camera fit."""
+    """Look-ahead of the Kalman smoother of the camera fit. Its errors add up per pair, so this is not a time."""
     live_smoother_frames: int = 4
     """The smoother's part of a limited look-ahead. The rest is left to the path solver."""
     still_frames: int = 12
     """Look-ahead of the detection of a still camera at 30 fps; faster video gets the same time."""
     overlay_frames: int = 24
     """Look-ahead of the overlay mask. It is four times `overlays.comparison_frames`: detecting an overlay takes two
-    comparisons of frames, and two more may be inconclusive."""
+    comparisons of frames, and two more may be inconclusive. Above 30 fps, it keeps its duration."""
     drift_frames: int = 150
-    """Look-ahead of the mask of drifting clouds: half of `drift.window_pairs`."""
+    """Look-ahead of the mask of drifting clouds: half of `drift.window_pairs`, and scaled like it."""
 
 
 @parameter_class

@@ -1,7 +1,7 @@
 """Find cuts and duplicate frames.
 
 At a cut nothing of the previous frame is found again: not by the point tracker, not by a search over the shifts of a
-thumbnail, not one or two frames later, as after a flash, and, where there is doubt, not in its histogram.
+thumbnail, not a moment later, as after a flash, and, where there is doubt, not in its histogram.
 """
 
 from __future__ import annotations
@@ -10,11 +10,13 @@ import logging
 from collections import deque
 from collections.abc import Sequence
 from dataclasses import dataclass, replace
+from itertools import islice
 
 import cv2
 import numpy as np
 
 from stabilize.core import Float32, UInt8
+from stabilize.geometry.frame_rate import RATE_FACTOR_MAX, REFERENCE_INTERVAL_S, RateMeter
 from stabilize.motion.parameters import PARAMETERS, MotionParameters
 from stabilize.motion.sources.picture import FLAT_LEVELS
 from stabilize.motion.tracking.tracks import found_fraction
@@ -76,12 +78,17 @@ class _Pair:
 
 
 class ShotFilter:
-    """Marks the views that begin a shot or repeat the previous frame, `look_ahead` frames late."""
+    """Marks the views that begin a shot or repeat the previous frame, `look_ahead` frames late.
 
-    def __init__(self, parameters: MotionParameters, look_ahead: int) -> None:
-        self.look_ahead = look_ahead
+    Given `tick_s`, the time base in seconds, that number and the length of a flash grow with the frame rate.
+    """
+
+    def __init__(self, parameters: MotionParameters, look_ahead: int, *, tick_s: float = REFERENCE_INTERVAL_S) -> None:
+        self.look_ahead = self._reference_look_ahead = look_ahead
+        self._rate = RateMeter(tick_s)
+        self._stride = 1  # frames between the thumbnails that are compared
         self._parameters = parameters
-        self._past: deque[_Pair] = deque(maxlen=parameters.shots.flash_frames)
+        self._past: deque[UInt8] = deque(maxlen=round(parameters.shots.flash_frames * RATE_FACTOR_MAX))
         self._waiting: deque[_Pair] = deque()
         self._before: View | None = None
         self._moving_px = 0.0  # in the last pair that was no duplicate
@@ -96,21 +103,24 @@ class ShotFilter:
             is_tracked = weight.sum() >= self._parameters.support_min
             displacement_px = float(weight @ lengths / weight.sum()) if is_tracked else self._parameters.local_px
         self._waiting.append(_Pair(view, found, displacement_px))
-        return [self._next()] if len(self._waiting) > self.look_ahead else []
+        self._stride = round(self._rate.push(view.pts))
+        self.look_ahead = self._reference_look_ahead * self._stride
+        return [self._next() for _ in range(len(self._waiting) - self.look_ahead)]
 
     def finish(self) -> list[View]:
         """Return the views that are waiting."""
         return [self._next() for _ in range(len(self._waiting))]
 
     def _next(self) -> View:
-        before, after = ([pair.view.thumbnail for pair in pairs] for pairs in (self._past, self._waiting))
+        latest_first = list(self._past)[:: -self._stride][: self._parameters.shots.flash_frames]
+        before, after = latest_first[::-1], [pair.view.thumbnail for pair in self._waiting][:: self._stride]
         pair = self._waiting.popleft()
         starts_shot = is_cut(before, after, pair.found, self._parameters)
         if pair.found < self._parameters.tracking.found_fraction_min:
             decision = "a cut" if starts_shot else "no cut, because the thumbnails are similar or blank"
             logger.debug("PTS %d: only %.1f %% of the corners found; %s", pair.view.pts, 100 * pair.found, decision)
         view = replace(pair.view, is_cut=starts_shot, is_duplicate=self._is_duplicate(pair))
-        self._past.append(pair)
+        self._past.append(view.thumbnail)
         return view
 
     def _is_duplicate(self, pair: _Pair) -> bool:
@@ -119,7 +129,8 @@ class ShotFilter:
         A longer stop is left alone as a whole: with only its end taken for duplicates, a pan would stutter.
         """
         before_px = self._moving_px
-        moving_px = min(before_px, max((one.displacement_px for one in self._waiting), default=0))
+        following = islice(self._waiting, self._reference_look_ahead)
+        moving_px = min(before_px, max((one.displacement_px for one in following), default=0))
         limit_px = min(self._parameters.duplicate_px, self._parameters.shots.duplicate_ratio * moving_px)
         is_duplicate = pair.displacement_px < limit_px and moving_px > 2 * self._parameters.duplicate_px
         self._moving_px = before_px if is_duplicate else pair.displacement_px

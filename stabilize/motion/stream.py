@@ -85,11 +85,13 @@ class MotionStream:
         delays = parameters.look_ahead
         is_whole, size, tick_s = look_ahead_max is None, picture_size(geometry, config), float(time_base)
         budget = parameters.shots.flash_frames + delays.smoother_frames if look_ahead_max is None else look_ahead_max
-        shots = ShotFilter(parameters, min(parameters.shots.flash_frames - 1, budget))
+        flash_delay = min(parameters.shots.flash_frames - 1, budget)
+        # The budget of live video is in frames, so its delay must not follow the frame rate.
+        shots = ShotFilter(parameters, flash_delay, tick_s=tick_s) if is_whole else ShotFilter(parameters, flash_delay)
         self._view_stages: list[Stage[View, View]] = [
             shots,
             *([TransitionFilter(parameters, tick_s=tick_s)] if is_whole else []),
-            SceneFilter(geometry, size, config, delays.overlay_frames * is_whole, parameters),
+            SceneFilter(geometry, size, config, delays.overlay_frames * is_whole, parameters, tick_s=tick_s),
         ]
         smoothed = min(delays.smoother_frames if is_whole else delays.live_smoother_frames, budget - shots.look_ahead)
         self._camera: Stage[View, FrameMotion] = CameraEstimator(
@@ -99,7 +101,7 @@ class MotionStream:
             self._camera = ProcessStage(self._camera, process_owner)
         self._motion_stages: list[Stage[FrameMotion, FrameMotion]] = []
         if config.reference:
-            self._view_stages.append(DriftFilter(delays.drift_frames * is_whole, parameters))
+            self._view_stages.append(DriftFilter(delays.drift_frames * is_whole, parameters, tick_s=tick_s))
         else:
             still = StillFilter(geometry.half_extent, 2 / max(size), tick_s, parameters, delays.still_frames * is_whole)
             self._motion_stages.append(still)

@@ -18,6 +18,7 @@ import cv2
 import numpy as np
 
 from stabilize.core import Float, Float32
+from stabilize.geometry.frame_rate import REFERENCE_INTERVAL_S, RateMeter
 from stabilize.geometry.similarity import Complex
 from stabilize.geometry.smoothing import gaussian_mean
 from stabilize.motion.fitting.models import errors, robust_weight
@@ -55,13 +56,19 @@ class CellFlow:
 
 
 class DriftFilter:
-    """Passes views on without the corners and matches of drifting cells, at most `look_ahead` frames late."""
+    """Passes views on without the corners and matches of drifting cells, at most `look_ahead` frames late.
 
-    def __init__(self, look_ahead: int, parameters: MotionParameters = PARAMETERS) -> None:
+    That number and the window grow with the frame rate, for which `tick_s` is the time base in seconds.
+    """
+
+    def __init__(
+        self, look_ahead: int, parameters: MotionParameters = PARAMETERS, *, tick_s: float = REFERENCE_INTERVAL_S
+    ) -> None:
         self._parameters = parameters
-        self.look_ahead = look_ahead
+        self._rate = RateMeter(tick_s)
+        self.look_ahead = self._reference_look_ahead = look_ahead
         self._waiting: deque[View] = deque()
-        self._window: deque[CellFlow] = deque(maxlen=parameters.drift.window_pairs)
+        self._window: deque[CellFlow] = deque()
         self._undecided = 0  # pairs since the last decision
         self._before: Corners | None = None
         self._drifting: Mask | None = None
@@ -78,8 +85,13 @@ class DriftFilter:
                 self._undecided += 1
         self._before = view.corners
         self._waiting.append(view)
-        if len(self._waiting) > self.look_ahead:
-            if self._undecided >= self._parameters.drift.update_pairs:
+        thresholds = self._parameters.drift
+        rate_factor = min(self._rate.push(view.pts), thresholds.rate_factor_max)
+        self.look_ahead = round(self._reference_look_ahead * rate_factor)
+        while len(self._window) > thresholds.window_pairs * rate_factor:
+            self._window.popleft()
+        while len(self._waiting) > self.look_ahead:
+            if self._undecided >= thresholds.update_pairs * rate_factor:
                 self._decide()
             decided.append(self._next())
         return decided

@@ -11,6 +11,7 @@ import numpy as np
 
 from stabilize.core import FrameGeometry
 from stabilize.geometry.coherence import BLOCK_PX
+from stabilize.geometry.frame_rate import REFERENCE_INTERVAL_S, RateMeter
 from stabilize.motion.layers.overlays import Mask, OverlayDetector, overlay_regions
 from stabilize.motion.layers.regions import excluded_blocks
 from stabilize.motion.parameters import PARAMETERS, MotionParameters
@@ -23,7 +24,8 @@ from stabilize.settings import MotionConfig
 class SceneFilter:
     """Passes views on with only the scene's corners and matches, `look_ahead` frames late.
 
-    The delay lets an overlay be masked from its first frame on. Raises like `regions.excluded_blocks`.
+    The delay lets an overlay be masked from its first frame on. It grows with the frame rate, for which `tick_s` is
+    the time base in seconds. Raises like `regions.excluded_blocks`.
     """
 
     def __init__(
@@ -33,10 +35,13 @@ class SceneFilter:
         config: MotionConfig,
         look_ahead: int,
         parameters: MotionParameters = PARAMETERS,
+        *,
+        tick_s: float = REFERENCE_INTERVAL_S,
     ) -> None:
+        self._rate = RateMeter(tick_s)
         self._parameters = parameters
         detects = config.overlays == "auto"
-        self.look_ahead = look_ahead if detects else 0
+        self.look_ahead = self._reference_look_ahead = look_ahead if detects else 0
         self._detector = OverlayDetector(geometry.lies_on_its_side, parameters) if detects else None
         self._excluded = excluded_blocks(geometry, size, config, parameters)
         self._waiting: deque[tuple[View, Mask]] = deque()
@@ -52,15 +57,17 @@ class SceneFilter:
             view = self._regions.hide(view, _cells_in(view.corners, self._excluded))
         if self._detector is None:
             return [view]
+        stride = round(self._rate.push(view.pts))
+        self.look_ahead = self._reference_look_ahead * stride
         before, self._before = self._before, view.corners
         if view.is_cut:
             decided, before = self.finish(), None  # the overlays of one shot say nothing of the next
         else:
             decided = []
         if view.is_cut or not view.is_duplicate:  # a copy stops all traffic at once, which would pass for shake
-            self._count(self._detector.push(view.picture.gray, before, view.matches))
+            self._count(self._detector.push(view.picture.gray, before, view.matches, stride))
         self._waiting.append((view, self._latest[-1]))
-        return [*decided, self._next()] if len(self._waiting) > self.look_ahead else decided
+        return decided + [self._next() for _ in range(len(self._waiting) - self.look_ahead)]
 
     def finish(self) -> list[View]:
         """The rest, at the end of the video or of a shot."""

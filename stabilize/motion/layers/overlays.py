@@ -34,24 +34,31 @@ class OverlayDetector:
         self._parameters = parameters
         self._lies_on_its_side = lies_on_its_side
         self._reference: Gradients | None = None
-        self._steps: deque[Float32] = deque()  # (cells, 2) of each pair since the reference, px; NaN: not tracked
+        self._steps: deque[Float32] = deque()  # (cells, 2) of each step since the reference, px; NaN: not tracked
+        self._pairs: list[Float32] = []  # the same for the pairs of an incomplete step
         self._candidates: Mask = np.zeros((0, 0), bool)  # fixed in the last comparison
         self._overlay: Mask = np.zeros((0, 0), bool)
         self._confirmed: Mask = np.zeros((0, 0), bool)  # by the scene's shake: they stay when the camera calms down
 
-    def push(self, gray: UInt8, before: Corners | None, matches: PointMatches | None) -> Mask:
+    def push(self, gray: UInt8, before: Corners | None, matches: PointMatches | None, stride: int = 1) -> Mask:
         """The blocks (rows, cols) of `geometry.coherence` that are overlay, as far as this frame and earlier ones show.
 
         `matches` are where the corners of the frame `before` are in this one. Without either, a new shot begins. The
-        result is the same object for as long as it does not change.
+        result is the same object for as long as it does not change. `stride` pairs are summed to one step, so that
+        the thresholds mean the same at a high frame rate.
         """
         thresholds = self._parameters.overlays
         if before is None or matches is None or self._reference is None:
             self._reference = Gradients(gray)
             self._candidates = self._overlay = self._confirmed = np.zeros(block_grid(gray.shape), bool)
             self._steps.clear()
+            self._pairs.clear()
             return self._overlay
-        self._steps.append(cell_steps(before, matches, self._parameters))
+        self._pairs.append(cell_steps(before, matches, self._parameters))
+        if len(self._pairs) < stride:
+            return self._overlay
+        self._steps.append(np.sum(self._pairs, axis=0))
+        self._pairs.clear()
         if len(self._steps) % thresholds.comparison_frames:
             return self._overlay
         steps = np.array(self._steps).reshape(len(self._steps), *before.grid, 2)

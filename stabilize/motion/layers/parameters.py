@@ -24,7 +24,10 @@ class LayerParameters:
 
 @parameter_class
 class OverlayParameters:
-    """The detection of logos, captions and other things that are fixed to the frame (`layers.overlays`)."""
+    """The detection of logos, captions and other things that are fixed to the frame (`layers.overlays`).
+
+    Above 30 fps, a frame here means the whole number of frames that is nearest to 1/30 s.
+    """
 
     comparison_frames: int = 6
     """Smallest number of frames between two comparisons."""
@@ -73,6 +76,9 @@ class DriftParameters:
     """Number of pairs below which nothing is masked."""
     update_pairs: int = 30
     """Number of pairs between two decisions."""
+    rate_factor_max: float = 4.0
+    """Above 30 fps, the window, the time between decisions and the look-ahead keep their duration up to this multiple
+    of that rate. The limit bounds the memory of the waiting frames."""
     measured_fraction_min: float = 0.4
     """Fraction of the window's pairs in which a cell needs a match."""
     fit_scales_px: tuple[float, ...] = (8.0, 2.0, 0.5)

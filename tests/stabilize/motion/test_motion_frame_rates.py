@@ -3,6 +3,7 @@
 from dataclasses import replace
 from fractions import Fraction
 
+import cv2
 import numpy as np
 import pytest
 
@@ -13,6 +14,7 @@ from stabilize.motion.observation import FrameMotion, still_motion
 from stabilize.motion.parameters import PARAMETERS
 from stabilize.motion.stage import push_all
 from stabilize.settings import MotionConfig
+from tests.stabilize.motion import test_motion_overlays as overlays
 from tests.stabilize.motion.test_motion_events import HEIGHT, OTHER, WIDTH, WORLD, seen
 
 PIXEL = 1 / 320
@@ -64,3 +66,34 @@ def test_errors_that_add_up_do_not_move_a_tripod(fps):
     pairs = (replace(pair, motion=replace(pair.motion, error=0.14 * PIXEL)) for pair in pairs_of(x_px, range(fps)))
     frames = push_all(StillFilter((1, 0.5), PIXEL, 1 / fps, PARAMETERS, 12), pairs, is_end=True)
     assert all(frame.motion.model == MotionModel.STILL for frame in frames)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(("fps", "shots"), [(30, 3), (120, 1)])
+def test_six_other_frames_are_a_flash_only_if_they_are_brief(fps, shots):
+    frames = (seen(scene, np.zeros(2)).astype(np.uint8) for scene in [WORLD] * 10 + [OTHER] * 6 + [WORLD] * 10)
+    motion = estimate_motion(enumerate(frames), FrameGeometry(WIDTH, HEIGHT), Fraction(1, fps), MotionConfig())
+    assert len(motion.shots) == shots
+
+
+def lower_layer_error_px(lower_px, upper_px, fps, config):
+    """Film two layers at offsets (n, 2). Return the largest distance of the measured path from the lower layer's."""
+    size = overlays.WIDTH, overlays.HEIGHT
+
+    def film(layer, offset):
+        return cv2.getRectSubPix(layer.astype(np.uint8), size, tuple(np.add(offset, (200, 150))))
+
+    frames = (
+        np.vstack([film(overlays.PANEL, upper)[:110], film(overlays.WORLD, lower)[110:]])
+        for lower, upper in zip(lower_px, upper_px, strict=True)
+    )
+    moved = estimate_motion(enumerate(frames), overlays.GEOMETRY, Fraction(1, fps), config).H_next_prev @ (0, 0.4, 1)
+    path_px = size[0] / 2 * np.cumsum(moved[:, :2] / moved[:, 2:] - (0, 0.4), axis=0)
+    return np.abs(path_px + lower_px[1:] - lower_px[0]).max()
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("fps", [30, 120])
+def test_a_large_overlay_is_found_by_the_same_shake(fps):
+    shake_px = 6 * np.sin(np.arange(fps)[:, None] / fps * (15, 11))
+    assert lower_layer_error_px(shake_px, 0 * shake_px, fps, MotionConfig()) < 1
