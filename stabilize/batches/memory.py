@@ -17,7 +17,7 @@ BASE_BYTES = 100 << 20
 BYTES_PER_PX, BYTES_PER_PX_FILLED = 300, 400
 NETWORK_BYTES = 3 << 29  # of PyTorch and a network for optical flow
 REFINEMENT_BYTES = 200 << 20  # of one window of `--quality high`, at any frame size
-LOOK_AHEAD_BYTES = 15 << 20  # of the frames that the analysis buffers for each 30 fps beyond the first
+LOOK_AHEAD_BYTES = 24 << 20  # of the frames that the analysis buffers for each 30 fps beyond the first
 USABLE_SHARE = 0.8  # of the machine's or the container's memory
 
 

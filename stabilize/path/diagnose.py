@@ -47,23 +47,21 @@ def diagnose(
     thresholds = parameters.diagnosis
     if config.strength == AxisStrength(0.0, 0.0, 0.0):  # no stabilisation is requested
         return ()
-    timeline, visible = motion.timeline, _at_reference_rate(residual, path)
-    poor = _poor_stretches(residual, visible, timeline.interval_s, parameters)
+    timeline = motion.timeline
+    poor = _poor_stretches(residual, timeline.interval_s, parameters)
     at_limit = at_crop_limit(path, values_at(config.max_crop, timeline.time_s))
-    own = _path_acceleration(
-        _without_intended_motion(path, config.strength), residual, rate_factor(timeline.interval_s)
-    )
+    own = _path_acceleration(_without_intended_motion(path, config.strength), residual)
     # Other limits help only where the path itself shakes, rather than what it failed to measure.
     unsteady = [
         part
         for part in poor
-        if own[part].sum() > thresholds.path_acceleration_fraction * np.nansum(visible.jerk_after[part])
+        if own[part].sum() > thresholds.path_acceleration_fraction * np.nansum(residual.jerk_after[part])
     ]
     limited = [part for part in unsteady if at_limit[part].any()]
     is_bound = at_limit.mean() >= AT_LIMIT_FRAMES and config.solver == "l1" and not config.tripod
     follows = motion.subject is not None and (config.steady == "subject" or config.center or config.aspect)
     warnings = [*_unlocked(motion, path, config, parameters)] if config.tripod and not follows else []
-    if disputed := [part for part in poor if _shakes_apart(visible, part, timeline.interval_s, thresholds)]:
+    if disputed := [part for part in poor if _shakes_apart(residual, part, timeline.interval_s, thresholds)]:
         warnings.append(notes.other_layer_shakes(timeline.ranges_s(disputed)))
 
     def advice() -> Iterator[Note]:
@@ -103,25 +101,9 @@ def _acceleration(steps: Complex, span_frames: float) -> Float:
     return acceleration
 
 
-def _at_reference_rate(residual: Residual, path: SolvedPath) -> Residual:
-    """Above 30 fps, raise the jerks to the background's acceleration across 1/30 s.
-
-    The acceleration per frame of the same shake falls with the square of the frame rate.
-    """
-    span_frames = rate_factor(path.timeline.interval_s)
-    if span_frames == 1:
-        return residual
-    before = np.nan_to_num(_acceleration(residual.step_before, span_frames))
-    after = np.nan_to_num(_acceleration(residual.step_after, span_frames)) * path.width_share
-    return replace(
-        residual,
-        jerk_before=np.maximum(residual.jerk_before, before),
-        jerk_after=np.maximum(residual.jerk_after, after),
-    )
-
-
-def _path_acceleration(path: SolvedPath, residual: Residual, span_frames: float = 1.0) -> Float:
+def _path_acceleration(path: SolvedPath, residual: Residual) -> Float:
     """Return the `_acceleration` (n,) of the output's path, or 0 where the residual motion is unknown."""
+    span_frames = rate_factor(path.timeline.interval_s)
     acceleration = np.nan_to_num(_acceleration(_output_steps(path), span_frames)) * path.width_share
     return np.where(np.isnan(residual.jerk_after), 0.0, acceleration)
 
@@ -211,16 +193,11 @@ def _crop_to_lock(path: SolvedPath, pairs: slice, parameters: DiagnosisParameter
     return float(np.ceil(20 * (1 - np.hypot(pose[:, 0], pose[:, 1]).min())) / 20)
 
 
-def _poor_stretches(
-    residual: Residual, visible: Residual, interval_s: float, parameters: PathParameters
-) -> list[slice]:
-    """Return the frame ranges in which most of a visible shake remains or the output has a new jerk.
-
-    `visible` is the result of `_at_reference_rate`.
-    """
+def _poor_stretches(residual: Residual, interval_s: float, parameters: PathParameters) -> list[slice]:
+    """Return the frame ranges in which most of a visible shake remains or the output has a new jerk."""
     thresholds = parameters.diagnosis
     sigma = in_frames(thresholds.window_s, interval_s)
-    before, after = (gaussian_mean(np.nan_to_num(jerk), sigma) for jerk in (visible.jerk_before, visible.jerk_after))
+    before, after = (gaussian_mean(np.nan_to_num(jerk), sigma) for jerk in (residual.jerk_before, residual.jerk_after))
     shaky = after > np.maximum(thresholds.visible_acceleration, thresholds.shaky_fraction * before)
     excess = excess_jerk(residual, interval_s, parameters=parameters.repair)
     for part in jerky_stretches(excess, interval_s, parameters=parameters.repair):

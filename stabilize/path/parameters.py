@@ -34,7 +34,7 @@ class RepairParameters:
     """When the output has a new jerk (a peak of acceleration that the input lacks), and when a repair is accepted."""
 
     excess_jerk_min: float = 1 / 320
-    """Amount per frame squared by which the output's acceleration must exceed the input's."""
+    """Amount by which the output's acceleration must exceed the input's, in the units of `Residual`."""
     masking_radius_s: float = 0.25
     """Time before and after a frame in which a jerk of the input accounts for one of the output."""
     jerk_radius_s: float = 0.2
@@ -46,12 +46,12 @@ class RepairParameters:
 @takes_old_names
 @parameter_class
 class DiagnosisParameters:
-    """When a warning or a suggestion is given. Accelerations are per frame squared."""
+    """When a warning or a suggestion is given. Accelerations are per frame squared; above 30 fps, per (1/30 s)²."""
 
     window_s: float = 0.3
     """Standard deviation of the Gaussian window in which accelerations and speeds are averaged."""
     visible_acceleration: float = 2 / 320
-    """Mean acceleration of the output that viewers see as shake; above 30 fps, per (1/30 s) squared."""
+    """Mean acceleration of the output that viewers see as shake."""
     shaky_fraction: float = 0.6
     """Fraction of the input's acceleration that must also remain for the output to be reported as shaky."""
     path_acceleration_fraction: float = 0.5
@@ -76,7 +76,7 @@ class DiagnosisParameters:
     blurred_sharpness_ratio: float = 0.89
     """Mean gradient of a frame relative to its sharp neighbours, below which `--deblur` would change it."""
     sharp_reach_frames: int = 4
-    """Number of frames on each side in which those neighbours are looked for."""
+    """Number of frames on each side in which those neighbours are looked for: as many as `--deblur` uses."""
     blurred_frames: float = 0.2
     """Fraction of blurred frames from which the sharpness is seen to flicker."""
     object_span: float = 0.5

@@ -15,6 +15,7 @@ from numpy.typing import NDArray
 
 from stabilize.core import Motion
 from stabilize.errors import SolveError
+from stabilize.geometry.frame_rate import rate_factor
 from stabilize.geometry.rotation import CameraRotation
 from stabilize.notes.path import source_left_out
 from stabilize.path.measure import SolvedPath
@@ -76,9 +77,9 @@ def repaired_path(
     totals_px = excess.sum() * motion.geometry.half_long_px, left.sum() * motion.geometry.half_long_px
     repairs_none = all(left[part].sum() > parameters.repair.remaining_jerk_max * excess[part].sum() for part in parts)
     if left.sum() >= excess.sum() or repairs_none:
-        logger.info("repair rejected: the total excess jerk would go from %.1f to %.1f px/frame^2", *totals_px)
+        logger.info("repair rejected: the total excess jerk would go from %.1f to %.1f px", *totals_px)
         return path, sources
-    logger.info("repair accepted: the total excess jerk falls from %.1f to %.1f px/frame^2", *totals_px)
+    logger.info("repair accepted: the total excess jerk falls from %.1f to %.1f px", *totals_px)
     return trial, replace(plain, notes=(source_left_out(list(names), timeline.ranges_s(parts)),))
 
 
@@ -91,6 +92,7 @@ def _suspects(sources: Sources, frames: slice, jerk: float) -> list[str]:
     """Return the names of the sources that can have caused a jerk in some frames."""
     subject, rotation = sources.motion.subject, sources.rotation
     mesh = np.linalg.norm(sources.motion.mesh[frames.start : frames.stop - 1].astype(np.float64), axis=-1)
+    mesh *= rate_factor(sources.motion.timeline.interval_s)  # over the time across which a jerk is measured
     used = {
         "the subject's motion": subject is not None and subject.share[frames].any(),
         "the gyro log": rotation is not None and rotation.weight[frames].any(),

@@ -11,6 +11,7 @@ from dataclasses import dataclass
 import numpy as np
 
 from stabilize.core import Float, Motion, PairStatus, StablePath
+from stabilize.geometry.frame_rate import rate_factor
 from stabilize.geometry.grid import node_positions, sample
 from stabilize.geometry.similarity import Complex, nearest_similarity
 from stabilize.geometry.smoothing import in_frames, running_maximum, true_runs
@@ -30,7 +31,8 @@ class Residual:
     """The motion in n frames of the input and of the output. NaN wherever nothing was measured."""
 
     jerk_before: Float
-    """(n,) median length of the second difference of the points that the output shows, in the input; units."""
+    """(n,) median length of the second difference of the points that the output shows, in the input; units.
+    Above 30 fps, it is the larger of the differences across one frame and across 1/30 s."""
     jerk_after: Float
     """(n,) the same in the output, in units of the input: the crop's enlargement does not count."""
     step_before: Complex
@@ -44,10 +46,13 @@ def residual_motion(motion: Motion, path: StablePath) -> Residual:
     frames = len(motion.timeline)
     jerks, steps = np.full((2, frames), np.nan), np.full((2, frames - 1, 2), np.nan, complex)
     spooled = (motion.mesh,) if motion.match_residual is None else (motion.mesh, motion.match_residual)
+    span_frames = rate_factor(motion.timeline.interval_s)
+    lag = round(span_frames)  # a jerk needs this many pairs on each side
     for chunk in spool.chunks(frames - 1, *spooled):
-        pairs = slice(max(chunk.start - 1, 0), chunk.stop)  # a jerk needs the pair before, too
+        pairs = slice(max(chunk.start - lag, 0), min(chunk.stop + lag - 1, frames - 1))
         output, source = _probes(path, slice(pairs.start, pairs.stop + 1))
-        jerks[:, pairs.start + 1 : pairs.stop] = _jerks(motion, pairs, source)
+        between = slice(pairs.start + 1, pairs.stop)
+        jerks[:, between] = np.fmax(jerks[:, between], _jerks(motion, pairs, source, span_frames))
         steps[:, pairs] = _steps(motion, pairs, output, source)
     steps[:, (motion.status != PairStatus.OK) | (motion.coverage < COVERAGE_MIN)] = np.nan
     return Residual(*jerks, *steps)
@@ -96,13 +101,34 @@ def _probes(path: StablePath, frames: slice) -> tuple[Float, Float]:
     return output, geometry.to_unit(source_px)
 
 
-def _jerks(motion: Motion, pairs: slice, source: Float) -> Float:
+def _jerks(motion: Motion, pairs: slice, source: Float, span_frames: float) -> Float:
     """Return the jerks (2, m-1) of the input and the output, at the frames between m pairs."""
     arrived = _tracked(motion, pairs, source[:-1])
     departed = source[1:-1] - _tracked(motion, slice(pairs.start, pairs.stop - 1), source[1:-1])
     before = arrived[1:] - source[1:-1] + departed
     after = np.diff(arrived - source[1:], axis=0)
-    lengths = np.linalg.norm([before, after], axis=-1)
+    accelerations = np.array([before, after])
+    jerks = _median_lengths(accelerations)
+    if span_frames == 1:
+        return jerks
+    return np.asarray(np.fmax(jerks, _median_lengths(_across_span(accelerations, span_frames))))
+
+
+def _across_span(accelerations: Float, span_frames: float) -> Float:
+    """Convert second differences (2, m, k, 2) of adjacent frames to those across a span; NaN near the ends.
+
+    The acceleration per frame of the same shake falls with the square of the frame rate. Scaling it back would amplify
+    its noise, whereas the sum under a triangular window is exactly the difference across the longer span.
+    """
+    lag, count = round(span_frames), accelerations.shape[1]
+    padded = np.pad(accelerations, ((0, 0), (lag - 1, lag - 1), (0, 0), (0, 0)), constant_values=np.nan)
+    triangle = np.convolve(np.ones(lag), np.ones(lag)) * (span_frames / lag) ** 2
+    return np.asarray(sum(weight * padded[:, start : start + count] for start, weight in enumerate(triangle)))
+
+
+def _median_lengths(accelerations: Float) -> Float:
+    """Return the median lengths (2, m) of accelerations (2, m, k, 2), over the probes at which both are known."""
+    lengths = np.linalg.norm(accelerations, axis=-1)
     lengths[:, np.isnan(lengths).any(axis=0)] = np.nan
     count = np.isfinite(lengths).sum(axis=-1, keepdims=True)
     median = np.take_along_axis(np.sort(lengths, axis=-1), count // 2 % lengths.shape[-1], axis=-1)

@@ -12,6 +12,7 @@ from stabilize.geometry.rotation import BANDS, CameraRotation
 from stabilize.path.residual import residual_motion
 from stabilize.pipeline import solve, solve_with
 from stabilize.pipeline.solving import solved_path
+from stabilize.runtime import spool
 from stabilize.storage.motion_file import load_motion, save_motion
 
 FRAMES, FAULT, PX = 90, 45, 1 / 320
@@ -154,3 +155,22 @@ def test_the_residuals_of_the_matches_are_saved(tmp_path):
     residual[3], residual[4] = np.nan, 0.25
     save_motion(motion_of(match_residual=residual), tmp_path / "motion.npz")
     assert np.array_equal(load_motion(tmp_path / "motion.npz")[0].match_residual, residual, equal_nan=True)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("fps", [30, 50, 120])
+def test_a_smooth_error_of_the_mesh_is_repaired_at_any_frame_rate(fps):
+    motion = motion_of(0 * SHIFT, timeline=Timeline(np.arange(FRAMES), Fraction(1, fps)))
+    error = 5 * PX * np.exp(-(((np.arange(FRAMES) - FAULT) / fps / 0.06) ** 2))
+    motion.mesh[..., 0] = np.diff(error)[:, None, None]
+    assert [note.kind for note in solve_with(motion, None, Config()).evidence.notes] == ["source_left_out"]
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("fps", [30, 50, 120])
+def test_the_same_shake_has_the_same_jerk_at_any_frame_rate(fps, monkeypatch):
+    position = 4 * PX * np.exp(15j * np.arange(FRAMES) / fps)  # a circle, with 1 px per (1/30 s) squared
+    motion = motion_of(np.diff(position)[:, None].view(float), timeline=Timeline(np.arange(FRAMES), Fraction(1, fps)))
+    path = solve(motion)
+    monkeypatch.setattr(spool, "CHUNK_FRAMES", 20)
+    assert residual_motion(motion, path).jerk_before[4:-4] == pytest.approx(PX, rel=0.05)
