@@ -154,7 +154,7 @@ def _judge(
     case: Case, clip: Footage, clean_tracks: Sequence[Float], clean_acceleration: Float, parameters: MotionParameters
 ) -> Result:
     solution, tracks = _solve(clip, case.fps, parameters), list(warped_tracks(clean_tracks, clip))
-    frame, hidden, absent = (values[:: clip.factor] for values in (clip.frame, clip.hidden, clip.absent))
+    frame, hidden, absent = clip.frame[:: clip.factor], clip.hidden[:: clip.factor], clip.absent[:: clip.factor]
     before, (after, zoom) = jerks(tracks), output_jerks(tracks, solution.path, frame)
     visible, present = (np.convolve(flags, np.ones(3), "same") == 0 for flags in (hidden, absent))
     input_px, output_px, clean_px = np.nanmean(np.array([before, after * zoom, clean_acceleration])[:, visible], axis=1)
