@@ -1,7 +1,7 @@
 """Model-predictive control of one axis of the output: the smoothest path that is likely to stay within its room.
 
-The cost is the output's squared acceleration and speed, its squared distance from a resting place, and its squared
-distance beyond the room. The first three make a damped low-pass filter of the known motion, whose gain is at most 1.
+The cost sums the squares of the output's acceleration, its departure from the intended velocity, its distance from a
+resting place, and its distance beyond the room. The first three make a damped low-pass filter of the known motion.
 Only the last term sees the forecast, and it is zero while the crop is free, so a wrong forecast cannot amplify a sway.
 It sets in over a band that is as wide as the forecast is uncertain, so the output meets the limit softly.
 """
@@ -43,6 +43,8 @@ class AxisProblem:
     """Of the distance from `rest`."""
     limit_weight: float
     """Of the distance beyond `low` or `high`."""
+    intended_velocity: float = 0.0
+    """The velocity that `speed_weight` does not penalise."""
 
 
 def plan_axis(problem: AxisProblem) -> Float:
@@ -80,4 +82,6 @@ def _linear_part(problem: AxisProblem) -> tuple[Float, Float]:
     band[2, :-2] = (of_acceleration * rate * earlier)[2:]
     right = problem.rest_weight * problem.rest
     right[0] += of_acceleration[0] * rate[0] * problem.velocity
+    pull = problem.speed_weight * rate * problem.intended_velocity
+    right += pull - np.append(pull[1:], 0)
     return band, right

@@ -8,10 +8,12 @@ method needs few samples and always gives a stable model, so a forecast cannot d
 from __future__ import annotations
 
 from dataclasses import dataclass
+from math import ceil
 
 import numpy as np
 
 from stabilize.core import Float
+from stabilize.geometry.smoothing import in_frames
 from stabilize.path.online.parameters import ForecastParameters
 from stabilize_aliases.added_parameters import released_without_parameters
 
@@ -31,13 +33,28 @@ class Forecast:
 
 @released_without_parameters(ForecastParameters)
 def in_samples(seconds: float, interval_s: float, *, parameters: ForecastParameters) -> int:
-    """Return a length of the forecast's parameters in frames; at least 2."""
-    return max(round(seconds * min(1 / interval_s, parameters.rate_max_hz)), 2)
+    """Return a length of the forecast's parameters in frames; at least those of 2 samples."""
+    return max(round(in_frames(seconds, interval_s)), 2 * _frames_per_sample(interval_s, parameters))
+
+
+def _frames_per_sample(interval_s: float, parameters: ForecastParameters) -> int:
+    return max(ceil(in_frames(1 / parameters.rate_max_hz, interval_s)), 1)
 
 
 @released_without_parameters(ForecastParameters)
 def forecast_motion(velocity: Float, interval_s: float, *, parameters: ForecastParameters) -> Forecast:
     """Continue velocities (k, n), per frame, over the horizon. Without any, the camera is expected to rest."""
+    stride, (axes, count) = _frames_per_sample(interval_s, parameters), velocity.shape
+    if stride == 1:
+        return _forecast_samples(velocity, interval_s, parameters)
+    samples = velocity[:, count % stride :].reshape(axes, count // stride, stride).sum(axis=2)
+    coarse = _forecast_samples(samples, max(stride * interval_s, 1 / parameters.rate_max_hz), parameters)
+    error_growth = np.diff(coarse.error, prepend=0).repeat(stride, axis=1) / stride
+    return Forecast(coarse.velocity.repeat(stride, axis=1) / stride, error_growth.cumsum(axis=1))
+
+
+def _forecast_samples(velocity: Float, interval_s: float, parameters: ForecastParameters) -> Forecast:
+    """Continue velocities (k, n) at the model's own sample rate."""
     memory = in_samples(parameters.memory_s, interval_s, parameters=parameters)
     frames = in_samples(parameters.horizon_s, interval_s, parameters=parameters)
     past = velocity[:, -memory:]

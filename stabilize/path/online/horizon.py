@@ -13,9 +13,11 @@ import numpy as np
 from stabilize.core import CameraPath, Float, Float16, FrameGeometry, Timeline
 from stabilize.errors import UsageError
 from stabilize.geometry.crop import IDENTITY, relax_edge_wobble
+from stabilize.geometry.frame_selection import select_frames
 from stabilize.geometry.smoothing import in_frames
 from stabilize.geometry.warp import window_margin
 from stabilize.path.online.budget import split_look_ahead
+from stabilize.path.online.duplicates import frozen_frames
 from stabilize.path.online.planner import Planner
 from stabilize.path.online.window import Window
 from stabilize.path.online.zoom import approached_limit
@@ -29,7 +31,7 @@ from stabilize_system.messages import Message, Option
 
 logger = logging.getLogger(__name__)
 
-PAST_FRAMES = (2, 60)  # bounds on the number of frames in `OnlineParameters.past_s`
+PAST_FRAMES = (2, 180)  # bounds on the number of frames in `OnlineParameters.past_s`
 FRAMES_PER_WINDOW = 8  # of look-ahead for each further frame that is decided from one window; preparing it is slow
 WindowCamera = Callable[[slice, int], CameraPath]
 """camera_of(frames, pending) returns the camera path of some frames of one shot, computed from their motion alone.
@@ -88,6 +90,8 @@ class RecedingHorizon:
         """Index of the oldest frame that is still needed."""
         self._frames: deque[tuple[int, bool]] = deque()  # from that one on: pts, and whether a shot starts there
         self._shown: deque[Float] = deque()  # poses of the first of these
+        self._frozen = np.zeros(0, bool)  # which frames are left out of the window, and repeat the last warp
+        self._last: SteadyFrame | None = None
         self._planner = Planner(parameters=self._parameters)
         self._window: Window | None = None
         self._window_uses = 0  # frames that are still to be decided from it
@@ -104,9 +108,14 @@ class RecedingHorizon:
             self._window, self._window_uses = self._next_window()
         self._window_uses -= 1
         position = len(self._shown)
-        pose, wobble = self._planner.decide(self._window, np.array(self._shown).reshape(-1, 4))
-        self._shown.append(pose)
-        return SteadyFrame(pose, wobble, self._window.camera.step[position - 1] if position else IDENTITY)
+        if self._last is not None and self._frozen[position]:
+            self._last = replace(self._last, step=IDENTITY)
+        else:
+            shown = np.array(self._shown).reshape(-1, 4)[~self._frozen[:position]]
+            step = self._window.camera.step[len(shown) - 1] if position else IDENTITY
+            self._last = SteadyFrame(*self._planner.decide(self._window, shown), step)
+        self._shown.append(self._last.pose)
+        return self._last
 
     def _next_window(self) -> tuple[Window, int]:
         """Return the window of the next frame, and how many frames are decided from it."""
@@ -120,6 +129,12 @@ class RecedingHorizon:
         if config is not self._config:  # it has keyframes
             max_crop = approached_limit(self._config.max_crop, time_s, parameters=self._parameters.online.zoom)
             config, uses = replace(config, max_crop=max_crop), 1
+        frozen = frozen_frames(camera, config, self._parameters.online.freeze)
+        frozen[1:position] = self._frozen[1:position]
+        self._frozen = frozen
+        if frozen.any():
+            distinct, timeline = np.flatnonzero(~frozen), camera.timeline
+            camera = select_frames(camera, distinct, Timeline(timeline.pts[distinct], timeline.time_base))
         return Window.of(camera, config, parameters=self._parameters), min(uses, stop - position)
 
     def _forget(self) -> None:
@@ -135,6 +150,7 @@ class RecedingHorizon:
         for _ in range(past):
             self._frames.popleft()
             self._shown.popleft()
+        self._frozen = self._frozen[past:]
         self.first += past
 
 

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from dataclasses import field
 
+from stabilize.geometry.parameters import PX
 from stabilize.runtime.parameter_class import parameter_class
 
 
@@ -19,8 +20,8 @@ class ForecastParameters:
     """Samples per lag that count as evidence for no correlation, so that a short past gives a simple model."""
     horizon_s: float = 1.5
     """How far the forecast reaches beyond the last known frame."""
-    rate_max_hz: float = 120.0
-    """Above this frame rate, the three lengths are shorter, which bounds the time per frame."""
+    rate_max_hz: float = 32.0
+    """Above this frame rate, a sample is the mean of several frames, so that the model is alike at all rates."""
 
 
 @parameter_class
@@ -30,12 +31,12 @@ class ControlParameters:
     Each weight is given as a time. Shift and roll have the same ones.
     """
 
-    hold_s: float = 0.025
+    hold_s: float = 0.02
     """A speed costs as much as the acceleration that reaches it in this time. This term damps the response."""
-    hold_growth: float = 0.06
+    hold_growth: float = 0.07
     """Fraction of the known time ahead that is added to it: an output that knows more can ease its moves."""
     return_s: float = 3.2
-    """A distance of the crop from the centre costs as much as the speed that covers it in this many smoothing times."""
+    """In a move, the crop's offset costs as much as the speed that covers it in this many smoothing times."""
     tripod_return_s: float = 300.0
     """The same for a tripod, in seconds."""
     tripod_carry: float = 2.0
@@ -44,11 +45,11 @@ class ControlParameters:
     """`hold_s` and `return_s`, in seconds, of a crop that follows a subject: it must ease into its moves."""
     limit_s: float = 0.032
     """A distance beyond the room costs as much as that distance over the square of this time, as an acceleration."""
-    softness: float = 0.07
+    softness: float = 0.05
     """Half the width of the band around the limit in which its weight sets in, as a fraction of the room."""
     softness_errors: float = 0.9
     """Standard errors of the forecast by which that band widens."""
-    softness_max: float = 0.4
+    softness_max: float = 0.3
     """Largest half width. The rest of the room stays free, or an uncertain forecast would shake a hold after a pan."""
     tripod_softness_max: float = 0.1
     """The same for a tripod, which moves only when it must."""
@@ -62,6 +63,44 @@ class ControlParameters:
     """The same while the horizon is levelled."""
     revision_s: float = 0.3
     """Time constant with which a revised estimate of a subject's motion takes effect."""
+    carry: float = 0.4
+    """As `tripod_carry`, without a tripod. It eases the output into a hold, and away from the edge of the room."""
+    carry_s: float = 0.5
+    """Time constant with which the output's speed is averaged for `carry` and for the zoom."""
+    catch_up_s: float = 1.5
+    """The adopted velocity takes at least this long to reach the camera, so the output never overshoots a pan."""
+
+
+@parameter_class
+class IntentParameters:
+    """How shake, holds and moves are told apart. Chosen in closed loop on real clips and generated moves."""
+
+    window_s: float = 4.0
+    """Length of the latest known motion that is examined."""
+    averaging_s: float = 0.1
+    """Time over which the velocity is averaged before its oscillation is measured, to suppress tracking noise."""
+    oscillation_s: float = 0.2
+    """The speed of the shake is at most what the oscillating part of the acceleration reaches in this time."""
+    opening_gain: float = 4.0
+    """Until the window is full, it may also be this multiple of the velocity's median deviation in the opening."""
+    knock_acceleration: float = 2.5
+    """Acceleration, in units per second squared, that is taken for a knock even without any oscillation."""
+    noise_speed: float = 0.001
+    """Tracking noise that is subtracted from the speed of the shake, in units per second."""
+    noise_units: float = 0.0001
+    """Tracking noise of a position."""
+    straightness: tuple[float, float] = (2.1, 8.5)
+    """Distance travelled over the RMS distance from an even motion: the most of a hold, and the least of a move."""
+    half_adopted_straightness: float = 12.0
+    """Straightness at which the output adopts half of the camera's velocity without waiting for an offset."""
+    stop_s: float = 0.7
+    """The intended speed is at most the mean speed over this time, plus a tolerance."""
+    stop_tolerance: float = 0.025
+    """That tolerance, in units per second."""
+    moving_speed: float = 0.005
+    """Intended speed, in units per second, from which the camera fully counts as moving."""
+    radius: float = 0.26
+    """Distance from the centre, in units, at which roll and zoom count towards that speed."""
 
 
 @parameter_class
@@ -69,21 +108,45 @@ class ZoomParameters:
     """The dynamic zoom. A crop is a fraction of the width."""
 
     travel_s: float = 0.33
-    """The crop leaves room for the distance that the camera covers in this time, at the RMS speed of its sway."""
+    """The crop leaves room for the distance that the camera covers in this time, at the RMS speed of its shake."""
     speed_s: float = 3.0
     """Length of the past over which that speed is measured."""
     first_s: float = 0.25
     """If only this much of a shot is known at its start, the first crop is twice what those frames need."""
-    least: float = 0.3
-    """Fraction of the crop limit that even a still camera keeps, because the zoom is too slow for a sudden shake."""
+    least: float = 0.35
+    """Fraction of the crop limit up to which `headroom` applies."""
     hold_s: float = 15.0
     """Time for which a crop is kept after it was last needed."""
     speed: float = 0.028
     """Largest change of the crop per second."""
-    release_speed: float = 0.004
-    """The same for giving up a crop that is no longer needed."""
+    release_speed: float = 0.03
+    """Crop that is given up, once it is no longer needed, for each unit that the output travels."""
     ease_s: float = 0.25
     """Time constant with which that speed changes."""
+    headroom: float = 9.0
+    """Light shake gets this multiple of the crop that it needs, because the zoom is too slow for a sudden rise."""
+    resting_shortfall: float = 2.0
+    """While the output rests, the crop grows only if the need is this multiple of it."""
+    hiding_speed: float = 0.08
+    """Speed of the output, in units per second, that hides a zoom: the crop then grows with any need."""
+    usable: float = 4.0
+    """The output uses the room of at most this multiple of the needed crop, so a steady move keeps its timing."""
+    opening_s: float = 0.8
+    """Start of a shot in which shake cannot be told from a move. The limit of `usable` fades in during it."""
+
+
+@parameter_class
+class FreezeParameters:
+    """Which duplicate frames keep the warp of their original. The ratios are those of the analysis and of fusion."""
+
+    duplicate_ratio: float = 0.1
+    """Largest displacement of a duplicate, as a fraction of that of the frames before it."""
+    duplicate_max: float = 0.2 * PX
+    """The same in units."""
+    followed_speed_ratio: float = 0.5
+    """A subject is followed if its speed in the frame is below this fraction of its speed against the background."""
+    subject_jump_min: float = 1.0 * PX
+    """The smallest jump of a followed subject for which a duplicate is frozen, in units."""
 
 
 @parameter_class
@@ -100,3 +163,7 @@ class OnlineParameters:
     """Duration of the frames that are kept after output, because the wobble and a subject's weight depend on them."""
     wobble_reserve_max: float = 0.3
     """Largest fraction of the crop's freedom of movement that is reserved for the wobble correction."""
+    intent: IntentParameters = field(default_factory=IntentParameters)
+    """Tells shake, holds and moves apart."""
+    freeze: FreezeParameters = field(default_factory=FreezeParameters)
+    """Finds the duplicate frames that are not shifted along the path."""

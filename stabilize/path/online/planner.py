@@ -1,4 +1,4 @@
-"""Decide the crop of one shot frame by frame: forecast the motion, choose the zoom, and control roll and shift.
+"""Decide the crop of one shot frame by frame: estimate the intent, choose the zoom, and control roll and shift.
 
 The roll is planned first, within a part of the room. The shift gets the room that this roll leaves. Only the first
 frame of each plan is used.
@@ -17,6 +17,7 @@ from stabilize.geometry.subject import displacement_at
 from stabilize.path.crop_solver.inputs import apply_strength, stored_strength
 from stabilize.path.online.controller import AxisProblem, plan_axis
 from stabilize.path.online.forecast import forecast_motion, in_samples
+from stabilize.path.online.intent import Intent, estimate_intent
 from stabilize.path.online.room import fitting_wobble, roll_room, shift_room, without_reserve
 from stabilize.path.online.targets import (
     AxisTarget,
@@ -26,8 +27,8 @@ from stabilize.path.online.targets import (
     shift_target,
     tilt_limit,
 )
-from stabilize.path.online.window import ROLL, Prediction, Window
-from stabilize.path.online.zoom import Zoom, first_crop, needed_crop, recent_sway
+from stabilize.path.online.window import ROLL, SCALE, Prediction, Window
+from stabilize.path.online.zoom import Zoom, first_crop, needed_crop
 from stabilize.path.parameters import DEFAULT_PARAMETERS, PathParameters
 from stabilize.path.prepare.framing import Framing, within_reach
 
@@ -43,7 +44,8 @@ class Planner:
         self._offset = np.zeros(3)  # of the crop from the centre
         self._zoom: Zoom | None = None
         self._velocity = np.zeros(3)  # of the output, per second
-        self._past = np.zeros((3, 0))  # velocities of the camera, per second
+        self._mean_velocity = np.zeros(3)  # its recent average
+        self._past = np.zeros((4, 0))  # velocities of the camera, per second
         self._followed = 0j  # what following a subject added to the last shift
         self._corridor: Float | None = None  # (3, 2) its last middle and slack, and how far it was moved to the crop
         self._age = 0  # frames decided
@@ -58,7 +60,8 @@ class Planner:
             self._past = _moves(window.followed[pairs], window, shown[-1, 2:]) / time_s
             before, after = to_complex(shown[-2:])
             shift, roll = after[1] - before[1], np.angle(after[0] / before[0])
-            self._velocity = self._past[:, -1] - np.array([shift.real, shift.imag, roll]) / time_s[-1]
+            self._velocity = self._past[:SCALE, -1] - np.array([shift.real, shift.imag, roll]) / time_s[-1]
+            self._mean_velocity = self._velocity.copy()
             self._followed = complex(*(window.followed - window.camera.step)[pairs][-1, 2:])
 
     def decide(self, window: Window, shown: Float) -> tuple[Float, Float16]:
@@ -72,23 +75,27 @@ class Planner:
         prediction, velocity = self._predict(window, position)
         framing = window.framing and self._reachable(continued_framing(window.framing, prediction), window, shown)
         level = known_level(camera, position, config)
-        scale = 1 - self._crop(window, prediction, velocity, level)
+        intent = estimate_intent(velocity, prediction.interval_s, parameters=self._online)
+        scale = 1 - self._crop(window, prediction, velocity[:SCALE], intent.shake, level)
+        if self._zoom and intent.is_knocked:
+            self._zoom.use_all_room()
+        usable = self._zoom.usable_fraction if self._zoom and framing is None else 1.0
 
         upright = shift_room(frame, output, scale, np.zeros(len(scale)))
         room = roll_room(upright, output, scale) * (control.roll_room if level is None else control.level_room)
-        roll = self._control(
-            ROLL, prediction, roll_target(prediction, level, config, parameters=control), room, room[0]
-        )
+        target = roll_target(prediction, level, config, parameters=control)
+        roll = self._control(ROLL, prediction, target, intent, room=usable * room, limit=room[0])
         room = shift_room(frame, output, scale, roll)
         for axis, usual in enumerate(without_reserve(room, window.reach, parameters=self._online).T):
             target = shift_target(prediction, framing, axis, config, parameters=control)
-            self._control(axis, prediction, target, usual, room[0, axis])
+            self._control(axis, prediction, target, intent, room=usable * usual, limit=room[0, axis])
+        self._mean_velocity += (self._velocity - self._mean_velocity) * min(prediction.interval_s / control.carry_s, 1)
         self._age += 1
         pose = np.array([scale[0] * np.cos(roll[0]), scale[0] * np.sin(roll[0]), *self._offset[:ROLL]])
         return pose, fitting_wobble(camera.wobble[position], pose, camera.geometry, output)
 
     def _predict(self, window: Window, position: int) -> tuple[Prediction, Float]:
-        """Return the prediction from a frame on, and all known velocities (3, m) of the camera, per second."""
+        """Return the prediction from a frame on, and all known velocities (4, m) of the camera, per second."""
         interval_s, is_first = window.camera.timeline.interval_s, position == 0
         moves = _moves(self._steps(window, position), window, self._offset[:ROLL])
         intervals = window.intervals[max(position - 1, 0) :]
@@ -96,9 +103,10 @@ class Planner:
         if not is_first:
             memory = in_samples(self._online.forecast.memory_s, interval_s, parameters=self._online.forecast)
             self._past = velocity[:, : self._past.shape[1] + 1][:, -memory:]
-        forecast = forecast_motion(velocity * interval_s, interval_s, parameters=self._online.forecast)
+        forecast = forecast_motion(velocity[:SCALE] * interval_s, interval_s, parameters=self._online.forecast)
         known = len(intervals) + is_first
-        moves = np.hstack([np.zeros((3, int(is_first))), moves, self._online.control.forecast_gain * forecast.velocity])
+        expected = self._online.control.forecast_gain * forecast.velocity
+        moves = np.hstack([np.zeros((3, int(is_first))), moves[:SCALE], expected])
         intervals = np.concatenate([np.ones(int(is_first)), intervals, np.ones(forecast.error.shape[1])])
         offset = self._offset[:, None] + np.cumsum(moves, axis=1)
         error = np.hstack([np.zeros((3, known)), forecast.error])
@@ -137,29 +145,36 @@ class Planner:
         self._corridor = np.array([middle, slack, moved[position]])
         return replace(framing, middle=framing.middle + moved)
 
-    def _crop(self, window: Window, prediction: Prediction, velocity: Float, level: Float | None) -> Float:
-        """Return the crop (n,) of the next frames, for the camera's velocities (3, m) per second."""
+    def _crop(
+        self, window: Window, prediction: Prediction, velocity: Float, shake: Float, level: Float | None
+    ) -> Float:
+        """Return the crop (n,) of the next frames, for the camera's velocities (3, m) and `Intent.shake` (3,)."""
         zoom = self._online.zoom
         config, interval_s = window.config, prediction.interval_s
         assert not isinstance(config.max_crop, tuple)
         if config.zoom == "static":
             return np.full(len(prediction.intervals), config.max_crop)
         framed = 1.0 if window.framing is None else 1 - float(window.framing.scale[-prediction.known])
-        least = config.max_crop * (1 if config.tripod or config.center else zoom.least)
         tilt = (
             0.0 if level is None else max(np.abs(level).max() - tilt_limit(config), 0) / self._online.control.level_room
         )
         reserved = window.reach + tilt * window.output[::-1]
         spans = half_span(window.camera.geometry), window.output
+        needed = needed_crop(shake[:, None], reserved, *spans, parameters=zoom)
+        least = min(zoom.headroom * needed, zoom.least * config.max_crop)
+        needed = config.max_crop if config.tripod or config.center else max(needed, least)
         if self._zoom is None:
-            needed = needed_crop(velocity, reserved, *spans, parameters=zoom)
-            first = first_crop(needed, (prediction.known - 1) * interval_s, parameters=zoom)
-            self._zoom = Zoom(min(max(first, least), framed, config.max_crop), parameters=self._online.zoom)
-        sway = recent_sway(velocity, interval_s, parameters=zoom)
-        needed = max(needed_crop(sway, reserved, *spans, parameters=zoom), least)
-        return self._zoom.advance(needed, framed, config.max_crop, prediction.intervals * interval_s)
+            # What looks like a pan in the first frames of a shaky shot may be a part of its sway.
+            shake_max = zoom.headroom * shake[:, None] if velocity.shape[1] > 1 else np.inf
+            first = needed_crop(np.minimum(np.abs(velocity), shake_max), reserved, *spans, parameters=zoom)
+            first = first_crop(first, (prediction.known - 1) * interval_s, parameters=zoom)
+            self._zoom = Zoom(min(max(first, needed), framed, config.max_crop), parameters=zoom)
+        output_speed = float(np.hypot(*self._mean_velocity[:ROLL]))
+        return self._zoom.advance(needed, framed, config.max_crop, prediction.intervals * interval_s, output_speed)
 
-    def _control(self, axis: int, prediction: Prediction, target: AxisTarget, room: Float, limit: float) -> Float:
+    def _control(
+        self, axis: int, prediction: Prediction, target: AxisTarget, intent: Intent, *, room: Float, limit: float
+    ) -> Float:
         """Move the crop along one axis, and return its planned offsets (n,).
 
         They should be within the `room` (n,). The first one is within the `limit`.
@@ -170,13 +185,20 @@ class Planner:
         low, high = ((target.middle + side * slack).clip(-room, room) for side in (-1, 1))
         age = self._age + frames
         speed_weight = (target.hold_s / interval_s + control.hold_growth * (prediction.known - 1)) ** -2
-        return_rate = 1 / target.return_s + target.carry * abs(self._velocity[axis]) / (limit + SOFTNESS_MIN)
+        moving, intended, carried = 1.0, 0.0, target.carry * self._velocity[axis]
+        if target.follows_intent:
+            moving = intent.moving if self._age else 1.0  # the first crop has no other reason to be near the centre
+            catching_up = offset[prediction.known - 1] / control.catch_up_s
+            intended = min(max(intent.velocity[axis], min(catching_up, 0)), max(catching_up, 0)) * interval_s
+            carried = control.carry * self._mean_velocity[axis]
+        return_rate = moving / target.return_s + abs(carried) / (limit + SOFTNESS_MIN)
         return_rate = min(return_rate, 1 / control.follow_s[0], 1 / interval_s)  # a faster return would oscillate
         softness = control.softness * (high - low) / 2 + control.softness_errors * prediction.error[axis]
+        camera = prediction.extended(offset) + intended * np.maximum(frames + 1 - prediction.known, 0)
         problem = AxisProblem(
             velocity=self._velocity[axis] * interval_s,
             intervals=prediction.intervals,
-            rest=prediction.extended(offset) - target.rest.clip(-room, room),
+            rest=camera - target.rest.clip(-room, room),
             low=offset - high,
             high=offset - low,
             softness=np.minimum(softness, target.softness_max * room) + SOFTNESS_MIN,
@@ -184,6 +206,7 @@ class Planner:
             speed_weight=np.where(age > 0, speed_weight, 0.0),
             rest_weight=max(speed_weight * (interval_s * return_rate) ** 2, REST_WEIGHT_MIN),
             limit_weight=(interval_s / control.limit_s) ** 4,
+            intended_velocity=intended,
         )
         planned = (offset - plan_axis(problem)).clip(-np.append(limit, room[1:]), np.append(limit, room[1:]))
         self._offset[axis] = planned[0]
@@ -192,7 +215,8 @@ class Planner:
 
 
 def _moves(step: Float, window: Window, centre: Float) -> Float:
-    """Return the motion (3, m) that the strengths ask to stabilise, of steps (m, 4) at the crop's `centre` (2,)."""
+    """Return the motion (4, m) that the strengths ask to stabilise, of steps (m, 4) at the crop's `centre` (2,)."""
     step = apply_strength(step, stored_strength(window.config.strength, window.camera.geometry), np.zeros(len(step)))
     shift = displacement_at(step, centre[None])
-    return np.array([shift.real, shift.imag, np.arctan2(step[:, 1], step[:, 0])])
+    log_factor = np.log(to_complex(step)[:, 0])
+    return np.array([shift.real, shift.imag, log_factor.imag, log_factor.real])

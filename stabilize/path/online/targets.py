@@ -34,10 +34,12 @@ class AxisTarget:
     """Fraction of the room."""
     carry: float = 0.0
     """As `ControlParameters.tripod_carry`."""
+    follows_intent: bool = False
+    """Whether the output rests in a hold, wherever the crop is, and adopts the velocity of an intended move."""
 
 
 def _free_target(prediction: Prediction, config: PathConfig, parameters: ControlParameters) -> AxisTarget:
-    """Return the target of a crop that may be anywhere in its room, and slowly returns to the centre."""
+    """Return the target of a crop that may be anywhere in its room, and returns to the centre during moves."""
     assert not isinstance(config.smoothness_s, tuple)
     centre, anywhere = np.zeros(len(prediction.intervals)), np.full(len(prediction.intervals), np.inf)
     if config.tripod:
@@ -45,9 +47,9 @@ def _free_target(prediction: Prediction, config: PathConfig, parameters: Control
             centre, centre, anywhere, parameters.tripod_return_s, parameters.hold_s, parameters.softness_max
         )
         return replace(held, softness_max=parameters.tripod_softness_max, carry=parameters.tripod_carry)
-    return AxisTarget(
-        centre, centre, anywhere, parameters.return_s * config.smoothness_s, parameters.hold_s, parameters.softness_max
-    )
+    return_s = parameters.return_s * config.smoothness_s
+    free = AxisTarget(centre, centre, anywhere, return_s, parameters.hold_s, parameters.softness_max)
+    return replace(free, follows_intent=True)
 
 
 def known_level(camera: CameraPath, position: int, config: PathConfig) -> Float | None:
@@ -73,7 +75,7 @@ def roll_target(
         return free
     # The horizon keeps its place in the scene, so it moves through the frame with the forecast.
     rest = prediction.extended(level) + prediction.offset[ROLL] - prediction.extended(prediction.offset[ROLL])
-    return replace(free, rest=rest, middle=rest, slack=np.full(len(rest), tilt_limit(config)))
+    return replace(free, rest=rest, middle=rest, slack=np.full(len(rest), tilt_limit(config)), follows_intent=False)
 
 
 def continued_framing(framing: Framing, prediction: Prediction) -> Framing:
@@ -96,4 +98,4 @@ def shift_target(
     rate = presence / parameters.follow_s[1] + (1 - presence) / free.return_s
     hold_s = max(presence * parameters.follow_s[0], free.hold_s)
     rest, middle, slack = (one[first:, axis] for one in (rest, framing.middle, framing.slack))
-    return replace(free, rest=rest, middle=middle, slack=slack, return_s=1 / rate, hold_s=hold_s)
+    return replace(free, rest=rest, middle=middle, slack=slack, return_s=1 / rate, hold_s=hold_s, follows_intent=False)

@@ -16,7 +16,7 @@ from stabilize.path.prepare.framing import Framing, framing_of
 from stabilize.path.prepare.subject import with_subject
 from stabilize.settings import PathConfig
 
-ROLL = 2  # the axes are x, y and roll, in this order
+ROLL, SCALE = 2, 3  # the axes are x, y, roll and log scale, in this order; the first three are controlled
 
 
 @dataclass(frozen=True, slots=True)

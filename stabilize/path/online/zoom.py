@@ -1,4 +1,4 @@
-"""The crop of the online solver: as much as the camera's motion needs, within the limit, and changed only slowly.
+"""The crop of the online solver: as much as the camera's shake needs, and changed where motion hides the zoom.
 
 A crop is a fraction of the width.
 """
@@ -56,12 +56,27 @@ class Zoom:
     def __init__(self, crop: float, *, parameters: ZoomParameters) -> None:
         self._parameters = parameters
         self._crop, self._speed, self._time_s = crop, 0.0, 0.0
-        self._peaks = deque([(0.0, crop)])  # time and need; each is the largest need since its time
+        self._peaks: deque[tuple[float, float]] = deque()  # time and need; each is the largest need since its time
+        self._goal = crop
+        self._usable = 0.0  # the crop whose room the output may use
 
-    def advance(self, needed: float, framed: float, limit: float, intervals_s: Float) -> Float:
+    @property
+    def usable_fraction(self) -> float:
+        """The fraction of the room that the shake so far gives a reason to use."""
+        opening = max(1 - self._time_s / self._parameters.opening_s, 0)
+        return min(opening + self._usable / self._crop, 1.0) if self._crop else 1.0
+
+    def use_all_room(self) -> None:
+        """Make the whole room usable, without asking for a larger crop."""
+        self._usable = max(self._usable, self._crop)
+
+    def advance(
+        self, needed: float, framed: float, limit: float, intervals_s: Float, output_speed: float = 0.0
+    ) -> Float:
         """Move on by one frame. Return its crop and the expected ones after it (n,), for frames `intervals_s` apart.
 
         The crop never exceeds the `limit`. It returns quickly from beyond `framed`, where a subject does not fit.
+        Otherwise it shrinks only while the output moves, at `output_speed` units per second.
         """
         parameters = self._parameters
         interval_s = float(intervals_s[0])
@@ -71,8 +86,15 @@ class Zoom:
         self._peaks.append((self._time_s, needed))
         while self._peaks[0][0] < self._time_s - parameters.hold_s:
             self._peaks.popleft()
-        wanted = min(max(needed, min(self._peaks[0][1], self._crop)), framed, limit)  # a past need only holds it
-        outwards = parameters.speed if self._crop > framed else parameters.release_speed
+        peak, hidden = self._peaks[0][1], min(output_speed / parameters.hiding_speed, 1)
+        if needed >= limit or needed > self._goal * (hidden + (1 - hidden) * parameters.resting_shortfall):
+            self._goal = min(needed, limit)
+        elif hidden == 1 and self._time_s > 2 * parameters.opening_s:
+            self._goal = min(self._goal, peak)
+        release = min(parameters.release_speed * output_speed, parameters.speed)
+        self._usable = min(max(parameters.usable * peak, self._usable - release * interval_s), limit)
+        wanted = min(self._goal, framed, limit)
+        outwards = parameters.speed if self._crop > framed else release
         # The factor 4 makes the response critically damped.
         speed = min(max((wanted - self._crop) / (4 * parameters.ease_s), -outwards), parameters.speed)
         self._speed += (speed - self._speed) * min(interval_s / parameters.ease_s, 1)

@@ -1,0 +1,37 @@
+"""Find the duplicate frames that must keep the warp of their original.
+
+The solver shifts any other duplicate along its path, which keeps the background's motion even. A subject that the
+camera follows would jump by that shift. This is the causal form of the rule in `fusion.duplicates`. It recognises a
+duplicate by its motion, because the analysis marks one only once it has seen later frames.
+"""
+
+from __future__ import annotations
+
+import numpy as np
+from numpy.typing import NDArray
+
+from stabilize.core import CameraPath
+from stabilize.geometry.subject import displacement_at
+from stabilize.path.online.parameters import FreezeParameters
+from stabilize.settings import PathConfig
+
+
+def frozen_frames(camera: CameraPath, config: PathConfig, parameters: FreezeParameters) -> NDArray[np.bool_]:
+    """Return which frames (n,) of a short window are duplicates whose shift would make a followed subject jump."""
+    frozen, subject = np.zeros(len(camera.timeline), bool), camera.subject
+    if subject is None or config.steady == "background":
+        return frozen
+    background, own = (displacement_at(step, subject.centre[:-1]) for step in (camera.step, subject.step))
+    is_present = subject.share[:-1] > 0
+    distance = np.maximum(np.abs(background), np.abs(own) * (subject.weight > 0))
+    earlier = np.append([0, 0], distance)  # a frame may be repeated twice; anything longer is a real stop
+    is_duplicate = distance < parameters.duplicate_ratio * np.maximum(earlier[:-2], earlier[1:-1])
+    weight = subject.weight * is_present * ~is_duplicate
+    if not weight.any():
+        return frozen
+    jump_if_shifted = abs(np.average(own - background, weights=weight))
+    crop_follows = config.center or config.aspect is not None
+    jump_if_frozen = 0.0 if crop_follows else abs(np.average(own, weights=weight))
+    if jump_if_shifted > max(parameters.subject_jump_min, jump_if_frozen / parameters.followed_speed_ratio):
+        frozen[1:] = is_duplicate & is_present & (distance < parameters.duplicate_max)
+    return frozen
