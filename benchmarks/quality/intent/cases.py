@@ -15,7 +15,7 @@ import numpy as np
 from .shake import SHAKES, sample_shake
 
 WIDTH, HEIGHT = 640, 360
-MOVES = ("hold", "pan", "tilt", "creep", "steady", "zoom", "walk")
+MOVES = ("hold", "pan", "tilt", "creep", "steady", "zoom", "walk", "reframe", "start", "ramp")
 FRAME_RATES = (24, 30, 60, 120, 240)
 DUPLICATE_GAPS = (3, 10)  # least and most frames from one duplicate to the next
 
@@ -104,6 +104,14 @@ def _intended_move(case: Case, time_s: np.ndarray, rng: np.random.Generator) -> 
             centre = direction * rng.uniform(25, 100) * time_s
         case "zoom":
             scale = np.exp(-rng.uniform(0.08, 0.2) * _eased_moves(time_s, case.seconds, rng))
+        case "reframe":  # a quick move in any direction between two holds
+            progress = (time_s - rng.uniform(0.4, 0.6) * case.seconds) / rng.uniform(0.7, 1.5) + 0.5
+            centre = rng.uniform(100, 250) * np.exp(2j * np.pi * rng.random()) * _minimum_jerk(progress)
+        case "start":  # a hold, and then a pan that lasts to the end of the shot
+            centre = direction * rng.uniform(40, 150) * _speeding_up(time_s, rng.uniform(0.4, 0.6) * case.seconds)
+        case "ramp":  # a pan that slows down for the middle of the shot
+            slow_time_s = _speeding_up(time_s, 0.3 * case.seconds) - _speeding_up(time_s, 0.7 * case.seconds)
+            centre = direction * rng.uniform(80, 200) * (time_s - 0.8 * slow_time_s)
         case "walk":  # the image expands steadily, while the heading turns slowly from side to side
             expansion_per_s, turn_rad_s = rng.uniform(0.04, 0.1), 2 * np.pi / rng.uniform(20, 40)
             scale = np.exp(-expansion_per_s * time_s)
@@ -120,7 +128,17 @@ def _eased_moves(time_s: np.ndarray, seconds: float, rng: np.random.Generator) -
     boundaries_s = seconds * durations_s.cumsum()[:-1] / durations_s.sum()
     position = np.zeros_like(time_s)
     for index, (start_s, end_s) in enumerate(boundaries_s.reshape(-1, 2)):
-        progress = np.clip((time_s - start_s) / (end_s - start_s), 0, 1)
-        minimum_jerk = progress**3 * (10 - 15 * progress + 6 * progress**2)
-        position += (-1) ** index * (end_s - start_s) * minimum_jerk
+        position += (-1) ** index * (end_s - start_s) * _minimum_jerk((time_s - start_s) / (end_s - start_s))
     return position
+
+
+def _minimum_jerk(progress: np.ndarray) -> np.ndarray:
+    """Return the position (n,) of a hand that moves from 0 to 1 while the progress (n,) does."""
+    progress = progress.clip(0, 1)
+    return np.asarray(progress**3 * (10 - 15 * progress + 6 * progress**2))
+
+
+def _speeding_up(time_s: np.ndarray, middle_s: float) -> np.ndarray:
+    """Return the position (n,) of a move whose speed rises smoothly from 0 to 1 in the second around `middle_s`."""
+    elapsed_s = (time_s - middle_s + 0.5).clip(min=0)
+    return np.where(elapsed_s < 1, elapsed_s**3 - elapsed_s**4 / 2, elapsed_s - 0.5)
