@@ -86,11 +86,16 @@ def running_maximum(signal: Float, length: int, before: int | None = None) -> Fl
 
 def running_median(signal: Float, length: int, ends: Literal["edge", "symmetric"]) -> Float:
     """Return the median of `signal` (n,) in a centred window of odd `length`. `ends` is the mode of `numpy.pad`."""
-    half = length // 2
-    windows, median = sliding_window_view(np.pad(signal, half, ends), length), np.empty(len(signal))
+    return running_quantile(signal, length, ends, 0.5)
+
+
+def running_quantile(signal: Float, length: int, ends: Literal["edge", "symmetric"], fraction: float) -> Float:
+    """Return the value below which `fraction` of each window lies. The rest is as in `running_median`."""
+    rank = round(fraction * (length - 1))
+    windows, quantile = sliding_window_view(np.pad(signal, length // 2, ends), length), np.empty(len(signal))
     for part in spool.chunks(len(signal)):
-        median[part] = np.partition(windows[part], half)[:, half]
-    return median
+        quantile[part] = np.partition(windows[part], rank)[:, rank]
+    return quantile
 
 
 def stretch_maximum(signal: Float, within: NDArray[np.bool_]) -> Float:

@@ -23,7 +23,13 @@ from stabilize.path.crop_solver.parameters import (
     TransitionParameters,
 )
 from stabilize.path.online.parameters import OnlineParameters
-from stabilize.path.prepare.parameters import FramingParameters, HoldParameters, SubjectParameters, SweepParameters
+from stabilize.path.prepare.parameters import (
+    FramingParameters,
+    HoldParameters,
+    IntentParameters,
+    SubjectParameters,
+    SweepParameters,
+)
 from stabilize.path.rotation.parameters import RotationParameters
 from stabilize.runtime.parameter_class import parameter_class
 from stabilize_aliases.old_names import keep_old_names, takes_old_names
@@ -91,6 +97,8 @@ class PathParameters:
     """Whether uneven timestamps are believed."""
     holds: HoldParameters = HoldParameters()
     """Where the output stands still."""
+    intent: IntentParameters = IntentParameters()
+    """Which part of the camera's motion is intended."""
     sweeps: SweepParameters = field(default_factory=SweepParameters)
     """Which moves are too fast to stabilise."""
     subject: SubjectParameters = field(default_factory=SubjectParameters)

@@ -16,6 +16,7 @@ from dataclasses import dataclass, replace
 import numpy as np
 
 from stabilize.core import CameraPath, Float
+from stabilize.geometry.frame_rate import rate_factor
 from stabilize.geometry.similarity import Complex, to_complex
 from stabilize.geometry.smoothing import gaussian_mean, high_pass, in_frames, local_mean, running_maximum
 from stabilize.path.crop_solver.inputs import SolverInput
@@ -119,6 +120,16 @@ def _measure_shake(data: SolverInput, camera: CameraPath, frames: slice, pose: F
     return before, after
 
 
+def intended_shake(data: SolverInput, frames: slice) -> Float:
+    """Return what the measure of shake gives for the intended motion alone, in each frame (n,)."""
+    pairs = slice(frames.start, frames.stop - 1)
+    intervals = data.intervals[pairs]
+    if data.intent is None:
+        return np.zeros(len(intervals) + 1)
+    log_rotation, shift = to_complex(data.intent.velocity[pairs] * intervals[:, None] * data.interval_s).T
+    return frame_shake(np.column_stack([np.exp(log_rotation), shift]), data.interval_s, intervals).distance
+
+
 def _added_shake_response(
     data: SolverInput, frames: slice, before: FrameShake, after: FrameShake, pose: Float
 ) -> Float:
@@ -148,6 +159,7 @@ def shake_ratios(
         return np.asarray(visible_rms / np.maximum(input_rms, RMS_MIN))
 
     shake_threshold, acceleration_threshold = parameters.visibility_thresholds
+    acceleration_threshold /= rate_factor(interval_s) ** 2
     return (
         visible_ratio(before.shift, after.shift, shake_threshold),
         visible_ratio(before.acceleration, after.acceleration, acceleration_threshold),
@@ -159,7 +171,7 @@ def _ineffective_crop_response(
 ) -> Float:
     """Return how clearly (n,) a crop of this scale (n,) loses much area, yet reduces neither shake nor acceleration.
 
-    A crop that follows a target or a subject has another purpose, so its response is 0.
+    A crop that follows a target or a subject, or keeps a hold still, has another purpose, so its response is 0.
     """
     count = len(scale)
     if data.target is not None:
@@ -169,7 +181,9 @@ def _ineffective_crop_response(
     jitter = np.zeros(count) if data.jitter is None else np.pad(data.jitter[frames][: count - 1], (1, 0))
     acceleration_before = np.hypot(np.abs(before.acceleration), jitter)
     acceleration_after = np.hypot(np.abs(after.acceleration), jitter / scale)
-    signals = [before.distance**2, acceleration_before, after.distance**2, acceleration_after, 1 - scale**2]
+    intended = intended_shake(data, frames)  # stays in the output too
+    squared_before, squared_after = before.distance**2 + intended**2, after.distance**2 + intended**2
+    signals = [squared_before, acceleration_before, squared_after, acceleration_after, 1 - scale**2]
     sigma_frames = in_frames(parameters.effectiveness_sigma_s, data.interval_s)
     means = local_mean(np.column_stack(signals), sigma_frames) + MEAN_MIN
     variance_before, mean_acceleration_before, variance_after, mean_acceleration_after, crop_loss = means.T
@@ -178,6 +192,8 @@ def _ineffective_crop_response(
     acceleration_ratio = mean_acceleration_after / mean_acceleration_before
     gains_little = np.interp(np.minimum(shake_ratio, acceleration_ratio), parameters.ineffective_shake_ratio, (0, 1))
     loses_much = np.interp(crop_loss, parameters.tolerated_crop_loss, (0, 1))
+    if data.intent is not None:
+        gains_little *= ~np.pad(data.intent.is_held[frames][: count - 1], (1, 0), "edge")
     return np.asarray(gains_little * loses_much * ~data.follows_subject(frames))
 
 

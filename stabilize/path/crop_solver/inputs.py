@@ -25,6 +25,16 @@ from stabilize_aliases.added_parameters import released_without_parameters
 from stabilize_aliases.old_names import takes_old_names
 
 
+@dataclass(frozen=True, slots=True)
+class Intent:
+    """What the operator intended in each of the m frame pairs of a video."""
+
+    is_held: NDArray[np.bool_]
+    """(m,) where the output should stand still."""
+    velocity: Float
+    """(m, 4) change of the image's log scale, roll, x and y per second."""
+
+
 @takes_old_names
 @dataclass(frozen=True, slots=True)
 class SolverInput:
@@ -58,8 +68,8 @@ class SolverInput:
     """(n-1,) acceleration of the tracked points that the camera path does not explain, and no crop can remove."""
     parameters: PathParameters = DEFAULT_PARAMETERS
     """The tunable thresholds."""
-    is_held: NDArray[np.bool_] | None = None
-    """(n-1,) the pairs in which the output should stand still; None if holds were not searched for."""
+    intent: Intent | None = None
+    """The intended motion, if it was estimated. `camera` then lacks its roll and shift, instead of the sweeps."""
 
     @property
     def is_cropped(self) -> bool:
@@ -109,6 +119,19 @@ def solver_input(camera: CameraPath, config: PathConfig, *, parameters: PathPara
         step_with_sweeps=blended.step,
         parameters=parameters,
     )
+
+
+def held_zoom(data: SolverInput, frames: slice) -> Float:
+    """Return the factors (m-1,) by which the crop must grow between m frames to keep the size of a held view.
+
+    A standing operator also sways forwards and backwards. The crop follows only the smoothed scale, because the errors
+    of single steps would become breathing.
+    """
+    pairs = slice(frames.start, frames.stop - 1)
+    if data.intent is None or not data.is_cropped or data.config.zoom == "static":
+        return np.ones(pairs.stop - pairs.start)
+    zoom_speed = data.intent.velocity[pairs, 0] * data.intent.is_held[pairs]
+    return np.asarray(np.exp(zoom_speed * data.intervals[pairs] * data.interval_s))
 
 
 def find_sweep_pairs(data: SolverInput, frames: slice) -> NDArray[np.bool_]:

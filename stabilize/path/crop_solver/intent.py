@@ -1,28 +1,28 @@
-"""Tell the solver what the operator intended: where the camera stands, and how it moves from one hold to the next."""
+"""Tell the solver what the operator intended: where the camera stands, and how it moves elsewhere."""
 
 from __future__ import annotations
 
 import logging
 from dataclasses import replace
-from itertools import pairwise
 
 import numpy as np
 from numpy.typing import NDArray
 
 from stabilize.core import CameraPath, Float
-from stabilize.geometry.crop import IDENTITY, half_span
+from stabilize.geometry.crop import half_span
 from stabilize.geometry.smoothing import (
     gaussian_mean,
     in_frames,
-    running_maximum,
+    local_mean,
     running_median,
     running_sum,
     true_runs,
 )
 from stabilize.path.crop_solver.full_frame import fill_room
-from stabilize.path.crop_solver.inputs import SolverInput, steps_to_stabilise
-from stabilize.path.prepare.eased_move import fit_eased_move
+from stabilize.path.crop_solver.inputs import Intent, SolverInput, steps_to_stabilise
 from stabilize.path.prepare.holds import find_holds
+from stabilize.path.prepare.intended_path import intended_velocity
+from stabilize.path.prepare.sweeps import subtract_motion
 from stabilize.path.shake import SHAKE_SIGMA_S
 from stabilize.path.shot_names import describe_shot
 from stabilize.settings import PathConfig
@@ -31,57 +31,48 @@ logger = logging.getLogger(__name__)
 
 
 def with_intent(data: SolverInput, scene: CameraPath) -> SolverInput:
-    """Mark the holds, and subtract the eased moves between them, which then stay in the output as sweeps do.
+    """Find the holds, and subtract the intended motion, which then stays in the output while the rest is smoothed.
 
     `scene` is the camera path before a subject was blended into it.
     """
-    parameters, is_held = data.parameters.holds, np.zeros(len(data.intervals), bool)
-    intended_step = np.zeros_like(data.camera.step)
+    filmed = data.camera if data.step_with_sweeps is None else replace(data.camera, step=data.step_with_sweeps)
+    duration_s = data.intervals * data.interval_s
+    is_held, velocity = np.zeros(len(duration_s), bool), np.zeros((len(duration_s), 3))
+    zoom_speed = np.log(np.hypot(filmed.step[:, 0], filmed.step[:, 1])) / duration_s
     for shot in scene.shots:
         if shot.stop - shot.start < 2:
             continue
         pairs = slice(shot.start, shot.stop - 1)
-        time_s = running_sum(data.intervals[pairs]) * data.interval_s
-        crop_limit = _crop_limit(data, shot) * _may_hold(data, scene, shot)
-        steps, half_size = steps_to_stabilise(data, shot), half_span(scene.geometry)
-        # Smoothing the remainder of a run-out would crop the whole hold beside it, so there it passes unchanged.
-        in_run_out = _run_out_pairs(data, pairs)
-        steps = np.where(in_run_out[:, None], np.array([1, 0j]), steps)
-        is_held[pairs] = find_holds(steps, time_s, crop_limit, half_size, parameters)
-        for hold in true_runs(is_held[pairs]):
-            if in_run_out[hold].mean() > parameters.run_out_fraction_max:
-                is_held[pairs][hold] = False
-        intended_step[pairs] = (data.camera.step[pairs] - IDENTITY) * (in_run_out & is_held[pairs])[:, None]
-        holds = true_runs(is_held[pairs])
-        for before, after in pairwise(holds):
-            move = slice(shot.start + before.stop, shot.start + after.start)
-            if not crop_limit[before.stop : after.start].all():
-                continue
-            duration_s = data.intervals[move] * data.interval_s
-            intended_step[move, 2:] = fit_eased_move(data.camera.step[move, 2:], duration_s, parameters)
-        if holds:
-            frames = [slice(shot.start + hold.start, shot.start + hold.stop + 1) for hold in holds]
-            logger.info("%s: the view is held %s", describe_shot(shot), scene.timeline.describe(frames))
-    background = None if data.background is None else _subtract_steps(data.background, intended_step)
-    return replace(data, is_held=is_held, camera=_subtract_steps(data.camera, intended_step), background=background)
+        time_s = running_sum(duration_s[pairs])
+        is_held[pairs] = _held_pairs(data, scene, shot, time_s)
+        velocity[pairs] = intended_velocity(
+            filmed.step[pairs], scene.step[pairs], time_s, is_held[pairs], data.parameters.intent
+        )
+        # Smooth each hold and each move by itself, so that a deliberate zoom does not reach into a hold.
+        for run in true_runs(is_held[pairs]) + true_runs(~is_held[pairs]):
+            speed = zoom_speed[pairs][run, None]
+            speed[:] = local_mean(speed, in_frames(data.parameters.intent.zoom_sigma_s, data.interval_s))
+
+    def unintended(camera: CameraPath) -> CameraPath:
+        return replace(camera, step=subtract_motion(camera.step, velocity * duration_s[:, None]))
+
+    return replace(
+        data,
+        intent=Intent(is_held, np.column_stack([zoom_speed, velocity[:, 2], velocity[:, :2]])),
+        camera=unintended(filmed),
+        background=None if data.background is None else unintended(scene),
+    )
 
 
-def _subtract_steps(camera: CameraPath, step: Float) -> CameraPath:
-    return replace(camera, step=camera.step - step)
-
-
-def _run_out_pairs(data: SolverInput, pairs: slice) -> NDArray[np.bool_]:
-    """Return which of a shot's pairs (m,) belong to a brief sweep that reaches its start or its end."""
-    step, parameters = data.camera.step[pairs], data.parameters.holds
-    if data.step_with_sweeps is None:
-        return np.zeros(len(step), bool)
-    sweep_speed = np.linalg.norm(data.step_with_sweeps[pairs] - step, axis=1) / data.interval_s
-    onset_frames = round(in_frames(2 * data.parameters.sweeps.onset_sigma_s, data.interval_s))
-    in_sweep = running_maximum(sweep_speed, 2 * onset_frames + 1) > parameters.run_out_speed_min
-    for sweep in true_runs(in_sweep):
-        is_brief = (sweep.stop - sweep.start) * data.interval_s < data.parameters.sweeps.run_out_durations_s[1]
-        in_sweep[sweep] = is_brief and (sweep.start == 0 or sweep.stop == len(step))
-    return in_sweep
+def _held_pairs(data: SolverInput, scene: CameraPath, shot: slice, time_s: Float) -> NDArray[np.bool_]:
+    """Return and log in which pairs (n-1,) of a shot the output should stand still."""
+    crop_limit = _crop_limit(data, shot) * _may_hold(data, scene, shot)
+    steps = steps_to_stabilise(data, shot, with_sweeps=True)
+    is_held = find_holds(steps, time_s, crop_limit, half_span(scene.geometry), data.parameters.holds)
+    if is_held.any():
+        frames = [slice(shot.start + hold.start, shot.start + hold.stop + 1) for hold in true_runs(is_held)]
+        logger.info("%s: the view is held %s", describe_shot(shot), scene.timeline.describe(frames))
+    return is_held
 
 
 def _crop_limit(data: SolverInput, shot: slice) -> Float:

@@ -29,7 +29,7 @@ from stabilize.path.crop_solver.balance import (
     upweight_light_shake,
 )
 from stabilize.path.crop_solver.full_frame import at_full_scale, fill_room, full_frame_centring_term
-from stabilize.path.crop_solver.inputs import SolverInput
+from stabilize.path.crop_solver.inputs import SolverInput, held_zoom
 from stabilize.path.crop_solver.interior_point import solve
 from stabilize.path.crop_solver.problem import SAFETY_UNITS, SCALE_TOLERANCE, crop_problem, enlarge_to_crop_limit
 from stabilize.path.crop_solver.shrink import shrink_into_frame
@@ -285,7 +285,11 @@ def _flatten_zoom_if_cheap(data: SolverInput, shot: slice, pose: Float) -> Float
     if data.framing is not None or data.config.tripod or limit_varies:
         return pose
     scale = _crop_scale(pose)
-    area_loss = np.mean(scale**2) - scale.min() ** 2
+    # In a hold, it is the output whose scale should be constant.
+    followed = np.cumprod(np.append(1.0, held_zoom(data, shot)))[:, None]
+    smallest_allowed = min(1 - data.max_crop(shot)[0], scale.min())
+    flat_scale = np.maximum(followed * (scale / followed).min(), smallest_allowed)
+    area_loss = np.mean(scale**2 - flat_scale**2)
     amount = np.interp(area_loss, data.parameters.reweighting.constant_zoom_loss, (1, 0))
     logger.debug(
         "%s: a constant zoom costs %.3f of the cropping ratio, so %.0f %% of the zoom's variation is removed",
@@ -293,7 +297,7 @@ def _flatten_zoom_if_cheap(data: SolverInput, shot: slice, pose: Float) -> Float
         area_loss,
         100 * amount,
     )
-    return _set_scale(pose, scale + amount * (scale.min() - scale)) if amount else pose
+    return _set_scale(pose, scale + amount * (flat_scale - scale)) if amount else pose
 
 
 def _crop_scale(pose: Float) -> Float:

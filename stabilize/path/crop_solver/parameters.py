@@ -35,6 +35,15 @@ class ObjectiveParameters:
     """Soft limit on the relative change of the crop's scale per second."""
     zoom_limit_s: float = 3.0
     """A change of scale beyond that limit costs as much as losing the same width for this time."""
+    drift_times_s: tuple[float, float] = (0.3, 3.0)
+    """Times that convert a departure from the intended velocity into an equally costly shake: where the camera was
+    meant to move, and where it was meant to rest."""
+    resting_speed: float = 0.005
+    """Intended speed, in units per second, at which the weight lies halfway between those two."""
+    visible_zoom_time_s: float = 1.2
+    """Time that converts the speed of the crop's scale into an equally costly breathing, if nothing else moves."""
+    zoom_masking_speed: float = 0.03
+    """Intended speed of the image, in units per second, that halves this cost."""
     short_shot_s: float = 2.0
     """Longest shot in which drift is penalised. In a longer one, sway can be told from a pan because it returns."""
     short_pan_distance: float = 0.1
@@ -71,8 +80,8 @@ class ReweightingParameters:
     comparison_sigma_s: float = 0.5
     """Window in which that ratio and the breathing are measured."""
     visibility_thresholds: tuple[float, float] = (6e-3, 1e-3)
-    """Not a ramp: the RMS shake and the RMS acceleration (per frame squared) that the ratio ignores. They let a pan of
-    the output ease in while the input is still at rest."""
+    """Not a ramp: the RMS shake and the RMS acceleration (per frame squared, at 30 fps) that the ratio ignores. They
+    let a pan of the output ease in while the input is still at rest."""
     ineffective_shake_ratio: tuple[float, float] = (0.68, 0.74)
     """Ratio of output to input at which a crop counts as ineffective, if both shake and acceleration reach it."""
     tolerated_crop_loss: tuple[float, float] = (0.06, 0.09)
@@ -125,19 +134,8 @@ class SmoothnessParameters:
     """Decrease of the cost at which a doubling is applied in full. Halving the shake decreases the cost by 1."""
     comparison_sigma_s: float = 3.0
     """Window in which the shake and the cropping ratio of the trials are compared."""
-    sway_s: float = 2.5
-    """A move that returns within this time is sway, not a pan."""
-    hold_fraction: float = 0.1
-    """Fraction of the time for which the camera must be slow for a pan to count as stopping."""
-    hold_speed: float = 0.15
-    """Speed below which it is slow, as a fraction of the pan's speed."""
-    rounding_s: float = 2.5
-    """Standard deviation of a Gaussian that rounds off the ends of a pan as the longest smoothing time would."""
-    pan_ratios: tuple[float, float] = (1.0, 1.8)
-    """Ratios of the displacement by that rounding to the RMS sway, at which a move starts to count as a deliberate pan,
-    and counts fully."""
     guard_s: float = 1.0
-    """Time on both sides of a pan's start or end in which the shortest smoothing time is kept."""
+    """Standard deviation of the Gaussian with which the choice changes over time."""
 
 
 @parameter_class

@@ -11,13 +11,14 @@ from numpy.typing import NDArray
 from stabilize.core import CameraPath, Float
 from stabilize.errors import SolveError
 from stabilize.geometry.crop import margins
+from stabilize.geometry.frame_rate import rate_factor
 from stabilize.geometry.warp import Margin
 from stabilize_system.messages import Message, Option
 
 logger = logging.getLogger(__name__)
 
 SHRINK_FACTORS = (0.999, 0.995, 0.99, 0.98, 0.95, 0.9, 0.8)  # applied in turn; few frames need a second
-FADE_FRAMES = 30  # on each side of a frame that shrinks
+FADE_FRAMES = 30  # on each side of a frame that shrinks, at 30 fps
 LESS_WOBBLE = Message(
     "raise ",
     Option("--max-crop"),
@@ -36,10 +37,13 @@ def shrink_into_frame(
 
     The change fades out over the neighbours; with `uniform`, all frames shrink alike. Raises SolveError if that fails.
     """
-    return shrink_until_inside(pose, lambda trial: margins(camera, trial, frames, window)[1] > 0, uniform)
+    fade_frames = round(FADE_FRAMES * rate_factor(camera.timeline.interval_s))
+    return shrink_until_inside(pose, lambda trial: margins(camera, trial, frames, window)[1] > 0, uniform, fade_frames)
 
 
-def shrink_until_inside(pose: Float, leaves_frame: Callable[[Float], NDArray[np.bool_]], uniform: bool) -> Float:
+def shrink_until_inside(
+    pose: Float, leaves_frame: Callable[[Float], NDArray[np.bool_]], uniform: bool, fade_frames: int = FADE_FRAMES
+) -> Float:
     """Like `shrink_into_frame`, with any test of which poses (n, 4) reach beyond the frame."""
     for factor in SHRINK_FACTORS:
         outside = leaves_frame(pose)
@@ -48,14 +52,14 @@ def shrink_until_inside(pose: Float, leaves_frame: Callable[[Float], NDArray[np.
         logger.info(
             "the warp leaves the frame in %d frames: shrinking the crop by a factor of %g", outside.sum(), factor
         )
-        amount = np.ones(len(pose)) if uniform else _faded(outside)
+        amount = np.ones(len(pose)) if uniform else _faded(outside, fade_frames)
         pose = pose * (1 - amount[:, None] * (1 - factor))
     if leaves_frame(pose).any():
         raise SolveError(Message("the mesh correction is too large for the crop: ", LESS_WOBBLE))
     return pose
 
 
-def _faded(outside: NDArray[np.bool_]) -> Float:
-    """Return 1 (n,) in the frames that leave the image, falling to 0 within FADE_FRAMES on both sides."""
-    around = np.convolve(outside, np.hanning(2 * FADE_FRAMES + 1))
-    return np.asarray(around[FADE_FRAMES : FADE_FRAMES + len(outside)].clip(0, 1))
+def _faded(outside: NDArray[np.bool_], fade_frames: int) -> Float:
+    """Return 1 (n,) in the frames that leave the image, falling to 0 within `fade_frames` on both sides."""
+    around = np.convolve(outside, np.hanning(2 * fade_frames + 1))
+    return np.asarray(around[fade_frames : fade_frames + len(outside)].clip(0, 1))

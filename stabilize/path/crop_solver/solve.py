@@ -61,10 +61,11 @@ def solve_path(
         camera = relax_edge_wobble(camera)
     data = replace(solver_input(camera, config, parameters=parameters), error=error, jitter=jitter)
     shots = [shot for shot in camera.shots if shot.stop - shot.start > 1]
-    for shot in shots:
-        _log_sweeps(data, shot)
     if chooses_smoothness(data):
         data = with_intent(data, camera)
+    else:
+        for shot in shots:
+            _log_sweeps(data, shot)
     frame_count = len(camera.timeline)
     # These start as the configured times. Each shot's choice is written into them before that shot is solved.
     chosen_s = data.smoothness_s(slice(0, frame_count)) if chooses_smoothness(data) else None

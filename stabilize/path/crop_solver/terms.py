@@ -22,7 +22,7 @@ from stabilize.core import Float
 from stabilize.geometry.crop import half_span
 from stabilize.geometry.similarity import Complex, to_complex
 from stabilize.path.crop_solver.differences import Difference, Tap, between_paths, differences, distance_from
-from stabilize.path.crop_solver.inputs import SolverInput, steps_to_stabilise
+from stabilize.path.crop_solver.inputs import Intent, SolverInput, held_zoom, steps_to_stabilise
 from stabilize.path.crop_solver.interior_point import Term
 from stabilize.settings.keyframes import values_at
 from stabilize_aliases.old_names import keep_old_names, takes_old_keywords
@@ -49,7 +49,8 @@ def objective_terms(data: SolverInput, frames: slice, shake: Float, zoom: Float,
     """
     camera, config, parameters = data.camera, data.config, data.parameters.objective
     terms = _smoothing_terms(data, frames, shake, zoom, roll)
-    terms += _hold_terms(data, frames)
+    if data.intent is not None:
+        terms += _intent_terms(data, data.intent, frames, roll)
     if config.horizon_deg is not None and camera.level is not None:
         tilt_limit = np.radians(values_at(config.horizon_deg, data.time_s[frames]))
         terms += _horizon_terms(camera.level[frames], tilt_limit, parameters.horizon)
@@ -97,17 +98,36 @@ def _smoothing_terms(data: SolverInput, frames: slice, shake: Float, zoom: Float
     ]
 
 
-def _hold_terms(data: SolverInput, frames: slice) -> list[Term]:
-    """Return penalties on the output's speed and the crop's zoom speed in holds."""
-    pairs = slice(frames.start, frames.stop - 1)
-    if data.is_held is None or not data.is_held[pairs].any():
+def _intent_terms(data: SolverInput, intent: Intent, frames: slice, roll: Float) -> list[Term]:
+    """Return penalties on speed that was not intended. It is most visible, and costs most, where nothing else moves."""
+    parameters, pairs = data.parameters.objective, slice(frames.start, frames.stop - 1)
+    intervals, speed = data.intervals[pairs], np.linalg.norm(intent.velocity[pairs], axis=1, keepdims=True)
+    moving_s, resting_s = parameters.drift_times_s
+    squared_drift_time = moving_s**2 + (resting_s**2 - moving_s**2) / (1 + (speed / parameters.resting_speed) ** 4)
+    drift = differences(steps_to_stabilise(data, frames), intervals, orders=1)[0].times(np.exp(-1j * roll[:-1]))
+    drift_weight = squared_drift_time / data.interval_s**2 * ROLL_AND_SHIFT * parameters.shake
+
+    zoom_visibility = 1 / (1 + (speed / parameters.zoom_masking_speed) ** 2)
+    zoom_weight = zoom_visibility * (parameters.visible_zoom_time_s / data.interval_s) ** 2 * SCALE * parameters.zoom
+    return [
+        _squared_term(drift.on_path(SMOOTH_PATH), drift_weight),
+        _squared_term(_scale_differences(intervals, roll)[0], zoom_weight),
+        *_hold_terms(data, intent.is_held[pairs], frames),
+    ]
+
+
+def _hold_terms(data: SolverInput, is_held: NDArray[np.bool_], frames: slice) -> list[Term]:
+    """Return penalties on the output's speed, including that of its zoom, in the held pairs (n-1,) of n frames."""
+    if not is_held.any():
         return []
-    weight = data.is_held[pairs, None] / (data.parameters.holds.creep_acceleration * data.interval_s**2)
+    pairs = slice(frames.start, frames.stop - 1)
+    shift_creep, zoom_creep = data.parameters.holds.creep_accelerations
+    creep = np.array([zoom_creep, shift_creep, shift_creep, shift_creep])
+    weight = is_held[:, None] / (creep * data.interval_s**2)
     intervals, steps = data.intervals[pairs], steps_to_stabilise(data, frames)
     speed = differences(steps, intervals, orders=1)[0]
-    # The crop follows the camera's roll, but not its measured zoom, whose errors would become breathing.
-    roll_steps = np.column_stack([steps[:, 0] / np.abs(steps[:, 0]), np.zeros(len(steps))])
-    roll_and_zoom_speed = differences(roll_steps, intervals, orders=1)[0]
+    rotation_scale = steps[:, 0] / np.abs(steps[:, 0]) * held_zoom(data, frames)
+    roll_and_zoom_speed = differences(np.column_stack([rotation_scale, np.zeros(len(steps))]), intervals, orders=1)[0]
     return [_squared_term(speed, weight * SHIFT), _squared_term(roll_and_zoom_speed, weight * (1 - SHIFT))]
 
 
@@ -150,13 +170,14 @@ def drift_terms(data: SolverInput, frames: slice) -> tuple[Term, ...]:
 
     Such a shot may contain only half a period of a slow back-and-forth motion. That is as smooth as a pan, so the
     penalty on shake misses it. Only the distance travelled tells the two apart, so the weight falls steeply with it.
+    Only a fixed smoothing time needs this, because the intended path makes the same distinction.
     """
     parameters = data.parameters.objective
     intervals = data.intervals[frames.start : frames.stop - 1]
     smoothing_s = min(float(data.smoothness_s(frames).mean()), parameters.short_shot_s / 2)
     duration_s = intervals.sum() * data.interval_s
     shortness = min(2 - duration_s / smoothing_s, 1)  # 1 up to one smoothing time, and 0 at two
-    if shortness <= 0 or frames not in data.camera.shots:
+    if data.intent is not None or shortness <= 0 or frames not in data.camera.shots:
         return ()
     steps = steps_to_stabilise(data, frames)
     half_rotation = np.sqrt(steps[:, 0])  # gives axes halfway between those of a pair's two frames

@@ -10,6 +10,7 @@ import numpy as np
 
 from stabilize.core import Float
 from stabilize.geometry import banded
+from stabilize.geometry.frame_rate import rate_factor
 from stabilize.geometry.similarity import Complex
 from stabilize.geometry.smoothing import in_frames, running_maximum
 from stabilize.path.prepare.parameters import AccelerationLimitParameters
@@ -24,9 +25,8 @@ def allowed_acceleration(background: Complex, interval_s: float, *, parameters: 
     """Return the limit (m-1,) in units per frame squared, from the background's shifts (m,) in the input."""
     around = 2 * round(in_frames(parameters.search_radius_s, interval_s)) + 1
     own = np.abs(np.diff(background))  # all of it is needed to follow what stands still in the frame
-    return np.asarray(
-        np.maximum(own, parameters.input_fraction * running_maximum(own, around)) + parameters.invisible_acceleration
-    )
+    invisible = parameters.invisible_acceleration / rate_factor(interval_s) ** 2
+    return np.asarray(np.maximum(own, parameters.input_fraction * running_maximum(own, around)) + invisible)
 
 
 @released_without_parameters(AccelerationLimitParameters)

@@ -15,14 +15,14 @@ A *position* is (x, y, roll, log scale), in units of half the long side and in r
 from __future__ import annotations
 
 from collections.abc import Iterator
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 
 import numpy as np
 from numpy.typing import NDArray
 
 from stabilize.core import Float
 from stabilize.geometry.similarity import Complex
-from stabilize.geometry.smoothing import high_pass, in_frames, running_maximum, running_sum, true_runs
+from stabilize.geometry.smoothing import running_sum
 from stabilize.path.prepare.parameters import HoldParameters
 from stabilize.path.shake import ROLL_RADIUS_UNITS
 
@@ -41,7 +41,7 @@ class _Blocks:
     sums: Float
     """(m, 12) sums of 1, time, time², squared displacement, position (4) and time * position (4)."""
     bounds: Float
-    """(m, 7) maxima of x, y and roll, of their negatives, and of the negative crop limit."""
+    """(m, 9) maxima of the eight `_corner_offsets`, and of the negative crop limit."""
 
     def duration_s(self, blocks: slice) -> float:
         """Return the duration of a range of blocks."""
@@ -72,34 +72,24 @@ def find_holds(
         half_size: (2,) half the width and height of the frame, in units.
         parameters: The costs and limits of segments.
     """
+    assumed_shake = np.interp(time_s[-1], parameters.short_shot_s, (parameters.short_shot_sway, parameters.noise))
+    segment_cost_s = parameters.segment_cost_s * min(time_s[-1] / parameters.long_shot_s, 1) ** 0.5
+    parameters = replace(parameters, noise=float(assumed_shake), segment_cost_s=segment_cost_s)
     shift, log_rotation = running_sum(steps[:, 1]), running_sum(np.log(steps[:, 0]))
     position = np.column_stack([shift.real, shift.imag, log_rotation.imag, log_rotation.real])
-    blocks = _block_statistics(position, time_s, crop_limit, parameters.block_s)
+    blocks = _block_statistics(position, time_s, crop_limit, half_size, parameters.block_s)
     is_held = np.zeros(len(steps), bool)
-    settled = (_settled_part(hold, blocks, parameters) for hold in _cheapest_holds(blocks, half_size, parameters))
-    holds = _absorb_accidents([hold for hold in settled if hold is not None], blocks, half_size, parameters)
-    for hold in _without_lulls(holds, blocks, parameters):
+    holds = _absorb_accidents(_cheapest_holds(blocks, half_size, parameters), blocks, half_size, parameters)
+    for hold in _without_lulls(_without_margins(holds, len(blocks.sums), parameters), blocks, parameters):
         is_held[slice(*np.searchsorted(time_s, blocks.start_s[[hold.start, hold.stop]]))] = True
-    return is_held & ~_near_jolts(is_held, shift, time_s, parameters) if is_held.any() else is_held
+    return is_held
 
 
-def _near_jolts(
-    is_held: NDArray[np.bool_], shift: Complex, time_s: Float, parameters: HoldParameters
-) -> NDArray[np.bool_]:
-    """Return the pairs (n-1,) around the brief or violent moves, for which the crop needs time to zoom in and out."""
-    interval_s = time_s[-1] / len(is_held)
-    tremor = np.abs(high_pass(shift, in_frames(parameters.tremor_sigma_s, interval_s)))[1:]
-    holds = true_runs(is_held)
-    is_jolt = np.zeros(len(is_held), bool)
-    for move in true_runs(~is_held):
-        usual_tremor = min(
-            np.median(tremor[hold]) for hold in holds if move.start == hold.stop or move.stop == hold.start
-        )
-        unsteadiness = usual_tremor / (usual_tremor + parameters.steady_shake)
-        is_brief = time_s[move.stop] - time_s[move.start] < (1 + unsteadiness) * parameters.move_min_s
-        is_jolt[move] = is_brief | (tremor[move] > parameters.jolt_tremor + parameters.jolt_tremor_ratio * usual_tremor)
-    reach = round(in_frames(parameters.release_s, interval_s))
-    return running_maximum(is_jolt.astype(np.float64), 2 * reach + 1) > 0
+def _without_margins(holds: list[slice], block_count: int, parameters: HoldParameters) -> list[slice]:
+    """Shorten the holds next to moves, whose gentle ends are hidden by shake. The intended path may rest there too."""
+    margin = round(parameters.ease_s / parameters.block_s)
+    ends = ((hold.start + margin * (hold.start > 0), hold.stop - margin * (hold.stop < block_count)) for hold in holds)
+    return [slice(start, stop) for start, stop in ends if start < stop]
 
 
 def _absorb_accidents(holds: list[slice], blocks: _Blocks, half_size: Float, parameters: HoldParameters) -> list[slice]:
@@ -120,8 +110,11 @@ def _absorb_accidents(holds: list[slice], blocks: _Blocks, half_size: Float, par
         size = np.sqrt(offset**2 @ SQUARED_DISPLACEMENT).max()
         move_cost, hold_cost = _segment_costs(blocks, both, half_size, parameters)[:, 0]
         is_sway = size < parameters.sway_ratio * (held.shake[HOLD, 0] + parameters.noise) and hold_cost < move_cost
-        # Removing a jolt crops the whole hold, so the longer that is, the smaller the jolt must be.
-        is_cheap = size * blocks.duration_s(both) < parameters.jolt_cost_max_s and np.isfinite(hold_cost)
+        # Removing a lasting shift crops the whole hold, so the longer that is, the smaller the shift must be.
+        neighbours = blocks.sums[[max(move.start - 1, 0), min(move.stop, count - 1)]]
+        start, end = neighbours[:, POSITION] / neighbours[:, :1]
+        lasting_shift = np.sqrt((end - start) ** 2 @ SQUARED_DISPLACEMENT)
+        is_cheap = lasting_shift * blocks.duration_s(both) < parameters.jolt_cost_max_s and np.isfinite(hold_cost)
         return bool(is_sway or (blocks.duration_s(move) < parameters.jolt_s and is_cheap))
 
     joined = [slice(0, 0)]  # Both ends of the shot count as empty holds.
@@ -143,31 +136,20 @@ def _without_lulls(holds: list[slice], blocks: _Blocks, parameters: HoldParamete
             yield hold
 
 
-def _settled_part(hold: slice, blocks: _Blocks, parameters: HoldParameters) -> slice | None:
-    """Return the blocks of a hold that remain after the moves next to it have got time to ease, or None.
-
-    Shake hides the gentle end of a move, so the segment of a hold may include it. The more shake there is, the more
-    time the move gets, and the longer a hold must last to be more than a turning point.
-    """
-    position = blocks.sums[hold, POSITION] / blocks.sums[hold, :1]
-    distance = np.sqrt((position - np.median(position, axis=0)) ** 2 @ SQUARED_DISPLACEMENT)
-    shake = float(np.median(distance))
-    unsteadiness = shake / (shake + parameters.steady_shake)
-    settled = hold.start + np.flatnonzero(distance <= parameters.settled_ratio * shake + parameters.noise)
-    ease_blocks = round(unsteadiness * parameters.ease_s / parameters.block_s)
-    start = int(settled[0]) + ease_blocks if hold.start > 0 else hold.start
-    stop = int(settled[-1]) + 1 - ease_blocks if hold.stop < len(blocks.sums) else hold.stop
-    is_long_enough = (stop - start) * parameters.block_s > unsteadiness * parameters.unsteady_hold_min_s
-    return slice(start, stop) if is_long_enough else None
+def _corner_offsets(position: Float, half_size: Float) -> Float:
+    """Return how far (k, 8) positions (k, 4) push corners outwards: two each at the right, bottom, left and top."""
+    by_shift = np.repeat(np.column_stack([position[:, :2], -position[:, :2]]), 2, axis=1)
+    lever = np.tile(np.outer(half_size[::-1], (1, -1)).ravel(), 2)
+    return np.asarray(by_shift + position[:, 2:3] * lever)
 
 
-def _block_statistics(position: Float, time_s: Float, crop_limit: Float, block_s: float) -> _Blocks:
+def _block_statistics(position: Float, time_s: Float, crop_limit: Float, half_size: Float, block_s: float) -> _Blocks:
     _, first_frame = np.unique(np.floor(time_s[:-1] / block_s + 1e-6), return_index=True)
     moments = [np.ones(len(time_s)), time_s, time_s**2, position**2 @ SQUARED_DISPLACEMENT]
     return _Blocks(
         start_s=time_s[np.append(first_frame, -1)],
         sums=np.add.reduceat(np.column_stack([*moments, position, time_s[:, None] * position]), first_frame),
-        bounds=np.maximum.reduceat(np.column_stack([position[:, :3], -position[:, :3], -crop_limit]), first_frame),
+        bounds=np.maximum.reduceat(np.column_stack([_corner_offsets(position, half_size), -crop_limit]), first_frame),
     )
 
 
@@ -202,12 +184,13 @@ def _segment_costs(blocks: _Blocks, starts: slice, half_size: Float, parameters:
     cost = duration_s * log_shake + parameters.segment_cost_s
 
     bounds = np.maximum.accumulate(blocks.bounds[starts][::-1])[::-1]
-    half_range, crop_limit = (bounds[:, :3] + bounds[:, 3:6]) / 2, -bounds[:, 6]
-    rolled_half_size = half_size + half_range[:, 2:] * half_size[::-1]
-    needed_crop = 1 - ((half_size - half_range[:, :2]) / rolled_half_size).min(axis=1)
-    fits = needed_crop < parameters.crop_fraction * crop_limit
+    beyond_mean_view = bounds[:, :8] - _corner_offsets(fit.position, half_size)
+    right, bottom, left, top = np.maximum(beyond_mean_view[:, ::2], beyond_mean_view[:, 1::2]).T
+    needed_crop = np.maximum((left + right) / half_size[0], (top + bottom) / half_size[1]) / 2
+    crop_limit = -bounds[:, 8]
+    fits = (needed_crop < crop_limit) & (crop_limit > 0)
     stands = np.abs(fit.velocity[:, 3]) < parameters.zoom_speed_max
-    cost[HOLD, ~(fits & stands & (duration_s >= parameters.hold_min_s))] = np.inf
+    cost[HOLD, ~(fits & stands)] = np.inf
     return np.asarray(cost)
 
 

@@ -52,7 +52,7 @@ class AccelerationLimitParameters:
     input_fraction: float = 0.8
     """Fraction of that peak that may be added. The rest is left for shake that the crop cannot remove."""
     invisible_acceleration: float = 0.002
-    """Acceleration per frame squared that is allowed even if the camera stands still."""
+    """Acceleration per frame squared, at 30 fps, that is allowed even if the camera stands still."""
     demand_window_pairs: int = 25
     """Number of pairs over which the accelerations along x and y are compared to divide the limit between them."""
     demand_min: float = 0.3
@@ -158,58 +158,85 @@ class HoldParameters:
 
     move_cost: float = 0.7
     """Cost of a move per second. A move wins over a hold if it explains half of the RMS motion (log 2)."""
-    segment_cost_s: float = 4.5
-    """Cost of one more segment. At 3.5, the slow sway of real standing shots is divided into holds and moves."""
+    segment_cost_s: float = 4.0
+    """Cost of one more segment. Below 3, the slow sway of real standing shots is divided into holds and moves."""
+    long_shot_s: float = 9.0
+    """In a shorter shot, which has fewer chances to mimic a hold, that cost falls with the root of the duration."""
     noise: float = 3e-4
     """RMS shake in units that tracking errors alone may cause."""
-    crop_fraction: float = 0.9
-    """Fraction of the crop limit that a hold may need. The rest is left for the wobble correction."""
+    short_shot_s: tuple[float, float] = (1.0, 1.9)
+    """Durations of a shot in which sway has no time to return, and enough time."""
+    short_shot_sway: float = 0.017
+    """RMS sway in units that is assumed where it has no time to return. A drift of six times this size is removed."""
     zoom_speed_max: float = 0.01
     """Relative change of scale per second above which the camera walks or zooms."""
     step_error_max: float = 4e-4
     """Largest typical standard error of the steps in a hold, in units. Larger ones add up to a visible drift."""
     subject_speed_max: float = 0.01
     """Speed in units per second at which the path may follow a subject in a hold."""
-    run_out_speed_min: float = 0.3
-    """Speed in units per second from which a run-out beside a hold passes into the output unchanged."""
-    run_out_fraction_max: float = 0.3
-    """Largest fraction of a hold that run-outs may take up. With more, the camera has hardly stood."""
     sway_ratio: float = 5.0
     """A move that stays within this multiple of a neighbouring hold's RMS shake is sway."""
     jolt_s: float = 0.45
     """A briefer move is a jolt."""
     jolt_cost_max_s: float = 0.8
-    """Largest product of a jolt's size, in units, and the duration of the hold that absorbs it."""
-    move_min_s: float = 0.95
-    """A briefer move between holds is smoothed instead of kept. With shake, this time grows to twice as long."""
-    tremor_sigma_s: float = 0.1
-    """*Tremor* is the distance of the path from its mean in this window."""
-    jolt_tremor: float = 0.015
-    """Tremor in units above which a move is too violent to start or end at a hold."""
-    jolt_tremor_ratio: float = 10.0
-    """Multiple of the calmer neighbouring hold's median tremor that is added to that limit."""
-    release_s: float = 5.0
-    """Time on both sides of a brief or violent move in which nothing is held."""
-    lull_ratio: float = 2.0
+    """Largest product of a jolt's lasting shift, in units, and the duration of the hold that absorbs it."""
+    lull_ratio: float = 1.5
     """A hold is part of a pan if an even move through its neighbours leaves at most this multiple of its shake."""
-    ramps_s: tuple[float, ...] = (0.2, 0.5, 1.0, 2.0)
-    """Times that are tried for an even pan to reach its speed."""
-    eased_misfit: tuple[float, float] = (0.06, 0.12)
-    """RMS distance from an eased move, relative to its length, up to which it is kept fully, and at all."""
-    hold_min_s: float = 0.5
-    """Shortest hold."""
-    unsteady_hold_min_s: float = 1.5
-    """Shortest hold next to a move, if the camera shakes."""
     ease_s: float = 0.9
-    """Time by which a hold is shortened next to a move, if the camera shakes."""
-    steady_shake: float = 0.01
-    """Shake in units at which half of those two times applies."""
-    settled_ratio: float = 2.0
-    """A move has ended when the camera is within this multiple of its median distance from the held view."""
-    creep_acceleration: float = 3e-5
-    """Acceleration of a held view, in units per second squared, that a gain in field of view justifies. It is too small
-    to see, but keeps a single bump from setting the crop of a hold that lasts many minutes."""
+    """Time by which a hold is shortened next to a move."""
+    creep_accelerations: tuple[float, float] = (2e-6, 3e-5)
+    """Acceleration of a held view's position and of its scale, in units per second squared, that a gain in field of
+    view justifies. Both are too small to see, but keep a single bump from setting the crop of a very long hold."""
     block_s: float = 0.1
     """Resolution of the boundaries."""
     segment_max_s: float = 60.0
     """Longest segment, which bounds the time of the search. A longer hold is joined from several."""
+
+
+@parameter_class
+class IntentParameters:
+    """The estimate of the intended path. Tuples of three values are for its velocity, acceleration and jerk.
+
+    The values were chosen on generated moves with recorded shake, and on the first 8 s of real clips.
+    """
+
+    sample_s: float = 0.04
+    """Time between the samples of the path."""
+    anti_alias_sigma_s: float = 0.012
+    """Window that removes vibration before the path is sampled."""
+    shake_sigma_s: float = 1.5
+    """Window in which the size of the shake is measured."""
+    sway_s: float = 2.5
+    """A position that returns within this time is sway, not a pan."""
+    deliberate_extents: tuple[float, float] = (0.25, 0.5)
+    """Extents over which sway becomes a pan that turns back, and a jolt a whip pan. No crop could remove those."""
+    masking_s: float = 0.015
+    """A change of speed hides half of the shake if it covers the size of the shake in this time."""
+    unevenness_s: float = 1.0
+    """A velocity that keeps returning within this time is that of an uneven pan."""
+    unevenness_bands_s: tuple[tuple[float, float], ...] = ((0.0, 0.09), (0.08, 0.45), (0.2, 1.3))
+    """For fast to slow shake: the window that smooths the velocity, and the time that converts its error to a size."""
+    unevenness_quantile: float = 0.25
+    """Quantile of that size over time that counts. Deliberate moves may take up the rest of the time."""
+    jolt_s: float = 0.3
+    """A briefer peak of the velocity is a jolt."""
+    jolt_speed_fraction: float = 0.5
+    """Height of a deliberate move's peak, as a fraction of the change of velocity around it."""
+    crest_factor: float = 2.2
+    """Ratio of the peak of shake to its RMS size. It gives a single jolt the size of shake with the same peak."""
+    shake_range: tuple[float, float] = (5e-5, 0.2)
+    """Bounds on the size of the shake: the noise of good tracking, and the largest shift that the default crop allows."""
+    corridor: float = 2.5
+    """Distance from the camera's path, as a multiple of the shake, beyond which the cost rises steeply."""
+    sparsity_times_s: tuple[float, float, float] = (1.0, 1.0, 0.5)
+    """Times whose first, second and third power convert the derivatives into equally costly distances."""
+    sparsity_powers: tuple[float, float, float] = (1.0, 0.5, 0.5)
+    """Exponents of their penalties. A lower one favours fewer and larger changes."""
+    negligible_derivatives: tuple[float, float, float] = (0.02, 0.05, 0.2)
+    """Converted derivatives, as multiples of the shake, below which the penalties become squares."""
+    pan_speed: float = 1.2
+    """Converted velocity above which its penalty levels off, so that a pan keeps its speed to the end of a shot."""
+    zoom_sigma_s: float = 0.3
+    """Window that smooths the speed of the image's scale."""
+    iterations: int = 16
+    """Number of times that the least-squares problem is reweighted."""

@@ -7,6 +7,8 @@ stays in the output, and the frames around it are stabilised as if it had not ha
 - A *run-out* is a move at the start or end of a shot, as when a phone is raised or lowered. It can be much slower,
   because there is no path beyond it to ease into. It is found by comparison with the camera's usual velocity.
 
+Only a fixed smoothing time needs sweeps. With automatic smoothing, `intended_path` keeps them like any other move.
+
 A velocity has the components (x, y, roll), in units (half the long side) and radians per second. Arrays have one row
 for each of a shot's m frame pairs, and `interval_s` is the median time between frames.
 """
@@ -54,11 +56,13 @@ def _subtract_sweeps(step: Float, intervals: Float, interval_s: float, parameter
     run_outs = at_end + at_start
     whip_pans = _whip_pan_velocity(velocity - run_outs, interval_s, parameters)
     sweep = (run_outs + whip_pans) * duration_s
-    if not sweep.any():
-        return step
-    sweep_shift, sweep_roll = sweep[:, :2], sweep[:, 2]
-    remaining_rotation = rotation_scale * np.exp(-1j * sweep_roll)
-    return np.column_stack([remaining_rotation.real, remaining_rotation.imag, step[:, 2:] - sweep_shift])
+    return subtract_motion(step, sweep)
+
+
+def subtract_motion(step: Float, motion: Float) -> Float:
+    """Return the steps (m, 4) without a motion (m, 3) in x, y and roll, which then stays in the output."""
+    remaining_rotation = to_complex(step)[:, 0] * np.exp(-1j * motion[:, 2])
+    return np.column_stack([remaining_rotation.real, remaining_rotation.imag, step[:, 2:] - motion[:, :2]])
 
 
 def _whip_pan_velocity(velocity: Float, interval_s: float, parameters: SweepParameters) -> Float:

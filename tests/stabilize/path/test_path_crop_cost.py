@@ -40,5 +40,6 @@ def test_the_zoom_is_constant_unless_that_costs_much():
     path = solve_path(camera_of(even, 0.002), PathConfig())
     assert np.ptp(path.width_share) < 1e-9 and stays_inside(path)
     even[:40] = shaky_steps(41, 4, 0.03)
+    even[:, 2] += 0.01  # Only a moving camera hides a zoom.
     width = solve_path(camera_of(even), PathConfig()).width_share
     assert width[-1] > width[0] + 0.05

@@ -12,6 +12,7 @@ from stabilize.path.crop_solver.solve import solve_path
 from stabilize.path.crop_solver.windows import cross_fade, shot_windows
 from stabilize.settings import FuseConfig, PathConfig
 from tests.stabilize.fusion.test_fusion_fuse import motion
+from tests.stabilize.path.shaking_camera import camera_of
 
 
 def times(seconds, fps=30):
@@ -90,9 +91,44 @@ def test_the_windows_of_a_long_shot_have_the_same_times_at_any_frame_rate(fps):
 
 
 @pytest.mark.slow
-def test_a_long_hold_leaves_the_crop_time_to_absorb_a_large_bump():
+def test_a_long_hold_absorbs_a_large_bump():
     time_s = times(40)
     filmed = eased_pan(time_s, 20, 0.1, 60) - eased_pan(time_s, 20.1, 0.2, 60)
     output, width = stabilised(filmed)
     assert np.abs(np.diff(output, 2, axis=0)).max() < 0.05 * np.abs(np.diff(filmed, 2, axis=0)).max()
-    assert np.ptp(output[time_s < 12], axis=0).max() < 0.5 and width[0] > 0.98
+    assert np.ptp(output, axis=0).max() < 0.5 and 30 * np.abs(np.diff(width)).max() < 0.002
+
+
+CLEAN_MOVES = {
+    "a quick reframe": lambda time_s: eased_pan(time_s, 2, 0.8, 150),
+    "there and back": lambda time_s: eased_pan(time_s, 0, 2.5, 300) - eased_pan(time_s, 2.5, 2.5, 300),
+    "a pan that slows down": lambda time_s: np.outer(time_s, (200, 0)) - eased_pan(time_s, 1, 3, 300),
+    "a pan, then a tilt": lambda time_s: eased_pan(time_s, 0, 2, 200) + eased_pan(time_s, 3, 3, 150)[:, ::-1],
+}
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("fps", [24, 120])
+@pytest.mark.parametrize("move", CLEAN_MOVES)
+def test_a_move_without_shake_passes_through(move, fps):
+    filmed = CLEAN_MOVES[move](times(5, fps))
+    output, width = stabilised(filmed, fps)
+    assert np.abs(output - filmed).max() < 1 and width.min() ** 2 > 0.98
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(("hz", "duration_s"), [(0.5, 8), (1.5, 2), (4, 2), (4, 8), (12.5, 2), (14, 8)])
+def test_shake_along_a_fast_pan_is_not_taken_for_intent(hz, duration_s):
+    time_s = times(8)
+    intended = np.outer(time_s, (200, 0))
+    judder = 2 * np.sin(2 * np.pi * hz * time_s) * (np.abs(time_s - 4) <= duration_s / 2)
+    output, _ = stabilised(intended + np.outer(judder, (1, 0)))
+    assert np.diff(output[:, 0]).std() < 0.2 * np.diff(judder).std()
+
+
+@pytest.mark.slow
+def test_a_held_view_keeps_its_size_while_the_operator_leans_forwards_and_back():
+    time_s = times(8)
+    size = 1 + 0.01 * np.sin(2 * np.pi * 0.15 * time_s)
+    step = np.column_stack([size[1:] / size[:-1], np.zeros(len(size) - 1), np.diff(shake(time_s), axis=0) / 320])
+    assert np.ptp(size / solve_path(camera_of(step), PathConfig()).width_share) < 0.15 * np.ptp(size)

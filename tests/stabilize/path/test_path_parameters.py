@@ -47,7 +47,7 @@ def uneven_timestamps(parameters):
 
 def fast_pan(parameters):
     camera = camera_of(CAMERA.step + np.array([0, 0, 0.2, 0]))
-    return solve_path(camera, PathConfig(), parameters=parameters).crop_pose
+    return solve_path(camera, PathConfig(smoothness_s=1), parameters=parameters).crop_pose
 
 
 def tripod(parameters):

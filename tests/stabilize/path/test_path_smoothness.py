@@ -5,6 +5,7 @@ from dataclasses import replace
 import numpy as np
 import pytest
 from scipy.ndimage import gaussian_filter1d
+from scipy.signal import detrend
 
 from stabilize.config import Config, PathConfig, load_config, to_toml, with_preset, with_settings
 from stabilize.fusion.camera_path import camera_path
@@ -38,7 +39,8 @@ def test_light_sway_is_removed_for_little_crop(speed):
     time_s = times(10)
     intended = np.outer(time_s, (speed, 0))
     (auto, left), (fixed, left_fixed) = (solved(intended, sway(time_s, 5), one) for one in (PathConfig(), FIXED))
-    assert left.std(axis=0).max() < 0.5 * left_fixed.std(axis=0).min()
+    assert detrend(left, axis=0).std(axis=0).max() < 0.25 * detrend(left_fixed, axis=0).std(axis=0).min()
+    assert np.abs(np.polyfit(time_s, left, 1)[0]).max() < 0.5  # the error of the speed, in px/s
     assert np.mean(fixed.width_share**2 - auto.width_share**2) < 0.08
     assert fixed.smoothness_range_s is None
     if speed:
@@ -48,9 +50,9 @@ def test_light_sway_is_removed_for_little_crop(speed):
 
 
 @pytest.mark.slow
-def test_sway_that_would_take_much_of_the_view_stays():
+def test_sway_too_wide_to_hold_stays():
     time_s = times(10)
-    auto, fixed = (solved(np.zeros((300, 2)), sway(time_s / 2, 40), one)[0] for one in (PathConfig(), FIXED))
+    auto, fixed = (solved(np.zeros((300, 2)), sway(time_s / 2, 100), one)[0] for one in (PathConfig(), FIXED))
     assert np.mean(fixed.width_share**2 - auto.width_share**2) < 0.01
 
 
@@ -60,8 +62,11 @@ def test_sway_that_would_take_much_of_the_view_stays():
 def test_a_pan_between_holds_keeps_its_timing(hold_s, distance, duration_s):
     time_s = times(2 * hold_s + duration_s)
     intended = np.outer(((time_s - hold_s) / duration_s).clip(0, 1), (distance, 0))
-    auto, fixed = (np.abs(solved(intended, 0, one)[1][:, 0]).max() for one in (PathConfig(), FIXED))
-    assert auto < fixed + 0.5
+    output = (intended + solved(intended, 0, PathConfig())[1])[:, 0]
+    for fraction in (0.25, 0.5, 0.75):
+        passed_s = time_s[np.argmax(output > fraction * distance)]
+        assert passed_s == pytest.approx(hold_s + fraction * duration_s, abs=0.3)
+    assert np.ptp(output[time_s < hold_s - 1]) < 0.5 and np.ptp(output[time_s > hold_s + duration_s + 1]) < 0.5
 
 
 @pytest.mark.slow

@@ -87,7 +87,7 @@ def test_the_crop_does_not_jump_where_one_frame_needs_a_tighter_one() -> None:
 def test_the_crop_zooms_slowly_into_a_shaky_stretch() -> None:
     step = shaky_steps(240, 5, 0.001)
     step[100:140] = shaky_steps(41, 6, 0.03)
-    width = solve_path(camera_of(step), PathConfig()).width_share
+    width = solve_path(camera_of(step), PathConfig(smoothness_s=1)).width_share
     assert np.ptp(width) > 0.05
     assert 30 * np.abs(np.diff(np.log(width))).max() < 0.04
 
