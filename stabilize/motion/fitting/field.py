@@ -67,13 +67,16 @@ class FieldFitter:
             matches: The k matches.
             vote: (k,) the weight of each match in the choice between motions; it may be negative.
             mesh_weight: (k,) the weight of each match in the mesh; 0 for one that must not bend it.
-            rows: The detector of sensor vibration, which this call updates; None fits no row term.
+            rows: The detector of sensor vibration, which this call updates; None fits no row term, and does not
+                search for a slanted plane either.
             sparsity: From 0 for a frame with enough matches to 1 for a frame with none. The higher it is, the more a
                 motion is preferred for having inliers all over the frame.
         """
         mesh = np.zeros((*mesh_shape(self.half_extent), 2))
         row_term = None
         global_fit = self._fit_best_homography(matches, vote, sparsity)
+        if rows is not None:
+            global_fit = self._extend_to_plane(matches, vote, global_fit)
         if self.has_mesh and rows is not None and (vibration := rows.fit(matches, global_fit)):
             global_fit, row_term = vibration
             mesh += row_term
@@ -108,6 +111,20 @@ class FieldFitter:
             return float(vote @ agreement * squared_radius**exponent)
 
         return max(best, runner_up, key=score)
+
+    def _extend_to_plane(self, matches: WeightedMatches, vote: Float, fit: RobustFit) -> RobustFit:
+        """Refit from a wide robust scale if most matches are outliers, and keep the result if it is much better.
+
+        RANSAC's similarity fits only a strip of a slanted plane, such as a road, and IRLS stalls there. The comparison
+        is strict, so that a compromise between two layers loses it.
+        """
+        thresholds = self.parameters.homography
+        if matches.weight @ self._agreement(matches, fit) > thresholds.refit_inlier_fraction * matches.weight.sum():
+            return fit
+        refit = fit_homography(matches, fit.residual, self.parameters, scales_px=thresholds.refit_scales_px)
+        tolerance = 2 * self.parameters.model_error_px * matches.pixel
+        before, after = (vote @ matches.agreement(one.residual, tolerance, self.parameters) for one in (fit, refit))
+        return refit if after > thresholds.refit_gain_min * max(before, self.parameters.support_min) else fit
 
     def _fit_residual_mesh(self, matches: WeightedMatches, residual: Complex, mesh_weight: Float) -> Float:
         """Fit a mesh (rows, cols, 2) to the residuals (k,) of the homography, with less weight on imprecise matches."""

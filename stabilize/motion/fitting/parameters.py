@@ -59,6 +59,12 @@ class HomographyParameters:
     """Weight of that penalty, relative to the inliers' total weight, if they all lie at one point."""
     basis_ridge: float = 0.05
     """Weight, in matches, that draws each coefficient of the row term to zero."""
+    refit_inlier_fraction: float = 0.6
+    """Fraction of inliers below which the direct fit is repeated from a wide robust scale."""
+    refit_scales_px: tuple[float, ...] = (8.0, 4.0, 2.0, 1.0, 0.5, 0.25)
+    """Robust scale of each iteration of that refit."""
+    refit_gain_min: float = 1.5
+    """Factor by which the refit must raise the votes of precise inliers. A road gives 1.5 to 3, two layers about 1."""
 
 
 @parameter_class

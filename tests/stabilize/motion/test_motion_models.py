@@ -6,6 +6,7 @@ import pytest
 from stabilize.motion.fitting.field import FieldFitter
 from stabilize.motion.fitting.homography import WeightedMatches
 from stabilize.motion.fitting.models import affine, as_complex, errors, homography, similarity, transfer
+from stabilize.motion.fitting.rows import RowTerm
 from stabilize.motion.fitting.smoother import OffsetSmoother
 from stabilize.motion.parameters import PARAMETERS
 
@@ -27,10 +28,10 @@ def points(H, count=300, seed=0, noise=NOISE):
     return prev, image[:, :2] / image[:, 2:] + rng.normal(0, 1, prev.shape) * np.reshape(noise, (-1, 1))
 
 
-def fit(prev, next_, noise=NOISE):
+def fit(prev, next_, noise=NOISE, rows=None):
     weight = np.ones(len(prev))
     matches = WeightedMatches(as_complex(prev), as_complex(next_), weight * noise**2, weight, PIXEL)
-    return FieldFitter(EXTENT, PARAMETERS).fit(matches, weight, weight)
+    return FieldFitter(EXTENT, PARAMETERS).fit(matches, weight, weight, rows)
 
 
 @pytest.mark.parametrize("name", TRUE)
@@ -50,6 +51,24 @@ def test_outliers_do_not_move_the_fit():
     field = fit(prev, next_)
     assert np.median(errors(field.global_fit.H_next_prev, prev[100:], next_[100:])) < 2 * NOISE
     assert field.agreement[:100].max() < 0.01 and field.agreement[100:].min() > 0.8
+
+
+def test_the_direct_fit_covers_a_road_and_not_only_its_horizon():
+    forward = np.eye(3) - 0.02 * np.outer((0, -0.45, 1), (0, 1, 0.45))  # the horizon is at y = -0.45
+    prev, next_ = points(forward, 600, noise=NOISE / 3)
+    is_far = prev[:, 1] < -0.3
+    next_[is_far] = prev[is_far]
+    assert fit(prev, next_, NOISE / 3).agreement.mean() < 0.5
+    assert fit(prev, next_, NOISE / 3, RowTerm(EXTENT, PARAMETERS)).agreement.mean() > 0.9
+
+
+@pytest.mark.parametrize("shift_px", [1.5, 3, 8])
+def test_the_direct_fit_does_not_mix_two_layers(shift_px):
+    prev, next_ = points(TRUE["similarity"])
+    is_object = prev[:, 0] > 0.15
+    next_[is_object, 0] += shift_px * PIXEL
+    H = fit(prev, next_, rows=RowTerm(EXTENT, PARAMETERS)).global_fit.H_next_prev
+    assert np.median(errors(H, prev[~is_object], next_[~is_object])) < 2 * NOISE
 
 
 def test_imprecise_matches_count_less():
