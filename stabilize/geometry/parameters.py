@@ -39,6 +39,28 @@ class CaptureTimeParameters:
 
 
 @parameter_class
+class SkipParameters:
+    """How a conversion to a lower frame rate is recognised from the camera's motion (`geometry.skipped_frames`)."""
+
+    periods: tuple[int, ...] = (4, 5)
+    """Numbers of pairs from one skip to the next: 4 from 30 to 24 fps, and 5 from 30 to 25 fps."""
+    step_error: float = 0.25
+    """Standard error of a step that is predicted from its neighbours, as a fraction of its length."""
+    noise_units: float = 0.2 * PX
+    """Standard error of that prediction for a still camera."""
+    slip_cost: float = 6.0
+    """Negative log probability that a skip comes one pair early or late, as it does from 29.97 to 25 fps."""
+    evidence_min: float = 15.0
+    """Log likelihood ratio that the skips of a shot need in total."""
+    evidence_per_skip_min: float = 0.3
+    """Log likelihood ratio that they need on average, so that chance does not add up in a long shot."""
+    stop_ratio: float = 0.1
+    """A step below this fraction of both of its neighbours is taken for a duplicate frame."""
+    stop_fraction_max: float = 0.05
+    """A shot with a larger fraction of such steps is left alone."""
+
+
+@parameter_class
 class SubjectProtectionParameters:
     """How a foreground subject is protected from the mesh correction of the background."""
 

@@ -56,7 +56,7 @@ class Footage(Clip):
         """The stabilised path, saved or newly solved. Raises MotionError if it does not fit the video."""
         path = self.saved_path or self.solution.path
         if self.saved_path is None:
-            about_rendering = "black_bars", "overlay", "sharpness_flickers", "duplicates_stutter"
+            about_rendering = "black_bars", "overlay", "sharpness_flickers", "duplicates_stutter", "skips_stutter"
             self.notes = self.solution.without_notes(*about_rendering).evidence.notes
         check_video(self.info, path)  # a saved motion may describe one stereo view, or deinterlaced fields
         return path

@@ -87,9 +87,19 @@ def sharpness_flickers(fraction: float) -> Note:
 def duplicates_stutter(count: int, first_s: float, fps: float) -> Note:
     """Something stops or jumps at duplicate frames, which no warp can prevent."""
     where = "a duplicate frame of the input," if count == 1 else f"{count} duplicate frames of the input, first"
-    rate = Option("--output-fps", round(fps) if round(fps, 3).is_integer() else round(fps, 3))
-    remedy = Message(rate, " replaces duplicates by interpolated frames")
+    remedy = Message(_output_fps(fps), " replaces duplicates by interpolated frames")
     return Note("duplicates_stutter", "note", f"motion stutters at {where} at {first_s:.2f} s", remedy)
+
+
+def skips_stutter(count: int, first_s: float, fps: float) -> Note:
+    """Something jumps where a conversion to a lower frame rate has skipped frames."""
+    how_often = "once," if count == 1 else f"{count} times, first"
+    text = f"the input skips frames at regular intervals, and motion jumps {how_often} at {first_s:.2f} s"
+    return Note("skips_stutter", "note", text, Message(_output_fps(fps), " evens it out with interpolated frames"))
+
+
+def _output_fps(fps: float) -> Option:
+    return Option("--output-fps", round(fps) if round(fps, 3).is_integer() else round(fps, 3))
 
 
 def single_object() -> Note:

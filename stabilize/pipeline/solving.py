@@ -82,7 +82,7 @@ def solve_with(
     if residual is not None:
         settings = replace(config.held_path, tripod=config.path.tripod and config.path.solver not in NETWORKS)
         notes += diagnose(motion, path, residual, settings, _unused_options(config, stereo), parameters=parameters.path)
-        notes += stutter_notes(motion, residual, video, parameters.fusion.duplicates)
+        notes += stutter_notes(motion, path, residual, video, parameters.fusion.duplicates)
     can_pin = pinning_conflict(config.render, stereo=stereo, reshaped=any(path.margin)) is None
     notes += untracked_warnings(motion, used.rotation, config.motion) + overlay_notes(motion, can_pin=can_pin)
     remedies = focus_remedies(motion, config, parameters=parameters)

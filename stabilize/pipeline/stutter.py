@@ -1,4 +1,4 @@
-"""Tell the user where duplicate frames still stutter: a warp evens out the motion of only one layer of the scene."""
+"""Tell the user where duplicate or skipped frames still stutter: a warp evens out only one layer of the scene."""
 
 from __future__ import annotations
 
@@ -9,32 +9,35 @@ from stabilize.fusion.duplicates import background_shift
 from stabilize.fusion.parameters import DuplicateParameters
 from stabilize.geometry.frame_selection import Index
 from stabilize.geometry.grid import node_positions, sample
+from stabilize.geometry.parameters import SkipParameters
+from stabilize.geometry.skipped_frames import skipped_pairs
 from stabilize.geometry.subject import displacement_at
 from stabilize.notes.note import Note
-from stabilize.notes.path import duplicates_stutter
+from stabilize.notes.path import duplicates_stutter, skips_stutter
+from stabilize.path.measure import SolvedPath
 from stabilize.path.residual import Residual
 from stabilize.runtime import spool
 from stabilize.video.probe import MediaInfo
 
 
 def stutter_notes(
-    motion: Motion, residual: Residual, video: MediaInfo | None, parameters: DuplicateParameters
+    motion: Motion, path: SolvedPath, residual: Residual, video: MediaInfo | None, parameters: DuplicateParameters
 ) -> tuple[Note, ...]:
-    """Return a note if the background, the subject or another object visibly stops or jumps at a duplicate frame."""
-    if motion.duplicate is None:
-        return ()
-    is_duplicate, timeline = motion.duplicate > 0, motion.timeline
-    # Each of these pairs leads into a frame that is then repeated, and shows the motion that the duplicate lacks.
-    pairs = np.flatnonzero(is_duplicate[1:] & ~is_duplicate[:-1] & motion.measured[:-1])
-    of_background = np.abs(residual.step_after[pairs + 1, 1] - residual.step_after[pairs, 1])
-    of_objects = _object_speed(motion, pairs, parameters.stutter_area_min)
-    stutter = np.fmax.reduce([of_background, of_objects, _subject_speed(motion, pairs)])
-    frames = pairs[stutter > parameters.visible_stutter] + 2
-    if not len(frames):
-        return ()
-    last = len(timeline) - 1
-    fps = last / timeline.time_at(last) if video is None else float(video.video.average_rate)
-    return (duplicates_stutter(len(frames), timeline.time_at(frames[0]), fps),)
+    """Return a note if something visibly stops or jumps at duplicate frames, or else at skipped ones."""
+    timeline, last = motion.timeline, len(motion.timeline) - 1
+    is_duplicate = np.zeros(last, bool) if motion.duplicate is None else motion.duplicate > 0
+    # The renderer takes no parameters, and the note must name only the skips that it will find.
+    is_skip = skipped_pairs(path.poses()[0][:, 1], timeline, path.shots, SkipParameters())
+    for is_uneven, note in (is_duplicate, duplicates_stutter), (is_skip, skips_stutter):
+        # Each of these pairs comes before an uneven one, and shows the motion that is missing or added there.
+        pairs = np.flatnonzero(is_uneven[1:] & ~is_uneven[:-1] & motion.measured[:-1])
+        of_background = np.abs(residual.step_after[pairs + 1, 1] - residual.step_after[pairs, 1])
+        of_objects = _object_speed(motion, pairs, parameters.stutter_area_min)
+        stutter = np.fmax.reduce([of_background, of_objects, _subject_speed(motion, pairs)])
+        if len(frames := pairs[stutter > parameters.visible_stutter] + 2):
+            fps = last / timeline.time_at(last) if video is None else float(video.video.average_rate)
+            return (note(len(frames), timeline.time_at(frames[0]), fps),)
+    return ()
 
 
 def _subject_speed(motion: Motion, pairs: Index) -> Float:

@@ -13,6 +13,7 @@ from typing import TypeVar
 from stabilize import kernels
 from stabilize.core import StablePath, Timeline
 from stabilize.errors import MotionError
+from stabilize.geometry.parameters import SkipParameters
 from stabilize.notes import rendering as rendering_notes
 from stabilize.notes.note import Note
 from stabilize.rendering.compose import COMPOSERS, Composer
@@ -29,6 +30,7 @@ from stabilize.rendering.retiming.schedule import (
     source_schedule,
     variable_rate_schedule,
 )
+from stabilize.rendering.retiming.skips import at_capture_times, skip_offsets_s
 from stabilize.rendering.uncropped import uncropped_path
 from stabilize.rendering.warp.backends import Warp, open_backend
 from stabilize.rendering.warp.size import (
@@ -85,6 +87,7 @@ class FrameRenderer:
         )
         """Complete when `frames` has ended."""
         self._config = config
+        self._skip_offsets_s = skip_offsets_s(path, SkipParameters()) if config.has_new_pictures else None
         self._input: tuple[FrameReader[Frame], FrameMatcher | ActiveAreas] | None = None
         self._masks: list[dict[int, Frame]] = [{} for _ in range(2 if self.info.video.stereo else 1) if masks]
 
@@ -133,6 +136,8 @@ class FrameRenderer:
 
         with prefetch(reading, FRAMES_AHEAD) as decoded:
             matching, sources = _sources(decoded, info, path, config, framing, around)
+            if self._skip_offsets_s is not None:
+                sources = at_capture_times(sources, self._skip_offsets_s)
             self._input = reading, matching
             workers = worker_count(config, self.size, (info.video.width, info.video.height))
             logger.info(

@@ -51,6 +51,7 @@ class Solution:
             "overlay": config.pin_overlays,
             "sharpness_flickers": config.deblur,
             "duplicates_stutter": config.has_new_pictures,
+            "skips_stutter": config.has_new_pictures,
         }
         return self.without_notes(*(kind for kind, corrected in is_corrected.items() if corrected))
 
