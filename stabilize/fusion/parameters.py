@@ -31,6 +31,8 @@ class DuplicateParameters:
     """The distance by which something must fall behind at a duplicate to cause a note, in units."""
     stutter_area_min: float = 0.1
     """The fraction of the frame that must fall behind that far, unless a subject does."""
+    stop_max: float = 0.1 * PX
+    """The motion below which the note takes a single pair within a move for a duplicate, in units."""
 
 
 @parameter_class

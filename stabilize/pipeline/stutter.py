@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import numpy as np
+from numpy.typing import NDArray
 
 from stabilize.core import Float, Motion
 from stabilize.fusion.duplicates import background_shift
@@ -25,7 +26,7 @@ def stutter_notes(
 ) -> tuple[Note, ...]:
     """Return a note if something visibly stops or jumps at duplicate frames, or else at skipped ones."""
     timeline, last = motion.timeline, len(motion.timeline) - 1
-    is_duplicate = np.zeros(last, bool) if motion.duplicate is None else motion.duplicate > 0
+    is_duplicate = _duplicates(motion, parameters)
     # The renderer takes no parameters, and the note must name only the skips that it will find.
     is_skip = skipped_pairs(path.poses()[0][:, 1], timeline, path.shots, SkipParameters())
     for is_uneven, note in (is_duplicate, duplicates_stutter), (is_skip, skips_stutter):
@@ -38,6 +39,16 @@ def stutter_notes(
             fps = last / timeline.time_at(last) if video is None else float(video.video.average_rate)
             return (note(len(frames), timeline.time_at(frames[0]), fps),)
     return ()
+
+
+def _duplicates(motion: Motion, parameters: DuplicateParameters) -> NDArray[np.bool_]:
+    """Return which pairs (n-1,) end in a duplicate. Without look-ahead the analysis marks none, so stops count too."""
+    speed = np.abs(background_shift(motion, slice(None), np.zeros((len(motion.status), 2))))
+    is_moving = np.pad(speed > parameters.visible_stutter, 1)
+    stops = np.flatnonzero(motion.measured & (speed < parameters.stop_max) & is_moving[:-2] & is_moving[2:])
+    is_duplicate = np.zeros(len(speed), bool) if motion.duplicate is None else motion.duplicate > 0
+    is_duplicate[stops] |= _object_speed(motion, stops, parameters.stutter_area_min) < parameters.stop_max
+    return is_duplicate
 
 
 def _subject_speed(motion: Motion, pairs: Index) -> Float:
