@@ -124,7 +124,7 @@ class FieldFitter:
         refit = fit_homography(matches, fit.residual, self.parameters, scales_px=thresholds.refit_scales_px)
         tolerance = 2 * self.parameters.model_error_px * matches.pixel
         before, after = (vote @ matches.agreement(one.residual, tolerance, self.parameters) for one in (fit, refit))
-        return refit if after > thresholds.refit_gain_min * max(before, self.parameters.support_min) else fit
+        return refit if after > thresholds.refit_gain_min * max(float(before), self.parameters.support_min) else fit
 
     def _fit_residual_mesh(self, matches: WeightedMatches, residual: Complex, mesh_weight: Float) -> Float:
         """Fit a mesh (rows, cols, 2) to the residuals (k,) of the homography, with less weight on imprecise matches."""

@@ -36,7 +36,7 @@ def skip_offsets_s(path: StablePath, parameters: SkipParameters) -> Float | None
         step = np.pad(np.diff(view[shot]), 1, mode="reflect")
         usual = (step[:-2] + step[2:]) / 2
         jump = ((step[1:-1] - usual) * usual.conj()).real / (np.abs(usual) ** 2 + parameters.noise_units**2)
-        of_frames, of_path = _offsets(1.0 + skips), _offsets(1 + skips * jump.clip(0, 1))
+        of_frames, of_path = _offsets(np.where(skips, 2.0, 1.0)), _offsets(1 + skips * jump.clip(0, 1))
         offsets[shot] = np.column_stack([of_frames, of_frames - of_path])
     # Frames whose timestamps are unusually close move less, so that they stay in order.
     room = np.pad(np.minimum(path.timeline.intervals, 1), 1, mode="edge")
