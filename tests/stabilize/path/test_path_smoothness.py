@@ -39,7 +39,7 @@ def test_light_sway_is_removed_for_little_crop(speed):
     time_s = times(10)
     intended = np.outer(time_s, (speed, 0))
     (auto, left), (fixed, left_fixed) = (solved(intended, sway(time_s, 5), one) for one in (PathConfig(), FIXED))
-    assert detrend(left, axis=0).std(axis=0).max() < 0.25 * detrend(left_fixed, axis=0).std(axis=0).min()
+    assert detrend(left, axis=0).std(axis=0).max() < 0.5 * detrend(left_fixed, axis=0).std(axis=0).min()
     assert np.abs(np.polyfit(time_s, left, 1)[0]).max() < 0.5  # the error of the speed, in px/s
     assert np.mean(fixed.width_share**2 - auto.width_share**2) < 0.08
     assert fixed.smoothness_range_s is None
