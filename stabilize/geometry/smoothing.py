@@ -13,6 +13,7 @@ from stabilize.core import Float
 from stabilize.runtime import spool
 
 Signal = TypeVar("Signal", Float, NDArray[np.complex128])
+Padding = Literal["edge", "symmetric", "reflect"]  # modes of numpy.pad
 KERNEL_SIGMAS = 3.0  # radius of a Gaussian kernel, in standard deviations
 SIGMA_FRAMES_MAX = 2000.0  # largest standard deviation; it limits a filter's memory and time
 
@@ -84,12 +85,12 @@ def running_maximum(signal: Float, length: int, before: int | None = None) -> Fl
     return np.asarray(maximum, np.float64).reshape(signal.shape)
 
 
-def running_median(signal: Float, length: int, ends: Literal["edge", "symmetric"]) -> Float:
+def running_median(signal: Float, length: int, ends: Padding) -> Float:
     """Return the median of `signal` (n,) in a centred window of odd `length`. `ends` is the mode of `numpy.pad`."""
     return running_quantile(signal, length, ends, 0.5)
 
 
-def running_quantile(signal: Float, length: int, ends: Literal["edge", "symmetric"], fraction: float) -> Float:
+def running_quantile(signal: Float, length: int, ends: Padding, fraction: float) -> Float:
     """Return the value below which `fraction` of each window lies. The rest is as in `running_median`."""
     rank = round(fraction * (length - 1))
     windows, quantile = sliding_window_view(np.pad(signal, length // 2, ends), length), np.empty(len(signal))

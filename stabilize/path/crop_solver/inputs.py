@@ -32,7 +32,7 @@ class Intent:
     is_held: NDArray[np.bool_]
     """(m,) where the output should stand still."""
     velocity: Float
-    """(m, 4) change of the image's log scale, roll, x and y per second."""
+    """(m, 4) change of the image's log scale, roll, x and y per second. For the scale in holds, see `held_zoom`."""
 
 
 @takes_old_names

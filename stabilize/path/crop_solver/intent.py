@@ -48,10 +48,7 @@ def with_intent(data: SolverInput, scene: CameraPath) -> SolverInput:
         velocity[pairs] = intended_velocity(
             filmed.step[pairs], scene.step[pairs], time_s, is_held[pairs], data.parameters.intent
         )
-        # Smooth each hold and each move by itself, so that a deliberate zoom does not reach into a hold.
-        for run in true_runs(is_held[pairs]) + true_runs(~is_held[pairs]):
-            speed = zoom_speed[pairs][run, None]
-            speed[:] = local_mean(speed, in_frames(data.parameters.intent.zoom_sigma_s, data.interval_s))
+        zoom_speed[pairs] = _smooth_zoom_speed(data, zoom_speed[pairs], is_held[pairs])
 
     def unintended(camera: CameraPath) -> CameraPath:
         return replace(camera, step=subtract_motion(camera.step, velocity * duration_s[:, None]))
@@ -62,6 +59,17 @@ def with_intent(data: SolverInput, scene: CameraPath) -> SolverInput:
         camera=unintended(filmed),
         background=None if data.background is None else unintended(scene),
     )
+
+
+def _smooth_zoom_speed(data: SolverInput, zoom_speed: Float, is_held: NDArray[np.bool_]) -> Float:
+    """Smooth the speed (m,) of a shot's scale. The crop cancels it in holds, so there it excludes deliberate zooms."""
+    parameters, smoothed = data.parameters.intent, np.zeros_like(zoom_speed)
+    for run in true_runs(is_held) + true_runs(~is_held):
+        smoothed[run] = local_mean(zoom_speed[run, None], in_frames(parameters.zoom_sigma_s, data.interval_s))[:, 0]
+    for hold in true_runs(is_held):
+        log_scale_range = np.ptp(running_sum(smoothed[hold])) * data.interval_s
+        smoothed[hold] *= np.interp(log_scale_range, parameters.leaning_range, (1, 0))
+    return smoothed
 
 
 def _held_pairs(data: SolverInput, scene: CameraPath, shot: slice, time_s: Float) -> NDArray[np.bool_]:

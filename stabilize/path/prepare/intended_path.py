@@ -13,10 +13,11 @@ from stabilize.core import Float
 from stabilize.geometry.smoothing import (
     gaussian_mean,
     in_frames,
+    local_mean,
     running_sum,
 )
 from stabilize.path.prepare.parameters import IntentParameters
-from stabilize.path.prepare.shake_size import shake_size
+from stabilize.path.prepare.shake_size import column_medians, shake_size
 from stabilize.path.prepare.trend_filter import fit_trend
 from stabilize.path.shake import ROLL_RADIUS_UNITS
 
@@ -43,23 +44,34 @@ def intended_velocity(
     # Even samples make the result and the work independent of the frame rate.
     sample_s = np.linspace(0, time_s[-1], pair_count + 1)
     interval_s = float(sample_s[1])
-    position = _sampled_position(step, time_s, sample_s, parameters.anti_alias_sigma_s)
-    subject_offset = position - _sampled_position(scene_step, time_s, sample_s, parameters.anti_alias_sigma_s)
+    duration_s = np.diff(time_s)[:, None]
+    frame_s = float(np.median(duration_s))
+
+    def sampled_position(change: Float) -> Float:
+        sigma_frames = in_frames(parameters.anti_alias_sigma_s, frame_s)
+        change = gaussian_mean(change, sigma_frames) / gaussian_mean(duration_s, sigma_frames) * duration_s
+        return np.column_stack([np.interp(sample_s, time_s, running_sum(axis)) for axis in (change * DISPLACEMENT).T])
+
+    change = _shift_and_roll(step)
+    subject_offset = sampled_position(change - _shift_and_roll(scene_step))
     is_held_sample = np.interp(_midpoints(sample_s), _midpoints(time_s), is_held) > 0.5
 
-    shake = shake_size(position, subject_offset, is_held_sample, interval_s, parameters)
+    shake = shake_size(sampled_position(change), subject_offset, is_held_sample, interval_s, parameters)
+    position = sampled_position(_spread_spikes(change, duration_s, frame_s, parameters))
     trends = (fit_trend(coordinate, shake, is_held_sample, interval_s, parameters) for coordinate in position.T)
     velocity = [np.interp(_midpoints(time_s), _midpoints(sample_s), np.diff(trend) / interval_s) for trend in trends]
     return np.asarray(np.column_stack(velocity) / DISPLACEMENT * ~is_held[:, None])
 
 
-def _sampled_position(step: Float, time_s: Float, sample_s: Float, anti_alias_sigma_s: float) -> Float:
-    """Return the camera's position (m, 3) at the times `sample_s` (m,)."""
-    duration_s = np.diff(time_s)[:, None]
-    change = _shift_and_roll(step) * DISPLACEMENT
-    sigma_frames = in_frames(anti_alias_sigma_s, float(np.median(duration_s)))
-    change = gaussian_mean(change, sigma_frames) / gaussian_mean(duration_s, sigma_frames) * duration_s
-    return np.column_stack([np.interp(sample_s, time_s, running_sum(coordinate)) for coordinate in change.T])
+def _spread_spikes(change: Float, duration_s: Float, frame_s: float, parameters: IntentParameters) -> Float:
+    """Spread out the spikes among the changes (m, 3) of pairs with given durations (m, 1), such as duplicate frames.
+
+    They are never intended, even in a move so violent that the trend follows everything else.
+    """
+    steady_change = duration_s * column_medians(change / duration_s, in_frames(parameters.spike_s, frame_s), "reflect")
+    sigma_frames = in_frames(parameters.jolt_s, frame_s)
+    spike_velocity = local_mean(change - steady_change, sigma_frames) / local_mean(duration_s, sigma_frames)
+    return steady_change + spike_velocity * duration_s
 
 
 def _shift_and_roll(step: Float) -> Float:

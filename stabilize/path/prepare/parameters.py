@@ -218,6 +218,10 @@ class IntentParameters:
     """For fast to slow shake: the window that smooths the velocity, and the time that converts its error to a size."""
     unevenness_quantile: float = 0.25
     """Quantile of that size over time that counts. Deliberate moves may take up the rest of the time."""
+    pan_variation_max: float = 0.7
+    """Fraction by which the speed of a continuous pan may vary. With more, it consists of separate moves."""
+    spike_s: float = 0.04
+    """A peak of the velocity that lasts at most this time, or one frame, is never intended."""
     jolt_s: float = 0.3
     """A briefer peak of the velocity is a jolt."""
     jolt_speed_fraction: float = 0.5
@@ -225,7 +229,7 @@ class IntentParameters:
     crest_factor: float = 2.2
     """Ratio of the peak of shake to its RMS size. It gives a single jolt the size of shake with the same peak."""
     shake_range: tuple[float, float] = (5e-5, 0.2)
-    """Bounds on the size of the shake: the noise of good tracking, and the largest shift that the default crop allows."""
+    """Bounds on the size of the shake: the noise of good tracking, and the largest shift of a default crop."""
     corridor: float = 2.5
     """Distance from the camera's path, as a multiple of the shake, beyond which the cost rises steeply."""
     sparsity_times_s: tuple[float, float, float] = (1.0, 1.0, 0.5)
@@ -238,5 +242,7 @@ class IntentParameters:
     """Converted velocity above which its penalty levels off, so that a pan keeps its speed to the end of a shot."""
     zoom_sigma_s: float = 0.3
     """Window that smooths the speed of the image's scale."""
+    leaning_range: tuple[float, float] = (0.03, 0.045)
+    """Ranges of the log scale in a hold up to which the operator only leans, and from which the camera zooms."""
     iterations: int = 16
     """Number of times that the least-squares problem is reweighted."""

@@ -97,6 +97,7 @@ def test_a_long_hold_absorbs_a_large_bump():
     output, width = stabilised(filmed)
     assert np.abs(np.diff(output, 2, axis=0)).max() < 0.05 * np.abs(np.diff(filmed, 2, axis=0)).max()
     assert np.ptp(output, axis=0).max() < 0.5 and 30 * np.abs(np.diff(width)).max() < 0.002
+    assert width.min() > 1 - 60 / 640 - 0.01  # what a still view needs
 
 
 CLEAN_MOVES = {
@@ -117,7 +118,7 @@ def test_a_move_without_shake_passes_through(move, fps):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize(("hz", "duration_s"), [(0.5, 8), (1.5, 2), (4, 2), (4, 8), (12.5, 2), (14, 8)])
+@pytest.mark.parametrize(("hz", "duration_s"), [(0.3, 8), (0.5, 2), (1.5, 2), (4, 2), (4, 8), (12.5, 2), (14, 8)])
 def test_shake_along_a_fast_pan_is_not_taken_for_intent(hz, duration_s):
     time_s = times(8)
     intended = np.outer(time_s, (200, 0))
@@ -132,3 +133,26 @@ def test_a_held_view_keeps_its_size_while_the_operator_leans_forwards_and_back()
     size = 1 + 0.01 * np.sin(2 * np.pi * 0.15 * time_s)
     step = np.column_stack([size[1:] / size[:-1], np.zeros(len(size) - 1), np.diff(shake(time_s), axis=0) / 320])
     assert np.ptp(size / solve_path(camera_of(step), PathConfig()).width_share) < 0.15 * np.ptp(size)
+
+
+@pytest.mark.slow
+def test_a_small_deliberate_zoom_in_a_hold_stays():
+    time_s = times(20)
+    size = 1 + eased_pan(time_s, 9, 2, 0.1)[:, 0]
+    step = np.column_stack([size[1:] / size[:-1], np.zeros(len(size) - 1), np.diff(shake(time_s), axis=0) / 320])
+    assert np.ptp(solve_path(camera_of(step), PathConfig()).width_share) < 0.005
+
+
+FRAME = np.arange(180)
+HITCHES = {
+    "duplicates in a quick pan": eased_pan(times(6), 2, 2, 400)[FRAME - (FRAME % 5 == 4)],
+    "a jump in the first pair": np.column_stack([3 * FRAME, 10 * (FRAME > 0)]),
+    "a knock beyond the crop": eased_pan(times(6), 3, 0.1, 170) - eased_pan(times(6), 3.1, 0.2, 170),
+}
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("hitch", HITCHES)
+def test_a_hitch_is_not_taken_for_intent(hitch):
+    before, after = (np.abs(np.diff(path, 2, axis=0)).max() for path in (HITCHES[hitch], stabilised(HITCHES[hitch])[0]))
+    assert after < 0.2 * before

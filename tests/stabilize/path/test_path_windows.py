@@ -89,7 +89,8 @@ def test_the_crop_zooms_slowly_into_a_shaky_stretch() -> None:
     step[100:140] = shaky_steps(41, 6, 0.03)
     width = solve_path(camera_of(step), PathConfig(smoothness_s=1)).width_share
     assert np.ptp(width) > 0.05
-    assert 30 * np.abs(np.diff(np.log(width))).max() < 0.04
+    automatic_width = solve_path(camera_of(step), PathConfig()).width_share
+    assert 30 * np.abs(np.diff(np.log([width, automatic_width]))).max() < 0.04
 
 
 @pytest.mark.slow_after_first
