@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
+
 import numpy as np
 from numpy.typing import NDArray
 
@@ -26,6 +28,8 @@ def stutter_notes(
 ) -> tuple[Note, ...]:
     """Return a note if something visibly stops or jumps at duplicate frames, or else at skipped ones."""
     timeline, last = motion.timeline, len(motion.timeline) - 1
+    one_pixel = 1 / motion.geometry.half_long_px  # In a very small video, less than that is tracking noise.
+    parameters = replace(parameters, visible_stutter=max(parameters.visible_stutter, one_pixel))
     is_duplicate = _duplicates(motion, parameters)
     # The renderer takes no parameters, and the note must name only the skips that it will find.
     is_skip = skipped_pairs(path.poses()[0][:, 1], timeline, path.shots, SkipParameters())

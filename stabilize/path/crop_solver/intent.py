@@ -67,7 +67,7 @@ def _smooth_zoom_speed(data: SolverInput, zoom_speed: Float, is_held: NDArray[np
     for run in true_runs(is_held) + true_runs(~is_held):
         smoothed[run] = local_mean(zoom_speed[run, None], in_frames(parameters.zoom_sigma_s, data.interval_s))[:, 0]
     for hold in true_runs(is_held):
-        log_scale_range = np.ptp(running_sum(smoothed[hold])) * data.interval_s
+        log_scale_range = np.ptp(running_sum(zoom_speed[hold])) * data.interval_s  # also large if the scale is noisy
         smoothed[hold] *= np.interp(log_scale_range, parameters.leaning_range, (1, 0))
     return smoothed
 

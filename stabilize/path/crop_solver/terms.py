@@ -170,14 +170,13 @@ def drift_terms(data: SolverInput, frames: slice) -> tuple[Term, ...]:
 
     Such a shot may contain only half a period of a slow back-and-forth motion. That is as smooth as a pan, so the
     penalty on shake misses it. Only the distance travelled tells the two apart, so the weight falls steeply with it.
-    Only a fixed smoothing time needs this, because the intended path makes the same distinction.
     """
     parameters = data.parameters.objective
     intervals = data.intervals[frames.start : frames.stop - 1]
     smoothing_s = min(float(data.smoothness_s(frames).mean()), parameters.short_shot_s / 2)
     duration_s = intervals.sum() * data.interval_s
     shortness = min(2 - duration_s / smoothing_s, 1)  # 1 up to one smoothing time, and 0 at two
-    if data.intent is not None or shortness <= 0 or frames not in data.camera.shots:
+    if shortness <= 0 or frames not in data.camera.shots:
         return ()
     steps = steps_to_stabilise(data, frames)
     half_rotation = np.sqrt(steps[:, 0])  # gives axes halfway between those of a pair's two frames
