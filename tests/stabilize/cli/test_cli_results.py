@@ -41,6 +41,7 @@ def test_run_prints_one_table(shaky, cli):
         "summary",
         "frames",
         "smoothing",
+        "held still",
         "cropping ratio",
         "predicted shake",
         "predicted roll",
