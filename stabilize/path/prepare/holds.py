@@ -138,19 +138,18 @@ def _without_lulls(holds: list[slice], blocks: _Blocks, parameters: HoldParamete
 
 def _corner_offsets(position: Float, half_size: Float) -> Float:
     """Return how far (k, 8) positions (k, 4) push corners outwards: two each at the right, bottom, left and top."""
-    by_shift = np.repeat(np.column_stack([position[:, :2], -position[:, :2]]), 2, axis=1)
-    lever = np.tile(np.outer(half_size[::-1], (1, -1)).ravel(), 2)
-    return np.asarray(by_shift + position[:, 2:3] * lever)
+    half_width, half_height = half_size
+    right_and_bottom = np.array([[1, 0, half_height], [1, 0, -half_height], [0, 1, half_width], [0, 1, -half_width]])
+    return np.asarray((np.concatenate([right_and_bottom, -right_and_bottom]) @ position[:, :3].T).T)
 
 
 def _block_statistics(position: Float, time_s: Float, crop_limit: Float, half_size: Float, block_s: float) -> _Blocks:
     _, first_frame = np.unique(np.floor(time_s[:-1] / block_s + 1e-6), return_index=True)
     moments = [np.ones(len(time_s)), time_s, time_s**2, position**2 @ SQUARED_DISPLACEMENT]
-    return _Blocks(
-        start_s=time_s[np.append(first_frame, -1)],
-        sums=np.add.reduceat(np.column_stack([*moments, position, time_s[:, None] * position]), first_frame),
-        bounds=np.maximum.reduceat(np.column_stack([_corner_offsets(position, half_size), -crop_limit]), first_frame),
-    )
+    sums = np.add.reduceat(np.column_stack([*moments, position, time_s[:, None] * position]), first_frame)
+    bounds = np.maximum.reduceat(np.column_stack([_corner_offsets(position, half_size), -crop_limit]), first_frame)
+    # The search works along the columns, which is faster if they are contiguous.
+    return _Blocks(time_s[np.append(first_frame, -1)], np.asfortranarray(sums), np.asfortranarray(bounds))
 
 
 def _cheapest_holds(blocks: _Blocks, half_size: Float, parameters: HoldParameters) -> list[slice]:
