@@ -31,7 +31,7 @@ def test_a_constant_crop_of_the_intended_move_has_no_motion_error(move):
     result = score(shot, shot.intended * [0.9, 1], 0.2)
     errors = [result.hold_px_s, result.velocity_error_px_s, result.false_rest, result.sway_px]
     assert np.nanmax([*errors, result.added_zoom_percent_s]) < 1e-8
-    assert np.isnan(result.rest) if move in ("creep", "steady", "walk") else result.rest == 1
+    assert np.isnan(result.rest) if move in ("creep", "steady", "walk", "ramp") else result.rest == 1
     assert result.cropping_ratio == pytest.approx(0.9)
     assert result.deviation_px == pytest.approx(np.hypot(32, 18))
 
