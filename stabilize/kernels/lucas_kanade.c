@@ -110,39 +110,26 @@ INLINE void compare(const Patch *patch, const I16 *levels, float *moments) {
     moments[3] = (a + c - sqrtf((a - c) * (a - c) + 4 * b * b)) / 2 * scale;
 }
 
-/* The sharpness of the patch along x and y; `_sharpness` in lucas_kanade.py defines it. */
-INLINE void measure_sharpness(const Patch *patch, float *sharpness) {
-    I32 along_x = all_i32(0), along_y = along_x;
-    for (int row = 0; row < WINDOW; row++) along_x = plus_product(along_x, patch->dx[row], from_left(patch->dx[row]));
-    for (int row = 1; row < WINDOW; row++) along_y = plus_product(along_y, patch->dy[row], patch->dy[row - 1]);
-    float pixels_per_pair = WINDOW / (WINDOW - 1.0f);
-    sharpness[0] = 2 * (patch->xx - pixels_per_pair * total(along_x)) / (patch->xx + RIDGE);
-    sharpness[1] = 2 * (patch->yy - pixels_per_pair * total(along_y)) / (patch->yy + RIDGE);
-}
-
-/* The position error of linear interpolation at a coordinate, scaled to a peak of 1 by 6 sqrt(3). */
-INLINE float locking_shape(float position) {
-    float phase = position - floorf(position);
-    return 10.392305f * phase * (1 - phase) * (1 - 2 * phase);
+/* sin(2 pi turns), to 0.001. */
+INLINE float sine(float turns) {
+    float near = turns - floorf(turns + 0.5f), rough = 16 * near * (0.5f - fabsf(near));
+    return rough + 0.225f * (rough * fabsf(rough) - rough);
 }
 
 KERNEL void refine_matches(Array prev, Array next, Array points, const float *gain, Array guesses, Array out,
                            Search search) {
     for (int i = 0; i < points.rows; i++) {
-        float *guess = ROW(float, guesses, i), *found = ROW(float, out, i), moments[4] = {0}, sharpness[2] = {0};
+        float *guess = ROW(float, guesses, i), *found = ROW(float, out, i), moments[4] = {0};
         float here[2] = {ROW(float, points, i)[0] / search.scale, ROW(float, points, i)[1] / search.scale};
         float there[2] = {guess[0] / search.scale, guess[1] / search.scale};
         if (touches(prev, here[0], here[1]) && touches(next, there[0], there[1])) {
             Patch patch;
             I16 levels[WINDOW] = {0};
             read_patch(prev, here[0], here[1], there, search.edge, &patch);
-            measure_sharpness(&patch, sharpness);
             if (descend(&patch, next, there, levels, search.iterations, search.step_min)) compare(&patch, levels, moments);
         }
-        for (int axis = 0; axis < 2; axis++) {
-            float bias = search.locking * sharpness[axis] * (locking_shape(there[axis]) - locking_shape(here[axis]));
-            found[axis] = (there[axis] - bias) * search.scale;
-        }
+        for (int axis = 0; axis < 2; axis++)
+            found[axis] = (there[axis] - search.locking * (sine(there[axis]) - sine(here[axis]))) * search.scale;
         float power = sqrtf(moments[0] * moments[2]) + 1, gradient2 = moments[3] > 1 ? moments[3] : 1;
         found[3] = gain[i] * search.noise * gain[i] * search.noise / gradient2;
         found[2] = 2 * (power - moments[1]) / gradient2 + found[3];

@@ -127,6 +127,8 @@ def _measure(
     prev_energy, product, next_energy, squared_gradient = np.vstack(
         [_refine(*images, prev_xy[part], next_xy[part], level, parameters=parameters) for part in parts]
     ).T
+    # Remove pixel locking: the bias of bilinear interpolation, which is periodic in the subpixel position.
+    next_xy -= thresholds.pixel_locking_px * (np.sin(2 * np.pi * next_xy) - np.sin(2 * np.pi * prev_xy))
     energy = np.sqrt(prev_energy * next_energy) + 1
     squared_gradient = np.maximum(squared_gradient, 1)
     squared_floor = (gain * thresholds.noise_levels[level]) ** 2 / squared_gradient
@@ -172,36 +174,11 @@ def _refine(
         next_xy[active] += step
         if not len(active := active[np.hypot(*step.T) > thresholds.step_min_px * (1 + level)]):
             break
-    # Remove pixel locking: the bias of bilinear interpolation, which is periodic in the subpixel position.
-    amplitude_px = thresholds.pixel_locking_px * _sharpness(gradient, damping[0, 0])
-    next_xy -= amplitude_px * (_locking_shape(next_xy) - _locking_shape(points))
     template, warped = template * inside, warped * inside
     sums = [np.einsum("kij,kij->k", a, b) for a, b in ((template, template), (template, warped), (warped, warped))]
     overlaps_image = np.abs(np.hstack([points, next_xy]) - np.tile(size / 2, 2)) < np.tile(size + WINDOW_PX, 2) / 2
     moments = np.column_stack([*sums, np.linalg.eigvalsh(structure_tensor)[:, 0]]) / WINDOW_PX**2
     return np.asarray(moments * overlaps_image.all(axis=1, keepdims=True), np.float32)
-
-
-def _sharpness(gradient: Float32, damping: float) -> Float32:
-    """Return the sharpness (k, 2) along x and y of windows with the gradients (k, 2, WINDOW_PX^2).
-
-    It is 2 - 2 r, where r is the correlation of the gradient between neighbouring pixels. This approximates the mean
-    squared spatial frequency, in radians per pixel. `damping` is added to the energy, so a plain window gives 0.
-    """
-    dx, dy = gradient.reshape(-1, 2, WINDOW_PX, WINDOW_PX).transpose(1, 0, 2, 3)
-    neighbours = (dx[:, :, 1:], dx[:, :, :-1]), (dy[:, 1:], dy[:, :-1])
-    products = np.column_stack([np.einsum("kij,kij->k", a, b) for a, b in neighbours])
-    energy, pixels_per_pair = np.einsum("kai,kai->ka", gradient, gradient), WINDOW_PX / (WINDOW_PX - 1)
-    return np.asarray(2 * (energy - pixels_per_pair * products) / (energy + damping), np.float32)
-
-
-def _locking_shape(positions: Float32) -> Float32:
-    """Return the position error of linear interpolation at the given coordinates, scaled to a peak of 1.
-
-    At the subpixel phase t, a wave of w radians per pixel is displaced by about t (1 - t) (1 - 2 t) w^2 / 6 pixels.
-    """
-    phase = positions - np.floor(positions)
-    return np.asarray(6 * 3**0.5 * phase * (1 - phase) * (1 - 2 * phase), np.float32)
 
 
 def _coordinates(points: Float32, side: int) -> tuple[Float32, Float32]:

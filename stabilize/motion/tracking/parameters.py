@@ -52,8 +52,7 @@ class LucasKanadeParameters:
     retry_gain: float = 0.1
     """Correlation by which a second search, from the initial guess, must beat the first."""
     pixel_locking_px: float = 0.02
-    """Amplitude of the bias with which bilinear interpolation draws a match to the middle between two pixels, for
-    detail of one radian per pixel. It is scaled by the squared spatial frequency of each window."""
+    """Amplitude of the bias with which bilinear interpolation draws a match to the middle between two pixels."""
     noise_levels: tuple[float, ...] = (0.8, 0.55, 0.35, 0.2, 0.1)
     """Noise floor of each of the five pyramid levels, in gray levels. Encoders do not move fainter detail."""
     correlation_min: float = 0.5
