@@ -81,7 +81,12 @@ class TestInTheBrowser:
             outline_x = np.nonzero(canvas().min(axis=2) > 245)[1]
             assert 38 <= outline_x.min() < 60 and 200 < outline_x.max() <= 222
             press(browser, "c")
-            browser.wait("filmed.getContext('2d').getImageData(0, 0, 260, 320).data.every((v, i) => i % 4 || v < 245)")
+            # Read a copy, because Chromium warns if the same canvas is read repeatedly.
+            browser.wait("""(() => {
+                const copy = new OffscreenCanvas(260, 320).getContext('2d');
+                copy.drawImage(filmed, 0, 0);
+                return copy.getImageData(0, 0, 260, 320).data.every((v, i) => i % 4 || v < 245);
+            })()""")
             plain = browser.run("filmed.toDataURL()")
             assert decoded(plain).shape == (320, 260, 3)
 
