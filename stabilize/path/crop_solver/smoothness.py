@@ -24,10 +24,11 @@ from stabilize.geometry.smoothing import (
     local_mean,
 )
 from stabilize.path.crop_solver.balance import initial_weights, intended_shake, motion_certainty
-from stabilize.path.crop_solver.inputs import SolverInput
+from stabilize.path.crop_solver.inputs import SolverInput, drift_certainty
 from stabilize.path.crop_solver.interior_point import solve
 from stabilize.path.crop_solver.parameters import SmoothnessParameters
 from stabilize.path.crop_solver.problem import SAFETY_UNITS, crop_problem
+from stabilize.path.crop_solver.terms import drift_terms
 from stabilize.path.crop_solver.windows import cross_fade, map_windows, shot_windows
 from stabilize.path.shake import frame_shake, output_steps
 from stabilize.path.shot_names import describe_shot
@@ -73,7 +74,7 @@ def _choose_in_window(data: SolverInput, parameters: SmoothnessParameters, frame
     """Return the smoothing time and the flattened solution of one time window, as one array (n, 9) to cross-fade."""
     configured_s = data.smoothness_s(frames)
     # The fraction of each doubling that applies. The errors of uncertain motion would be mistaken for sway.
-    allowed_fraction = motion_certainty(data, frames)
+    allowed_fraction = motion_certainty(data, frames) * drift_certainty(data, frames)
 
     trial_doublings = range(parameters.doublings + 1)
     trial_times_s = (configured_s * 2 ** (count * allowed_fraction) for count in trial_doublings)
@@ -126,7 +127,7 @@ def _solve_trial(data: SolverInput, frames: slice, smoothness_s: Float) -> Float
         trial = replace(trial, config=cropping)
     room = np.tile(half_span(data.camera.geometry) - SAFETY_UNITS, (len(smoothness_s), 2))
     weights = initial_weights(trial, frames)
-    return solve(crop_problem(trial, frames, room, weights))
+    return solve(crop_problem(trial, frames, room, weights, extra_terms=drift_terms(data, frames)))
 
 
 def _measure_trial(data: SolverInput, frames: slice, pose: Float, parameters: SmoothnessParameters) -> Float:
