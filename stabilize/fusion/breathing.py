@@ -83,13 +83,11 @@ def _spline_residual(signal: Float, smoothing: Float, ease: float) -> Float:
     This q is a smoothing spline under tension. The unknown is z / smoothing, so z is exactly 0 where `smoothing` is.
     """
     count = len(signal)
-    band, gradient = np.zeros((3, count)), np.zeros(count)
-    for stencil in (np.array([-1.0, 1]), ease * np.array([1.0, -2, 1])):
-        differences = np.correlate(signal, stencil)
-        gradient += np.convolve(differences, stencil)
-        for offset in range(len(stencil)):
-            products = stencil[offset:] * stencil[: len(stencil) - offset]
-            diagonal = np.convolve(np.ones(len(differences)), products)
-            band[offset, : count - offset] += diagonal * smoothing[offset:] * smoothing[: count - offset]
+    band, right_side = np.zeros((3, count)), np.zeros(count)
+    for taps in ((-1, 1), (ease, -2 * ease, ease)):
+        differences = np.correlate(signal, taps)
+        banded.add_penalty(band, right_side, taps, np.ones(len(differences)), -differences)
+    for offset, diagonal in enumerate(band):
+        diagonal[: count - offset] *= smoothing[offset:] * smoothing[: count - offset]
     band[0] += 1
-    return smoothing * banded.solve(banded.factorise(band), smoothing * gradient)
+    return smoothing * banded.solve(banded.factorise(band), smoothing * right_side)

@@ -7,10 +7,23 @@ import takes as long as the analysis of 50 frames.
 
 from __future__ import annotations
 
+from collections.abc import Sequence
+
 import numpy as np
 
 from stabilize import kernels
 from stabilize.core import Float
+
+
+def add_penalty(band: Float, right: Float, taps: Sequence[float], weight: Float, constant: Float) -> None:
+    """Add the sum of weight * (correlate(x, taps) + constant)**2 / 2 to the normal equations of x (n,), in place.
+
+    `band` has at least as many rows as there are taps. `weight` and `constant` are (n - len(taps) + 1,).
+    """
+    right -= np.convolve(weight * constant, taps)
+    for diagonal in range(len(taps)):
+        tap_products = [first * second for first, second in zip(taps, taps[diagonal:], strict=False)]
+        band[diagonal, : len(right) - diagonal] += np.convolve(weight, tap_products)
 
 
 def factorise(band: Float) -> Float:

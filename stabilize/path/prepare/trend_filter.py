@@ -55,7 +55,7 @@ def fit_trend(
                     weight /= 1 + (derivative / parameters.pan_speed) ** 2
             if order == 1:
                 weight[is_held] = HELD_WEIGHT
-            _add_penalty(band, right_side, taps, weight * gain**2 / local_shake, np.diff(position, order))
+            banded.add_penalty(band, right_side, taps, weight * gain**2 / local_shake, np.diff(position, order))
         offset = banded.solve(banded.factorise(band), right_side)
     return position + offset
 
@@ -67,11 +67,3 @@ def _fidelity_system(offset: Float, shake: Float, corridor: float) -> tuple[Floa
     band = np.zeros((len(DIFFERENCE_TAPS) + 1, len(offset)), order="F")
     band[0] = (1 + 5 * excess) / shake
     return band, 4 * excess * relative
-
-
-def _add_penalty(band: Float, right_side: Float, taps: tuple[int, ...], weight: Float, constant: Float) -> None:
-    """Add weight * (difference of the offsets + constant)**2 / 2 to the normal equations; both arrays are (m,)."""
-    right_side -= np.convolve(weight * constant, taps)
-    for diagonal in range(len(taps)):
-        tap_products = [first * second for first, second in zip(taps, taps[diagonal:], strict=False)]
-        band[diagonal, : len(right_side) - diagonal] += np.convolve(weight, tap_products)
