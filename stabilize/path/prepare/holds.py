@@ -26,8 +26,10 @@ from stabilize.geometry.smoothing import running_sum
 from stabilize.path.prepare.parameters import HoldParameters
 from stabilize.path.shake import ROLL_RADIUS_UNITS
 
-# Squared displacement of the frame's points by one unit of each component of a position.
-SQUARED_DISPLACEMENT = np.array([1.0, 1.0, ROLL_RADIUS_UNITS**2, ROLL_RADIUS_UNITS**2])
+# Shake hardly changes the scale, so a zoom stands out from it more than a shift of the same size does.
+ZOOM_EMPHASIS = 3.0
+# Squared displacement of the frame's points by one unit of each component of a position, with that emphasis.
+SQUARED_DISPLACEMENT = np.array([1.0, 1.0, ROLL_RADIUS_UNITS**2, (ZOOM_EMPHASIS * ROLL_RADIUS_UNITS) ** 2])
 MOVE, HOLD = 0, 1
 POSITION, TIME_BY_POSITION = slice(4, 8), slice(8, 12)  # columns of `_Blocks.sums`
 

@@ -10,6 +10,8 @@ from stabilize.core import Timeline
 from stabilize.fusion.camera_path import camera_path
 from stabilize.path.crop_solver.solve import solve_path
 from stabilize.path.crop_solver.windows import cross_fade, shot_windows
+from stabilize.path.prepare.holds import find_holds
+from stabilize.path.prepare.parameters import HoldParameters
 from stabilize.settings import FuseConfig, PathConfig
 from tests.stabilize.fusion.test_fusion_fuse import motion
 from tests.stabilize.path.shaking_camera import camera_of
@@ -156,3 +158,12 @@ HITCHES = {
 def test_a_hitch_is_not_taken_for_intent(hitch):
     before, after = (np.abs(np.diff(path, 2, axis=0)).max() for path in (HITCHES[hitch], stabilised(HITCHES[hitch])[0]))
     assert after < 0.2 * before
+
+
+@pytest.mark.slow
+def test_the_holds_beside_a_zoom_are_found_under_heavy_shake():
+    time_s = times(10)
+    log_scale = eased_pan(time_s, 3.5, 3, 0.3)[:, 0]
+    steps = np.column_stack([np.exp(np.diff(log_scale)), np.diff(3 * shake(2 * time_s) @ (1, 1j)) / 320])
+    is_held = find_holds(steps, time_s, np.full(len(time_s), 0.2), np.array([1, 9 / 16]), HoldParameters())
+    assert is_held[:60].all() and is_held[-60:].all() and not is_held[135:165].any()
