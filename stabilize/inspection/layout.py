@@ -16,6 +16,7 @@ from stabilize.inspection.viewport import Size
 GAP_PX = 8
 TEXT_WIDTH_PX_MIN = 320  # a narrower image is centred in a panel of this width
 CAPTION_LENGTH_PX = 900  # room for the longest caption, summed over its lines
+STRIP_PX = LINE_PX  # height of the strip under the heading
 SYMBOL_PX = 16
 SCREEN_ASPECT = 16 / 9
 
@@ -41,7 +42,7 @@ class Key:
 
 
 class Sheet:
-    """A grid of panels under a heading. Titles and legends are drawn once.
+    """A grid of panels under a heading and a strip. Titles and legends are drawn once.
 
     Args:
         panels: The title and the legend of each panel.
@@ -55,6 +56,7 @@ class Sheet:
         columns = _column_count(len(tiles), self._width, max(map(len, tiles)))
         width = GAP_PX + columns * (self._width + GAP_PX)
         self._heading_height = y = LINE_PX * math.ceil(CAPTION_LENGTH_PX / width) + GAP_PX
+        y += STRIP_PX + GAP_PX
         self._corners: list[tuple[int, int]] = []
         for first in range(0, len(tiles), columns):
             row = tiles[first : first + columns]
@@ -75,6 +77,10 @@ class Sheet:
             paste(panel, image, (self._width - image.shape[1]) // 2, (self._image_height - image.shape[0]) // 2)
             draw_wrapped(panel[self._image_height :][: self._caption_height], words(caption))
         return sheet
+
+    def strip(self, sheet: UInt8) -> UInt8:
+        """Return a view of the empty strip in a result of `draw`."""
+        return sheet[self._heading_height :][:STRIP_PX, GAP_PX:-GAP_PX]
 
     def _empty_panel(self, title: str, legend: Sequence[Key]) -> UInt8:
         legend_y = LINE_PX + self._image_height + self._caption_height

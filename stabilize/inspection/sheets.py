@@ -9,6 +9,7 @@ from dataclasses import replace
 import numpy as np
 
 from stabilize.core import UInt8
+from stabilize.inspection.hold_strip import draw_hold_strip
 from stabilize.inspection.layout import TEXT_WIDTH_PX_MIN, Sheet
 from stabilize.inspection.motion_panels import flow_panel, mesh_panel, overlay_fit_notes, tracks_panel
 from stabilize.inspection.observed import ObservedRun, repaired_frames
@@ -102,7 +103,12 @@ class SheetRenderer:
 
     def draw(self, frame: PanelFrame) -> UInt8:
         """Return the RGB sheet (height, width, 3) of the latest frame of `frames`."""
-        return self._sheet.draw(self._heading(frame.index), [panel.draw(frame) for panel in self._panels])
+        sheet = self._sheet.draw(self._heading(frame.index), [panel.draw(frame) for panel in self._panels])
+        origin_s = self.time_s(0)
+        holds_s = tuple((origin_s + start_s, origin_s + end_s) for start_s, end_s in self.run.solution.evidence.holds_s)
+        span_s = self.time_s(self.indices[0]), self.time_s(self.indices[-1])
+        draw_hold_strip(self._sheet.strip(sheet), holds_s, span_s, self.time_s(frame.index))
+        return sheet
 
     def _heading(self, index: int) -> str:
         run, shots = self.run, self.run.solution.path.shots

@@ -8,6 +8,9 @@ import pytest
 
 from stabilize.config import Config, with_settings
 from stabilize.core import PairStatus, Timeline
+from stabilize.geometry.smoothing import true_runs
+from stabilize.inspection.drawing import WHITE
+from stabilize.inspection.hold_strip import BAR_COLOUR, HELD_COLOUR, draw_hold_strip
 from stabilize.inspection.path_plot import path_image, path_page
 from stabilize.inspection.timeline import HELD, frame_events, run_panels
 from stabilize.path.residual import residual_motion
@@ -69,3 +72,14 @@ def test_the_timeline_of_a_saved_path_shows_its_holds_on_both_sides_of_a_cut(tmp
     np.testing.assert_allclose(spans.intervals, 10 + np.array([(0, 30), (31, 89)]) / 30)
     assert HELD in path_page({"a": path}, evidence={"a": evidence})
     assert HELD.encode() in path_image({"a": path}, {}, ".svg", evidence={"a": evidence})
+
+
+def test_the_strip_of_a_sheet_marks_the_holds_and_the_current_frame():
+    strip = np.zeros((20, 640, 3), np.uint8)
+    draw_hold_strip(strip, ((8, 11), (12, 13)), (10, 14), 11.5)
+    cursor = np.flatnonzero((strip[0] == WHITE).all(axis=1))[0]
+    is_held, is_moving = ((strip[10] == colour).all(axis=1) for colour in (HELD_COLOUR, BAR_COLOUR))
+    _, first, second = true_runs(is_held)  # after the legend
+    columns = [first.stop, cursor, second.start, second.stop]
+    time_s = np.interp(columns, (first.start, np.flatnonzero(is_moving)[-1]), (10, 14))
+    np.testing.assert_allclose(time_s, [11, 11.5, 12, 13], atol=0.02)
