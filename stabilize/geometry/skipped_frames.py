@@ -30,7 +30,7 @@ def skipped_pairs(
         if shot.stop - shot.start < 2 * max(parameters.periods):
             continue
         shot_step = step[shot.start : shot.stop - 1]
-        if _has_duplicates(shot_step, parameters):
+        if _stops_often(shot_step, parameters):
             continue
         evidence = _evidence_of_skip(shot_step, parameters)
         total, pairs = max(_best_cadence(evidence, period, parameters.slip_cost) for period in parameters.periods)
@@ -39,8 +39,12 @@ def skipped_pairs(
     return is_skip
 
 
-def _has_duplicates(step: Complex, parameters: SkipParameters) -> bool:
-    """Return whether the camera often stops for one pair. Duplicate frames displace the skips from their cadence."""
+def _stops_often(step: Complex, parameters: SkipParameters) -> bool:
+    """Return whether the camera often stops for one pair. Duplicate frames displace the skips from their cadence.
+
+    This is a statistic of a shot, from the path alone, which is all that the renderer has. It does not identify
+    duplicates as `pipeline.stutter` does: a camera also stops when it turns back, and two duplicates in a row pass.
+    """
     length = np.abs(step)
     stops = length[1:-1] < parameters.stop_ratio * np.minimum(length[:-2], length[2:])
     return bool(stops.mean() > parameters.stop_fraction_max)
