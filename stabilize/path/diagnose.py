@@ -16,10 +16,11 @@ from stabilize.geometry.smoothing import gaussian_mean, in_frames, running_maxim
 from stabilize.notes import path as notes
 from stabilize.notes.note import Note
 from stabilize.notes.path import AT_LIMIT_FRAMES, MAX_CROP_MOST, larger_max_crop
+from stabilize.path.cadence import Cadence, without_stutter
 from stabilize.path.crop_solver.inputs import apply_strength, stored_strength
 from stabilize.path.crop_solver.transitions import without_fades
 from stabilize.path.crop_solver.tripod import largest_still_view
-from stabilize.path.measure import SolvedPath, at_crop_limit, path_steps, shake
+from stabilize.path.measure import SolvedPath, at_crop_limit, path_intervals, path_steps, shake, steadied_parts
 from stabilize.path.parameters import DEFAULT_PARAMETERS, DiagnosisParameters, PathParameters
 from stabilize.path.residual import Residual, excess_jerk, jerky_stretches, scene_drift
 from stabilize.path.shake import ROLL_RADIUS_UNITS, output_steps
@@ -38,11 +39,13 @@ def diagnose(
     config: PathConfig,
     available: Collection[str],
     *,
+    cadence: Cadence | None = None,
     parameters: PathParameters = DEFAULT_PARAMETERS,
 ) -> tuple[Note, ...]:
     """Return the warnings about a path, and at most ADVICE_MAX suggestions, the most important first.
 
     `available` are those of "--quality high", "--deblur" and "--subject" that this run could use and does not.
+    The stutter of a `cadence` is not reported as shake, because it has its own note and remedy.
     """
     thresholds = parameters.diagnosis
     if config.strength == AxisStrength(0.0, 0.0, 0.0):  # no stabilisation is requested
@@ -50,7 +53,7 @@ def diagnose(
     timeline = motion.timeline
     poor = _poor_stretches(residual, timeline.interval_s, parameters)
     at_limit = at_crop_limit(path, values_at(config.max_crop, timeline.time_s))
-    own = _path_acceleration(_without_intended_motion(path, config.strength), residual)
+    own = _shake_acceleration(_without_intended_motion(path, config.strength), steadied_parts(path), residual, cadence)
     # Other limits help only where the path itself shakes, rather than what it failed to measure.
     unsteady = [
         part
@@ -106,6 +109,16 @@ def _path_acceleration(path: SolvedPath, residual: Residual) -> Float:
     span_frames = rate_factor(path.timeline.interval_s)
     acceleration = np.nan_to_num(_acceleration(_output_steps(path), span_frames)) * path.width_share
     return np.where(np.isnan(residual.jerk_after), 0.0, acceleration)
+
+
+def _shake_acceleration(path: SolvedPath, parts: list[slice], residual: Residual, cadence: Cadence | None) -> Float:
+    """Return the `_path_acceleration` (n,) without stutter, and 0 outside the `parts` between whip pans."""
+    runs = [slice(part.start, part.stop - 1) for part in parts]
+    steps = without_stutter(_output_steps(path), runs, path_intervals(path), cadence)
+    acceleration = np.zeros(len(path.timeline))
+    for part, run in zip(parts, runs, strict=True):
+        acceleration[part] = np.nan_to_num(_acceleration(steps[run], rate_factor(path.timeline.interval_s)))
+    return np.where(np.isnan(residual.jerk_after), 0.0, acceleration * path.width_share)
 
 
 def _without_intended_motion(path: SolvedPath, strength: AxisStrength) -> SolvedPath:

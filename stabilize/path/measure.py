@@ -16,7 +16,7 @@ from stabilize.geometry.similarity import Complex, compose, inverse
 from stabilize.path.prepare.parameters import SweepParameters
 from stabilize.path.prepare.sweeps import between_sweeps
 from stabilize.path.residual import Residual
-from stabilize.path.shake import frame_shake, rms
+from stabilize.path.shake import FrameShake, frame_shake, rms
 from stabilize_aliases.old_names import keep_old_names
 
 AT_LIMIT_SHARE = 0.98  # of the crop limit: a crop that is turned by 5 degrees keeps some 0.4 % more of the width
@@ -124,16 +124,23 @@ def shake(path: SolvedPath, residual: Residual | None = None) -> tuple[Shake, Sh
 
 def shake_in_pairs(runs: list[slice], path: SolvedPath, residual: Residual | None) -> tuple[Shake, Shake]:
     """Return the shake of the input and the output over some ranges of pairs."""
+    before, after = (shake_in_runs(runs, path, steps) for steps in measured_steps(path, residual))
+    return before, in_output(after, path)
+
+
+def measured_steps(path: SolvedPath, residual: Residual | None) -> Complex:
+    """Return the steps (2, n-1, 2) of the input and the output: the tracked ones, or else those of the path."""
     steps = np.array([path_steps(poses) for poses in path.poses()])
     if residual is not None:
         measured = np.array([residual.step_before, residual.step_after])
         steps = np.where(np.isfinite(measured).all(axis=(0, 2))[:, None], measured, steps)
+    return steps
+
+
+def shake_in_runs(runs: list[slice], path: SolvedPath, steps: Complex) -> Shake:
+    """Return the shake of steps (n-1, 2) between a path's frames, over some ranges of pairs."""
     intervals = path_intervals(path)
-    run_intervals = [intervals[run] for run in runs]
-    before, after = (
-        shake_of_steps([one[run] for run in runs], path.timeline.interval_s, run_intervals) for one in steps
-    )
-    return before, in_output(after, path)
+    return shake_of_steps([steps[run] for run in runs], path.timeline.interval_s, [intervals[run] for run in runs])
 
 
 def in_output(shake: Shake, path: SolvedPath) -> Shake:
@@ -188,6 +195,11 @@ def shake_of_steps(parts: list[Complex], interval_s: float, intervals: list[Floa
     shakes = [
         frame_shake(steps, interval_s, intervals[index] if intervals else None) for index, steps in enumerate(parts)
     ]
+    return rms_shake(shakes)
+
+
+def rms_shake(shakes: list[FrameShake]) -> Shake:
+    """Return the RMS over all frames of some parts of a path."""
     shift, roll = (np.concatenate([[], *(getattr(one, name) for one in shakes)]) for name in ("shift", "roll"))
     return Shake(50 * rms(shift), float(np.degrees(rms(roll))))
 

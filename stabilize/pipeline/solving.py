@@ -40,10 +40,10 @@ from stabilize.pipeline.analysis import motion_look_ahead
 from stabilize.pipeline.focus import focus_remedies, with_focus
 from stabilize.pipeline.parameters import DEFAULT_PARAMETERS, Parameters
 from stabilize.pipeline.rules import check_quality, pinning_conflict, quality_conflict
-from stabilize.pipeline.stutter import stutter_notes
+from stabilize.pipeline.stutter import find_cadence, stutter_notes
 from stabilize.pipeline.tracking_notes import overlay_notes, untracked_warnings
 from stabilize.rendering.warp.size import reframed_geometry, with_output_aspect
-from stabilize.reporting.evidence import evidence, subject_shake
+from stabilize.reporting.evidence import evidence, interpolated_shake, subject_shake
 from stabilize.reporting.solution import Solution, timed
 from stabilize.reporting.tracking import tracking_of
 from stabilize.runtime.progress import StageProgress
@@ -79,10 +79,13 @@ def solve_with(
         path = refined_path(path, used, config, progress, video, parameters=parameters)
         residual = None if config.render.hyperlapse else residual_motion(motion, path)
     stereo = video is not None and video.video.stereo is not None
+    cadence = None
     if residual is not None:
+        cadence = find_cadence(motion, path, parameters.fusion.duplicates)
         settings = replace(config.held_path, tripod=config.path.tripod and config.path.solver not in NETWORKS)
-        notes += diagnose(motion, path, residual, settings, _unused_options(config, stereo), parameters=parameters.path)
-        notes += stutter_notes(motion, path, residual, video, parameters.fusion.duplicates)
+        options = _unused_options(config, stereo)
+        notes += diagnose(motion, path, residual, settings, options, cadence=cadence, parameters=parameters.path)
+        notes += stutter_notes(motion, cadence, residual, video, parameters.fusion.duplicates)
     can_pin = pinning_conflict(config.render, stereo=stereo, reshaped=any(path.margin)) is None
     notes += untracked_warnings(motion, used.rotation, config.motion) + overlay_notes(motion, can_pin=can_pin)
     remedies = focus_remedies(motion, config, parameters=parameters)
@@ -99,6 +102,8 @@ def solve_with(
     facts = evidence(
         path, max_crop, motion.unmeasured, rotation is not None, notes, tracking.support, subject, residual, tracking
     )
+    if cadence is not None and not cadence.is_even and not facts.shake_unknown:
+        facts = replace(facts, interpolated=interpolated_shake(path, residual, tracking, cadence))
     fraction = 0.0 if used.rotation is None else float(used.rotation.in_use.mean())
     chosen_s = path.smoothness_range_s if isinstance(path, SimilarityPath) else None
     gyro_sync = None if rotation is None else rotation.sync

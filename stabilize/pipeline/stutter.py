@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-from dataclasses import replace
-
 import numpy as np
 from numpy.typing import NDArray
 
@@ -17,38 +15,46 @@ from stabilize.geometry.skipped_frames import skipped_pairs
 from stabilize.geometry.subject import displacement_at
 from stabilize.notes.note import Note
 from stabilize.notes.path import duplicates_stutter, skips_stutter
+from stabilize.path.cadence import Cadence
 from stabilize.path.measure import SolvedPath
 from stabilize.path.residual import Residual
 from stabilize.runtime import spool
 from stabilize.video.probe import MediaInfo
 
 
+def find_cadence(motion: Motion, path: SolvedPath, parameters: DuplicateParameters) -> Cadence:
+    """Find the duplicate and the skipped frames that frame interpolation would even out."""
+    # The renderer takes no parameters, and a report must name only the skips that it will find.
+    is_skip = skipped_pairs(path.poses()[0][:, 1], motion.timeline, path.shots, SkipParameters())
+    return Cadence(_duplicates(motion, parameters), is_skip)
+
+
 def stutter_notes(
-    motion: Motion, path: SolvedPath, residual: Residual, video: MediaInfo | None, parameters: DuplicateParameters
+    motion: Motion, cadence: Cadence, residual: Residual, video: MediaInfo | None, parameters: DuplicateParameters
 ) -> tuple[Note, ...]:
     """Return a note if something visibly stops or jumps at duplicate frames, or else at skipped ones."""
     timeline, last = motion.timeline, len(motion.timeline) - 1
-    one_pixel = 1 / motion.geometry.half_long_px  # In a very small video, less than that is tracking noise.
-    parameters = replace(parameters, visible_stutter=max(parameters.visible_stutter, one_pixel))
-    is_duplicate = _duplicates(motion, parameters)
-    # The renderer takes no parameters, and the note must name only the skips that it will find.
-    is_skip = skipped_pairs(path.poses()[0][:, 1], timeline, path.shots, SkipParameters())
-    for is_uneven, note in (is_duplicate, duplicates_stutter), (is_skip, skips_stutter):
+    for is_uneven, note in (cadence.is_duplicate, duplicates_stutter), (cadence.is_skip, skips_stutter):
         # Each of these pairs comes before an uneven one, and shows the motion that is missing or added there.
         pairs = np.flatnonzero(is_uneven[1:] & ~is_uneven[:-1] & motion.measured[:-1])
         of_background = np.abs(residual.step_after[pairs + 1, 1] - residual.step_after[pairs, 1])
         of_objects = _object_speed(motion, pairs, parameters.stutter_area_min)
         stutter = np.fmax.reduce([of_background, of_objects, _subject_speed(motion, pairs)])
-        if len(frames := pairs[stutter > parameters.visible_stutter] + 2):
+        if len(frames := pairs[stutter > _visible_stutter(motion, parameters)] + 2):
             fps = last / timeline.time_at(last) if video is None else float(video.video.average_rate)
             return (note(len(frames), timeline.time_at(frames[0]), fps),)
     return ()
 
 
+def _visible_stutter(motion: Motion, parameters: DuplicateParameters) -> float:
+    """Return the smallest stutter that counts, in units. In a very small video, less than a pixel is tracking noise."""
+    return max(parameters.visible_stutter, 1 / motion.geometry.half_long_px)
+
+
 def _duplicates(motion: Motion, parameters: DuplicateParameters) -> NDArray[np.bool_]:
     """Return which pairs (n-1,) end in a duplicate. Without look-ahead the analysis marks none, so stops count too."""
     speed = np.abs(background_shift(motion, slice(None), np.zeros((len(motion.status), 2))))
-    is_moving = np.pad(speed > parameters.visible_stutter, 1)
+    is_moving = np.pad(speed > _visible_stutter(motion, parameters), 1)
     stops = np.flatnonzero(motion.measured & (speed < parameters.stop_max) & is_moving[:-2] & is_moving[2:])
     is_duplicate = np.zeros(len(speed), bool) if motion.duplicate is None else motion.duplicate > 0
     is_duplicate[stops] |= _object_speed(motion, stops, parameters.stutter_area_min) < parameters.stop_max

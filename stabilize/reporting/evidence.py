@@ -15,6 +15,7 @@ from stabilize.core.gyro_sync import GyroSync
 from stabilize.geometry.similarity import inverse, to_complex
 from stabilize.geometry.smoothing import high_pass, in_frames
 from stabilize.notes.motion import Unmeasurable, tracking_unreliable
+from stabilize.path.cadence import Cadence, without_stutter
 from stabilize.path.measure import (
     Shake,
     SolvedPath,
@@ -22,10 +23,11 @@ from stabilize.path.measure import (
     at_crop_limit,
     cropping_ratio,
     in_output,
+    measured_steps,
     path_intervals,
     shake,
     shake_in_pairs,
-    shake_of_steps,
+    shake_in_runs,
     steadied_parts,
     window_cropping_ratio,
 )
@@ -34,8 +36,18 @@ from stabilize.path.residual import Residual
 from stabilize.path.shake import SHAKE_SIGMA_S, rms
 from stabilize.path.similarity import SimilarityPath
 from stabilize.reporting.holds import held_fraction, output_holds
+from stabilize.reporting.pans import shake_without_pans
 from stabilize.reporting.tracking import SUPPORT_MIN, Tracking, long_runs, pair_count
 from stabilize.settings import Border
+
+
+@dataclass(frozen=True, slots=True)
+class InterpolatedShake:
+    """The fields of `Evidence` that differ once frame interpolation has removed the output's stutter."""
+
+    shake_after: Shake
+    without_pans_after: Shake
+    subject_after: Shake | None
 
 
 @dataclass(frozen=True, slots=True)
@@ -94,6 +106,12 @@ class Evidence:
     """Fraction of the time in which the output is known to stand still; None if that could not be measured."""
     holds_s: tuple[tuple[float, float], ...] = ()
     """Start and end of each of those holds, in seconds from the first frame, before any retiming."""
+    without_pans_before: Shake | None = None
+    """Shake of the input if only vibration counts during pans; None if it was not measured."""
+    without_pans_after: Shake | None = None
+    """The same for the output."""
+    interpolated: InterpolatedShake | None = None
+    """What changes if the path is rendered with frame interpolation; None without duplicate or skipped frames."""
 
     def __post_init__(self) -> None:
         shares = (self.crop_kept, self.least_crop_kept, self.crop_breathing, self.crop_limit, self.at_crop_limit)
@@ -132,6 +150,7 @@ def evidence(  # noqa: PLR0917
         before, after = shake(path, residual)
     else:
         before, after = shake_in_pairs(runs, path, residual)
+    without_pans = (None, None) if unknown else shake_without_pans(runs, path, measured_steps(path, residual))
     holds = None if residual is None or tracking.support < SUPPORT_MIN else output_holds(path, residual)
     return Evidence(
         unmeasured=unmeasured,
@@ -157,6 +176,22 @@ def evidence(  # noqa: PLR0917
         window_cropping_ratio=window_cropping_ratio(path),
         held_fraction=None if holds is None else held_fraction(holds, path),
         holds_s=holds or (),
+        without_pans_before=without_pans[0],
+        without_pans_after=without_pans[1],
+    )
+
+
+def interpolated_shake(
+    path: SolvedPath, residual: Residual | None, tracking: Tracking, cadence: Cadence
+) -> InterpolatedShake:
+    """Measure the output as `evidence` does, but with its frames at even times. The input keeps its stutter."""
+    runs = tracking.runs(steadied_parts(path), path.timeline.interval_s)
+    steps, subject = measured_steps(path, residual), subject_shake(path, cadence)
+    steps[1] = without_stutter(steps[1], runs, path_intervals(path), cadence)
+    return InterpolatedShake(
+        shake_after=in_output(shake_in_runs(runs, path, steps[1]), path),
+        without_pans_after=shake_without_pans(runs, path, steps)[1],
+        subject_after=subject and in_output(subject[1], path),
     )
 
 
@@ -179,8 +214,11 @@ def crop_speed(path: SolvedPath) -> float:
     return 100 * float(np.median(steps)) / path.timeline.interval_s if len(steps) else 0.0
 
 
-def subject_shake(path: SolvedPath) -> tuple[Shake, Shake] | None:
-    """Return the shake of the subject in the input and the output; None unless it was tracked for long enough."""
+def subject_shake(path: SolvedPath, cadence: Cadence | None = None) -> tuple[Shake, Shake] | None:
+    """Return the shake of the subject in the input and the output; None unless it was tracked for long enough.
+
+    The stutter of a `cadence` is left out of the output.
+    """
     if not isinstance(path, SimilarityPath) or path.camera.subject is None:
         return None
     subject = path.camera.subject
@@ -189,12 +227,8 @@ def subject_shake(path: SolvedPath) -> tuple[Shake, Shake] | None:
     at, shift = subject.centre @ np.array([1, 1j]), displacement(subject, slice(None))
     turn, origin = inverse(to_complex(path.crop_pose)).T  # into the output
     shown = turn[1:] * (at[:-1] + shift) + origin[1:] - turn[:-1] * at[:-1] - origin[:-1]
-    interval_s = path.timeline.interval_s
-    if not (parts := long_runs(seen, interval_s)):
+    if not (runs := long_runs(seen, path.timeline.interval_s)):
         return None
-    before, after = (
-        [np.column_stack([np.ones(part.stop - part.start), moved[part]]) for part in parts] for moved in (shift, shown)
-    )
-    intervals = path_intervals(path)
-    part_intervals = [intervals[part] for part in parts]
-    return shake_of_steps(before, interval_s, part_intervals), shake_of_steps(after, interval_s, part_intervals)
+    before, after = (np.column_stack([np.ones(len(moved)), moved]) for moved in (shift, shown))
+    after = without_stutter(after, runs, path_intervals(path), cadence)
+    return shake_in_runs(runs, path, before), shake_in_runs(runs, path, after)

@@ -109,6 +109,10 @@ class Report:
     """Fraction of the time in which the output is known to stand still; None if that could not be measured."""
     holds_s: tuple[tuple[float, float], ...] = ()
     """Start and end of each of those holds, in seconds from the first frame, before any retiming."""
+    without_pans_before: Shake | None = None
+    """Shake of the input if only vibration counts during pans; None if it was not measured."""
+    without_pans_after: Shake | None = None
+    """The same for the output."""
 
     @property
     def cropping_ratio(self) -> float:

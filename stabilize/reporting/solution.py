@@ -46,14 +46,18 @@ class Solution:
         return replace(self, evidence=replace(self.evidence, notes=notes))
 
     def as_rendered(self, config: RenderConfig) -> Solution:
-        """Leave out the notes about faults that these render settings correct."""
+        """Leave out the faults that these render settings correct: their notes, and the stutter in the shake."""
+        evidence = self.evidence
+        if config.has_new_pictures and (shake := evidence.interpolated):
+            evidence = replace(evidence, **{fact.name: getattr(shake, fact.name) for fact in fields(shake)})
         is_corrected = {
             "overlay": config.pin_overlays,
             "sharpness_flickers": config.deblur,
             "duplicates_stutter": config.has_new_pictures,
             "skips_stutter": config.has_new_pictures,
         }
-        return self.without_notes(*(kind for kind, corrected in is_corrected.items() if corrected))
+        kinds = (kind for kind, corrected in is_corrected.items() if corrected)
+        return replace(self, evidence=evidence).without_notes(*kinds)
 
     def report(
         self,
@@ -69,6 +73,7 @@ class Solution:
         path, summary = self.path, self.evidence
         joined = read_manifest(info.path)
         all_notes = as_notes((*joined.warnings, *summary.notes, *notes))
+        shared = (fact.name for fact in fields(summary) if fact.name not in ("notes", "interpolated"))
         report = Report(
             source=joined.chapters[0].file if joined.chapters else os.fspath(info.path),
             target=os.fspath(target),
@@ -77,7 +82,7 @@ class Solution:
             path_frames=len(path.timeline),
             shots=len(path.shots),
             margin=path.margin,
-            **{fact.name: getattr(summary, fact.name) for fact in fields(summary) if fact.name != "notes"},
+            **{name: getattr(summary, name) for name in shared},
             seconds=self.seconds | seconds,
             warnings=merge_notes(all_notes),
             notes=all_notes,

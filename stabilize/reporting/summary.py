@@ -17,6 +17,7 @@ STEADY_SHIFT_PERCENT, STEADY_ROLL_DEG = 0.1, 0.05  # shake of a camera on a trip
 STEADIER_RATIO_MIN = 1.05  # a smaller improvement is not visible
 STEADIER_RATIO_MAX = 100.0  # a larger ratio only means that the output is still
 RESOLVED_PERCENT = 0.08  # below this residual shake, the tracking errors that it omits are a large part of the true one
+KEPT_PAN_FRACTION = 0.5  # of the input's shake: with more of it in kept pans, the ratio mainly compares those
 CONSTANT_ZOOM_RATIO = 1.002  # of the highest to the lowest zoom: 2 px at the edges of a 1080p frame
 BREATHING_PERCENT = 0.5  # a smaller variation of the zoom is not visible
 DRIFT_PERCENT_S = 2.0  # a lower median zoom speed is not visible
@@ -76,8 +77,28 @@ def _steadiness(figures: Report | Evidence) -> str:
         return "already steady"
     if figures.subject_before and figures.subject_after and figures.subject_before.shift_percent > STEADY_SHIFT_PERCENT:
         subject = _shift_gain(figures.subject_before, figures.subject_after)
-        return f"subject {subject}, background {_camera_gain(figures.shake_before, figures.shake_after)}"
-    return _camera_gain(figures.shake_before, figures.shake_after)
+        return f"subject {subject}, background {_background_gain(figures)}"
+    return _background_gain(figures)
+
+
+def _background_gain(figures: Report | Evidence) -> str:
+    whole = _camera_gain(figures.shake_before, figures.shake_after)
+    if (shakes := _without_kept_pans(figures)) is None:
+        return whole
+    gain = "already steady" if all(map(_is_steady, shakes)) else _camera_gain(*shakes)
+    return whole if gain == whole else f"{gain} apart from pans"
+
+
+def _without_kept_pans(figures: Report | Evidence) -> tuple[Shake, Shake] | None:
+    """Return the shake of the input and the output apart from pans, if those are most of the shake of both."""
+    before, after = figures.without_pans_before, figures.without_pans_after
+    if before is None or after is None:
+        return None
+    whole_before, whole_after = figures.shake_before.shift_percent, figures.shake_after.shift_percent
+    is_mostly_pans = whole_after - after.shift_percent > KEPT_PAN_FRACTION * max(whole_before, whole_after)
+    # The crop magnifies a kept pan. Anything beyond that is sway that the path has added, which must not be hidden.
+    is_kept = whole_after * figures.least_crop_kept**0.5 < STEADIER_RATIO_MIN * whole_before
+    return (before, after) if is_mostly_pans and is_kept else None
 
 
 def _camera_gain(before: Shake, after: Shake) -> str:
@@ -150,12 +171,17 @@ def evidence_rows(source: Report | Evidence, summary: str, frames: int, shots: i
 def _shake_rows(source: Report | Evidence) -> list[tuple[str, str]]:
     """Return the rows of shake and roll, except one that would show only zeros."""
     before, after, part = source.shake_before, source.shake_after, measured_part_text(source.shake_fraction)
-    shake = f"{after.shift_percent:.3f} % of the long side (input {before.shift_percent:.3f} %){part}"
+    shake, without_pans = _shift_text(before, after) + part, _without_kept_pans(source)
     roll = f"{after.roll_deg:.3f} degrees (input {before.roll_deg:.3f})"
     return [
         *([("predicted shake", shake)] if round(max(before.shift_percent, after.shift_percent), 3) else []),
+        *([("without pans", _shift_text(*without_pans))] if without_pans else []),
         *([("predicted roll", roll)] if round(max(before.roll_deg, after.roll_deg), 3) else []),
     ]
+
+
+def _shift_text(before: Shake, after: Shake) -> str:
+    return f"{after.shift_percent:.3f} % of the long side (input {before.shift_percent:.3f} %)"
 
 
 def measured_part_text(fraction: float | None) -> str:

@@ -52,7 +52,7 @@ PATH = FileKind(
     "solve the path again",
     "shot_stops",
     # Schema 3 has one array more, `weight`, which nothing needs; schema 4 has no bars (`read_video_header`).
-    # Schema 6 lacks the optional `gyro_sync` and `held_fraction` of the evidence, and the array `holds_s`.
+    # Schema 6 lacks the optional fields of the evidence from `gyro_sync` on, and the array `holds_s`.
     {3: lambda _: None, 4: lambda _: None, 5: _schema_6, 6: lambda _: None},
 )
 

@@ -147,7 +147,7 @@ def solve(session: Session, asked: Mapping[str, Any]) -> dict[str, Any]:
     said = {"command": command, "inactive": inactive_controls(analysis, config)}
     if solved is None:
         return said
-    facts = shown.facts(solved.solution, solved.known.motion, solved.first)
+    facts = shown.facts(solved.solution.as_rendered(config.render), solved.known.motion, solved.first)
     return said | facts | {"number": solved.number, "whole": solved.known.is_whole, "analysis": analysis.number}
 
 
