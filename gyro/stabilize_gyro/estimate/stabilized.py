@@ -28,9 +28,8 @@ from .tracks import Tracks
 
 # An editor that copies the tracks of a recording can move them against each other by some frames.
 SLIP_MAX_S, SLIP_STEPS_MAX = 0.25, 60
-SLIP_ERROR_RATIO_MAX = 0.5  # of the error with a slip over that without
 SLIP_PAIRS_MIN, SLIP_PAIRS_MAX = 20, 5000
-ROLL_SIGMAS = (3.0, 1.0)  # standard errors by which a roll must beat the stated axes, and no log
+CLEAR_SIGMAS = (3.0, 1.0)  # standard errors by which a slip or a roll must beat what is stated, and no log
 # Below it, removing the log's rotation more than doubles the energy of the shake. A log without the camera's
 # correction gives about -20, and a right one on a road, where parallax is all that shows, about 0.
 EXPLAINED_SHAKE_MIN = -1.0
@@ -81,8 +80,7 @@ def _seed(points: NormalizedMatches, log: GyroLog, offset_s: float) -> Seed:
     turned = integrals(log.time_s, log.gyro_rad_s, starts_s.ravel(), starts_s.ravel() + interval_s)
     logged = turned.reshape(len(slips_s), -1, 3) / interval_s
     # Parallax changes slowly, so the changes of the rates are compared.
-    error = np.median(np.sum(np.diff(logged - seen, axis=1) ** 2, axis=2), axis=1)
-    best = int(error.argmin()) if error.min() < SLIP_ERROR_RATIO_MAX * error[steps] else steps
+    best = _clearly_best(np.diff(seen, axis=0), np.diff(logged, axis=1), stated=steps)
     R_cam_log = _quarter_turns(seen, logged[best], interval_s)
     a, b = (rates - rates.mean(axis=0) for rates in (seen, R_cam_log.apply(logged[best])))
     correlation = float(np.sum(a * b) / max(np.sqrt(np.sum(a * a) * np.sum(b * b)), 1e-300))
@@ -90,18 +88,23 @@ def _seed(points: NormalizedMatches, log: GyroLog, offset_s: float) -> Seed:
 
 
 def _quarter_turns(seen: Float, logged: Float, interval_s: float) -> Rotation:
-    """Return the roll with which the frames are stored, from the rates (pairs, 3) in the video and in the log.
-
-    A roll must fit the shake better than no log, and significantly better than the stated axes. A paired test shows
-    that even where parallax is several times the rotation.
-    """
+    """Return the roll with which the frames are stored, from the rates (pairs, 3) in the video and in the log."""
     frames = shake_frames(interval_s, len(seen))
     seen, logged = (rates - running_mean(rates, frames) for rates in (seen, logged))
-    scale = np.maximum(np.median(np.abs(seen), axis=0), 1e-9)
     rolls = [Rotation.from_rotvec([0, 0, quarters * np.pi / 2]) for quarters in range(4)]
-    residuals = np.array([*(seen - roll.apply(logged) for roll in rolls), seen])
+    return rolls[_clearly_best(seen, np.array([roll.apply(logged) for roll in rolls]), stated=0)]
+
+
+def _clearly_best(seen: Float, predictions: Float, *, stated: int) -> int:
+    """Return the index of the prediction (k, pairs, 3) that best fits the shake (pairs, 3); in doubt, `stated`.
+
+    It must fit better than no log, and significantly better than the stated one. A paired test shows that even where
+    parallax is several times the rotation.
+    """
+    scale = np.maximum(np.median(np.abs(seen), axis=0), 1e-9)
+    residuals = np.array([*(seen - predictions), seen])
     loss = np.log1p(np.mean((residuals / scale) ** 2, axis=2))
     best = int(loss[:-1].sum(axis=1).argmin())
-    gain = loss[[0, -1]] - loss[best]
-    is_clear = np.all(gain.mean(axis=1) > np.array(ROLL_SIGMAS) * gain.std(axis=1) / np.sqrt(len(seen)))
-    return rolls[best if is_clear else 0]
+    gain = loss[[stated, -1]] - loss[best]
+    is_clear = np.all(gain.mean(axis=1) > np.array(CLEAR_SIGMAS) * gain.std(axis=1) / np.sqrt(len(seen)))
+    return best if is_clear else stated

@@ -74,7 +74,7 @@ def test_an_orientation_without_the_cameras_correction_is_refused(video) -> None
     assert not match.sync.accepted and "orientations that HyperSmooth recorded" in match.sync.refusal
 
 
-@pytest.mark.parametrize("frames", [-3, 1])
+@pytest.mark.parametrize("frames", [-4, -3, -1, 1])
 def test_orientations_that_slipped_by_whole_frames_are_aligned(frames) -> None:
     log, slip_s = read_log(TEST_DATA / HERO8), frames * 1.001 / 30
     log = replace(log, image=replace(log.image, time_s=log.image.time_s + slip_s))
