@@ -45,6 +45,7 @@ def camera_path(
     tripod: bool = False,
     is_window: bool = False,
     hold_duplicates: NDArray[np.bool_] | bool = False,
+    max_crop: Float | None = None,
     parameters: FusionParameters = DEFAULT_FUSION,
 ) -> CameraPath:
     """Return the camera path of all frames, with one step and one standard error for each pair.
@@ -58,6 +59,7 @@ def camera_path(
         is_window: Whether the motion is a short part of live video, whose last frames are not the end of the shot.
         hold_duplicates: Whether to freeze duplicate frames, for all pairs or for each (n-1,). A frozen one gets its
             original's wobble and no motion, and is marked in `CameraPath.duplicate`.
+        max_crop: (n,) crop limit of each frame, which bounds the removal of breathing; None if nothing is cropped.
         parameters: The tunable thresholds.
     """
     if (distinct := distinct_frames(motion, hold_duplicates)) is not None:
@@ -66,7 +68,13 @@ def camera_path(
         distinct_motion = without_duplicates(motion, distinct)
         distinct_rotation = None if rotation is None else rotation_without_duplicates(rotation, distinct)
         camera = camera_path(
-            distinct_motion, config, distinct_rotation, tripod=tripod, is_window=is_window, parameters=parameters
+            distinct_motion,
+            config,
+            distinct_rotation,
+            tripod=tripod,
+            is_window=is_window,
+            max_crop=None if max_crop is None else max_crop[distinct],
+            parameters=parameters,
         )
         return select_frames(camera, originals(distinct, frame_count), motion.timeline)
 
@@ -82,7 +90,7 @@ def camera_path(
     scale_error = np.zeros(len(wobble))
     if config.wobble_s:
         # Live video keeps its breathing, because a window ends before the scale has come back.
-        room = None if is_window else config.wobble_limit - _largest_wobble(wobble)
+        room = None if is_window else _breathing_room(motion, wobble, config, max_crop)
         scale_error = _estimate_scale_error(motion, step, room, parameters)
     _add_scale_error(wobble, scale_error, mesh_nodes(motion))
     kept_fraction = limit_wobble(wobble, config.wobble_limit)
@@ -134,6 +142,17 @@ def vertex_flow(
 def _rolling_shutter(rotation: RotationFields, frames: slice) -> Float:
     """Return the displacement (m, rows, cols, 2) by the rolling shutter that the log predicts, in units."""
     return rotation.shutter(frames).clip(-SHUTTER_UNITS_MAX, SHUTTER_UNITS_MAX)
+
+
+def _breathing_room(motion: Motion, wobble: Float16, config: FuseConfig, max_crop: Float | None) -> Float:
+    """Return the largest correction (n,) of the scale that fits beside the wobble, within its limit and the crop's."""
+    largest = _largest_wobble(wobble)
+    room = config.wobble_limit - largest
+    if max_crop is None:
+        return room
+    spare_crop = max_crop - largest / min(motion.geometry.half_extent)
+    # The widest view is cropped to match the narrowest, which costs twice the amplitude.
+    return np.minimum(room, spare_crop / 2)
 
 
 def _largest_wobble(wobble: Float16) -> Float:

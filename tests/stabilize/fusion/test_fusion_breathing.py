@@ -60,3 +60,10 @@ def test_fast_pumping_in_a_walk_is_removed_at_any_frame_rate(fps):
     time_s = np.arange(4 * fps) / fps
     ripple = 0.004 * np.sin(2 * np.pi * 7 * time_s)
     assert np.std(ripple - pumping(steps(0.3 * time_s + ripple), 1 / fps)) < 0.2 * ripple.std()
+
+
+@pytest.mark.parametrize("max_crop", [0, 0.01])
+def test_breathing_is_removed_only_within_the_crop_limit(max_crop):
+    size = 1 + 0.012 * np.sin(2 * np.pi * TIME_S)
+    camera = camera_path(stretched(size, size), FuseConfig(), max_crop=np.full(len(size), max_crop))
+    assert np.ptp(camera.wobble[:, 0, -1, 0]) == pytest.approx(max_crop, abs=0.0015)
