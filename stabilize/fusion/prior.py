@@ -9,11 +9,12 @@ import numpy as np
 
 from stabilize.core import Float, Float16, Float32
 from stabilize.geometry import banded
+from stabilize.geometry.frame_rate import rate_factor
 from stabilize.geometry.smoothing import in_frames, running_median
 from stabilize.geometry.wobble import overlapping_chunks
 from stabilize.runtime.parameter_class import parameter_class
 
-REACH_PAIRS = 30  # Pairs that are further apart have no noticeable effect on each other.
+REACH_PAIRS = 30  # At 30 fps, pairs that are further apart have no noticeable effect on each other.
 # The mean squared displacement of a frame's points, per squared change of each component (a, b, x, y) of a step.
 # For a and b, it is the points' mean squared distance from the centre: about 0.4 units^2 in a 16:9 frame.
 COMPONENT_WEIGHTS = (0.4, 0.4, 1, 1)
@@ -47,9 +48,10 @@ def smooth_uncertain(
         return
     precision = 1 / (error**2 + 1e-16)
     change_precision = 1 / (_random_walk_variance(step, error, interval_s, parameters) + 1e-12)
+    reach_pairs = round(REACH_PAIRS * rate_factor(interval_s))
     for values in (step, local):
         # A long shot is solved in chunks, as tridiagonal systems. `window` holds a chunk's values and those nearby.
-        for chunk, chunk_in_window, window in overlapping_chunks(values, REACH_PAIRS):
+        for chunk, chunk_in_window, window in overlapping_chunks(values, reach_pairs):
             start = chunk.start - chunk_in_window.start
             stop = start + len(window)
             to_next = np.append(change_precision[start : stop - 1], 0)

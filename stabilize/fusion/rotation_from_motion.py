@@ -18,6 +18,7 @@ from stabilize.fusion.gyro.lens import UnitFrameLens
 from stabilize.fusion.gyro.rotation_fields import rotation_fields
 from stabilize.fusion.parameters import DEFAULT_FUSION, FusionParameters
 from stabilize.fusion.self_calibration import FocalEstimate, estimate_focal
+from stabilize.geometry.frame_rate import rate_factor
 from stabilize.geometry.rotation import CameraRotation
 from stabilize.geometry.smoothing import gaussian_mean, in_frames
 from stabilize.geometry.visual_rotation import chain_rotations, fit_visual_rotation
@@ -59,7 +60,7 @@ def estimate_visual_rotation(
     lens, lens_notes = lens_of_settings(known, motion, video)
     source_note, focal_source = gyro_notes.rotation_from_video(), "settings"
     if lens is None:
-        estimate = estimate_focal(motion.H_next_prev, _calibration_weights(motion), parameters=parameters.log)
+        estimate = estimate_focal(*_calibration_steps(motion), parameters=parameters.log)
         lens = pinhole(motion.geometry, estimate.focal)
         source_note, focal_source = _focal_note(estimate, motion.geometry), f"self-calibration: {estimate.basis}"
     logger.info(
@@ -180,6 +181,19 @@ def pinhole(geometry: FrameGeometry, focal_units: float) -> UnitFrameLens:
 def _size_in_square_pixels(geometry: FrameGeometry) -> tuple[int, int]:
     """Return the frame's width and height after anamorphic pixels are stretched to squares."""
     return max(round(geometry.width * geometry.pixel_aspect), 1), geometry.height
+
+
+def _calibration_steps(motion: Motion) -> tuple[Float, Float]:
+    """Return the homographies (m, 3, 3) and weights (m,) for the self-calibration.
+
+    At high frame rates, pairs are chained into steps of about 1/30 s, because a single one moves too little.
+    """
+    span = round(rate_factor(motion.timeline.interval_s))
+    stop = len(motion.status) // span * span
+    H_last_first = motion.H_next_prev[:stop:span]
+    for offset in range(1, span):
+        H_last_first = motion.H_next_prev[offset:stop:span] @ H_last_first
+    return H_last_first, _calibration_weights(motion)[:stop].reshape(-1, span).mean(axis=1)
 
 
 def _calibration_weights(motion: Motion) -> Float:

@@ -75,7 +75,7 @@ class SubjectProtectionParameters:
     window_sigma_s: float = 1.0
     """Standard deviation of the window in which the shake of subject and background is compared."""
     shake_floor_units: float = 1e-4
-    """Background shake per frame below which the subject is assumed not to share it."""
+    """Background shake per frame below which the subject is assumed not to share it; above 30 fps, per 1/30 s."""
 
 
 @parameter_class

@@ -13,6 +13,7 @@ from __future__ import annotations
 import numpy as np
 
 from stabilize.core import Float, Float16, Subject, UInt8
+from stabilize.geometry.frame_rate import rate_factor
 from stabilize.geometry.grid import node_positions
 from stabilize.geometry.parameters import SubjectProtectionParameters
 from stabilize.geometry.similarity import Complex, to_complex
@@ -103,7 +104,7 @@ def _shake_gains(
     products = confidence[:, None, None] * (bands * background_bands).sum(axis=3)
     moments = gaussian_mean(products, in_frames(parameters.window_sigma_s, interval_s))
     covariance, background_variance = moments[..., 0], moments[..., 1]
-    gain = covariance / (background_variance + parameters.shake_floor_units**2)
+    gain = covariance / (background_variance + (parameters.shake_floor_units / rate_factor(interval_s)) ** 2)
     return np.pad(gain.clip(0, 1), ((0, 1), (0, 0)), mode="edge")
 
 

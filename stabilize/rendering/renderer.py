@@ -13,6 +13,7 @@ from typing import TypeVar
 from stabilize import kernels
 from stabilize.core import StablePath, Timeline
 from stabilize.errors import MotionError
+from stabilize.geometry.frame_rate import rate_factor
 from stabilize.geometry.parameters import SkipParameters
 from stabilize.notes import rendering as rendering_notes
 from stabilize.notes.note import Note
@@ -296,7 +297,7 @@ def _eye_composer(path: StablePath, config: RenderConfig) -> Composer:
     if config.deblur:
         from stabilize.rendering.restore.deblur import with_deblurring
 
-        composer = with_deblurring(composer, len(path.timeline))
+        composer = with_deblurring(composer, len(path.timeline), rate_factor(path.timeline.interval_s))
     if config.restore is not None:
         from stabilize.rendering.restore.networks import with_restoration
 

@@ -15,6 +15,7 @@ import logging
 from dataclasses import replace
 
 import numpy as np
+from numpy.lib.stride_tricks import sliding_window_view
 from numpy.typing import NDArray
 
 from stabilize.core import Float, Motion, Timeline
@@ -26,6 +27,7 @@ from stabilize.fusion.gyro.parameters import (
 )
 from stabilize.fusion.gyro.rotation_fields import rotation_fields
 from stabilize.fusion.uncertainty import DEFAULT_UNCERTAINTY, UncertaintyParameters, image_error
+from stabilize.geometry.frame_rate import rate_factor
 from stabilize.geometry.grid import node_positions
 from stabilize.geometry.rotation import CameraRotation
 from stabilize.geometry.smoothing import gaussian_mean, in_frames, true_runs
@@ -53,11 +55,14 @@ def weigh_by_agreement(
         The rotation with its `agreement` set, or None if it is usable in no frame; and notes for the user.
     """
     timeline, thresholds = motion.timeline, parameters.agreement
-    visual, unexplained, noise = _squared_accelerations(motion, log, thresholds, uncertainty)
+    span = round(rate_factor(timeline.interval_s))
+    visual, unexplained, noise = _squared_accelerations(motion, log, span, thresholds, uncertainty)
     sigma_frames = in_frames(thresholds.neighbourhood_sigma_s, timeline.interval_s)
     log_odds = np.full(len(timeline), thresholds.prior_log_odds, np.float64)
     for shot in motion.shots:
-        log_odds[shot] += _shot_evidence(visual[shot], unexplained[shot], noise[shot], sigma_frames, thresholds)
+        log_odds[shot] += _shot_evidence(
+            visual[shot], unexplained[shot], noise[shot], sigma_frames, thresholds, span=span
+        )
     weighted = replace(log, agreement=(log_odds / thresholds.prior_log_odds).clip(0, 1))
 
     is_contradicted = log.known & ~weighted.in_use
@@ -82,9 +87,11 @@ def weigh_by_agreement(
 
 
 def _squared_accelerations(
-    motion: Motion, log: CameraRotation, parameters: AgreementParameters, uncertainty: UncertaintyParameters
+    motion: Motion, log: CameraRotation, span: int, parameters: AgreementParameters, uncertainty: UncertaintyParameters
 ) -> tuple[Float, Float, Float]:
-    """Measure the squared change of motion between the two pairs of each frame, averaged over the mesh nodes.
+    """Measure the squared change of motion from the `span` pairs before each frame to those after it.
+
+    It is averaged over the mesh nodes. Between single pairs at a high frame rate, it would be lost in the noise.
 
     Returns:
         visual: (n,) squared acceleration of the image, in the unit frame.
@@ -95,29 +102,37 @@ def _squared_accelerations(
     frame_count = len(motion.timeline)
     nodes = node_positions(*motion.mesh_shape, motion.geometry.half_extent).reshape(-1, 2)
     visual, unexplained = np.zeros((2, frame_count))
-    for chunk in spool.chunks(frame_count - 2, motion.mesh, size=CHUNK_PAIRS):
-        pairs = slice(chunk.start, chunk.stop + 1)
-        frames = slice(chunk.start + 1, chunk.stop + 1)  # the frames that lie between two of these pairs
-        fields = pair_fields(motion, log_fields, pairs, uncertainty)
-        visual_acceleration = np.diff(nodes_in_next_frame(motion, pairs, nodes), axis=0)
-        residual_acceleration = np.diff(fields.image - fields.log, axis=0)
-        visual[frames] = fields.mean(np.sum(visual_acceleration**2, axis=-1))
-        unexplained[frames] = fields.mean(np.sum(residual_acceleration**2, axis=-1))
+    noise = np.full(frame_count, np.inf)  # the frames at both ends have too few pairs on one side
     pair_variance = np.where(log_fields.known, image_error(motion, uncertainty) ** 2, np.inf)
-    pair_variance = np.pad(pair_variance, 1, constant_values=np.inf)  # the first and last frame have only one pair
-    noise = parameters.noise_sigmas**2 * (pair_variance[1:] + pair_variance[:-1])
+
+    def acceleration(displacement: Float) -> Float:
+        across_span = _window_sums(displacement, span)
+        return across_span[span:] - across_span[:-span]
+
+    for chunk in spool.chunks(frame_count - 2 * span, motion.mesh, size=CHUNK_PAIRS):
+        pairs = slice(chunk.start, chunk.stop + 2 * span - 1)
+        frames = slice(chunk.start + span, chunk.stop + span)  # those with `span` of these pairs on each side
+        fields = pair_fields(motion, log_fields, pairs, uncertainty)
+        visual[frames] = fields.mean(np.sum(acceleration(nodes_in_next_frame(motion, pairs, nodes)) ** 2, axis=-1))
+        unexplained[frames] = fields.mean(np.sum(acceleration(fields.image - fields.log) ** 2, axis=-1))
+        noise[frames] = parameters.noise_sigmas**2 * _window_sums(pair_variance[pairs], 2 * span)
     return visual, np.maximum(unexplained - parameters.tolerance_units**2, 0), noise
 
 
+def _window_sums(values: Float, length: int) -> Float:
+    """Return the sums (m - length + 1, ...) of each `length` consecutive rows of `values` (m, ...)."""
+    return np.asarray(sliding_window_view(values, length, axis=0).sum(axis=-1))
+
+
 def _shot_evidence(
-    visual: Float, unexplained: Float, noise: Float, sigma_frames: float, parameters: AgreementParameters
+    visual: Float, unexplained: Float, noise: Float, sigma_frames: float, parameters: AgreementParameters, *, span: int
 ) -> Float:
     """Convert the squared accelerations of one shot to log odds (n,) in favour of the gyro log."""
 
     def log_likelihood_ratio(baseline: Float) -> Float:
         return np.asarray(parameters.evidence_gain * (np.log1p(baseline / noise) - np.log1p(unexplained / noise)))
 
-    per_frame = log_likelihood_ratio(visual)
+    per_frame = log_likelihood_ratio(visual) / span  # so many frames share their pairs, and count as one
     # The factor turns the mean into a sum with a central weight of 1.
     neighbourhood_sum = gaussian_mean(per_frame, sigma_frames) * np.sqrt(2 * np.pi) * sigma_frames
     shot_sum = np.full(len(per_frame), per_frame.sum())

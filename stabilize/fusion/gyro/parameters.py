@@ -34,7 +34,10 @@ class AgreementParameters:
     noise_sigmas: float = 4.0
     """An acceleration within this many standard errors of the visual motion counts as noise."""
     tolerance_units: float = 0.4 * PX
-    """Error of the log's acceleration that is not held against it, such as that from a vibrating sensor."""
+    """Error of the log's acceleration that is not held against it, such as that from a vibrating sensor.
+
+    Above 30 fps, accelerations are measured between steps of about 1/30 s.
+    """
     neighbourhood_sigma_s: float = 0.25
     """Standard deviation of the Gaussian window that collects the evidence of neighbouring frames."""
     prior_log_odds: float = 4.0

@@ -10,6 +10,7 @@ from numpy.typing import NDArray
 from stabilize.core import Float
 from stabilize.fusion.gyro.horizon import level_roll
 from stabilize.fusion.gyro.parameters import DEFAULT_LOG_PARAMETERS, LogParameters
+from stabilize.geometry.frame_rate import REFERENCE_INTERVAL_S, rate_factor
 from stabilize.geometry.grid import node_positions
 from stabilize.geometry.lens_correction import LensCorrection
 from stabilize.geometry.rotation import CameraRotation, UnitLens
@@ -22,7 +23,7 @@ RADIUS_MARGIN = 1.05
 RADIUS_FRACTIONS = np.linspace(1, 0, 51)[:, None, None]
 # The displacement if all nodes rotate out of the lens's field of view. It is so large that fusion rejects the pair.
 OUT_OF_SIGHT_UNITS = 100.0
-SHUTTER_FADE_FRAMES = 3  # Half the length of the fade where the log's rolling-shutter correction starts or ends.
+SHUTTER_FADE_FRAMES = 3  # Half of the fade where the log's rolling-shutter correction starts or ends, at 30 fps.
 
 
 @dataclass(frozen=True, slots=True)
@@ -98,8 +99,12 @@ def rotation_fields(
     """Return the fields of all frames of a rotation, on a mesh with the given rows and columns of nodes."""
     # A rolling-shutter correction that ended abruptly would bend the image between two frames. Taking a running minimum
     # before smoothing keeps the fade inside the frames that the log covers.
-    lowest_weight = -running_maximum(-camera.weight, 2 * SHUTTER_FADE_FRAMES + 1)
-    shutter_weight = gaussian_mean(lowest_weight, SHUTTER_FADE_FRAMES / KERNEL_SIGMAS)
+    capture_s = camera.capture_s
+    duration_s = 0.0 if capture_s is None else float(np.ptp(capture_s))
+    interval_s = duration_s / (len(camera.known) - 1) if duration_s > 0 else REFERENCE_INTERVAL_S
+    fade_frames = round(SHUTTER_FADE_FRAMES * rate_factor(interval_s))
+    lowest_weight = -running_maximum(-camera.weight, 2 * fade_frames + 1)
+    shutter_weight = gaussian_mean(lowest_weight, fade_frames / KERNEL_SIGMAS)
     level = level_roll(camera, parameters=parameters)
     return RotationFields(camera, camera.known[1:] & camera.known[:-1], mesh_shape, level, shutter_weight)
 

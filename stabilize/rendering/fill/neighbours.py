@@ -34,15 +34,15 @@ from stabilize.video.frame import Frame
 
 NEAR_STEPS = (1, 2, 3, 4, 6, 8)  # the distances in frames of the near neighbours, in both directions
 FAR_EVERY = 5  # distant neighbours are every fifth frame of the video: outputs share them, which reduces flicker
-REACH_FRAMES = 30
+REACH_FRAMES = 30  # at any frame rate, because all frames within reach are held in memory
 LAYERS_MAX = 9  # neighbours per output frame; docs/decisions.md explains these values
-NEAR_FRAMES = 4.0  # a neighbour that is this much further away must cover e times as much to be preferred
+NEAR_FRAMES = 4.0  # at 30 fps, a neighbour that is this much further away must cover e times as much to be preferred
 NEW_FRACTION_MIN = 0.01  # fraction of the missing area that another neighbour must cover
 CANDIDATE_STEP = 3  # the stride, in nodes, at which neighbours are compared before they are chosen
 GAIN_MIN = 0.3  # fraction of NEW_FRACTION_MIN that an aligned neighbour must fill to be warped
 MISMATCH_DISCOUNT = 0.5  # where one neighbour does not match, the next is less likely to: something moves there
 EDGE_WEIGHT = 2 / 3  # the weight of a frame at its outermost nodes, which feathers the seams
-PEOPLE_FRAMES = 8  # the greatest distance at which a neighbour still shows a person's current pose
+PEOPLE_FRAMES = 8  # the greatest distance at which a neighbour still shows a person's current pose, at 30 fps
 SEPARATE_FRACTION = 0.33  # people become a layer if they move differently in this fraction of those neighbours
 OUTLINE_SIGMA_NODES = 3.0  # standard deviation of the blur of a person's outline where no frame shows it
 ROUNDING_PX = 1e-3
@@ -84,7 +84,7 @@ def fill_from_neighbours(window: Window, slot: Slot, path: StablePath, out: Fram
     own = locate_nodes(window.centre, field, node_grid(out.size))
     own_weight, neighbours = _feather(own.seen), find_candidates(window, slot, path, own)
     people = detect_people(window.centre, path.geometry.rotation)
-    foreground = [] if people is None else _people_candidates(people, field, neighbours)
+    foreground = [] if people is None else _people_candidates(people, field, neighbours, window.rate_factor)
     if people is None or not foreground:
         known = _blend_neighbours(Layer(own, neighbours, 1 - own.seen), own_weight, out, warp)
         inpaint_remainder(out, known, 1 - known, warp)
@@ -119,9 +119,12 @@ def _blend_neighbours(layer: Layer, known: Float32, out: Frame, warp: Warp) -> F
     return known
 
 
-def _people_candidates(people: People, field: WarpField, neighbours: Sequence[Candidate]) -> list[Candidate]:
+def _people_candidates(
+    people: People, field: WarpField, neighbours: Sequence[Candidate], rate_factor: float
+) -> list[Candidate]:
     """Return near neighbours aligned on their people, or none if the people move with the background."""
-    near = [one for one in neighbours if abs(one.source.index - people.source.index) <= PEOPLE_FRAMES]
+    reach_frames = round(PEOPLE_FRAMES * rate_factor)
+    near = [one for one in neighbours if abs(one.source.index - people.source.index) <= reach_frames]
     found = [(one, theirs) for one in near if (theirs := people.field(field, one.source)) is not None]
     if sum(people.move_apart(field, theirs, one.field) for one, theirs in found) <= SEPARATE_FRACTION * len(near):
         return []
@@ -181,13 +184,14 @@ def _lies_inside(field: WarpField, size: tuple[int, int]) -> bool:
 def find_candidates(window: Window, slot: Slot, path: StablePath, own: Placement) -> list[Candidate]:
     """Return the neighbours in the window that are considered for filling."""
     rows, cols = (max(2, n // CANDIDATE_STEP + 1) for n in own.seen.shape)
+    near_frames = NEAR_FRAMES * window.rate_factor
     out = []
     for step in _steps(window.centre.index):
         if 0 <= window.position + step < len(window.frames):
             source = window.frames[window.position + step]
             field, mask = path.field(source.index, slot.time_s), window.scene_mask(source)
             seen = locate_nodes(source, field, (rows, cols), mask).seen
-            out.append(Candidate(source, field, seen, np.exp(-abs(step) / NEAR_FRAMES), mask))
+            out.append(Candidate(source, field, seen, np.exp(-abs(step) / near_frames), mask))
     return out
 
 

@@ -8,7 +8,10 @@ from collections.abc import Callable, Iterable, Iterator, Sequence
 from dataclasses import dataclass, field
 from itertools import islice
 
+import numpy as np
+
 from stabilize.core import Float32
+from stabilize.geometry.frame_rate import rate_factor
 from stabilize.rendering.frames.matching import SourceFrame
 
 
@@ -28,6 +31,12 @@ class Window:
     @property
     def centre(self) -> SourceFrame:
         return self.frames[self.position]
+
+    @property
+    def rate_factor(self) -> float:
+        """The number of these frames in 1/30 s, and at least 1; see `geometry.frame_rate`."""
+        intervals_s = np.diff(np.unique([source.time_s for source in self.frames]))
+        return rate_factor(float(np.median(intervals_s))) if len(intervals_s) else 1.0
 
 
 def sliding_windows(

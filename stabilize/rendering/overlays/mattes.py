@@ -18,6 +18,7 @@ import numpy as np
 
 from stabilize.core import Float32, StablePath, UInt8
 from stabilize.geometry.coherence import BLOCK_PX
+from stabilize.geometry.frame_rate import rate_factor
 from stabilize.rendering.frames.matching import SourceFrame
 from stabilize.rendering.overlays.shapes import Edges, Shape, drop_faint_shapes, find_shapes, matte_size
 from stabilize.runtime.parallel import Shared
@@ -27,7 +28,7 @@ ReadFrames = Callable[[int, int], Generator[SourceFrame]]
 DISPLACEMENT_MIN_PX = (
     3.0  # motion between reference frames, in px of the downscaled frame, at which edges no longer overlap
 )
-SPACING_MIN_FRAMES = 4  # the least distance between reference frames: a tracked subject changes in that time
+SPACING_MIN_FRAMES = 4  # the least distance between reference frames at 30 fps: a tracked subject changes in that time
 FRAMES_COMPARED = 3  # consecutive reference frames that must show an overlay
 NEAR_COMPARISONS = 4  # comparisons on either side of a frame whose overlays are searched for in it
 BATCH, BATCHES_HELD = 16, 4  # comparisons per decoding pass, and the number of such batches that are cached
@@ -81,9 +82,10 @@ class Mattes:
         if min(self._size) < 3 * BLOCK_PX:
             return []
         found = [shot.start]
+        spacing_min = round(SPACING_MIN_FRAMES * rate_factor(self._path.timeline.interval_s))
         for index in range(shot.start, shot.stop):
             if (
-                index >= found[-1] + SPACING_MIN_FRAMES
+                index >= found[-1] + spacing_min
                 and np.median(self._displacement_px(found[-1], index)) >= DISPLACEMENT_MIN_PX
             ):
                 found.append(index)

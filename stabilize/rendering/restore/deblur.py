@@ -26,6 +26,7 @@ from stabilize.rendering.warp.backends import Warp
 from stabilize.rendering.warp.tiles import warp_and_blend
 from stabilize.video.frame import Frame
 
+# Both distances are those at 30 fps.
 REACH_FRAMES = 4  # the greatest distance to a sharp frame, in both directions
 NEAR_FRAMES = 4.0  # a frame that is this much further away must have e times the gradient energy to be preferred
 BLURRED_RATIO = 0.8  # a frame is deblurred only below this fraction of the gradient energy of both sharp frames
@@ -42,8 +43,12 @@ SHARPNESS_RAMP = 1.1, 1.4  # their gradients over those of the blurred frame
 EDGE = np.ones((5, 5), np.uint8)  # the nodes over which they fade out at the edge of any of the frames
 
 
-def with_deblurring(composer: Composer, frames: int) -> Composer:
-    """Wrap a composer so that blurred frames get detail from sharp ones. `frames` is the length of the timeline."""
+def with_deblurring(composer: Composer, frames: int, rate_factor: float = 1.0) -> Composer:
+    """Wrap a composer so that blurred frames get detail from sharp ones.
+
+    `frames` is the length of the timeline, and `rate_factor` its number of frames in 1/30 s (`geometry.frame_rate`).
+    """
+    reach = round(REACH_FRAMES * rate_factor)
     energies = np.zeros(frames, np.float32)  # by index; 0: not measured yet
 
     def energy(source: SourceFrame) -> float:
@@ -53,9 +58,9 @@ def with_deblurring(composer: Composer, frames: int) -> Composer:
 
     def fill(window: Window, slot: Slot, path: StablePath, out: Frame, warp: Warp) -> Float32 | None:
         weights = composer.fill(window, slot, path, out, warp)
-        first = max(0, window.position - REACH_FRAMES)
-        near = window.frames[first : window.position + REACH_FRAMES + 1]
-        trio = find_sharp_neighbours([energy(source) for source in near], window.position - first)
+        first = max(0, window.position - reach)
+        near = window.frames[first : window.position + reach + 1]
+        trio = find_sharp_neighbours([energy(source) for source in near], window.position - first, rate_factor)
         if trio is not None:
             fields = [(near[k], path.field(near[k].index, slot.time_s)) for k in trio]
             before, own, after = (locate_nodes(source, field, node_grid(out.size)) for source, field in fields)
@@ -63,7 +68,7 @@ def with_deblurring(composer: Composer, frames: int) -> Composer:
             _sharpen(own, (before, after), (trio[1] - trio[0]) / (trio[2] - trio[0]), out, warp)
         return weights
 
-    before, after = max(composer.before, REACH_FRAMES), max(composer.after, REACH_FRAMES)
+    before, after = max(composer.before, reach), max(composer.after, reach)
     return replace(composer, fill=fill, before=before, after=after)
 
 
@@ -73,7 +78,9 @@ def _energy(frame: Frame) -> float:
     return float(sum(np.square(np.diff(luma, axis=axis)).mean() for axis in (0, 1))) + NOISE_ENERGY
 
 
-def find_sharp_neighbours(energies: Sequence[float], position: int) -> tuple[int, int, int] | None:
+def find_sharp_neighbours(
+    energies: Sequence[float], position: int, rate_factor: float = 1.0
+) -> tuple[int, int, int] | None:
     """Return the indices of the sharpest near frame before `position`, of that frame, and of the sharpest after it.
 
     Sharpness is gradient energy. The result is None if one side has no frame, or if the frame itself has about as much
@@ -81,7 +88,7 @@ def find_sharp_neighbours(energies: Sequence[float], position: int) -> tuple[int
     """
     if not 0 < position < len(energies) - 1:
         return None
-    preferred = [energy * np.exp(-abs(k - position) / NEAR_FRAMES) for k, energy in enumerate(energies)]
+    preferred = [energy * np.exp(-abs(k - position) / NEAR_FRAMES / rate_factor) for k, energy in enumerate(energies)]
     before = int(np.argmax(preferred[:position]))
     after = position + 1 + int(np.argmax(preferred[position + 1 :]))
     blurred = energies[position] < BLURRED_RATIO * min(energies[before], energies[after])

@@ -10,7 +10,7 @@ import pytest
 from stabilize.rendering.compose import COMPOSERS
 from stabilize.rendering.frames.matching import SourceFrame
 from stabilize.rendering.renderer import output_frames
-from stabilize.rendering.restore.deblur import with_deblurring
+from stabilize.rendering.restore.deblur import find_sharp_neighbours, with_deblurring
 from stabilize.rendering.warp.backends import open_backend
 from stabilize.settings import Border, RenderConfig
 from stabilize.video.frame import Frame, PixelLayout
@@ -98,3 +98,10 @@ def test_what_only_one_neighbour_shows_does_not_appear() -> None:
     plain, sharp = (np.abs(frames[BLURRED].planes[0][around] - true).max() for frames in outputs)
     assert sharp < plain + 5
     assert _errors(outputs[1][BLURRED])[0] < 0.7 * _errors(outputs[0][BLURRED])[0]
+
+
+@pytest.mark.parametrize("rate_factor", [1, 4])
+def test_the_same_moments_are_chosen_at_any_frame_rate(rate_factor: int) -> None:
+    reach = with_deblurring(COMPOSERS["crop"], FRAMES, rate_factor).before
+    energies = np.where(np.abs(np.arange(-reach, reach + 1)) < 3 * rate_factor, 1.0, 3.0)  # blurred for 0.2 s
+    assert find_sharp_neighbours(energies, reach, rate_factor) == (rate_factor, reach, 7 * rate_factor)
