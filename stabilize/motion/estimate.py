@@ -20,7 +20,7 @@ from stabilize.motion.parts import in_parts, part_starts
 from stabilize.motion.records import FrameCallback, collect
 from stabilize.motion.sources import SOURCES
 from stabilize.motion.stage_process import has_cores_for_process
-from stabilize.motion.stream import Keep, MotionStream, picture_size
+from stabilize.motion.stream import Keep, MotionStream, picture_size, tracker_parameters
 from stabilize.motion.tracking.tracks import follow_views
 from stabilize.motion.tracking.view import Shown, View, prepare_view
 from stabilize.runtime.parallel import cores, map_in_order, prefetch
@@ -138,13 +138,14 @@ def estimate_frames(
             return ((0, frame) for frame in _final(begin(None), views))
         return in_parts(views, begin, time_base, first_pts)
 
+    tracking = tracker_parameters(geometry, config, parameters)
     if eyes is None:
-        tracked = _views(pictures, config, time_base, first_pts, parameters, on_flow=on_flow)
+        tracked = _views(pictures, config, time_base, first_pts, tracking, on_flow=on_flow)
         with processes, prefetch(tracked, AHEAD_FRAMES) as views:
             yield from estimate(_counted(views, progress))
         return
     halves = ([(pts, half.copy()) for half in eyes.halves(picture)] for pts, picture in pictures)
-    followed = [_views(eye, config, time_base, first_pts, parameters) for eye in _apart(halves)]
+    followed = [_views(eye, config, time_base, first_pts, tracking) for eye in _apart(halves)]
     with processes, prefetch(zip(*followed, strict=True), AHEAD_FRAMES) as pairs:
         left, right = _apart(pairs)
         join = of_both_eyes if config.subject is None else with_left_subject

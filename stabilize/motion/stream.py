@@ -8,6 +8,8 @@ from contextlib import ExitStack
 from dataclasses import replace
 from fractions import Fraction
 
+import numpy as np
+
 from stabilize.core import FrameGeometry, UInt8
 from stabilize.motion.fitting.camera import CameraEstimator
 from stabilize.motion.fitting.still import StillFilter
@@ -47,6 +49,16 @@ def picture_size(geometry: FrameGeometry, config: MotionConfig) -> tuple[int, in
     return analysis_size(geometry, SOURCES[config.flow].needs.long_side_px or config.long_side)
 
 
+def tracker_parameters(
+    geometry: FrameGeometry, config: MotionConfig, parameters: MotionParameters = PARAMETERS
+) -> MotionParameters:
+    """Return the parameters with the correction of pixel locking that suits the downscaling to `picture_size`."""
+    tracker = parameters.lucas_kanade
+    downscale = geometry.height / picture_size(geometry, config)[1]
+    gain = float(np.interp(downscale, tracker.downscale_range, (1, tracker.downscaled_locking_gain)))
+    return replace(parameters, lucas_kanade=replace(tracker, pixel_locking_px=gain * tracker.pixel_locking_px))
+
+
 class MotionStream:
     """Estimates the motion of a video frame by frame: `push` the frames in their order, then call `finish`.
 
@@ -81,7 +93,7 @@ class MotionStream:
     ) -> None:
         self._observed = observed
         self._tracked: dict[int, TrackedPoints] = {}  # of the observed frames whose motion is not final, by timestamp
-        self._parameters = parameters
+        self._tracker_parameters = tracker_parameters(geometry, config, parameters)
         delays = parameters.look_ahead
         is_whole, size, tick_s = look_ahead_max is None, picture_size(geometry, config), float(time_base)
         budget = parameters.shots.flash_frames + delays.smoother_frames if look_ahead_max is None else look_ahead_max
@@ -134,7 +146,7 @@ class MotionStream:
             self._outliner.see(one.picture.gray)
         if self._last is not None and one.matches is None:
             if self._point_tracker is None:
-                self._point_tracker = Tracker(SOURCES[self._config.flow], self._config.device, self._parameters)
+                self._point_tracker = Tracker(SOURCES[self._config.flow], self._config.device, self._tracker_parameters)
             self._point_tracker.resume(self._last)
             one = replace(self._point_tracker.track([one])[0], picture=one.picture)
         if self._observed and self._last is not None and one.matches is not None:

@@ -5,6 +5,8 @@ These are groups of `MotionParameters`. Pixels are those of the analysed frames;
 
 from __future__ import annotations
 
+from dataclasses import field
+
 from stabilize.runtime.parameter_class import parameter_class
 
 
@@ -53,6 +55,11 @@ class LucasKanadeParameters:
     """Correlation by which a second search, from the initial guess, must beat the first."""
     pixel_locking_px: float = 0.02
     """Amplitude of the bias with which bilinear interpolation draws a match to the middle between two pixels."""
+    downscaled_locking_gain: float = field(default=1.75, kw_only=True)
+    """Factor on that amplitude for strongly downscaled frames, which have detail up to the Nyquist frequency."""
+    downscale_range: tuple[float, float] = field(default=(2.0, 3.0), kw_only=True)
+    """Downscaling factors at which that gain starts, and is complete. Measured on real video against spline tracking.
+    """
     noise_levels: tuple[float, ...] = (0.8, 0.55, 0.35, 0.2, 0.1)
     """Noise floor of each of the five pyramid levels, in gray levels. Encoders do not move fainter detail."""
     correlation_min: float = 0.5
