@@ -8,6 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Callable
 from dataclasses import dataclass, replace
+from functools import wraps
 from itertools import pairwise
 
 import cv2
@@ -17,6 +18,7 @@ from numpy.typing import NDArray
 
 from ..judge import Float, Gray
 from ..scenes import OVERLAYS
+from .near_layers import NearLayer, dirty_glass, mount, net, wiper
 
 Warp = Callable[[NDArray[np.floating], int], NDArray[np.floating]]
 """warp(points (..., 2), index): the displacement of points in a frame of the clean clip."""
@@ -235,11 +237,26 @@ def compression(clip: Footage, rng: Generator) -> Footage:
     return replace(clip, crf=int(rng.integers(32, 41)))
 
 
-DISTURBANCES: dict[str, Callable[[Footage, Generator], Footage]] = {
+Disturbance = Callable[[Footage, Generator], Footage]
+
+
+def _in_front(make_layer: Callable[[Gray, Generator], NearLayer]) -> Disturbance:
+    """Return the disturbance that puts a near layer in front of the scene."""
+
+    @wraps(make_layer)
+    def disturb(clip: Footage, rng: Generator) -> Footage:
+        layer = make_layer(clip.other[0], rng)
+        return clip.edited(lambda image, index: layer.over(image, clip.time[index] / RATE))
+
+    return disturb
+
+
+DISTURBANCES: dict[str, Disturbance] = {
     one.__name__: one
     for one in (
-        *(bump, occluder, particles, local_light, row_vibration),  # in the scene and at the camera
-        *(exposure_steps, blur, noise),  # in the lens and the sensor
+        *(bump, occluder, particles),  # in the scene
+        *map(_in_front, (net, wiper, dirty_glass, mount)),  # riding with the camera
+        *(local_light, row_vibration, exposure_steps, blur, noise),  # in the light, the lens and the sensor
         *(overlay, transition, duplicates, compression),  # afterwards
     )
 }
