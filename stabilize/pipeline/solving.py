@@ -227,7 +227,10 @@ def solved_path(
     if config.render.has_new_pictures:
         frozen |= hard_to_shift(motion, parameters.fusion.duplicates)
     frozen &= is_default_task
-    camera = camera_path(motion, fuse, fields, tripod=tripod, hold_duplicates=frozen, parameters=parameters.fusion)
+    max_crop = values_at(config.path.max_crop, motion.timeline.time_s) if config.path.output_border == "crop" else None
+    camera = camera_path(
+        motion, fuse, fields, tripod=tripod, hold_duplicates=frozen, max_crop=max_crop, parameters=parameters.fusion
+    )
     if refine is not None:
         camera = refine(camera, correction)
 

@@ -11,6 +11,7 @@ from collections import deque
 from collections.abc import Callable, Iterable, Iterator
 from dataclasses import replace
 from fractions import Fraction
+from functools import partial
 from itertools import chain, groupby
 from typing import NamedTuple
 
@@ -20,7 +21,7 @@ from stabilize.core import Float, FrameGeometry, Timeline, UInt8
 from stabilize.core.geometry import Bars
 from stabilize.errors import UsageError
 from stabilize.motion.sources import SOURCES
-from stabilize.motion.stream import MotionStream, picture_size
+from stabilize.motion.stream import MotionStream, picture_size, tracker_parameters
 from stabilize.motion.tracking.tracks import follow_views
 from stabilize.motion.tracking.view import View, prepare_view
 from stabilize.path.online.budget import split_look_ahead
@@ -139,9 +140,11 @@ def steady_frames(
         waiting: deque[_Waiting] = deque()  # the first stage appends to it, the third takes them out
         views = _views(part, gray, picture_size(geometry, config.motion), waiting, framing)
         start = Timeline(np.array([first.pts if first else 0], np.int64), time_base)
+        tracking = tracker_parameters(geometry, config.motion)
+        follow = partial(follow_views, source=one_by_one, device=config.motion.device, parameters=tracking)
         with (
             prefetch(views, 1, wait=False) as prepared,
-            prefetch(follow_views(prepared, one_by_one, config.motion.device), 1, wait=False) as followed,
+            prefetch(follow(prepared), 1, wait=False) as followed,
             prefetch(_decided(followed, waiting, geometry, start, config, turn_of), 1, wait=False) as decided,
         ):
             for frame, steady in decided:
