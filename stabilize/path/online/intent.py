@@ -27,31 +27,56 @@ class Intent:
     """(3,) the part of the intended velocity that is certain enough for the output to adopt."""
     moving: float
     """From 0 in a hold to 1 in a pan, a zoom or a walk."""
-    is_knocked: bool = False
-    """Whether the latest change of velocity is too abrupt to be intended."""
+    stopped: float
+    """From 0 to 1: how certain it is that a recent move has ended."""
+    jolt: Float
+    """(3,) size of the latest motion that is too abrupt to be intended, in units and radians."""
 
 
 def estimate_intent(velocity: Float, interval_s: float, *, parameters: OnlineParameters) -> Intent:
     """Estimate the intent from a shot's latest velocities (4, n) in x, y, roll and log scale, per second."""
     if velocity.shape[1] < 2:
-        return Intent(np.zeros(3), np.zeros(3), 0.0)
+        return Intent(np.zeros(3), np.zeros(3), 0.0, 0.0, np.zeros(3))
     intent = parameters.intent
-    velocity = velocity[:, -max(_frames(intent.window_s, interval_s), 4) :]
-    shake = _shake_speed(velocity[:SCALE], interval_s, parameters)
-    trend, straightness = _trend(velocity, interval_s, intent)
-    trend *= np.interp(straightness, intent.straightness, (0, 1))
-
-    # The window still contains a pan long after its end, so the latest frames bound the trend.
-    latest = velocity[:SCALE, -_frames(intent.stop_s, interval_s) :].mean(axis=1)
-    tolerance = intent.stop_tolerance
-    trend[:SCALE] = trend[:SCALE].clip(np.minimum(latest - tolerance, 0), np.maximum(latest + tolerance, 0))
-
+    recent = velocity[:, -max(_frames(intent.window_s, interval_s), 4) :]
+    shake = _shake_speed(recent[:SCALE], interval_s, parameters)
+    trend, straightness = _trend(recent, interval_s, intent)
+    stopped = _stopped(velocity, shake, interval_s, intent)  # the window still contains a pan long after its end
+    trend *= np.interp(straightness, intent.straightness, (0, 1)) * (1 - stopped)
     speed = np.linalg.norm(trend * (1, 1, intent.radius, intent.radius))
     adopted = trend * straightness / (straightness + intent.half_adopted_straightness)
     moving = min(float(speed) / intent.moving_speed, 1.0) ** 2
-    lag = _frames(intent.averaging_s, interval_s)
-    acceleration = np.ptp(velocity[:SCALE, -lag - 1 :], axis=1).max() / (lag * interval_s)
-    return Intent(shake, adopted[:SCALE], moving, bool(acceleration > intent.knock_acceleration))
+    return Intent(shake, adopted[:SCALE], moving, stopped, _jolt(velocity[:SCALE], interval_s, intent))
+
+
+def _stopped(velocity: Float, shake: Float, interval_s: float, parameters: IntentParameters) -> float:
+    """Return `Intent.stopped` for velocities (4, n) and the speed (3,) of their shake.
+
+    In an even move, the spread of the positions is proportional to their duration. After a stop, the latest positions
+    spread much less than that. Every duration is tried, so a stop is found as soon as the shake cannot explain it.
+    """
+    lever = np.array([1, 1, parameters.radius, parameters.radius])
+    position = np.cumsum(velocity[:, ::-1], axis=1) * lever[:, None] * interval_s  # from the newest frame backwards
+    count = np.arange(2, position.shape[1] + 2)  # includes the newest position, which is 0
+    mean = np.cumsum(position, axis=1) / count
+    variance = (np.cumsum(position**2, axis=1) / count - mean**2).sum(axis=0)
+    # Both terms are equal in an even move. The second one rises first when a new move begins.
+    spread = np.sqrt(np.maximum(variance, (mean**2).sum(axis=0) / 3))
+    shake_speed = np.linalg.norm(shake * lever[:SCALE])
+    doubt = parameters.stop_doubt_s * shake_speed + parameters.stop_doubt_units
+    speed_per_spread = np.sqrt(12) / (count * interval_s)  # of a uniform distribution
+    earlier_speed = np.maximum.accumulate((spread * speed_per_spread)[::-1])[::-1]  # the most over any longer time
+    latest_speed = np.hypot(spread, doubt) * speed_per_spread
+    slowdown = np.minimum(earlier_speed, np.hypot(parameters.stop_speed_max, shake_speed)) / latest_speed
+    return float(np.interp(slowdown.max(), parameters.stop_slowdown, (0, 1)))
+
+
+def _jolt(velocity: Float, interval_s: float, parameters: IntentParameters) -> Float:
+    """Return the range (k,) of the latest positions around a parabola, which any eased move fits for a short time."""
+    position = np.cumsum(velocity[:, -max(_frames(parameters.jolt_s, interval_s), 3) - 1 :], axis=1).T * interval_s
+    powers = np.vander(np.linspace(-1, 1, len(position)), 3)
+    size = np.ptp(position - powers @ np.linalg.lstsq(powers, position, rcond=None)[0], axis=0)
+    return np.asarray(size * np.interp(np.linalg.norm(size), parameters.jolt_units, (0, 1)))
 
 
 def _shake_speed(velocity: Float, interval_s: float, parameters: OnlineParameters) -> Float:

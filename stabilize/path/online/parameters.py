@@ -67,6 +67,10 @@ class ControlParameters:
     """As `tripod_carry`, without a tripod. It eases the output into a hold, and away from the edge of the room."""
     carry_s: float = 0.5
     """Time constant with which the output's speed is averaged for `carry` and for the zoom."""
+    stop_carry: float = 1.0
+    """Is added to `carry` as a move ends, so that the output catches up before the hold and not during it."""
+    stop_ease_s: float = 0.15
+    """Time constant with which the output follows a stop of the camera. The known time ahead is added to it."""
     catch_up_s: float = 1.5
     """The adopted velocity takes at least this long to reach the camera, so the output never overshoots a pan."""
 
@@ -83,8 +87,10 @@ class IntentParameters:
     """The speed of the shake is at most what the oscillating part of the acceleration reaches in this time."""
     opening_gain: float = 4.0
     """Until the window is full, it may also be this multiple of the velocity's median deviation in the opening."""
-    knock_acceleration: float = 2.5
-    """Acceleration, in units per second squared, that is taken for a knock even without any oscillation."""
+    jolt_s: float = 0.2
+    """Length of the latest motion in which a jolt is measured. It needs no oscillation to count as shake."""
+    jolt_units: tuple[float, float] = (0.8 * PX, 1.8 * PX)
+    """Sizes between which a jolt begins to count. A pan that is rounded to whole pixels stays below them."""
     noise_speed: float = 0.001
     """Tracking noise that is subtracted from the speed of the shake, in units per second."""
     noise_units: float = 0.0001
@@ -93,10 +99,14 @@ class IntentParameters:
     """Distance travelled over the RMS distance from an even motion: the most of a hold, and the least of a move."""
     half_adopted_straightness: float = 12.0
     """Straightness at which the output adopts half of the camera's velocity without waiting for an offset."""
-    stop_s: float = 0.7
-    """The intended speed is at most the mean speed over this time, plus a tolerance."""
-    stop_tolerance: float = 0.025
-    """That tolerance, in units per second."""
+    stop_slowdown: tuple[float, float] = (1.5, 4.0)
+    """Speed over a longer time divided by that of the latest frames: the most in a move, and the least after a stop."""
+    stop_speed_max: float = 0.08
+    """Bounds that earlier speed, in quadrature with the shake's, so a pan that only slows down goes on. In units/s."""
+    stop_doubt_s: float = 0.05
+    """Shake can cancel a move for a moment, so positions spread at least as far as the shake travels in this time."""
+    stop_doubt_units: float = 0.7 * PX
+    """Distance that is added to that, so that an uneven slow pan does not stop and go."""
     moving_speed: float = 0.005
     """Intended speed, in units per second, from which the camera fully counts as moving."""
     radius: float = 0.26
@@ -123,6 +133,12 @@ class ZoomParameters:
     """Crop that is given up, once it is no longer needed, for each unit that the output travels."""
     ease_s: float = 0.25
     """Time constant with which that speed changes."""
+    jolt_room: float = 3.5
+    """Room that a jolt asks for, as a multiple of its size, up to `least`."""
+    jolt_speed: float = 0.2
+    """Replaces `speed` while the crop makes room for a jolt."""
+    jolt_lead_s: float = 0.25
+    """That zoom takes the time until the jolt is shown, but at least this long."""
     headroom: float = 9.0
     """Light shake gets this multiple of the crop that it needs, because the zoom is too slow for a sudden rise."""
     resting_shortfall: float = 2.0

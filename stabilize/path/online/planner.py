@@ -28,7 +28,7 @@ from stabilize.path.online.targets import (
     tilt_limit,
 )
 from stabilize.path.online.window import ROLL, SCALE, Prediction, Window
-from stabilize.path.online.zoom import Zoom, first_crop, needed_crop
+from stabilize.path.online.zoom import Zoom, crop_for_travel, first_crop, needed_crop
 from stabilize.path.parameters import DEFAULT_PARAMETERS, PathParameters
 from stabilize.path.prepare.framing import Framing, within_reach
 
@@ -48,6 +48,7 @@ class Planner:
         self._past = np.zeros((4, 0))  # velocities of the camera, per second
         self._followed = 0j  # what following a subject added to the last shift
         self._corridor: Float | None = None  # (3, 2) its last middle and slack, and how far it was moved to the crop
+        self._stopped = 0.0  # `Intent.stopped`, delayed from the newest known frame to the one that is decided
         self._age = 0  # frames decided
 
     def resume(self, window: Window, shown: Float) -> None:
@@ -76,9 +77,9 @@ class Planner:
         framing = window.framing and self._reachable(continued_framing(window.framing, prediction), window, shown)
         level = known_level(camera, position, config)
         intent = estimate_intent(velocity, prediction.interval_s, parameters=self._online)
-        scale = 1 - self._crop(window, prediction, velocity[:SCALE], intent.shake, level)
-        if self._zoom and intent.is_knocked:
-            self._zoom.use_all_room()
+        delay_s = control.stop_ease_s + prediction.lead_s
+        self._stopped += (intent.stopped - self._stopped) * min(prediction.interval_s / delay_s, 1)
+        scale = 1 - self._crop(window, prediction, velocity[:SCALE], intent, level)
         usable = self._zoom.usable_fraction if self._zoom and framing is None else 1.0
 
         upright = shift_room(frame, output, scale, np.zeros(len(scale)))
@@ -146,10 +147,10 @@ class Planner:
         return replace(framing, middle=framing.middle + moved)
 
     def _crop(
-        self, window: Window, prediction: Prediction, velocity: Float, shake: Float, level: Float | None
+        self, window: Window, prediction: Prediction, velocity: Float, intent: Intent, level: Float | None
     ) -> Float:
-        """Return the crop (n,) of the next frames, for the camera's velocities (3, m) and `Intent.shake` (3,)."""
-        zoom = self._online.zoom
+        """Return the crop (n,) of the next frames, for the camera's velocities (3, m)."""
+        zoom, shake = self._online.zoom, intent.shake
         config, interval_s = window.config, prediction.interval_s
         assert not isinstance(config.max_crop, tuple)
         if config.zoom == "static":
@@ -161,15 +162,18 @@ class Planner:
         reserved = window.reach + tilt * window.output[::-1]
         spans = half_span(window.camera.geometry), window.output
         needed = needed_crop(shake[:, None], reserved, *spans, parameters=zoom)
-        least = min(zoom.headroom * needed, zoom.least * config.max_crop)
+        light_max = zoom.least * config.max_crop
+        for_jolt = min(crop_for_travel(zoom.jolt_room * intent.jolt, np.zeros(2), *spans), light_max)
+        least = max(min(zoom.headroom * needed, light_max), for_jolt)
         needed = config.max_crop if config.tripod or config.center else max(needed, least)
         if self._zoom is None:
             # What looks like a pan in the first frames of a shaky shot may be a part of its sway.
             shake_max = zoom.headroom * shake[:, None] if velocity.shape[1] > 1 else np.inf
             first = needed_crop(np.minimum(np.abs(velocity), shake_max), reserved, *spans, parameters=zoom)
-            first = first_crop(first, (prediction.known - 1) * interval_s, parameters=zoom)
+            first = first_crop(first, prediction.lead_s, parameters=zoom)
             self._zoom = Zoom(min(max(first, needed), framed, config.max_crop), parameters=zoom)
-        output_speed = float(np.hypot(*self._mean_velocity[:ROLL]))
+        self._zoom.make_room(for_jolt, prediction.lead_s)
+        output_speed = (1 - intent.stopped) * float(np.hypot(*self._mean_velocity[:ROLL]))
         return self._zoom.advance(needed, framed, config.max_crop, prediction.intervals * interval_s, output_speed)
 
     def _control(
@@ -185,13 +189,16 @@ class Planner:
         low, high = ((target.middle + side * slack).clip(-room, room) for side in (-1, 1))
         age = self._age + frames
         speed_weight = (target.hold_s / interval_s + control.hold_growth * (prediction.known - 1)) ** -2
-        moving, intended, carried = 1.0, 0.0, target.carry * self._velocity[axis]
+        moving, intended, carried, reach = 1.0, 0.0, target.carry * self._velocity[axis], limit
         if target.follows_intent:
             moving = intent.moving if self._age else 1.0  # the first crop has no other reason to be near the centre
             catching_up = offset[prediction.known - 1] / control.catch_up_s
             intended = min(max(intent.velocity[axis], min(catching_up, 0)), max(catching_up, 0)) * interval_s
-            carried = control.carry * self._mean_velocity[axis]
-        return_rate = moving / target.return_s + abs(carried) / (limit + SOFTNESS_MIN)
+            carry = (1 - self._stopped) * (control.carry + control.stop_carry * intent.stopped)
+            carried, reach = carry * self._mean_velocity[axis], room[0]
+            # The forecast has learnt the pan, and would take each sway after it for the start of another.
+            offset = offset + intent.stopped * (prediction.extended(offset) - offset)
+        return_rate = moving / target.return_s + abs(carried) / (reach + SOFTNESS_MIN)
         return_rate = min(return_rate, 1 / control.follow_s[0], 1 / interval_s)  # a faster return would oscillate
         softness = control.softness * (high - low) / 2 + control.softness_errors * prediction.error[axis]
         camera = prediction.extended(offset) + intended * np.maximum(frames + 1 - prediction.known, 0)

@@ -61,6 +61,11 @@ class Prediction:
     error: Float
     """(3, n) its standard error."""
 
+    @property
+    def lead_s(self) -> float:
+        """Time from the first frame to the last known one."""
+        return (self.known - 1) * self.interval_s
+
     def extended(self, values: Float) -> Float:
         """Continue values of the known frames (known, ...) with the last one."""
         return values[np.minimum(np.arange(len(self.intervals)), self.known - 1)]

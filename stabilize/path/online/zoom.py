@@ -17,6 +17,8 @@ from stabilize.settings.keyframes import values_at
 from stabilize.settings.values import KeyedCrop
 from stabilize_aliases.added_parameters import released_without_parameters
 
+SETTLING_TIMES = 8  # multiples of `ease_s` in which the critically damped zoom covers 90 % of its way
+
 
 @released_without_parameters(ZoomParameters)
 def recent_sway(velocity: Float, interval_s: float, *, parameters: ZoomParameters) -> Float:
@@ -32,6 +34,11 @@ def needed_crop(velocity: Float, reserved: Float, frame: Float, output: Float, *
     `frame` and `output` (2,) are half spans.
     """
     travel = np.sqrt((velocity**2).sum(axis=1) / max(velocity.shape[1], 1)) * parameters.travel_s
+    return crop_for_travel(travel, reserved, frame, output)
+
+
+def crop_for_travel(travel: Float, reserved: Float, frame: Float, output: Float) -> float:
+    """Return the crop that leaves room for distances (3,) in x, y and roll. The rest is as in `needed_crop`."""
     return max(float((1 - (frame - np.hypot(travel[:2], travel[2] * output[::-1]) - reserved) / output).max()), 0.0)
 
 
@@ -59,6 +66,7 @@ class Zoom:
         self._peaks: deque[tuple[float, float]] = deque()  # time and need; each is the largest need since its time
         self._goal = crop
         self._usable = 0.0  # the crop whose room the output may use
+        self._hurry_until_s, self._hurried_crop, self._hurried_ease_s = 0.0, 0.0, parameters.ease_s
 
     @property
     def usable_fraction(self) -> float:
@@ -66,9 +74,19 @@ class Zoom:
         opening = max(1 - self._time_s / self._parameters.opening_s, 0)
         return min(opening + self._usable / self._crop, 1.0) if self._crop else 1.0
 
-    def use_all_room(self) -> None:
-        """Make the whole room usable, without asking for a larger crop."""
-        self._usable = max(self._usable, self._crop)
+    def make_room(self, crop: float, lead_s: float) -> None:
+        """Free all room for a jolt that needs a `crop` in `lead_s`, and zoom in time if that room is far too small."""
+        parameters = self._parameters
+        if crop > 0:
+            self._usable = max(self._usable, self._crop)
+        if crop > parameters.resting_shortfall * self._crop:
+            lead_s = max(lead_s, parameters.jolt_lead_s)
+            self._hurry_until_s = self._time_s + 2 * lead_s  # by then it has settled
+            self._hurried_ease_s = min(lead_s / SETTLING_TIMES, parameters.ease_s)
+        if self._time_s < self._hurry_until_s:
+            self._goal, self._hurried_crop = max(self._goal, crop), max(self._hurried_crop, crop)
+        else:
+            self._hurried_crop = 0.0
 
     def advance(
         self, needed: float, framed: float, limit: float, intervals_s: Float, output_speed: float = 0.0
@@ -95,9 +113,13 @@ class Zoom:
         self._usable = min(max(parameters.usable * peak, self._usable - release * interval_s), limit)
         wanted = min(self._goal, framed, limit)
         outwards = parameters.speed if self._crop > framed else release
+        ease_s = parameters.ease_s
         # The factor 4 makes the response critically damped.
-        speed = min(max((wanted - self._crop) / (4 * parameters.ease_s), -outwards), parameters.speed)
-        self._speed += (speed - self._speed) * min(interval_s / parameters.ease_s, 1)
+        speed = min(max((wanted - self._crop) / (4 * ease_s), -outwards), parameters.speed)
+        if self._hurried_crop:
+            ease_s = self._hurried_ease_s
+            speed = max(speed, min((self._hurried_crop - self._crop) / (4 * ease_s), parameters.jolt_speed))
+        self._speed += (speed - self._speed) * min(interval_s / ease_s, 1)
         crop = self._crop + self._speed * np.cumsum(intervals_s)
         crop = np.minimum(crop.clip(min(self._crop, wanted), max(self._crop, wanted)), limit)
         self._crop = float(crop[0])

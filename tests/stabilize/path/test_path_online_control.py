@@ -107,7 +107,9 @@ def test_the_zoom_follows_the_need_slowly():
     position = np.vstack([np.zeros((60, 3)), sway(180, 1, (0.1, 0.05, 0)), np.zeros((60, 3))])
     crop = solved(position, 30)[0].crop
     assert crop[:30].max() < 0.07 and 0.1 < crop[-1] < 0.2, "it has room for the sway, and no more than needed"
-    assert np.diff(crop).min() >= 0 and np.diff(np.log(1 - crop)).min() * FPS > -0.036
+    zoom_speed = -np.diff(np.log(1 - crop)) * FPS
+    assert zoom_speed.min() >= 0 and zoom_speed[60:].max() < 0.036
+    assert zoom_speed.max() < 0.2, "it is faster only before the jolt with which the sway begins"
 
 
 @pytest.mark.slow

@@ -42,7 +42,7 @@ def test_without_look_ahead_a_steady_pan_keeps_its_timing():
 @pytest.mark.parametrize("look_ahead", [0, FPS])
 def test_the_holds_around_a_pan_rest_at_a_constant_zoom(look_ahead):
     path, output = solved(PAN + SHAKE, look_ahead, FPS)
-    for hold in (slice(0, FPS), slice(8 * FPS, None)):
+    for hold in (slice(0, FPS), slice(6 * FPS, None)):
         assert speed_px_s(output[hold]).max() < 1.5 and np.ptp(path.crop[hold]) < 0.001
 
 
@@ -56,6 +56,22 @@ def test_a_slow_pan_does_not_stop_and_go(look_ahead):
 @pytest.mark.slow
 def test_the_room_that_a_still_camera_has_absorbs_a_knock():
     assert PX * np.ptp(solved(along_x(10 / PX * (TIME_S[:40] == 2)), 0, FPS)[1]) < 0.5
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(("fps", "look_ahead"), [(30, 10), (30, 30), (60, 30)])
+def test_a_still_camera_makes_room_for_a_knock_that_it_sees_coming(fps, look_ahead):
+    since_s = (np.arange(round(2.3 * fps)) / fps - 1.5).clip(0)
+    path, output = solved(along_x(8 / PX * np.exp(-since_s / 0.2) * np.sin(38 * since_s)), look_ahead, fps)
+    assert PX * np.ptp(output) < 0.5
+    assert path.crop[: fps // 2].max() < 1e-9 and path.crop.max() < 0.071 and np.diff(path.crop).min() > -1e-9
+
+
+@pytest.mark.slow
+def test_a_fast_pan_that_slows_down_does_not_stop():
+    speed = np.interp(TIME_S, (2, 3), (200, 20))
+    output = solved(along_x(np.cumsum(speed) / FPS / PX) + SHAKE, 0, FPS)[1]
+    assert speed_px_s(output)[FPS:].min() > 10
 
 
 def test_intent_and_forecast_do_not_depend_on_the_frame_rate():
