@@ -19,6 +19,7 @@ from stabilize.core.matches import no_matches
 from stabilize.fusion.gyro.rotation_fields import RotationFields
 from stabilize.fusion.pair_motion import pairs_of_shot
 from stabilize.fusion.parameters import DuplicateParameters
+from stabilize.geometry.duplicates import subject_would_jump
 from stabilize.geometry.frame_selection import Index, frames_without, select_subject, take_rows
 from stabilize.geometry.rotation import HorizonError
 from stabilize.geometry.similarity import Complex
@@ -45,12 +46,9 @@ def frozen_duplicates(motion: Motion, config: PathConfig, parameters: DuplicateP
         is_present = subject.share[pairs] > 0
         weight, centre = subject.weight[pairs] * is_known * is_present, subject.centre[pairs]
         own_shift = displacement_at(subject.step[pairs], centre)
-        jump_if_shifted = _mean_speed(own_shift - background_shift(motion, pairs, centre), weight, sigma_frames)
-        # A crop that follows the subject keeps it in place, however it moves in the input.
-        crop_follows = config.center or config.aspect is not None
-        jump_if_frozen = 0.0 if crop_follows else _mean_speed(own_shift, weight, sigma_frames)
-        is_followed = is_present & (jump_if_frozen < parameters.followed_speed_ratio * jump_if_shifted)
-        frozen[pairs] = is_followed & (jump_if_shifted > parameters.subject_jump_min)
+        against_background = _mean_speed(own_shift - background_shift(motion, pairs, centre), weight, sigma_frames)
+        in_frame = _mean_speed(own_shift, weight, sigma_frames)
+        frozen[pairs] = is_present & subject_would_jump(in_frame, against_background, config, parameters.jump)
     return frozen & is_duplicate
 
 

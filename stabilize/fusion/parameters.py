@@ -11,7 +11,13 @@ from stabilize.fusion.gyro.parameters import LogParameters
 from stabilize.fusion.prior import PriorParameters
 from stabilize.fusion.pumping import PumpingParameters
 from stabilize.fusion.uncertainty import UncertaintyParameters
-from stabilize.geometry.parameters import PX, GapParameters, SubjectProtectionParameters, VisualRotationParameters
+from stabilize.geometry.parameters import (
+    PX,
+    GapParameters,
+    SubjectJumpParameters,
+    SubjectProtectionParameters,
+    VisualRotationParameters,
+)
 from stabilize.runtime.parameter_class import parameter_class
 
 
@@ -21,10 +27,8 @@ class DuplicateParameters:
 
     velocity_sigma_s: float = 0.5
     """Standard deviation of the window in which velocities are averaged. It is the time scale of shake."""
-    followed_speed_ratio: float = 0.5
-    """A subject is followed if its speed in the frame is below this fraction of its speed against the background."""
-    subject_jump_min: float = 1.0 * PX
-    """The smallest jump of a followed subject for which a duplicate is frozen, in units."""
+    jump: SubjectJumpParameters = field(default_factory=SubjectJumpParameters)
+    """When a followed subject would jump."""
     full_shift_max: float = 10.0 * PX
     """With frame interpolation, duplicates are frozen if the camera moves further in one pair, in units."""
     visible_stutter: float = 2.0 * PX

@@ -112,3 +112,13 @@ class VisualRotationParameters:
     """A larger rotation between two frames is rejected as a wrong measurement."""
     gaps: GapParameters = field(default_factory=GapParameters)
     """Interpolation of the rotation across pairs without a measurement."""
+
+
+@parameter_class
+class SubjectJumpParameters:
+    """When the shift of a duplicate frame would make a followed subject jump (`geometry.duplicates`)."""
+
+    followed_speed_ratio: float = 0.5
+    """A subject is followed if its speed in the frame is below this fraction of its speed against the background."""
+    subject_jump_min: float = 1.0 * PX
+    """The smallest jump of a followed subject for which a duplicate is frozen, in units."""

@@ -1,7 +1,7 @@
 """Find the duplicate frames that must keep the warp of their original.
 
 The solver shifts any other duplicate along its path, which keeps the background's motion even. A subject that the
-camera follows would jump by that shift. This is the causal form of the rule in `fusion.duplicates`. It recognises a
+camera follows would jump by that shift. Unlike `fusion.duplicates`, this module recognises a
 duplicate by its motion, because the analysis marks one only once it has seen later frames.
 """
 
@@ -11,6 +11,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from stabilize.core import CameraPath
+from stabilize.geometry.duplicates import subject_would_jump
 from stabilize.geometry.subject import displacement_at
 from stabilize.path.online.parameters import FreezeParameters
 from stabilize.settings import PathConfig
@@ -29,9 +30,7 @@ def frozen_frames(camera: CameraPath, config: PathConfig, parameters: FreezePara
     weight = subject.weight * is_present * ~is_duplicate
     if not weight.any():
         return frozen
-    jump_if_shifted = abs(np.average(own - background, weights=weight))
-    crop_follows = config.center or config.aspect is not None
-    jump_if_frozen = 0.0 if crop_follows else abs(np.average(own, weights=weight))
-    if jump_if_shifted > max(parameters.subject_jump_min, jump_if_frozen / parameters.followed_speed_ratio):
+    in_frame, against_background = np.abs(np.average([own, own - background], axis=1, weights=weight))
+    if subject_would_jump(in_frame, against_background, config, parameters.jump):
         frozen[1:] = is_duplicate & is_present & (distance < parameters.duplicate_max)
     return frozen

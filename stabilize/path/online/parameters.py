@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from dataclasses import field
 
-from stabilize.geometry.parameters import PX
+from stabilize.geometry.parameters import PX, SubjectJumpParameters
 from stabilize.runtime.parameter_class import parameter_class
 
 
@@ -159,10 +159,8 @@ class FreezeParameters:
     """Largest displacement of a duplicate, as a fraction of that of the frames before it."""
     duplicate_max: float = 0.2 * PX
     """The same in units."""
-    followed_speed_ratio: float = 0.5
-    """A subject is followed if its speed in the frame is below this fraction of its speed against the background."""
-    subject_jump_min: float = 1.0 * PX
-    """The smallest jump of a followed subject for which a duplicate is frozen, in units."""
+    jump: SubjectJumpParameters = field(default_factory=SubjectJumpParameters)
+    """When a followed subject would jump."""
 
 
 @parameter_class

@@ -8,6 +8,7 @@ import pytest
 from stabilize import Parameters
 from stabilize.core import Subject
 from stabilize.fusion.parameters import DuplicateParameters, FusionParameters
+from stabilize.geometry.parameters import SubjectJumpParameters
 from stabilize.pipeline.solving import solve_with
 from stabilize.settings import PathConfig, RenderConfig
 from stabilize.settings.config import Config
@@ -70,6 +71,8 @@ def test_the_online_solver_has_the_note(marked):
 
 
 def test_the_parameters_arrive():
-    tolerant = FusionParameters(duplicates=DuplicateParameters(subject_jump_min=1.0, visible_stutter=1.0))
+    tolerant = FusionParameters(
+        duplicates=DuplicateParameters(jump=SubjectJumpParameters(subject_jump_min=1.0), visible_stutter=1.0)
+    )
     solution = solve_pan(subject_px=0, parameters=Parameters(fusion=tolerant))
     assert solution.path.camera.duplicate is None and not has_note(solution)
