@@ -8,6 +8,9 @@ path, so the disturbance cannot mislead the metric. A case passes if
   which the scene is hidden; with row vibration, at most 0.4 of the disturbed input's; and
 - its worst jerk, in source pixels, is at most the input's plus 1 px.
 
+A failed case is solved again with the true motion, and then with the true motion plus the shifts that the encoder gave
+the frames. If it fails with either, the estimator is not the cause. Such cases are also counted separately.
+
 `--fps` repeats the cases at other frame rates. Above 30 fps, frames are interpolated before they are disturbed, and
 only the recorded ones are scored, so the motion and the limits stay the same. At 24 fps, the clip plays more slowly.
 
@@ -19,26 +22,28 @@ from __future__ import annotations
 import json
 import os
 import sys
+from collections import Counter
 from collections.abc import Iterator, Sequence
 from concurrent.futures import ProcessPoolExecutor
 from dataclasses import asdict, dataclass, fields, is_dataclass, replace
 from functools import partial, reduce
+from io import BytesIO
 from itertools import groupby, islice
 from multiprocessing import get_context
 from operator import attrgetter
 from pathlib import Path
 from tempfile import TemporaryDirectory
-from typing import Any
+from typing import Any, Literal
 
 import av
 import cv2
 import numpy as np
 
 from stabilize import Parameters
+from stabilize.core import Motion
 from stabilize.motion.parameters import PARAMETERS, MotionParameters
 from stabilize.notes.note import as_notes
 from stabilize.pipeline import analyse, solve_motion
-from stabilize.reporting.solution import Solution
 from stabilize.runtime.parallel import prepare_process
 
 from ..arguments import make_parser
@@ -49,6 +54,7 @@ from ..study import TEXT, Results, Study, table
 from ..tracks import three_frame_tracks
 from .disturbances import DISTURBANCES, RATE, Footage, interpolate_frames
 from .jerk import ALLOWED_PX, jerks, output_jerks
+from .true_motion import true_motion, with_encoder_shifts
 
 CLIPS = {
     "tuning": ["plaza", "corridor", "courtyard", "noticeboards", "sculpture", "walkin", "hippo", "cat"]
@@ -63,6 +69,8 @@ TRIPODS, BUMPED_TRIPODS = 0.12, 0.6  # fraction of all cases, and of those with 
 CLEAN_RATIO, CLEAN_MARGIN_PX, VIBRATION_RATIO = 1.5, 0.1, 0.4
 PASS_RATE_MIN = 0.9
 PUBLISHED_CASES, PUBLISHED_SEED = 200, 5
+Cause = Literal["path", "encoder", "estimate"]
+"""A case fails even with the true motion, or with that motion as it was encoded, or only with the estimated motion."""
 
 
 @dataclass(frozen=True, slots=True, order=True)
@@ -94,6 +102,8 @@ class Result:
     jerk: float
     warnings: tuple[str, ...]
     """Their kinds."""
+    cause: Cause | None = None
+    """Why the case fails; None if it passes."""
 
     @property
     def passed(self) -> bool:
@@ -114,7 +124,7 @@ class Result:
         return (
             f"{'ok  ' if self.passed else 'FAIL'} {self.case!s:60} acceleration {self.input_acceleration:5.2f} to "
             f"{self.acceleration:5.2f} (limit {self.acceleration_max:4.2f}), jerk {self.input_jerk:4.1f} to "
-            f"{self.jerk:4.1f} {' '.join(self.warnings)}"
+            f"{self.jerk:4.1f} {f'(cause: {self.cause}) ' if self.cause else ''}{' '.join(self.warnings)}"
         ).rstrip()
 
 
@@ -138,7 +148,8 @@ def measure(cases: Sequence[Case], parameters: MotionParameters = PARAMETERS) ->
     tracks = list(three_frame_tracks(images))
     factor = max(cases[0].fps // RATE, 1)
     clean = Footage.of(interpolate_frames(images, factor), [], _camera_px(tracks, factor), factor)
-    clean_jerks, clean_zoom = output_jerks(tracks, _solve(clean, cases[0].fps, parameters).path, clean.frame[::factor])
+    clean_motion = _analyse(_encode(clean, cases[0].fps), parameters)
+    clean_jerks, clean_zoom = output_jerks(tracks, solve_motion(clean_motion).path, clean.frame[::factor])
     results = []
     for case in cases:
         other = [np.asarray(cv2.resize(image, images[0].shape[::-1]), np.uint8) for image in _images(case.other)]
@@ -146,14 +157,26 @@ def measure(cases: Sequence[Case], parameters: MotionParameters = PARAMETERS) ->
         clip = replace(clean, other=interpolate_frames(other, factor) if shows_other_moving else other)
         for name in case.disturbances:
             clip = DISTURBANCES[name](clip, np.random.default_rng([case.seed, list(DISTURBANCES).index(name)]))
-        results.append(_judge(case, clip, tracks, clean_jerks * clean_zoom, parameters))
+        judge = partial(_judge, case, clip, tracks, clean_jerks * clean_zoom)
+        video = _encode(clip, case.fps)
+        motion = _analyse(video, parameters)
+        result = judge(motion)
+        if not result.passed:
+            ideal_motion = partial(true_motion, clean_motion, timeline=motion.timeline)
+            if not judge(ideal_motion(clip)).passed:
+                result = replace(result, cause="path")
+            elif not judge(ideal_motion(with_encoder_shifts(clip, _decode(video)))).passed:
+                result = replace(result, cause="encoder")
+            else:
+                result = replace(result, cause="estimate")
+        results.append(result)
     return results
 
 
 def _judge(
-    case: Case, clip: Footage, clean_tracks: Sequence[Float], clean_acceleration: Float, parameters: MotionParameters
+    case: Case, clip: Footage, clean_tracks: Sequence[Float], clean_acceleration: Float, motion: Motion
 ) -> Result:
-    solution, tracks = _solve(clip, case.fps, parameters), list(warped_tracks(clean_tracks, clip))
+    solution, tracks = solve_motion(motion), list(warped_tracks(clean_tracks, clip))
     frame, hidden, absent = clip.frame[:: clip.factor], clip.hidden[:: clip.factor], clip.absent[:: clip.factor]
     before, (after, zoom) = jerks(tracks), output_jerks(tracks, solution.path, frame)
     visible, present = (np.convolve(flags, np.ones(3), "same") == 0 for flags in (hidden, absent))
@@ -191,20 +214,31 @@ def _camera_px(tracks: Sequence[Float], factor: int) -> Float:
     return np.column_stack([np.interp(np.arange(recorded[-1] + 1), recorded, axis) for axis in shake.T])
 
 
-def _solve(clip: Footage, fps: int, parameters: MotionParameters) -> Solution:
+def _encode(clip: Footage, fps: int) -> bytes:
+    video = BytesIO()
+    with av.open(video, "w", "mp4") as output:
+        # Without cpu-independent, x264's AVX-512 code gives other results from run to run.
+        options = {"preset": "veryfast", "crf": str(clip.crf), "threads": "1", "x264-params": "cpu-independent=1"}
+        stream: Any = output.add_stream("libx264", fps, options)
+        context = stream.codec_context
+        context.height, context.width = clip.images[0].shape
+        chroma = np.full((context.height // 2, context.width), 128, np.uint8)
+        for image in clip.images:
+            output.mux(stream.encode(av.VideoFrame.from_ndarray(np.vstack([image, chroma]), "yuv420p")))
+        output.mux(stream.encode())
+    return video.getvalue()
+
+
+def _decode(video: bytes) -> list[Gray]:
+    with av.open(BytesIO(video), "r") as container:
+        return [np.array(frame.to_ndarray()[: frame.height], np.uint8) for frame in container.decode(video=0)]
+
+
+def _analyse(video: bytes, parameters: MotionParameters) -> Motion:
     with TemporaryDirectory() as folder:
-        video = Path(folder, "input.mp4")
-        with av.open(str(video), "w") as output:
-            # Without cpu-independent, x264's AVX-512 code gives other results from run to run.
-            options = {"preset": "veryfast", "crf": str(clip.crf), "threads": "1", "x264-params": "cpu-independent=1"}
-            stream: Any = output.add_stream("libx264", fps, options)
-            context = stream.codec_context
-            context.height, context.width = clip.images[0].shape
-            chroma = np.full((context.height // 2, context.width), 128, np.uint8)
-            for image in clip.images:
-                output.mux(stream.encode(av.VideoFrame.from_ndarray(np.vstack([image, chroma]), "yuv420p")))
-            output.mux(stream.encode())
-        return solve_motion(analyse(video, parameters=Parameters(motion=parameters)))
+        file = Path(folder, "input.mp4")
+        file.write_bytes(video)
+        return analyse(file, parameters=Parameters(motion=parameters))
 
 
 def _groups(cases: Sequence[Case]) -> list[list[Case]]:
@@ -238,8 +272,19 @@ def pass_rates(results: Results) -> str:
     passed, silent = (sum(one[key] for one in cases) for key in ("passed", "silently_worse"))
     return (
         f"Of {len(cases)} cases, {passed} pass. In {silent} of the others, the run gives no warning although it adds "
-        f"over {CLEAN_MARGIN_PX:g} px of acceleration or {ALLOWED_PX:g} px of jerk to the input.\n\n"
+        f"over {CLEAN_MARGIN_PX:g} px of acceleration or {ALLOWED_PX:g} px of jerk to the input."
+        f"{_describe_causes(cases)}\n\n"
         f"{table({'disturbance': TEXT, 'passed alone': 0, 'passed in pairs': 0}, rows)}"
+    )
+
+
+def _describe_causes(cases: Sequence[dict[str, Any]]) -> str:
+    causes = Counter(one.get("cause") for one in cases)
+    if not any(causes):
+        return ""
+    return (
+        f" Of the failures, {causes['path']} remain with the true motion, and {causes['encoder']} more with the true "
+        f"motion as it was encoded. Without those, {causes[None]} of {causes[None] + causes['estimate']} pass."
     )
 
 
