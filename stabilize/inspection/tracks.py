@@ -20,6 +20,7 @@ from stabilize.core import Float32, FrameGeometry, Motion, UInt8
 from stabilize.geometry.grid import sample
 from stabilize.inspection.store import ArrayStore
 from stabilize.motion.fitting.models import transfer
+from stabilize.motion.layers.assignment import RIDER_MAX
 from stabilize.motion.layers.subject import is_fixed_to_frame
 from stabilize.motion.observation import FrameMotion
 from stabilize.motion.parameters import PARAMETERS, MotionParameters
@@ -111,6 +112,8 @@ class TrackRecorder:
         cell_count = corners.grid[0] * corners.grid[1]
         cell_layer = np.full(cell_count, Layer.IGNORED, np.uint8)
         cell_layer[fit.cell] = np.where(fit.background >= self._parameters.foreground, Layer.SCENE, Layer.MOVING)
+        if fit.assignment is not None:
+            cell_layer[fit.assignment.rider >= RIDER_MAX] = Layer.FIXED
         cell_is_inlier = np.zeros(cell_count, bool)
         cell_is_inlier[fit.cell] = fit.agreement >= INLIER_AGREEMENT_MIN
         mask = np.zeros(cell_count, np.uint8)

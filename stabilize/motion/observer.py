@@ -11,7 +11,7 @@ from numpy.typing import NDArray
 from stabilize.core import Float
 from stabilize.motion.sources.contract import DenseField, PointMatches
 from stabilize.motion.tracking.corners import Corners
-from stabilize.motion.tracking.view import CellMasks
+from stabilize.motion.tracking.view import Assignment, CellMasks
 
 
 @dataclass(frozen=True, slots=True)
@@ -38,6 +38,8 @@ class FitDetail:
     """(k,) how well each agrees with the motion of the background, from 0 to 1; 0 if that was not found."""
     masks: CellMasks
     """The cells of the earlier frame whose tracks were withheld from the fit."""
+    assignment: Assignment | None = None
+    """The layers that the whole shot gave its tracks, if it has distinct ones."""
 
 
 FlowCallback = Callable[[TrackedPoints, DenseField | None], None]

@@ -21,6 +21,7 @@ from stabilize.motion.layers.parameters import (
     OverlayParameters,
     SubjectParameters,
 )
+from stabilize.motion.layers.world_parameters import SplitParameters, WorldParameters
 from stabilize.motion.objects.parameters import BoxFlowParameters, BoxTrackParameters
 from stabilize.motion.tracking.parameters import LucasKanadeParameters, TrackingParameters
 from stabilize.runtime.parameter_class import parameter_class
@@ -140,6 +141,10 @@ class MotionParameters:
     """The regularisation of the mesh."""
     vibration: VibrationParameters = field(default_factory=VibrationParameters, kw_only=True)
     """The detection of rolling-shutter vibration."""
+    split: SplitParameters = field(default_factory=SplitParameters, kw_only=True)
+    """The fit of two layers to the tracks of about a second."""
+    world: WorldParameters = field(default_factory=WorldParameters, kw_only=True)
+    """The choice of the world among them."""
     layers: LayerParameters = field(default_factory=LayerParameters, kw_only=True)
     """The probability that a track is background."""
     overlays: OverlayParameters = field(default_factory=OverlayParameters, kw_only=True)

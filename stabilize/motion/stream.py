@@ -13,6 +13,7 @@ import numpy as np
 from stabilize.core import FrameGeometry, UInt8
 from stabilize.motion.fitting.camera import CameraEstimator
 from stabilize.motion.fitting.still import StillFilter
+from stabilize.motion.layers.assignment import LayerAssigner
 from stabilize.motion.layers.drift import DriftFilter
 from stabilize.motion.layers.masking import SceneFilter
 from stabilize.motion.layers.outline import Outliner
@@ -103,8 +104,15 @@ class MotionStream:
         self._view_stages: list[Stage[View, View]] = [
             shots,
             *([TransitionFilter(parameters, tick_s=tick_s)] if is_whole else []),
-            SceneFilter(geometry, size, config, delays.overlay_frames * is_whole, parameters, tick_s=tick_s),
+            SceneFilter(geometry, size, replace(config, overlays="off"), 0, parameters),  # the user's regions
         ]
+        if config.overlays == "auto":
+            self._view_stages += [
+                LayerAssigner(tick_s, parameters, live=not is_whole, lies_on_its_side=geometry.lies_on_its_side),
+                SceneFilter(
+                    geometry, size, MotionConfig(), delays.overlay_frames * is_whole, parameters, tick_s=tick_s
+                ),
+            ]
         smoothed = min(delays.smoother_frames if is_whole else delays.live_smoother_frames, budget - shots.look_ahead)
         self._camera: Stage[View, FrameMotion] = CameraEstimator(
             geometry, tick_s, config, parameters, smoothed, observed=observed

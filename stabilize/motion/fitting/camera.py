@@ -103,6 +103,8 @@ class CameraEstimator:
         if view.is_duplicate:
             return replace(frame, motion=still_motion(self._mesh_shape), is_duplicate=True)
 
+        if view.assignment is not None:
+            self._layers.adopt(view.assignment.evidence)
         matches, cell = weighted_matches(previous.corners, view.matches, self._parameters)
         interval_s = max(view.pts - previous.pts, 0) * self._tick_s
         pair = TrackedPair(matches, cell, self._layers, previous.corners.visible_cells, interval_s)
@@ -111,7 +113,7 @@ class CameraEstimator:
         if self._observed:
             direct_fit = self._pair_estimator.direct_fit
             agreement = np.zeros(len(cell)) if direct_fit is None else direct_fit.agreement
-            frame = replace(frame, fit=FitDetail(cell, background, agreement, previous.masks))
+            frame = replace(frame, fit=FitDetail(cell, background, agreement, previous.masks, view.assignment))
         if measurement is None:
             return replace(frame, motion=unmeasured(self._diagnose_failure(previous, view), self._mesh_shape))
 

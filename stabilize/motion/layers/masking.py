@@ -65,7 +65,7 @@ class SceneFilter:
         else:
             decided = []
         if view.is_cut or not view.is_duplicate:  # a copy stops all traffic at once, which would pass for shake
-            self._count(self._detector.push(view.picture.gray, before, view.matches, stride))
+            self._count(self._detector.push(view.picture.gray, before, _world_matches(before, view), stride))
         self._waiting.append((view, self._latest[-1]))
         return decided + [self._next() for _ in range(len(self._waiting) - self.look_ahead)]
 
@@ -92,6 +92,13 @@ class SceneFilter:
             lasting = reduce(np.logical_and, self._latest)
             regions = overlay_regions(lasting, self._parameters) if lasting.any() else []
             self._lasting = sum(area for *_, area in regions) / mask.size
+
+
+def _world_matches(before: Corners | None, view: View) -> PointMatches | None:
+    """Return the view's matches without those on other layers: only a moving world can show that something is fixed."""
+    if before is None or view.matches is None or view.assignment is None:
+        return view.matches
+    return replace(view.matches, weight=view.matches.weight * (1 + view.assignment.evidence[before.cell]).clip(0, 1))
 
 
 def _held(corners: Corners, cells: Mask, matches: PointMatches, parameters: MotionParameters) -> Mask:

@@ -15,7 +15,7 @@ from dataclasses import dataclass
 import numpy as np
 from numpy.typing import NDArray
 
-from stabilize.core import Float, FrameGeometry
+from stabilize.core import Float, Float32, FrameGeometry
 from stabilize.geometry.similarity import Complex
 from stabilize.motion.parameters import MotionParameters
 from stabilize_aliases.old_names import takes_old_names
@@ -62,6 +62,10 @@ class LayerModel:
         self.background = np.where(is_continued, self.background[origin], self.background)
         self.velocity = np.where(is_continued, self.velocity[origin], np.nan)
         self._mean_squared_acceleration = np.where(is_continued, self._mean_squared_acceleration[origin], np.nan)
+
+    def adopt(self, evidence: Float32) -> None:
+        """Move the probabilities to 1 or 0 as far as the evidence (cells,) of the whole shot, from 1 to -1, says."""
+        self.background += np.abs(evidence) * ((evidence > 0) - self.background)
 
     def rigidity(self, cell: Index) -> Float:
         """Return 1 for tracks on the rigid scene, whose parallax may bend the mesh, and down to 0 for foreground."""

@@ -9,7 +9,7 @@ import cv2
 import numpy as np
 from numpy.typing import NDArray
 
-from stabilize.core import UInt8
+from stabilize.core import Float32, UInt8
 from stabilize.motion.sources import Picture, PointMatches, prepare
 from stabilize.motion.tracking.corners import Corners, corners
 from stabilize.video.decode.downscale import downscale_plane
@@ -29,6 +29,18 @@ class MaskReason(IntEnum):
 
 CellMasks = tuple[tuple[MaskReason, NDArray[np.bool_]], ...]
 """Masks (rows * cols,) of the tracking grid, in the order in which they were applied."""
+
+
+@dataclass(frozen=True, slots=True)
+class Assignment:
+    """The layers of a pair's matches, by the cell in which each starts (`layers.assignment`)."""
+
+    evidence: Float32
+    """(rows * cols,) 1 for a match that clearly lies on the world, -1 for one on another layer, and 0 if unknown."""
+    rider: Float32
+    """(rows * cols,) probability that it lies on something that rides with the camera."""
+    ambiguity: float
+    """From 0 to 1, how clearly two layers shake differently while either could be the world."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -57,6 +69,8 @@ class View:
     """Whether its cut is the middle of a dissolve or a wipe."""
     masks: CellMasks = ()
     """The masks that have removed some of its corners."""
+    assignment: Assignment | None = None
+    """The layers of its matches; None unless there are distinct ones."""
 
 
 def prepare_view(shown: Shown) -> View:

@@ -1,0 +1,60 @@
+"""Tell which of two layers is in front: the border between them moves with the front one (Thompson et al. 1985).
+
+The map of the layers is treated as an image. Its change over time is explained by its gradient, as in optical flow,
+with one unknown: whether the border follows the path of the first layer or that of the second.
+"""
+
+from __future__ import annotations
+
+import cv2
+import numpy as np
+
+from stabilize.core import Float32
+from stabilize.geometry.similarity import Complex
+from stabilize.motion.layers.flow_block import affine_basis
+from stabilize.motion.tracking.corners import CELL_PX
+
+PRIOR_WEIGHT = 0.1  # of "unknown", in the units of the sum of squared changes of the map
+SOLIDITIES = 0.55, 0.75  # between which the layers change from interleaved to solid
+
+
+def first_in_front(
+    in_first: Float32, weight: Float32, motions: tuple[Complex, Complex], grid: tuple[int, int]
+) -> float:
+    """Return 1 if the border moves with the first layer, -1 if it moves with the second, and 0 if that is unknown.
+
+    Args:
+        in_first: (m, c) probability that a cell shows the first layer in a step.
+        weight: (m, c) how well that is known.
+        motions: (m, 3) coefficients of each layer's flow in the `affine_basis`, in pixels.
+        grid: Rows and columns of cells.
+    """
+    cell_weight = weight.sum(axis=0) + 1e-6
+    mean_map = (weight * in_first).sum(axis=0) / cell_weight
+    down, across = np.gradient(_blur(mean_map, cell_weight, grid, 0.5), CELL_PX)
+    # The change (3, c) of the map by each coefficient of a displacement, as the real part of their product.
+    sensitivity = (-affine_basis(grid) * (across - 1j * down).ravel()).astype(np.complex64)
+
+    def predicted_change(motion: Complex) -> Float32:
+        change = ((np.cumsum(motion, axis=0) - motion).astype(np.complex64) @ sensitivity).real
+        return np.asarray(change - (weight * change).sum(axis=0) / cell_weight)
+
+    first, second = motions
+    unexplained = in_first - mean_map - predicted_change((first + second) / 2)
+    half_difference = predicted_change((first - second) / 2)
+    weighted_difference = weight * half_difference
+    slope = np.vdot(weighted_difference, unexplained) / (np.vdot(weighted_difference, half_difference) + PRIOR_WEIGHT)
+    return float(np.clip(slope, -1, 1) * np.interp(_solidity(mean_map, cell_weight, grid), SOLIDITIES, (0, 1)))
+
+
+def _solidity(layer_map: Float32, weight: Float32, grid: tuple[int, int]) -> float:
+    """Return the fraction of a map's variance that survives a blur of one cell. Drops and nets have no clear border."""
+    centred = layer_map - weight @ layer_map / weight.sum()
+    blurred = _blur(centred, weight, grid, 1.0).ravel()
+    return float(weight @ blurred**2 / (weight @ centred**2 + 1e-9))
+
+
+def _blur(values: Float32, weight: Float32, grid: tuple[int, int], sigma_cells: float) -> Float32:
+    """Return the local mean (rows, cols) of values (c,) with positive weights (c,)."""
+    weighted, total = (cv2.GaussianBlur(one.reshape(grid), (0, 0), sigma_cells) for one in (values * weight, weight))
+    return np.asarray(weighted / total, np.float32)

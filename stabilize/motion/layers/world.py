@@ -1,0 +1,241 @@
+"""Decide which of two layers is the world, from all the blocks of a shot in which both appear.
+
+The world spans the frame and reaches its edges. Unless the camera is on a tripod, it also shakes as one and travels
+through the frame over seconds. A *rider* (a mount, a net, drops on glass) stays near one place, however it rattles.
+The near and far parts of one scene are not distinct layers, because they move alike where they meet.
+
+Motions are (m, 3) coefficients of the `affine_basis`, in pixels per step. See "Layers" in docs/method.md.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Sequence
+from dataclasses import dataclass
+
+import cv2
+import numpy as np
+from numpy.typing import ArrayLike
+
+from stabilize.core import Float
+from stabilize.geometry.similarity import Complex
+from stabilize.motion.layers.flow_block import affine_basis
+from stabilize.motion.layers.split import TINY, Layer
+from stabilize.motion.layers.world_parameters import WorldParameters
+
+LayerPair = tuple[Layer, Layer]
+
+
+@dataclass(frozen=True, slots=True)
+class WorldChoice:
+    """The roles of a block's two layers. The numbers run from 0 to 1."""
+
+    is_first: bool
+    """Whether the first layer is more likely the world than the second."""
+    confidence: float
+    """Confidence that the layers are distinct and that this choice is right."""
+    rides: float
+    """Confidence that the other layer then is a rider, and not something that passes or a subject."""
+    ambiguity: float
+    """How clearly the layers shake differently while either could be the world."""
+
+
+@dataclass(frozen=True, slots=True)
+class _Traits:
+    """What speaks for or against one layer as the world."""
+
+    area: float
+    """Fraction of the cells that it occupies."""
+    spread: float
+    """Area of the rectangle with its second moments, as a fraction of the frame."""
+    reach: float
+    """Mean squared distance from the frame's centre: 2/3 for the whole frame, and 2 for a corner."""
+    width: float
+    """Horizontal extent of that rectangle, as a fraction of the displayed frame's."""
+    speed_px: float
+    """Typical displacement per step."""
+    travel_px: float
+    """Speed per step that remains when its motion is averaged over seconds."""
+    shake_px: float
+    """Typical acceleration, without that along a lasting direction, which traffic and dropped frames also have."""
+    scatter_px: float
+    """Typical residual of its matches."""
+    in_front: float
+    """From 1 if it covers the other layer to -1 if it is covered."""
+
+
+def distinctness(layers: LayerPair, grid: tuple[int, int], parameters: WorldParameters) -> float:
+    """Return from 0 to 1 how clearly two layers have different motions and different shake where they meet."""
+    first, second = layers
+    near_first, near_second = (
+        cv2.GaussianBlur(layer.occupancy.reshape(grid), (0, 0), parameters.border_sigma_cells) for layer in layers
+    )
+    border = _moments(np.multiply(near_first, near_second, dtype=float).ravel(), grid)
+    relative = first.motion - second.motion
+    sizes = [layer.occupancy.sum() for layer in layers]
+    scatter_px = np.exp(np.average(np.log([layer.scatter_px for layer in layers]), weights=sizes))
+    relative_px, *own_px = (_typical(np.diff(one, axis=0), border) for one in (relative, first.motion, second.motion))
+    return (
+        _ramp(_typical(relative, border) / scatter_px, parameters.separations)
+        * _ramp(relative_px / max(*own_px, TINY), parameters.independent_fractions)
+        * _ramp(min(sizes), parameters.layer_cells)
+    )
+
+
+def choose_world(
+    layers: LayerPair,
+    shot: Iterable[tuple[LayerPair, float]],
+    grid: tuple[int, int],
+    lies_on_its_side: bool,
+    parameters: WorldParameters,
+) -> WorldChoice | None:
+    """Return the roles of a block's layers, or None if they are not distinct.
+
+    Args:
+        layers: Those of the block.
+        shot: The layers and `distinctness` of the blocks around it, in their order and including itself.
+        grid: Rows and columns of cells.
+        lies_on_its_side: Whether players show the rows as columns.
+        parameters: The weights of the evidence.
+    """
+    sightings, distinct = [], []
+    for others, others_distinct in shot:
+        likeness = _likeness(layers, others)
+        if others is layers or abs(likeness) > parameters.likeness_min:
+            sightings.append(others if likeness >= 0 else others[::-1])
+            distinct.append(others_distinct)
+    is_distinct = _ramp(float(np.mean(distinct)), parameters.mean_distinctness)
+    if not is_distinct:
+        return None
+    first, second = (_traits(one, distinct, grid, lies_on_its_side, parameters) for one in zip(*sightings, strict=True))
+    # Where both layers cross the frame, a cell shows neither for long, and the camera fit knows more from its tracks.
+    is_distinct *= 1 - _ramp(min(first.travel_px, second.travel_px), parameters.crossing_travels_px)
+    log_odds = _world_score(first, second, parameters) - _world_score(second, first, parameters)
+    world, other = (first, second) if log_odds > 0 else (second, first)
+    is_decided = _ramp(abs(log_odds), parameters.decisive_log_odds) * (1 - _is_inset(other, world, parameters))
+    is_no_subject = max(_ramp(other.reach, parameters.rider_reaches), _ramp(other.spread, parameters.full_spreads))
+    # Without any shake, snow before a tripod looks just like a smooth flight behind dirty glass.
+    has_shake = _ramp(max(first.shake_px, second.shake_px), parameters.shakes_px)
+    matters = max(_shakes_as_one(layer, parameters) for layer in (first, second))
+    return WorldChoice(
+        is_first=log_odds > 0,
+        confidence=is_distinct * is_decided * has_shake,
+        rides=_stays(other, parameters) * is_no_subject,
+        ambiguity=is_distinct * (1 - is_decided) * matters,
+    )
+
+
+def _world_score(layer: _Traits, other: _Traits, parameters: WorldParameters) -> float:
+    """Return the logarithm of the odds that a layer is the world, up to a constant."""
+    extent = (
+        parameters.spread_weight * np.log(np.clip(layer.spread, TINY, 1))
+        + parameters.reach_weight * np.log(np.clip(layer.reach, TINY, parameters.wide_reaches[1]))
+        + parameters.area_weight * np.log(min(layer.area, parameters.area_max))
+    )
+    # A border that stands proves nothing, as the ground also covers clouds. One that moves belongs to an object.
+    is_object = _ramp(layer.in_front, parameters.covering) * (layer.speed_px > other.speed_px)
+    may_be_scene = _ramp(layer.spread, parameters.wide_spreads) * (1 - is_object)
+
+    travels = _outruns(layer, other, parameters)
+    reaches_edges = max(_ramp(layer.reach, parameters.wide_reaches), _ramp(layer.width, parameters.wide_widths))
+    travel_weight = np.interp(_shakes_as_one(layer, parameters), (0, 1), parameters.travel_weights)
+    # If neither travels, the other one may be a vibrating scene behind an overlay, unless this one fills the frame.
+    fills_frame = _ramp(layer.spread, parameters.full_spreads) * _ramp(layer.area / other.area, parameters.area_ratios)
+    motion = travel_weight * travels * reaches_edges + parameters.rattle_weight * _rattles(other, parameters) * max(
+        travels, fills_frame
+    )
+    return float(extent + may_be_scene * motion - parameters.object_weight * is_object)
+
+
+def _is_inset(layer: _Traits, other: _Traits, parameters: WorldParameters) -> float:
+    """Return how much a layer looks like a shaky scene in an opening of the other, such as a window or a player."""
+    is_behind = _ramp(-layer.in_front, parameters.covering)
+    is_shaky_scene = _shakes_as_one(layer, parameters) * _outruns(layer, other, parameters)
+    return is_behind * is_shaky_scene * _ramp(layer.area, parameters.large_areas)
+
+
+def _outruns(layer: _Traits, other: _Traits, parameters: WorldParameters) -> float:
+    """Return how clearly a layer travels while the other stays."""
+    ratio = layer.travel_px / (other.travel_px + parameters.travel_noise_px)
+    return _ramp(ratio, parameters.travel_ratios) * _stays(other, parameters) * (1 - _rattles(layer, parameters))
+
+
+def _stays(layer: _Traits, parameters: WorldParameters) -> float:
+    return 1 - _ramp(layer.travel_px, parameters.rider_travels_px)
+
+
+def _rattles(layer: _Traits, parameters: WorldParameters) -> float:
+    """Return how clearly a layer shakes without getting anywhere, which the view of a hand-held camera rarely does."""
+    wanders = _ramp(layer.travel_px / (layer.shake_px + TINY), parameters.travel_shake_ratios)
+    return _shakes_as_one(layer, parameters) * _stays(layer, parameters) * (1 - wanders)
+
+
+def _shakes_as_one(layer: _Traits, parameters: WorldParameters) -> float:
+    is_rigid = _ramp(layer.shake_px / layer.scatter_px, parameters.shake_scatter_ratios)
+    return is_rigid * _ramp(layer.shake_px, parameters.shakes_px)
+
+
+def _traits(
+    sightings: Sequence[Layer],
+    weights: Sequence[float],
+    grid: tuple[int, int],
+    lies_on_its_side: bool,
+    parameters: WorldParameters,
+) -> _Traits:
+    """Describe a layer from its sightings in several blocks."""
+
+    def mean(per_block: ArrayLike) -> float:
+        return float(np.dot(per_block, weights) / sum(weights))
+
+    moments = np.array([_moments(layer.occupancy, grid) for layer in sightings])
+    across = 2 if lies_on_its_side else 1
+    motion = np.concatenate([sightings[0].motion, *(layer.motion[layer.new_from :] for layer in sightings[1:])])
+    window = np.hanning(min(len(motion), parameters.travel_steps) + 2)[1:-1]
+    lasting = np.column_stack([np.convolve(coefficient, window / window.sum(), "valid") for coefficient in motion.T])
+    return _Traits(
+        area=mean([layer.occupancy.mean() for layer in sightings]),
+        spread=mean(3 * np.sqrt(np.abs(np.linalg.det(moments)))),
+        reach=mean(moments[:, 1, 1] + moments[:, 2, 2]),
+        width=mean(np.sqrt(3 * np.abs(moments[:, across, across] - moments[:, 0, across] ** 2))),
+        speed_px=_typical(motion, moments.mean(axis=0)),
+        travel_px=_typical(lasting, moments.mean(axis=0)),
+        shake_px=mean(
+            [_shake(one.motion @ centre, one.support) for one, centre in zip(sightings, moments[:, 0], strict=True)]
+        ),
+        scatter_px=mean([layer.scatter_px for layer in sightings]),
+        in_front=mean([layer.in_front for layer in sightings]),
+    )
+
+
+def _shake(velocity: Complex, support: Float) -> float:
+    """Return the median acceleration of a point with the velocities (m,), except along its lasting direction.
+
+    Steps count by their `support` (m,), because the fit of a layer that is out of view is arbitrary.
+    """
+    direction = support @ velocity / (support @ np.abs(velocity) + TINY)  # short if the point goes to and fro
+    acceleration = np.diff(velocity)
+    size = np.abs(acceleration - direction * (acceleration * direction.conjugate()).real)
+    order = np.argsort(size)
+    cumulative_support = np.cumsum(np.minimum(support[1:], support[:-1])[order])
+    return float(size[order][np.searchsorted(cumulative_support, cumulative_support[-1] / 2)])
+
+
+def _likeness(layers: LayerPair, others: LayerPair) -> float:
+    """Return 1 if two pairs of layers divide the frame alike, -1 if they do so in the other order, and 0 if neither."""
+    one, other = (first.occupancy - second.occupancy for first, second in (layers, others))
+    one, other = one - one.mean(), other - other.mean()
+    return float(one @ other / (np.linalg.norm(one) * np.linalg.norm(other) + TINY))
+
+
+def _moments(weight: Float, grid: tuple[int, int]) -> Float:
+    """Return the mean products (3, 3) of 1, x and y over cells with positive weights (c,)."""
+    basis = affine_basis(grid)
+    return np.asarray(basis * (weight / weight.sum()) @ basis.T)
+
+
+def _typical(motion: Complex, moments: Float) -> float:
+    """Return the median over time of a motion's RMS displacement in the region with these `_moments`."""
+    return float(np.sqrt(np.median(np.abs(np.sum(motion.conj() @ moments * motion, axis=1)))))
+
+
+def _ramp(value: float, ends: tuple[float, float]) -> float:
+    return float(np.interp(value, ends, (0, 1)))
