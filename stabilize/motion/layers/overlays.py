@@ -25,6 +25,7 @@ from stabilize.motion.sources import PointMatches
 from stabilize.motion.tracking.corners import Corners
 
 Mask = NDArray[np.bool_]
+NEIGHBOURS = np.ones((3, 3), np.uint8)
 
 
 class OverlayDetector:
@@ -70,10 +71,18 @@ class OverlayDetector:
         coherent = coherence(self._reference, current) > thresholds.coherence_min
         self._overlay, self._confirmed = self._overlay & coherent, self._confirmed & coherent
         if is_spread:
-            self._update(coherent & ~_amid(moved.T if self._lies_on_its_side else moved, coherent.shape), steps, moved)
+            # Soft structure keeps its coherence for several pixels, so a track has to confirm it.
+            is_soft = current.cornerness < thresholds.sharp_cornerness
+            is_scene = self._blocks(_amid(moved)) | (is_soft & self._blocks(_none_stayed(steps, self._parameters)))
+            self._update(coherent & ~is_scene, steps, moved)
         self._reference = current
         self._steps.clear()
         return self._overlay
+
+    def _blocks(self, cells: Mask) -> Mask:
+        """Convert a mask of the displayed frame's cells to one of the stored frame's blocks."""
+        stored = (cells.T if self._lies_on_its_side else cells).astype(np.uint8)
+        return np.asarray(cv2.resize(stored, self._overlay.shape[::-1], interpolation=cv2.INTER_NEAREST_EXACT) > 0)
 
     def _update(self, coherent: Mask, steps: Float32, moved: Mask) -> None:
         fixed, self._candidates = coherent & self._candidates, coherent
@@ -112,10 +121,18 @@ def _moved(steps: Float32, parameters: MotionParameters) -> Mask:
     return np.asarray(tracked & (np.linalg.norm(np.nansum(steps, axis=0), axis=-1) > parameters.overlays.moved_px))
 
 
-def _amid(moved: Mask, blocks: tuple[int, ...]) -> Mask:
-    """The blocks in and around which all cells have moved. Soft clouds keep their coherence for several pixels."""
-    inner = cv2.erode(moved.astype(np.uint8), np.ones((3, 3), np.uint8))
-    return np.asarray(cv2.resize(inner, blocks[::-1], interpolation=cv2.INTER_NEAREST_EXACT) > 0)
+def _amid(moved: Mask) -> Mask:
+    """Return the cells (rows, cols) in and around which all have moved."""
+    return np.asarray(cv2.erode(moved.astype(np.uint8), NEIGHBOURS) > 0)
+
+
+def _none_stayed(steps: Float32, parameters: MotionParameters) -> Mask:
+    """Return the cells (rows, cols) in and around which there are tracks, but none that has stayed in place."""
+    tracked = np.isfinite(steps[..., 0]).mean(axis=0) >= 0.5
+    excursion_px = np.linalg.norm(np.nancumsum(steps, axis=0), axis=-1).max(axis=0)
+    stayed = tracked & (excursion_px < parameters.overlays.stayed_px)
+    has_tracks, has_stayed = (cv2.dilate(one.astype(np.uint8), NEIGHBOURS) for one in (tracked, stayed))
+    return np.asarray(has_tracks > has_stayed)
 
 
 def _is_spread(moved: Mask, parameters: MotionParameters) -> bool:
@@ -167,9 +184,15 @@ def _against_rest(steps: Float32, moved: Mask, parameters: MotionParameters) -> 
 
 
 def _shakes_as_one(steps: Float32, parameters: MotionParameters) -> bool:
-    """Whether the steps (m, k, 2) of some cells have a common acceleration that exceeds their differences."""
+    """Whether the steps (m, k, 2) of some cells have a common acceleration that exceeds their differences.
+
+    A change of speed along a lasting direction does not count, because unevenly timed frames cause it too.
+    """
+    distance = np.nansum(np.linalg.norm(steps, axis=-1, keepdims=True), axis=0)
+    direction = np.nansum(steps, axis=0) / (distance + 1e-9)  # short for a cell that goes to and fro
+    acceleration = np.diff(steps, axis=0)
     common, apart = [], []
-    for of_pair in np.diff(steps, axis=0):
+    for of_pair in acceleration - direction * np.sum(acceleration * direction, axis=-1, keepdims=True):
         known = of_pair[np.isfinite(of_pair[:, 0])]
         if len(known):
             middle = np.median(known, axis=0)

@@ -35,6 +35,10 @@ class OverlayParameters:
     """Largest number of frames over which slow motion is summed. Over more, tracking noise would pass for motion."""
     moved_px: float = 2.5
     """Distance that a corner must move for its block to lose its coherence."""
+    stayed_px: float = 1.2
+    """Distance within which a track on an overlay stays, although its window also shows the scene."""
+    sharp_cornerness: float = 20.0
+    """Squared gradient, in its weaker direction and in gray levels per pixel, from which a block is sharp."""
     coherence_min: float = 0.25
     """Gradient coherence of a fixed block. A moving scene stays below 0.15; text of 30 % opacity has 0.3 to 0.8."""
     moved_fraction_min: float = 0.08
