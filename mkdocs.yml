@@ -49,6 +49,7 @@ nav:
       - Live video: live.md
       - High quality: high-quality.md
       - Rolling shutter: rolling-shutter.md
+      - Warp models: warp-models.md
       - Horizon lock and lens correction: horizon.md
       - Deblurring: deblurring.md
       - People and other subjects: people.md

@@ -27,7 +27,7 @@ from tests.short_clips import write_small
 PAGES = [ROOT / "README.md", *sorted((ROOT / "docs").rglob("*.md"))]
 HOW_TO_PAGES = [
     "index", "presets", "cropping", "high-quality",
-    "rolling-shutter", "reframing", "people", "slow-motion", "stereo", "overlays",
+    "rolling-shutter", "reframing", "people", "slow-motion", "stereo", "overlays", "warp-models",
     "chapters", "editors",
 ]  # fmt: skip
 

@@ -25,6 +25,7 @@ from stabilize.fusion.pair_motion import (
 )
 from stabilize.fusion.parameters import DEFAULT_FUSION, FusionParameters
 from stabilize.fusion.pumping import shot_scale_error
+from stabilize.fusion.warp_model import restrict_wobble
 from stabilize.geometry.frame_selection import originals, select_frames
 from stabilize.geometry.similarity import to_complex
 from stabilize.geometry.smoothing import in_frames
@@ -32,6 +33,7 @@ from stabilize.geometry.subject import protect_subject
 from stabilize.geometry.wobble import accumulate_wobble, limit_wobble, window_wobble
 from stabilize.runtime import spool
 from stabilize.settings import FuseConfig
+from stabilize.settings.values import WarpModel
 
 logger = logging.getLogger(__name__)
 SHUTTER_UNITS_MAX = 2.0  # A larger displacement by the rolling shutter can only come from a damaged log.
@@ -46,6 +48,7 @@ def camera_path(
     is_window: bool = False,
     hold_duplicates: NDArray[np.bool_] | bool = False,
     max_crop: Float | None = None,
+    model: WarpModel = "mesh",
     parameters: FusionParameters = DEFAULT_FUSION,
 ) -> CameraPath:
     """Return the camera path of all frames, with one step and one standard error for each pair.
@@ -60,6 +63,7 @@ def camera_path(
         hold_duplicates: Whether to freeze duplicate frames, for all pairs or for each (n-1,). A frozen one gets its
             original's wobble and no motion, and is marked in `CameraPath.duplicate`.
         max_crop: (n,) crop limit of each frame, which bounds the removal of breathing; None if nothing is cropped.
+        model: The family of warps to which the wobble is restricted.
         parameters: The tunable thresholds.
     """
     if (distinct := distinct_frames(motion, hold_duplicates)) is not None:
@@ -74,6 +78,7 @@ def camera_path(
             tripod=tripod,
             is_window=is_window,
             max_crop=None if max_crop is None else max_crop[distinct],
+            model=model,
             parameters=parameters,
         )
         return select_frames(camera, originals(distinct, frame_count), motion.timeline)
@@ -101,7 +106,8 @@ def camera_path(
     if rotation is not None:
         for frames in spool.chunks(len(wobble), wobble, size=CHUNK_FRAMES):
             wobble[frames] += _rolling_shutter(rotation, frames).astype(np.float16)
-    if motion.subject is not None:
+    restrict_wobble(step, wobble, mesh_nodes(motion), model)
+    if motion.subject is not None and model == "mesh":
         for shot in motion.shots:
             protect_subject(wobble, step, motion.subject, shot, interval_s, parameters=parameters.subject)
     if not is_window:

@@ -31,6 +31,7 @@ from stabilize.path.online.budget import split_look_ahead
 from stabilize.path.online.horizon import RecedingHorizon, SteadyFrame
 from stabilize.settings import FuseConfig
 from stabilize.settings.config import Config
+from stabilize.settings.values import WarpModel
 from stabilize_aliases.old_names import keep_old_names
 
 RotationOf = Callable[[int, int], RotationFields]
@@ -54,6 +55,7 @@ class OnlinePath:
         first_pts: int | None = None,
     ) -> None:
         self._geometry, self._time_base, self._fuse, self._rotation = geometry, time_base, config.fuse, rotation
+        self._model = config.path.model
         self._horizon = RecedingHorizon(self._camera, time_base, config.path, first_pts)
         self._frames: deque[FrameMotion] = deque()
         self._first = 0  # index of the first of these
@@ -82,7 +84,13 @@ class OnlinePath:
         arrived = [*(frame.pts for frame in islice(self._frames, count, None)), *self._arrived][:pending]
         rotation = None if self._rotation is None else self._rotation(self._first, count + len(arrived))
         return _camera_path(
-            known, arrived, rotation, (self._geometry, self._time_base), self._fuse, parameters=DEFAULT_FUSION
+            known,
+            arrived,
+            rotation,
+            (self._geometry, self._time_base),
+            self._fuse,
+            model=self._model,
+            parameters=DEFAULT_FUSION,
         )
 
 
@@ -93,6 +101,7 @@ def window_camera(
     frames: slice,
     pending: int = 0,
     *,
+    model: WarpModel = "mesh",
     parameters: FusionParameters = DEFAULT_FUSION,
 ) -> CameraPath:
     """Return the camera path of some frames of one shot, as live video would compute it; see `WindowCamera`."""
@@ -100,7 +109,7 @@ def window_camera(
     arrived = motion.timeline.pts[frames.stop : frames.stop + pending].tolist()
     part = None if rotation is None else rotation.part(frames.start, len(known) + len(arrived))
     return _camera_path(
-        known, arrived, part, (motion.geometry, motion.timeline.time_base), config, parameters=parameters
+        known, arrived, part, (motion.geometry, motion.timeline.time_base), config, model=model, parameters=parameters
     )
 
 
@@ -111,6 +120,7 @@ def _camera_path(
     video: tuple[FrameGeometry, Fraction],
     config: FuseConfig,
     *,
+    model: WarpModel,
     parameters: FusionParameters,
 ) -> CameraPath:
     """Return the path of the `known` frames, and of those with the timestamps `arrived` that the rotation covers."""
@@ -120,7 +130,7 @@ def _camera_path(
         followed = replace(known[-1].followed, weight=0.0)
         known = [*known, *(FrameMotion(pts, known[-1].sharpness, unknown, None, followed) for pts in arrived[:covered])]
         rotation = rotation.part(0, len(known))
-    return camera_path(_motion(known, *video), config, rotation, is_window=True, parameters=parameters)
+    return camera_path(_motion(known, *video), config, rotation, is_window=True, model=model, parameters=parameters)
 
 
 def _is_cut(frame: FrameMotion) -> bool:

@@ -40,6 +40,8 @@ def check_rules(
     """
     if request.purpose == "live":
         check_live_settings(config, request.named)
+    if request.purpose in (*RUN, "handover", "live"):
+        check_model(config, stereo=bool(stereo))
     if config.fuse.quality == "high" and request.purpose in (*RUN, "handover"):
         check_quality(config, bool(stereo))
     render, solver, parallel = config.render, config.path.solver, request.workers > 1
@@ -137,6 +139,33 @@ def pinning_conflict(render: RenderConfig, *, stereo: bool, reshaped: bool) -> s
     )
 
 
+def check_model(config: Config, *, stereo: bool) -> None:
+    """Raise UsageError if the warp could leave the family that `--model` names."""
+    path = config.path
+    if path.model == "mesh":
+        return
+    only_shifts = path.model == "translation"
+    crop_varies = isinstance(path.max_crop, tuple) and len({limit for _, limit in path.max_crop}) > 1
+    conflicts = (
+        (path.solver not in ("l1", "online"), Option("--solver", path.solver), "chooses its own kind of warp"),
+        (config.fuse.quality == "high", Option("--quality", "high"), "bends the frame locally"),
+        (path.lens_correction > 0, Option("--lens-correction"), "bends the frame"),
+        (only_shifts and path.horizon_deg is not None, Option("--horizon"), "rotates the frame"),
+        (
+            only_shifts and crop_varies and path.output_border == "crop",
+            Message("a varying ", Option("--max-crop")),
+            "changes the zoom",
+        ),
+    )
+    model = Option("--model", path.model)
+    for applies, option, effect in conflicts:
+        if applies:
+            raise UsageError(Message(model, " cannot be used with ", option, f", which {effect}: remove one of them"))
+    if stereo and not only_shifts:
+        reason = " cannot keep the disparity of 3-D video horizontal: remove it, or use "
+        raise UsageError(Message(model, reason, Option("--model", "translation")))
+
+
 def check_quality(config: Config, stereo: bool | None) -> None:
     """Raise UsageError if `--quality high` cannot be used. `stereo` is None if there is no video."""
     if conflict := quality_conflict(config, stereo):
@@ -152,6 +181,7 @@ def quality_conflict(config: Config, stereo: bool | None) -> str | None:
             config.render.hyperlapse is not None,
             Message("smooths frames that ", Option("--hyperlapse"), " skips: remove one of them"),
         ),
+        (config.path.model != "mesh", Message("bends the frame: remove ", Option("--model", config.path.model))),
         (stereo, Message("would change the depth of 3-D video: remove it, or add ", Option("--stereo", "off"))),
         (
             not (fuse.wobble_limit and fuse.wobble_s),

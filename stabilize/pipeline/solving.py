@@ -39,7 +39,7 @@ from stabilize.path.solvers import (
 from stabilize.pipeline.analysis import motion_look_ahead
 from stabilize.pipeline.focus import focus_remedies, with_focus
 from stabilize.pipeline.parameters import DEFAULT_PARAMETERS, Parameters
-from stabilize.pipeline.rules import check_quality, pinning_conflict, quality_conflict
+from stabilize.pipeline.rules import check_model, check_quality, pinning_conflict, quality_conflict
 from stabilize.pipeline.stutter import find_cadence, stutter_notes
 from stabilize.pipeline.tracking_notes import overlay_notes, untracked_warnings
 from stabilize.rendering.warp.size import reframed_geometry, with_output_aspect
@@ -206,6 +206,7 @@ def solved_path(
     parameters: Parameters = DEFAULT_PARAMETERS,
 ) -> SolvedPath:
     """Solve the path once, without the check. Only `refine` applies the corrections of `--quality high`."""
+    check_model(config, stereo=video is not None and video.video.stereo is not None)
     config = replace(config, path=with_output_aspect(config.held_path, config.render, motion.geometry))
     if motion.geometry.bars:
         motion = replace(motion, geometry=reframed_geometry(motion.geometry, config.path))
@@ -229,7 +230,14 @@ def solved_path(
     frozen &= is_default_task
     max_crop = values_at(config.path.max_crop, motion.timeline.time_s) if config.path.output_border == "crop" else None
     camera = camera_path(
-        motion, fuse, fields, tripod=tripod, hold_duplicates=frozen, max_crop=max_crop, parameters=parameters.fusion
+        motion,
+        fuse,
+        fields,
+        tripod=tripod,
+        hold_duplicates=frozen,
+        max_crop=max_crop,
+        model=config.path.model,
+        parameters=parameters.fusion,
     )
     if refine is not None:
         camera = refine(camera, correction)
@@ -237,7 +245,9 @@ def solved_path(
     def fuse_window(frames: slice, pending: int = 0) -> CameraPath:
         from stabilize.pipeline.online import window_camera  # imported late: only the online solver needs it
 
-        return window_camera(motion, fuse, fields, frames, pending, parameters=parameters.fusion)
+        return window_camera(
+            motion, fuse, fields, frames, pending, model=config.path.model, parameters=parameters.fusion
+        )
 
     task = SolverTask(
         camera,

@@ -73,10 +73,13 @@ class Config:
         """The path settings that a run uses.
 
         `path.steady` says what is held steady: the background or a subject. If the user has selected a subject
-        (`motion.subject`), the value "auto" means that subject.
+        (`motion.subject`), the value "auto" means that subject. A translation neither rolls nor changes the zoom.
         """
-        has_selected_subject = self.motion.subject is not None and self.path.steady == "auto"
-        return replace(self.path, steady="subject") if has_selected_subject else self.path
+        path = self.path
+        if path.model == "translation":
+            path = replace(path, zoom="static", strength=replace(path.strength, roll=0.0))
+        has_selected_subject = self.motion.subject is not None and path.steady == "auto"
+        return replace(path, steady="subject") if has_selected_subject else path
 
 
 def entries(config: Any = None, prefix: str = "") -> Iterator[Entry]:

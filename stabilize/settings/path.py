@@ -22,6 +22,7 @@ from stabilize.settings.values import (
     KeyedTilt,
     Share,
     SolverName,
+    WarpModel,
     Zoom,
 )
 from stabilize_aliases.old_names import positional_fields, takes_old_names
@@ -210,6 +211,20 @@ class PathConfig(Settings):
             choices={"dynamic": "zooms slowly, to crop only as much as needed", "static": "one zoom for each shot"},
         ),
     ] = "dynamic"
+    model: Annotated[
+        WarpModel,
+        about(
+            "How a frame may be warped.",
+            "--model",
+            choices={
+                "translation": "only shifted, at a constant zoom",
+                "similarity": "also rotated and zoomed",
+                "affine": "also stretched and sheared",
+                "homography": "also changed in perspective",
+                "mesh": "also bent locally",
+            },
+        ),
+    ] = "mesh"
     frame: Annotated[
         FrameSize,
         about(

@@ -75,6 +75,7 @@ FlowName: TypeAlias = Literal[
     "auto",
 ]
 Zoom: TypeAlias = Literal["dynamic", "static"]
+WarpModel: TypeAlias = Literal["translation", "similarity", "affine", "homography", "mesh"]
 Border: TypeAlias = Literal["crop", "fill", "black", "mirror", "blur"]
 FillNet: TypeAlias = Literal["difrint", "fusta", "ovs", "difrint-small", "fusta-small"]
 RestoreNet: TypeAlias = Literal["nafssr", "edvr", "sttn"]

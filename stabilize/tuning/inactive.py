@@ -13,6 +13,11 @@ HORIZON, NUDGE, LENS_CORRECTION = "path.horizon_deg", "gyro.nudge_ms", "path.len
 
 def inactive_controls(analysis: Analysis, config: Config) -> dict[str, str]:
     """Return the reason by dotted setting name. A control stays active until it is known to have no effect."""
+    fixed = ("path.zoom", "path.strength.roll") if config.path.model == "translation" else ()
+    return dict.fromkeys(fixed, "The translation model only shifts the frame.") | _gyro_controls(analysis, config)
+
+
+def _gyro_controls(analysis: Analysis, config: Config) -> dict[str, str]:
     if analysis.has_logs is False:
         remedy = "The log is turned off under Gyro data." if config.gyro.use == "off" else "Start tune with --gyro LOG."
         reasons = {HORIZON: "Needs a gyro log with accelerometer data.", NUDGE: "Needs a gyro log."}

@@ -56,9 +56,7 @@ def solve_path(
     Raises:
         SolveError: No shot has a solution.
     """
-    if config.output_border == "crop" and not config.tripod:
-        # Leave a little wobble at the frame's edges instead of cropping more. A locked view would reveal it.
-        camera = relax_edge_wobble(camera)
+    camera = _with_croppable_wobble(camera, config)
     data = replace(solver_input(camera, config, parameters=parameters), error=error, jitter=jitter)
     shots = [shot for shot in camera.shots if shot.stop - shot.start > 1]
     if chooses_smoothness(data):
@@ -95,6 +93,8 @@ def solve_path(
     if failures and len(failures) == len(shots):
         raise failures[0][1]
 
+    if config.model == "translation":  # Each shot has a static zoom, and no roll within the solver's tolerance.
+        pose[:, :2] = pose[:, 0].min(), 0
     single_frames = [shot for shot in camera.shots if shot.stop - shot.start < 2]
     camera = _clear_wobble(camera, single_frames + [shot for shot, _ in failures])
     notes = _failure_notes(camera, failures)
@@ -102,6 +102,16 @@ def solve_path(
     if chosen_s is None or not is_solved.any():
         return path
     return replace(path, smoothness_range_s=(float(chosen_s[is_solved].min()), float(chosen_s[is_solved].max())))
+
+
+def _with_croppable_wobble(camera: CameraPath, config: PathConfig) -> CameraPath:
+    """Return the camera path with the wobble for which the crop should make room."""
+    if config.output_border != "crop":
+        return camera
+    if config.model == "mesh" and not config.tripod:
+        # Leave a little wobble at the frame's edges instead of cropping more. A locked view would reveal it.
+        camera = relax_edge_wobble(camera)
+    return camera
 
 
 def _needs_solving(data: SolverInput, shot: slice) -> bool:

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
+
 import numpy as np
 
 from stabilize.core import Float
@@ -27,15 +29,20 @@ def locked_poses(data: SolverInput, shot: slice, room: Float) -> Float | None:
     if data.framing is not None or data.target is not None or level is not None:
         return None  # these have their own say in the view, so the solver weighs them
     cropped, span = config.output_border == "crop", output_span(data.camera.geometry, data.output_margin)
+    follows_zoom, follows_roll = cropped and config.zoom != "static", config.model != "translation"
+    if not follows_roll:  # The camera's roll still moves the point at the view's centre, which would drift without it.
+        data = replace(data, config=replace(config, strength=replace(config.strength, roll=1.0)))
     steps = steps_to_stabilise(data, shot, with_sweeps=True)
-    pose = largest_still_view(steps, room, span, follows_zoom=cropped and config.zoom != "static")
+    pose = largest_still_view(steps, room, span, follows_zoom=follows_zoom, follows_roll=follows_roll)
     scale = np.hypot(pose[:, :1], pose[:, 1:2])
     if (scale[:, 0] < (1 - data.max_crop(shot) if cropped else 1)).any() or not scale.all():
         return None
     return pose if cropped else np.hstack([pose[:, :2] / scale, pose[:, 2:]])
 
 
-def largest_still_view(steps: Complex, room: Float, span: Float, *, follows_zoom: bool = True) -> Float:
+def largest_still_view(
+    steps: Complex, room: Float, span: Float, *, follows_zoom: bool = True, follows_roll: bool = True
+) -> Float:
     """Return the poses (n, 4) of the largest view that all frames contain; their scale is 0 if there is none.
 
     `steps` (n-1, 2) are the camera's, and `span` (2,) is half the size of the output. The view's roll is the middle of
@@ -45,6 +52,7 @@ def largest_still_view(steps: Complex, room: Float, span: Float, *, follows_zoom
     turn = np.exp(log_turn.real.clip(-LOG_ZOOM_MAX, LOG_ZOOM_MAX) + 1j * log_turn.imag)
     origin = turn * running_sum(steps[:, 1] / turn[1:])  # where the first frame's centre is
     shape = turn / np.abs(turn) ** (not follows_zoom) * np.exp(-0.5j * (log_turn.imag.max() + log_turn.imag.min()))
+    shape = shape if follows_roll else np.abs(shape)
     half = np.tile(half_size(np.column_stack([shape.real, shape.imag]), span), 2)
     centre, scale, free = origin, 0.0, room
     for _ in range(CENTRINGS):

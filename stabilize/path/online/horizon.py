@@ -123,7 +123,9 @@ class RecedingHorizon:
         known = min(len(self._frames), position + self._look_ahead.path + 1)
         stop = next((index for index in range(position + 1, known) if self._frames[index][1]), known)
         pending = self._look_ahead.motion if stop == known else 0
-        camera = relax_edge_wobble(self._camera_of(slice(self.first, self.first + stop), pending))
+        camera = self._camera_of(slice(self.first, self.first + stop), pending)
+        if self._config.model == "mesh":
+            camera = relax_edge_wobble(camera)
         time_s = (self._frames[position][0] - (self._first_pts or 0)) * self._tick_s
         config, uses = settings_at(self._config, time_s), 1 + self._look_ahead.path // FRAMES_PER_WINDOW
         if config is not self._config:  # it has keyframes

@@ -18,7 +18,7 @@ from stabilize.path.crop_solver.inputs import apply_strength, stored_strength
 from stabilize.path.online.controller import AxisProblem, plan_axis
 from stabilize.path.online.forecast import forecast_motion, in_samples
 from stabilize.path.online.intent import Intent, estimate_intent
-from stabilize.path.online.room import fitting_wobble, roll_room, shift_room, without_reserve
+from stabilize.path.online.room import fitting_wobble, roll_room, scaled_wobble, shift_room, without_reserve
 from stabilize.path.online.targets import (
     AxisTarget,
     continued_framing,
@@ -93,7 +93,8 @@ class Planner:
         self._mean_velocity += (self._velocity - self._mean_velocity) * min(prediction.interval_s / control.carry_s, 1)
         self._age += 1
         pose = np.array([scale[0] * np.cos(roll[0]), scale[0] * np.sin(roll[0]), *self._offset[:ROLL]])
-        return pose, fitting_wobble(camera.wobble[position], pose, camera.geometry, output)
+        fit = fitting_wobble if config.model == "mesh" else scaled_wobble
+        return pose, fit(camera.wobble[position], pose, camera.geometry, output)
 
     def _predict(self, window: Window, position: int) -> tuple[Prediction, Float]:
         """Return the prediction from a frame on, and all known velocities (4, m) of the camera, per second."""

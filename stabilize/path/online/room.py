@@ -52,3 +52,12 @@ def fitting_wobble(wobble: Float16, pose: Float, geometry: FrameGeometry, output
         fitting -= side * slope * (side * nodes).clip(min=0)
     result = fitting.astype(np.float16)
     return result if (np.abs(border + sample(result[None], border, extent)) <= frame).all() else np.zeros_like(wobble)
+
+
+def scaled_wobble(wobble: Float16, pose: Float, geometry: FrameGeometry, output: Float) -> Float16:
+    """Like `fitting_wobble`, but scale the field down as a whole, so that straight lines stay straight."""
+    border = place(border_points(output, max(nodes_for(wobble[None]))), pose[None])
+    moved = sample(wobble[None], border, geometry.half_extent)
+    room = (half_span(geometry) - SAFETY_UNITS - np.sign(moved) * border).clip(min=0)
+    fraction = np.divide(room, np.abs(moved), out=np.ones_like(room), where=np.abs(moved) > room).min()
+    return np.asarray(fraction * wobble, np.float16)

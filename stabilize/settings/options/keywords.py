@@ -92,6 +92,7 @@ class _Path(_Tripod, total=False):
     smoothness: Keyed | None
     max_crop: Keyed | None
     zoom: values.Zoom | None
+    model: values.WarpModel | None
     frame: values.FrameSize | None
     border: values.Border | None
     full_frame: bool | None
