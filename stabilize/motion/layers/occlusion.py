@@ -15,6 +15,9 @@ from stabilize.motion.layers.flow_block import affine_basis
 from stabilize.motion.tracking.corners import CELL_PX
 
 PRIOR_WEIGHT = 0.1  # of "unknown", in the units of the sum of squared changes of the map
+# A cell keeps its track until the border has covered it, so the border seems slower than it is. Measured with mounts.
+SLOWER_LAYER_BIAS = 0.4
+SOLID_SIGMA = 1 / 32  # of the blur, as a fraction of the long side
 SOLIDITIES = 0.55, 0.75  # between which the layers change from interleaved to solid
 
 
@@ -43,14 +46,16 @@ def first_in_front(
     unexplained = in_first - mean_map - predicted_change((first + second) / 2)
     half_difference = predicted_change((first - second) / 2)
     weighted_difference = weight * half_difference
-    slope = np.vdot(weighted_difference, unexplained) / (np.vdot(weighted_difference, half_difference) + PRIOR_WEIGHT)
+    information = np.vdot(weighted_difference, half_difference)
+    bias = SLOWER_LAYER_BIAS * np.sign(np.abs(second[:, 0]).sum() - np.abs(first[:, 0]).sum())
+    slope = (np.vdot(weighted_difference, unexplained) - bias * information) / (information + PRIOR_WEIGHT)
     return float(np.clip(slope, -1, 1) * np.interp(_solidity(mean_map, cell_weight, grid), SOLIDITIES, (0, 1)))
 
 
 def _solidity(layer_map: Float32, weight: Float32, grid: tuple[int, int]) -> float:
-    """Return the fraction of a map's variance that survives a blur of one cell. Drops and nets have no clear border."""
+    """Return the fraction of a map's variance that survives a slight blur. Drops and nets have no clear border."""
     centred = layer_map - weight @ layer_map / weight.sum()
-    blurred = _blur(centred, weight, grid, 1.0).ravel()
+    blurred = _blur(centred, weight, grid, max(max(grid) * SOLID_SIGMA, 0.6)).ravel()
     return float(weight @ blurred**2 / (weight @ centred**2 + 1e-9))
 
 

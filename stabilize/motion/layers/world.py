@@ -11,6 +11,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass
+from itertools import permutations
 
 import cv2
 import numpy as np
@@ -75,7 +76,7 @@ def distinctness(layers: LayerPair, grid: tuple[int, int], parameters: WorldPara
     scatter_px = np.exp(np.average(np.log([layer.scatter_px for layer in layers]), weights=sizes))
     relative_px, *own_px = (_typical(np.diff(one, axis=0), border) for one in (relative, first.motion, second.motion))
     return (
-        _ramp(_typical(relative, border) / scatter_px, parameters.separations)
+        _ramp(np.hypot(_typical(relative, border), relative_px) / scatter_px, parameters.separations)
         * _ramp(relative_px / max(*own_px, TINY), parameters.independent_fractions)
         * _ramp(min(sizes), parameters.layer_cells)
     )
@@ -107,15 +108,18 @@ def choose_world(
     if not is_distinct:
         return None
     first, second = (_traits(one, distinct, grid, lies_on_its_side, parameters) for one in zip(*sightings, strict=True))
-    # Where both layers cross the frame, a cell shows neither for long, and the camera fit knows more from its tracks.
-    is_distinct *= 1 - _ramp(min(first.travel_px, second.travel_px), parameters.crossing_travels_px)
+    is_distinct *= _can_be_told_apart(first, second, parameters)
+    if not is_distinct:
+        return None
     log_odds = _world_score(first, second, parameters) - _world_score(second, first, parameters)
     world, other = (first, second) if log_odds > 0 else (second, first)
     is_decided = _ramp(abs(log_odds), parameters.decisive_log_odds) * (1 - _is_inset(other, world, parameters))
     is_no_subject = max(_ramp(other.reach, parameters.rider_reaches), _ramp(other.spread, parameters.full_spreads))
     # Without any shake, snow before a tripod looks just like a smooth flight behind dirty glass.
     has_shake = _ramp(max(first.shake_px, second.shake_px), parameters.shakes_px)
-    matters = max(_shakes_as_one(layer, parameters) for layer in (first, second))
+    matters = max(
+        _shakes_as_one(layer, parameters) * _stays(rest, parameters) for layer, rest in permutations((first, second))
+    )
     return WorldChoice(
         is_first=log_odds > 0,
         confidence=is_distinct * is_decided * has_shake,
@@ -131,8 +135,7 @@ def _world_score(layer: _Traits, other: _Traits, parameters: WorldParameters) ->
         + parameters.reach_weight * np.log(np.clip(layer.reach, TINY, parameters.wide_reaches[1]))
         + parameters.area_weight * np.log(min(layer.area, parameters.area_max))
     )
-    # A border that stands proves nothing, as the ground also covers clouds. One that moves belongs to an object.
-    is_object = _ramp(layer.in_front, parameters.covering) * (layer.speed_px > other.speed_px)
+    is_object = _is_object(layer, other, parameters)
     may_be_scene = _ramp(layer.spread, parameters.wide_spreads) * (1 - is_object)
 
     travels = _outruns(layer, other, parameters)
@@ -144,6 +147,24 @@ def _world_score(layer: _Traits, other: _Traits, parameters: WorldParameters) ->
         travels, fills_frame
     )
     return float(extent + may_be_scene * motion - parameters.object_weight * is_object)
+
+
+def _is_object(layer: _Traits, other: _Traits, parameters: WorldParameters) -> float:
+    """Return how clearly a layer moves in front of the other. A border that stands proves nothing: hills cover clouds."""
+    covers = _ramp(layer.in_front, parameters.covering) * (layer.speed_px > other.speed_px)
+    # Faint dirt is tracked only against the sky, so a skyline seems to cover it.
+    return covers * _ramp(other.area, parameters.large_areas) * (1 - _ramp(layer.width, parameters.skyline_widths))
+
+
+def _can_be_told_apart(first: _Traits, second: _Traits, parameters: WorldParameters) -> float:
+    """Return from 0 to 1 whether the motions of two layers allow a choice.
+
+    The bands of a vibrating sensor have the same travel and shake. Where both layers cross the frame, a cell shows
+    neither for long, and the camera fit knows more from its tracks.
+    """
+    travels_px, shakes_px = (first.travel_px, second.travel_px), (first.shake_px, second.shake_px)
+    ratio = max(max(both) / (min(both) + parameters.shakes_px[0]) for both in (travels_px, shakes_px))
+    return _ramp(ratio, parameters.unlike_ratios) * (1 - _ramp(min(travels_px), parameters.crossing_travels_px))
 
 
 def _is_inset(layer: _Traits, other: _Traits, parameters: WorldParameters) -> float:

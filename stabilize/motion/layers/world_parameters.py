@@ -65,7 +65,7 @@ class WorldParameters:
     border_sigma_cells: float = 1.5
     """Width of the region in which two layers meet."""
     separations: tuple[float, float] = (4.0, 7.0)
-    """Their relative speed there, over the scatter of their matches, from which they are distinct."""
+    """Their relative speed and acceleration there, over the scatter of their matches, from which they are distinct."""
     independent_fractions: tuple[float, float] = (0.45, 0.7)
     """Their relative acceleration there, as a fraction of the larger own one, from which they are distinct."""
     layer_cells: tuple[float, float] = (4.0, 10.0)
@@ -82,6 +82,8 @@ class WorldParameters:
     """Travel per step that rules out a rider."""
     crossing_travels_px: tuple[float, float] = (0.8, 1.6)
     """Travel per step of the slower layer from which nothing is decided."""
+    unlike_ratios: tuple[float, float] = (1.3, 2.0)
+    """Factor by which the layers must differ in travel or in shake."""
     travel_shake_ratios: tuple[float, float] = (0.04, 0.12)
     """Travel over shake below which a layer only rattles."""
     shakes_px: tuple[float, float] = (0.1, 0.3)
@@ -96,12 +98,14 @@ class WorldParameters:
     """Reach from which a layer extends to the edges."""
     wide_widths: tuple[float, float] = (0.82, 0.95)
     """Width from which it does so too, like a landscape between a plain sky and a dashboard."""
+    skyline_widths: tuple[float, float] = (0.9, 1.0)
+    """Width from which a layer is no object, although it seems to cover the other."""
     full_spreads: tuple[float, float] = (0.6, 0.75)
     """Spread from which a layer extends over the whole frame."""
     area_ratios: tuple[float, float] = (0.7, 1.3)
     """Multiple of the other layer's area from which such a layer is no overlay, even if it stands."""
     large_areas: tuple[float, float] = (0.08, 0.2)
-    """Fraction of the cells from which a layer may be a scene in an opening of the other."""
+    """Fraction of the cells from which a covered layer may be the scene."""
     area_max: float = 0.35
     """Fraction of the cells beyond which a larger layer is no more likely the world."""
     area_weight: float = 0.6
@@ -114,7 +118,7 @@ class WorldParameters:
     """Gain of a wide layer that travels: if it moves smoothly, as a train does too, and if it shakes as one."""
     rattle_weight: float = 3.0
     """Gain of a wide layer if the other one only rattles."""
-    covering: tuple[float, float] = (0.2, 0.6)
+    covering: tuple[float, float] = (0.15, 0.4)
     """Result of `layers.occlusion` from which a layer is in front."""
     object_weight: float = 1.5
     """Loss of a layer that moves in front of the other."""

@@ -1,0 +1,87 @@
+"""Which layer is the world. The frames are cut from two images at known offsets, in px."""
+
+from fractions import Fraction
+
+import cv2
+import numpy as np
+import pytest
+
+from stabilize.core import FrameGeometry
+from stabilize.motion.estimate import estimate_motion
+from stabilize.motion.layers.assignment import LayerAssigner
+from stabilize.motion.parameters import PARAMETERS
+from stabilize.motion.sources import SOURCES
+from stabilize.motion.stage import push_all
+from stabilize.motion.tracking.tracks import follow_views
+from stabilize.motion.tracking.view import prepare_view
+from stabilize.settings import MotionConfig
+from tests.stabilize.motion.test_motion_overlays import HEIGHT, PANEL, WIDTH, WORLD
+
+pytestmark = pytest.mark.slow
+Y, X = np.indices(WORLD.shape) - 50
+DROPS = np.hypot(X % 64 - 32, Y % 64 - 32) < 24
+STRUT = Y < 0.55 * HEIGHT
+PAGE = (np.abs(X / WIDTH - 0.5) > 0.33) | (np.abs(Y / HEIGHT - 0.5) > 0.33)
+
+
+def hand(time_s):
+    return 25 * np.sin(time_s * (1.1, 0.8) - 1) + 4 * np.sin(time_s * (13, 17))
+
+
+def rattle(time_s):
+    return 2 * np.sin(time_s * (31, 23))
+
+
+def still(time_s):
+    return time_s * (0, 0)
+
+
+def film(camera, near, cover, fps=30, seconds=2.5):
+    """Return the frames of WORLD behind the part `cover` of PANEL, and the world's displacement in each pair."""
+    time_s = np.arange(round(fps * seconds))[:, None] / fps
+
+    def seen(image, offset):
+        return cv2.warpAffine(image.astype(np.float32), np.c_[np.eye(2), offset - 50], (WIDTH, HEIGHT))
+
+    frames = []
+    for back, front in zip(camera(time_s), near(time_s), strict=True):
+        opacity = seen(cover, front)
+        frames.append(np.uint8((1 - opacity) * seen(WORLD, back) + opacity * seen(PANEL, front)))
+    return frames, np.diff(camera(time_s), axis=0)
+
+
+def errors_px(frames, steps, fps=30, **keywords):
+    motion = estimate_motion(
+        enumerate(frames), FrameGeometry(WIDTH, HEIGHT), Fraction(1, fps), MotionConfig(), **keywords
+    )
+    return np.linalg.norm(motion.H_next_prev[:, :2, 2] * WIDTH / 2 - steps, axis=1)
+
+
+def assigned(frames):
+    views = list(follow_views(map(prepare_view, enumerate(frames)), SOURCES["klt"]))
+    return push_all(LayerAssigner(1 / 30, PARAMETERS, live=False), views, True)[1:]
+
+
+@pytest.mark.parametrize("fps", [30, 90])
+@pytest.mark.parametrize("cover", [DROPS, STRUT], ids=["drops", "strut"])
+def test_a_rattling_layer_is_never_the_background(cover, fps):
+    assert errors_px(*film(hand, rattle, cover, fps), fps).max() < 0.4
+
+
+def test_live_video_leaves_a_rattling_layer_within_two_seconds():
+    assert errors_px(*film(hand, rattle, STRUT, seconds=3), look_ahead_max=0)[60:].max() < 0.4
+
+
+def test_a_tripod_does_not_follow_an_object_that_is_waved_across_half_of_the_frame():
+    assert errors_px(*film(still, hand, X > 0.5 * WIDTH)).max() < 0.2
+
+
+@pytest.mark.parametrize(("near", "cover", "is_ambiguous"), [(still, PAGE, True), (rattle, DROPS, False)])
+def test_a_shaky_video_in_a_still_page_is_ambiguous(near, cover, is_ambiguous):
+    views = assigned(film(hand, near, cover)[0])
+    assert {view.assignment.ambiguity > 0.5 for view in views} == {is_ambiguous}
+
+
+def test_parts_of_the_scene_that_share_their_shake_are_one_layer():
+    frames, _ = film(hand, lambda time_s: hand(time_s) + time_s * (9, 0), STRUT)
+    assert all(view.assignment is None for view in assigned(frames))
