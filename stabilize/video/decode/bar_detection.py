@@ -3,6 +3,7 @@
 Darkness alone does not make a bar: a night sky, a dark wall and a fade are dark too. A bar is a band along one side
 that is flat black in every frame, apart from subtitles or a logo, and ends in a straight edge that is at the same line
 in many frames. An edge in the scene is rarely straight and parallel to the frame, and it moves with the camera.
+A level horizon under a night sky can pass all of that, but the stars shake with the scene, which text does not.
 
 Each side is examined as a stack of lines, counted from the border inwards. Lines are summarised by their median, which
 ignores noise, ringing and text. The black level and the noise are measured in each frame, so range and bit depth do not
@@ -11,14 +12,16 @@ matter. Levels are those of 8 bits.
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Sequence
+from collections.abc import Callable, Iterable, Sequence
 from dataclasses import dataclass
+from functools import partial
 
 import numpy as np
 from numpy.typing import NDArray
 
 from stabilize.core import UInt8
 from stabilize.core.geometry import AREA_PX_MIN, NO_BARS, Bars
+from stabilize.video.decode.bar_content import moves_with_scene, tracking_copy
 
 BLACK_MAX = 36  # limited-range black is 16, and analogue captures with a pedestal reach 32
 LEVEL_TOLERANCE = 4  # by which the median of a black line may differ from the black level
@@ -92,6 +95,16 @@ class _Lines:
         return np.asarray(np.median(across / across[-1], axis=1))
 
 
+@dataclass(frozen=True, slots=True)
+class _Side:
+    """All frames seen from one side."""
+
+    frames: Sequence[_Lines]
+    """Empty if the side cannot have a bar."""
+    shows_scene: Callable[[int], bool]
+    """Whether the content of so many outer lines moves with the scene."""
+
+
 def detect_bars(frames: Iterable[UInt8]) -> Bars:
     """Return the bars that all frames (height, width) of 8-bit luma share.
 
@@ -101,6 +114,7 @@ def detect_bars(frames: Iterable[UInt8]) -> Bars:
     # Only some rows and some columns of each frame are kept, both as (lines, positions).
     columns: list[UInt8] = []
     rows: list[UInt8] = []
+    copies: list[UInt8] = []
     for luma in frames:
         borders = luma[:, 0], luma[0], luma[:, -1], luma[-1]
         is_possible = [was and _may_be_bar(border) for was, border in zip(is_possible, borders, strict=True)]
@@ -108,14 +122,22 @@ def detect_bars(frames: Iterable[UInt8]) -> Bars:
             return NO_BARS
         columns.append(luma[:: _stride(luma.shape[0])].T.copy())
         rows.append(luma[:, :: _stride(luma.shape[1])].copy())
+        copies.append(tracking_copy(luma))
     if not rows:
         return NO_BARS
     width, height = len(columns[0]), len(rows[0])
 
+    def shows_scene(side: int, lines: int) -> bool:
+        side_up = [np.rot90(copy, side - 1) for copy in copies]
+        return moves_with_scene(side_up, lines / (height if side % 2 else width))
+
     def both_ends(stack: Sequence[UInt8], side: int, along: slice, length: int) -> tuple[_Edge, _Edge]:
         used = slice(-(-along.start // _stride(length)), -(-along.stop // _stride(length)))
         ends = (
-            [_Lines(lines[::direction, used]) for lines in stack] if is_possible[index] else []
+            _Side(
+                [_Lines(lines[::direction, used]) for lines in stack] if is_possible[index] else [],
+                partial(shows_scene, index),
+            )
             for index, direction in ((side, 1), (side + 2, -1))
         )
         near, far = _opposite_edges(*ends)
@@ -157,19 +179,20 @@ def _content(rows: Sequence[UInt8]) -> slice:
     return slice(int(lit[0]), int(lit[-1]) + 1) if len(lit) >= AREA_PX_MIN else slice(0, len(rows[0]))
 
 
-def _opposite_edges(near: Sequence[_Lines], far: Sequence[_Lines]) -> tuple[_Edge, _Edge]:
+def _opposite_edges(near: _Side, far: _Side) -> tuple[_Edge, _Edge]:
     """Return the edges of two opposite sides. Where a dark image hides one, bars are taken to be symmetric."""
 
-    def mirrored(edge: _Edge, frames: Sequence[_Lines]) -> _Edge:
-        return edge if edge.visible and frames and all(one.allows_bar(edge.visible) for one in frames) else _Edge()
+    def mirrored(edge: _Edge, side: _Side) -> _Edge:
+        is_black = edge.visible and side.frames and all(one.allows_bar(edge.visible) for one in side.frames)
+        return edge if is_black and not side.shows_scene(edge.visible) else _Edge()
 
     first, second = _find_edge(near), _find_edge(far)
     return first if first.clean else mirrored(second, near), second if second.clean else mirrored(first, far)
 
 
-def _find_edge(stack: Sequence[_Lines]) -> _Edge:
+def _find_edge(side: _Side) -> _Edge:
     """Return the innermost edge that ends a bar; outer ones are those of subtitles."""
-    frames = [lines for lines in stack if not lines.is_black.all()]
+    frames = [lines for lines in side.frames if not lines.is_black.all()]
     edges = [lines.edges() for lines in frames]
     votes_min = max(VOTES_MIN * len(frames), min(len(frames), 2))
     found = _Edge()
@@ -179,6 +202,8 @@ def _find_edge(stack: Sequence[_Lines]) -> _Edge:
         near = ([line for line in lines if width <= line <= width + JITTER_PX] for lines in edges)
         votes = [(frame, lines[-1]) for frame, lines in zip(frames, near, strict=True) if lines]
         if len(votes) >= votes_min and all(frame.allows_bar(width) for frame in frames):
+            if side.shows_scene(width):
+                break
             profile = np.median([frame.profile(line) for frame, line in votes], axis=0)
             unsettled = np.flatnonzero(np.abs(np.diff(profile)) > SETTLED_STEP)
             clean = max(line for _, line in votes) + (int(unsettled[-1]) + 1 if len(unsettled) else 0)

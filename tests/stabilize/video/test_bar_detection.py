@@ -99,6 +99,35 @@ def test_darkness_is_not_a_bar(frame):
     assert not detected(map(frame, range(6)))
 
 
+SHAKE = [(0, 0), (3, 1), (-2, 0), (2, 2), (-3, 1), (1, 0)]
+
+
+def shaking(image):
+    return np.array([np.roll(image, shift, (1, 0))[4:] for shift in SHAKE]).astype(np.uint8)
+
+
+@pytest.mark.slow_after_first
+@pytest.mark.parametrize(("turns", "bar", "stars"), [(0, 0, 150), (1, 0, 150), (2, 0, 3), (0, 20, 150)])
+def test_stars_over_a_level_horizon_are_not_a_bar(turns, bar, stars):
+    image = scene(0)
+    image[:100] = 16
+    for x, y in np.random.default_rng(0).integers(10, (WIDTH - 10, 85), (stars, 2)).tolist():
+        cv2.circle(image, (x, y), 1, 200, -1)
+    frames = np.pad(shaking(image), ((0, 0), (bar, bar), (0, 0)), constant_values=16)
+    assert detected(np.rot90(frames, turns, (1, 2))).sides == (0, bar, 0, bar)
+
+
+@pytest.mark.slow_after_first
+@pytest.mark.parametrize(("speed", "changes"), [(0, False), (3, False), (0, True)], ids=["logo", "ticker", "subtitles"])
+def test_text_in_a_bar_does_not_shake_with_the_scene(speed, changes):
+    frames = shaking(scene(0))
+    frames[:, -40:] = 16
+    for number, frame in enumerate(frames):
+        text = "Some words in the bar"[number * changes :]
+        cv2.putText(frame, text, (60 - speed * number, 163), cv2.FONT_HERSHEY_SIMPLEX, 0.5, 235)
+    assert detected(frames).sides == (0, 0, 0, 40)
+
+
 def test_one_frame_without_bars_ends_the_search():
     frames = iter([scene(seed) for seed in range(3)])
     assert not detected(frames)
