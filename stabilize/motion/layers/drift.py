@@ -183,7 +183,8 @@ def _trends(window: Sequence[CellFlow], corners: Corners, least: float, paramete
     # With parabolic weights, the mean of the steps is the slope of the least-squares line through the path.
     weight = np.arange(1, len(window) + 1) * np.arange(len(window), 0, -1)
     mean_turn, mean_shift = (np.average(steps, weights=weight) for steps in (turn, shift))
-    trend = len(window) * (_local_median(velocity, cell, corners.grid) + mean_turn * (place - centre) + mean_shift)
+    # The median is biased on a slope. Under a rotating sky, the ground's velocities have one, but its trends do not.
+    trend = len(window) * _local_median(velocity + mean_turn * (place - centre) + mean_shift, cell, corners.grid)
     spread_px = np.quantile(np.abs(trend - trend.mean()), 0.9)
     wander_px = np.sqrt(np.mean(np.abs(_about_line(np.cumsum(own, axis=0))) ** 2, axis=0))
     noise_px = thresholds.trend_per_wander * np.median(wander_px)

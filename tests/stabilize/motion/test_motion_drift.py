@@ -52,6 +52,12 @@ def test_clouds_need_not_be_rigid():
     assert hides_only(hidden_cells(sky * (13 - ROW) * (0.2 + 0.005j * COLUMN)), sky)
 
 
+def test_a_rotating_sky_is_hidden_above_a_narrow_ground():
+    sky = ROW < 15
+    hidden = hidden_cells(sky * 0.003j * (POINT - 300 - 120j), strength=sky | ((ROW + COLUMN) % 3 > 0))
+    assert hides_only(hidden, sky)
+
+
 def test_contrast_decides_where_the_camera_wanders_with_the_clouds():
     sky, wander = ROW < 12, np.diff(8 * np.sin(np.linspace(0, 4 * np.pi, PAIRS + 1)))[:, None]
     assert hides_only(hidden_cells(sky * 0.1, wander, np.where(sky, 0.05, 1)), sky)
