@@ -16,13 +16,14 @@ from stabilize.core.arrays import Float, Float16, Float32, UInt8, check_mesh
 from stabilize.core.checks import check_array, require
 from stabilize.core.geometry import FrameGeometry
 from stabilize.core.matches import Matches, no_matches
+from stabilize.core.pickling import accepts_older_pickles
 from stabilize.core.subject import Subject
 from stabilize.core.timeline import Timeline
 from stabilize.runtime.spool import chunks
 
 MATCH_PARTS = (6, 8)  # rows and columns of the cells of a frame over which point matches are spread evenly
 # The optional fields of `Motion` that hold one value from 0 to 1 for each pair.
-PAIR_FRACTIONS = ("texture", "overlay", "error", "duplicate", "transition")
+PAIR_FRACTIONS = ("texture", "overlay", "error", "duplicate", "transition", "ambiguity")
 AREA_RATIO_MIN, AREA_RATIO_MAX = 1e-3, 1e3  # limits of the factor by which a plausible motion scales any small area
 SHIFT_UNITS_MAX = 16.0  # largest distance by which a plausible motion moves a corner of the frame
 
@@ -102,6 +103,7 @@ def shots_of(status: UInt8) -> list[slice]:
     return [slice(a, b) for a, b in pairwise([0, *cuts.tolist(), len(status) + 1])]
 
 
+@accepts_older_pickles
 @dataclass(frozen=True, slots=True)
 class Motion:
     """The estimated motion of a video with n frames and n - 1 frame pairs.
@@ -154,6 +156,8 @@ class Motion:
     When a video without a subject is reframed to another aspect ratio, the crop window follows this region. The solve
     stage searches the video for it when it is needed, so it is None after an analysis, and is not saved.
     """
+    ambiguity: Float32 | None = field(default=None, kw_only=True)
+    """(n-1,) from 0 to 1, how clearly two layers shake differently while either may be the scene. None in old files."""
 
     def __post_init__(self) -> None:
         frames = len(self.timeline)

@@ -79,6 +79,8 @@ class FrameMotion:
     """All tracks from the previous frame, if the analysis is observed; not stored."""
     fit: FitDetail | None = None
     """How the camera fit treated them, if the analysis is observed and the pair was fitted; not stored."""
+    ambiguity: float = 0.0
+    """This pair's `Motion.ambiguity`."""
 
 
 PairCallback = Callable[[FrameMotion], None]

@@ -212,6 +212,7 @@ def pair_row(frame: FrameMotion) -> tuple[Any, ...]:
         min(motion.error, 1),
         frame.is_duplicate,
         frame.is_transition,
+        frame.ambiguity,
     )
 
 

@@ -8,7 +8,7 @@ from typing import Literal
 from stabilize.notes.note import Note, TimeRanges, describe_ranges
 from stabilize_system.messages import Message, Option
 
-Unmeasurable = Literal["short", "fast", "untracked", "interrupted", "texture", "inconsistent"]
+Unmeasurable = Literal["short", "fast", "untracked", "interrupted", "texture", "inconsistent", "ambiguous"]
 """Why the shake of a clip is unknown."""
 
 UNMEASURABLE: dict[Unmeasurable, str] = {
@@ -18,6 +18,7 @@ UNMEASURABLE: dict[Unmeasurable, str] = {
     "interrupted": "tracking was lost too often to measure the shake",
     "texture": "too little texture to measure the shake",
     "inconsistent": "too little texture could be tracked consistently to measure the shake",
+    "ambiguous": "the shake depends on which layer is the scene",
 }
 USE_GYRO = Message("if you have a gyro log of the recording, pass it with ", Option("--gyro"))
 

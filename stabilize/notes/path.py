@@ -26,9 +26,16 @@ def still_shakes(ranges_s: TimeRanges, option: str) -> Note:
 
 
 def other_layer_shakes(ranges_s: TimeRanges) -> Note:
-    """The matches in most of the frame shake, but the estimated camera motion does not."""
-    text = f"most of the frame shakes {describe_ranges(ranges_s)} while the tracked region is steady"
-    remedy = Message("select the shaking region with ", Option("--track-region"), " to stabilise it")
+    """Two layers shake differently, and the one that was not stabilised could be the scene."""
+    text = f"two parts of the frame shake differently {describe_ranges(ranges_s)}, and either could be the scene"
+    remedy = Message(
+        "`stabilize inspect VIDEO` shows which one was tracked; select the scene with ",
+        Option("--track-region"),
+        ", exclude the other part with ",
+        Option("--ignore"),
+        ", or for a video inside a still page, give its rectangle with ",
+        Option("--active-area"),
+    )
     return Note("other_layer_shakes", "warning", text, remedy, ranges_s)
 
 

@@ -7,6 +7,7 @@ from dataclasses import replace
 from itertools import islice
 
 import numpy as np
+from numpy.typing import NDArray
 
 from stabilize.core import Float, Motion
 from stabilize.geometry.crop import half_span, output_span
@@ -64,7 +65,7 @@ def diagnose(
     is_bound = at_limit.mean() >= AT_LIMIT_FRAMES and config.solver == "l1" and not config.tripod
     follows = motion.subject is not None and (config.steady == "subject" or config.center or config.aspect)
     warnings = [*_unlocked(motion, path, config, parameters)] if config.tripod and not follows else []
-    if disputed := [part for part in poor if _shakes_apart(residual, part, timeline.interval_s, thresholds)]:
+    if disputed := true_runs(disputed_pairs(residual, timeline.interval_s, parameters)):
         warnings.append(notes.other_layer_shakes(timeline.ranges_s(disputed)))
 
     def advice() -> Iterator[Note]:
@@ -89,6 +90,14 @@ def diagnose(
             yield notes.fine_jitter()
 
     return (*warnings, *islice(advice(), ADVICE_MAX))
+
+
+def disputed_pairs(residual: Residual, interval_s: float, parameters: PathParameters) -> NDArray[np.bool_]:
+    """Return the pairs (n-1,) in which most of the frame keeps shaking, because the tracked layer is a steady one."""
+    disputed = np.zeros(len(residual.step_before), bool)
+    for part in _poor_stretches(residual, interval_s, parameters):
+        disputed[part] = _shakes_apart(residual, part, interval_s, parameters.diagnosis)
+    return disputed
 
 
 def _acceleration(steps: Complex, span_frames: float) -> Float:

@@ -1,4 +1,4 @@
-"""Tell the user where the camera's motion is unknown, and what the analysis left out. No solver changes these."""
+"""Tell the user where the camera's motion is unknown or ambiguous, and what the analysis left out."""
 
 from __future__ import annotations
 
@@ -10,7 +10,8 @@ from stabilize.geometry.rotation import CameraRotation
 from stabilize.geometry.smoothing import gaussian_mean, in_frames, true_runs
 from stabilize.notes.motion import blank, mostly_untracked, overlay_moves, regions_too_small, untracked
 from stabilize.notes.note import Note
-from stabilize.reporting.tracking import UNTRACKED_MAX, known_pairs
+from stabilize.notes.path import other_layer_shakes
+from stabilize.reporting.tracking import UNTRACKED_MAX, ambiguous_runs, known_pairs
 from stabilize.settings import MotionConfig
 
 WINDOW_S = 0.3  # standard deviation of the window in which untracked pairs are counted
@@ -33,13 +34,21 @@ def untracked_warnings(motion: Motion, rotation: CameraRotation | None, config: 
 
     is_blank = np.isin(motion.status, (PairStatus.DARK, PairStatus.TEXTURELESS))
     found = (untracked, lasting(lost & ~is_blank)), (blank, lasting(lost & is_blank))
-    return tuple(note(ranges_s) for note, ranges_s in found if ranges_s)
+    return tuple(note(ranges_s) for note, ranges_s in found if ranges_s) + ambiguity_warnings(motion, rotation, None)
 
 
 def _frame_ranges(lost: NDArray[np.bool_], interval_s: float) -> list[slice]:
     """Return the frame ranges in which most pairs (n-1,) are lost."""
     mostly = gaussian_mean(lost.astype(np.float64), in_frames(WINDOW_S, interval_s)) > UNTRACKED_MAX
     return [slice(pairs.start, pairs.stop + 1) for pairs in true_runs(mostly)]
+
+
+def ambiguity_warnings(
+    motion: Motion, rotation: CameraRotation | None, disputed: NDArray[np.bool_] | None
+) -> tuple[Note, ...]:
+    """Return a warning with the times of the `ambiguous_runs`, if there are any."""
+    frames = [slice(run.start, run.stop + 1) for run in ambiguous_runs(motion, rotation, disputed)]
+    return (other_layer_shakes(motion.timeline.ranges_s(frames)),) if frames else ()
 
 
 def overlay_notes(motion: Motion, *, can_pin: bool) -> tuple[Note, ...]:

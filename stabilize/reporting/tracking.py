@@ -18,6 +18,8 @@ RUN_S_MIN = 1.0  # as in `metrics`: in less time, sway looks like a pan and ever
 UNTRACKED_MAX = 0.5  # fraction of the pairs
 SUPPORT_MIN = 0.2  # fraction of the frame; with less, `metrics` saw 1.2x steadier where the estimate said 95x
 TEXTURE_MIN = 0.5  # fraction of the frame with clear corners: snow and plain walls have up to 0.45, streets over 0.7
+AMBIGUITY_MIN = 0.5  # of a pair whose motion may be that of the wrong layer
+AMBIGUOUS_MAX = 0.1  # fraction of the pairs; fewer are only left out of the shake, so a long video keeps its ratio
 
 
 @dataclass(frozen=True, slots=True)
@@ -25,13 +27,15 @@ class Tracking:
     """The measurements behind a path of n frames."""
 
     known: Mask
-    """(n-1,) whether each step comes from the frames or a gyro log, rather than from interpolation."""
+    """(n-1,) whether each step comes from the frames or a gyro log, and is neither interpolated nor ambiguous."""
     untracked: float = 0.0
-    """Fraction of the input's pairs, other than cuts, that are not known."""
+    """Fraction of the input's pairs, other than cuts, that have no motion."""
     support: float = 1.0
     """Median fraction of the frame that agrees with the motion of a known pair; a gyro log counts as all of it."""
     texture: float | None = None
     """Median fraction of the frame with clear corners, if the motion records it."""
+    ambiguous: float = 0.0
+    """Fraction of the input's pairs that are in its `ambiguous_runs`."""
 
     def runs(self, parts: Sequence[slice], interval_s: float) -> list[slice]:
         """Return the ranges of known pairs, inside the given frame ranges, that are long enough to show shake."""
@@ -43,8 +47,8 @@ class Tracking:
     def unmeasurable(self, shots: Sequence[slice], parts: Sequence[slice], interval_s: float) -> Unmeasurable | None:
         """Return why the shake cannot be stated, or None if it can. `parts` are the shots without their sweeps."""
         ideal = Tracking(np.ones_like(self.known))
-        if self.untracked >= UNTRACKED_MAX:
-            return "untracked"
+        if self.untracked >= UNTRACKED_MAX or self.ambiguous >= AMBIGUOUS_MAX:
+            return "untracked" if self.untracked >= UNTRACKED_MAX else "ambiguous"
         if not ideal.runs(shots, interval_s):
             return "short"
         if self.support < SUPPORT_MIN:  # before the sweeps, because wrong estimates look like them
@@ -57,18 +61,41 @@ class Tracking:
         return "interrupted" if gaps > 1 else "short"
 
 
-def tracking_of(motion: Motion, rotation: CameraRotation | None, timeline: Timeline) -> Tracking:
-    """Return the measurements behind a path with the given frames; a hyperlapse has only some of the motion's."""
-    known = known_pairs(motion, rotation)
+def tracking_of(
+    motion: Motion, rotation: CameraRotation | None, timeline: Timeline, disputed: Mask | None = None
+) -> Tracking:
+    """Return the measurements behind a path with the given frames; a hyperlapse has only some of the motion's.
+
+    `disputed` is passed on to `ambiguous_runs`.
+    """
+    known, ambiguous = known_pairs(motion, rotation), ambiguous_runs(motion, rotation, disputed)
+    is_gap = ~known
+    for run in ambiguous:
+        is_gap[run] = True
     frames = np.searchsorted(motion.timeline.pts, timeline.pts)
-    gaps_so_far = np.concatenate([[0], np.cumsum(~known)])[frames]
+    gaps_so_far = np.concatenate([[0], np.cumsum(is_gap)])[frames]
     support = np.where(_logged_pairs(motion, rotation), 1.0, motion.coverage)[known]
     return Tracking(
         np.diff(gaps_so_far) == 0,
         np.count_nonzero(~known & (motion.status != PairStatus.CUT)) / max(len(known), 1),
         float(np.median(support)) if len(support) else 1.0,
         float(np.median(motion.texture)) if motion.texture is not None and len(known) else None,
+        pair_count(ambiguous) / max(len(known), 1),
     )
+
+
+def ambiguous_runs(motion: Motion, rotation: CameraRotation | None, disputed: Mask | None) -> list[slice]:
+    """Return the lasting ranges of pairs in which another layer could be the scene, and no gyro log decides.
+
+    Those are the pairs that the analysis found ambiguous, and those (n-1,) that the check of a path has `disputed`.
+    """
+    is_ambiguous = np.zeros(len(motion.status), bool) if disputed is None else disputed
+    if motion.ambiguity is not None:
+        # A duplicate frame shows no layers, so it takes the value of the last pair that moved.
+        moved = True if motion.duplicate is None else motion.duplicate == 0
+        last_moved = np.maximum.accumulate(np.arange(len(motion.status)) * moved)
+        is_ambiguous = is_ambiguous | (motion.ambiguity[last_moved] >= AMBIGUITY_MIN)
+    return long_runs(is_ambiguous & ~_logged_pairs(motion, rotation), motion.timeline.interval_s)
 
 
 def known_pairs(motion: Motion, rotation: CameraRotation | None) -> Mask:

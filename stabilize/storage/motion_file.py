@@ -159,12 +159,17 @@ def _schema_7(archive: Archive) -> None:
         archive.add(name, NO_FRACTIONS)
 
 
+def _schema_8(archive: Archive) -> None:
+    """Migrate from schema 7, which did not record where the layers are ambiguous."""
+    archive.add("ambiguity", NO_FRACTIONS)
+
+
 MOTION = FileKind(
-    7,
+    8,
     "a motion file saved by `stabilize analyse`",
     "analyse the video again",
     "H_next_prev",
-    {1: _schema_2, 2: _schema_3, 3: _schema_4, 4: _schema_5, 5: _schema_6, 6: _schema_7},
+    {1: _schema_2, 2: _schema_3, 3: _schema_4, 4: _schema_5, 5: _schema_6, 6: _schema_7, 7: _schema_8},
 )
 
 

@@ -10,6 +10,7 @@ from stabilize.config import Config, with_settings
 from stabilize.core import MotionModel, PairStatus, Timeline
 from stabilize.pipeline import solve_with
 from stabilize.reporting.summary import evidence_rows, verdict
+from stabilize.reporting.tracking import tracking_of
 from stabilize.storage.motion_file import load_motion, save_motion
 from stabilize.storage.path_file import load_path, save_path
 from stabilize.tuning.excerpt import slice_motion
@@ -50,6 +51,7 @@ def kinds(evidence):
         (losing(PAIRS % 7 == 3), "interrupted", ["tracking_unreliable"]),
         (motion_of(coverage=fractions(0.13), texture=fractions(0.2)), "texture", ["tracking_unreliable"]),
         (motion_of(coverage=fractions(0.13), texture=fractions(0.9)), "inconsistent", ["tracking_unreliable"]),
+        (motion_of(ambiguity=fractions(0.9)), "ambiguous", ["other_layer_shakes"]),
     ],
 )
 def test_an_unknown_shake_has_its_cause_and_no_figures(motion, cause, warnings):
@@ -68,6 +70,23 @@ def test_untracked_frames_do_not_dilute_the_shake():
     assert evidence.shake_before.shift_percent == pytest.approx(whole.shake_before.shift_percent)
     assert evidence.shake_before.shift_percent == pytest.approx(100 * 6 / 640, rel=0.25)
     assert "62 %" in dict(evidence_rows(evidence, "", FRAMES, 1))["predicted shake"]
+
+
+@pytest.mark.slow
+def test_lasting_ambiguity_is_saved_and_reported_with_its_times(tmp_path):
+    is_duplicate = PAIRS == 50
+    ambiguity = fractions((PAIRS < 10) | (PAIRS >= 30) & (PAIRS < 75) & ~is_duplicate)
+    save_motion(motion_of(ambiguity=ambiguity, duplicate=fractions(is_duplicate)), tmp_path / "motion.npz")
+    notes = evidence_of(load_motion(tmp_path / "motion.npz")[0]).notes
+    [note] = (note for note in notes if note.kind == "other_layer_shakes")
+    np.testing.assert_allclose(note.ranges_s, [(1.0, 2.5)], atol=0.05)
+    assert all(option in note.remedy for option in ("--track-region", "--ignore", "--active-area", "inspect"))
+
+
+def test_a_gyro_log_decides_between_ambiguous_layers():
+    motion = motion_of(ambiguity=fractions(1))
+    tracking = tracking_of(motion, wrong_gyro()[1], motion.timeline)
+    assert tracking.known.all() and not tracking.ambiguous
 
 
 def test_a_gyro_log_measures_what_the_frames_do_not():
