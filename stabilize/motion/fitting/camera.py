@@ -54,6 +54,7 @@ class CameraEstimator:
         observed: bool = False,
     ) -> None:
         self._observed = observed
+        self._is_scene_given = config.track_region is not None
         self.look_ahead = look_ahead
         self._geometry = geometry
         self._tick_s = tick_s
@@ -105,6 +106,7 @@ class CameraEstimator:
 
         if view.assignment is not None:
             self._layers.adopt(view.assignment.evidence)
+            frame = replace(frame, ambiguity=0.0 if self._is_scene_given else view.assignment.ambiguity)
         matches, cell = weighted_matches(previous.corners, view.matches, self._parameters)
         interval_s = max(view.pts - previous.pts, 0) * self._tick_s
         pair = TrackedPair(matches, cell, self._layers, previous.corners.visible_cells, interval_s)
