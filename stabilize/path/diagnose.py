@@ -247,12 +247,20 @@ def _has_fine_jitter(motion: Motion, residual: Residual, own: Float, parameters:
 
 
 def _blurred_fraction(motion: Motion, parameters: DiagnosisParameters) -> float:
-    """Return the fraction of the frames that have a much sharper one shortly before and after them."""
+    """Return the fraction of the frames that have a much sharper one shortly before and after them.
+
+    It is 0 unless those are mostly the faster frames, as with motion blur. Clipped lights at night do the opposite:
+    their streaks add gradients, so `--deblur` takes the blurred frames for the sharp ones and leaves them unchanged.
+    """
     if not len(motion.sharpness):
         return 0.0
     sharpness, reach = motion.sharpness.astype(np.float64), parameters.sharp_reach_frames
     before, after = (running_maximum(sharpness, reach + 1, before=side) for side in (reach, 0))
-    return float(np.mean(sharpness < parameters.blurred_sharpness_ratio * np.minimum(before, after)))
+    is_blurred = sharpness < parameters.blurred_sharpness_ratio * np.minimum(before, after)
+    pair_speed = np.pad(np.linalg.norm(motion.H_next_prev[:, :2, 2], axis=1), 1, mode="edge")
+    speed = (pair_speed[:-1] + pair_speed[1:]) / 2
+    is_fast = speed > gaussian_mean(speed, reach / 2)
+    return float(is_blurred.mean()) if np.sum(is_blurred & is_fast) > np.sum(is_blurred & ~is_fast) else 0.0
 
 
 def _is_one_object(motion: Motion, parameters: DiagnosisParameters) -> bool:

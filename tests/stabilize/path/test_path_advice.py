@@ -12,8 +12,13 @@ from tests.stabilize.path.test_path_result_check import FRAMES, PX, SHIFT, motio
 
 CELLS = (FRAMES - 1, *MATCH_PARTS, 2)
 JITTER = np.random.default_rng(1).normal(0, 0.4 * PX, CELLS).astype(np.float16)
-FLICKER = np.where(np.arange(FRAMES) % 3, 10, 6).astype(np.float32)
 SWAY = SHIFT + np.outer(np.diff(0.2 * np.sin(np.arange(FRAMES) / 8)), (0, 1))
+
+
+def flicker(shift, blurred=6):
+    """The sharpness of each frame: 10, or `blurred` where the camera is faster than just before and after."""
+    speed = np.convolve(np.linalg.norm(shift, axis=1), (0.5, 0.5))
+    return np.where(speed > np.convolve(speed, np.full(5, 0.2), "same"), blurred, 10).astype(np.float32)
 
 
 def kinds(motion, *settings):
@@ -36,9 +41,14 @@ def test_high_quality_is_not_suggested_where_it_would_be_refused(setting):
 
 @pytest.mark.slow
 def test_flickering_sharpness_suggests_deblurring_and_a_change_of_focus_does_not():
-    assert kinds(motion_of(sharpness=FLICKER)) == ["sharpness_flickers"]
-    assert kinds(motion_of(sharpness=FLICKER), "render.deblur=true") == []
+    assert kinds(motion_of(sharpness=flicker(SHIFT))) == ["sharpness_flickers"]
+    assert kinds(motion_of(sharpness=flicker(SHIFT)), "render.deblur=true") == []
     assert kinds(motion_of(sharpness=np.geomspace(10, 1, FRAMES, dtype=np.float32))) == []
+
+
+@pytest.mark.slow
+def test_streaks_that_add_gradients_do_not_suggest_deblurring():
+    assert kinds(motion_of(sharpness=flicker(SHIFT, blurred=16))) == []
 
 
 @pytest.mark.slow
@@ -64,6 +74,6 @@ def test_one_object_in_an_empty_frame_suggests_a_subject():
 
 @pytest.mark.slow
 def test_at_most_two_options_are_suggested():
-    everything = motion_of(2 * SHIFT + SWAY, match_residual=2 * JITTER, sharpness=FLICKER)
+    everything = motion_of(2 * SHIFT + SWAY, match_residual=2 * JITTER, sharpness=flicker(2 * SHIFT + SWAY))
     assert kinds(everything) == ["crop_limit_binds", "sharpness_flickers"]
     assert kinds(replace(everything, sharpness=np.ones(FRAMES, np.float32))) == ["crop_limit_binds", "fine_jitter"]
