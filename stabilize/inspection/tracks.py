@@ -20,7 +20,7 @@ from stabilize.core import Float32, FrameGeometry, Motion, UInt8
 from stabilize.geometry.grid import sample
 from stabilize.inspection.store import ArrayStore
 from stabilize.motion.fitting.models import transfer
-from stabilize.motion.layers.assignment import RIDER_MAX
+from stabilize.motion.layers.shot_layers import RIDER_MAX
 from stabilize.motion.layers.subject import is_fixed_to_frame
 from stabilize.motion.observation import FrameMotion
 from stabilize.motion.parameters import PARAMETERS, MotionParameters

@@ -8,7 +8,6 @@ Live video cannot wait: it removes the matches of the cells in which the latest 
 
 from __future__ import annotations
 
-import logging
 from collections import deque
 from dataclasses import dataclass, field, replace
 
@@ -17,15 +16,12 @@ import numpy as np
 from stabilize.core import Float32
 from stabilize.geometry.frame_rate import RateMeter
 from stabilize.motion.layers.flow_block import flow_block
-from stabilize.motion.layers.split import Split, split_block
-from stabilize.motion.layers.world import LayerPair, choose_world, distinctness
+from stabilize.motion.layers.shot_layers import ShotLayers, remaining_weight
+from stabilize.motion.layers.split import Split
 from stabilize.motion.parameters import MotionParameters
 from stabilize.motion.sources import PointMatches
 from stabilize.motion.tracking.corners import Corners
 from stabilize.motion.tracking.view import Assignment, View
-
-logger = logging.getLogger(__name__)
-RIDER_MAX = 0.5  # probability of a rider at which a match has lost all of its weight
 
 
 @dataclass(slots=True)
@@ -34,7 +30,7 @@ class _Block:
 
     views: list[tuple[Corners | None, View]] = field(default_factory=list)
     """Each view, with the corners that its matches start from; None if it has no motion to assign."""
-    split: Split | None = None
+    splits: list[Split] = field(default_factory=list)
     """Its layers. The fit of a short last block includes earlier pairs."""
     steps: list[int] = field(default_factory=list)
     """The step of the split for each view that has corners."""
@@ -56,8 +52,7 @@ class LayerAssigner:
         self._pairs: list[tuple[Corners, PointMatches]] = []  # the latest of this shot
         self._open = _Block()
         self._waiting: deque[_Block] = deque()
-        remembered = parameters.world.earlier_blocks + 1 + parameters.world.later_blocks
-        self._shot: deque[tuple[LayerPair, float]] = deque(maxlen=remembered)
+        self._shot: ShotLayers | None = None
         self._latest: Assignment | None = None  # for live video
         self.look_ahead = self._delay()
 
@@ -85,7 +80,7 @@ class LayerAssigner:
             self._close_block()
         decided = self._release(keep=0)
         self._pairs, self._open, self._latest = [], _Block(), None
-        self._shot.clear()
+        self._shot = None
         return decided
 
     @property
@@ -104,13 +99,9 @@ class LayerAssigner:
             return
         pairs = self._pairs = self._pairs[-max(pair_count, self._block_frames) :]
         flows = flow_block(pairs, self._stride)
-        block.split = split_block(flows, self._parameters.split)
+        self._shot = self._shot or ShotLayers(flows.grid, self._lies_on_its_side, self._parameters)
         block.steps = [pair // self._stride for pair in range(len(pairs) - pair_count, len(pairs))]
-        if block.split is not None:
-            # The steps that the previous block has too would appear twice in the layers' paths.
-            first, second = (replace(layer, new_from=block.steps[0]) for layer in block.split.layers)
-            block.split = replace(block.split, layers=(first, second))
-            self._shot.append((block.split.layers, distinctness((first, second), flows.grid, self._parameters.world)))
+        block.splits = self._shot.add(flows, new_from=block.steps[0])
 
     def _release(self, keep: int) -> list[View]:
         """Return the views of all waiting blocks except the latest `keep`."""
@@ -124,21 +115,8 @@ class LayerAssigner:
 
     def _assign(self, block: _Block) -> list[Assignment]:
         """Return the assignment of each pair of a block; nothing if it has no distinct layers."""
-        split = block.split
-        if split is None:
-            return []
-        _, first_view = block.views[0]
-        choice = choose_world(
-            split.layers, self._shot, first_view.corners.grid, self._lies_on_its_side, self._parameters.world
-        )
-        if choice is None:
-            return []
-        logger.debug("PTS %d: two layers, %s", first_view.pts, choice)
-        in_world = split.in_first if choice.is_first else 1 - split.in_first
-        evidence = choice.confidence * split.contrast * (2 * in_world - 1)
-        evidence = np.minimum(evidence, evidence * split.agreement)  # A third layer is not the world either.
-        rider = choice.confidence * choice.rides * (1 - in_world)
-        return [Assignment(evidence[step], rider[step], choice.ambiguity) for step in block.steps]
+        of_steps = self._shot.assign(block.splits) if self._shot else []
+        return [of_steps[step] for step in block.steps] if of_steps else []
 
 
 def _lasting_riders(assignments: list[Assignment]) -> Assignment | None:
@@ -153,5 +131,5 @@ def _lasting_riders(assignments: list[Assignment]) -> Assignment | None:
 def _with_assignment(view: View, before: Corners, assignment: Assignment | None) -> View:
     if assignment is None or view.matches is None:
         return view
-    weight = view.matches.weight * np.maximum(1 - assignment.rider[before.cell] / RIDER_MAX, 0)
+    weight = view.matches.weight * remaining_weight(assignment.rider[before.cell])
     return replace(view, matches=replace(view.matches, weight=weight), assignment=assignment)

@@ -60,6 +60,10 @@ class WorldParameters:
     """Number of earlier blocks of the shot that a decision uses."""
     later_blocks: int = 2
     """Number of later blocks that it waits for, except in live video."""
+    splits_max: int = 2
+    """Largest number of riders that are taken out of a block, one after the other."""
+    rider_occupancies: tuple[float, float] = (0.002, 0.03)
+    """Occupancy of a cell from which its matches may lie on a rider."""
     likeness_min: float = 0.4
     """Correlation of two blocks' layer maps from which they show the same layers."""
     border_sigma_cells: float = 1.5

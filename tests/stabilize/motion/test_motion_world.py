@@ -85,3 +85,10 @@ def test_a_shaky_video_in_a_still_page_is_ambiguous(near, cover, is_ambiguous):
 def test_parts_of_the_scene_that_share_their_shake_are_one_layer():
     frames, _ = film(hand, lambda time_s: hand(time_s) + time_s * (9, 0), STRUT)
     assert all(view.assignment is None for view in assigned(frames))
+
+
+def test_the_world_is_found_behind_both_a_dashboard_and_drops():
+    frames, steps = film(hand, rattle, DROPS)
+    for frame in frames:
+        frame[-40:] = PANEL[:40, :WIDTH]
+    assert errors_px(frames, steps).max() < 0.4
