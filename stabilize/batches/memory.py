@@ -13,7 +13,7 @@ from stabilize.motion.sources import CLASSICAL_SOURCES
 from stabilize.video.probe import probe
 from stabilize_system.resources import total_memory_bytes
 
-BASE_BYTES = 100 << 20
+BASE_BYTES = 130 << 20  # includes 30 MB of frames that wait for the choice of the world
 BYTES_PER_PX, BYTES_PER_PX_FILLED = 300, 400
 NETWORK_BYTES = 3 << 29  # of PyTorch and a network for optical flow
 REFINEMENT_BYTES = 200 << 20  # of one window of `--quality high`, at any frame size

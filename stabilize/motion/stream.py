@@ -108,7 +108,13 @@ class MotionStream:
         ]
         if config.overlays == "auto":
             self._view_stages += [
-                LayerAssigner(tick_s, parameters, live=not is_whole, lies_on_its_side=geometry.lies_on_its_side),
+                LayerAssigner(
+                    tick_s,
+                    parameters,
+                    live=not is_whole,
+                    lies_on_its_side=geometry.lies_on_its_side,
+                    keeps_pixels=config.reference,
+                ),
                 SceneFilter(
                     geometry, size, MotionConfig(), delays.overlay_frames * is_whole, parameters, tick_s=tick_s
                 ),

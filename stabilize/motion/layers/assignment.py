@@ -19,7 +19,7 @@ from stabilize.motion.layers.flow_block import flow_block
 from stabilize.motion.layers.shot_layers import ShotLayers, remaining_weight
 from stabilize.motion.layers.split import Split
 from stabilize.motion.parameters import MotionParameters
-from stabilize.motion.sources import PointMatches
+from stabilize.motion.sources import Picture, PointMatches
 from stabilize.motion.tracking.corners import Corners
 from stabilize.motion.tracking.view import Assignment, View
 
@@ -39,15 +39,23 @@ class _Block:
 class LayerAssigner:
     """Passes views on with their `assignment`, at most `look_ahead` frames late; at once if it is `live`.
 
-    `tick_s` is the time base in seconds.
+    `tick_s` is the time base in seconds. Unless `keeps_pixels`, the views of a step wait with one gray image between
+    them, which is all that overlay detection needs.
     """
 
     def __init__(
-        self, tick_s: float, parameters: MotionParameters, *, live: bool, lies_on_its_side: bool = False
+        self,
+        tick_s: float,
+        parameters: MotionParameters,
+        *,
+        live: bool,
+        lies_on_its_side: bool = False,
+        keeps_pixels: bool = True,
     ) -> None:
         self._lies_on_its_side = lies_on_its_side
         self._rate, self._stride = RateMeter(tick_s), 1
         self._parameters, self._live = parameters, live
+        self._keeps_pixels = keeps_pixels
         self._before: Corners | None = None
         self._pairs: list[tuple[Corners, PointMatches]] = []  # the latest of this shot
         self._open = _Block()
@@ -65,7 +73,7 @@ class LayerAssigner:
         if before is not None:
             assert view.matches is not None
             self._pairs.append((before, view.matches))
-        self._open.views.append((before, view))
+        self._open.views.append((before, view if self._keeps_pixels else self._with_shared_image(view)))
         if len(self._open.views) >= self._block_frames:
             self._close_block()
         if self._live:
@@ -86,6 +94,11 @@ class LayerAssigner:
     @property
     def _block_frames(self) -> int:
         return self._parameters.split.block_steps * self._stride
+
+    def _with_shared_image(self, view: View) -> View:
+        waiting, picture = self._open.views, view.picture
+        gray = waiting[-1][1].picture.gray if len(waiting) % self._stride else picture.gray
+        return replace(view, picture=Picture(gray, picture.coarse[:0].copy(), picture.mean, picture.deviation))
 
     def _delay(self) -> int:
         return 0 if self._live else (1 + self._parameters.world.later_blocks) * self._block_frames - 1

@@ -56,6 +56,8 @@ class _Traits:
     """Typical displacement per step."""
     travel_px: float
     """Speed per step that remains when its motion is averaged over seconds."""
+    sway_px: float
+    """Typical velocity across its lasting direction."""
     shake_px: float
     """Typical acceleration, without that along a lasting direction, which traffic and dropped frames also have."""
     scatter_px: float
@@ -113,7 +115,9 @@ def choose_world(
         return None
     log_odds = _world_score(first, second, parameters) - _world_score(second, first, parameters)
     world, other = (first, second) if log_odds > 0 else (second, first)
-    is_decided = _ramp(abs(log_odds), parameters.decisive_log_odds) * (1 - _is_inset(other, world, parameters))
+    is_decided = _ramp(abs(log_odds), parameters.decisive_log_odds) * (
+        1 - _may_be_hidden_scene(other, world, parameters)
+    )
     is_no_subject = max(_ramp(other.reach, parameters.rider_reaches), _ramp(other.spread, parameters.full_spreads))
     # Without any shake, snow before a tripod looks just like a smooth flight behind dirty glass.
     has_shake = _ramp(max(first.shake_px, second.shake_px), parameters.shakes_px)
@@ -139,18 +143,23 @@ def _world_score(layer: _Traits, other: _Traits, parameters: WorldParameters) ->
     may_be_scene = _ramp(layer.spread, parameters.wide_spreads) * (1 - is_object)
 
     travels = _outruns(layer, other, parameters)
-    reaches_edges = max(_ramp(layer.reach, parameters.wide_reaches), _ramp(layer.width, parameters.wide_widths))
+    # A large layer that stands perfectly still may be a tripod's view, behind swaying branches or a rocking boat.
+    is_larger = _ramp(layer.area / other.area, parameters.area_ratios)
+    outweighs = max(is_larger, _ramp(layer.shake_px, parameters.strong_shakes_px), _rattles(other, parameters))
     travel_weight = np.interp(_shakes_as_one(layer, parameters), (0, 1), parameters.travel_weights)
     # If neither travels, the other one may be a vibrating scene behind an overlay, unless this one fills the frame.
-    fills_frame = _ramp(layer.spread, parameters.full_spreads) * _ramp(layer.area / other.area, parameters.area_ratios)
-    motion = travel_weight * travels * reaches_edges + parameters.rattle_weight * _rattles(other, parameters) * max(
-        travels, fills_frame
-    )
-    return float(extent + may_be_scene * motion - parameters.object_weight * is_object)
+    fills_frame = is_larger * _ramp(layer.spread, parameters.full_spreads) * _stays(layer, parameters)
+    travel = travel_weight * travels * outweighs * _reaches_edges(layer, parameters)
+    rattle = parameters.rattle_weight * _rattles(other, parameters) * max(travels, fills_frame)
+    return float(extent + may_be_scene * (travel + rattle) - parameters.object_weight * is_object)
+
+
+def _reaches_edges(layer: _Traits, parameters: WorldParameters) -> float:
+    return max(_ramp(layer.reach, parameters.wide_reaches), _ramp(layer.width, parameters.wide_widths))
 
 
 def _is_object(layer: _Traits, other: _Traits, parameters: WorldParameters) -> float:
-    """Return how clearly a layer moves in front of the other. A border that stands proves nothing: hills cover clouds."""
+    """Return how clearly a layer moves in front of the other. A still border proves nothing: hills cover clouds."""
     covers = _ramp(layer.in_front, parameters.covering) * (layer.speed_px > other.speed_px)
     # Faint dirt is tracked only against the sky, so a skyline seems to cover it.
     return covers * _ramp(other.area, parameters.large_areas) * (1 - _ramp(layer.width, parameters.skyline_widths))
@@ -167,9 +176,10 @@ def _can_be_told_apart(first: _Traits, second: _Traits, parameters: WorldParamet
     return _ramp(ratio, parameters.unlike_ratios) * (1 - _ramp(min(travels_px), parameters.crossing_travels_px))
 
 
-def _is_inset(layer: _Traits, other: _Traits, parameters: WorldParameters) -> float:
-    """Return how much a layer looks like a shaky scene in an opening of the other, such as a window or a player."""
-    is_behind = _ramp(-layer.in_front, parameters.covering)
+def _may_be_hidden_scene(layer: _Traits, other: _Traits, parameters: WorldParameters) -> float:
+    """Return how much a layer looks like a shaky scene that shows through the other, as in a window or a player."""
+    is_scattered = _ramp(layer.spread, parameters.full_spreads) * (1 - _is_object(layer, other, parameters))
+    is_behind = max(_ramp(-layer.in_front, parameters.covering), is_scattered)
     is_shaky_scene = _shakes_as_one(layer, parameters) * _outruns(layer, other, parameters)
     return is_behind * is_shaky_scene * _ramp(layer.area, parameters.large_areas)
 
@@ -177,7 +187,10 @@ def _is_inset(layer: _Traits, other: _Traits, parameters: WorldParameters) -> fl
 def _outruns(layer: _Traits, other: _Traits, parameters: WorldParameters) -> float:
     """Return how clearly a layer travels while the other stays."""
     ratio = layer.travel_px / (other.travel_px + parameters.travel_noise_px)
-    return _ramp(ratio, parameters.travel_ratios) * _stays(other, parameters) * (1 - _rattles(layer, parameters))
+    sways = _ramp(layer.sway_px, parameters.sways_px)  # unlike a ticker or rolling credits
+    return (
+        sways * _ramp(ratio, parameters.travel_ratios) * _stays(other, parameters) * (1 - _rattles(layer, parameters))
+    )
 
 
 def _stays(layer: _Traits, parameters: WorldParameters) -> float:
@@ -212,6 +225,8 @@ def _traits(
     motion = np.concatenate([sightings[0].motion, *(layer.motion[layer.new_from :] for layer in sightings[1:])])
     window = np.hanning(min(len(motion), parameters.travel_steps) + 2)[1:-1]
     lasting = np.column_stack([np.convolve(coefficient, window / window.sum(), "valid") for coefficient in motion.T])
+    centres = moments[:, 0]
+    sways_px, shakes_px = np.transpose([_sway_and_shake(*one) for one in zip(sightings, centres, strict=True)])
     return _Traits(
         area=mean([layer.occupancy.mean() for layer in sightings]),
         spread=mean(3 * np.sqrt(np.abs(np.linalg.det(moments)))),
@@ -219,25 +234,28 @@ def _traits(
         width=mean(np.sqrt(3 * np.abs(moments[:, across, across] - moments[:, 0, across] ** 2))),
         speed_px=_typical(motion, moments.mean(axis=0)),
         travel_px=_typical(lasting, moments.mean(axis=0)),
-        shake_px=mean(
-            [_shake(one.motion @ centre, one.support) for one, centre in zip(sightings, moments[:, 0], strict=True)]
-        ),
+        sway_px=mean(sways_px),
+        shake_px=mean(shakes_px),
         scatter_px=mean([layer.scatter_px for layer in sightings]),
         in_front=mean([layer.in_front for layer in sightings]),
     )
 
 
-def _shake(velocity: Complex, support: Float) -> float:
-    """Return the median acceleration of a point with the velocities (m,), except along its lasting direction.
+def _sway_and_shake(layer: Layer, point: Float) -> tuple[float, float]:
+    """Return the median speed and acceleration of a layer's point (1, x, y), except along its lasting direction.
 
-    Steps count by their `support` (m,), because the fit of a layer that is out of view is arbitrary.
+    Steps count by their support, because the fit of a layer that is out of view is arbitrary.
     """
+    velocity, support = layer.motion @ point, layer.support
     direction = support @ velocity / (support @ np.abs(velocity) + TINY)  # short if the point goes to and fro
-    acceleration = np.diff(velocity)
-    size = np.abs(acceleration - direction * (acceleration * direction.conjugate()).real)
-    order = np.argsort(size)
-    cumulative_support = np.cumsum(np.minimum(support[1:], support[:-1])[order])
-    return float(size[order][np.searchsorted(cumulative_support, cumulative_support[-1] / 2)])
+
+    def median_across(vectors: Complex, weight: Float) -> float:
+        size = np.abs(vectors - direction * (vectors * direction.conjugate()).real)
+        order = np.argsort(size)
+        cumulative_weight = np.cumsum(weight[order])
+        return float(size[order][np.searchsorted(cumulative_weight, cumulative_weight[-1] / 2)])
+
+    return median_across(velocity, support), median_across(np.diff(velocity), np.minimum(support[1:], support[:-1]))
 
 
 def _likeness(layers: LayerPair, others: LayerPair) -> float:

@@ -62,7 +62,7 @@ class WorldParameters:
     """Number of later blocks that it waits for, except in live video."""
     splits_max: int = 2
     """Largest number of riders that are taken out of a block, one after the other."""
-    rider_occupancies: tuple[float, float] = (0.002, 0.03)
+    rider_occupancies: tuple[float, float] = (0.02, 0.2)
     """Occupancy of a cell from which its matches may lie on a rider."""
     likeness_min: float = 0.4
     """Correlation of two blocks' layer maps from which they show the same layers."""
@@ -92,6 +92,10 @@ class WorldParameters:
     """Travel over shake below which a layer only rattles."""
     shakes_px: tuple[float, float] = (0.1, 0.3)
     """Acceleration from which a layer shakes."""
+    strong_shakes_px: tuple[float, float] = (0.6, 1.2)
+    """Acceleration that a camera has more often than a large thing in front of it."""
+    sways_px: tuple[float, float] = (0.06, 0.15)
+    """Sway from which a moving layer is no graphic."""
     shake_scatter_ratios: tuple[float, float] = (1.0, 2.0)
     """Shake over scatter from which it shakes as one, unlike snow, water or a dancer."""
     wide_spreads: tuple[float, float] = (0.3, 0.5)
@@ -107,7 +111,7 @@ class WorldParameters:
     full_spreads: tuple[float, float] = (0.6, 0.75)
     """Spread from which a layer extends over the whole frame."""
     area_ratios: tuple[float, float] = (0.7, 1.3)
-    """Multiple of the other layer's area from which such a layer is no overlay, even if it stands."""
+    """Multiple of the other layer's area from which a layer counts as the larger one."""
     large_areas: tuple[float, float] = (0.08, 0.2)
     """Fraction of the cells from which a covered layer may be the scene."""
     area_max: float = 0.35

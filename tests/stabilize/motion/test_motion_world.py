@@ -65,7 +65,7 @@ def assigned(frames):
 @pytest.mark.parametrize("fps", [30, 90])
 @pytest.mark.parametrize("cover", [DROPS, STRUT], ids=["drops", "strut"])
 def test_a_rattling_layer_is_never_the_background(cover, fps):
-    assert errors_px(*film(hand, rattle, cover, fps), fps).max() < 0.4
+    assert errors_px(*film(hand, rattle, cover, fps), fps).max() < 0.5  # the layers differ by about 2 px
 
 
 def test_live_video_leaves_a_rattling_layer_within_two_seconds():
@@ -92,3 +92,13 @@ def test_the_world_is_found_behind_both_a_dashboard_and_drops():
     for frame in frames:
         frame[-40:] = PANEL[:40, :WIDTH]
     assert errors_px(frames, steps).max() < 0.4
+
+
+def test_a_tripod_does_not_follow_scattered_leaves_in_the_wind():
+    leaves = np.hypot(X % 100 - 50, Y % 100 - 50) < 15
+    assert errors_px(*film(still, lambda time_s: 0.4 * hand(time_s), leaves)).max() < 0.2
+
+
+def test_a_vibrating_camera_does_not_follow_tickers():
+    tickers = np.abs(Y / HEIGHT - 0.5) > 0.38
+    assert np.median(errors_px(*film(rattle, lambda time_s: (time_s - 1.25) * (36, 0), tickers))) < 0.2
