@@ -21,16 +21,20 @@ SOLID_SIGMA = 1 / 32  # of the blur, as a fraction of the long side
 SOLIDITIES = 0.55, 0.75  # between which the layers change from interleaved to solid
 
 
-def first_in_front(
+def measure_occlusion(
     in_first: Float32, weight: Float32, motions: tuple[Complex, Complex], grid: tuple[int, int]
-) -> float:
-    """Return 1 if the border moves with the first layer, -1 if it moves with the second, and 0 if that is unknown.
+) -> tuple[float, float]:
+    """Return which layer is in front, and whether the layers have a border at all.
 
     Args:
         in_first: (m, c) probability that a cell shows the first layer in a step.
         weight: (m, c) how well that is known.
         motions: (m, 3) coefficients of each layer's flow in the `affine_basis`, in pixels.
         grid: Rows and columns of cells.
+
+    Returns:
+        first_in_front: 1 if the border moves with the first layer, -1 if it moves with the second, and 0 if unknown.
+        interleaved: From 0 for two solid regions to 1 for layers that are mixed all over, as with drops or a net.
     """
     cell_weight = weight.sum(axis=0) + 1e-6
     mean_map = (weight * in_first).sum(axis=0) / cell_weight
@@ -49,11 +53,12 @@ def first_in_front(
     information = np.vdot(weighted_difference, half_difference)
     bias = SLOWER_LAYER_BIAS * np.sign(np.abs(second[:, 0]).sum() - np.abs(first[:, 0]).sum())
     slope = (np.vdot(weighted_difference, unexplained) - bias * information) / (information + PRIOR_WEIGHT)
-    return float(np.clip(slope, -1, 1) * np.interp(_solidity(mean_map, cell_weight, grid), SOLIDITIES, (0, 1)))
+    is_solid = float(np.interp(_solidity(mean_map, cell_weight, grid), SOLIDITIES, (0, 1)))
+    return float(np.clip(slope, -1, 1)) * is_solid, 1 - is_solid
 
 
 def _solidity(layer_map: Float32, weight: Float32, grid: tuple[int, int]) -> float:
-    """Return the fraction of a map's variance that survives a slight blur. Drops and nets have no clear border."""
+    """Return the fraction of a map's variance that survives a slight blur."""
     centred = layer_map - weight @ layer_map / weight.sum()
     blurred = _blur(centred, weight, grid, max(max(grid) * SOLID_SIGMA, 0.6)).ravel()
     return float(weight @ blurred**2 / (weight @ centred**2 + 1e-9))

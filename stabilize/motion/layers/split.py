@@ -17,7 +17,7 @@ from numpy.typing import NDArray
 from stabilize.core import Float, Float32
 from stabilize.geometry.similarity import Complex
 from stabilize.motion.layers.flow_block import FlowBlock, affine_basis
-from stabilize.motion.layers.occlusion import first_in_front
+from stabilize.motion.layers.occlusion import measure_occlusion
 from stabilize.motion.layers.world_parameters import SplitParameters
 
 TINY = 1e-9
@@ -37,6 +37,8 @@ class Layer:
     """Typical residual of its matches."""
     in_front: float
     """From 1 if it covers the other layer to -1 if it is covered."""
+    interleaved: float
+    """From 0 if it has a clear border with the other layer to 1 if they are mixed."""
     new_from: int = 0
     """The first step that no earlier block has."""
 
@@ -85,10 +87,10 @@ def split_block(block: FlowBlock, parameters: SplitParameters) -> Split | None:
     # Relative to its mean, so that a layer's size does not depend on how often it moves apart.
     telling = weight * contrast / (np.vdot(weight, contrast) / weight.sum() + TINY)
     squared_tolerance = noise + parameters.gap_tolerance**2 * squared_gap
-    in_front = first_in_front(in_first, weight * contrast, (first.motion, second.motion), block.grid)
+    in_front, interleaved = measure_occlusion(in_first, weight * contrast, (first.motion, second.motion), block.grid)
     layers = (
-        first.layer(telling * in_first, squared_tolerance, in_front),
-        second.layer(telling * (1 - in_first), squared_tolerance, -in_front),
+        first.layer(telling * in_first, squared_tolerance, in_front, interleaved),
+        second.layer(telling * (1 - in_first), squared_tolerance, -in_front, interleaved),
     )
     squared_residual = np.minimum(first.squared_residual, second.squared_residual)
     return Split(layers, in_first, contrast, 1 / (1 + (squared_residual / (2 * noise)) ** 2))
@@ -165,7 +167,7 @@ class _AffineFit:
         self.flow = self.motion.astype(np.complex64) @ self._basis
         self.squared_residual = np.abs(self._block.flow - self.flow) ** 2
 
-    def layer(self, weight: Float32, squared_tolerance: Float32, in_front: float) -> Layer:
+    def layer(self, weight: Float32, squared_tolerance: Float32, in_front: float, interleaved: float) -> Layer:
         """Describe the layer whose matches have these weights (m, c)."""
         parameters = self._parameters
         # The weight counts twice, because the large window of a weak match may show a layer that is far from its cell.
@@ -174,4 +176,4 @@ class _AffineFit:
         occupancy = 1 / (1 + (parameters.occupied_support / (support.mean(axis=0, dtype=float) + 1e-6)) ** 3)
         log_residual = np.log(self.squared_residual + parameters.scatter_min_px**2) / 2
         scatter_px = float(np.exp(np.vdot(weight, log_residual) / (weight.sum() + TINY)))
-        return Layer(self.motion, occupancy, support.sum(axis=1, dtype=float), scatter_px, in_front)
+        return Layer(self.motion, occupancy, support.sum(axis=1, dtype=float), scatter_px, in_front, interleaved)

@@ -4,23 +4,20 @@ The world spans the frame and reaches its edges. Unless the camera is on a tripo
 through the frame over seconds. A *rider* (a mount, a net, drops on glass) stays near one place, however it rattles.
 The near and far parts of one scene are not distinct layers, because they move alike where they meet.
 
-Motions are (m, 3) coefficients of the `affine_basis`, in pixels per step. See "Layers" in docs/method.md.
+See "Layers" in docs/method.md.
 """
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Sequence
+from collections.abc import Iterable
 from dataclasses import dataclass
 from itertools import permutations
 
 import cv2
 import numpy as np
-from numpy.typing import ArrayLike
 
-from stabilize.core import Float
-from stabilize.geometry.similarity import Complex
-from stabilize.motion.layers.flow_block import affine_basis
 from stabilize.motion.layers.split import TINY, Layer
+from stabilize.motion.layers.traits import Traits, cell_moments, describe_layer, typical_displacement
 from stabilize.motion.layers.world_parameters import WorldParameters
 
 LayerPair = tuple[Layer, Layer]
@@ -40,45 +37,21 @@ class WorldChoice:
     """How clearly the layers shake differently while either could be the world."""
 
 
-@dataclass(frozen=True, slots=True)
-class _Traits:
-    """What speaks for or against one layer as the world."""
-
-    area: float
-    """Fraction of the cells that it occupies."""
-    spread: float
-    """Area of the rectangle with its second moments, as a fraction of the frame."""
-    reach: float
-    """Mean squared distance from the frame's centre: 2/3 for the whole frame, and 2 for a corner."""
-    width: float
-    """Horizontal extent of that rectangle, as a fraction of the displayed frame's."""
-    speed_px: float
-    """Typical displacement per step."""
-    travel_px: float
-    """Speed per step that remains when its motion is averaged over seconds."""
-    sway_px: float
-    """Typical velocity across its lasting direction."""
-    shake_px: float
-    """Typical acceleration, without that along a lasting direction, which traffic and dropped frames also have."""
-    scatter_px: float
-    """Typical residual of its matches."""
-    in_front: float
-    """From 1 if it covers the other layer to -1 if it is covered."""
-
-
 def distinctness(layers: LayerPair, grid: tuple[int, int], parameters: WorldParameters) -> float:
     """Return from 0 to 1 how clearly two layers have different motions and different shake where they meet."""
     first, second = layers
     near_first, near_second = (
         cv2.GaussianBlur(layer.occupancy.reshape(grid), (0, 0), parameters.border_sigma_cells) for layer in layers
     )
-    border = _moments(np.multiply(near_first, near_second, dtype=float).ravel(), grid)
+    border = cell_moments(np.multiply(near_first, near_second, dtype=float).ravel(), grid)
     relative = first.motion - second.motion
     sizes = [layer.occupancy.sum() for layer in layers]
     scatter_px = np.exp(np.average(np.log([layer.scatter_px for layer in layers]), weights=sizes))
-    relative_px, *own_px = (_typical(np.diff(one, axis=0), border) for one in (relative, first.motion, second.motion))
+    relative_px, *own_px = (
+        typical_displacement(np.diff(one, axis=0), border) for one in (relative, first.motion, second.motion)
+    )
     return (
-        _ramp(np.hypot(_typical(relative, border), relative_px) / scatter_px, parameters.separations)
+        _ramp(np.hypot(typical_displacement(relative, border), relative_px) / scatter_px, parameters.separations)
         * _ramp(relative_px / max(*own_px, TINY), parameters.independent_fractions)
         * _ramp(min(sizes), parameters.layer_cells)
     )
@@ -109,15 +82,16 @@ def choose_world(
     is_distinct = _ramp(float(np.mean(distinct)), parameters.mean_distinctness)
     if not is_distinct:
         return None
-    first, second = (_traits(one, distinct, grid, lies_on_its_side, parameters) for one in zip(*sightings, strict=True))
+    first, second = (
+        describe_layer(one, distinct, grid, lies_on_its_side, parameters) for one in zip(*sightings, strict=True)
+    )
     is_distinct *= _can_be_told_apart(first, second, parameters)
     if not is_distinct:
         return None
     log_odds = _world_score(first, second, parameters) - _world_score(second, first, parameters)
     world, other = (first, second) if log_odds > 0 else (second, first)
-    is_decided = _ramp(abs(log_odds), parameters.decisive_log_odds) * (
-        1 - _may_be_hidden_scene(other, world, parameters)
-    )
+    doubt = max(_may_be_hidden_scene(other, world, parameters), _may_be_still_scene(other, world, parameters))
+    is_decided = _ramp(abs(log_odds), parameters.decisive_log_odds) * (1 - doubt)
     is_no_subject = max(_ramp(other.reach, parameters.rider_reaches), _ramp(other.spread, parameters.full_spreads))
     # Without any shake, snow before a tripod looks just like a smooth flight behind dirty glass.
     has_shake = _ramp(max(first.shake_px, second.shake_px), parameters.shakes_px)
@@ -132,7 +106,7 @@ def choose_world(
     )
 
 
-def _world_score(layer: _Traits, other: _Traits, parameters: WorldParameters) -> float:
+def _world_score(layer: Traits, other: Traits, parameters: WorldParameters) -> float:
     """Return the logarithm of the odds that a layer is the world, up to a constant."""
     extent = (
         parameters.spread_weight * np.log(np.clip(layer.spread, TINY, 1))
@@ -154,18 +128,20 @@ def _world_score(layer: _Traits, other: _Traits, parameters: WorldParameters) ->
     return float(extent + may_be_scene * (travel + rattle) - parameters.object_weight * is_object)
 
 
-def _reaches_edges(layer: _Traits, parameters: WorldParameters) -> float:
-    return max(_ramp(layer.reach, parameters.wide_reaches), _ramp(layer.width, parameters.wide_widths))
+def _reaches_edges(layer: Traits, parameters: WorldParameters) -> float:
+    """Return how likely a layer extends to the edges. Behind dirt, only its most textured parts are tracked."""
+    reaches, spans = _ramp(layer.reach, parameters.wide_reaches), _ramp(layer.width, parameters.wide_widths)
+    return max(reaches, spans, layer.interleaved)
 
 
-def _is_object(layer: _Traits, other: _Traits, parameters: WorldParameters) -> float:
+def _is_object(layer: Traits, other: Traits, parameters: WorldParameters) -> float:
     """Return how clearly a layer moves in front of the other. A still border proves nothing: hills cover clouds."""
     covers = _ramp(layer.in_front, parameters.covering) * (layer.speed_px > other.speed_px)
     # Faint dirt is tracked only against the sky, so a skyline seems to cover it.
     return covers * _ramp(other.area, parameters.large_areas) * (1 - _ramp(layer.width, parameters.skyline_widths))
 
 
-def _can_be_told_apart(first: _Traits, second: _Traits, parameters: WorldParameters) -> float:
+def _can_be_told_apart(first: Traits, second: Traits, parameters: WorldParameters) -> float:
     """Return from 0 to 1 whether the motions of two layers allow a choice.
 
     The bands of a vibrating sensor have the same travel and shake. Where both layers cross the frame, a cell shows
@@ -176,7 +152,7 @@ def _can_be_told_apart(first: _Traits, second: _Traits, parameters: WorldParamet
     return _ramp(ratio, parameters.unlike_ratios) * (1 - _ramp(min(travels_px), parameters.crossing_travels_px))
 
 
-def _may_be_hidden_scene(layer: _Traits, other: _Traits, parameters: WorldParameters) -> float:
+def _may_be_hidden_scene(layer: Traits, other: Traits, parameters: WorldParameters) -> float:
     """Return how much a layer looks like a shaky scene that shows through the other, as in a window or a player."""
     is_scattered = _ramp(layer.spread, parameters.full_spreads) * (1 - _is_object(layer, other, parameters))
     is_behind = max(_ramp(-layer.in_front, parameters.covering), is_scattered)
@@ -184,7 +160,14 @@ def _may_be_hidden_scene(layer: _Traits, other: _Traits, parameters: WorldParame
     return is_behind * is_shaky_scene * _ramp(layer.area, parameters.large_areas)
 
 
-def _outruns(layer: _Traits, other: _Traits, parameters: WorldParameters) -> float:
+def _may_be_still_scene(layer: Traits, other: Traits, parameters: WorldParameters) -> float:
+    """Return how much a layer looks like a tripod's view behind a rattling one. An overlay would keep to the edges."""
+    is_still = 1 - _ramp(layer.speed_px, parameters.rider_travels_px)
+    is_central = 1 - _ramp(layer.reach, parameters.rider_reaches)
+    return is_still * is_central * _ramp(layer.area, parameters.large_areas) * _rattles(other, parameters)
+
+
+def _outruns(layer: Traits, other: Traits, parameters: WorldParameters) -> float:
     """Return how clearly a layer travels while the other stays."""
     ratio = layer.travel_px / (other.travel_px + parameters.travel_noise_px)
     sways = _ramp(layer.sway_px, parameters.sways_px)  # unlike a ticker or rolling credits
@@ -193,69 +176,19 @@ def _outruns(layer: _Traits, other: _Traits, parameters: WorldParameters) -> flo
     )
 
 
-def _stays(layer: _Traits, parameters: WorldParameters) -> float:
+def _stays(layer: Traits, parameters: WorldParameters) -> float:
     return 1 - _ramp(layer.travel_px, parameters.rider_travels_px)
 
 
-def _rattles(layer: _Traits, parameters: WorldParameters) -> float:
+def _rattles(layer: Traits, parameters: WorldParameters) -> float:
     """Return how clearly a layer shakes without getting anywhere, which the view of a hand-held camera rarely does."""
     wanders = _ramp(layer.travel_px / (layer.shake_px + TINY), parameters.travel_shake_ratios)
     return _shakes_as_one(layer, parameters) * _stays(layer, parameters) * (1 - wanders)
 
 
-def _shakes_as_one(layer: _Traits, parameters: WorldParameters) -> float:
+def _shakes_as_one(layer: Traits, parameters: WorldParameters) -> float:
     is_rigid = _ramp(layer.shake_px / layer.scatter_px, parameters.shake_scatter_ratios)
     return is_rigid * _ramp(layer.shake_px, parameters.shakes_px)
-
-
-def _traits(
-    sightings: Sequence[Layer],
-    weights: Sequence[float],
-    grid: tuple[int, int],
-    lies_on_its_side: bool,
-    parameters: WorldParameters,
-) -> _Traits:
-    """Describe a layer from its sightings in several blocks."""
-
-    def mean(per_block: ArrayLike) -> float:
-        return float(np.dot(per_block, weights) / sum(weights))
-
-    moments = np.array([_moments(layer.occupancy, grid) for layer in sightings])
-    across = 2 if lies_on_its_side else 1
-    motion = np.concatenate([sightings[0].motion, *(layer.motion[layer.new_from :] for layer in sightings[1:])])
-    window = np.hanning(min(len(motion), parameters.travel_steps) + 2)[1:-1]
-    lasting = np.column_stack([np.convolve(coefficient, window / window.sum(), "valid") for coefficient in motion.T])
-    centres = moments[:, 0]
-    sways_px, shakes_px = np.transpose([_sway_and_shake(*one) for one in zip(sightings, centres, strict=True)])
-    return _Traits(
-        area=mean([layer.occupancy.mean() for layer in sightings]),
-        spread=mean(3 * np.sqrt(np.abs(np.linalg.det(moments)))),
-        reach=mean(moments[:, 1, 1] + moments[:, 2, 2]),
-        width=mean(np.sqrt(3 * np.abs(moments[:, across, across] - moments[:, 0, across] ** 2))),
-        speed_px=_typical(motion, moments.mean(axis=0)),
-        travel_px=_typical(lasting, moments.mean(axis=0)),
-        sway_px=mean(sways_px),
-        shake_px=mean(shakes_px),
-        scatter_px=mean([layer.scatter_px for layer in sightings]),
-        in_front=mean([layer.in_front for layer in sightings]),
-    )
-
-
-def _sway_and_shake(layer: Layer, point: Float) -> tuple[float, float]:
-    """Return the median speed and acceleration of a layer's point (1, x, y), except along its lasting direction.
-
-    Steps count by their support, because the fit of a layer that is out of view is arbitrary.
-    """
-    velocity, support = layer.motion @ point, layer.support
-    direction = support @ velocity / (support @ np.abs(velocity) + TINY)  # short if the point goes to and fro
-
-    def median_across(vectors: Complex, weight: Float) -> float:
-        size = np.abs(vectors - direction * (vectors * direction.conjugate()).real)
-        order = np.argsort(size)
-        cumulative_weight = np.cumsum(weight[order])
-        return float(size[order][np.searchsorted(cumulative_weight, cumulative_weight[-1] / 2)])
-
-    return median_across(velocity, support), median_across(np.diff(velocity), np.minimum(support[1:], support[:-1]))
 
 
 def _likeness(layers: LayerPair, others: LayerPair) -> float:
@@ -263,17 +196,6 @@ def _likeness(layers: LayerPair, others: LayerPair) -> float:
     one, other = (first.occupancy - second.occupancy for first, second in (layers, others))
     one, other = one - one.mean(), other - other.mean()
     return float(one @ other / (np.linalg.norm(one) * np.linalg.norm(other) + TINY))
-
-
-def _moments(weight: Float, grid: tuple[int, int]) -> Float:
-    """Return the mean products (3, 3) of 1, x and y over cells with positive weights (c,)."""
-    basis = affine_basis(grid)
-    return np.asarray(basis * (weight / weight.sum()) @ basis.T)
-
-
-def _typical(motion: Complex, moments: Float) -> float:
-    """Return the median over time of a motion's RMS displacement in the region with these `_moments`."""
-    return float(np.sqrt(np.median(np.abs(np.sum(motion.conj() @ moments * motion, axis=1)))))
 
 
 def _ramp(value: float, ends: tuple[float, float]) -> float:
