@@ -70,9 +70,8 @@ def regions_too_small() -> Note:
 def overlay_moves(*, can_pin: bool) -> Note:
     """An overlay was left out of the tracking, and is warped with the scene."""
     text = "something fixed to the frame, such as text or a logo, was not tracked and now moves with the correction"
-    return Note(
-        "overlay", "note", text, Message(Option("--pin-overlays", True), " keeps it in place") if can_pin else None
-    )
+    remedy = Message("if it is opaque and has sharp edges, try ", Option("--pin-overlays", True))
+    return Note("overlay", "note", text, remedy if can_pin else None)
 
 
 def network_absent(flow: str, reason: str) -> Note:

@@ -102,7 +102,7 @@ def skips_stutter(count: int, first_s: float, fps: float) -> Note:
     """Something jumps where a conversion to a lower frame rate has skipped frames."""
     how_often = "once," if count == 1 else f"{count} times, first"
     text = f"the input skips frames at regular intervals, and motion jumps {how_often} at {first_s:.2f} s"
-    return Note("skips_stutter", "note", text, Message(_output_fps(fps), " evens it out with interpolated frames"))
+    return Note("skips_stutter", "note", text, Message(_output_fps(fps), " reduces this with interpolated frames"))
 
 
 def _output_fps(fps: float) -> Option:

@@ -83,8 +83,12 @@ def diagnose(
             yield notes.single_object()
         if not len(motion.coverage) or np.median(motion.coverage) < thresholds.tracked_fraction:
             return  # both of the others need the motion
-        if "--deblur" in available and (blurred := _blurred_fraction(motion, thresholds)) >= thresholds.blurred_frames:
-            yield notes.sharpness_flickers(blurred)
+        is_blurred = _blurred_frames(motion, thresholds)
+        if is_blurred.mean() >= thresholds.blurred_frames:
+            if not _is_motion_blur(motion, is_blurred, thresholds):
+                return  # streaks of lights, whose changing shapes also pass for jitter
+            if "--deblur" in available:
+                yield notes.sharpness_flickers(float(is_blurred.mean()))
         can_refine = Option("--quality", "high") in available
         if can_refine and _has_fine_jitter(motion, residual, _path_acceleration(path, residual), thresholds):
             yield notes.fine_jitter()
@@ -246,21 +250,25 @@ def _has_fine_jitter(motion: Motion, residual: Residual, own: Float, parameters:
     return is_shake and not has_subject and bool(left > np.hypot(np.median(own[known]), parameters.fine_jitter))
 
 
-def _blurred_fraction(motion: Motion, parameters: DiagnosisParameters) -> float:
-    """Return the fraction of the frames that have a much sharper one shortly before and after them.
-
-    It is 0 unless those are mostly the faster frames, as with motion blur. Clipped lights at night do the opposite:
-    their streaks add gradients, so `--deblur` takes the blurred frames for the sharp ones and leaves them unchanged.
-    """
+def _blurred_frames(motion: Motion, parameters: DiagnosisParameters) -> NDArray[np.bool_]:
+    """Return which frames (n,) have a much sharper one shortly before and after them."""
     if not len(motion.sharpness):
-        return 0.0
+        return np.zeros(len(motion.timeline), bool)
     sharpness, reach = motion.sharpness.astype(np.float64), parameters.sharp_reach_frames
     before, after = (running_maximum(sharpness, reach + 1, before=side) for side in (reach, 0))
-    is_blurred = sharpness < parameters.blurred_sharpness_ratio * np.minimum(before, after)
+    return np.asarray(sharpness < parameters.blurred_sharpness_ratio * np.minimum(before, after))
+
+
+def _is_motion_blur(motion: Motion, is_blurred: NDArray[np.bool_], parameters: DiagnosisParameters) -> bool:
+    """Return whether the camera is faster in most of the blurred frames (n,) than around them.
+
+    Clipped lights at night do the opposite: their streaks add gradients, so `--deblur` takes the frames with the
+    longest streaks for the sharp ones and leaves them unchanged.
+    """
     pair_speed = np.pad(np.linalg.norm(motion.H_next_prev[:, :2, 2], axis=1), 1, mode="edge")
     speed = (pair_speed[:-1] + pair_speed[1:]) / 2
-    is_fast = speed > gaussian_mean(speed, reach / 2)
-    return float(is_blurred.mean()) if np.sum(is_blurred & is_fast) > np.sum(is_blurred & ~is_fast) else 0.0
+    is_fast = speed > gaussian_mean(speed, parameters.sharp_reach_frames / 2)
+    return bool(np.sum(is_blurred & is_fast) > np.sum(is_blurred & ~is_fast))
 
 
 def _is_one_object(motion: Motion, parameters: DiagnosisParameters) -> bool:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from stabilize.notes.motion import UNMEASURABLE
+from stabilize.notes.motion import UNMEASURABLE, tracking_unreliable
 from stabilize.notes.path import AT_LIMIT_FRAMES, MAX_CROP_MOST, larger_max_crop
 from stabilize_system.messages import Message, Option, join_messages
 
@@ -14,6 +14,7 @@ if TYPE_CHECKING:
     from stabilize.reporting.report import Report
 
 STEADY_SHIFT_PERCENT, STEADY_ROLL_DEG = 0.1, 0.05  # shake of a camera on a tripod, as `metrics` measures it
+NEARLY_STEADY_FACTOR = 2.0  # below this multiple of those, a larger crop gained at most 0.1 % on real clips
 STEADIER_RATIO_MIN = 1.05  # a smaller improvement is not visible
 STEADIER_RATIO_MAX = 100.0  # a larger ratio only means that the output is still
 RESOLVED_PERCENT = 0.08  # below this residual shake, the tracking errors that it omits are a large part of the true one
@@ -62,8 +63,8 @@ def _percent(share: float) -> str:
     return f"{100 * share:.{1 if share < 0.1 else 0}f} %"
 
 
-def _is_steady(shake: Shake) -> bool:
-    return shake.shift_percent < STEADY_SHIFT_PERCENT and shake.roll_deg < STEADY_ROLL_DEG
+def _is_steady(shake: Shake, factor: float = 1.0) -> bool:
+    return shake.shift_percent < factor * STEADY_SHIFT_PERCENT and shake.roll_deg < factor * STEADY_ROLL_DEG
 
 
 def _stays_steady(figures: Report | Evidence) -> bool:
@@ -140,9 +141,11 @@ def smoothing_text(range_s: tuple[float, float]) -> str:
 
 
 def _advice(figures: Report | Evidence) -> list[str]:
-    """Suggest a larger crop limit if most frames are at the current one."""
+    """Suggest a larger crop limit if most frames are at the current one, and enough shake is left to gain from it."""
     limit, share = figures.crop_limit, figures.at_crop_limit
-    is_steady = not figures.shake_unknown and _is_steady(figures.shake_after)
+    if tracking_unreliable(figures.shake_unknown) or figures.shake_unknown == "ambiguous":  # more room cannot fix that
+        return []
+    is_steady = not figures.shake_unknown and _is_steady(figures.shake_after, NEARLY_STEADY_FACTOR)
     if is_steady or share < AT_LIMIT_FRAMES or limit >= MAX_CROP_MOST:
         return []
     if any(getattr(note, "kind", None) == "view_not_locked" for note in figures.notes):  # it has better advice

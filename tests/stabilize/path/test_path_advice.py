@@ -47,8 +47,8 @@ def test_flickering_sharpness_suggests_deblurring_and_a_change_of_focus_does_not
 
 
 @pytest.mark.slow
-def test_streaks_that_add_gradients_do_not_suggest_deblurring():
-    assert kinds(motion_of(sharpness=flicker(SHIFT, blurred=16))) == []
+def test_streaks_that_add_gradients_get_no_suggestion():
+    assert kinds(motion_of(sharpness=flicker(SHIFT, blurred=16), match_residual=JITTER)) == []
 
 
 @pytest.mark.slow

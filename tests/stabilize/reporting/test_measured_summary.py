@@ -8,6 +8,7 @@ import pytest
 from stabilize.cli.summary import seconds_line
 from stabilize.config import Config, with_settings
 from stabilize.core import MotionModel, PairStatus, Timeline
+from stabilize.path.measure import Shake
 from stabilize.pipeline import solve_with
 from stabilize.reporting.summary import evidence_rows, verdict
 from stabilize.reporting.tracking import tracking_of
@@ -87,6 +88,13 @@ def test_a_gyro_log_decides_between_ambiguous_layers():
     motion = motion_of(ambiguity=fractions(1))
     tracking = tracking_of(motion, wrong_gyro()[1], motion.timeline)
     assert tracking.known.all() and not tracking.ambiguous
+
+
+def test_a_larger_crop_is_suggested_only_for_measured_shake_that_is_left():
+    bound = replace(evidence_of(motion_of()), at_crop_limit=1.0, shake_after=Shake(0.5, 0.02))
+    assert "--max-crop" in verdict(bound)
+    assert "--max-crop" not in verdict(replace(bound, shake_after=Shake(0.12, 0.02)))
+    assert "--max-crop" not in verdict(replace(bound, shake_unknown="texture"))
 
 
 def test_a_gyro_log_measures_what_the_frames_do_not():
