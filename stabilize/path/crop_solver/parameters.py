@@ -111,6 +111,8 @@ class ReweightingParameters:
     constant_zoom_loss: tuple[float, float] = (0.02, 0.03)
     """The zoom is made constant if that loses less cropping ratio than the first value, and is left unchanged if it
     would lose more than the second."""
+    wobble_fade_s: float = 0.5
+    """Time before and after a frame whose wobble exceeds the crop limit, in which the correction is reduced too."""
     rounds_max: int = 8
     """Largest number of times that a shot is solved; at least 1."""
     reweighting_rounds: int = 3

@@ -19,6 +19,7 @@ from stabilize.path.crop_solver.inputs import SolverInput, find_sweep_pairs, sol
 from stabilize.path.crop_solver.intent import with_intent
 from stabilize.path.crop_solver.loop import solve_shot
 from stabilize.path.crop_solver.smoothness import choose_smoothness, chooses_smoothness
+from stabilize.path.crop_solver.wobble_room import within_crop_limit
 from stabilize.path.parameters import DEFAULT_PARAMETERS, PathParameters
 from stabilize.path.shot_names import describe_shot
 from stabilize.path.similarity import SimilarityPath
@@ -56,7 +57,7 @@ def solve_path(
     Raises:
         SolveError: No shot has a solution.
     """
-    camera = _with_croppable_wobble(camera, config)
+    camera = _with_croppable_wobble(camera, config, parameters)
     data = replace(solver_input(camera, config, parameters=parameters), error=error, jitter=jitter)
     shots = [shot for shot in camera.shots if shot.stop - shot.start > 1]
     if chooses_smoothness(data):
@@ -104,14 +105,14 @@ def solve_path(
     return replace(path, smoothness_range_s=(float(chosen_s[is_solved].min()), float(chosen_s[is_solved].max())))
 
 
-def _with_croppable_wobble(camera: CameraPath, config: PathConfig) -> CameraPath:
+def _with_croppable_wobble(camera: CameraPath, config: PathConfig, parameters: PathParameters) -> CameraPath:
     """Return the camera path with the wobble for which the crop should make room."""
     if config.output_border != "crop":
         return camera
     if config.model == "mesh" and not config.tripod:
         # Leave a little wobble at the frame's edges instead of cropping more. A locked view would reveal it.
         camera = relax_edge_wobble(camera)
-    return camera
+    return within_crop_limit(camera, config, parameters.reweighting.wobble_fade_s)
 
 
 def _needs_solving(data: SolverInput, shot: slice) -> bool:

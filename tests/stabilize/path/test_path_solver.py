@@ -103,6 +103,27 @@ def _with_bent_shot(shots: tuple[slice, ...], bent: slice) -> CameraPath:
 
 
 @pytest.mark.slow
+@pytest.mark.parametrize("max_crop", [0.0, 0.01, 0.04])
+def test_wobble_yields_to_the_crop_limit_gradually(max_crop: float) -> None:
+    camera = camera_of(shaky_steps(90, 3))
+    camera.wobble[:] = 0.004
+    camera.wobble[45] = 0.03
+    path = solve_path(camera, PathConfig(max_crop=max_crop))
+    weight = path.camera.wobble[:, 4, 8, 0] / camera.wobble[:, 4, 8, 0]
+    assert path.crop.max() < max(max_crop + 1e-4, 0.0015)
+    assert stays_inside(path)
+    assert np.abs(np.diff(weight)).max() < 0.12
+    assert weight[0] == pytest.approx(float(max_crop > 0))
+
+
+@pytest.fixture
+def unlimited_wobble(monkeypatch: pytest.MonkeyPatch) -> None:
+    """Make a bent shot unsolvable."""
+    monkeypatch.setattr("stabilize.path.crop_solver.solve.within_crop_limit", lambda camera, *_: camera)
+
+
+@pytest.mark.slow
+@pytest.mark.usefixtures("unlimited_wobble")
 def test_a_shot_without_a_solution_is_left_as_filmed() -> None:
     shots = slice(0, 30), slice(30, 60), slice(60, 90)
     camera = _with_bent_shot(shots, shots[1])
@@ -118,6 +139,7 @@ def test_a_shot_without_a_solution_is_left_as_filmed() -> None:
     assert "1.00 to 1.97 s" in note and "--set fuse.wobble_limit=0" in note and "--max-crop" in note
 
 
+@pytest.mark.usefixtures("unlimited_wobble")
 def test_no_solution_in_any_shot_is_an_error() -> None:
     with pytest.raises(SolveError, match=r"--set fuse\.wobble_limit=0"):
         solve_path(_with_bent_shot((slice(0, 1), slice(1, 90)), slice(1, 90)), PathConfig())
