@@ -65,8 +65,6 @@ def diagnose(
     is_bound = at_limit.mean() >= AT_LIMIT_FRAMES and config.solver == "l1" and not config.tripod
     follows = motion.subject is not None and (config.steady == "subject" or config.center or config.aspect)
     warnings = [*_unlocked(motion, path, config, parameters)] if config.tripod and not follows else []
-    if disputed := true_runs(disputed_pairs(residual, timeline.interval_s, parameters)):
-        warnings.append(notes.other_layer_shakes(timeline.ranges_s(disputed)))
 
     def advice() -> Iterator[Note]:
         if len(timeline) * timeline.interval_s < thresholds.evidence_s:

@@ -22,7 +22,7 @@ from stabilize.notes.gyro import lens_not_used
 from stabilize.notes.note import Note
 from stabilize.notes.path import subject_ignored
 from stabilize.path.crop_solver.hyperlapse import scale_wobble_window
-from stabilize.path.diagnose import diagnose
+from stabilize.path.diagnose import diagnose, disputed_pairs
 from stabilize.path.measure import SolvedPath
 from stabilize.path.prepare.framing import center_notes
 from stabilize.path.repair import Sources, repaired_path, with_notes
@@ -41,7 +41,7 @@ from stabilize.pipeline.focus import focus_remedies, with_focus
 from stabilize.pipeline.parameters import DEFAULT_PARAMETERS, Parameters
 from stabilize.pipeline.rules import check_model, check_quality, pinning_conflict, quality_conflict
 from stabilize.pipeline.stutter import find_cadence, stutter_notes
-from stabilize.pipeline.tracking_notes import overlay_notes, untracked_warnings
+from stabilize.pipeline.tracking_notes import ambiguity_warnings, overlay_notes, untracked_warnings
 from stabilize.rendering.warp.size import reframed_geometry, with_output_aspect
 from stabilize.reporting.evidence import evidence, interpolated_shake, subject_shake
 from stabilize.reporting.solution import Solution, timed
@@ -79,14 +79,16 @@ def solve_with(
         path = refined_path(path, used, config, progress, video, parameters=parameters)
         residual = None if config.render.hyperlapse else residual_motion(motion, path)
     stereo = video is not None and video.video.stereo is not None
-    cadence = None
+    cadence, disputed = None, None
     if residual is not None:
+        disputed = disputed_pairs(residual, motion.timeline.interval_s, parameters.path)
         cadence = find_cadence(motion, path, parameters.fusion.duplicates)
         settings = replace(config.held_path, tripod=config.path.tripod and config.path.solver not in NETWORKS)
         options = _unused_options(config, stereo)
         notes += diagnose(motion, path, residual, settings, options, cadence=cadence, parameters=parameters.path)
         notes += stutter_notes(motion, cadence, residual, video, parameters.fusion.duplicates)
     can_pin = pinning_conflict(config.render, stereo=stereo, reshaped=any(path.margin)) is None
+    notes += ambiguity_warnings(motion, used.rotation, disputed)
     notes += untracked_warnings(motion, used.rotation, config.motion) + overlay_notes(motion, can_pin=can_pin)
     remedies = focus_remedies(motion, config, parameters=parameters)
     notes += center_notes(
@@ -96,9 +98,9 @@ def solve_with(
         remedies,
         parameters=parameters.path,
     )
-    notes += () if config.render.remove_bars else area_notes(path.geometry)
+    notes += () if config.render.remove_bars or config.decode.active_area != "auto" else area_notes(path.geometry)
     max_crop = values_at(config.path.max_crop, path.timeline.time_s)
-    tracking, subject = tracking_of(motion, used.rotation, path.timeline), subject_shake(path)
+    tracking, subject = tracking_of(motion, used.rotation, path.timeline, disputed), subject_shake(path)
     facts = evidence(
         path, max_crop, motion.unmeasured, rotation is not None, notes, tracking.support, subject, residual, tracking
     )

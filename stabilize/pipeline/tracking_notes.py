@@ -34,7 +34,7 @@ def untracked_warnings(motion: Motion, rotation: CameraRotation | None, config: 
 
     is_blank = np.isin(motion.status, (PairStatus.DARK, PairStatus.TEXTURELESS))
     found = (untracked, lasting(lost & ~is_blank)), (blank, lasting(lost & is_blank))
-    return tuple(note(ranges_s) for note, ranges_s in found if ranges_s) + ambiguity_warnings(motion, rotation, None)
+    return tuple(note(ranges_s) for note, ranges_s in found if ranges_s)
 
 
 def _frame_ranges(lost: NDArray[np.bool_], interval_s: float) -> list[slice]:

@@ -25,7 +25,7 @@ RIDER_MAX = 0.5  # probability of a rider at which a match has lost all of its w
 
 def remaining_weight(rider: Float32) -> Float32:
     """Return the factor on the weight of matches that have these probabilities of lying on a rider."""
-    return np.maximum(1 - rider / RIDER_MAX, 0)
+    return np.asarray(np.maximum(1 - rider / RIDER_MAX, 0), np.float32)
 
 
 class ShotLayers:
