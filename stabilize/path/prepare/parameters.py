@@ -66,10 +66,25 @@ class SubjectParameters:
     comparison_sigma_s: float = 1.0
     """Window in which the shake of the two layers is compared."""
     remaining_shake_max: float = 0.8
-    """Fraction of one layer's shake that stabilising the other may leave. It is below 1 because the crop magnifies
-    shake."""
-    full_weight_area: float = 0.2
-    """Fraction of the frame from which a subject may get all the weight. Below it, the bound falls quadratically."""
+    """Fraction of a prominent subject's shake that may remain. It is below 1 because the crop magnifies shake."""
+    rattle_ratios: tuple[float, float] = (0.6, 1.0)
+    """Accelerations of the subject, relative to the scene's, between which it loses that protection."""
+    rattle_sigma_s: float = 0.04
+    """Motion faster than this Gaussian window never has that protection."""
+    band_sigmas_s: tuple[float, ...] = (0.04, 0.1, 0.25, 1.2)
+    """Gaussian windows that give the lower ends of the frequency bands: about 5, 2, 0.75 and 0.15 Hz."""
+    gaze_sigmas: tuple[float, float] = (0.22, 0.17)
+    """Spread of a viewer's gaze around the centre, as fractions of the displayed width and height."""
+    attention_range: tuple[float, float] = (0.16, 0.3)
+    """Fractions of the gaze between which a subject goes from no weight to the full one."""
+    attention_max: float = 0.75
+    """Largest fraction of the gaze that counts. The scene still matters behind a face that fills the frame."""
+    visible_gains: tuple[float, float] = (1.1, 1.4)
+    """Factors by which following must reduce the subject's shake for none and for all of it to be done."""
+    sway_cost: float = 1.0
+    """Cost of the scene's sway relative to the subject's, at equal attention."""
+    acceleration_cost: float = 2.0
+    """The same for the scene's acceleration."""
     fade_s: float = 0.5
     """Time over which a subject's weight fades in and out."""
     acceleration_limit: AccelerationLimitParameters = field(default_factory=AccelerationLimitParameters)

@@ -1,8 +1,8 @@
 """Blend the background's motion with a subject's, so that both come out steady.
 
-The visible shake is that of both layers, weighted by area. The shake filter is linear, so stabilising a weighted mean
-of the two motions minimises it, and the solver needs no change. Neither layer may become shakier than in the input, so
-the output does not follow a person in front of a still camera. A small subject has little weight, and following it
+Whatever the output follows of the subject's relative motion leaves the subject and enters the scene. That trade differs
+by frequency: a slow sway is most of a face's shake and hardly accelerates the scene, whereas a rattle does the
+opposite. So each frequency band has its own weight. The solver stabilises the blend and needs no change. Following
 never adds a jerk to the background (`prepare.acceleration_limit`).
 """
 
@@ -12,13 +12,14 @@ from dataclasses import replace
 
 import numpy as np
 
-from stabilize.core import CameraPath, Float, Subject
+from stabilize.core import CameraPath, Float, FrameGeometry, Subject
 from stabilize.geometry.similarity import Complex, to_complex, to_real
-from stabilize.geometry.smoothing import in_frames, running_maximum
+from stabilize.geometry.smoothing import high_pass, in_frames, local_mean, running_maximum, running_sum, smoothstep
 from stabilize.geometry.subject import displacement_at
 from stabilize.path.prepare.acceleration_limit import allowed_acceleration, limit_acceleration
 from stabilize.path.prepare.parameters import SubjectParameters
-from stabilize.path.shake import frame_shake, local_rms
+from stabilize.path.shake import SHAKE_SIGMA_S
+from stabilize.runtime import spool
 from stabilize.settings import PathConfig
 from stabilize_aliases.added_parameters import released_without_parameters
 
@@ -37,16 +38,15 @@ def with_subject(camera: CameraPath, config: PathConfig, *, parameters: SubjectP
         pairs = slice(shot.start, max(shot.stop - 1, shot.start))
         if not present[pairs].any():
             continue
-        background, own = to_complex(camera.step[pairs]), displacement(subject, pairs)
-        apart = _interpolate_gaps(
-            own - displacement_at(camera.step[pairs], subject.centre[pairs]), subject.weight[pairs]
-        )
-        weight = np.ones(len(own))
+        background, centre = to_complex(camera.step[pairs]), subject.centre[pairs]
+        behind = displacement_at(camera.step[pairs], centre)
+        apart = _interpolate_gaps(displacement(subject, pairs) - behind, subject.weight[pairs])
+        followed, slow_weight = apart, np.ones(len(apart))
         if config.steady == "auto":
-            weight = _subject_weight(
-                background[:, 1], own, apart, subject.share[pairs], interval_s, parameters=parameters
-            )
-        step[pairs] = _blend_steps(background, apart, subject.centre[pairs], present[pairs] * weight)
+            attention = _attention(subject, pairs, camera.geometry, interval_s, parameters)
+            attention = attention.clip(0, parameters.attention_max)
+            followed, slow_weight = _worth_following(behind, apart, attention, interval_s, parameters)
+        step[pairs] = _blend_steps(background, present[pairs] * followed, centre, present[pairs] * slow_weight)
         limit = allowed_acceleration(background[:, 1], interval_s, parameters=parameters.acceleration_limit)
         added_shift = to_complex(step[pairs])[:, 1] - background[:, 1]
         shift = background[:, 1] + limit_acceleration(added_shift, limit, parameters=parameters.acceleration_limit)
@@ -54,15 +54,14 @@ def with_subject(camera: CameraPath, config: PathConfig, *, parameters: SubjectP
     return replace(camera, step=step)
 
 
-def _blend_steps(background: Complex, apart: Complex, centre: Float, fraction: Float) -> Float:
-    """Return the steps (m, 4) a `fraction` (m,) of the way from the background's (m, 2) to the subject's.
+def _blend_steps(background: Complex, followed: Complex, centre: Float, fraction: Float) -> Float:
+    """Return the background's steps (m, 2) as (m, 4), plus the shifts `followed`, less a `fraction` (m,) of the zoom.
 
-    The subject moves by `apart` relative to the background. It does not share the background's zoom, with which a
-    smooth path would move a chased car out of view.
+    The subject does not share the background's zoom, with which a smooth path would move a chased car out of view.
     """
     turn, shift = background.T
     held = turn / np.abs(turn) ** fraction
-    return to_real(np.column_stack([held, shift + fraction * apart + (turn - held) * (centre @ np.array([1, 1j]))]))
+    return to_real(np.column_stack([held, shift + followed + (turn - held) * (centre @ np.array([1, 1j]))]))
 
 
 def displacement(subject: Subject, pairs: slice) -> Complex:
@@ -83,24 +82,80 @@ def _interpolate_gaps(shift: Complex, weight: Float) -> Complex:
     return np.asarray(np.interp(np.arange(len(shift)), known, shift[known])) if len(known) else np.zeros_like(shift)
 
 
-def _subject_weight(
-    background: Complex, own: Complex, apart: Complex, area: Float, interval_s: float, *, parameters: SubjectParameters
+def _attention(
+    subject: Subject, pairs: slice, geometry: FrameGeometry, interval_s: float, parameters: SubjectParameters
 ) -> Float:
-    """Return the subject's weight (m,) in the blend, for the fraction `area` (m,) of the frame that it covers.
+    """Return the fraction (m,) of a viewer's gaze that falls on the subject, if the gaze is a central Gaussian.
 
-    It minimises the area-weighted shake, within the range in which neither layer gets shakier. The triangle inequality
-    ensures that this range is not empty. The subject's size bounds it, so a few calm cells cannot block the correction.
+    An operator frames what matters. A handlebar at the edge gets far less than a face of the same area.
     """
-    of_background, of_subject, between = (_shake(shift, interval_s, parameters) for shift in (background, own, apart))
-    between = np.maximum(between, UNSEEN_UNITS)
-    even = of_background / np.maximum(of_background + of_subject, UNSEEN_UNITS)
-    least = np.minimum(1 - parameters.remaining_shake_max * of_subject / between, even)
-    most = np.maximum(parameters.remaining_shake_max * of_background / between, even)
-    bound = np.minimum(area / parameters.full_weight_area, 1) ** 2
-    return np.asarray((area**2 / (area**2 + (1 - area) ** 2)).clip(least, most).clip(0, bound))
+    if subject.cover is None:  # Without an outline, assume a place near the centre.
+        return np.asarray(1 - (1 - subject.share[pairs]) ** 2)
+    cover = subject.cover[pairs]
+    y, x = ((np.arange(cells) + 0.5) / cells - 0.5 for cells in cover.shape[1:])
+    sigma_x, sigma_y = parameters.gaze_sigmas[::-1] if geometry.lies_on_its_side else parameters.gaze_sigmas
+    gaze = np.exp(-((x / sigma_x) ** 2 + (y[:, None] / sigma_y) ** 2) / 2)
+    gaze /= 255 * gaze.sum()
+    covered = np.concatenate([np.einsum("nyx,yx->n", cover[part], gaze) for part in spool.chunks(len(cover), cover)])
+    return _mean(covered, interval_s, parameters)
 
 
-def _shake(shift: Complex, interval_s: float, parameters: SubjectParameters) -> Float:
-    """Return the RMS shake (m,) around each pair of a path with the given shifts (m,)."""
-    steps = np.column_stack([np.ones(len(shift)), shift])
-    return local_rms(frame_shake(steps, interval_s).shift, parameters.comparison_sigma_s, interval_s)[1:]
+def _worth_following(
+    scene: Complex, apart: Complex, attention: Float, interval_s: float, parameters: SubjectParameters
+) -> tuple[Complex, Float]:
+    """Return the part (m,) of the subject's relative shifts `apart` to follow, and the weight (m,) of its slowest band.
+
+    A weight w leaves the subject (1 - w) of a band and gives the scene w of it. The weight minimises
+    `gain (1 - w)^2 + loss w^2`, where each layer's motion counts relative to what it had in the input. So the output
+    does not follow a person in front of a still camera, and does follow one whom the operator keeps in place.
+    """
+
+    def power(signal: Complex) -> Float:
+        return _mean(np.abs(signal) ** 2, interval_s, parameters) + UNSEEN_UNITS**2
+
+    def acceleration_power(shift: Complex) -> Float:
+        return power(np.diff(shift, prepend=shift[:1]))
+
+    def shake_power(shift: Complex) -> Float:
+        return power(high_pass(running_sum(shift), in_frames(SHAKE_SIGMA_S, interval_s))[1:])
+
+    prominence = smoothstep(attention, *parameters.attention_range)
+    scene_acceleration, subject_shake = acceleration_power(scene), shake_power(scene + apart)
+    least = _least_weight(*np.sqrt([shake_power(scene), subject_shake, shake_power(apart)]), parameters)
+    # A subject that moves more abruptly than the camera rattles by itself, and has no claim to the lower bound.
+    abruptness = np.sqrt(acceleration_power(scene + apart) / scene_acceleration)
+    least *= 1 - smoothstep(abruptness, *parameters.rattle_ratios)
+    followed, weight = np.zeros_like(apart), prominence
+    bands = (_bands(shift, interval_s, parameters) for shift in (scene, apart))
+    for sigma_s, of_scene, band in zip(parameters.band_sigmas_s, *bands, strict=True):
+        # Both losses are those of the scene, per unit of the subject's relative gain.
+        sway_loss = power(of_scene + band) / power(of_scene)
+        acceleration_loss = (acceleration_power(band) / scene_acceleration) / (shake_power(band) / subject_shake)
+        loss = (1 - attention) * (parameters.sway_cost * sway_loss + parameters.acceleration_cost * acceleration_loss)
+        weight = prominence * np.maximum(attention / (attention + loss), least * (sigma_s > parameters.rattle_sigma_s))
+        followed += weight * band
+    earned = smoothstep(np.sqrt(shake_power(apart) / shake_power(apart - followed)), *parameters.visible_gains)
+    return earned * followed, earned * weight
+
+
+def _least_weight(scene: Float, subject: Float, apart: Float, parameters: SubjectParameters) -> Float:
+    """Return the weight (m,) that keeps the subject steadier than in the input, from each motion's RMS shake (m,).
+
+    It is at most the weight at which both layers gain equally, so the scene does not get shakier either.
+    """
+    return np.asarray(np.minimum(1 - parameters.remaining_shake_max * subject / apart, scene / (scene + subject)))
+
+
+def _bands(shift: Complex, interval_s: float, parameters: SubjectParameters) -> Complex:
+    """Split shifts (m,) into frequency bands (k, m), from the fastest to the slowest.
+
+    The steady drift is in none of them. It is not shake, and a changing weight would turn it into some.
+    """
+    columns = np.column_stack([shift.real, shift.imag])
+    smoothed = [local_mean(columns, in_frames(sigma_s, interval_s)) @ (1, 1j) for sigma_s in parameters.band_sigmas_s]
+    return np.asarray(-np.diff([shift, *smoothed], axis=0))
+
+
+def _mean(values: Float, interval_s: float, parameters: SubjectParameters) -> Float:
+    """Average values (m,) over the window in which the layers are compared."""
+    return local_mean(values[:, None], in_frames(parameters.comparison_sigma_s, interval_s))[:, 0]

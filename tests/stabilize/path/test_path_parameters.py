@@ -54,9 +54,14 @@ def tripod(parameters):
     return solve_path(CAMERA, PathConfig(tripod=True, max_crop=0.02), parameters=parameters).crop_pose
 
 
-def reframed_subject(parameters):
+def reframed_subject(parameters, steady="auto"):
     subject = Subject(shaky_steps(20, 1), np.full((20, 2), 0.3), np.full(20, 0.3), np.ones(19))
-    return solve_path(replace(CAMERA, subject=subject), PathConfig(aspect="9:16"), parameters=parameters).crop_pose
+    config = PathConfig(aspect="9:16", steady=steady)
+    return solve_path(replace(CAMERA, subject=subject), config, parameters=parameters).crop_pose
+
+
+def held_subject(parameters):
+    return reframed_subject(parameters, "subject")
 
 
 def network_target(parameters):
@@ -118,8 +123,8 @@ def default_result(run):
         (uneven_timestamps, "capture_time.passes", 0),
         (fast_pan, "sweeps.whip_pan_speed_min", 100.0),
         (tripod, "objective.tripod_speed_weight", 0.0),
-        (reframed_subject, "subject.full_weight_area", 1.0),
-        (reframed_subject, "subject.acceleration_limit.input_fraction", 0.0),
+        (reframed_subject, "subject.sway_cost", 10.0),
+        (held_subject, "subject.acceleration_limit.input_fraction", 0.0),
         (reframed_subject, "framing.head_padding", 0.3),
         (reframed_subject, "framing.head.default_half_size", 0.3),
         (network_target, "objective.target", 0.1),

@@ -1,4 +1,4 @@
-"""Somebody in front of the camera: both he and the background come out steady, and neither shakier than filmed."""
+"""Somebody in front of the camera: the output follows him where he gains more than the background loses."""
 
 from __future__ import annotations
 
@@ -11,6 +11,8 @@ import pytest
 from stabilize.core import CameraPath, Subject
 from stabilize.errors import UsageError
 from stabilize.path.crop_solver.solve import solve_path
+from stabilize.path.prepare.parameters import SubjectParameters
+from stabilize.path.prepare.subject import with_subject
 from stabilize.pipeline.legacy import next_poses
 from stabilize.reporting.evidence import subject_shake
 from stabilize.settings import PathConfig
@@ -67,7 +69,7 @@ def test_without_a_share_the_path_is_that_of_the_background_alone() -> None:
 @pytest.mark.slow_after_first
 @pytest.mark.parametrize("share", [0.2, 0.45, 0.7])
 def test_both_are_steadier_than_filmed(share: float) -> None:
-    background, person = left(filmed(HAND, WALK, share))
+    background, person = left(filmed(HAND, STROLL, share))
     assert background < 0.95 and person < 0.95
 
 
@@ -92,6 +94,23 @@ def background_jerk_px(camera: CameraPath, pose: np.ndarray | None = None) -> fl
     """The largest acceleration of the background in the input, or behind crop poses, in source pixels of 640."""
     shift = camera.step[:, 2:] - (0 if pose is None else np.diff(pose[:, 2:], axis=0))
     return 320 * float(np.linalg.norm(np.diff(shift, axis=0), axis=1).max())
+
+
+def followed_fraction(relative: np.ndarray, rows: slice, cols: slice) -> float:
+    """How much of its relative path (n, 2) the default blend follows, for a subject in some of 9 x 16 cells."""
+    hand = sway(0.04, 0.6) + sway(0.005, 4)
+    camera, cover = filmed(hand, hand + relative, 0.25), np.zeros((FRAMES, 9, 16), np.uint8)
+    cover[:, rows, cols] = 255
+    camera = replace(camera, subject=replace(camera.subject, cover=cover))
+    added = with_subject(camera, PathConfig(), parameters=SubjectParameters()).step - camera.step
+    return float(np.linalg.norm(added[:, 2:]) / np.linalg.norm(np.diff(relative, axis=0)))
+
+
+def test_the_sway_of_a_face_is_followed_but_neither_a_rattle_nor_a_handlebar_of_the_same_area() -> None:
+    face, handlebar = np.s_[3:, 5:11], np.s_[6:, 2:14]
+    assert followed_fraction(sway(0.03, 0.45, 2), *face) > 0.3
+    assert followed_fraction(sway(0.03, 5), *face) < 0.01
+    assert followed_fraction(sway(0.03, 0.45, 2), *handlebar) < 0.01
 
 
 def test_a_small_calm_subject_does_not_keep_the_shake_in() -> None:
