@@ -79,6 +79,10 @@ class SubjectParameters:
     """Fractions of the gaze between which a subject goes from no weight to the full one."""
     attention_max: float = 0.75
     """Largest fraction of the gaze that counts. The scene still matters behind a face that fills the frame."""
+    streaming_speed: float = 0.7
+    """Speed of the scene, in units per second, at which its loss counts half. A fast pan hides its shake."""
+    passing_speeds: tuple[float, float] = (0.25, 0.5)
+    """Speeds through the frame, in units per second, between which a subject loses its weight: no crop can keep up."""
     visible_gains: tuple[float, float] = (1.1, 1.4)
     """Factors by which following must reduce the subject's shake for none and for all of it to be done."""
     sway_cost: float = 1.0

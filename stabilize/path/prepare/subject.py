@@ -119,19 +119,25 @@ def _worth_following(
     def shake_power(shift: Complex) -> Float:
         return power(high_pass(running_sum(shift), in_frames(SHAKE_SIGMA_S, interval_s))[1:])
 
-    prominence = smoothstep(attention, *parameters.attention_range)
+    def speed(shift: Complex) -> Float:
+        x, y = (_mean(axis, interval_s, parameters) for axis in (shift.real, shift.imag))
+        return np.asarray(np.hypot(x, y) / interval_s)
+
+    stays = 1 - smoothstep(speed(scene + apart), *parameters.passing_speeds)
+    prominence = stays * smoothstep(attention, *parameters.attention_range)
     scene_acceleration, subject_shake = acceleration_power(scene), shake_power(scene + apart)
     least = _least_weight(*np.sqrt([shake_power(scene), subject_shake, shake_power(apart)]), parameters)
     # A subject that moves more abruptly than the camera rattles by itself, and has no claim to the lower bound.
     abruptness = np.sqrt(acceleration_power(scene + apart) / scene_acceleration)
     least *= 1 - smoothstep(abruptness, *parameters.rattle_ratios)
+    scene_attention = (1 - attention) / (1 + (speed(scene) / parameters.streaming_speed) ** 2)
     followed, weight = np.zeros_like(apart), prominence
     bands = (_bands(shift, interval_s, parameters) for shift in (scene, apart))
     for sigma_s, of_scene, band in zip(parameters.band_sigmas_s, *bands, strict=True):
         # Both losses are those of the scene, per unit of the subject's relative gain.
         sway_loss = power(of_scene + band) / power(of_scene)
         acceleration_loss = (acceleration_power(band) / scene_acceleration) / (shake_power(band) / subject_shake)
-        loss = (1 - attention) * (parameters.sway_cost * sway_loss + parameters.acceleration_cost * acceleration_loss)
+        loss = scene_attention * (parameters.sway_cost * sway_loss + parameters.acceleration_cost * acceleration_loss)
         weight = prominence * np.maximum(attention / (attention + loss), least * (sigma_s > parameters.rattle_sigma_s))
         followed += weight * band
     earned = smoothstep(np.sqrt(shake_power(apart) / shake_power(apart - followed)), *parameters.visible_gains)
