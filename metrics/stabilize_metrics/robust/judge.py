@@ -16,6 +16,7 @@ from stabilize_metrics.robust.geometry import EDGES
 from stabilize_metrics.robust.jerk import added_jerks, jerks, worst
 from stabilize_metrics.robust.layers import competing_ranges, layer_notes
 from stabilize_metrics.robust.measure import Measured, Overlap, Overlays, Track, measure
+from stabilize_metrics.robust.passing import without_passing_objects
 from stabilize_metrics.robust.rest import Speeds, measure_speeds
 from stabilize_metrics.robust.sweeps import split_at, sweeps
 from stabilize_metrics.robust.wobble import wobble_map
@@ -89,6 +90,7 @@ def judge_robust(
 ) -> Judgement:
     """Score the output alone, or against its input if `ref` is given. `pairs` are at analysis size."""
     measured = measure(pairs, out, ref, overlays, work, untracked=untracked)
+    measured = replace(measured, out=without_passing_objects(measured.out), ref=without_passing_objects(measured.ref))
     measured, subjects = separated(measured, out.size, ref.size if ref else None)
     out_motion = motion(measured.out, out.size, measured.ref if ref else None)
     ref_motion = motion(measured.ref, ref.size) if ref else None

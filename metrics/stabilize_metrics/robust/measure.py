@@ -19,7 +19,7 @@ from stabilize_metrics.robust.align import Aligner, Alignment, warp
 from stabilize_metrics.robust.fidelity import aligned_itf_db, blacked_out, frame_mask, itf_db, sharpness
 from stabilize_metrics.robust.geometry import Crop, anisotropy, crop, near_margins, project, to_native
 from stabilize_metrics.robust.groups import cell_moves
-from stabilize_metrics.robust.layers import has_competing_layer
+from stabilize_metrics.robust.layers import enclosure, has_competing_layer, second_layer, tighten
 from stabilize_metrics.robust.motion import Mask, Matrix, PairMotion, Points, detect, fit, is_cut, similarity, track
 from stabilize_metrics.robust.path import CUT
 from stabilize_metrics.robust.rest import KeyFrames, KeyStep, track_key_step
@@ -28,7 +28,20 @@ from stabilize_metrics.video import FramePairs, Gray, GrayFrame, Size, VideoInfo
 
 FAILED_MARGINS = np.full(4, np.nan)
 UNKNOWN_STEPS = np.full((2, 4), np.nan)
+ENCLOSURE_MIN = -0.5  # a second layer further inside the first is an object, and is not measured
 Overlays = tuple[Mask | None, Mask | None]  # of the output and of the input
+
+
+@dataclass(frozen=True)
+class Alternative:
+    """The measurements of a frame pair if its second layer is the scene; `Track` has the units."""
+
+    step: NDArray[np.float64]
+    grid: NDArray[np.float32]
+    enclosure: float
+    """How far that layer surrounds the one with the most tracks, from -1 to 1."""
+    is_above: bool
+    """Whether it lies higher in the frame than that one."""
 
 
 @dataclass(frozen=True)
@@ -42,6 +55,7 @@ class Step:
     itf_db: float
     aligned_itf_db: float
     competes: bool = False
+    alternative: Alternative | None = None
 
 
 def measure_step(prev: Gray, gray: Gray, points: Points) -> Step:
@@ -56,7 +70,19 @@ def measure_step(prev: Gray, gray: Gray, points: Points) -> Step:
     step[:2] /= max(size)
     aligned = aligned_itf_db(prev, gray, motion.H_next_prev)
     aligned_db = np.nan if aligned is None else aligned
-    return Step(motion, step, residuals(motion, size), cells, plain, aligned_db, has_competing_layer(motion))
+    competes, alternative = has_competing_layer(motion), _measure_alternative(motion, size)
+    return Step(motion, step, residuals(motion, size), cells, plain, aligned_db, competes, alternative)
+
+
+def _measure_alternative(motion: PairMotion, size: Size) -> Alternative | None:
+    layer = second_layer(motion)
+    if layer is None or (surrounds := enclosure(layer, motion)) < ENCLOSURE_MIN:
+        return None
+    step = similarity(tighten(layer), size) / (max(size), max(size), 1, 1)
+    own = layer.inlier  # the passing object's tracks are not wobble
+    grid = residuals(PairMotion(layer.H_next_prev, layer.prev[own], layer.following[own], own[own]), size)
+    is_above = np.median(layer.prev[own & ~motion.inlier, 1]) < np.percentile(motion.prev[motion.inlier, 1], 25)
+    return Alternative(step, grid, surrounds, bool(is_above))
 
 
 @dataclass
@@ -71,6 +97,7 @@ class Track:
     aligned_itf_db: list[float] = field(default_factory=list)
     competes: list[bool] = field(default_factory=list)  # whether a second layer could be the scene
     key_steps: list[KeyStep] = field(default_factory=list)  # one per tracked pair of key frames
+    alternatives: list[Alternative | None] = field(default_factory=list)
 
     def add(self, t_s: float, step: Step | None, key_step: KeyStep | None = None) -> None:
         """Add a frame with the step that leads to it, which the first frame lacks."""
@@ -84,6 +111,7 @@ class Track:
             self.itf_db.append(step.itf_db)
             self.aligned_itf_db.append(step.aligned_itf_db)
             self.competes.append(step.competes)
+            self.alternatives.append(step.alternative)
 
     @property
     def failures(self) -> int:

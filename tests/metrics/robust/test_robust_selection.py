@@ -49,6 +49,20 @@ def test_a_passing_object_gives_a_warning_until_it_is_ignored(tmp_path):
     assert selected.exit_code == 0 and "--track-region" not in selected.stderr
 
 
+@pytest.mark.slow
+@pytest.mark.parametrize(("passes", "top", "bottom"), [(True, 35, 157), (True, 75, 192), (False, 35, 157)])
+def test_the_scene_is_measured_around_a_train_and_inside_a_rattling_window(tmp_path, passes, top, bottom):
+    def frame(index):
+        jolt = 3 * (index % 2)
+        shifts = (500 - 12 * index + jolt, index) if passes else (500 + index, index + 2 * jolt)
+        inner, outer = (scenes.view(scenes.similarity(dx)) for dx in shifts)
+        return np.vstack([outer[:top], inner[top:bottom], outer[bottom:]])
+
+    clip = str(scenes.write(tmp_path / "a.mkv", map(frame, range(24))))
+    scores = json.loads(CliRunner().invoke(app(), ["judge", clip, "--json"]).stdout)["scores"]
+    assert scores["worst_jerk"]["value"] < 0.3  # 1.9 or more for the other layer
+
+
 def test_neither_parallax_nor_an_object_that_is_not_followed_competes():
     points = np.random.default_rng(0).uniform((-320, -180), (320, 180), (250, 2)).astype(np.float32)
     inverse_depth = np.abs(points / (320, 180)).max(axis=1, keepdims=True)  # of the walls of a corridor
