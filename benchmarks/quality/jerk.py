@@ -21,9 +21,14 @@ from ..judge import LONG_SIDE, MIN_INLIERS, Float
 ALLOWED_PX = 1.0  # above the input's worst jerk
 
 
-def jerks(tracks: Sequence[Float]) -> Float:
-    """The median second difference (n,) of the tracks around each frame; NaN at both ends and where they are few."""
-    lengths = (np.linalg.norm(one[0] - 2 * one[1] + one[2], axis=1) for one in tracks)
+def jerks(tracks: Sequence[Float], intervals: Float | None = None) -> Float:
+    """The median second difference (n,) of the tracks around each frame; NaN at both ends and where they are few.
+
+    `intervals` (n-1,) are the times between the frames relative to the usual one, if they are uneven.
+    """
+    intervals = np.ones(len(tracks) + 1) if intervals is None else intervals
+    velocities = (np.diff(one, axis=0) / intervals[first : first + 2, None, None] for first, one in enumerate(tracks))
+    lengths = (np.linalg.norm(after - before, axis=1) for before, after in velocities)
     return np.array([np.nan, *(np.median(one) if len(one) >= MIN_INLIERS else np.nan for one in lengths), np.nan])
 
 
@@ -58,4 +63,5 @@ def output_jerks(
     for first, three in enumerate(tracks):
         places = np.array([in_output(points, first + offset) for offset, points in enumerate(three)])
         mapped.append(places[:, ((places >= 0) & (places <= 1)).all(axis=(0, 2))] * output_px)
-    return jerks(mapped) / zoom, zoom
+    intervals = np.diff(path_frames)  # An even pan moves twice as far across a duplicate frame.
+    return jerks(mapped, intervals / np.median(intervals)) / zoom, zoom
