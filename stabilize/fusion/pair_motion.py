@@ -18,7 +18,7 @@ from stabilize.core import Float, Float16, Float32, Motion, MotionModel
 from stabilize.fusion.gyro.blend import blend_sources, influence_pairs, pair_fields
 from stabilize.fusion.gyro.rotation_fields import RotationFields
 from stabilize.fusion.parameters import FusionParameters
-from stabilize.fusion.prior import smooth_uncertain
+from stabilize.fusion.prior import extend_calm_sides, smooth_uncertain
 from stabilize.fusion.uncertainty import image_error
 from stabilize.geometry.crop import IDENTITY
 from stabilize.geometry.frame_selection import Index, take_rows
@@ -94,6 +94,7 @@ def apply_prior(
         if interpolate_gaps:
             with _edit_rows(step[pairs], moving) as moving_step:
                 bridge_gaps(moving_step, is_known[moving], interval_s, parameters=parameters.gaps)
+                extend_calm_sides(moving_step, is_known[moving], interval_s, parameters.prior)
         if motion.error is None:
             continue
         is_still = motion.model[pairs] == MotionModel.STILL

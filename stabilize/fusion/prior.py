@@ -5,12 +5,16 @@ Without the prior, the stabiliser would correct the noise of a poor measurement,
 
 from __future__ import annotations
 
+from dataclasses import field
+from itertools import pairwise
+
 import numpy as np
+from numpy.typing import NDArray
 
 from stabilize.core import Float, Float16, Float32
 from stabilize.geometry import banded
 from stabilize.geometry.frame_rate import rate_factor
-from stabilize.geometry.smoothing import in_frames, running_median
+from stabilize.geometry.smoothing import in_frames, running_median, true_runs
 from stabilize.geometry.wobble import overlapping_chunks
 from stabilize.runtime.parameter_class import parameter_class
 
@@ -31,6 +35,10 @@ class PriorParameters:
     """The fraction of the typical squared change that counts as real motion, however large the errors are."""
     jolt_sigmas: float = 2.0
     """A change between two steps beyond this many standard errors counts as a real, sudden movement (a jolt)."""
+    gap_side_s: float = field(default=0.25, kw_only=True)
+    """Time on each side of a gap in which the shake is measured."""
+    gap_shake_ratios: tuple[float, float] = field(default=(2.0, 6.0), kw_only=True)
+    """Ratios of the two sides' shake at which the calmer side begins to keep its velocity in a gap, and fully does."""
 
 
 DEFAULT_PRIOR = PriorParameters()
@@ -61,6 +69,28 @@ def smooth_uncertain(
             right_side = window.reshape(len(window), -1).T * precision[start:stop]
             posterior = banded.solve(factor, np.ascontiguousarray(right_side))
             values[chunk] = posterior.T.reshape(window.shape)[chunk_in_window]
+
+
+def extend_calm_sides(step: Float, is_known: NDArray[np.bool_], interval_s: float, parameters: PriorParameters) -> None:
+    """Move the change of the interpolated steps (m, 4) of each gap into the half that has far more shake, in place.
+
+    The path corrects that change as if it were measured. In a dissolve from a steady shot to a shaky one, an even
+    interpolation would therefore make the steady shot jerk.
+    """
+    side_pairs = max(round(in_frames(parameters.gap_side_s, interval_s)), 3)
+    for before, after in pairwise(true_runs(is_known)):
+        sides = step[before][::-1][:side_pairs], step[after][:side_pairs]  # each starts at the gap
+        if min(map(len, sides)) < side_pairs / 2:
+            continue
+        variances = [np.mean(np.diff(side, axis=0) ** 2 @ COMPONENT_WEIGHTS) + 1e-12 for side in sides]
+        weight = np.interp(np.sqrt(max(variances) / min(variances)), parameters.gap_shake_ratios, (0, 1))
+        gap = step[before.stop : after.start]
+        # A random walk between two known values changes in proportion to its variance.
+        phase = np.arange(1, len(gap) + 1) / (len(gap) + 1)
+        progress = np.interp(phase, (0, 0.5, 1), (0, variances[0] / sum(variances), 1))
+        course = step[before.stop - 1 : after.start + 1].T
+        retimed = np.column_stack([np.interp(progress, (0, *phase, 1), component) for component in course])
+        gap += weight * (retimed - gap)
 
 
 def _random_walk_variance(step: Float, error: Float, interval_s: float, parameters: PriorParameters) -> Float:
