@@ -175,16 +175,26 @@ class PairEstimator:
 
         A badly wrong direct fit distorts the residual flow. The acceleration fit would then fail too, and the smoother
         would lose its connection to the earlier pairs. So an imprecise acceleration fit is repeated on the whole flow.
-        If the result is more precise than the direct fit, it replaces both fits.
+        The result replaces both fits if it is more precise than the direct fit, or if it has far more inliers. The
+        latter reveals a direct fit that stretches the frame to join a strip of background with a strip of an occluder.
         """
-        inlier_distance = self._parameters.inlier_px * pair.matches.pixel
-        is_poor = fits.acceleration_variance > inlier_distance**2
-        if fits.direct_fit is None or not is_poor:
+        parameters, matches = self._parameters, pair.matches
+        weight = matches.weight[fits.is_continued]
+        support = 0.0 if fits.acceleration_fit is None else weight @ fits.acceleration_fit.agreement
+        required_support = parameters.camera.rejection_support_ratio * support
+        is_faint = min(fits.direct_variance, fits.acceleration_variance) > (parameters.faint_px * matches.pixel) ** 2
+        may_join_layers = is_faint and required_support < weight.sum()
+        is_useless = fits.direct_variance > (parameters.local_px * matches.pixel) ** 2  # It would spoil the next pair.
+        is_poor = is_useless or fits.acceleration_variance > (parameters.inlier_px * matches.pixel) ** 2
+        if fits.direct_fit is None or not (is_poor or may_join_layers):
             return fits
-        flow = pair.matches.flow
-        refit = self._fit_acceleration(pair, flow, fits.is_continued)
-        if refit is not None and refit.global_fit.variance < fits.direct_fit.global_fit.variance:
-            return _PairFits(None, 0.0, flow, refit, fits.is_continued)
+        refit = self._fit_acceleration(pair, matches.flow, fits.is_continued)
+        if refit is None:
+            return fits
+        is_more_precise = is_poor and refit.global_fit.variance < fits.direct_fit.global_fit.variance
+        has_more_inliers = may_join_layers and weight @ refit.agreement > required_support
+        if is_more_precise or has_more_inliers:
+            return _PairFits(None, 0.0, matches.flow, refit, fits.is_continued)
         return fits
 
     def _update_smoother(self, pair: TrackedPair, fits: _PairFits) -> None:

@@ -6,6 +6,8 @@ A penalty with a weight of 1 "in matches" counts as much as the squared residual
 
 from __future__ import annotations
 
+from dataclasses import field
+
 from stabilize.runtime.parameter_class import parameter_class
 
 
@@ -33,6 +35,8 @@ class CameraParameters:
     """Fraction of a key frame's initial support below which a new key frame is taken."""
     stereo_difference_max_units: float = 0.01
     """Difference between the shifts of two stereo views beyond which they follow different layers: 3 px of 640."""
+    rejection_support_ratio: float = field(default=2.0, kw_only=True)
+    """A faint direct fit is dropped if the acceleration fit has this many times the support without it."""
 
 
 @parameter_class
