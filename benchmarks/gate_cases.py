@@ -93,6 +93,8 @@ DISTURBED = (
     robustness.Case("corridor", True, ("bump",), "walkin", 864778),
     robustness.Case("sculpture", True, ("occluder",), "hippo", 24),
     robustness.Case("dog", False, ("occluder",), "hard/deer.mp4", 908769),
+    robustness.Case("plaza", False, ("occluder",), "corridor", 813270),
+    robustness.Case("cat", False, ("transition",), "dog", 10),
     robustness.Case("dusk", True, ("particles", "duplicates"), "slowrot", 741770),
     robustness.Case("slowrot", False, ("row_vibration",), "sculpture", 445076),
     robustness.Case("gyro/karma.mp4", False, ("particles", "row_vibration"), "real_gyro/phone/walk301.mp4", 25780),
