@@ -126,7 +126,7 @@ def _worth_following(
     stays = 1 - smoothstep(speed(scene + apart), *parameters.passing_speeds)
     prominence = stays * smoothstep(attention, *parameters.attention_range)
     scene_acceleration, subject_shake = acceleration_power(scene), shake_power(scene + apart)
-    least = _least_weight(*np.sqrt([shake_power(scene), subject_shake, shake_power(apart)]), parameters)
+    least = _least_weight(np.sqrt(shake_power(scene)), np.sqrt(subject_shake), np.sqrt(shake_power(apart)), parameters)
     # A subject that moves more abruptly than the camera rattles by itself, and has no claim to the lower bound.
     abruptness = np.sqrt(acceleration_power(scene + apart) / scene_acceleration)
     least *= 1 - smoothstep(abruptness, *parameters.rattle_ratios)
