@@ -16,6 +16,7 @@ from dataclasses import field
 
 from stabilize.geometry.parameters import CaptureTimeParameters, StrainParameters, SubjectProtectionParameters
 from stabilize.path.crop_solver.parameters import (
+    DistortionParameters,
     HyperlapseParameters,
     ObjectiveParameters,
     ReweightingParameters,
@@ -111,6 +112,8 @@ class PathParameters:
     """How those weights change from round to round."""
     smoothness: SmoothnessParameters = field(default_factory=SmoothnessParameters)
     """The automatic choice of the smoothing time."""
+    distortion: DistortionParameters = field(default_factory=DistortionParameters)
+    """Where slow wobble is left uncorrected."""
     transitions: TransitionParameters = field(default_factory=TransitionParameters)
     """How shots are joined in a dissolve or a wipe."""
     hyperlapse: HyperlapseParameters = field(default_factory=HyperlapseParameters)

@@ -186,7 +186,18 @@ def _solve_distinct_frames(task: SolverTask) -> SimilarityPath:
         speed_up, fps = task.hyperlapse
         path = solve_hyperlapse(camera, speed_up, config, task.progress, fps=fps, parameters=parameters)
     else:
-        path = solve_path(camera, config, task.progress, error=task.error, jitter=task.jitter, parameters=parameters)
+        # With a log, slow wobble includes the true skew of a pan. High quality puts steadiness first.
+        has_log = task.rotation is not None and task.rotation.in_use.any()
+        wobble_s = 0.0 if has_log or task.fuse.quality == "high" else task.fuse.wobble_s
+        path = solve_path(
+            camera,
+            config,
+            task.progress,
+            error=task.error,
+            jitter=task.jitter,
+            wobble_s=wobble_s,
+            parameters=parameters,
+        )
         same_zoom = config.zoom == "static" and not np.ptp(values_at(config.max_crop, path.timeline.time_s))
         path = join_transitions(path, task.transition, task.error, same_zoom=same_zoom, parameters=parameters)
     return finished(path, task.correction, config)

@@ -145,6 +145,20 @@ class SmoothnessParameters:
 
 
 @parameter_class
+class DistortionParameters:
+    """Where slow wobble is not worth the distortion that corrects it. The values were chosen on real clips."""
+
+    slow_fraction: float = 0.4
+    """Standard deviation of the Gaussian that gives the slow part of the wobble, as a fraction of `fuse.wobble_s`."""
+    masking_ratio: float = 4.0
+    """Half of the slow part is corrected where the output sways by this multiple of it."""
+    window_sigma_s: float = 0.7
+    """Standard deviation of the window in which the two are compared."""
+    trial_smoothness_s: float = 2.0
+    """Smoothing time of the solution that predicts the sway; the middle of the automatic range."""
+
+
+@parameter_class
 class TransitionParameters:
     """How the warps of two shots are joined in a dissolve or a wipe."""
 

@@ -78,7 +78,7 @@ def _choose_in_window(data: SolverInput, parameters: SmoothnessParameters, frame
 
     trial_doublings = range(parameters.doublings + 1)
     trial_times_s = (configured_s * 2 ** (count * allowed_fraction) for count in trial_doublings)
-    trials = np.array([_solve_trial(data, frames, times_s) for times_s in trial_times_s])
+    trials = np.array([solve_trial(data, frames, times_s) for times_s in trial_times_s])
     measurements = [_measure_trial(data, frames, solution[:, 0], parameters) for solution in trials]
     shake, cropping_ratio = np.swapaxes(measurements, 0, 1)
 
@@ -118,7 +118,7 @@ def _count_worthwhile_doublings(shake: Float, cropping_ratio: Float, parameters:
     return np.asarray(np.cumprod(acceptance, axis=0).sum(axis=0))
 
 
-def _solve_trial(data: SolverInput, frames: slice, smoothness_s: Float) -> Float:
+def solve_trial(data: SolverInput, frames: slice, smoothness_s: Float) -> Float:
     """Return the solution of a single round with the given smoothing times (n,), ignoring the wobble."""
     trial = replace(data, chosen_smoothness_s=np.pad(smoothness_s, (frames.start, 0)))  # indexed from the video's start
     if not data.is_cropped:

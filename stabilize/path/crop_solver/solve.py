@@ -15,6 +15,7 @@ from stabilize.errors import SolveError
 from stabilize.geometry.crop import IDENTITY, relax_edge_wobble
 from stabilize.geometry.smoothing import true_runs
 from stabilize.notes import path as path_notes
+from stabilize.path.crop_solver.distortion import without_masked_wobble
 from stabilize.path.crop_solver.inputs import SolverInput, find_sweep_pairs, solver_input
 from stabilize.path.crop_solver.intent import with_intent
 from stabilize.path.crop_solver.loop import solve_shot
@@ -40,6 +41,7 @@ def solve_path(
     *,
     error: Float | None = None,
     jitter: Float | None = None,
+    wobble_s: float = 0.0,
     parameters: PathParameters = DEFAULT_PARAMETERS,
 ) -> SimilarityPath:
     """Return the steadiest path that the crop or fill limit allows.
@@ -52,12 +54,12 @@ def solve_path(
         progress: Called after each shot with the number of frames done and their total.
         error: (n-1,) standard error of each step, in units of half the long side. None means that all are exact.
         jitter: (n-1,) acceleration of the tracked points that `camera` does not explain, in units per frame squared.
+        wobble_s: Time scale of the wobble, if its slow part is to be corrected only where that pays; otherwise 0.
         parameters: The tunable thresholds.
 
     Raises:
         SolveError: No shot has a solution.
     """
-    camera = _with_croppable_wobble(camera, config, parameters)
     data = replace(solver_input(camera, config, parameters=parameters), error=error, jitter=jitter)
     shots = [shot for shot in camera.shots if shot.stop - shot.start > 1]
     if chooses_smoothness(data):
@@ -65,6 +67,8 @@ def solve_path(
     else:
         for shot in shots:
             _log_sweeps(data, shot)
+    camera = _with_croppable_wobble(without_masked_wobble(camera, data, wobble_s), config, parameters)
+    data = replace(data, camera=replace(data.camera, wobble=camera.wobble))
     frame_count = len(camera.timeline)
     # These start as the configured times. Each shot's choice is written into them before that shot is solved.
     chosen_s = data.smoothness_s(slice(0, frame_count)) if chooses_smoothness(data) else None

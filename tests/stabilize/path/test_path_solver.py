@@ -176,3 +176,19 @@ def test_the_crop_does_not_breathe_with_the_camera() -> None:
         step = np.column_stack([zoom[1:] / zoom[:-1], np.zeros((60, 3))])
         pose = solve_path(camera_of(step), PathConfig()).crop_pose
         assert np.ptp(pose[:, 0]) < 1e-3
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("sway", "frequency_hz", "is_corrected"), [(0, 0.7, True), (0.05, 0.7, False), (0.05, 6, True)]
+)
+def test_only_slow_wobble_in_a_swaying_output_is_left(sway: float, frequency_hz: float, is_corrected: bool) -> None:
+    time_s, steps = np.arange(120) / 30, np.tile([1.0, 0, 0, 0], (119, 1))
+    steps[:, 2] = sway * np.sin(3 * time_s[1:])
+    camera = camera_of(steps)
+    stretch = np.linspace(-0.005, 0.005, camera.wobble.shape[1])[:, None]
+    camera.wobble[..., 1] = np.sin(2 * np.pi * frequency_hz * time_s)[:, None, None] * stretch
+    path = solve_path(camera, PathConfig(), wobble_s=0.3)
+    before, after = (one.wobble[20:-20, 2, 8, 1].astype(float).std() for one in (camera, path.camera))
+    assert after > 0.98 * before if is_corrected else after < 0.5 * before
+    assert stays_inside(path)

@@ -1,0 +1,63 @@
+"""Leave slow wobble uncorrected where the output sways by much more anyway.
+
+The slow part of the wobble causes about half of a frame's distortion, and hardly any acceleration. Correcting it pays
+only in a steady output. With its size d and the output's sway s, it gets the weight 1 / (1 + (s / (k d))**4), where k
+is `DistortionParameters.masking_ratio`.
+"""
+
+from __future__ import annotations
+
+from contextlib import suppress
+from dataclasses import replace
+from functools import partial
+
+import numpy as np
+
+from stabilize.core import CameraPath, Float, Float16
+from stabilize.errors import SolveError
+from stabilize.geometry.grid import node_positions
+from stabilize.geometry.similarity import nearest_similarity
+from stabilize.geometry.smoothing import KERNEL_SIGMAS, gaussian_mean, in_frames, local_mean
+from stabilize.geometry.wobble import overlapping_chunks
+from stabilize.path.crop_solver.inputs import SolverInput
+from stabilize.path.crop_solver.smoothness import chooses_smoothness, solve_trial
+from stabilize.path.crop_solver.windows import cross_fade, map_windows, shot_windows
+from stabilize.path.shake import frame_shake, output_steps
+from stabilize.runtime import spool
+
+
+def without_masked_wobble(camera: CameraPath, data: SolverInput, wobble_s: float) -> CameraPath:
+    """Return the camera path with its slow wobble weighted, if the smoothing is automatic and `wobble_s` is not 0."""
+    if not (wobble_s and chooses_smoothness(data) and data.config.model == "mesh"):
+        return camera
+    wobble = spool.resized(camera.wobble, len(camera.wobble))
+    for shot in camera.shots:
+        if shot.stop - shot.start > 2:
+            with suppress(SolveError):  # The solver reports it if the shot has no solution.
+                sway = cross_fade(map_windows(partial(_output_sway, camera, data), shot_windows(shot, data.interval_s)))
+                _weigh_slow_part(wobble[shot], sway, data, wobble_s)
+    return replace(camera, wobble=wobble)
+
+
+def _output_sway(camera: CameraPath, data: SolverInput, frames: slice) -> Float:
+    """Return the distance (n,) of a trial output from its smoothed path, in units. Intended moves count too."""
+    pairs = slice(frames.start, frames.stop - 1)
+    smoothness_s = np.full(frames.stop - frames.start, data.parameters.distortion.trial_smoothness_s)
+    steps = output_steps(camera.step[pairs], solve_trial(data, frames, smoothness_s)[:, 0])
+    return frame_shake(steps, data.interval_s, data.intervals[pairs]).distance
+
+
+def _weigh_slow_part(wobble: Float16, sway: Float, data: SolverInput, wobble_s: float) -> None:
+    """Reduce a shot's wobble (n, rows, cols, 2) in place. Its change of scale distorts nothing, and is kept."""
+    parameters = data.parameters.distortion
+    slow_sigma = in_frames(parameters.slow_fraction * wobble_s, data.interval_s)
+    window_sigma = in_frames(parameters.window_sigma_s, data.interval_s)
+    nodes = node_positions(*wobble.shape[1:3], data.camera.geometry.half_extent).reshape(-1, 2)
+    for chunk, inner, padded in overlapping_chunks(wobble, int(KERNEL_SIGMAS * (slow_sigma + window_sigma)) + 2):
+        smoothed = gaussian_mean(padded.astype(np.float64), slow_sigma)
+        _, slow = nearest_similarity(smoothed.reshape(len(padded), -1, 2), nodes)
+        lengths = np.column_stack([np.abs(slow).mean(axis=1), sway[chunk.start - inner.start :][: len(padded)]])
+        size, mean_sway = local_mean(lengths, window_sigma)[inner].T
+        weight = 1 / (1 + (mean_sway / (parameters.masking_ratio * size + 1e-9)) ** 4)
+        uncorrected = (1 - weight[:, None]) * slow[inner]
+        wobble[chunk] = padded[inner] - uncorrected.view(np.float64).reshape(padded[inner].shape)
