@@ -23,6 +23,7 @@ from stabilize.motion.fitting.models import median
 from stabilize.motion.fitting.pair import PairEstimator, TrackedPair
 from stabilize.motion.fitting.smoother import HOMOGRAPHY_ENTRIES, OffsetSmoother
 from stabilize.motion.layers.model import LayerModel
+from stabilize.motion.layers.shot_layers import RIDER_MAX
 from stabilize.motion.observation import FrameMotion, still_motion, unmeasured
 from stabilize.motion.observer import FitDetail
 from stabilize.motion.parameters import MotionParameters
@@ -109,7 +110,7 @@ class CameraEstimator:
             frame = replace(frame, ambiguity=0.0 if self._is_scene_given else view.assignment.ambiguity)
         matches, cell = weighted_matches(previous.corners, view.matches, self._parameters)
         interval_s = max(view.pts - previous.pts, 0) * self._tick_s
-        pair = TrackedPair(matches, cell, self._layers, previous.corners.visible_cells, interval_s)
+        pair = TrackedPair(matches, cell, self._layers, _scene_cells(previous, view), interval_s)
         background = self._layers.background[cell]  # a copy: measuring the pair updates the layers
         measurement = self._pair_estimator.measure(pair)
         if self._observed:
@@ -158,3 +159,10 @@ class CameraEstimator:
         # `texture` is the fraction of the visible cells whose corner is clearly stronger than noise.
         clear_corners = previous.corners.texture * previous.corners.visible_cells
         return PairStatus.NO_CONSENSUS if clear_corners >= self._parameters.support_min else PairStatus.TEXTURELESS
+
+
+def _scene_cells(previous: View, view: View) -> int:
+    """Return the number of cells in which a pair can show the scene: those without a mask or a rider."""
+    corners = previous.corners
+    riders = 0 if view.assignment is None else np.count_nonzero(view.assignment.rider[corners.cell] >= RIDER_MAX)
+    return max(corners.visible_cells - int(riders), 1)
