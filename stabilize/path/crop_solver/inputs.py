@@ -13,9 +13,7 @@ from numpy.typing import NDArray
 
 from stabilize.core import CameraPath, Float, FrameGeometry
 from stabilize.geometry.capture_time import capture_intervals
-from stabilize.geometry.frame_rate import rate_factor
 from stabilize.geometry.similarity import Complex, to_complex, to_real
-from stabilize.geometry.smoothing import in_frames, local_mean
 from stabilize.geometry.warp import Margin, window_margin
 from stabilize.path.parameters import DEFAULT_PARAMETERS, PathParameters
 from stabilize.path.prepare.framing import Framing, framing_of
@@ -121,26 +119,6 @@ def solver_input(camera: CameraPath, config: PathConfig, *, parameters: PathPara
         step_with_sweeps=blended.step,
         parameters=parameters,
     )
-
-
-def drift_certainty(data: SolverInput, frames: slice) -> Float:
-    """Return how well slow motion is known around each frame (m,), from 0 to 1.
-
-    Errors that are harmless in one step add up over seconds, and removing that false drift would only cost crop.
-    """
-    if data.error is None:
-        return np.ones(frames.stop - frames.start)
-    parameters = data.parameters.reweighting
-    certain, uncertain = parameters.drift_step_errors
-    pairs = slice(frames.start, frames.stop - 1)
-    error = np.minimum(data.error[pairs], 2 * uncertain)  # An unknown step has no bound.
-    shift = data.camera.step[pairs, 2:]
-    tremor = np.linalg.norm(np.diff(shift, axis=0, prepend=shift[:1]), axis=1) * rate_factor(data.interval_s) ** 2
-    per_frame = np.pad(np.column_stack([error, tremor]), ((1, 0), (0, 0)), "edge")
-    mean_error, mean_tremor = local_mean(per_frame, in_frames(parameters.effectiveness_sigma_s, data.interval_s)).T
-    is_precise = np.interp(mean_error, (certain, uncertain), (1, 0))
-    exceeds_errors = np.interp(mean_tremor / np.maximum(mean_error, certain), parameters.drift_motion_ratios, (0, 1))
-    return np.asarray(np.maximum(is_precise, exceeds_errors))
 
 
 def held_zoom(data: SolverInput, frames: slice) -> Float:

@@ -102,10 +102,6 @@ class ReweightingParameters:
     """Window in which the remaining shake and the certainty of the motion are averaged."""
     uncertain_step_error: float = 0.0014
     """Standard error at which a step counts as half certain."""
-    drift_step_errors: tuple[float, float] = (4e-4, 6e-4)
-    """Mean standard errors of the steps over which slow drift ceases to be removed."""
-    drift_motion_ratios: tuple[float, float] = (4.0, 7.0)
-    """Ratios of the mean acceleration, per frame at 30 fps, to that error, over which drift is removed anyway."""
     view_factor_max: float = 30.0
     """Largest factor by which uncertain motion raises the reward for the field of view."""
     constant_zoom_loss: tuple[float, float] = (0.02, 0.03)

@@ -24,7 +24,7 @@ from stabilize.geometry.smoothing import (
     local_mean,
 )
 from stabilize.path.crop_solver.balance import initial_weights, intended_shake, motion_certainty
-from stabilize.path.crop_solver.inputs import SolverInput, drift_certainty
+from stabilize.path.crop_solver.inputs import SolverInput
 from stabilize.path.crop_solver.interior_point import solve
 from stabilize.path.crop_solver.parameters import SmoothnessParameters
 from stabilize.path.crop_solver.problem import SAFETY_UNITS, crop_problem
@@ -74,7 +74,7 @@ def _choose_in_window(data: SolverInput, parameters: SmoothnessParameters, frame
     """Return the smoothing time and the flattened solution of one time window, as one array (n, 9) to cross-fade."""
     configured_s = data.smoothness_s(frames)
     # The fraction of each doubling that applies. The errors of uncertain motion would be mistaken for sway.
-    allowed_fraction = motion_certainty(data, frames) * drift_certainty(data, frames)
+    allowed_fraction = motion_certainty(data, frames)
 
     trial_doublings = range(parameters.doublings + 1)
     trial_times_s = (configured_s * 2 ** (count * allowed_fraction) for count in trial_doublings)

@@ -22,7 +22,7 @@ from stabilize.core import Float
 from stabilize.geometry.crop import half_span
 from stabilize.geometry.similarity import Complex, to_complex
 from stabilize.path.crop_solver.differences import Difference, Tap, between_paths, differences, distance_from
-from stabilize.path.crop_solver.inputs import Intent, SolverInput, drift_certainty, held_zoom, steps_to_stabilise
+from stabilize.path.crop_solver.inputs import Intent, SolverInput, held_zoom, steps_to_stabilise
 from stabilize.path.crop_solver.interior_point import Term
 from stabilize.settings.keyframes import values_at
 from stabilize_aliases.old_names import keep_old_names, takes_old_keywords
@@ -109,10 +109,9 @@ def _intent_terms(data: SolverInput, intent: Intent, frames: slice, roll: Float)
 
     zoom_visibility = 1 / (1 + (speed / parameters.zoom_masking_speed) ** 2)
     zoom_weight = zoom_visibility * (parameters.visible_zoom_time_s / data.interval_s) ** 2 * SCALE * parameters.zoom
-    certainty = drift_certainty(data, frames)[1:, None]
     return [
-        _squared_term(drift.on_path(SMOOTH_PATH), certainty * drift_weight),
-        _squared_term(_scale_differences(intervals, roll)[0], certainty * zoom_weight),
+        _squared_term(drift.on_path(SMOOTH_PATH), drift_weight),
+        _squared_term(_scale_differences(intervals, roll)[0], zoom_weight),
         *_hold_terms(data, intent.is_held[pairs], frames),
     ]
 
