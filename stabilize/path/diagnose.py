@@ -185,6 +185,8 @@ def _unlocked(motion: Motion, path: SolvedPath, config: PathConfig, parameters: 
     steps, timeline = _output_steps(path), path.timeline
     requested = _without_intended_motion(path, config.strength)
     change = _view_changes(_output_steps(requested))
+    if config.model == "translation":  # It leaves the camera's zoom and roll in on purpose.
+        change[:, 0] = 0
     moving, drifting, needed = [], [], 0.0
     for shot in path.shots:
         pairs = without_fades(shot, motion.transition, timeline.interval_s, parameters=parameters.transitions)
