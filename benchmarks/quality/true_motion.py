@@ -49,7 +49,7 @@ def _shift_px(original: Gray, decoded: Gray) -> Float:
 
 
 def _add_warps(clean: Motion, clip: Footage) -> Motion:
-    geometry, pairs = clean.geometry, np.arange(len(clean.status))
+    geometry, pairs = clean.geometry, range(len(clean.status))
     centre_px = -geometry.displayed_to_unit(np.zeros(2)) * geometry.half_long_px
 
     def displacement(points: Float, first_frame: int) -> Float:

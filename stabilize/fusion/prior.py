@@ -82,7 +82,7 @@ def extend_calm_sides(step: Float, is_known: NDArray[np.bool_], interval_s: floa
         sides = step[before][::-1][:side_pairs], step[after][:side_pairs]  # each starts at the gap
         if min(map(len, sides)) < side_pairs / 2:
             continue
-        variances = [np.mean(np.diff(side, axis=0) ** 2 @ COMPONENT_WEIGHTS) + 1e-12 for side in sides]
+        variances = [float(np.mean(np.diff(side, axis=0) ** 2 @ COMPONENT_WEIGHTS)) + 1e-12 for side in sides]
         weight = np.interp(np.sqrt(max(variances) / min(variances)), parameters.gap_shake_ratios, (0, 1))
         gap = step[before.stop : after.start]
         # A random walk between two known values changes in proportion to its variance.
