@@ -96,7 +96,8 @@ def choose_world(
     # Without any shake, snow before a tripod looks just like a smooth flight behind dirty glass.
     has_shake = _ramp(max(first.shake_px, second.shake_px), parameters.shakes_px)
     matters = max(
-        _shakes_as_one(layer, parameters) * _stays(rest, parameters) for layer, rest in permutations((first, second))
+        max(_shakes_as_one(layer, parameters) * _stays(rest, parameters), _rattles(layer, parameters))
+        for layer, rest in permutations((first, second))
     )
     return WorldChoice(
         is_first=log_odds > 0,
@@ -170,10 +171,10 @@ def _may_be_still_scene(layer: Traits, other: Traits, parameters: WorldParameter
 def _outruns(layer: Traits, other: Traits, parameters: WorldParameters) -> float:
     """Return how clearly a layer travels while the other stays."""
     ratio = layer.travel_px / (other.travel_px + parameters.travel_noise_px)
-    sways = _ramp(layer.sway_px, parameters.sways_px)  # unlike a ticker or rolling credits
-    return (
-        sways * _ramp(ratio, parameters.travel_ratios) * _stays(other, parameters) * (1 - _rattles(layer, parameters))
-    )
+    # A ticker or rolling credits keep their direction more exactly than even a gimbal does.
+    sways = _ramp(layer.sway_px / min(layer.speed_px + TINY, parameters.sway_speed_max_px), parameters.sway_fractions)
+    travels = sways * _ramp(ratio, parameters.travel_ratios) * (1 - _rattles(layer, parameters))
+    return travels * _stays(other, parameters)
 
 
 def _stays(layer: Traits, parameters: WorldParameters) -> float:

@@ -94,8 +94,10 @@ class WorldParameters:
     """Acceleration from which a layer shakes."""
     strong_shakes_px: tuple[float, float] = (0.6, 1.2)
     """Acceleration that a camera has more often than a large thing in front of it."""
-    sways_px: tuple[float, float] = (0.06, 0.15)
-    """Sway from which a moving layer is no graphic."""
+    sway_fractions: tuple[float, float] = (0.03, 0.08)
+    """Sway, as a fraction of its speed, from which a moving layer is no graphic."""
+    sway_speed_max_px: float = 2.0
+    """Largest speed that counts for this."""
     shake_scatter_ratios: tuple[float, float] = (1.0, 2.0)
     """Shake over scatter from which it shakes as one, unlike snow, water or a dancer."""
     wide_spreads: tuple[float, float] = (0.3, 0.5)
