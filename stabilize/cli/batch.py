@@ -298,6 +298,9 @@ def _show(result: Result, quiet: bool, as_json: bool) -> None:
         complain(f"failed: {'' if clip in result.error else clip}{result.error}")
     elif not quiet:
         say(f"{result.job.target}: {result.verdict or 'already done'}")
+        if result.report is not None and result.report.shake_unknown == "ambiguous":  # The user has to decide.
+            for warning in result.report.warnings:
+                complain(f"warning: {result.job.source}: {warning}")
 
 
 @contextmanager

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import math
 from typing import TYPE_CHECKING
 
 from stabilize.notes.motion import UNMEASURABLE, tracking_unreliable
@@ -43,7 +44,7 @@ def verdict(figures: Report | Evidence, frames: int = 0) -> str:
 
 def summary_message(figures: Report | Evidence) -> Message:
     """Return the summary of `verdict` as a message that names its options as data."""
-    facts = [_steadiness(figures), _kept(figures)]
+    facts = [_steadiness(figures), *_remaining_roll(figures), _kept(figures)]
     if figures.border != "crop":
         facts.append(f"{_percent(figures.filled)} filled on average, {_percent(figures.most_filled)} at most")
     elif figures.zoom_range and figures.least_crop_kept < NOTHING_CROPPED_MIN and not _stays_steady(figures):
@@ -80,6 +81,15 @@ def _steadiness(figures: Report | Evidence) -> str:
         subject = _shift_gain(figures.subject_before, figures.subject_after)
         return f"subject {subject}, background {_background_gain(figures)}"
     return _background_gain(figures)
+
+
+def _remaining_roll(figures: Report | Evidence) -> list[str]:
+    """Say so if the input's roll stays and is most of the output's shake, because the ratio is that of the shift."""
+    before, after = figures.shake_before, figures.shake_after
+    is_kept = after.roll_deg * STEADIER_RATIO_MIN > before.roll_deg > STEADY_ROLL_DEG
+    dominates = 50 * math.radians(after.roll_deg) > after.shift_percent  # at half the long side from the centre
+    has_ratio = not figures.shake_unknown and before.shift_percent >= STEADY_SHIFT_PERCENT
+    return ["the roll remains"] if is_kept and dominates and has_ratio else []
 
 
 def _background_gain(figures: Report | Evidence) -> str:
