@@ -23,7 +23,7 @@ from stabilize.runtime.spool import chunks
 
 MATCH_PARTS = (6, 8)  # rows and columns of the cells of a frame over which point matches are spread evenly
 # The optional fields of `Motion` that hold one value from 0 to 1 for each pair.
-PAIR_FRACTIONS = ("texture", "overlay", "error", "duplicate", "transition", "ambiguity")
+PAIR_FRACTIONS = ("texture", "overlay", "error", "duplicate", "transition", "ambiguity", "rattle")
 AREA_RATIO_MIN, AREA_RATIO_MAX = 1e-3, 1e3  # limits of the factor by which a plausible motion scales any small area
 SHIFT_UNITS_MAX = 16.0  # largest distance by which a plausible motion moves a corner of the frame
 
@@ -158,6 +158,8 @@ class Motion:
     """
     ambiguity: Float32 | None = field(default=None, kw_only=True)
     """(n-1,) from 0 to 1, how clearly two layers shake differently while either may be the scene. None in old files."""
+    rattle: Float32 | None = field(default=None, kw_only=True)
+    """(n-1,) fraction of the frame that rides with the camera but moves in the frame, such as a mount or a net."""
 
     def __post_init__(self) -> None:
         frames = len(self.timeline)

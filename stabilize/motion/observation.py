@@ -81,6 +81,8 @@ class FrameMotion:
     """How the camera fit treated them, if the analysis is observed and the pair was fitted; not stored."""
     ambiguity: float = 0.0
     """This pair's `Motion.ambiguity`."""
+    rattle: float = 0.0
+    """This pair's `Motion.rattle`."""
 
 
 PairCallback = Callable[[FrameMotion], None]

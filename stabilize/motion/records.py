@@ -213,6 +213,7 @@ def pair_row(frame: FrameMotion) -> tuple[Any, ...]:
         frame.is_duplicate,
         frame.is_transition,
         frame.ambiguity,
+        frame.rattle,
     )
 
 

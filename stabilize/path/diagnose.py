@@ -242,7 +242,8 @@ def _shakes_apart(residual: Residual, part: slice, interval_s: float, parameters
 def _has_fine_jitter(motion: Motion, residual: Residual, own: Float, parameters: DiagnosisParameters) -> bool:
     """Return whether the scene keeps a visible acceleration that is neither the path's nor a subject's."""
     known = np.isfinite(residual.jerk_after)
-    if known.mean() < 0.5:
+    second_layer = (np.median(one) for one in (motion.rattle, motion.ambiguity) if one is not None)
+    if known.mean() < 0.5 or max(second_layer, default=0) > parameters.second_layer_max:
         return False
     has_subject = motion.subject is not None and motion.subject.share.mean() > parameters.subject_fraction
     left, before = (float(np.median(jerk[known])) for jerk in (residual.jerk_after, residual.jerk_before))

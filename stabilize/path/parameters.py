@@ -78,6 +78,8 @@ class DiagnosisParameters:
     """Median acceleration of the tracks, beyond that of the path, from which `--quality high` helps visibly."""
     tracked_fraction: float = 0.2
     """Fraction of the frame that must support the motion for `--quality high` or `--deblur` to work."""
+    second_layer_max: float = 0.02
+    """Median `Motion.rattle` or `Motion.ambiguity` above which another layer explains the jitter of the tracks."""
     subject_fraction: float = 0.07
     """Mean fraction of the frame above which a subject's own motion explains the remaining acceleration."""
     blurred_sharpness_ratio: float = 0.89

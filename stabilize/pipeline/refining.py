@@ -51,4 +51,12 @@ def refine_camera(
     meter = FlowMeter(camera, source.open(config.motion.device), correction, excluded, threads, parameters=parameters)
     on_frame = (lambda done: progress("refine", done, frames)) if progress else None
     with analysis_images(video, motion, config.motion, READERS[source.needs.pixels]) as images:
-        return refine(meter, images, trajectory, dense=config.fuse.dense, progress=on_frame, parameters=parameters)
+        return refine(
+            meter,
+            images,
+            trajectory,
+            dense=config.fuse.dense,
+            rattle=motion.rattle,
+            progress=on_frame,
+            parameters=parameters,
+        )

@@ -162,6 +162,7 @@ def _schema_7(archive: Archive) -> None:
 def _schema_8(archive: Archive) -> None:
     """Migrate from schema 7, which did not record where the layers are ambiguous."""
     archive.add("ambiguity", NO_FRACTIONS)
+    archive.add("rattle", NO_FRACTIONS)
 
 
 MOTION = FileKind(

@@ -68,6 +68,7 @@ def _frame(row: Any, matches: Any) -> FrameMotion:
         bool(pair["duplicate"]),
         bool(pair["transition"]),
         ambiguity=pair["ambiguity"],
+        rattle=pair["rattle"],
     )
 
 

@@ -242,6 +242,8 @@ class CorrectionParameters:
     """Gaussian window in which the camera's shake and the subject's own motion are measured."""
     shake_range: tuple[float, float] = (0.15 * PX, 0.4 * PX)
     """RMS acceleration of the camera over which the correction sets in. Below it, only objects move."""
+    rattle_areas: tuple[float, float] = (0.02, 0.06)
+    """Fractions of the frame under a rattling layer between which the dense correction fades out."""
     own_motion_range: tuple[float, float] = (0.3 * PX, 0.8 * PX)
     """Acceleration over which a node of the subject changes from static to moving."""
     static_fraction_range: tuple[float, float] = (0.6, 0.8)

@@ -107,7 +107,8 @@ class CameraEstimator:
 
         if view.assignment is not None:
             self._layers.adopt(view.assignment.evidence)
-            frame = replace(frame, ambiguity=0.0 if self._is_scene_given else view.assignment.ambiguity)
+            ambiguity = 0.0 if self._is_scene_given else view.assignment.ambiguity
+            frame = replace(frame, ambiguity=ambiguity, rattle=view.assignment.rattle)
         matches, cell = weighted_matches(previous.corners, view.matches, self._parameters)
         interval_s = max(view.pts - previous.pts, 0) * self._tick_s
         pair = TrackedPair(matches, cell, self._layers, _scene_cells(previous, view), interval_s)

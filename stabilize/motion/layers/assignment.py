@@ -138,7 +138,7 @@ def _lasting_riders(assignments: list[Assignment]) -> Assignment | None:
         return None
     rider: Float32 = np.mean([one.rider for one in assignments], axis=0)
     evidence = np.mean([one.evidence for one in assignments], axis=0) * rider.max()
-    return Assignment(evidence, rider, assignments[-1].ambiguity)
+    return replace(assignments[-1], evidence=evidence, rider=rider)
 
 
 def _with_assignment(view: View, before: Corners, assignment: Assignment | None) -> View:

@@ -60,7 +60,7 @@ class ShotLayers:
         if not splits:
             return []
         evidence, rider = np.zeros((2, *splits[0].in_first.shape), np.float32)
-        ambiguities = []
+        ambiguities, rattle = [], 0.0
         for depth, split in enumerate(splits):
             if (choice := self._choose(split, depth)) is None:
                 break
@@ -70,11 +70,12 @@ class ShotLayers:
             evidence += choice.confidence * remaining_weight(rider) * (preference - evidence)
             rider = np.maximum(rider, self._rider(split, choice))
             ambiguities.append(choice.ambiguity)
+            rattle = max(rattle, choice.confidence * choice.rides * choice.shaking_area)
             if choice.confidence * choice.rides < RIDER_MAX:
                 break
         if not ambiguities:
             return []
-        return [Assignment(evidence[step], rider[step], max(ambiguities)) for step in range(len(rider))]
+        return [Assignment(evidence[step], rider[step], max(ambiguities), rattle) for step in range(len(rider))]
 
     def _choose(self, split: Split, depth: int) -> WorldChoice | None:
         return choose_world(split.layers, self._seen[depth], self._grid, self._lies_on_its_side, self._parameters.world)

@@ -35,6 +35,8 @@ class WorldChoice:
     """Confidence that the other layer then is a rider, and not something that passes or a subject."""
     ambiguity: float
     """How clearly the layers shake differently while either could be the world."""
+    shaking_area: float
+    """Fraction of the frame that the other layer covers, if it shakes."""
 
 
 def distinctness(layers: LayerPair, grid: tuple[int, int], parameters: WorldParameters) -> float:
@@ -91,7 +93,8 @@ def choose_world(
     log_odds = _world_score(first, second, parameters) - _world_score(second, first, parameters)
     world, other = (first, second) if log_odds > 0 else (second, first)
     doubt = max(_may_be_hidden_scene(other, world, parameters), _may_be_still_scene(other, world, parameters))
-    is_decided = _ramp(abs(log_odds), parameters.decisive_log_odds) * (1 - doubt)
+    margin = abs(log_odds) * max(_move_unlike(first, second, parameters), parameters.alike_weight)
+    is_decided = _ramp(margin, parameters.decisive_log_odds) * (1 - doubt)
     is_no_subject = max(_ramp(other.reach, parameters.rider_reaches), _ramp(other.spread, parameters.full_spreads))
     # Without any shake, snow before a tripod looks just like a smooth flight behind dirty glass.
     has_shake = _ramp(max(first.shake_px, second.shake_px), parameters.shakes_px)
@@ -104,6 +107,7 @@ def choose_world(
         confidence=is_distinct * is_decided * has_shake,
         rides=_stays(other, parameters) * is_no_subject,
         ambiguity=is_distinct * (1 - is_decided) * matters,
+        shaking_area=other.area * _ramp(other.shake_px, parameters.shakes_px),
     )
 
 
@@ -126,7 +130,9 @@ def _world_score(layer: Traits, other: Traits, parameters: WorldParameters) -> f
     fills_frame = is_larger * _ramp(layer.spread, parameters.full_spreads) * _stays(layer, parameters)
     travel = travel_weight * travels * outweighs * _reaches_edges(layer, parameters)
     rattle = parameters.rattle_weight * _rattles(other, parameters) * max(travels, fills_frame)
-    return float(extent + may_be_scene * (travel + rattle) - parameters.object_weight * is_object)
+    # A rattling cockpit explains why the view through its window is small.
+    cockpit = parameters.cockpit_weight * _rattles(other, parameters) * _may_be_hidden_scene(layer, other, parameters)
+    return float(extent + may_be_scene * (travel + rattle) + cockpit - parameters.object_weight * is_object)
 
 
 def _reaches_edges(layer: Traits, parameters: WorldParameters) -> float:
@@ -145,12 +151,18 @@ def _is_object(layer: Traits, other: Traits, parameters: WorldParameters) -> flo
 def _can_be_told_apart(first: Traits, second: Traits, parameters: WorldParameters) -> float:
     """Return from 0 to 1 whether the motions of two layers allow a choice.
 
-    The bands of a vibrating sensor have the same travel and shake. Where both layers cross the frame, a cell shows
-    neither for long, and the camera fit knows more from its tracks.
+    The bands of a vibrating sensor move alike and blend into each other. Where both layers cross the frame, a cell
+    shows neither for long, and the camera fit knows more from its tracks.
     """
+    are_clean = _ramp(min(one.shake_px / one.scatter_px for one in (first, second)), parameters.clean_ratios)
+    both_cross = _ramp(min(first.travel_px, second.travel_px), parameters.crossing_travels_px)
+    return max(_move_unlike(first, second, parameters), are_clean) * (1 - both_cross)
+
+
+def _move_unlike(first: Traits, second: Traits, parameters: WorldParameters) -> float:
     travels_px, shakes_px = (first.travel_px, second.travel_px), (first.shake_px, second.shake_px)
     ratio = max(max(both) / (min(both) + parameters.shakes_px[0]) for both in (travels_px, shakes_px))
-    return _ramp(ratio, parameters.unlike_ratios) * (1 - _ramp(min(travels_px), parameters.crossing_travels_px))
+    return _ramp(ratio, parameters.unlike_ratios)
 
 
 def _may_be_hidden_scene(layer: Traits, other: Traits, parameters: WorldParameters) -> float:

@@ -88,6 +88,10 @@ class WorldParameters:
     """Travel per step of the slower layer from which nothing is decided."""
     unlike_ratios: tuple[float, float] = (1.3, 2.0)
     """Factor by which the layers must differ in travel or in shake."""
+    clean_ratios: tuple[float, float] = (5.0, 8.0)
+    """Shake over scatter from which layers are distinct even if they do not."""
+    alike_weight: float = 0.25
+    """Factor on the difference of their scores in that case."""
     travel_shake_ratios: tuple[float, float] = (0.04, 0.12)
     """Travel over shake below which a layer only rattles."""
     shakes_px: tuple[float, float] = (0.1, 0.3)
@@ -128,6 +132,8 @@ class WorldParameters:
     """Gain of a wide layer that travels: if it moves smoothly, as a train does too, and if it shakes as one."""
     rattle_weight: float = 3.0
     """Gain of a wide layer if the other one only rattles."""
+    cockpit_weight: float = 4.5
+    """Further gain if it also looks like a shaky scene that shows through that layer."""
     covering: tuple[float, float] = (0.15, 0.4)
     """Result of `layers.occlusion` from which a layer is in front."""
     object_weight: float = 1.5

@@ -41,6 +41,8 @@ class Assignment:
     """(rows * cols,) probability that it lies on something that rides with the camera."""
     ambiguity: float
     """From 0 to 1, how clearly two layers shake differently while either could be the world."""
+    rattle: float = 0.0
+    """Fraction of the frame that riders cover which move in it, unlike an overlay."""
 
 
 @dataclass(frozen=True, slots=True)

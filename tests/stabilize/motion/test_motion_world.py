@@ -102,3 +102,19 @@ def test_a_tripod_does_not_follow_scattered_leaves_in_the_wind():
 def test_a_vibrating_camera_does_not_follow_tickers():
     tickers = np.abs(Y / HEIGHT - 0.5) > 0.38
     assert np.median(errors_px(*film(rattle, lambda time_s: (time_s - 1.25) * (36, 0), tickers))) < 0.2
+
+
+def test_the_view_from_a_rattling_cockpit_is_the_world():
+    assert errors_px(*film(hand, rattle, PAGE)).max() < 0.4
+
+
+def test_two_halves_that_both_only_rattle_are_ambiguous():
+    views = assigned(film(lambda time_s: rattle(1.2 * time_s + 1), rattle, STRUT)[0])
+    assert min(view.assignment.ambiguity for view in views) > 0.5
+
+
+@pytest.mark.parametrize(("near", "area"), [(rattle, 0.55), (still, 0)])
+def test_the_motion_records_the_area_that_rattles(near, area):
+    frames, _ = film(hand, near, STRUT, seconds=1.5)
+    motion = estimate_motion(enumerate(frames), FrameGeometry(WIDTH, HEIGHT), Fraction(1, 30), MotionConfig())
+    assert motion.rattle == pytest.approx(area, abs=0.1)

@@ -47,6 +47,7 @@ def refine(
     trajectory: Trajectory | Callable[[], Trajectory] | None,
     *,
     dense: bool = True,
+    rattle: Float32 | None = None,
     progress: FrameProgress | None = None,
     parameters: DepthParameters | None = None,
 ) -> CameraPath:
@@ -58,6 +59,7 @@ def refine(
         trajectory: The camera's 3-D trajectory, or a function that computes it while the flow is measured. None leaves
             the depth-aware correction out.
         dense: Whether the dense correction is applied.
+        rattle: `Motion.rattle`. The dense correction is left out behind such things, because it would follow them.
         progress: Called with the number of frames done.
         parameters: Thresholds; None selects the defaults. The flow is measured with `meter.parameters` instead.
     """
@@ -75,7 +77,7 @@ def refine(
             bob = None
             if trajectory is not None and count >= FRAMES_MIN:
                 bob = extract_bob(trajectory, shot, camera.timeline.interval_s, parameters.bob)
-            corrector = _Corrector(camera, intervals, shot, bob, dense, parameters)
+            corrector = _Corrector(camera, intervals, shot, bob, dense, parameters, rattle)
             _refine_shot(corrector, islice(measured, count), wobble)
     return replace(camera, wobble=wobble)
 
@@ -146,6 +148,8 @@ class _Corrector:
     dense: bool
     """Whether the dense correction is applied."""
     parameters: DepthParameters
+    rattle: Float32 | None
+    """`Motion.rattle` of all pairs of the video."""
 
     def correction(self, window: slice, flows: list[NodeFlow]) -> Complex64:
         """Return the sum (n, rows, cols) of all corrections for the frames of a window, from their residual flows."""
@@ -169,7 +173,7 @@ class _Corrector:
         if subject is not None:
             tracks = replace(tracks, weight=tracks.weight * (1 - subject))
         if self.dense:
-            total += dense_correction(tracks, interval_s, parameters.dense)
+            total += dense_correction(tracks, interval_s, parameters.dense) * self._clear_view(pairs)[:, None, None]
         if subject is not None:  # a face may be skewed with its frame, but not bent
             fields = total[..., None].view(np.float32).astype(np.float64)
             affine = nearest_affine(fields, subject[..., None].astype(np.float64)) @ (1, 1j)
@@ -186,6 +190,15 @@ class _Corrector:
             )
         total *= gain[:, None, None]
         return total
+
+    def _clear_view(self, pairs: slice) -> Float32:
+        """Return a gain (n,) for the frames of some pairs, which fades to 0 behind a rattling mount or net."""
+        if self.rattle is None:
+            return np.ones(pairs.stop - pairs.start + 1, np.float32)
+        parameters = self.parameters.correction
+        is_clear = np.interp(np.pad(self.rattle[pairs], (1, 0), "edge"), parameters.rattle_areas, (1, 0))
+        sigma_frames = in_frames(parameters.window_sigma_s, self.camera.timeline.interval_s)
+        return gaussian_mean(is_clear, sigma_frames).astype(np.float32)
 
     def _moving_subject_mask(self, window: slice, tracks: NodeTracks) -> Float32 | None:
         """Return a soft mask (n, rows, cols) of a subject that moves independently; None without a subject.
