@@ -191,3 +191,10 @@ def test_a_homography_is_no_bending():
     assert np.abs(slow_bending(wobble, (1, 9 / 16), 1 / 30)).max() < 0.02 * PX
     wobble[..., 0] += 10 * PX * Y**2
     assert np.abs(slow_bending(wobble, (1, 9 / 16), 1 / 30)).max() > PX
+
+
+@pytest.mark.slow
+def test_the_dense_correction_does_not_follow_a_rattling_layer():
+    meter = ExactMeter(camera(30), PX * wave(7, 30) * np.ones(SHAPE))
+    clear, behind_net = (refine(meter, range(30), None, rattle=np.full(29, area, np.float32)) for area in (0, 0.3))
+    assert np.abs(clear.wobble).max() > 0.3 * PX and not behind_net.wobble.any()
