@@ -16,6 +16,7 @@ from itertools import permutations
 import cv2
 import numpy as np
 
+from stabilize.core import Float
 from stabilize.motion.layers.split import TINY, Layer
 from stabilize.motion.layers.traits import Traits, cell_moments, describe_layer, typical_displacement
 from stabilize.motion.layers.world_parameters import WorldParameters
@@ -77,7 +78,7 @@ def choose_world(
     """
     sightings, distinct = [], []
     for others, others_distinct in shot:
-        likeness = _likeness(layers, others)
+        likeness = _likeness(layers, others, parameters)
         if others is layers or abs(likeness) > parameters.likeness_min:
             sightings.append(others if likeness >= 0 else others[::-1])
             distinct.append(others_distinct)
@@ -129,10 +130,13 @@ def _world_score(layer: Traits, other: Traits, parameters: WorldParameters) -> f
     # If neither travels, the other one may be a vibrating scene behind an overlay, unless this one fills the frame.
     fills_frame = is_larger * _ramp(layer.spread, parameters.full_spreads) * _stays(layer, parameters)
     travel = travel_weight * travels * outweighs * _reaches_edges(layer, parameters)
-    rattle = parameters.rattle_weight * _rattles(other, parameters) * max(travels, fills_frame)
+    # If the camera itself vibrated, whatever travels past would vibrate too, however small it is.
+    lacks_rattle = _ramp(other.shake_px / (layer.shake_px + layer.scatter_px), parameters.unlike_ratios)
+    beats_rattle = max(may_be_scene * max(travels, fills_frame), lacks_rattle * travels)
+    rattle = parameters.rattle_weight * _rattles(other, parameters) * beats_rattle
     # A rattling cockpit explains why the view through its window is small.
     cockpit = parameters.cockpit_weight * _rattles(other, parameters) * _may_be_hidden_scene(layer, other, parameters)
-    return float(extent + may_be_scene * (travel + rattle) + cockpit - parameters.object_weight * is_object)
+    return float(extent + may_be_scene * travel + rattle + cockpit - parameters.object_weight * is_object)
 
 
 def _reaches_edges(layer: Traits, parameters: WorldParameters) -> float:
@@ -204,10 +208,21 @@ def _shakes_as_one(layer: Traits, parameters: WorldParameters) -> float:
     return is_rigid * _ramp(layer.shake_px, parameters.shakes_px)
 
 
-def _likeness(layers: LayerPair, others: LayerPair) -> float:
-    """Return 1 if two pairs of layers divide the frame alike, -1 if they do so in the other order, and 0 if neither."""
+def _likeness(layers: LayerPair, others: LayerPair, parameters: WorldParameters) -> float:
+    """Return 1 if two blocks show the same layers, -1 if they do so in the other order, and 0 if neither."""
     one, other = (first.occupancy - second.occupancy for first, second in (layers, others))
-    one, other = one - one.mean(), other - other.mean()
+    by_border = _cosine(one - one.mean(), other - other.mean())
+    # Dirt is tracked wherever the scene behind it is plain, so in a pan only its low speed and rough place remain.
+    speeds_px = np.array([[np.abs(layer.motion[:, 0]).mean() for layer in pair] for pair in (layers, others)]) + TINY
+    slower, others_slower = speeds_px.argmin(axis=1)
+    is_much_slower = _ramp((speeds_px.max(axis=1) / speeds_px.min(axis=1)).min(), parameters.travel_ratios)
+    by_speed = is_much_slower * _cosine(layers[slower].occupancy, others[others_slower].occupancy)
+    if abs(by_border) > parameters.likeness_min:
+        return by_border
+    return by_speed if slower == others_slower else -by_speed
+
+
+def _cosine(one: Float, other: Float) -> float:
     return float(one @ other / (np.linalg.norm(one) * np.linalg.norm(other) + TINY))
 
 
