@@ -21,7 +21,14 @@ import numpy as np
 from stabilize_gyro.errors import SyncError
 from stabilize_gyro.log import Float, GyroLog
 
-from .evidence import CORRELATION_MIN, RIVAL_CORRELATION_MAX, Evidence, is_clearly_stabilized, measure_evidence
+from .evidence import (
+    CORRELATION_MIN,
+    EXPLAINED_SHARE_MIN,
+    RIVAL_CORRELATION_MAX,
+    Evidence,
+    is_clearly_stabilized,
+    measure_evidence,
+)
 from .model import INDEX, Observations
 from .outliers import winsorised
 from .problem import (
@@ -114,6 +121,11 @@ def synchronize(tracks: Tracks, log: GyroLog, settings: SyncSettings | None = No
         evidence = replace(evidence, steadied=False)
     elif evidence.steadied and not uncorrelated:
         chosen, fit, evidence = _refit_stabilized_video(chosen, fit, evidence, parallax)
+    elif not uncorrelated and evidence.explained < EXPLAINED_SHARE_MIN:
+        # Stabilisation that is just too weak to be detected still leads self-calibration to a wrong lens.
+        retry = _refit_stabilized_video(chosen, fit, evidence, parallax)
+        if make_result(*retry, parallax).accepted:
+            chosen, fit, evidence = retry
     result = make_result(chosen, fit, evidence, parallax)
     if result.accepted:  # rivals cost time, so they are fitted only if nothing else refuses the log
         evidence = replace(evidence, rival=_rival_correlation(problems, coarse, best, fit))
