@@ -20,6 +20,7 @@ CONTRAST_MIN = 16  # levels above the median; a band without a brighter pixel sh
 ROUND_TRIP_PX_MAX = 0.5  # of the forward-backward check
 SHAKE_PX_MIN = 0.5  # acceleration of the scene below which a logo would agree with it too
 DIFFERENCE_RATIO_MAX = 0.5  # of that acceleration, by which the band's may differ through roll and parallax
+SHAKING_CORNERS_MIN = 5  # that count although more corners stand still, as stars do beside a timestamp
 AGREEMENTS_MIN = 2  # a change of subtitles can agree once by chance
 
 
@@ -57,6 +58,9 @@ def _acceleration(images: Sequence[UInt8]) -> Float | None:
     corners = np.asarray(found, np.float32).reshape(-1, 2)
     acceleration = _flow(middle, before, corners) + _flow(middle, after, corners)
     tracked = acceleration[np.isfinite(acceleration[:, 0])]
+    shaking = tracked[np.linalg.norm(tracked, axis=1) > SHAKE_PX_MIN / 2]
+    if len(shaking) >= SHAKING_CORNERS_MIN:
+        tracked = shaking
     return np.asarray(np.median(tracked, axis=0)) if len(tracked) else None
 
 
