@@ -18,6 +18,7 @@ BYTES_PER_PX, BYTES_PER_PX_FILLED = 300, 400
 NETWORK_BYTES = 3 << 29  # of PyTorch and a network for optical flow
 REFINEMENT_BYTES = 200 << 20  # of one window of `--quality high`, at any frame size
 LOOK_AHEAD_BYTES = 24 << 20  # of the frames that the analysis buffers for each 30 fps beyond the first
+WAITING_IMAGE_BYTES = 32 << 20  # in addition, if a tripod or a selected subject needs the pixels of all those frames
 USABLE_SHARE = 0.8  # of the machine's or the container's memory
 
 
@@ -30,7 +31,9 @@ def memory_bytes(job: Job) -> int:
     per_px = BYTES_PER_PX if job.config.path.output_border == "crop" else BYTES_PER_PX_FILLED
     network = 0 if job.config.motion.flow in CLASSICAL_SOURCES else NETWORK_BYTES
     refinement = REFINEMENT_BYTES if job.config.fuse.quality == "high" else 0
-    look_ahead = round(LOOK_AHEAD_BYTES * (rate_factor(float(1 / video.average_rate)) - 1))
+    keeps_images = job.config.path.tripod or job.config.motion.subject is not None
+    per_30_fps = LOOK_AHEAD_BYTES + WAITING_IMAGE_BYTES * keeps_images
+    look_ahead = round(per_30_fps * (rate_factor(float(1 / video.average_rate)) - 1))
     return BASE_BYTES + video.geometry.width * video.geometry.height * per_px + network + refinement + look_ahead
 
 
