@@ -133,8 +133,10 @@ def vertex_paths(camera: CameraPath, frames: slice, nodes: Float) -> Float32:
 def solve_online(
     motion: Motion, config: Config, rotation: RotationFields | None = None, progress: SolverProgress | None = None
 ) -> SimilarityPath:
-    camera_of = partial(window_camera, motion, config.fuse, rotation)
-    return solve_causally(camera_path(motion, config.fuse, rotation), camera_of, config.path, progress)
+    model = config.path.model
+    camera_of = partial(window_camera, motion, config.fuse, rotation, model=model)
+    camera = camera_path(motion, config.fuse, rotation, model=model)
+    return solve_causally(camera, camera_of, config.held_path, progress)
 
 
 def next_poses(camera: CameraPath, shown: Float, count: int, config: PathConfig, expected: Float) -> Float:
