@@ -14,6 +14,7 @@ from stabilize.runtime import spool
 
 Signal = TypeVar("Signal", Float, NDArray[np.complex128])
 Padding = Literal["edge", "symmetric", "reflect"]  # modes of numpy.pad
+NARROW_COLUMNS_MAX = 3  # OpenCV filters so few columns faster when they are transposed
 KERNEL_SIGMAS = 3.0  # radius of a Gaussian kernel, in standard deviations
 SIGMA_FRAMES_MAX = 2000.0  # largest standard deviation; it limits a filter's memory and time
 
@@ -32,7 +33,12 @@ def gaussian_mean(signal: Float, sigma: float) -> Float:
         return signal
     flat = np.ascontiguousarray(signal, np.float64).reshape(len(signal), -1)
     length = 2 * round(KERNEL_SIGMAS * sigma) + 1
-    mean = cv2.GaussianBlur(flat, (1, length), sigmaX=1, sigmaY=max(sigma, 1e-3), borderType=cv2.BORDER_REPLICATE)
+    sigma = max(sigma, 1e-3)
+    if flat.shape[1] <= NARROW_COLUMNS_MAX:
+        rows = np.ascontiguousarray(flat.T)
+        mean = cv2.GaussianBlur(rows, (length, 1), sigmaX=sigma, sigmaY=1, borderType=cv2.BORDER_REPLICATE).T.copy()
+    else:
+        mean = cv2.GaussianBlur(flat, (1, length), sigmaX=1, sigmaY=sigma, borderType=cv2.BORDER_REPLICATE)
     return np.asarray(mean, np.float64).reshape(signal.shape)
 
 

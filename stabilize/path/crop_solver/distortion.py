@@ -25,6 +25,8 @@ from stabilize.path.crop_solver.windows import cross_fade, map_windows, shot_win
 from stabilize.path.shake import frame_shake, output_steps
 from stabilize.runtime import spool
 
+ROUGH_TOLERANCE = 1e-3  # of the trial, which only has to give the size of the sway
+
 
 def without_masked_wobble(camera: CameraPath, data: SolverInput, wobble_s: float) -> CameraPath:
     """Return the camera path with its slow wobble weighted, if the smoothing is automatic and `wobble_s` is not 0."""
@@ -43,7 +45,7 @@ def _output_sway(camera: CameraPath, data: SolverInput, frames: slice) -> Float:
     """Return the distance (n,) of a trial output from its smoothed path, in units. Intended moves count too."""
     pairs = slice(frames.start, frames.stop - 1)
     smoothness_s = np.full(frames.stop - frames.start, data.parameters.distortion.trial_smoothness_s)
-    steps = output_steps(camera.step[pairs], solve_trial(data, frames, smoothness_s)[:, 0])
+    steps = output_steps(camera.step[pairs], solve_trial(data, frames, smoothness_s, ROUGH_TOLERANCE)[:, 0])
     return frame_shake(steps, data.interval_s, data.intervals[pairs]).distance
 
 

@@ -27,6 +27,7 @@ from stabilize.path.crop_solver.differences import Difference
 from stabilize_system.messages import Message, Option
 
 ITERATIONS_MAX = 60
+TOLERANCE = 1e-5  # the default of `solve`
 ACCEPTED_GAP_MAX = 1e-2  # mean complementarity against the objective, after the last iteration
 DUAL_RESIDUAL_MAX = 0.05  # relative to the largest cost if there is one, at convergence
 STEP_FRACTION = 0.9  # of the way to the nearest boundary
@@ -299,7 +300,7 @@ def _iterate_in_kernel(system: _System, s: _State, tolerance: float) -> tuple[Fl
 
 
 @np.errstate(all="ignore")  # what overflows does not converge, and raises SolveError
-def solve(problem: Problem, tolerance: float = 1e-5) -> Float:
+def solve(problem: Problem, tolerance: float = TOLERANCE) -> Float:
     """Return the optimal poses (n, k, 4). The first path is strictly inside the constraints.
 
     `tolerance` bounds the mean complementarity, relative to the mean objective. Raises SolveError if the start is not

@@ -25,7 +25,7 @@ from stabilize.geometry.smoothing import (
 )
 from stabilize.path.crop_solver.balance import initial_weights, intended_shake, motion_certainty
 from stabilize.path.crop_solver.inputs import SolverInput
-from stabilize.path.crop_solver.interior_point import solve
+from stabilize.path.crop_solver.interior_point import TOLERANCE, solve
 from stabilize.path.crop_solver.parameters import SmoothnessParameters
 from stabilize.path.crop_solver.problem import SAFETY_UNITS, crop_problem
 from stabilize.path.crop_solver.terms import drift_terms
@@ -118,7 +118,7 @@ def _count_worthwhile_doublings(shake: Float, cropping_ratio: Float, parameters:
     return np.asarray(np.cumprod(acceptance, axis=0).sum(axis=0))
 
 
-def solve_trial(data: SolverInput, frames: slice, smoothness_s: Float) -> Float:
+def solve_trial(data: SolverInput, frames: slice, smoothness_s: Float, tolerance: float = TOLERANCE) -> Float:
     """Return the solution of a single round with the given smoothing times (n,), ignoring the wobble."""
     trial = replace(data, chosen_smoothness_s=np.pad(smoothness_s, (frames.start, 0)))  # indexed from the video's start
     if not data.is_cropped:
@@ -127,7 +127,7 @@ def solve_trial(data: SolverInput, frames: slice, smoothness_s: Float) -> Float:
         trial = replace(trial, config=cropping)
     room = np.tile(half_span(data.camera.geometry) - SAFETY_UNITS, (len(smoothness_s), 2))
     weights = initial_weights(trial, frames)
-    return solve(crop_problem(trial, frames, room, weights, extra_terms=drift_terms(data, frames)))
+    return solve(crop_problem(trial, frames, room, weights, extra_terms=drift_terms(data, frames)), tolerance)
 
 
 def _measure_trial(data: SolverInput, frames: slice, pose: Float, parameters: SmoothnessParameters) -> Float:
