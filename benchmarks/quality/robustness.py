@@ -279,12 +279,13 @@ def pass_rates(results: Results) -> str:
 
 
 def _describe_causes(cases: Sequence[dict[str, Any]]) -> str:
-    causes = Counter(one.get("cause") for one in cases)
+    causes = Counter(one.get("cause") for one in cases if not one["passed"])
     if not any(causes):
         return ""
+    passed = len(cases) - causes.total()
     return (
         f" Of the failures, {causes['path']} remain with the true motion, and {causes['encoder']} more with the true "
-        f"motion as it was encoded. Without those, {causes[None]} of {causes[None] + causes['estimate']} pass."
+        f"motion as it was encoded. Without those, {passed} of {passed + causes['estimate']} pass."
     )
 
 
