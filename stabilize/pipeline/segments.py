@@ -17,7 +17,7 @@ from pathlib import Path
 
 import numpy as np
 
-from stabilize.core import StablePath
+from stabilize.core import Float32, StablePath
 from stabilize.errors import file_errors
 from stabilize.pipeline.plan import RunPlan
 from stabilize.pipeline.resume import Workers, by_checkpoint, complete_stage
@@ -92,6 +92,7 @@ def render_in_segments(
     frames: int,
     progress: StageProgress | None = None,
     workers: tuple[Workers, Solution] | None = None,
+    on_invented: Callable[[Float32], None] | None = None,
 ) -> tuple[int, tuple[str, ...]]:
     """Render the segments that have no checkpoint in the `folder`, and join all of them to the output.
 
@@ -103,6 +104,7 @@ def render_in_segments(
         frames: Expected number of output frames, for `progress`.
         progress: Called with the stage, the frames done and their total.
         workers: Those that render, and the solution with the `path`, which they read from a temporary file.
+        on_invented: Called with the `InventedArea.fractions` of all segments, including those of earlier runs.
 
     Returns:
         The number of frames written, and the warnings.
@@ -127,6 +129,9 @@ def render_in_segments(
             save_path(workers[1].path, workers[1].evidence, saved)
             task = replace(task, path=saved)
         warnings = complete_stage(checkpoints, task, frames, workers and workers[0], progress)
+    if on_invented is not None:
+        measured = [np.array(checkpoints.measurements(number), np.float32) for number in range(checkpoints.count)]
+        on_invented(np.concatenate(measured))
     files = [SegmentFile(checkpoints.file(number)) for number in range(checkpoints.count)]
     copied = _after_copy(files, checkpoints.folder, progress)
     form = renderer.output, files, target, config.encode, renderer.size
@@ -181,5 +186,6 @@ class _RenderTask:
                         done += 1
                         if progress:
                             progress(done)
-                self.checkpoints.commit(number, Defects(*renderer.input_defects()))
+                invented = renderer.invented.fractions[borders[number] : borders[number + 1]]
+                self.checkpoints.commit(number, Defects(*renderer.input_defects()), invented.tolist())
         return renderer.warnings

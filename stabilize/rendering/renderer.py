@@ -6,7 +6,7 @@ import logging
 from collections import deque
 from collections.abc import Callable, Generator, Iterable, Iterator, Sequence
 from contextlib import closing
-from dataclasses import dataclass, replace
+from dataclasses import replace
 from functools import partial
 from typing import TypeVar
 
@@ -18,10 +18,11 @@ from stabilize.geometry.parameters import SkipParameters
 from stabilize.notes import rendering as rendering_notes
 from stabilize.notes.note import Note
 from stabilize.rendering.compose import COMPOSERS, Composer
+from stabilize.rendering.fill.invented import InventedArea
 from stabilize.rendering.fill.mask import OWN, with_masks
 from stabilize.rendering.frames.matching import FrameMatcher, SourceFrame
 from stabilize.rendering.frames.window import Window, frames_ahead, sliding_windows
-from stabilize.rendering.overlays.bars import ActiveAreas, BarLayout, bar_layout, inside_bars, padded_mask
+from stabilize.rendering.overlays.bars import ActiveAreas, BarLayout, inside_bars, padded_mask
 from stabilize.rendering.retiming.duplicates import drop_duplicates, frames_needed
 from stabilize.rendering.retiming.schedule import (
     Schedule,
@@ -32,23 +33,15 @@ from stabilize.rendering.retiming.schedule import (
     variable_rate_schedule,
 )
 from stabilize.rendering.retiming.skips import at_capture_times, skip_offsets_s
-from stabilize.rendering.uncropped import uncropped_path
+from stabilize.rendering.scaling import plan_scaling, size_with_margin
 from stabilize.rendering.warp.backends import Warp, open_backend
-from stabilize.rendering.warp.size import (
-    cropped_size,
-    keeps_bars,
-    scaled_geometry,
-    scaled_size,
-    source_region,
-    window_size,
-)
 from stabilize.runtime.parallel import cores, map_in_order, prefetch
 from stabilize.settings import RenderConfig
 from stabilize.settings.deprecated import deprecation_warnings
 from stabilize.video.analysed_video import check_video
 from stabilize.video.buffers import new_frame
-from stabilize.video.decode.active_area import align_bars, within
-from stabilize.video.decode.frame_reader import FrameFormat, FrameReader
+from stabilize.video.decode.active_area import align_bars
+from stabilize.video.decode.frame_reader import FrameReader
 from stabilize.video.decode.open_input import OpenInput
 from stabilize.video.decode.reader import read_frames
 from stabilize.video.frame import Frame
@@ -56,7 +49,6 @@ from stabilize.video.metadata.stereo import one_eye
 from stabilize.video.probe import MediaInfo
 from stabilize.video.retiming import retimed
 from stabilize.video.span import WHOLE, Span
-from stabilize.video.stereo_packing import packed_size
 from stabilize_system.messages import Message, Option
 
 logger = logging.getLogger(__name__)
@@ -79,7 +71,7 @@ class FrameRenderer:
         """The input as it is read."""
         self.output = retimed(self.info, config)
         """The input on the clock of the output."""
-        scaled = _plan_scaling(self.info, path, config)
+        scaled = plan_scaling(self.info, path, config)
         self.size, self.path, self._form, self._framing = scaled.size, scaled.path, scaled.form, scaled.framing
         self.warnings: tuple[str, ...] = (
             *(() if self.info is info else (rendering_notes.stereo_measured_as_flat(),)),
@@ -87,6 +79,8 @@ class FrameRenderer:
             *deprecation_warnings(config.fill_net),
         )
         """Complete when `frames` has ended."""
+        self.invented = InventedArea(self.path)
+        """The invented area of the frames that were rendered so far."""
         self._config = config
         self._skip_offsets_s = skip_offsets_s(path, SkipParameters()) if config.has_new_pictures else None
         self._input: tuple[FrameReader[Frame], FrameMatcher | ActiveAreas] | None = None
@@ -122,7 +116,8 @@ class FrameRenderer:
         """Yield each output frame with what `keep` returns for its input frame."""
         info, path, config, framing = self.info, self.path, self._config, self._framing
         warp = open_backend(config, info.video.colour.chroma_location)
-        composer, schedule = _composer(info, path, config, framing, self._masks), _schedule(self.output, path, config)
+        composer = _composer(info, path, config, framing, masks=self._masks, invented=self.invented)
+        schedule = _schedule(self.output, path, config)
         if part is None:
             own, around, reading = WHOLE, WHOLE, read_frames(source or info, form=self._form)
         else:
@@ -268,7 +263,9 @@ def _composer(
     path: StablePath,
     config: RenderConfig,
     framing: BarLayout | None,
-    masks: Sequence[dict[int, Frame]] = (),
+    *,
+    masks: Sequence[dict[int, Frame]],
+    invented: InventedArea,
 ) -> Composer:
     """Return the composer of whole frames. It stores each eye's masks in `masks`, if that is not empty."""
     stereo, restores_stereo = info.video.stereo, config.restore == "nafssr"
@@ -278,6 +275,7 @@ def _composer(
         from stabilize.rendering.overlays.pinning import with_pinned_overlays
 
         eyes = [with_pinned_overlays(eyes[0], path, partial(_read_again, info, path, config, framing))]
+    eyes = [invented.measure(eye) for eye in eyes]
     eyes = list(map(with_masks, eyes, masks)) or eyes
     if stereo is None:
         return eyes[0] if framing is None else inside_bars(eyes[0], framing)
@@ -307,45 +305,6 @@ def _eye_composer(path: StablePath, config: RenderConfig) -> Composer:
 
         composer = with_interpolation(composer, config)
     return composer
-
-
-@dataclass(frozen=True, slots=True)
-class _Scaling:
-    """The output size, and how frames are scaled to it."""
-
-    size: tuple[int, int]
-    """(width, height) of the output."""
-    path: StablePath
-    """The path for the scaled frames."""
-    form: FrameFormat | None = None
-    """The format in which frames are read; None means that of the video."""
-    framing: BarLayout | None = None
-    """How their active area is cropped and scaled; None: they have no bars."""
-
-
-def _plan_scaling(info: MediaInfo, path: StablePath, config: RenderConfig) -> _Scaling:
-    geometry, stereo = path.geometry, info.video.stereo
-    with_bars = keeps_bars(geometry, config) and not any(path.margin)
-    video = source_region(within(info, geometry.bars).video, with_bars)
-    window = path.margin if min(path.margin) < 0 else (0, 0)
-    size, output_size = scaled_size(video, config, window), window_size(video, config, window)
-    framing = bar_layout(geometry, video.layout, size, with_bars) if geometry.bars else None
-    area_size, form = size if framing is None else framing.area_size, None
-    if area_size != (geometry.width, geometry.height):
-        path = path.resized(scaled_geometry(geometry, area_size))
-        form = (*packed_size(size, stereo), video.layout) if framing is None else None
-    if config.uncropped:
-        path = uncropped_path(path)
-    if config.no_enlarge and path.border == "crop":
-        output_size = cropped_size(output_size, float(path.width_share.min()))
-    elif not any(window):
-        output_size = _with_margin(size, path)
-    return _Scaling(packed_size(output_size, stereo), path, form, framing)
-
-
-def _with_margin(size: tuple[int, int], path: StablePath) -> tuple[int, int]:
-    """Return the output's (width, height) for frames of this size."""
-    return size[0] + 2 * path.margin[0], size[1] + 2 * path.margin[1]
 
 
 def worker_count(config: RenderConfig, *sizes: tuple[int, int]) -> int:
@@ -379,7 +338,11 @@ def output_frames(  # noqa: PLR0917
     def allocate(window: Window, slot: Slot) -> tuple[Window, Slot, Frame]:
         """Allocate the frame in the thread that frees it, so that its memory is reused."""
         frame = window.centre.frame
-        return window, slot, new_frame(frame.layout, *(size or _with_margin(frame.size, path)), slot.pts, slot.duration)
+        return (
+            window,
+            slot,
+            new_frame(frame.layout, *(size or size_with_margin(frame.size, path)), slot.pts, slot.duration),
+        )
 
     def compose(plan: tuple[Window, Slot, Frame]) -> Frame:
         window, slot, out = plan

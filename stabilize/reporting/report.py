@@ -113,6 +113,13 @@ class Report:
     """Shake of the input if only vibration counts during pans; None if it was not measured."""
     without_pans_after: Shake | None = None
     """The same for the output."""
+    invented: float | None = None
+    """Mean fraction of the output's area that no usable frame shows, and that was inpainted. `filled` includes it.
+    It is measured while rendering, and is None unless the border is "fill"."""
+    most_invented: float | None = None
+    """Largest invented fraction of any frame."""
+    most_invented_s: float | None = None
+    """Time of that frame, in seconds from the first frame, before any retiming; None if nothing was invented."""
 
     @property
     def cropping_ratio(self) -> float:

@@ -8,7 +8,9 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 from dataclasses import dataclass, field, fields, replace
 
-from stabilize.core import Float
+import numpy as np
+
+from stabilize.core import Float, Float32
 from stabilize.core.pickling import accepts_older_pickles
 from stabilize.notes.note import as_notes, merge_notes
 from stabilize.path.measure import SolvedPath
@@ -68,8 +70,12 @@ class Solution:
         mask: PathLike | None = None,
         *,
         frames: int | None = None,
+        invented: Float32 | None = None,
     ) -> Report:
-        """Return the report, given the duration, warnings and frame count (by default the path's) of the rendering."""
+        """Return the report, given the duration, warnings and frame count (by default the path's) of the rendering.
+
+        `invented` (n,) is the invented fraction of each frame of the path, or NaN where it was not measured.
+        """
         path, summary = self.path, self.evidence
         joined = read_manifest(info.path)
         all_notes = as_notes((*joined.warnings, *summary.notes, *notes))
@@ -87,6 +93,14 @@ class Solution:
             warnings=merge_notes(all_notes),
             notes=all_notes,
         )
+        if invented is not None and np.isfinite(invented).any():
+            worst = int(np.nanargmax(invented))
+            report = replace(
+                report,
+                invented=float(np.nanmean(invented)),
+                most_invented=float(invented[worst]),
+                most_invented_s=path.timeline.time_at(worst) if invented[worst] > 0 else None,
+            )
         return replace(report, verdict=verdict(report))
 
 

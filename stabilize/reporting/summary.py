@@ -7,12 +7,12 @@ from typing import TYPE_CHECKING
 
 from stabilize.notes.motion import UNMEASURABLE, tracking_unreliable
 from stabilize.notes.path import AT_LIMIT_FRAMES, MAX_CROP_MOST, larger_max_crop
+from stabilize.reporting.report import Report
 from stabilize_system.messages import Message, Option, join_messages
 
 if TYPE_CHECKING:
     from stabilize.path.measure import Shake
     from stabilize.reporting.evidence import Evidence
-    from stabilize.reporting.report import Report
 
 STEADY_SHIFT_PERCENT, STEADY_ROLL_DEG = 0.1, 0.05  # shake of a camera on a tripod, as `metrics` measures it
 NEARLY_STEADY_FACTOR = 2.0  # below this multiple of those, a larger crop gained at most 0.1 % on real clips
@@ -47,6 +47,8 @@ def summary_message(figures: Report | Evidence) -> Message:
     facts = [_steadiness(figures), *_remaining_roll(figures), _kept(figures)]
     if figures.border != "crop":
         facts.append(f"{_percent(figures.filled)} filled on average, {_percent(figures.most_filled)} at most")
+        if isinstance(figures, Report) and figures.most_invented:
+            facts.append(f"up to {_percent(figures.most_invented)} invented")
     elif figures.zoom_range and figures.least_crop_kept < NOTHING_CROPPED_MIN and not _stays_steady(figures):
         facts.append(_zoom(figures.zoom_range, figures.crop_breathing, figures.crop_speed))
     return join_messages("; ", [join_messages(", ", facts), *_advice(figures)])
@@ -177,6 +179,7 @@ def evidence_rows(source: Report | Evidence, summary: str, frames: int, shots: i
         *([("held still", _held(source.held_fraction, len(source.holds_s)))] if source.held_fraction else []),
         ("cropping ratio", _cropping(source)),
         *([] if source.border == "crop" else [("filled", _filled(source))]),
+        *_invented_rows(source),
         *([] if source.shake_unknown else _shake_rows(source)),
     ]
 
@@ -220,6 +223,16 @@ def _cropping(source: Report | Evidence) -> str:
 def _filled(source: Report | Evidence) -> str:
     mean, most = 100 * source.filled, 100 * source.most_filled
     return Message(f"{mean:.1f} % of the frame area (maximum {most:.1f} %) with ", Option("--border", source.border))
+
+
+def _invented_rows(source: Report | Evidence) -> list[tuple[str, str]]:
+    """Return the row of the area that no frame shows, which is known only after rendering."""
+    if not isinstance(source, Report) or source.invented is None or source.most_invented is None:
+        return []
+    if source.most_invented_s is None:
+        return [("invented", "nothing")]
+    worst = f"maximum {100 * source.most_invented:.1f} %, at {source.most_invented_s:.2f} s"
+    return [("invented", f"{100 * source.invented:.1f} % of the frame area ({worst})")]
 
 
 def _bridging(source: Report | Evidence) -> str:

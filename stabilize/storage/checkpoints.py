@@ -6,6 +6,7 @@ stage, their key (`storage.keys`) and their number. Only files with such names a
 
 from __future__ import annotations
 
+import math
 import os
 import re
 import stat
@@ -56,6 +57,7 @@ class Defects:
 class _Receipt:
     crc32: int
     defects: Defects
+    measurements: tuple[float | None, ...] = ()  # JSON has null for NaN
 
 
 @dataclass(frozen=True, slots=True)
@@ -75,16 +77,21 @@ class Checkpoints:
         """Return the path of a checkpoint's data."""
         return self.folder / f"{self.stage}-{self.key}-{number:05}.checkpoint"
 
-    def commit(self, number: int, defects: Defects) -> None:
-        """Mark a checkpoint as finished, once its data is written. Raises OutputError."""
+    def commit(self, number: int, defects: Defects, measurements: Iterable[float] = ()) -> None:
+        """Mark a checkpoint as finished once its data is written, with numbers for the report. Raises OutputError."""
         with output_errors(self.folder), file_errors():
-            receipt = msgspec.json.encode(_Receipt(checksum(self.file(number)), defects))
+            receipt = msgspec.json.encode(_Receipt(checksum(self.file(number)), defects, tuple(measurements)))
             write_bytes(self.file(number).with_suffix(".json"), receipt, overwrite=True)
 
     def finished(self) -> dict[int, Defects]:
         """Return the finished checkpoints by number, in order."""
         receipts = ((number, self._receipt(number)) for number in range(self.count))
         return {number: receipt.defects for number, receipt in receipts if receipt is not None}
+
+    def measurements(self, number: int) -> list[float]:
+        """Return the numbers that were committed with a checkpoint; none if it is not finished."""
+        receipt = self._receipt(number)
+        return [math.nan if value is None else value for value in receipt.measurements] if receipt else []
 
     def has_outdated(self) -> bool:
         """Whether the folder holds finished checkpoints of this stage with another key."""

@@ -73,8 +73,8 @@ def interrupted(stage, count):
     """Expect a run that is interrupted as soon as a stage has so many checkpoints."""
     commit = Checkpoints.commit
 
-    def commit_and_stop(self, number, defects):
-        commit(self, number, defects)
+    def commit_and_stop(self, number, *facts):
+        commit(self, number, *facts)
         if (self.stage, number + 1) == (stage, count):
             raise KeyboardInterrupt
 
