@@ -53,10 +53,12 @@ def nodes_for(wobble: Float16) -> Shape:
     """Return the grid size for rendering a wobble (n, rows, cols, 2).
 
     It has twice the wobble's cells along each axis if its larger count then exceeds that of `NODES`. Otherwise it is
-    `NODES`, also for a portrait frame.
+    `NODES`, transposed for a portrait mesh, so that the mesh's nodes along the long side are among its own.
     """
     rows, cols = (2 * count - 1 for count in wobble.shape[1:3])
-    return NODES if max(rows, cols) <= max(NODES) else (rows, cols)
+    if max(rows, cols) > max(NODES):
+        return rows, cols
+    return NODES[::-1] if rows > cols else NODES
 
 
 def _node_counts(geometry: FrameGeometry, margin: Margin, nodes: Shape) -> Shape:
