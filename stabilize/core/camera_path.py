@@ -7,7 +7,7 @@ from dataclasses import dataclass, field
 import numpy as np
 from numpy.typing import NDArray
 
-from stabilize.core.arrays import Float, Float16, check_mesh
+from stabilize.core.arrays import Float, Float16, Float32, check_mesh
 from stabilize.core.checks import check_array, check_shots, require
 from stabilize.core.geometry import FrameGeometry
 from stabilize.core.pickling import accepts_older_pickles
@@ -58,6 +58,12 @@ class CameraPath:
     """
     duplicate: NDArray[np.bool_] | None = field(default=None, kw_only=True)
     """(n-1,) whether the later frame of each pair repeats the earlier one and should get its warp; None if never."""
+    mismatch: Float32 | None = field(default=None, kw_only=True)
+    """(n, k) running total of the change that step and wobble do not explain, at k points around the frame's outline.
+
+    Where it differs by 1 between two frames, one is about as likely as not to fit the other's border. It is None
+    unless the border is filled from neighbouring frames, and in a path loaded from a file.
+    """
 
     def __post_init__(self) -> None:
         frames = len(self.timeline)
@@ -68,8 +74,8 @@ class CameraPath:
         require(bool(np.hypot(self.step[:, 0], self.step[:, 1]).all()), "a step must have a scale above 0")
         require(self.level is None or self.level.shape == (frames,), f"level must be ({frames},)")
         check_shots(self.shots, frames)
-        for name in ("error", "duplicate"):
-            if (values := getattr(self, name)) is not None and len(values) != pairs:
+        for name, length in (("error", pairs), ("duplicate", pairs), ("mismatch", frames)):
+            if (values := getattr(self, name)) is not None and len(values) != length:
                 # Code that predates this field may shorten only the other arrays, with `dataclasses.replace`.
                 # The field then no longer matches the frames, so it is dropped.
                 object.__setattr__(self, name, None)

@@ -46,6 +46,7 @@ def select_frames(camera: CameraPath, frames: Index, timeline: Timeline) -> Came
         focus=None if camera.focus is None else camera.focus[frames],
         error=None if camera.error is None else _select_pairs(camera.error, frames, for_repeats=0.0),
         duplicate=is_repeat if is_repeat.any() else None,
+        mismatch=None if camera.mismatch is None else take_rows(camera.mismatch, frames),
     )
 
 

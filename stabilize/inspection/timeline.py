@@ -95,7 +95,7 @@ def run_panels(
 def path_panels(
     inputs: Sequence[Series], outputs: Sequence[Series], progress: StageProgress | None = None
 ) -> list[Panel]:
-    """Return the panels of position, velocity, zoom and crop. A single output is drawn in its crop corridor."""
+    """Return the panels of position, velocity, zoom and crop. A single output is drawn in its corridor."""
     solved = [output_path(series.path, progress) for series in outputs]
     curves = [(series, input_position(series.path)) for series in inputs]
     curves += [(series, output.position) for series, output in zip(outputs, solved, strict=True)]
@@ -105,7 +105,8 @@ def path_panels(
         marks: list[Mark] = [series.line(position[:, axis]) for series, position in curves]
         if len(outputs) == 1:
             low, high = solved[0].low[:, axis], solved[0].high[:, axis]
-            marks.append(Band(outputs[0].time_s, low, high, "crop corridor", outputs[0].colour))
+            label = "fill corridor" if outputs[0].path.border == "fill" else "crop corridor"
+            marks.append(Band(outputs[0].time_s, low, high, label, outputs[0].colour))
         panels.append(_panel(title, [*marks, cuts], span_min))
     holds = outputs[0].hold_marks() if len(outputs) == 1 else []
     for axis, (title, span_min) in enumerate(VELOCITIES):

@@ -1,4 +1,4 @@
-"""The camera paths of the input and the output in common coordinates, and the corridor that the crop allows.
+"""The camera paths of the input and the output in common coordinates, and the corridor that the border allows.
 
 Arrays of shape (n, 3) hold x and y in displayed pixels of the input, and the roll in degrees. They describe the camera,
 which moves opposite to the scene: x grows in a pan to the right, y in a tilt down, and the roll in a clockwise turn.
@@ -13,6 +13,7 @@ import numpy as np
 from stabilize.core import Float
 from stabilize.geometry.grid import node_positions, sample
 from stabilize.geometry.similarity import Complex
+from stabilize.path.coverage import Coverage, InventedArea
 from stabilize.path.measure import SolvedPath
 from stabilize.path.similarity import SimilarityPath
 from stabilize.reporting.displayed import scene_motion, unit_to_displayed_px
@@ -31,7 +32,8 @@ class OutputPath:
     position: Float
     """(n, 3) its path. The distance from `input_position` is the offset of the crop window."""
     low: Float
-    """(n, 3) how far each coordinate alone could fall before the window leaves the frame; NaN with a filled border."""
+    """(n, 3) how far each coordinate alone could fall before the window leaves the frame or, with a filled
+    border, what neighbouring frames cover. NaN for other borders."""
     high: Float
     """(n, 3) how far it could rise."""
 
@@ -48,13 +50,17 @@ def output_path(path: SolvedPath, progress: StageProgress | None = None) -> Outp
     half_size_px = complex(*geometry.half_extent) * to_px
     edge_distance_px = np.abs((half_size_px / EDGE_NORMALS).real)
 
-    offset, room_below, room_above = np.zeros((3, frames, 3))
+    offset, room_below, room_above = np.full((3, frames, 3), np.nan)
     for chunk in spool.chunks(frames):
         in_output, in_input = (points * to_px for points in _window_outline(path, chunk))
         centre = in_input.mean(axis=1)
         roll_deg = np.degrees(np.angle(in_input @ in_output.conj()))
         offset[chunk] = np.column_stack([centre.real, centre.imag, roll_deg])
-        room_below[chunk], room_above[chunk] = _room(in_input, edge_distance_px)
+        if path.border == "crop":
+            room_below[chunk], room_above[chunk] = _room(in_input, edge_distance_px)
+        elif isinstance(path, SimilarityPath) and path.coverage is not None:
+            fill_limit = _room(in_input, edge_distance_px * (1 + 2 * path.coverage.max_fill))
+            room_below[chunk], room_above[chunk] = _covered_room(path, path.coverage, chunk, np.array(fill_limit))
         if progress:
             progress("timeline", min(chunk.stop, frames), frames)
 
@@ -63,8 +69,6 @@ def output_path(path: SolvedPath, progress: StageProgress | None = None) -> Outp
     position, window = np.cumsum(steps, axis=0), input_position(path) + offset
     for shot in path.shots:
         position[shot] += np.median(window[shot] - position[shot], axis=0)
-    if path.border != "crop":
-        room_below[:] = room_above[:] = np.nan
     return OutputPath(position, position - room_below, position + room_above)
 
 
@@ -107,3 +111,17 @@ def _room(outline: Complex, edge_distance_px: Float) -> tuple[Float, Float]:
         for angle in (bearing, -bearing)
     )
     return np.column_stack([left, top, anticlockwise]), np.column_stack([right, bottom, clockwise])
+
+
+def _covered_room(path: SimilarityPath, coverage: Coverage, frames: slice, room: Float) -> Float:
+    """Reduce the result (2, m, 3) of `_room` to the moves that invent no more than the budget, or than the path."""
+    invented, offset = InventedArea(coverage.radius[frames], path.geometry, path.margin), path.crop_pose[frames, 1:]
+    budget = np.maximum(coverage.budget[frames], invented(offset))
+    right, down = np.array([1, 1j]) / unit_to_displayed_px(path.geometry)
+    unit_moves = np.array([[0, right.real, right.imag], [0, down.real, down.imag], [np.radians(1), 0, 0]])
+    room = room.clip(0)
+    for side, sign in enumerate((-1, 1)):
+        for axis, unit_move in enumerate(unit_moves):
+            room[side, :, axis] *= invented.free_fraction(offset, sign * room[side, :, axis, None] * unit_move, budget)
+    spool.release(coverage.radius)
+    return room

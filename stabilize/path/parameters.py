@@ -16,6 +16,7 @@ from dataclasses import field
 
 from stabilize.geometry.parameters import CaptureTimeParameters, StrainParameters, SubjectProtectionParameters
 from stabilize.path.crop_solver.parameters import (
+    CoverageParameters,
     DistortionParameters,
     HyperlapseParameters,
     ObjectiveParameters,
@@ -116,6 +117,8 @@ class PathParameters:
     """The automatic choice of the smoothing time."""
     distortion: DistortionParameters = field(default_factory=DistortionParameters)
     """Where slow wobble is left uncorrected."""
+    coverage: CoverageParameters = field(default_factory=CoverageParameters)
+    """How far an output with a filled border may leave its frame."""
     transitions: TransitionParameters = field(default_factory=TransitionParameters)
     """How shots are joined in a dissolve or a wipe."""
     hyperlapse: HyperlapseParameters = field(default_factory=HyperlapseParameters)

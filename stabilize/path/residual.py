@@ -103,8 +103,8 @@ def _probes(path: StablePath, frames: slice) -> tuple[Float, Float]:
 
 def _jerks(motion: Motion, pairs: slice, source: Float, span_frames: float) -> Float:
     """Return the jerks (2, m-1) of the input and the output, at the frames between m pairs."""
-    arrived = _tracked(motion, pairs, source[:-1])
-    departed = source[1:-1] - _tracked(motion, slice(pairs.start, pairs.stop - 1), source[1:-1])
+    arrived = tracked_points(motion, pairs, source[:-1])
+    departed = source[1:-1] - tracked_points(motion, slice(pairs.start, pairs.stop - 1), source[1:-1])
     before = arrived[1:] - source[1:-1] + departed
     after = np.diff(arrived - source[1:], axis=0)
     accelerations = np.array([before, after])
@@ -135,7 +135,7 @@ def _median_lengths(accelerations: Float) -> Float:
     return np.where(count >= PROBES_MIN, median, np.nan)[..., 0]
 
 
-def _tracked(motion: Motion, pairs: slice, points: Float) -> Float:
+def tracked_points(motion: Motion, pairs: slice, points: Float) -> Float:
     """Return where the matches around some points (m, k, 2) move them; NaN where there are none.
 
     A motion without the residuals of its matches is taken at its word.

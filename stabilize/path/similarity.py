@@ -14,6 +14,7 @@ from stabilize.geometry.grid import sample
 from stabilize.geometry.lens_correction import LensCorrection
 from stabilize.geometry.similarity import Complex, compose, inverse, to_complex, to_real
 from stabilize.geometry.warp import finite_points, nodes_for, output_nodes, warp_field
+from stabilize.path.coverage import Coverage
 from stabilize.path.neighbours import frames_around
 from stabilize.path.whole_frame import warn_of_active_area
 from stabilize.runtime import spool
@@ -58,9 +59,13 @@ class SimilarityPath:
     """
     smoothness_range_s: tuple[float, float] | None = None
     """Shortest and longest smoothing time, if the solver chose it. A path file has it in its evidence only."""
+    coverage: Coverage | None = None
+    """The corridor within which a filled border was solved, for plots. Rendering does not need it."""
 
     def __post_init__(self) -> None:
         check_array(self.crop_pose, "crop_pose", np.float64, (len(self.camera.timeline), 4))
+        if self.coverage is not None and len(self.coverage.budget) != len(self.crop_pose):
+            object.__setattr__(self, "coverage", None)  # Code that predates this field has shortened the others.
         if self.border not in get_args(Border):
             raise ValueError(f"border must be one of {', '.join(get_args(Border))}, not {brief(self.border)}")
         if not (np.abs(self.crop_pose) <= SHIFT_UNITS_MAX).all() or not self._scale.all():
@@ -171,9 +176,10 @@ class SimilarityPath:
 
     def _carry(self, frame: int, source: int) -> Complex:
         """The crop pose (2,) of one frame in the coordinates of another."""
-        pose: Complex = to_complex(self.crop_pose[frame : frame + 1])[0]
-        for step in to_complex(self.camera.step[frame:source]):
-            pose = compose(step, pose)
-        for step in to_complex(self.camera.step[source:frame])[::-1]:
-            pose = compose(inverse(step), pose)
-        return pose
+        # Python's own complex numbers are many times faster here than arrays of two elements.
+        turn, shift = to_complex(self.crop_pose[frame : frame + 1])[0].tolist()
+        for step_turn, step_shift in to_complex(self.camera.step[frame:source]).tolist():
+            turn, shift = step_turn * turn, step_turn * shift + step_shift
+        for step_turn, step_shift in to_complex(self.camera.step[source:frame])[::-1].tolist():
+            turn, shift = turn / step_turn, (shift - step_shift) / step_turn
+        return np.array([turn, shift])

@@ -159,9 +159,14 @@ def _least_squares(task: SolverTask) -> SolvedPath:
         jitter=None if task.jitter is None else task.jitter[pairs],
         transition=None if task.transition is None else task.transition[pairs],
     )
-    path = _solve_distinct_frames(distinct_task)
+    path = _solve_distinct_frames(distinct_task, timeline)
     original = originals(distinct, len(timeline))
-    return replace(path, camera=select_frames(path.camera, original, timeline), crop_pose=path.crop_pose[original])
+    return replace(
+        path,
+        camera=select_frames(path.camera, original, timeline),
+        crop_pose=path.crop_pose[original],
+        coverage=None if path.coverage is None else path.coverage.select(original),
+    )
 
 
 def _with_typical_end_errors(task: SolverTask) -> SolverTask:
@@ -180,7 +185,7 @@ def _with_typical_end_errors(task: SolverTask) -> SolverTask:
     return replace(task, error=error)
 
 
-def _solve_distinct_frames(task: SolverTask) -> SimilarityPath:
+def _solve_distinct_frames(task: SolverTask, rendered: Timeline | None = None) -> SimilarityPath:
     camera, config, parameters = task.camera, task.config, task.parameters
     if task.hyperlapse is not None:
         speed_up, fps = task.hyperlapse
@@ -196,6 +201,7 @@ def _solve_distinct_frames(task: SolverTask) -> SimilarityPath:
             error=task.error,
             jitter=task.jitter,
             wobble_s=wobble_s,
+            rendered=rendered,
             parameters=parameters,
         )
         same_zoom = config.zoom == "static" and not np.ptp(values_at(config.max_crop, path.timeline.time_s))

@@ -24,6 +24,7 @@ from stabilize.notes.path import subject_ignored
 from stabilize.path.crop_solver.hyperlapse import scale_wobble_window
 from stabilize.path.diagnose import diagnose, disputed_pairs
 from stabilize.path.measure import SolvedPath
+from stabilize.path.mismatch import with_mismatch
 from stabilize.path.prepare.framing import center_notes
 from stabilize.path.repair import Sources, repaired_path, with_notes
 from stabilize.path.residual import residual_motion
@@ -243,6 +244,8 @@ def solved_path(
     )
     if refine is not None:
         camera = refine(camera, correction)
+    if config.path.invented_limit is not None:
+        camera = with_mismatch(camera, motion, parameters.path.coverage)
 
     def fuse_window(frames: slice, pending: int = 0) -> CameraPath:
         from stabilize.pipeline.online import window_camera  # imported late: only the online solver needs it

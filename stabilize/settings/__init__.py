@@ -6,8 +6,9 @@ generated from these descriptions. This package imports nothing heavy, because `
 
 from stabilize.settings.motion import GyroConfig, MotionConfig, SubjectPoint
 from stabilize.settings.output import EncodeConfig, RenderConfig
-from stabilize.settings.path import AxisStrength, FuseConfig, PathConfig
+from stabilize.settings.path import FuseConfig, PathConfig
 from stabilize.settings.source import DecodeConfig, PartConfig
+from stabilize.settings.strength import AxisStrength
 from stabilize.settings.values import (
     DEVICES,
     MAX_TEXT_CHARACTERS,

@@ -15,6 +15,7 @@ LIVE_SETTINGS: dict[str, tuple[tuple[Any, ...], str]] = {
     "path.frame": (("same",), CROPPED),
     "path.border": ((None, "crop"), CROPPED),
     "path.max_fill": ((), CROPPED),
+    "path.max_invented": ((None,), CROPPED),
     "path.lens_correction": ((0,), "lens distortion is not corrected"),
     "path.horizon_deg": ((None,), NO_LOG),
     "render.deblur": ((False,), "deblurring needs future frames"),

@@ -11,13 +11,13 @@ from msgspec import Meta
 
 from stabilize.errors import UsageError
 from stabilize.settings.schema import Settings, about
+from stabilize.settings.strength import AxisStrength
 from stabilize.settings.values import (
     Aspect,
     Border,
     Fill,
     FrameSize,
     KeyedCrop,
-    KeyedShare,
     KeyedSmoothness,
     KeyedTilt,
     Share,
@@ -29,6 +29,7 @@ from stabilize_aliases.old_names import positional_fields, takes_old_names
 from stabilize_system.messages import Message, Option
 
 SMOOTHNESS_S = 1.0
+MAX_INVENTED = 0.02
 Section = TypeVar("Section", bound=Settings)
 
 
@@ -102,25 +103,6 @@ class FuseConfig(Settings):
     def doubt(self) -> float:
         """Deprecated and without effect: the value that was set."""
         return self.unused_doubt or 0.0
-
-
-@dataclass(frozen=True, slots=True)
-class AxisStrength(Settings):
-    """Stabilisation strength for each axis of the displayed frame, from 0 (unchanged) to 1 (full).
-
-    Each value is a number or a tuple of keyframes `(seconds, value)`.
-
-    Raises:
-        UsageError: If a value is out of range.
-
-    Examples:
-        >>> PathConfig(strength=AxisStrength(x=0)).strength.roll  # keep horizontal motion
-        1.0
-    """
-
-    x: Annotated[KeyedShare, about("Horizontal stabilisation strength.")] = 1.0
-    y: Annotated[KeyedShare, about("Vertical stabilisation strength.")] = 1.0
-    roll: Annotated[KeyedShare, about("Stabilisation strength for roll, the rotation in the image plane.")] = 1.0
 
 
 @positional_fields(
@@ -259,6 +241,15 @@ class PathConfig(Settings):
             metavar="FRACTION",
         ),
     ] = 0.2
+    max_invented: Annotated[
+        Share | None,
+        about(
+            "Fraction of a filled frame that may lie outside all neighbouring frames; more is steadier.",
+            "--max-invented",
+            metavar="FRACTION",
+            none="0.02, but no limit for a locked view or a centred subject",
+        ),
+    ] = None
     steady: Annotated[
         Literal["auto", "background", "subject"],
         about(
@@ -372,6 +363,13 @@ class PathConfig(Settings):
                 Message(Option("--solver", self.solver), " cannot centre a subject: remove ", Option("--center", True))
             )
         return border
+
+    @property
+    def invented_limit(self) -> float | None:
+        """The `max_invented` in effect, or None if there is no limit. No path could cover an expanded canvas."""
+        if self.output_border != "fill" or self.frame == "expand" or (self.center and self.max_invented is None):
+            return None
+        return MAX_INVENTED if self.max_invented is None else self.max_invented
 
     @property
     def width_over_height(self) -> float | None:

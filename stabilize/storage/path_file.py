@@ -20,6 +20,7 @@ from stabilize.geometry.lens_correction import LensCorrection
 from stabilize.geometry.rotation import BANDS, CameraRotation
 from stabilize.motion.fitting.mesh import mesh_shape
 from stabilize.notes.note import Note, NoteRecord, as_notes
+from stabilize.path.coverage import RAYS, TRUST_LEVELS, Coverage
 from stabilize.path.measure import SolvedPath, window_cropping_ratio
 from stabilize.path.rotation.path import RotationPath
 from stabilize.path.similarity import SimilarityPath
@@ -52,7 +53,7 @@ PATH = FileKind(
     "solve the path again",
     "shot_stops",
     # Schema 3 has one array more, `weight`, which nothing needs; schema 4 has no bars (`read_video_header`).
-    # Schema 6 lacks the optional fields of the evidence from `gyro_sync` on, and the array `holds_s`.
+    # Schema 6 lacks the optional fields of the evidence from `gyro_sync` on, the array `holds_s`, and the coverage.
     {3: lambda _: None, 4: lambda _: None, 5: _schema_6, 6: lambda _: None},
 )
 
@@ -159,7 +160,10 @@ def _read_evidence(archive: Archive, path: SolvedPath) -> Evidence:
 
 def _similarity_arrays(path: SimilarityPath) -> Arrays:
     camera = path.camera
-    return {"step": camera.step, "wobble": camera.wobble, "crop_pose": path.crop_pose}
+    arrays: Arrays = {"step": camera.step, "wobble": camera.wobble, "crop_pose": path.crop_pose}
+    if path.coverage is not None:
+        arrays |= {"covered_radius": path.coverage.radius, "invented_budget": path.coverage.budget}
+    return arrays
 
 
 def _similarity_specs(frames: int, geometry: FrameGeometry, facts: Any) -> dict[str, tuple[type, Shape]]:
@@ -167,17 +171,22 @@ def _similarity_specs(frames: int, geometry: FrameGeometry, facts: Any) -> dict[
     stored = msgspec.convert(facts, dict[str, Any]).get("mesh", mesh_shape(geometry.half_extent))
     mesh = msgspec.convert(stored, tuple[int, int])
     require(min(mesh) >= 2 and max(mesh) <= MESH_NODES_MAX, f"the mesh must have 2 to {MESH_NODES_MAX} nodes per side")
-    return {
+    specs: dict[str, tuple[type, Shape]] = {
         "step": (np.float64, (frames - 1, 4)),
         "wobble": (np.float16, (frames, *mesh, 2)),
         "crop_pose": (np.float64, (frames, 4)),
     }
+    if "max_fill" in facts:
+        specs["covered_radius"] = np.float16, (frames, TRUST_LEVELS, RAYS)
+        specs["invented_budget"] = np.float64, (frames,)
+    return specs
 
 
 def _similarity_facts(path: SimilarityPath) -> dict[str, Any]:
     correction = None if path.correction is None else _correction_facts(path.correction)
     mesh = path.camera.wobble.shape[1:3]
-    return {"correction": correction, "border": path.border, "margin": path.margin, "mesh": mesh}
+    facts = {"correction": correction, "border": path.border, "margin": path.margin, "mesh": mesh}
+    return facts if path.coverage is None else facts | {"max_fill": path.coverage.max_fill}
 
 
 def _read_similarity(
@@ -187,7 +196,13 @@ def _read_similarity(
     correction = None if stored is None else _read_correction(stored, geometry)
     camera = CameraPath(timeline, geometry, arrays["step"], arrays["wobble"], shots)
     margin = msgspec.convert(facts.get("margin", (0, 0)), tuple[int, int])  # of earlier versions: none
-    return SimilarityPath(camera, crop_pose, correction=correction, border=facts["border"], margin=margin)
+    coverage = None
+    if "max_fill" in facts:
+        max_fill = msgspec.convert(facts["max_fill"], float)
+        coverage = Coverage(arrays["covered_radius"], arrays["invented_budget"], max_fill)
+    return SimilarityPath(
+        camera, crop_pose, correction=correction, border=facts["border"], margin=margin, coverage=coverage
+    )
 
 
 def _correction_facts(correction: LensCorrection) -> dict[str, Any]:

@@ -32,6 +32,7 @@ SECTIONS: dict[str, dict[str, str]] = {
         "path.border": "Border mode",
         "path.frame": "Canvas size",
         "path.max_fill": "Maximum border",
+        "path.max_invented": "Maximum invented area",
         "path.center": "Centre the subject",
         "path.lens_correction": "Lens correction",
     },

@@ -20,6 +20,7 @@ import numpy as np
 from stabilize.core import CameraPath, Float, Int, Timeline
 from stabilize.core.timeline import TIME_BASE_MAX
 from stabilize.errors import SolveError, UsageError
+from stabilize.geometry.frame_selection import take_rows
 from stabilize.geometry.similarity import compose, to_complex, to_real
 from stabilize.geometry.smoothing import high_pass, in_frames, running_sum
 from stabilize.path.crop_solver.parameters import HyperlapseParameters
@@ -153,10 +154,9 @@ def _of_frames(camera: CameraPath, chosen: list[Int], interval_s: float) -> Came
     step = np.array([reduce(compose, steps[a:b][::-1]) for a, b in pairwise(frames)], complex).reshape(-1, 2)
     starts = list(accumulate(map(len, chosen), initial=0))
     step[[start - 1 for start in starts[1:-1]]] = 1, 0
-    wobble = spool.zeros((len(frames), *camera.wobble.shape[1:]), np.float16)
-    for part in spool.chunks(len(frames), wobble, camera.wobble):
-        wobble[part] = camera.wobble[frames[part]]
+    wobble = take_rows(camera.wobble, frames)
+    mismatch = None if camera.mismatch is None else take_rows(camera.mismatch, frames)
     even = Timeline(np.arange(len(frames)) * max(1, round(interval_s / timeline.time_base)), timeline.time_base)
     shots = tuple(slice(*ends) for ends in pairwise(starts))
     level = None if camera.level is None else camera.level[frames]
-    return CameraPath(even, camera.geometry, to_real(step), wobble, shots, level)
+    return CameraPath(even, camera.geometry, to_real(step), wobble, shots, level, mismatch=mismatch)

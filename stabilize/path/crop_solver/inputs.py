@@ -15,6 +15,7 @@ from stabilize.core import CameraPath, Float, FrameGeometry
 from stabilize.geometry.capture_time import capture_intervals
 from stabilize.geometry.similarity import Complex, to_complex, to_real
 from stabilize.geometry.warp import Margin, window_margin
+from stabilize.path.coverage import Coverage
 from stabilize.path.parameters import DEFAULT_PARAMETERS, PathParameters
 from stabilize.path.prepare.framing import Framing, framing_of
 from stabilize.path.prepare.subject import with_subject
@@ -70,6 +71,8 @@ class SolverInput:
     """The tunable thresholds."""
     intent: Intent | None = None
     """The intended motion, if it was estimated. `camera` then lacks its roll and shift, instead of the sweeps."""
+    coverage: Coverage | None = None
+    """What neighbouring frames can fill, if the invented area is limited."""
 
     @property
     def is_cropped(self) -> bool:

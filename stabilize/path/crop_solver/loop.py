@@ -20,7 +20,7 @@ from functools import partial
 import numpy as np
 from numpy.typing import NDArray
 
-from stabilize.core import Float
+from stabilize.core import Float, Float32
 from stabilize.geometry.crop import half_span, margins
 from stabilize.path.crop_solver.balance import (
     ObjectiveWeights,
@@ -28,6 +28,7 @@ from stabilize.path.crop_solver.balance import (
     reweight_objective,
     upweight_light_shake,
 )
+from stabilize.path.crop_solver.corridor import admits_locked_view, release_broken_holds, tighten_limits, within_limits
 from stabilize.path.crop_solver.full_frame import at_full_scale, fill_room, full_frame_centring_term
 from stabilize.path.crop_solver.inputs import SolverInput, held_zoom
 from stabilize.path.crop_solver.interior_point import solve
@@ -61,6 +62,8 @@ class _RoundState:
     """Largest distance by which that solution's warp leaves the frame; negative if it stays inside."""
     stillness: Float | None = None
     """(n-1,) in tripod mode, how nearly still the output of the first solution is in each pair, from 0 to 1."""
+    corridor_limits: Float32 | None = None
+    """(n, k) the planes found so far that keep a filled border within what was recorded; see `crop_solver.corridor`."""
 
     def mark_stale(self, frames: NDArray[np.bool_]) -> _RoundState:
         """Return the state in which the given frames (n,) are stale too."""
@@ -101,6 +104,8 @@ def _run_rounds(data: SolverInput, shot: slice, first: Float | None) -> tuple[Fl
     for index in range(parameters.rounds_max):
         room = _available_room(data, state)
         locked = locked_poses(data, shot, room) if data.config.tripod else None
+        if locked is not None and not admits_locked_view(data, shot, locked):
+            locked = None
         if locked is not None:  # A view that never moves is its own smooth path.
             solution = np.stack([locked, locked], axis=1)
         elif index == 0 and first is not None:
@@ -112,6 +117,9 @@ def _run_rounds(data: SolverInput, shot: slice, first: Float | None) -> tuple[Fl
         previous = state
         may_reweight = index < parameters.reweighting_rounds
         state = _revise_state(data, shot, previous, solution, may_reweight=may_reweight, is_locked=locked is not None)
+        if previous.corridor_limits is not None:
+            data, released = release_broken_holds(data, shot, previous.corridor_limits, solution[:, 0])
+            state = state.mark_stale(released)
         _log_round(data, shot, index, state)
         if _is_diverging(data, index, previous, state):
             outcome = "the last one left the frame by more than its predecessor, and was discarded"
@@ -184,7 +192,10 @@ def _solve_window(data: SolverInput, shot: slice, state: _RoundState, room: Floa
         extra_terms += zoom_limit_terms(data, window, state.previous_pose[frames])
 
     fixed_a = None if state.fixed_scale is None else state.fixed_scale * np.cos(weights.roll)
-    solution = solve(crop_problem(data, window, room[frames], weights, fixed_a, extra_terms))
+    problem = crop_problem(data, window, room[frames], weights, fixed_a, extra_terms)
+    if state.corridor_limits is not None:
+        problem = within_limits(problem, state.corridor_limits[frames])
+    solution = solve(problem)
     if state.fixed_scale is None:
         solution[:, 0] = enlarge_to_crop_limit(data, window, room[frames], solution[:, 0])
     return solution
@@ -200,6 +211,9 @@ def _revise_state(
         state = _revise_margins(data, shot, state, pose, is_first=previous.previous_pose is None)
     if is_locked:
         return state
+    if data.coverage is not None:
+        limits, is_outside = tighten_limits(data, shot, state.corridor_limits, pose)
+        state = replace(state, corridor_limits=limits).mark_stale(is_outside)
     if state.fixed_scale is not None:
         # The constraint fixed a = scale * cos(roll) at the previous roll, so the scale is off where the roll changed.
         scale_error = np.abs(np.cos(state.weights.roll) - np.cos(previous.weights.roll))

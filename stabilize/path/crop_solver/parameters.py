@@ -155,6 +155,39 @@ class DistortionParameters:
 
 
 @parameter_class
+class CoverageParameters:
+    """The corridor of an output whose border is filled from neighbouring frames.
+
+    Each of the first three values alone gives a `CameraPath.mismatch` of 1. They were fitted to the renderer's
+    confidence in neighbours on real clips.
+    """
+
+    parallax: float = 0.14
+    """Distance that the tracks at the frame's edge travel against the camera path."""
+    step_error: float = 0.018
+    """Sum of the standard errors of the steps, at 30 fps."""
+    foreground_s: float = 0.25
+    """Time between the frames, multiplied by the fraction of the frame that has texture but moves differently."""
+    mismatch_levels: tuple[float, float, float] = (0.6, 1.2, 2.4)
+    """Largest mismatch of a usable neighbour in a bad, a typical and a good case."""
+    planned_fraction: float = 0.75
+    """Fraction of `path.max_invented` that the solver plans with. The rest is a reserve for errors of prediction."""
+    tolerance: float = 0.1
+    """Relative excess over that budget which justifies another round."""
+    jitter_sigma_s: float = 0.05
+    """Motion that a Gaussian of this width removes is corrected even beyond the budget: a jerk is more visible than a
+    border that is invented for a frame or two."""
+    spare_area: float = 0.003
+    """Fraction of the output that may be invented in addition to what is unavoidable, so that a corridor remains."""
+    creep_speed: float = 0.003
+    """Speed of the output, in units per second, above which the corridor has broken a hold."""
+    ease_s: float = 0.7
+    """Time before and after such a move in which the hold is released too, so that the move starts and ends gently."""
+    forced_move_smoothness_s: float = 4.0
+    """Smoothing time of such a move; the longest of the automatic range."""
+
+
+@parameter_class
 class TransitionParameters:
     """How the warps of two shots are joined in a dissolve or a wipe."""
 

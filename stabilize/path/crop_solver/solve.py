@@ -10,11 +10,12 @@ from dataclasses import replace
 
 import numpy as np
 
-from stabilize.core import CameraPath, Float, Float16
+from stabilize.core import CameraPath, Float, Float16, Timeline
 from stabilize.errors import SolveError
 from stabilize.geometry.crop import IDENTITY, relax_edge_wobble
 from stabilize.geometry.smoothing import true_runs
 from stabilize.notes import path as path_notes
+from stabilize.path.crop_solver.corridor import with_coverage
 from stabilize.path.crop_solver.distortion import without_masked_wobble
 from stabilize.path.crop_solver.inputs import SolverInput, find_sweep_pairs, solver_input
 from stabilize.path.crop_solver.intent import with_intent
@@ -42,6 +43,7 @@ def solve_path(
     error: Float | None = None,
     jitter: Float | None = None,
     wobble_s: float = 0.0,
+    rendered: Timeline | None = None,
     parameters: PathParameters = DEFAULT_PARAMETERS,
 ) -> SimilarityPath:
     """Return the steadiest path that the crop or fill limit allows.
@@ -55,6 +57,7 @@ def solve_path(
         error: (n-1,) standard error of each step, in units of half the long side. None means that all are exact.
         jitter: (n-1,) acceleration of the tracked points that `camera` does not explain, in units per frame squared.
         wobble_s: Time scale of the wobble, if its slow part is to be corrected only where that pays; otherwise 0.
+        rendered: All frames that the renderer sees, if `camera` leaves out duplicates.
         parameters: The tunable thresholds.
 
     Raises:
@@ -69,6 +72,7 @@ def solve_path(
             _log_sweeps(data, shot)
     camera = _with_croppable_wobble(without_masked_wobble(camera, data, wobble_s), config, parameters)
     data = replace(data, camera=replace(data.camera, wobble=camera.wobble))
+    data = with_coverage(data, camera, rendered)
     frame_count = len(camera.timeline)
     # These start as the configured times. Each shot's choice is written into them before that shot is solved.
     chosen_s = data.smoothness_s(slice(0, frame_count)) if chooses_smoothness(data) else None
@@ -103,7 +107,9 @@ def solve_path(
     single_frames = [shot for shot in camera.shots if shot.stop - shot.start < 2]
     camera = _clear_wobble(camera, single_frames + [shot for shot, _ in failures])
     notes = _failure_notes(camera, failures)
-    path = SimilarityPath(camera, pose, notes, border=config.output_border, margin=data.output_margin)
+    path = SimilarityPath(
+        camera, pose, notes, border=config.output_border, margin=data.output_margin, coverage=data.coverage
+    )
     if chosen_s is None or not is_solved.any():
         return path
     return replace(path, smoothness_range_s=(float(chosen_s[is_solved].min()), float(chosen_s[is_solved].max())))

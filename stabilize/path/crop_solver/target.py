@@ -10,6 +10,7 @@ import numpy as np
 from stabilize.core import CameraPath, Float
 from stabilize.geometry.crop import IDENTITY, relax_edge_wobble
 from stabilize.geometry.similarity import compose, inverse, to_complex, to_real
+from stabilize.path.crop_solver.corridor import with_coverage
 from stabilize.path.crop_solver.inputs import apply_strength, solver_input, stored_strength
 from stabilize.path.crop_solver.loop import solve_shot
 from stabilize.path.crop_solver.shrink import shrink_into_frame
@@ -37,7 +38,7 @@ def solve_towards(
     strength, time_s = stored_strength(config.strength, camera.geometry), camera.timeline.time_s
     aim = apply_strength(np.concatenate([target(shot) for shot in camera.shots]), strength, time_s)
     data = solver_input(camera, replace(config, strength=AxisStrength()), parameters=parameters)
-    data = replace(data, camera=still_at(data.camera, aim), target=aim)
+    data = replace(with_coverage(data, camera), camera=still_at(data.camera, aim), target=aim)
     pose = np.tile(IDENTITY, (len(aim), 1))
     for shot in camera.shots:
         if shot.stop - shot.start > 1:
@@ -46,7 +47,7 @@ def solve_towards(
             pose[shot] = shrink_into_frame(camera, shot, pose[shot], window=data.output_margin)
         if progress:
             progress(shot.stop, len(aim))
-    return SimilarityPath(camera, pose, border=border, margin=data.output_margin)
+    return SimilarityPath(camera, pose, border=border, margin=data.output_margin, coverage=data.coverage)
 
 
 def still_at(camera: CameraPath, aim: Float) -> CameraPath:

@@ -22,9 +22,9 @@ from stabilize.settings.config_file import load_config
 from stabilize.settings.entry import Entry
 from stabilize.settings.overrides import malformed_assignment_error, nested, updated, with_settings
 from stabilize.settings.parsing import parse_clock, parse_option
-from stabilize.settings.path import AxisStrength
 from stabilize.settings.presets import with_preset
 from stabilize.settings.schema import SettingError, checked
+from stabilize.settings.strength import AxisStrength
 from stabilize.settings.values import X26X_PRESETS, EncoderName
 from stabilize_system.messages import Message, Option
 

@@ -8,7 +8,7 @@ from collections.abc import Mapping, Sequence
 from typing import Literal, TypeAlias, TypedDict
 
 from stabilize.settings import values
-from stabilize.settings.path import AxisStrength
+from stabilize.settings.strength import AxisStrength
 from stabilize_system.reading import PathLike
 
 Number: TypeAlias = float | str
@@ -97,6 +97,7 @@ class _Path(_Tripod, total=False):
     border: values.Border | None
     full_frame: bool | None
     max_fill: Number | None
+    max_invented: Number | None
     stabilize_on: Literal["auto", "background", "subject"] | None
     aspect: str | None
     center: bool | None

@@ -1,0 +1,144 @@
+"""How far neighbouring frames extend each frame, and how much of an output would have to be invented beyond that.
+
+Areas are described along `RAYS` rays from the centre of a rectified frame through evenly spaced points of its outline.
+A *radius* is 1 at that outline. All rays stand for sectors of the same area, so the fraction of the frame's area
+between two outlines is the mean difference of their squared radii.
+
+An *offset* (sine of the roll, x, y) is a crop pose of scale 1 without its first component.
+"""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, replace
+
+import numpy as np
+
+from stabilize.core import CameraPath, Float, Float16, FrameGeometry
+from stabilize.core.checks import require
+from stabilize.geometry.crop import border_points, half_span, output_span
+from stabilize.geometry.fill_reach import fill_reach
+from stabilize.geometry.frame_selection import Index, take_rows
+from stabilize.geometry.grid import sample
+from stabilize.geometry.similarity import Complex, compose, inverse, to_complex
+from stabilize.geometry.warp import Margin
+from stabilize.runtime import spool
+
+RAYS = 48  # a multiple of 4; stored in path files
+TRUST_LEVELS = 3  # stored in path files
+RADIUS_MAX = 4.0  # beyond the widest border that the settings allow
+BISECTIONS = 9  # find the edge of the corridor to a fraction of a pixel
+CHUNK_FRAMES = 256
+
+
+@dataclass(frozen=True, slots=True)
+class Coverage:
+    """The corridor of an output with a filled border, in n frames."""
+
+    radius: Float16
+    """(n, TRUST_LEVELS, RAYS) outline of what each frame and its neighbours show. Each level admits less reliable
+    neighbours than the one before, and the levels count as equally likely to be what the renderer can use."""
+    budget: Float
+    """(n,) fraction of the output that may be invented."""
+    max_fill: float
+    """The widest border, as in the settings."""
+
+    def __post_init__(self) -> None:
+        require(0 <= self.max_fill <= 1, "max_fill must be from 0 to 1")
+
+    def select(self, frames: Index) -> Coverage:
+        """Return the coverage of the given frames."""
+        return replace(self, radius=take_rows(self.radius, frames), budget=self.budget[frames])
+
+
+def ray_points(geometry: FrameGeometry) -> Float:
+    """Return the points (RAYS, 2) at which the rays cross the frame's outline, in order around it."""
+    return border_points(half_span(geometry), RAYS // 2 + 1)[1::2]
+
+
+def covered_radii(camera: CameraPath, mismatch_levels: tuple[float, ...]) -> Float16:
+    """Return `Coverage.radius`. A level includes the neighbours whose `CameraPath.mismatch` is at most its value."""
+    radius: Float16 = spool.zeros((len(camera.timeline), TRUST_LEVELS, RAYS), np.float16)
+    spooled = (radius, camera.wobble) if camera.mismatch is None else (radius, camera.wobble, camera.mismatch)
+    for shot in camera.shots:
+        for chunk in spool.chunks(shot.stop - shot.start, *spooled, size=CHUNK_FRAMES):
+            frames = np.arange(chunk.start, chunk.stop) + shot.start
+            neighbours = _neighbours(frames, shot, camera.timeline.interval_s)
+            outline = _neighbour_outlines(camera, frames, neighbours)
+            mismatch = 0 if camera.mismatch is None else camera.mismatch[neighbours] - camera.mismatch[frames, None]
+            for level, limit in enumerate(mismatch_levels):
+                radius[frames, level] = (outline * (np.abs(mismatch) <= limit)).max(axis=1)
+    return radius
+
+
+def _neighbours(frames: Index, shot: slice, interval_s: float) -> Index:
+    """Return each of m frames and its neighbours (m, k). The frame itself takes the place of missing ones."""
+    reach = fill_reach(interval_s)
+    by_phase = [reach.offsets(phase) for phase in range(reach.anchor_every)]
+    count = 1 + max(map(len, by_phase))
+    offsets = np.array([[0] * (count - len(row)) + row for row in by_phase])
+    neighbours = frames[:, None] + offsets[frames % reach.anchor_every]
+    return np.where((neighbours >= shot.start) & (neighbours < shot.stop), neighbours, frames[:, None])
+
+
+def _neighbour_outlines(camera: CameraPath, frames: Index, neighbours: Index) -> Float:
+    """Return the radii (m, k, RAYS) at which the rays leave each neighbour; 0 if there is a gap before it."""
+    first, last = neighbours.min(), neighbours.max()
+    points, span = ray_points(camera.geometry), half_span(camera.geometry)
+    wobble = camera.wobble[first : last + 1]
+    # A ray leaves a neighbour close to that neighbour's own ray, so the wobble there is a good approximation.
+    edge_wobble = sample(wobble, np.broadcast_to(points, (len(wobble), RAYS, 2)), camera.geometry.half_extent) @ (1, 1j)
+    to_neighbour = _relative_poses(to_complex(camera.step[first:last]), frames - first, neighbours - first)
+    origin = to_neighbour[..., 1:] + edge_wobble[neighbours - first]
+    enters, leaves = _cross_rectangle(origin, to_neighbour[..., :1] * (points @ (1, 1j)), span)
+    return np.where(enters <= 1, leaves, 0)
+
+
+def _relative_poses(steps: Complex, frames: Index, neighbours: Index) -> Complex:
+    """Return the similarities (m, k, 2) from m frames to their neighbours (m, k), along the steps between them."""
+    distance = neighbours - frames[:, None]
+    poses = np.zeros((*distance.shape, 2), complex) + np.array([1, 0])
+    for direction, directed_steps in ((1, steps), (-1, inverse(steps))):
+        carried = np.array([1, 0], complex)
+        for count in range(1, (direction * distance).max() + 1):
+            pairs = frames + count - 1 if direction > 0 else frames - count
+            carried = compose(directed_steps.take(pairs, axis=0, mode="clip"), carried)
+            rows, columns = np.nonzero(distance == direction * count)
+            poses[rows, columns] = carried[rows]
+    return poses
+
+
+def _cross_rectangle(origin: Complex, direction: Complex, span: Float) -> tuple[Float, Float]:
+    """Return the radii at which rays enter and leave a centred rectangle; both are 0 for a ray that misses it."""
+    enters, leaves = np.zeros(1), np.full(1, RADIUS_MAX)
+    for start, slope, half in ((origin.real, direction.real, span[0]), (origin.imag, direction.imag, span[1])):
+        per_unit = 1 / (slope + 1e-30)
+        middle, half_length = -start * per_unit, half * np.abs(per_unit)
+        enters, leaves = np.maximum(enters, middle - half_length), np.minimum(leaves, middle + half_length)
+    hits = leaves > enters
+    return enters * hits, leaves * hits
+
+
+class InventedArea:
+    """Predicts the invented fraction of m output frames from their `Coverage.radius`."""
+
+    def __init__(self, radius: Float16, geometry: FrameGeometry, margin: Margin) -> None:
+        self._covered_area = radius.astype(np.float64).swapaxes(0, 1) ** 2
+        self._rays = ray_points(geometry) @ (1, 1j)
+        self._span = output_span(geometry, margin)
+        self._area_ratio = half_span(geometry).prod() / self._span.prod()
+
+    def __call__(self, offset: Float) -> Float:
+        """Return the expected fraction (m,) at offsets (m, 3)."""
+        undo_roll = np.exp(-1j * np.arcsin(offset[:, :1].clip(-1, 1)))
+        origin = -undo_roll * (offset[:, 1:2] + 1j * offset[:, 2:])
+        enters, leaves = _cross_rectangle(origin, undo_roll * self._rays, self._span)
+        uncovered = np.maximum(leaves**2 - np.maximum(self._covered_area, enters**2), 0)
+        return np.asarray(uncovered.mean(axis=(0, 2)) * self._area_ratio)
+
+    def free_fraction(self, start: Float, move: Float, budget: Float) -> Float:
+        """Return which fraction (m,) of moves (m, 3) from the offsets `start` keeps within the budget (m,)."""
+        fraction = np.zeros(len(move))
+        for halving in range(1, BISECTIONS + 1):
+            trial = fraction + 0.5**halving
+            fraction = np.where(self(start + trial[:, None] * move) <= budget, trial, fraction)
+        return fraction
