@@ -59,7 +59,7 @@ class ChildProcess:
     """A Python process that runs the submitted calls in order, until it is closed.
 
     What it prints goes to the standard error of this process, and its log records go to the loggers of this process.
-    If it dies, its calls fail with `ChildExitError`.
+    If it dies, its calls fail with `ChildExitError`. The attributes `on_event` and `clip` may change between calls.
 
     Args:
         on_event: Called in another thread with each value that the child passes to `child.send_event`.
@@ -73,8 +73,8 @@ class ChildProcess:
     def __init__(
         self, on_event: Callable[[Any], None] | None = None, clean_up_s: float = 0.0, *, clip: str = ""
     ) -> None:
-        self._clip = clip
-        self._on_event, self._clean_up_s = on_event, clean_up_s
+        self.clip = clip
+        self.on_event, self._clean_up_s = on_event, clean_up_s
         self._requests: SimpleQueue[bytes | None] = SimpleQueue()
         self._unanswered: SimpleQueue[Future[Any]] = SimpleQueue()
         self._lock = threading.Lock()  # keeps the two queues in the same order, and guards `_failure`
@@ -160,10 +160,10 @@ class ChildProcess:
 
     def _deliver(self, kind: str, value: Any) -> None:
         if kind == EVENT:
-            if self._on_event is not None:
-                self._on_event(value)
+            if self.on_event is not None:
+                self.on_event(value)
         elif kind == LOG:
-            handle_forwarded_record(value, self._clip)
+            handle_forwarded_record(value, self.clip)
         elif kind == ERROR:
             error, traceback_text = value
             error.__cause__ = _RemoteError(traceback_text)

@@ -9,6 +9,7 @@ import math
 import os
 import sys
 from collections.abc import Iterator
+from contextlib import suppress
 from functools import cache
 from pathlib import Path, PurePosixPath
 
@@ -90,6 +91,20 @@ def memory_file_systems(mount_table: str | None) -> set[int]:
     mounts = [line.partition(" - ") for line in lines]
     kinds = [(mount.split()[2], kind.split()[0]) for mount, _, kind in mounts if kind]
     return {os.makedev(*map(int, device.split(":"))) for device, kind in kinds if kind in ("tmpfs", "ramfs")}
+
+
+def resident_memory_bytes() -> int:
+    """Return the resident memory that this process has now."""
+    import psutil
+
+    return int(psutil.Process().memory_info().rss)
+
+
+def reset_peak_memory() -> None:
+    """Make `peak_memory_bytes` count from now on. Only Linux can do this."""
+    if sys.platform == "linux":
+        with suppress(OSError):
+            (PROCESS / "clear_refs").write_text("5")  # the request to reset the peak; see proc(5)
 
 
 def peak_memory_bytes() -> int | None:

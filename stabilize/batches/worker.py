@@ -1,20 +1,26 @@
-"""Stabilise one clip of a batch in a process of its own, so that a crash does not affect the other clips."""
+"""Stabilise one clip of a batch in a child process, so that a crash does not affect the other clips.
+
+A process goes on to another clip only if it has succeeded and has released its memory.
+"""
 
 from __future__ import annotations
 
+import gc
 import os
 import time
 from collections.abc import Callable
 from concurrent.futures import wait
+from contextlib import ExitStack
 from functools import partial
 from pathlib import Path
 from typing import Literal, NamedTuple
 
+from stabilize.batches.idle_processes import IdleProcesses
 from stabilize.batches.jobs import Job, allow_overwrite
 from stabilize.batches.receipts import matches_receipt, write_receipt
 from stabilize.errors import StabilizeError, file_errors
 from stabilize.reporting.report import Report
-from stabilize.runtime import signals
+from stabilize.runtime import heap, signals
 from stabilize.runtime.parallel import prepare_process
 from stabilize.runtime.progress import RESUME, StageProgress
 from stabilize_aliases.old_names import keep_old_names
@@ -24,13 +30,16 @@ from stabilize_system.leftovers import remove_abandoned, remove_own
 from stabilize_system.memory import memory_shortage
 from stabilize_system.messages import Message
 from stabilize_system.processes import POLL_S, ChildExitError, ChildProcess
-from stabilize_system.resources import peak_memory_bytes
+from stabilize_system.resources import peak_memory_bytes, reset_peak_memory, resident_memory_bytes
 from stabilize_system.writing import before_rename
 
 keep_old_names(__name__)
 
 PROGRESS_INTERVAL_S = 0.2
 CLEAN_UP_S = 1.0  # time for a stopped process to remove its temporary files; after that, its parent removes them
+# A process that holds more memory between clips is replaced, because the next clip's estimate does not include it.
+# The modules of a default run take half of this, and PyTorch exceeds it.
+RETAINED_BYTES_MAX = 256 << 20
 
 
 class Progress(NamedTuple):
@@ -52,10 +61,15 @@ class JobResult(NamedTuple):
     """Wall-clock time."""
     peak_memory_bytes: int | None = None
     resumed: bool = False
+    is_process_reusable: bool = False
 
 
 def run_job_in_subprocess(
-    job: Job, is_stopped: Callable[[], bool], progress: Callable[[Progress], None] | None = None, processes: int = 1
+    job: Job,
+    is_stopped: Callable[[], bool],
+    progress: Callable[[Progress], None] | None = None,
+    processes: int = 1,
+    idle: IdleProcesses | None = None,
 ) -> JobResult:
     """Stabilise a clip in a child process, and wait for the result.
 
@@ -64,16 +78,25 @@ def run_job_in_subprocess(
         is_stopped: Polled while the clip runs. If it returns True, the process is stopped and the clip fails.
         progress: Called in another thread.
         processes: Number of processes that share the cores.
+        idle: Provides a used process if it has one, and receives the process afterwards.
     """
     start_s = time.monotonic()
-    with ChildProcess(progress, CLEAN_UP_S, clip=job.source.name) as child:
+    used_child = idle.take() if idle else None
+    with ExitStack() as ownership:
+        child = ownership.enter_context(used_child or ChildProcess(clean_up_s=CLEAN_UP_S))
+        child.on_event, child.clip = progress, job.source.name
         future = child.submit(_run_until_stopped, job, processes)
         while not future.done() and not is_stopped():
             wait([future], POLL_S)
+        if idle and future.done() and future.exception() is None and future.result().is_process_reusable:
+            idle.add(child)
+            ownership.pop_all()
     try:
         result = future.result()
     except ChildExitError as error:
         remove_abandoned(job.target.parent)
+        if used_child and not is_stopped():  # an earlier clip may be the cause, so this one gets a new process
+            return run_job_in_subprocess(job, is_stopped, progress, processes)
         result = JobResult("failed", None, f"{job.source}: {error}")
     return result._replace(seconds=time.monotonic() - start_s)
 
@@ -88,7 +111,20 @@ def _run_until_stopped(job: Job, processes: int) -> JobResult:
     except signals.Interrupted:
         remove_own()
         os._exit(1)
-    return result
+    if result.status != "done":
+        return result
+    _forget_clip()
+    return result._replace(is_process_reusable=resident_memory_bytes() <= RETAINED_BYTES_MAX)
+
+
+def _forget_clip() -> None:
+    """Release what a finished clip has left in this process."""
+    from stabilize.video.encode.selection import forget_trials
+
+    forget_trials()
+    gc.collect()
+    heap.trim()
+    reset_peak_memory()
 
 
 def _run_job(job: Job) -> JobResult:

@@ -11,13 +11,14 @@ import os
 import threading
 from collections.abc import Callable, Iterable, Iterator
 from concurrent.futures import CancelledError, Executor, Future, ThreadPoolExecutor
-from contextlib import AbstractContextManager, ExitStack, contextmanager, suppress
+from contextlib import AbstractContextManager, ExitStack, closing, contextmanager, suppress
 from dataclasses import dataclass
 from functools import partial
 from itertools import islice
 from pathlib import Path
 from typing import Any
 
+from stabilize.batches.idle_processes import IdleProcesses
 from stabilize.batches.jobs import Job
 from stabilize.batches.worker import JobResult, Progress, run_job_in_subprocess
 from stabilize.errors import ClusterError, StabilizeError
@@ -36,6 +37,7 @@ LOST_WORKERS_MAX = 3  # a clip fails after this many workers have died with it, 
 CONNECT_S = 30  # timeout for the connection to a scheduler
 LOCAL = "local"  # in place of a scheduler's address
 _hosted = ExitStack()  # holds a local cluster, in the child process that hosts it
+_idle_on_dask_worker = IdleProcesses()  # global, because the tasks of a worker share nothing else
 
 
 @dataclass(frozen=True, slots=True)
@@ -57,8 +59,10 @@ def local_workers(
     `progress` is called in other threads. Clips that still run at the end of the block are stopped.
     """
     stop, count = threading.Event(), clips_max or default_worker_count()
-    run = partial(run_job_in_subprocess, is_stopped=stop.is_set, processes=len(list(islice(due, count))) or count)
-    with ThreadPoolExecutor(count, "stabilize-clip") as pool:  # each thread only waits for a process
+    processes = len(list(islice(due, count))) or count
+    # Each thread only waits for a process.
+    with closing(IdleProcesses()) as idle, ThreadPoolExecutor(count, "stabilize-clip") as pool:
+        run = partial(run_job_in_subprocess, is_stopped=stop.is_set, processes=processes, idle=idle)
         try:
             yield Workers(lambda job: pool.submit(run, job, progress=partial(progress, job)), count)
         finally:
@@ -179,4 +183,4 @@ def _run_on_dask_worker(job: Job) -> JobResult:
         task = worker.state.tasks.get(key)
         return task is None or task.state == "cancelled"
 
-    return run_job_in_subprocess(job, is_cancelled, processes=default_worker_count())
+    return run_job_in_subprocess(job, is_cancelled, processes=default_worker_count(), idle=_idle_on_dask_worker)

@@ -20,6 +20,7 @@ _RAISE_AGAIN_S = 0.01
 _ENOUGH_S = 4.0  # for what is asked to end: a container that is stopped has 10 s in all
 _received: list[tuple[int, float]] = []  # (signal, time); global like the signal handlers of a process
 _asked: list[Callable[[], None]] = []  # what a stop signal calls instead of raising
+_caught: set[int] = set()  # the signals that `catch` has handled, and handles again after `ignore`
 
 
 class Interrupted(BaseException):
@@ -42,13 +43,14 @@ class _Signalled(Interrupted):
 
 def catch() -> None:
     """From now on a stop signal raises `Interrupted` in the main thread."""
-    for number in _stop_signals():
+    _caught.update(_stop_signals())
+    for number in _caught:
         signal.signal(number, _stop)
     sys.unraisablehook = _unraisable
 
 
 def ignore() -> None:
-    """Ignore stop signals during the interpreter's shutdown, which they could only disturb."""
+    """Ignore stop signals until the next `catch`. Once the work is done, they could only disturb the shutdown."""
     for number in _stop_signals():
         signal.signal(number, signal.SIG_IGN)
     if _received and hasattr(signal, "setitimer"):

@@ -90,6 +90,11 @@ def select_encoder(software: OutputPlan, config: EncodeConfig) -> tuple[Encoding
     return replace(encoding, notes=(*encoding.notes, note)), tuple(reasons)
 
 
+def forget_trials() -> None:
+    """Try the hardware encoders anew for the next video: one that failed may only have been busy."""
+    _TRIALS.clear()
+
+
 def _needs_macos(encoding: Encoding) -> bool:
     return encoding.encoder.library.endswith("_videotoolbox") and sys.platform != "darwin"
 
