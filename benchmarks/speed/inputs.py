@@ -4,9 +4,10 @@ from __future__ import annotations
 
 from pathlib import Path
 
-from ..peers import CLIPS, FFMPEG, ROOT, WORK, call, fingerprint, unfinished
+from ..peers import CLIPS, FFMPEG, ROOT, WORK, Encoder, call, fingerprint, unfinished
 
 WALK, SELFIE = ROOT / "samples/clips/walk.mp4", CLIPS / "selfie.mp4"
+ROADRUN, PUPPY, LAWN = (CLIPS.with_name("viewing") / f"{name}.mp4" for name in ("roadrun", "puppy", "lawn"))
 
 
 def scaled(clip: Path, height: int, frames: int) -> Path:
@@ -14,6 +15,19 @@ def scaled(clip: Path, height: int, frames: int) -> Path:
     scale = ("-vf", f"scale={height * 16 // 9}:{height}:flags=bicubic,setsar=1", "-r", "30")
     encode = ("-frames:v", str(frames), "-c:v", "libx264", "-preset", "veryfast", "-crf", "16", "-an")
     return _looped(clip, *scale, *encode)
+
+
+def reduced(clip: Path, width: int, frames: int) -> Path:
+    """Return the first frames of a clip at a smaller width, like the clips of a dataset."""
+    return _looped(clip, "-vf", f"scale={width}:-2", "-frames:v", str(frames), *Encoder("veryfast", 16).ffmpeg)
+
+
+def in_phone_format(clip: Path, frames: int) -> Path:
+    """Return a clip as 10-bit HEVC in 4K, at 60 fps and 80 Mbit/s. Added noise stands in for the missing detail."""
+    filters = "setpts=N/60/TB,scale=3840:2160:flags=bicubic,noise=c0s=4:c0f=t,format=yuv420p10le"
+    rate = ("-b:v", "80M", "-maxrate", "80M", "-bufsize", "40M")
+    encode = ("-c:v", "libx265", "-preset", "ultrafast", "-x265-params", "log-level=error", *rate, "-an")
+    return _looped(clip, "-vf", filters, "-r", "60", "-frames:v", str(frames), *encode)
 
 
 def repeated(clip: Path, minutes: float) -> Path:

@@ -23,7 +23,7 @@ from .. import peers
 from ..arguments import make_parser, split_options
 from ..peers import ROOT, WORK, Cost, Encoder
 from ..study import TEXT, Results, Study, table
-from .inputs import SELFIE, WALK, repeated, scaled
+from .inputs import LAWN, PUPPY, ROADRUN, SELFIE, WALK, in_phone_format, reduced, repeated, scaled
 
 IMPORTS = (sys.executable, "-c", "import numpy, cv2, av")
 NO_ENCODER, NO_ENCODER_RATIO_MAX = "1080p-no-encoder", 2 / 3
@@ -49,6 +49,10 @@ CASES = {
     "1080p-full-frame": Case(partial(scaled, SELFIE, 1080, 300), "veryfast", 2.3, options=("--full-frame",)),
     "1080p-high": Case(partial(scaled, SELFIE, 1080, 300), "veryfast", options=("--quality", "high")),
     "4k-veryfast": Case(partial(scaled, SELFIE, 2160, 120), "veryfast", 1.8),
+    "4k-hevc": Case(partial(in_phone_format, LAWN, 60), "veryfast", 1.45),
+    "720p-full-frame": Case(lambda: PUPPY, "veryfast", 2.0, options=("--full-frame",)),
+    "640": Case(partial(reduced, ROADRUN, 640, 240), "veryfast", 2.3),
+    "640-full-frame": Case(partial(reduced, ROADRUN, 640, 240), "veryfast", 4.5, options=("--full-frame",)),
     "1080p-walk": Case(partial(scaled, WALK, 1080, 240), options=("--gyro", str(WALK.with_suffix(".csv")))),
     "1080p-walk-no-log": Case(partial(scaled, WALK, 1080, 240)),
     "5min-veryfast": Case(lambda: repeated(scaled(SELFIE, 1080, 300), 5), "veryfast", 1.6),
