@@ -1,4 +1,4 @@
-"""Estimate the time and memory of a run that generates frames with neural networks."""
+"""Say at the start of a run what will make it slow: neural networks that generate frames, or the encoder."""
 
 from __future__ import annotations
 
@@ -14,12 +14,32 @@ LONG_S = 10.0  # shorter estimates are not printed
 
 
 def say_forecast(plan: RunPlan) -> None:
-    """Print a line for each slow network. Raises UsageError if one cannot run, InputError for damaged weights."""
-    render, frames = plan.config.render, plan.output.video.frames
+    """Print a line for each slow step. Raises UsageError if one cannot run, InputError for damaged weights."""
+    render = plan.config.render
     if render.fill_net is None and render.restore is None and render.between == "flow":
+        _say_slow_encoder(plan)
+    else:
+        _say_network_costs(plan)
+
+
+def _say_slow_encoder(plan: RunPlan) -> None:
+    from stabilize.motion.sources import CLASSICAL_SOURCES
+    from stabilize.video.encode.forecast import slow_encoder_note
+    from stabilize.video.encode.plan import plan_output
+
+    config, request, video = plan.config, plan.request, plan.info.video
+    has_slower_stage = config.motion.flow not in CLASSICAL_SOURCES or config.render.has_new_pictures
+    if has_slower_stage or request.scheduler or request.target is None or not request.is_video_file:
         return
+    output = plan_output(plan.output, request.target, config.encode, plan.size)
+    if note := slow_encoder_note(output, config.encode, video.width * video.height):
+        complain(note)
+
+
+def _say_network_costs(plan: RunPlan) -> None:
     from stabilize.rendering.network_costs import network_costs
 
+    render, frames = plan.config.render, plan.output.video.frames
     for name, cost in network_costs(render, plan.size, frames / max(plan.info.video.frames, 1)).items():
         if not frames or frames * cost.seconds >= LONG_S:
             total = f", {duration(frames * cost.seconds)} for {frames} frames" if frames else ""

@@ -55,6 +55,17 @@ def encoded_in_hardware(library: str) -> Note:
     return Note("hardware_encoder", "note", f"encoded with {library}")
 
 
+def slow_encoder(library: str, preset: str, total_s: float, faster_preset: str | None, hardware: str | None) -> Note:
+    rough_time = f"{total_s / 3600:.0f} hours" if total_s >= 2 * 3600 else f"{total_s / 60:.0f} minutes"
+    text = f"encoding with {library} at the preset {preset} will take most of this run, very roughly {rough_time}"
+    remedies = []
+    if hardware:
+        remedies.append(Message(Option("--encoder", hardware), " uses this machine's hardware encoder"))
+    if faster_preset:
+        remedies.append(Message(Option("--encoder-preset", faster_preset), " is faster, at a slightly lower quality"))
+    return Note("slow_encoder", "note", text, remedy=join_messages(", or ", remedies))
+
+
 def no_usable_hardware_encoder() -> Note:
     text = "encoded in software, because no hardware encoder is usable"
     return Note("software_encoder", "note", text, remedy="`stabilize info --encoder auto` says why")

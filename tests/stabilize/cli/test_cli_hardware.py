@@ -1,7 +1,11 @@
 """`--encoder` and `--hwaccel` reach the commands, and a device that fails does so before the analysis."""
 
-import pytest
+from dataclasses import replace
 
+import pytest
+import typer
+
+from stabilize.video.probe import probe
 from tests.stabilize.pipeline.test_resume import write_clip
 from tests.stabilize.video.devices import Devices
 from tests.stabilize.video.test_video_hwaccel import ABSENT, install
@@ -36,3 +40,47 @@ def test_encoder_name_sets_codec_and_container(cli, source, monkeypatch):
     Devices(("videotoolbox",)).install(monkeypatch)
     result = cli("info", source, "--encoder", "prores_videotoolbox")
     assert result.code == 0 and "_stabilized.mov" in result.out and "p210le" in result.out
+
+
+@pytest.fixture
+def early_output(cli, source, tmp_path, monkeypatch):
+    """Return what a run prints before its analysis, if the clip's header states a length and a 16:9 size."""
+
+    def stop(*_, **__):
+        raise typer.Exit
+
+    def run(*options, frames=3600, height=2160, devices=()):
+        info = probe(source)
+        video = replace(info.video, width=height * 16 // 9, height=height, frames=frames)
+        monkeypatch.setattr("stabilize.pipeline.source.probe", lambda _: replace(info, video=video))
+        monkeypatch.setattr("stabilize.video.encode.forecast.cores", lambda: 2)
+        monkeypatch.setattr("stabilize.pipeline.clip.Clip.write", stop)
+        Devices(devices).install(monkeypatch)
+        result = cli("run", source, "-o", tmp_path / "out.mp4", *options)
+        assert result.code == 0, result.err
+        return result.err
+
+    return run
+
+
+@pytest.mark.parametrize(("codec", "preset"), [("h264", "veryfast"), ("hevc", "superfast")])
+def test_a_long_run_names_a_faster_preset_until_that_is_used(early_output, codec, preset):
+    printed = early_output("--codec", codec)
+    assert f"--encoder-preset {preset}" in printed and "--encoder " not in printed
+    assert "--encoder" not in early_output("--codec", codec, "--encoder-preset", preset)
+
+
+@pytest.mark.slow
+def test_a_long_run_names_a_working_hardware_encoder_until_that_is_used(early_output):
+    machine = {"frames": 30_000, "height": 720, "devices": ("qsv",)}
+    assert "--encoder h264_qsv" in early_output(**machine)
+    assert "--encoder" not in early_output("--encoder", "h264_qsv", **machine)
+
+
+@pytest.mark.parametrize(
+    ("options", "clip"),
+    [((), {"frames": 60}), ((), {"frames": 0}), ((), {"frames": 100_000, "height": 180}), (("-q",), {})],
+    ids=["short", "unknown length", "the analysis is the limit", "quiet"],
+)
+def test_other_runs_get_no_advice_about_the_encoder(early_output, options, clip):
+    assert "--encoder" not in early_output(*options, **clip)
