@@ -108,8 +108,8 @@ def _reusable_buffer(frame: Frame) -> Any:
     buffer = frame.buffer
     if buffer is None or buffer.format.name != frame.layout.name or (buffer.width, buffer.height) != frame.size:
         return None
-    pairs = zip(frame.planes, plane_views(buffer, frame.layout), strict=True)
-    return buffer if all(a.ctypes.data == b.ctypes.data for a, b in pairs) else None
+    pairs = zip(frame.planes, buffer.planes, strict=True)
+    return buffer if all(view.ctypes.data == plane.buffer_ptr for view, plane in pairs) else None
 
 
 def _new_buffer(planes: Any, layout: PixelLayout, size: tuple[int, int]) -> Any:

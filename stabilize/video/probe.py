@@ -22,7 +22,7 @@ from stabilize.core import FrameGeometry
 from stabilize.core.geometry import Bars
 from stabilize.errors import InputError
 from stabilize.settings import Pitch
-from stabilize.video.buffers import BT709, frame_layout
+from stabilize.video.buffers import frame_layout
 from stabilize.video.decode.container import (
     check_size,
     decoder_of,
@@ -33,9 +33,10 @@ from stabilize.video.decode.container import (
 )
 from stabilize.video.decode.deinterlace import Interlacing
 from stabilize.video.decode.timestamps import nominal_step, stated_rate
+from stabilize.video.first_frame import display_rotation, frame_colour, may_show_bars
 from stabilize.video.frame import PixelLayout
 from stabilize.video.metadata.camera_date import camera_date_tags
-from stabilize.video.metadata.colour import FULL_RANGE, LIMITED_RANGE, Colour
+from stabilize.video.metadata.colour import Colour
 from stabilize.video.metadata.description import StreamDescription, describe_streams
 from stabilize.video.metadata.recording_time import start_timecode
 from stabilize.video.metadata.samsung import slow_motion_ranges
@@ -200,6 +201,8 @@ class MediaInfo:
     """What `--hwaccel auto` has chosen, for the user."""
     timecode: str = field(default="", kw_only=True)
     """SMPTE timecode of the first frame of the file; "" if it has none."""
+    may_start_with_bars: bool = field(default=True, kw_only=True)
+    """False if no side of the file's first frame is black, so that the search for bars need not decode it again."""
 
     @property
     def is_part(self) -> bool:
@@ -255,6 +258,7 @@ def describe(container: Any, stream: Any, path: PathLike, sample: Sample, size_b
         origin=_origin(container, Fraction(stream.time_base), sample.tagged.pts or 0),
         slow_motion_s=slow_motion_ranges(Path(path)),
         timecode=start_timecode(container, stream, Path(path)),
+        may_start_with_bars=may_show_bars(sample.decoded),
     )
 
 
@@ -331,9 +335,9 @@ def _video_info(stream: Any, sample: Sample, description: StreamDescription) -> 
         frames=0 if has_placeholder_length(stream) else stream.frames or _frames_by_duration(stream, rate),
         start_s=float((stream.start_time or 0) * time_base),
         sample_aspect_ratio=Fraction(stream.sample_aspect_ratio or 1),
-        rotation=_rotation(struct.unpack("=9i", matrix)) if matrix else 0,
+        rotation=display_rotation(struct.unpack("=9i", matrix)) if matrix else 0,
         display_matrix=struct.unpack("=9i", matrix) if matrix else None,
-        colour=_colour(tagged, description.line),
+        colour=frame_colour(tagged, description.line),
         hdr=parse_hdr(side_data),
         interlaced=tagged.interlaced_frame,
         closed_captions=SideData.A53_CC in side_data,
@@ -353,27 +357,6 @@ def _frames_by_duration(stream: Any, rate: Fraction) -> int:
     stream_s = stream.duration * stream.time_base if stream.duration else None
     duration: Fraction = stream_s or Fraction(stream.container.duration or 0, av.time_base)
     return round(duration * rate)
-
-
-def _rotation(matrix: tuple[int, ...]) -> int:
-    """Return the clockwise rotation of a display matrix in degrees, to the nearest 90.
-
-    Its rows are (a b u), (c d v), (x y w), with a, b, c, d in 16.16 fixed point.
-    """
-    quarters = round(math.atan2(matrix[1], matrix[0]) / (math.pi / 2))
-    return 90 * (int(quarters) % 4)
-
-
-def _colour(frame: Any, description: str) -> Colour:
-    siting = re.search(r": Video:.*\b(left|center|topleft|top|bottomleft|bottom)\)", description)
-    from_rgb = frame.format.is_rgb  # read as BT.709 YUV of limited range
-    return Colour(
-        primaries=frame.color_primaries,
-        transfer=frame.color_trc,
-        matrix=BT709 if from_rgb else frame.colorspace,
-        range=LIMITED_RANGE if from_rgb else FULL_RANGE if frame.format.name.startswith("yuvj") else frame.color_range,
-        chroma_location=siting[1] if siting else "unspecified",
-    )
 
 
 def _track(stream: Any, description: str, starts_s: dict[int, Fraction]) -> Track:

@@ -53,12 +53,21 @@ def with_bars(info: MediaInfo, config: DecodeConfig, part: PartConfig) -> MediaI
     elif video.bars is not None:
         return info
     else:
-        with closing(_sampled_frames(part_of(info, part))) as frames:
-            bars = align_bars(detect_bars(frames), (video.width, video.height), video.layout)
+        bars = _detected_bars(part_of(info, part))
     result = within(info, bars)
     if result is not info:
         _log_active_area(result, config)
     return result
+
+
+def _detected_bars(info: MediaInfo) -> Bars:
+    """Return the bars of the part that is used. Usually the frame that the probe has decoded rules them out."""
+    video = info.video
+    is_deinterlaced = video.interlacing is not None and video.interlacing.made_whole
+    if not (info.may_start_with_bars or info.is_part or is_deinterlaced):
+        return NO_BARS
+    with closing(_sampled_frames(info)) as frames:
+        return align_bars(detect_bars(frames), (video.width, video.height), video.layout)
 
 
 def _log_active_area(info: MediaInfo, config: DecodeConfig) -> None:

@@ -15,6 +15,7 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable, Sequence
 from dataclasses import dataclass
 from functools import partial
+from typing import Any
 
 import numpy as np
 from numpy.typing import NDArray
@@ -22,6 +23,7 @@ from numpy.typing import NDArray
 from stabilize.core import UInt8
 from stabilize.core.geometry import AREA_PX_MIN, NO_BARS, Bars
 from stabilize.video.decode.bar_content import moves_with_scene, tracking_copy
+from stabilize.video.frame import Plane
 
 BLACK_MAX = 36  # limited-range black is 16, and analogue captures with a pedestal reach 32
 LEVEL_TOLERANCE = 4  # by which the median of a black line may differ from the black level
@@ -116,8 +118,7 @@ def detect_bars(frames: Iterable[UInt8]) -> Bars:
     rows: list[UInt8] = []
     copies: list[UInt8] = []
     for luma in frames:
-        borders = luma[:, 0], luma[0], luma[:, -1], luma[-1]
-        is_possible = [was and _may_be_bar(border) for was, border in zip(is_possible, borders, strict=True)]
+        is_possible = [was and _may_be_bar(border) for was, border in zip(is_possible, _borders(luma), strict=True)]
         if not any(is_possible):
             return NO_BARS
         columns.append(luma[:: _stride(luma.shape[0])].T.copy())
@@ -151,6 +152,18 @@ def detect_bars(frames: Iterable[UInt8]) -> Bars:
         left, right = both_ends(columns, 0, slice(top.clean, height - bottom.clean), height)
     rim = [edge.clean - edge.visible for edge in (left, top, right, bottom)]
     return Bars((left.clean, top.clean, right.clean, bottom.clean), (rim[0], rim[1], rim[2], rim[3]))
+
+
+def may_have_bars(luma: Plane, extra_bits: int = 0) -> bool:
+    """Return False if this frame alone rules out bars. Its samples have `extra_bits` more than 8 bits."""
+    half_level = (1 << extra_bits) // 2
+    rounded = ((border.astype(np.uint32) + half_level) >> extra_bits for border in _borders(luma))
+    return any(_may_be_bar(np.minimum(border, 255).astype(np.uint8)) for border in rounded)
+
+
+def _borders(luma: NDArray[Any]) -> tuple[NDArray[Any], ...]:
+    """Return the outermost lines of a frame: left, top, right and bottom."""
+    return luma[:, 0], luma[0], luma[:, -1], luma[-1]
 
 
 def _stride(length: int) -> int:

@@ -109,7 +109,8 @@ class FrameReader(Generic[T]):
             return self._record.missing(so_far) != Missing()
 
     def _count(self, **more: int) -> None:
-        self.report = replace(self.report, **{name: getattr(self.report, name) + n for name, n in more.items()})
+        if any(more.values()):
+            self.report = replace(self.report, **{name: getattr(self.report, name) + n for name, n in more.items()})
 
     def _read(self, convert: Callable[[int, Any], T]) -> Generator[T]:
         from_beginning = self._shared is not None

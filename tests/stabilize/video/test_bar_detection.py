@@ -5,7 +5,7 @@ import numpy as np
 import pytest
 
 from stabilize.core.geometry import Bars, FrameGeometry
-from stabilize.video.decode.bar_detection import detect_bars
+from stabilize.video.decode.bar_detection import detect_bars, may_have_bars
 
 WIDTH, HEIGHT = 320, 180
 
@@ -36,6 +36,13 @@ def test_bars_are_found_to_the_pixel(sides, black, noise):
     found = detected(frames + np.random.default_rng(0).normal(0, noise, frames.shape))
     assert tuple(np.subtract(found.sides, found.rim)) == sides
     assert max(found.rim) <= (2 if noise else 0)
+
+
+@pytest.mark.parametrize("extra_bits", [0, 2, 8])
+@pytest.mark.parametrize("sides", [(0, 0, 0, 0), (4, 0, 0, 0), (0, 4, 0, 0), (0, 0, 4, 0), (0, 0, 0, 4)])
+def test_one_frame_rules_out_bars_only_if_it_has_none(sides, extra_bits):
+    luma = barred(sides, count=1)[0].astype(np.uint16) << extra_bits
+    assert may_have_bars(luma, extra_bits) == any(sides)
 
 
 def test_a_soft_edge_lies_outside_the_area():

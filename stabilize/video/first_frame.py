@@ -1,0 +1,42 @@
+"""What the probe learns from the first decoded frame, an av.VideoFrame: rotation, colour tags and black borders."""
+
+from __future__ import annotations
+
+import math
+import re
+from typing import Any
+
+from stabilize.video.buffers import BT709, frame_layout, plane_views
+from stabilize.video.metadata.colour import FULL_RANGE, LIMITED_RANGE, Colour
+
+
+def display_rotation(matrix: tuple[int, ...]) -> int:
+    """Return the clockwise rotation of a display matrix in degrees, to the nearest 90.
+
+    Its rows are (a b u), (c d v), (x y w), with a, b, c, d in 16.16 fixed point.
+    """
+    quarters = round(math.atan2(matrix[1], matrix[0]) / (math.pi / 2))
+    return 90 * (int(quarters) % 4)
+
+
+def frame_colour(frame: Any, description: str) -> Colour:
+    """Return the colour tags of a frame. Only FFmpeg's `description` of its stream has the chroma siting."""
+    siting = re.search(r": Video:.*\b(left|center|topleft|top|bottomleft|bottom)\)", description)
+    from_rgb = frame.format.is_rgb  # read as BT.709 YUV of limited range
+    return Colour(
+        primaries=frame.color_primaries,
+        transfer=frame.color_trc,
+        matrix=BT709 if from_rgb else frame.colorspace,
+        range=LIMITED_RANGE if from_rgb else FULL_RANGE if frame.format.name.startswith("yuvj") else frame.color_range,
+        chroma_location=siting[1] if siting else "unspecified",
+    )
+
+
+def may_show_bars(frame: Any) -> bool:
+    """Return False if the frame rules out black bars. One that needs a conversion is not examined."""
+    from stabilize.video.decode.bar_detection import may_have_bars  # imported late: it loads OpenCV
+
+    layout = frame_layout(frame)
+    if frame.format.name != layout.name:
+        return True
+    return may_have_bars(plane_views(frame, layout)[0], layout.bits + layout.lsb_shift - 8)
