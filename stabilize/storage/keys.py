@@ -4,6 +4,8 @@ from __future__ import annotations
 
 import hashlib
 import os
+from collections.abc import Iterator
+from contextlib import suppress
 from pathlib import Path
 
 import av
@@ -30,11 +32,20 @@ def result_key(info: MediaInfo, *facts: object) -> str:
 
     Raises InputError or OSError unless the video is a regular file.
     """
-    files = [file for file in CODE.rglob("*") if file.suffix in {".py", ".so", ".pyd"}]
-    code = sorted((file.relative_to(CODE).as_posix(), file.stat().st_mtime_ns) for file in files)
+    code = sorted(_code_times(CODE))
     versions = __version__, [library.__version__ for library in LIBRARIES], kernels.USED, people_net() is not None
     frames = file_state(info.path), info.span, info.video
     return hashlib.sha256(repr((frames, facts, code, versions)).encode()).hexdigest()[:32]
+
+
+def _code_times(folder: PathLike, prefix: str = "") -> Iterator[tuple[str, int]]:
+    """Yield the relative name and the modification time of each module. `Path.rglob` takes several times as long."""
+    with suppress(PermissionError), os.scandir(folder) as entries:
+        for entry in entries:
+            if entry.name.endswith((".py", ".so", ".pyd")):
+                yield prefix + entry.name, entry.stat().st_mtime_ns
+            elif entry.name != "__pycache__" and entry.is_dir(follow_symlinks=False):
+                yield from _code_times(entry.path, f"{prefix}{entry.name}/")
 
 
 def file_state(file: PathLike) -> object:
