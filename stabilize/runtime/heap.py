@@ -5,7 +5,7 @@ from __future__ import annotations
 import ctypes
 import sys
 
-M_TRIM_THRESHOLD, M_MMAP_THRESHOLD = -1, -3  # of malloc.h
+M_TRIM_THRESHOLD, M_MMAP_THRESHOLD, M_ARENA_MAX = -1, -3, -8  # of malloc.h
 BLOCK_BYTES_MAX = 32 << 20  # the most that glibc allows: a frame of 4K and 10 bits fits
 
 
@@ -13,6 +13,11 @@ def reuse() -> None:
     """Make the whole process reuse freed frame buffers, because the system has to zero fresh pages."""
     _call("mallopt", M_MMAP_THRESHOLD, BLOCK_BYTES_MAX)
     _call("mallopt", M_TRIM_THRESHOLD, 2 * BLOCK_BYTES_MAX)
+
+
+def share_between_threads() -> None:
+    """Give new threads no heaps of their own. `trim` cannot shrink those, so they would grow from clip to clip."""
+    _call("mallopt", M_ARENA_MAX, 1)
 
 
 def trim() -> None:
