@@ -1,10 +1,13 @@
-"""Deblur frames with motion blur by transferring detail from sharp frames before and after them.
+"""Reduce motion blur: deconvolve each frame, then transfer detail to those that lie between two sharp frames.
 
-In a stabilised video, such frames appear to pulse (Matsushita et al. 2006, section 5). Two sharp frames are warped to
-the output by the path, then towards each other by dense flow, each in proportion to its distance in time, so that
-moving objects land where they were in the blurred frame. Nothing is aligned with the blurred frame itself, because blur
-misleads the flow. It only validates the result: the sharp frames are used where they agree with each other, where the
-blurred frame matches them at a coarser scale, and where it has less detail.
+Deconvolution (`deconvolution.py`) needs no sharp frame, but only removes blur that the measured motion explains. The
+transfer needs no blur kernel, so it also repairs a jolt within one exposure (Matsushita et al. 2006, section 5).
+
+For the transfer, two sharp frames are warped to the output by the path, then towards each other by dense flow, each in
+proportion to its distance in time, so that moving objects land where they were in the blurred frame. They are not
+aligned with the blurred frame itself, because long blur misleads the flow. It only validates the result: the sharp
+frames are used where they agree with each other, where the blurred frame matches them at a coarser scale, and where it
+has less detail.
 """
 
 from __future__ import annotations
@@ -17,20 +20,25 @@ import numpy as np
 
 from stabilize.core import Float, Float32, StablePath
 from stabilize.rendering.compose import Composer
-from stabilize.rendering.fill.layers import Placement, locate_nodes, node_grid
+from stabilize.rendering.fill.layers import Placement, locate_nodes, node_grid, resample_nodes
 from stabilize.rendering.frames.luma import downscaled_luma, warped_luma
 from stabilize.rendering.frames.matching import SourceFrame
 from stabilize.rendering.frames.window import Window
+from stabilize.rendering.restore.burst import align_burst, luma_flow
+from stabilize.rendering.restore.deconvolution import DeconvolutionParameters, blur_correction
 from stabilize.rendering.retiming.schedule import Slot
 from stabilize.rendering.warp.backends import Warp
 from stabilize.rendering.warp.tiles import warp_and_blend
 from stabilize.video.frame import Frame
 
+DECONVOLUTION = DeconvolutionParameters()
+BURST_REACH_FRAMES = 3  # the frames on each side that are deconvolved together with a frame
+BURST_MIN_PX = 32  # the shortest side of an image that is deconvolved
+STILL_FRACTION = 0.002  # of the long side; less camera motion per frame leaves no visible blur
 # Both distances are those at 30 fps.
 REACH_FRAMES = 4  # the greatest distance to a sharp frame, in both directions
 NEAR_FRAMES = 4.0  # a frame that is this much further away must have e times the gradient energy to be preferred
 BLURRED_RATIO = 0.8  # a frame is deblurred only below this fraction of the gradient energy of both sharp frames
-FLOW_MIN_PX = 12  # the shortest side of an image in which OpenCV finds flow
 NOISE_LEVELS = 4.0  # the contrast that is attributed to noise
 NOISE_ENERGY = 0.5  # the gradient energy of noise, in squared levels per pixel
 COARSE_FRACTION = 0.01  # sigma, as a fraction of the long side, at which a blurred image looks much like a sharp one
@@ -43,8 +51,10 @@ SHARPNESS_RAMP = 1.1, 1.4  # their gradients over those of the blurred frame
 EDGE = np.ones((5, 5), np.uint8)  # the nodes over which they fade out at the edge of any of the frames
 
 
-def with_deblurring(composer: Composer, frames: int, rate_factor: float = 1.0) -> Composer:
-    """Wrap a composer so that blurred frames get detail from sharp ones.
+def with_deblurring(
+    composer: Composer, frames: int, rate_factor: float = 1.0, *, parameters: DeconvolutionParameters = DECONVOLUTION
+) -> Composer:
+    """Wrap a composer so that blurred frames get detail from their neighbours.
 
     `frames` is the length of the timeline, and `rate_factor` its number of frames in 1/30 s (`geometry.frame_rate`).
     """
@@ -58,6 +68,8 @@ def with_deblurring(composer: Composer, frames: int, rate_factor: float = 1.0) -
 
     def fill(window: Window, slot: Slot, path: StablePath, out: Frame, warp: Warp) -> Float32 | None:
         weights = composer.fill(window, slot, path, out, warp)
+        blurred = downscaled_luma(out)  # before deconvolution, which would make the transfer look unnecessary
+        _deconvolve(window, slot, path, out, parameters)
         first = max(0, window.position - reach)
         near = window.frames[first : window.position + reach + 1]
         trio = find_sharp_neighbours([energy(source) for source in near], window.position - first, rate_factor)
@@ -65,11 +77,29 @@ def with_deblurring(composer: Composer, frames: int, rate_factor: float = 1.0) -
             fields = [(near[k], path.field(near[k].index, slot.time_s)) for k in trio]
             before, own, after = (locate_nodes(source, field, node_grid(out.size)) for source, field in fields)
             # Interpolate by frame count: timestamps are often uneven although the capture times are not.
-            _sharpen(own, (before, after), (trio[1] - trio[0]) / (trio[2] - trio[0]), out, warp)
+            _sharpen(own, (before, after), (trio[1] - trio[0]) / (trio[2] - trio[0]), out, warp, blurred=blurred)
         return weights
 
     before, after = max(composer.before, reach), max(composer.after, reach)
     return replace(composer, fill=fill, before=before, after=after)
+
+
+def _deconvolve(window: Window, slot: Slot, path: StablePath, out: Frame, parameters: DeconvolutionParameters) -> None:
+    """Remove the blur that the image motion explains from the luma of an output frame, in place."""
+    position = min(window.position, BURST_REACH_FRAMES)
+    near = window.frames[window.position - position : window.position + BURST_REACH_FRAMES + 1]
+    fields = [path.field(source.index, slot.time_s) for source in near]
+    adjacent_px = [resample_nodes(field.source_px, (3, 3)) for field in fields[max(0, position - 1) : position + 2]]
+    step_px = np.linalg.norm(np.diff(adjacent_px, axis=0), axis=-1).max(initial=0)
+    rows, cols = downscaled_luma(out).shape
+    if step_px < STILL_FRACTION * max(window.centre.frame.size) or min(rows, cols) < BURST_MIN_PX:
+        return
+    burst = align_burst([source.frame for source in near], fields, position, (rows, cols))
+    correction = blur_correction(burst, parameters)
+    if correction is not None:
+        luma, max_value, unit = out.planes[0], out.layout.max_value, 1 << out.layout.lsb_shift
+        steps = cv2.resize(correction * (max_value / 255 / unit), out.size, interpolation=cv2.INTER_CUBIC)
+        luma[:] = (luma + np.rint(steps) * unit).clip(0, max_value)
 
 
 def _energy(frame: Frame) -> float:
@@ -95,27 +125,23 @@ def find_sharp_neighbours(
     return (before, position, after) if blurred else None
 
 
-def _sharpen(own: Placement, sides: tuple[Placement, Placement], fraction: float, out: Frame, warp: Warp) -> None:
-    """Blend two sharp frames into the output of a frame that lies at `fraction` of the way between them."""
+def _sharpen(
+    own: Placement, sides: tuple[Placement, Placement], fraction: float, out: Frame, warp: Warp, *, blurred: Float32
+) -> None:
+    """Blend two sharp frames into the output of a frame that lies at `fraction` of the way between them.
+
+    They are validated against `blurred`, the downscaled luma of that output.
+    """
     images = [warped_luma(side.source.frame, side.source_px, out, warp) for side in sides]
-    flow = _flow(*images)
+    flow = luma_flow(*images)
     flows = flow * np.float32(-fraction), flow * np.float32(1 - fraction)
     warped = [_warp_by_flow(image, flow) for image, flow in zip(images, flows, strict=True)]
-    weight = cv2.resize(_weight(downscaled_luma(out), *warped), own.seen.shape[::-1], interpolation=cv2.INTER_AREA)
+    weight = cv2.resize(_weight(blurred, *warped), own.seen.shape[::-1], interpolation=cv2.INTER_AREA)
     for one in (own, *sides):
         weight = weight * cv2.blur(cv2.erode(one.seen, EDGE), EDGE.shape)
     half_weight = np.asarray(weight / 2, np.float32)  # of each; the second covers some of the first
     for side, flow, opacity in zip(sides, flows, (half_weight / (1 - half_weight), half_weight), strict=True):
         warp_and_blend(side.source.frame, _displace_nodes(side, flow), opacity, out, warp)
-
-
-def _flow(first: Float32, second: Float32) -> Float32:
-    """Return the flow (rows, cols, 2) from one image to the other; it is 0 for tiny images."""
-    if min(first.shape) < FLOW_MIN_PX:
-        return np.zeros((*first.shape, 2), np.float32)
-    dis = cv2.DISOpticalFlow.create(cv2.DISOPTICAL_FLOW_PRESET_FAST)
-    grays = (np.asarray(image.clip(0, 255), np.uint8) for image in (first, second))
-    return np.asarray(dis.calc(*grays, None), np.float32)  # type: ignore[call-overload]
 
 
 def _warp_by_flow(values: Float32, flow: Float32) -> Float32:
