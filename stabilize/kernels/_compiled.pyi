@@ -55,6 +55,12 @@ def push_pull(values: Float32, weight: Float32, out: Float32, known: float, /) -
 def sample_bilinear(image: Float32, x: Float32, y: Float32, out: Float32, scale: float, offset: float, /) -> None:
     """Fill `out` with the image, clamped at its edges, at `x` and `y` times `scale` plus `offset`."""
 
+def locate_nodes(field: Float32, out: Float32, first: float, last_x: float, last_y: float, /) -> None:
+    """Resample a warp field (rows, 2 * cols) to three stacked grids: x, y, and 1 where both are within the limits."""
+
+def add_to_gap(depth: Float32, confidence: Float32, offset: Float32, state: Float32, /, *constants: float) -> None:
+    """Update the `state` (7, k) of a gap with a neighbour's three grids, as `Gap.add` of `rendering.fill.gap`."""
+
 def block_moments(first: Float32, second: Float32, both: Float32, out: Float32, /) -> None:
     """Fill `out` (5 * rows, cols) with block means, as `_block_moments` of `rendering.fill.layers`."""
 

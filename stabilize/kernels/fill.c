@@ -171,3 +171,61 @@ KERNEL void block_moments(Array first, Array second, Array both, Array out, floa
         }
     }
 }
+
+/* One coordinate of a row of (x, y) pairs, interpolated at `cols` positions from its first pair to its last. */
+INLINE void stretch(const float *pairs, const int *left, const float *fraction, int cols, float *out) {
+    for (int i = 0; i < cols; i++) out[i] = pairs[left[i]] + fraction[i] * (pairs[left[i] + 2] - pairs[left[i]]);
+}
+
+KERNEL void locate_nodes(Array field, Array out, float first, float last_x, float last_y, float *scratch) {
+    int rows = out.rows / 3, cols = out.cols, pairs = field.cols / 2, held[2] = {-1, -1}; /* an even and an odd row */
+    float *xs[2] = {scratch, scratch + cols}, *ys[2] = {scratch + 2 * cols, scratch + 3 * cols}, *fraction = scratch + 4 * cols;
+    int *left = (int *)(scratch + 5 * cols);
+    for (int i = 0; i < cols; i++) {
+        float position = (float)i * (pairs - 1) / (cols - 1);
+        int before = clamp((int)position, 0, pairs - 2);
+        left[i] = 2 * before, fraction[i] = position - before;
+    }
+    for (int row = 0; row < rows; row++) {
+        float position = (float)row * (field.rows - 1) / (rows - 1);
+        int above = clamp((int)position, 0, field.rows - 2), upper = above % 2;
+        for (int k = above; k < above + 2; held[k % 2] = k, k++) {
+            if (held[k % 2] == k) continue;
+            stretch(ROW(float, field, k), left, fraction, cols, xs[k % 2]);
+            stretch(ROW(float, field, k) + 1, left, fraction, cols, ys[k % 2]);
+        }
+        const float *x0 = xs[upper], *x1 = xs[!upper], *y0 = ys[upper], *y1 = ys[!upper], down = position - above;
+        float *to_x = ROW(float, out, row), *to_y = ROW(float, out, rows + row), *seen = ROW(float, out, 2 * rows + row);
+        INDEPENDENT for (int i = 0; i < cols; i++) {
+            float x = x0[i] + down * (x1[i] - x0[i]), y = y0[i] + down * (y1[i] - y0[i]);
+            to_x[i] = x, to_y[i] = y, seen[i] = (float)((x >= first) & (x <= last_x) & (y >= first) & (y <= last_y));
+        }
+    }
+}
+
+INLINE float interpolate(Array grid, int left, int top, float right, float down) {
+    const float *upper = ROW(float, grid, top) + left, *lower = ROW(float, grid, top + 1) + left;
+    float above = upper[0] + right * (upper[1] - upper[0]), below = lower[0] + right * (lower[1] - lower[0]);
+    return above + down * (below - above);
+}
+
+KERNEL void add_to_gap(Array depth, Array confidence, Array offset, Array state, GapWeights how) {
+    float *x = ROW(float, state, 0), *y = ROW(float, state, 1), *weight = ROW(float, state, 2), *priority = ROW(float, state, 3);
+    float *brightening = ROW(float, state, 4), *opacity = ROW(float, state, 5), *need = ROW(float, state, 6);
+    float slope = (1 - how.edge_weight) / how.node_px;
+    for (int i = 0; i < state.cols; i++) {
+        opacity[i] = 0;
+        if (weight[i] >= 1) continue;
+        int left = clamp((int)x[i], 0, depth.cols - 2), top = clamp((int)y[i], 0, depth.rows - 2);
+        float right = x[i] - left, down = y[i] - top, inside_px = interpolate(depth, left, top, right, down);
+        if (inside_px <= -how.node_px) continue;
+        float trust = interpolate(confidence, left, top, right, down), seen = how.edge_weight + (inside_px - how.edge_px) * slope;
+        seen = inside_px < how.edge_px ? 0 : seen < 1 ? seen : 1;
+        float added = (1 - weight[i]) * seen * trust;
+        weight[i] += added;
+        opacity[i] = weight[i] > 0 ? added / weight[i] : trust;
+        brightening[i] += opacity[i] * (interpolate(offset, left, top, right, down) - brightening[i]);
+        priority[i] *= 1 - how.mismatch_discount * seen * (1 - trust);
+        need[i] = weight[i] < how.enough ? priority[i] * (1 - weight[i] / how.enough) : 0;
+    }
+}

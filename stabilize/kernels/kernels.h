@@ -65,7 +65,7 @@ static inline int clamp(int value, int low, int high) { return value < low ? low
 #define MEAN_SIDE_MAX 16 /* of a block whose sum has 16 bits */
 #define LEVELS_MAX 8 /* of a pyramid */
 #define TERMS_MAX 17 /* basis functions that are fitted with a homography: the longer side of a mesh */
-#define BLOCK_NODES 4 /* side of the blocks of `block_moments` */
+#define BLOCK_NODES 2 /* side of the blocks of `block_moments` */
 #define MOMENTS 5 /* that it computes */
 #define PUSH_PULL_SCRATCH(rows, cols, channels) ((size_t)((rows) + 16) * ((cols) + 16) * ((channels) + 1))
 
@@ -92,6 +92,10 @@ typedef struct {
     int deep, linear; /* 10 bits instead of 8; bilinear instead of bicubic */
 } Sampling;
 
+typedef struct {
+    float node_px, edge_px, edge_weight, mismatch_discount, enough;
+} GapWeights;
+
 /* Along one axis, in luma pixels: the position of a plane's first sample, the step to the next, and the output's length. */
 typedef struct {
     float first, step, length;
@@ -104,6 +108,8 @@ void blend_plane(Array source, Array x, Array y, Array opacity, Array out, Sitin
                  float least, float *scratch); /* 11 such rows */
 void push_pull(Array values, Array weight, Array out, float known, float *scratch); /* PUSH_PULL_SCRATCH */
 void sample_bilinear(Array image, Array x, Array y, Array out, float scale, float offset);
+void locate_nodes(Array field, Array out, float first, float last_x, float last_y, float *scratch); /* 6 rows of `out` */
+void add_to_gap(Array depth, Array confidence, Array offset, Array state, GapWeights how);
 void block_moments(Array first, Array second, Array both, Array out, float *scratch); /* MOMENTS rows */
 void local_contrast(Array level, Array out, int reach, int32_t *scratch); /* 2 rows of zeros, each `reach` longer */
 void refine_matches(Array prev, Array next, Array points, const float *gain, Array guesses, Array out, Search search);

@@ -5,7 +5,7 @@
 #include "kernels.h"
 #include "processor.h"
 
-#define INTERFACE 7 /* as in __init__.py */
+#define INTERFACE 9 /* as in __init__.py */
 #define ARRAYS_MAX 8
 #define SIDE_MAX 32000 /* coordinates have 16 bits */
 
@@ -128,6 +128,35 @@ static PyObject *call_sample_bilinear(PyObject *module, PyObject *arguments) {
           has_shape(y, out.rows, out.cols);
     Py_BEGIN_ALLOW_THREADS
     if (fit) sample_bilinear(image, x, y, out, scale, offset);
+    Py_END_ALLOW_THREADS
+    return release(&given, fit);
+}
+
+static PyObject *call_locate_nodes(PyObject *module, PyObject *arguments) {
+    Arguments given = {0};
+    PyObject **o = given.objects;
+    float first, last_x, last_y;
+    int fit = PyArg_ParseTuple(arguments, "OOfff", o, o + 1, &first, &last_x, &last_y) && hold(&given, "ff", 1);
+    Array field = given.arrays[0], out = given.arrays[1];
+    fit = fit && is_image(field) && is_image(out) && field.rows >= 2 && field.cols >= 4 && field.cols % 2 == 0 &&
+          out.rows >= 6 && out.rows % 3 == 0 && out.cols >= 2 && reserve(&given, 6 * out.cols, sizeof(float));
+    Py_BEGIN_ALLOW_THREADS
+    if (fit) locate_nodes(field, out, first, last_x, last_y, given.scratch);
+    Py_END_ALLOW_THREADS
+    return release(&given, fit);
+}
+
+static PyObject *call_add_to_gap(PyObject *module, PyObject *arguments) {
+    Arguments given = {0};
+    PyObject **o = given.objects;
+    GapWeights how;
+    int fit = PyArg_ParseTuple(arguments, "OOOOfffff", o, o + 1, o + 2, o + 3, &how.node_px, &how.edge_px, &how.edge_weight,
+                               &how.mismatch_discount, &how.enough) && hold(&given, "ffff", 1);
+    Array *a = given.arrays, depth = a[0], confidence = a[1], offset = a[2], state = a[3];
+    fit = fit && depth.rows >= 2 && depth.cols >= 2 && has_shape(confidence, depth.rows, depth.cols) &&
+          has_shape(offset, depth.rows, depth.cols) && state.rows == 7;
+    Py_BEGIN_ALLOW_THREADS
+    if (fit) add_to_gap(depth, confidence, offset, state, how);
     Py_END_ALLOW_THREADS
     return release(&given, fit);
 }
@@ -395,6 +424,8 @@ static PyMethodDef functions[] = {
     {"blend_plane", call_blend_plane, METH_VARARGS, NULL},
     {"push_pull", call_push_pull, METH_VARARGS, NULL},
     {"sample_bilinear", call_sample_bilinear, METH_VARARGS, NULL},
+    {"locate_nodes", call_locate_nodes, METH_VARARGS, NULL},
+    {"add_to_gap", call_add_to_gap, METH_VARARGS, NULL},
     {"block_moments", call_block_moments, METH_VARARGS, NULL},
     {"local_contrast", call_local_contrast, METH_VARARGS, NULL},
     {"refine_matches", call_refine_matches, METH_VARARGS, NULL},

@@ -7,8 +7,9 @@ from dataclasses import dataclass
 from typing import cast
 
 from stabilize.core import Float32, StablePath, WarpField
+from stabilize.geometry.fill_reach import NEAR_STEPS, FillReach, fill_reach
 from stabilize.rendering.fill.borders import Surround, pad_black, pad_blur, pad_for_field, pad_mirror
-from stabilize.rendering.fill.neighbours import REACH_FRAMES, fill_from_neighbours
+from stabilize.rendering.fill.neighbours import fill_from_neighbours
 from stabilize.rendering.frames.window import Window
 from stabilize.rendering.retiming.schedule import Slot
 from stabilize.rendering.warp.backends import Warp
@@ -31,6 +32,15 @@ class Composer:
     """How many after it; at the end of a shot it gets fewer."""
     warnings: Callable[[], tuple[str, ...]] = tuple
     """Returns the warnings about the frames that it has filled so far."""
+    uses_neighbours: bool = False
+    """Whether it also needs the frames of `geometry.fill_reach`, which depend on the frame rate."""
+
+    def extent(self, path: StablePath) -> tuple[int, int, FillReach | None]:
+        """Return the arguments `before`, `after` and `reach` of its `sliding_windows` along a path."""
+        if not self.uses_neighbours:
+            return self.before, self.after, None
+        reach = fill_reach(path.timeline.interval_s)
+        return max(self.before, NEAR_STEPS[-1]), max(self.after, reach.after), reach
 
 
 @dataclass(frozen=True, slots=True)
@@ -72,7 +82,7 @@ def _padding_composer(surround: Surround) -> Composer:
 
 COMPOSERS: dict[Border, Composer] = {
     "crop": Composer(crop),
-    "fill": Composer(fill_from_neighbours, REACH_FRAMES, REACH_FRAMES),
+    "fill": Composer(fill_from_neighbours, uses_neighbours=True),
     "black": _padding_composer(pad_black),
     "mirror": _padding_composer(pad_mirror),
     "blur": _padding_composer(pad_blur),

@@ -18,6 +18,7 @@ from stabilize.geometry.parameters import SkipParameters
 from stabilize.notes import rendering as rendering_notes
 from stabilize.notes.note import Note
 from stabilize.rendering.compose import COMPOSERS, Composer
+from stabilize.rendering.fill.holds import with_hold_mosaics
 from stabilize.rendering.fill.invented import InventedArea
 from stabilize.rendering.fill.mask import OWN, with_masks
 from stabilize.rendering.frames.matching import FrameMatcher, SourceFrame
@@ -170,7 +171,9 @@ def _spans(
 ) -> tuple[Span, Span]:
     """Return the timestamps of a part of the path, and those of all frames that are needed to render it."""
     pts = path.timeline.pts
-    before, after = max(composer.before, 1), frames_ahead(composer.after)  # one before: for what changes at the border
+    before, after, reach = composer.extent(path)
+    before = max(before, reach.before if reach else 1)  # at least one, for what changes at the border
+    after = frames_ahead(after)
     if config.has_new_pictures:
         before, after = frames_needed(before), frames_needed(after)
     first, beyond = part.start - before, part.stop + after
@@ -271,6 +274,8 @@ def _composer(
     stereo, restores_stereo = info.video.stereo, config.restore == "nafssr"
     eye_config = replace(config, restore=None) if restores_stereo else config
     eyes = [_eye_composer(path, eye_config) for _ in range(2 if stereo else 1)]  # each caches data of its own frames
+    if path.border == "fill" and stereo is None:
+        eyes = [with_hold_mosaics(eyes[0], path, partial(_read_again, info, path, config, framing))]
     if config.pin_overlays:
         from stabilize.rendering.overlays.pinning import with_pinned_overlays
 
@@ -349,7 +354,7 @@ def output_frames(  # noqa: PLR0917
         composer.fill(window, slot, path, out, warp)
         return out
 
-    around = sliding_windows(sources, path.shots, composer.before, composer.after)
+    around = sliding_windows(sources, path.shots, *composer.extent(path))
     own = (window for window in around if part.contains(window.centre.frame.pts))
     plans = (allocate(window, slot) for window in own for slot in schedule(window.centre, window.following))
     return map_in_order(compose, plans, workers or min(MAX_WORKERS, cores()))

@@ -28,7 +28,6 @@ from stabilize.rendering.retiming.scene_motion import FLOW_MIN_PX
 from stabilize.rendering.retiming.schedule import Slot
 from stabilize.rendering.warp.backends import Warp
 from stabilize.rendering.warp.extrapolated_field import sample_grid
-from stabilize.runtime.parallel import THREADS_MAX, Shared
 from stabilize.settings import Device
 from stabilize.video.frame import Frame
 from stabilize.video.stereo_packing import Packing
@@ -62,13 +61,12 @@ class _Eyes:
 
 def stereo_composer(composers: Sequence[Composer], packing: Packing) -> Composer:
     """Return a composer of packed frames from those of the left and the right eye. The path is that of one eye."""
-    cache = Shared[int, _Eyes](composers[0].before + composers[0].after + THREADS_MAX)
 
     def split_eyes(source: SourceFrame) -> _Eyes:
         return _Eyes([replace(source, frame=eye) for eye in packing.eyes(source.frame)])
 
     def fill(window: Window, slot: Slot, path: StablePath, out: Frame, warp: Warp) -> None:
-        frames = [cache.get(source.frame.pts, partial(split_eyes, source)) for source in window.frames]
+        frames = [source.derived.get(_Eyes, partial(split_eyes, source)) for source in window.frames]
         for eye, (composer, eye_out) in enumerate(zip(composers, packing.eyes(out), strict=True)):
             eye_window = Window(tuple(frame.sources[eye] for frame in frames), window.position, None)
             composer.fill(eye_window, slot, _eye_path(path, frames, eye), eye_out, warp)

@@ -23,11 +23,12 @@ NAMES: Table = {
         from_blend="fill_from_blend",
     )
     | {"check_fill_net": Today("stabilize.pipeline.legacy:check_networks")},
-    "stabilize.rendering.fill": moved("stabilize.rendering.fill.neighbours", "Candidate Layer")
+    "stabilize.rendering.fill": moved("stabilize.rendering.fill.neighbours", "Layer")
+    | moved("stabilize.rendering.fill.candidates", "Candidate")
     | {
         "fill": Today("stabilize.rendering.fill.neighbours:fill_from_neighbours"),
-        "candidates": Today("stabilize.rendering.fill.neighbours:find_candidates"),
-        "most_useful": Today("stabilize.rendering.fill.neighbours:best_candidate"),
+        "candidates": Today("stabilize.rendering.fill.candidates:find_candidates"),
+        "most_useful": Today("stabilize.rendering.fill.candidates:best_candidate"),
         "fill_rest": Today("stabilize.rendering.fill.neighbours:inpaint_remainder"),
     },
     "stabilize.rendering.restore": {

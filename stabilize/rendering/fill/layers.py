@@ -6,6 +6,7 @@ and the confidence are extrapolated smoothly beyond the frame's edge (motion inp
 
 from __future__ import annotations
 
+import threading
 from dataclasses import dataclass
 
 import cv2
@@ -19,17 +20,19 @@ from stabilize.rendering.warp.tiles import resample
 
 NODES_LONG_SIDE = OVERVIEW_PX
 EDGE_PX = 1.0  # the ignored margin of a frame: its outermost pixel is often dark or mixed with the border
-FLOW_MAX_NODES = 12.0  # a neighbour that is off by more is not refined there
+ALIGNMENT_CELLS = 80  # along the long side of the grid on which frames are compared
+FLOW_MAX_NODES = 6.0  # a neighbour that is off by more on that grid is not refined there
 RESIDUAL_LEVELS = 8.0  # the residual after alignment, in 8-bit levels, that halves the weight of the flow there
-DESCENT_STEPS, REFINEMENT_STEPS = 8, 3  # DIS iterations, about half its preset; no refinement costs up to 0.4 dB
-BLOCK_NODES = 4  # side of a block, as in kernels.h: flow and fit are smooth, so each block has one estimate
-BLOCKS_MIN = 16  # along each side of the images that DIS gets; smaller ones are padded
-SIMILARITY_WINDOW = np.array([0.1, 0.8 / 3, 0.8 / 3, 0.8 / 3, 0.1], np.float32)  # weights of blocks: 15 nodes wide
-SIMILARITY_RAMP = (
-    0.4,
-    0.7,
-)  # similarity: below the first value a neighbour shows something else, above the second it matches
-OVERLAP_RAMP = 0.4, 0.6  # fraction of the overlap that matches: below the first value, a neighbour is rejected
+PATCH_STRIDE = 6  # of DIS, whose patches have 8 nodes: half the time of its preset, at the same mean PSNR
+DESCENT_STEPS = 8  # DIS iterations, half its preset
+BLOCK_NODES = 2  # side of a block, as in kernels.h: similarity is smooth, so each block has one estimate
+NODES_MIN = 16  # along each side of the images that DIS gets; smaller ones are padded
+SIMILARITY_WINDOW = np.array([0.22, 0.56, 0.22], np.float32)  # weights of blocks: about 5 % of the long side
+EXPOSURE_BLOCKS = 7  # side of the area over which a difference in brightness is averaged
+SIMILARITY_RAMP = 0.5, 0.8  # below the first value a neighbour shows something else, above the second it matches
+OVERLAP_RAMP = 0.0, 0.2  # fraction of the overlap that matches: over this range a neighbour gains its weight
+
+_of_thread = threading.local()  # holds a DIS object, which takes longer to set up than to run on such small images
 
 
 @dataclass(frozen=True, slots=True)
@@ -52,11 +55,30 @@ def node_grid(size: tuple[int, int]) -> tuple[int, int]:
     return max(3, round(size[1] * scale) + 1), max(3, round(size[0] * scale) + 1)
 
 
+def alignment_grid(size: tuple[int, int]) -> tuple[int, int]:
+    """Return the rows and columns of the coarser node grid on which neighbours are chosen and aligned."""
+    cols, rows = (max(2, round(ALIGNMENT_CELLS * side / max(size))) + 1 for side in size)
+    return rows, cols
+
+
 def locate_nodes(
     source: SourceFrame, field: WarpField, grid: tuple[int, int], mask: Float32 | None = None
 ) -> Placement:
     """Locate the output's nodes in a source frame by its warp field. Only nodes inside `mask` count as visible."""
-    return _placement(source, resample_nodes(field.source_px, grid), mask)
+    last_x, last_y = (side - 1 - EDGE_PX for side in source.frame.size)
+    if kernels.USED:
+        nodes, planes = np.ascontiguousarray(field.source_px, np.float32), np.empty((3, *grid), np.float32)
+        pairs, stacked = nodes.reshape(len(nodes), -1), planes.reshape(-1, grid[1])
+        kernels.compiled.locate_nodes(pairs, stacked, EDGE_PX, last_x, last_y)
+        whole = Placement(source, planes[:2].transpose(1, 2, 0), planes[2])
+    else:
+        source_px = resample_nodes(field.source_px, grid)
+        x, y = source_px[..., 0], source_px[..., 1]
+        seen = (x >= EDGE_PX) & (x <= last_x) & (y >= EDGE_PX) & (y <= last_y)
+        whole = Placement(source, source_px, seen.astype(np.float32))
+    if mask is None:
+        return whole
+    return Placement(source, whole.source_px, whole.seen * (sample_overview(mask, whole) > 0.5), mask)
 
 
 def resample_nodes(values: Float32, grid: tuple[int, int]) -> Float32:
@@ -67,31 +89,45 @@ def resample_nodes(values: Float32, grid: tuple[int, int]) -> Float32:
 
 
 def luma_at_nodes(at: Placement) -> Float32:
-    """Return a frame's downscaled luma at the nodes (rows, cols), in 8-bit levels."""
-    return sample_overview(at.source.overview, at)
+    """Return a frame's blurred luma at the nodes (rows, cols), in 8-bit levels."""
+    return sample_overview(at.source.smooth_overview, at)
 
 
 def sample_overview(small: Float32, at: Placement) -> Float32:
     """Sample an image of the size of a frame's overview at the nodes (rows, cols), clamped at its edges."""
     scale = 1 / at.source.px_per_sample
-    return _sample_bilinear(small, at.source_px[..., 0], at.source_px[..., 1], scale, (scale - 1) / 2)
+    return sample_bilinear(small, at.source_px[..., 0], at.source_px[..., 1], scale, (scale - 1) / 2)
 
 
 def align_neighbour(neighbour: Placement, own: Placement, own_luma: Float32) -> tuple[Placement, Float32]:
-    """Align a neighbour to the frame by optical flow. Return it and its confidence (rows, cols), from 0 to 1."""
-    neighbour_luma = luma_at_nodes(neighbour)
-    # Outside the overlap both images are the same, which holds uncertain flow at the edge close to the path's field.
-    first = neighbour_luma + own.seen * (own_luma - neighbour_luma)
-    second = first + neighbour.seen * (neighbour_luma - first)
-    flow = _flow(first, second, own.seen * neighbour.seen)
-    refined = _placement(neighbour.source, _displace(neighbour.source_px, flow), neighbour.mask)
-    moments = _block_moments(own_luma, luma_at_nodes(refined), own.seen * refined.seen)
+    """Align a neighbour to the frame by optical flow. Return it and its confidence (rows, cols), from 0 to 1.
+
+    Both placements are on the `alignment_grid`.
+    """
+    refined = refine_by_flow(neighbour, own, own_luma)
+    return refined, compare_neighbour(refined, own, own_luma, offset_max=0)[0]
+
+
+def refine_by_flow(neighbour: Placement, own: Placement, own_luma: Float32) -> Placement:
+    """Correct the placement of a neighbour by its optical flow from the frame."""
+    field = _displace(neighbour.source_px, _flow(own, own_luma, neighbour))
+    return locate_nodes(neighbour.source, field, own.seen.shape, neighbour.mask)
+
+
+def compare_neighbour(
+    neighbour: Placement, own: Placement, own_luma: Float32, offset_max: float
+) -> tuple[Float32, Float32]:
+    """Return the confidence of a neighbour (rows, cols), from 0 to 1, and the offset by which it must be brightened.
+
+    The offset (rows, cols) is in 8-bit levels, and at most `offset_max` in either direction.
+    """
+    moments = _block_moments(own_luma, luma_at_nodes(neighbour), own.seen * neighbour.seen)
     overlap = moments[0]
-    similarity = push_pull(_similarity(moments)[..., None], overlap)[..., 0]
-    confidence = _ramp(
-        (_ramp(similarity, *SIMILARITY_RAMP) * overlap).sum() / max(overlap.sum(), BLOCK_NODES**-2), *OVERLAP_RAMP
-    )
-    return refined, confidence * _ramp(_blocks_to_nodes(similarity, own.seen.shape), *SIMILARITY_RAMP)
+    similarity, offset = push_pull(_compare_blocks(moments, offset_max), overlap).transpose(2, 0, 1)
+    matches = _ramp(similarity, *SIMILARITY_RAMP)
+    matching_fraction = np.vdot(matches, overlap) / max(overlap.sum(), BLOCK_NODES**-2)
+    confidence = matches * _ramp(matching_fraction, *OVERLAP_RAMP)
+    return _blocks_to_nodes(confidence, own.seen.shape), _blocks_to_nodes(offset, own.seen.shape)
 
 
 def _block_means(values: Float32) -> Float32:
@@ -106,56 +142,46 @@ def _blocks_to_nodes(values: Float32, grid: tuple[int, ...]) -> Float32:
     return np.asarray(cv2.resize(padded, None, fx=BLOCK_NODES, fy=BLOCK_NODES), np.float32)[: grid[0], : grid[1]]
 
 
-def _displace(source_px: Float32, flow: Float32) -> Float32:
-    """Displace the source positions (rows, cols, 2) of the nodes by the flow of their blocks, to first order."""
-    displaced = np.empty((2, *source_px.shape[:2]), np.float32)
-    for axis, target in enumerate(displaced):
-        px = source_px[..., axis]
-        here, right, below = (one[::BLOCK_NODES, ::BLOCK_NODES] for one in (px[:-1, :-1], px[:-1, 1:], px[1:, :-1]))
-        blocks = np.s_[: flow.shape[0], : flow.shape[1]]
-        shift = (right - here)[blocks] * flow[..., 0] + (below - here)[blocks] * flow[..., 1]
-        np.add(px, _blocks_to_nodes(shift, px.shape), out=target)
-    return displaced.transpose(1, 2, 0)
+def _displace(source_px: Float32, flow: Float32) -> WarpField:
+    """Displace the source positions (rows, cols, 2) of the nodes by their flow, at the mean scale of the field."""
+    rows, cols = source_px.shape[:2]
+    across = (source_px[rows // 2, -1] - source_px[rows // 2, 0]) / (cols - 1)
+    down = (source_px[-1, cols // 2] - source_px[0, cols // 2]) / (rows - 1)
+    moved = [source_px[..., axis] + across[axis] * flow[..., 0] + down[axis] * flow[..., 1] for axis in (0, 1)]
+    return WarpField(np.stack(moved, axis=2))
 
 
 def _ramp(values: Float32, none: float, full: float) -> Float32:
     return np.asarray(((values - none) / (full - none)).clip(0, 1), np.float32)
 
 
-def _placement(source: SourceFrame, source_px: Float32, mask: Float32 | None) -> Placement:
-    width, height = source.frame.size
-    x, y = source_px[..., 0], source_px[..., 1]
-    seen = (x >= EDGE_PX) & (x <= width - 1 - EDGE_PX) & (y >= EDGE_PX) & (y <= height - 1 - EDGE_PX)
-    whole = Placement(source, source_px, seen.astype(np.float32))
-    return (
-        whole if mask is None else Placement(source, source_px, whole.seen * (sample_overview(mask, whole) > 0.5), mask)
-    )
-
-
-def _flow(first: Float32, second: Float32, both: Float32) -> Float32:
-    """Return the flow (x, y) in nodes from one image to the other, for each block.
-
-    It is measured where `both` are valid, and extrapolated from there.
-    """
-    before, after, overlap = _block_means(first), _block_means(second), _block_means(both)
+def _flow(own: Placement, own_luma: Float32, neighbour: Placement) -> Float32:
+    """Return the flow (x, y) in nodes from a frame to its neighbour: measured in their overlap, extrapolated beyond."""
+    neighbour_luma = luma_at_nodes(neighbour)
+    # Outside the overlap both images are the same, which holds uncertain flow at the edge close to the path's field.
+    before = neighbour_luma + own.seen * (own_luma - neighbour_luma)
+    after = before + neighbour.seen * (neighbour_luma - before)
+    overlap = own.seen * neighbour.seen
     flow = _dense_flow(before, after)
     y, x = np.indices(overlap.shape, np.float32)
-    residual = _sample_bilinear(after, x + flow[..., 0], y + flow[..., 1]) - before
-    flow = flow * np.float32(BLOCK_NODES)
-    near = np.hypot(flow[..., 0], flow[..., 1]) < FLOW_MAX_NODES
+    residual = sample_bilinear(after, x + flow[..., 0], y + flow[..., 1]) - before
+    near = flow[..., 0] ** 2 + flow[..., 1] ** 2 < FLOW_MAX_NODES**2
     return push_pull(flow, overlap * near / (1 + (residual / RESIDUAL_LEVELS) ** 2))
 
 
 def _dense_flow(first: Float32, second: Float32) -> Float32:
     """Return the DIS flow (rows, cols, 2) between two small images in 8-bit levels, at their full resolution."""
     rows, cols = first.shape
-    padding = 0, max(0, BLOCKS_MIN - rows), 0, max(0, BLOCKS_MIN - cols)
-    before, after = (cv2.copyMakeBorder(_gray(one), *padding, cv2.BORDER_REPLICATE) for one in (first, second))
-    dis = cv2.DISOpticalFlow.create(cv2.DISOPTICAL_FLOW_PRESET_FAST)
-    dis.setFinestScale(0)
-    dis.setGradientDescentIterations(DESCENT_STEPS)
-    dis.setVariationalRefinementIterations(REFINEMENT_STEPS)
-    return np.asarray(dis.calc(before, after, None), np.float32)[:rows, :cols]  # type: ignore[call-overload]
+    padding = 0, max(0, NODES_MIN - rows), 0, max(0, NODES_MIN - cols)
+    before, after = (cv2.copyMakeBorder(_gray(one), *padding, cv2.BORDER_WRAP) for one in (first, second))
+    if getattr(_of_thread, "shape", None) != before.shape:
+        dis = cv2.DISOpticalFlow.create(cv2.DISOPTICAL_FLOW_PRESET_FAST)
+        dis.setPatchStride(PATCH_STRIDE)
+        dis.setFinestScale(0)
+        dis.setGradientDescentIterations(DESCENT_STEPS)
+        dis.setVariationalRefinementIterations(0)  # it triples the time, and gains no PSNR on average
+        _of_thread.dis, _of_thread.shape = dis, before.shape
+    return np.asarray(_of_thread.dis.calc(before, after, None), np.float32)[:rows, :cols]
 
 
 def _block_moments(first: Float32, second: Float32, both: Float32) -> Float32:
@@ -172,18 +198,23 @@ def _block_moments(first: Float32, second: Float32, both: Float32) -> Float32:
     return np.array([_block_means(one) for one in (both, first, second, first**2 + second**2, (first - second) ** 2)])
 
 
-def _similarity(moments: Float32) -> Float32:
-    """Return the similarity of two images around each block, 0 to 1, from their `_block_moments`.
+def _compare_blocks(moments: Float32, offset_max: float) -> Float32:
+    """Return the similarity (0 to 1) and the brightness offset of two images around each block, as (rows, cols, 2).
 
-    It compares their difference with their contrast, so textures that are a fraction of a pixel apart are similar.
+    The similarity compares their remaining difference with their contrast, so slightly shifted textures are similar.
     """
-    sums = np.array([cv2.sepFilter2D(means, -1, SIMILARITY_WINDOW, SIMILARITY_WINDOW) for means in moments])
+    sums = cv2.sepFilter2D(moments.transpose(1, 2, 0), -1, SIMILARITY_WINDOW, SIMILARITY_WINDOW).transpose(2, 0, 1)
     mean_first, mean_second, squares, difference = sums[1:] / np.maximum(sums[0], 1e-3)
     contrast = squares - mean_first**2 - mean_second**2
-    return np.asarray((1 - difference / (contrast + RESIDUAL_LEVELS**2)).clip(0, 1), np.float32)
+    mean_difference = mean_first - mean_second
+    flatness = sums[0] / (contrast + RESIDUAL_LEVELS**2)  # at an edge, a difference is more likely misalignment
+    total, weight = (cv2.blur(one, (EXPOSURE_BLOCKS,) * 2) for one in (flatness * mean_difference, flatness))
+    offset = (total / np.maximum(weight, 1e-9)).clip(-offset_max, offset_max)
+    remaining = difference - offset * (2 * mean_difference - offset)
+    return np.array([np.maximum(1 - remaining / (contrast + RESIDUAL_LEVELS**2), 0), offset]).transpose(1, 2, 0)
 
 
-def _sample_bilinear(values: Float32, x: Float32, y: Float32, scale: float = 1.0, offset: float = 0.0) -> Float32:
+def sample_bilinear(values: Float32, x: Float32, y: Float32, scale: float = 1.0, offset: float = 0.0) -> Float32:
     """Sample a grid (rows, cols) bilinearly at x and y, times `scale` plus `offset`; it is clamped at its edges."""
     values, x, y = (np.ascontiguousarray(one, np.float32) for one in (values, x, y))
     if kernels.USED and min(values.shape) >= 2:

@@ -17,9 +17,9 @@ from stabilize.core import Float32, StablePath
 from stabilize.nets.devices import device_of
 from stabilize.nets.weights import load, weights_for
 from stabilize.rendering.compose import Composer
+from stabilize.rendering.fill.candidates import NEW_FRACTION_MIN, Candidate, best_candidate, find_candidates
 from stabilize.rendering.fill.detail import DetailSource, add_detail
-from stabilize.rendering.fill.layers import locate_nodes, node_grid, resample_nodes
-from stabilize.rendering.fill.neighbours import NEW_FRACTION_MIN, Candidate, best_candidate, find_candidates
+from stabilize.rendering.fill.layers import alignment_grid, locate_nodes
 from stabilize.rendering.fill.residual_flow import build_flow_layers
 from stabilize.rendering.frames.matching import SourceFrame
 from stabilize.rendering.frames.network_view import NetworkView, run_network
@@ -96,7 +96,8 @@ def _with_margin(size: tuple[int, int], frame: tuple[int, int], out: tuple[int, 
 def _neighbours(view: NetworkView) -> tuple[list[Candidate], Float32]:
     """Return the candidates for filling, and a mask (rows, cols) that is 1 outside the source frame."""
     centre = view.window.centre
-    own = locate_nodes(centre, view.path.field(centre.index, view.slot.time_s), node_grid(view.picture.shape[1::-1]))
+    grid = alignment_grid(view.picture.shape[1::-1])
+    own = locate_nodes(centre, view.path.field(centre.index, view.slot.time_s), grid)
     return find_candidates(view.window, view.slot, view.path, own), 1 - own.seen
 
 
@@ -108,7 +109,7 @@ def _best_neighbours(view: NetworkView, count: int) -> list[SourceFrame]:
     while neighbours and len(chosen) < count and (best := best_candidate(neighbours, missing, gain_min)):
         neighbours.remove(best)
         chosen.append(best.source)
-        missing = missing * (1 - (1 - STILL_MISSING) * resample_nodes(best.seen[..., None], missing.shape)[..., 0])
+        missing = missing * (1 - (1 - STILL_MISSING) * best.seen)
     return sorted(chosen, key=lambda source: abs(source.index - view.window.centre.index))
 
 

@@ -12,7 +12,6 @@ import numpy as np
 
 from stabilize.core import Float32, UInt8, WarpField
 from stabilize.nets.person_segmentation import PeopleNet, people_net
-from stabilize.rendering.fill.layers import FLOW_MAX_NODES
 from stabilize.rendering.frames.matching import SourceFrame
 from stabilize.rendering.frames.rgb import frame_to_rgb, signal_levels
 
@@ -22,7 +21,7 @@ IOU_MIN = 0.7  # the least intersection over union of the masks of the same peop
 EDGE_KERNEL = np.ones((7, 7), np.uint8)  # the uncertain band at a person's edge (hair, blur), in overview samples
 POINTS_MAX, POINTS_MIN = 60, 8  # the number of corners by which people are tracked
 INLIER_SAMPLES = 1.5  # the RANSAC inlier threshold, in overview samples
-OFFSET_MAX_SAMPLES = FLOW_MAX_NODES  # up to this offset between people and background, dense flow aligns both
+OFFSET_MAX_SAMPLES = 12.0  # up to this offset between people and background, dense flow aligns both
 
 
 @dataclass(frozen=True, slots=True)
@@ -74,6 +73,12 @@ def detect_people(source: SourceFrame, rotation: int | None) -> People | None:
     inner = cv2.erode(mask.astype(np.uint8), EDGE_KERNEL)
     points = cv2.goodFeaturesToTrack(_gray(source), POINTS_MAX, 0.01, 4, mask=inner)
     return None if points is None else People(source, np.asarray(points, np.float32), net, rotation)
+
+
+def background_mask(source: SourceFrame, rotation: int | None) -> Float32 | None:
+    """Return `People.behind` for any frame, or None if no people are found in it."""
+    people = detect_people(source, rotation)
+    return None if people is None else people.behind(source)
 
 
 def _mask(source: SourceFrame, net: PeopleNet, rotation: int | None) -> Float32:

@@ -1,4 +1,4 @@
-"""Downscaled luma images of a frame, before or after the warp, for measurements such as optical flow."""
+"""The luma of a frame: downscaled images for measurements such as optical flow, and corrections in place."""
 
 from __future__ import annotations
 
@@ -9,7 +9,7 @@ import numpy as np
 
 from stabilize.core import Float32, WarpField
 from stabilize.rendering.warp.backends import Warp
-from stabilize.video.frame import Frame
+from stabilize.video.frame import Frame, PixelLayout, Plane
 
 LONG_SIDE_PX = 960  # the default limit of the long side of these images
 
@@ -31,3 +31,9 @@ def downscaled_luma(frame: Frame, long_side_px: int = LONG_SIDE_PX) -> Float32:
     size = max(1, frame.size[0] // factor), max(1, frame.size[1] // factor)
     small = cv2.resize(plane, size, interpolation=cv2.INTER_AREA) if factor > 1 else plane
     return np.asarray(small * np.float32(255 / frame.layout.max_value), np.float32)
+
+
+def add_to_luma(luma: Plane, change: Float32, layout: PixelLayout) -> None:
+    """Add code values to a part of a luma plane in place, rounded and clipped to those that the layout has."""
+    unit = 1 << layout.lsb_shift
+    luma[:] = (luma + unit * np.rint(change / unit)).clip(0, layout.max_value)

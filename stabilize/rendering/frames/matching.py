@@ -7,15 +7,18 @@ Such a frame is warped like its nearest neighbour, so that a long run does not f
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from functools import cached_property
+from typing import Any
 
+import cv2
 import numpy as np
 
 from stabilize.core import Float32, Timeline
 from stabilize.errors import MotionError
 from stabilize.notes import rendering as rendering_notes
 from stabilize.notes.note import Note
+from stabilize.runtime.parallel import Shared
 from stabilize.video.analysed_video import BEYOND_S
 from stabilize.video.decode.downscale import downscale_plane
 from stabilize.video.frame import Frame
@@ -24,6 +27,8 @@ from stabilize_aliases.old_names import keep_old_names
 # If more frames than this number plus this fraction have no timestamp on the timeline, the video is another one.
 UNMATCHED_FRAMES, UNMATCHED_FRACTION = 30, 0.1
 OVERVIEW_PX = 241  # smallest long side of the downscaled copy on which frames are compared, unless a frame is smaller
+DERIVED_MAX = 4  # kinds of data that a frame caches for composers
+SMOOTH_WIDTH = 1 / 60  # of the box filter of the smooth overview, as a fraction of the long side
 
 
 @dataclass(frozen=True)  # no slots: `cached_property` needs a __dict__
@@ -43,6 +48,10 @@ class SourceFrame:
 
     They differ where the path stands still during the frame's duplicates (`rendering.retiming.duplicates`).
     """
+    derived: Shared[type, Any] = field(
+        default_factory=lambda: Shared(DERIVED_MAX), init=False, repr=False, compare=False
+    )
+    """What composers have computed from this frame alone, by its type. It is freed with the frame."""
 
     @cached_property
     def overview(self) -> Float32:
@@ -51,6 +60,12 @@ class SourceFrame:
         rows, cols = plane.shape[0] // factor, plane.shape[1] // factor  # whole blocks are averaged much faster
         small = downscale_plane(plane[: rows * factor, : cols * factor], (cols, rows))
         return np.asarray(small * np.float32(255 / self.frame.layout.max_value), np.float32)
+
+    @cached_property
+    def smooth_overview(self) -> Float32:
+        """The overview, blurred so that a coarse grid can sample it without aliasing."""
+        side = round(SMOOTH_WIDTH * max(self.overview.shape)) | 1
+        return np.asarray(cv2.blur(self.overview, (side, side)), np.float32)
 
     @property
     def px_per_sample(self) -> int:

@@ -16,14 +16,9 @@ from stabilize.core import Float32, StablePath, UInt8
 from stabilize.notes import rendering as rendering_notes
 from stabilize.notes.note import Note
 from stabilize.rendering.compose import Composer
-from stabilize.rendering.fill.layers import align_neighbour, locate_nodes, luma_at_nodes, node_grid, resample_nodes
-from stabilize.rendering.fill.neighbours import (
-    LAYERS_MAX,
-    NEW_FRACTION_MIN,
-    REACH_FRAMES,
-    find_candidates,
-    inpaint_remainder,
-)
+from stabilize.rendering.fill.candidates import NEW_FRACTION_MIN, find_candidates
+from stabilize.rendering.fill.layers import align_neighbour, alignment_grid, locate_nodes, luma_at_nodes, resample_nodes
+from stabilize.rendering.fill.neighbours import LAYERS_MAX, inpaint_remainder
 from stabilize.rendering.frames.matching import SourceFrame
 from stabilize.rendering.frames.window import Window
 from stabilize.rendering.overlays.mattes import Mattes, ReadFrames
@@ -73,8 +68,7 @@ def with_pinned_overlays(composer: Composer, path: StablePath, read: ReadFrames)
         first, last = (path.timeline.time_at(int(index)) for index in np.flatnonzero(pinned)[[0, -1]])
         return (rendering_notes.no_overlay(first, last),)
 
-    before, after = max(composer.before, REACH_FRAMES), max(composer.after, REACH_FRAMES)
-    return replace(composer, fill=fill, before=before, after=after, warnings=warnings)
+    return replace(composer, fill=fill, warnings=warnings, uses_neighbours=True)
 
 
 def _erase_overlay(  # noqa: PLR0917
@@ -91,7 +85,7 @@ def _erase_overlay(  # noqa: PLR0917
         return
     inpaint_remainder(out, known, 1 - known, warp)  # or specks of the overlay would remain where two neighbours meet
     rows, cols = nodes[:: -(-len(nodes) // SAMPLES)].T
-    own = locate_nodes(centre, field, node_grid(out.size), window.scene_mask(centre))
+    own = locate_nodes(centre, field, alignment_grid(out.size), window.scene_mask(centre))
     own_luma, neighbours = luma_at_nodes(own), find_candidates(window, slot, path, own)
     visibility = {
         one: _shows_scene(mattes.of(one.source), size, _sample_at_nodes(one.field.source_px, rows, cols, grid))[0]
@@ -108,9 +102,7 @@ def _erase_overlay(  # noqa: PLR0917
             break
         best = max(useful, key=lambda one: one.nearness * useful[one])
         del visibility[best]
-        placement, confidence = align_neighbour(
-            locate_nodes(best.source, best.field, own.seen.shape, best.mask), own, own_luma
-        )
+        placement, confidence = align_neighbour(best.placement, own, own_luma)
         visible = _shows_scene(mattes.of(best.source), size, resample_nodes(placement.source_px, grid))
         new = (1 - known) * uncovered * visible * resample_nodes(confidence[..., None], grid)[..., 0]
         known = known + new

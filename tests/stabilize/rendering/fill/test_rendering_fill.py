@@ -9,7 +9,7 @@ import pytest
 
 from stabilize.core import WarpField
 from stabilize.rendering.compose import COMPOSERS
-from stabilize.rendering.fill.layers import align_neighbour, locate_nodes, luma_at_nodes, node_grid, resample_nodes
+from stabilize.rendering.fill.layers import align_neighbour, alignment_grid, locate_nodes, luma_at_nodes, resample_nodes
 from stabilize.rendering.fill.push_pull import push_pull
 from stabilize.rendering.frames.matching import SourceFrame
 from stabilize.rendering.renderer import output_frames
@@ -119,7 +119,7 @@ def test_a_misplaced_neighbour_is_aligned_up_to_the_edge_of_the_output(size: tup
     error_px = np.float32([3, 0] if size[0] > size[1] else [0, 3])
     y, x = np.indices(size[::-1])
     plane = (128 + 40 * np.sin(x / 9 + y / 23) + 40 * np.sin(y / 8 - x / 17)).astype(np.uint8)
-    source, grid = SourceFrame(0, 0.0, Frame(0, LAYOUTS["gray"], (plane,))), node_grid(size)
+    source, grid = SourceFrame(0, 0.0, Frame(0, LAYOUTS["gray"], (plane,))), alignment_grid(size)
     own = locate_nodes(source, WarpField(corners_px(size)), grid)
     moved, fit = align_neighbour(
         locate_nodes(source, WarpField(resample_nodes(corners_px(size), (73, 129)) + error_px), grid),
@@ -135,5 +135,5 @@ def test_a_misplaced_neighbour_is_aligned_up_to_the_edge_of_the_output(size: tup
 @pytest.mark.parametrize("size", [(640, 2), (2, 640), (640, 14), (2, 2)])
 def test_a_frame_thinner_than_a_block_of_nodes_is_not_displaced(size: tuple[int, int]) -> None:
     source = SourceFrame(0, 0.0, Frame(0, LAYOUTS["gray"], (np.full(size[::-1], 90, np.uint8),)))
-    own = locate_nodes(source, WarpField(corners_px(size)), node_grid(size))
+    own = locate_nodes(source, WarpField(corners_px(size)), alignment_grid(size))
     np.testing.assert_allclose(align_neighbour(own, own, luma_at_nodes(own))[0].source_px, own.source_px, atol=0.01)

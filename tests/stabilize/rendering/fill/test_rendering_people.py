@@ -65,7 +65,9 @@ def test_where_no_frame_shows_either_they_do_not_run_into_each_other(monkeypatch
     use(monkeypatch, None)
     as_one = errors(0)
     use(monkeypatch, Bright())
-    assert errors(0)[-BELOW_PX:].mean() < 0.8 * as_one[-BELOW_PX:].mean()
+    apart, outline = errors(0), np.s_[-BELOW_PX:, np.r_[20:36, 60:76]]
+    assert apart[outline].mean() < 0.6 * as_one[outline].mean()
+    assert apart[-BELOW_PX:].mean() < min(18, as_one[-BELOW_PX:].mean())
 
 
 def test_what_moves_with_the_background_is_no_layer(monkeypatch: pytest.MonkeyPatch) -> None:
