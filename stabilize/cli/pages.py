@@ -25,8 +25,8 @@ class CommandPage:
 
 OPTION_GROUPS = {
     "Stabilisation": "--preset --quality --smoothness --max-crop --full-frame --tripod --gyro --ignore "
-    "--track-region --pin-overlays --subject --stabilize-on --strength --model --zoom --border --max-fill --frame "
-    "--deblur --flow",
+    "--track-region --pin-overlays --subject --stabilize-on --strength --model --zoom --border --max-fill "
+    "--max-invented --frame --deblur --flow",
     "Trimming, framing and speed": "--start --end --duration --aspect --center --output-size --scale --no-upscale "
     "--remove-bars --uncropped --speed --slow --hyperlapse --output-fps --vfr --pitch",
     "Encoding": "--codec --crf --bitrate --encoder --encoder-preset --pix-fmt --no-audio --interpolation",
