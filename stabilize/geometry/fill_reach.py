@@ -16,6 +16,8 @@ ANCHOR_INTERVAL_S = 1 / 6
 # Later frames stay in memory until their own turn, whereas of the earlier ones only near frames and anchors are needed.
 # With this limit, about 60 frames are held at any frame rate.
 FRAMES_AHEAD_MAX = 48
+# While the output stands still, a mosaic of up to four more frames serves each section of a shot that is this long.
+MOSAIC_SECTION_S = 30.0
 
 
 @dataclass(frozen=True, slots=True)
@@ -30,7 +32,7 @@ class FillReach:
     """A frame is an anchor if its index in the path is a multiple of this."""
 
     def offsets(self, index: int) -> list[int]:
-        """Return the offsets from frame `index` to its neighbours, nearest first. Some may lie beyond its shot."""
+        """Return the offsets from frame `index` to its neighbours, nearest first. Callers limit them to its shot."""
         near = [sign * distance for distance in NEAR_STEPS for sign in (-1, 1)]
         within_reach = range(-self.before, self.after + 1)
         far = [step for step in within_reach if abs(step) > NEAR_STEPS[-1] and (index + step) % self.anchor_every == 0]

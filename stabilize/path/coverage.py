@@ -20,7 +20,9 @@ from stabilize.geometry.fill_reach import fill_reach
 from stabilize.geometry.frame_selection import Index, take_rows
 from stabilize.geometry.grid import sample
 from stabilize.geometry.similarity import Complex, compose, inverse, to_complex
+from stabilize.geometry.smoothing import running_sum
 from stabilize.geometry.warp import Margin
+from stabilize.path.crop_solver.parameters import CoverageParameters
 from stabilize.runtime import spool
 
 RAYS = 48  # a multiple of 4; stored in path files
@@ -55,48 +57,75 @@ def ray_points(geometry: FrameGeometry) -> Float:
     return border_points(half_span(geometry), RAYS // 2 + 1)[1::2]
 
 
-def covered_radii(camera: CameraPath, mismatch_levels: tuple[float, ...]) -> Float16:
-    """Return `Coverage.radius`. A level includes the neighbours whose `CameraPath.mismatch` is at most its value."""
+def covered_radii(camera: CameraPath, parameters: CoverageParameters) -> Float16:
+    """Return `Coverage.radius` for the neighbours within reach (`geometry.fill_reach`)."""
     radius: Float16 = spool.zeros((len(camera.timeline), TRUST_LEVELS, RAYS), np.float16)
     spooled = (radius, camera.wobble) if camera.mismatch is None else (radius, camera.wobble, camera.mismatch)
     for shot in camera.shots:
         for chunk in spool.chunks(shot.stop - shot.start, *spooled, size=CHUNK_FRAMES):
             frames = np.arange(chunk.start, chunk.stop) + shot.start
             neighbours = _neighbours(frames, shot, camera.timeline.interval_s)
-            outline = _neighbour_outlines(camera, frames, neighbours)
-            mismatch = 0 if camera.mismatch is None else camera.mismatch[neighbours] - camera.mismatch[frames, None]
-            for level, limit in enumerate(mismatch_levels):
-                radius[frames, level] = (outline * (np.abs(mismatch) <= limit)).max(axis=1)
+            first = neighbours.min()
+            steps = to_complex(camera.step[first : neighbours.max()])
+            to_neighbour = _relative_poses(steps, frames - first, neighbours - first)
+            radius[frames] = _radii(camera, frames, neighbours, to_neighbour, parameters)
     return radius
 
 
+def mosaic_radii(camera: CameraPath, hold: slice, parameters: CoverageParameters) -> tuple[Float16, Float]:
+    """Predict the renderer's mosaic of a hold with m frames from those that extend furthest towards each corner.
+
+    Returns:
+        The radii (m, TRUST_LEVELS, RAYS) that it covers, and the offsets (m, 3) of the hold's mean view.
+    """
+    steps = to_complex(camera.step[hold.start : hold.stop - 1])
+    rotation_scale = np.cumprod(np.append(1, steps[:, 0]))
+    centre = -running_sum(steps[:, 1] / rotation_scale[1:])  # of each frame, in the first one
+    from_first = np.column_stack([rotation_scale, -rotation_scale * centre])
+    chosen = (centre[:, None] * np.array([1 + 1j, 1 - 1j, -1 + 1j, -1 - 1j])).real.argmax(axis=0)
+    frames = np.arange(hold.start, hold.stop)
+    to_chosen = compose(from_first[chosen], inverse(from_first)[:, None])
+    radius = _radii(camera, frames, np.tile(frames[chosen], (len(frames), 1)), to_chosen, parameters)
+    roll, shift = np.angle(rotation_scale), rotation_scale * (centre.mean() - centre)
+    return radius, np.column_stack([np.sin(roll - roll.mean()), shift.real, shift.imag])
+
+
 def _neighbours(frames: Index, shot: slice, interval_s: float) -> Index:
-    """Return each of m frames and its neighbours (m, k). The frame itself takes the place of missing ones."""
+    """Return each of m frames and its neighbours (m, k). The ends of the shot replace those beyond them."""
     reach = fill_reach(interval_s)
     by_phase = [reach.offsets(phase) for phase in range(reach.anchor_every)]
     count = 1 + max(map(len, by_phase))
     offsets = np.array([[0] * (count - len(row)) + row for row in by_phase])
-    neighbours = frames[:, None] + offsets[frames % reach.anchor_every]
-    return np.where((neighbours >= shot.start) & (neighbours < shot.stop), neighbours, frames[:, None])
+    return np.asarray(frames[:, None] + offsets[frames % reach.anchor_every]).clip(shot.start, shot.stop - 1)
 
 
-def _neighbour_outlines(camera: CameraPath, frames: Index, neighbours: Index) -> Float:
-    """Return the radii (m, k, RAYS) at which the rays leave each neighbour; 0 if there is a gap before it."""
-    first, last = neighbours.min(), neighbours.max()
-    points, span = ray_points(camera.geometry), half_span(camera.geometry)
-    wobble = camera.wobble[first : last + 1]
+def _radii(
+    camera: CameraPath, frames: Index, neighbours: Index, to_neighbour: Complex, parameters: CoverageParameters
+) -> Float16:
+    """Return the radii (m, TRUST_LEVELS, RAYS) that neighbours (m, k) cover, given the similarities (m, k, 2)."""
+    distance = np.abs(neighbours - frames[:, None])[..., None]
+    points, sources = ray_points(camera.geometry), np.unique(neighbours)
     # A ray leaves a neighbour close to that neighbour's own ray, so the wobble there is a good approximation.
-    edge_wobble = sample(wobble, np.broadcast_to(points, (len(wobble), RAYS, 2)), camera.geometry.half_extent) @ (1, 1j)
-    to_neighbour = _relative_poses(to_complex(camera.step[first:last]), frames - first, neighbours - first)
-    origin = to_neighbour[..., 1:] + edge_wobble[neighbours - first]
+    wobble = sample(camera.wobble[sources], np.tile(points, (len(sources), 1, 1)), camera.geometry.half_extent) @ (
+        1,
+        1j,
+    )
+    origin = to_neighbour[..., 1:] + wobble[np.searchsorted(sources, neighbours)]
+    span = np.subtract.outer(half_span(camera.geometry), parameters.faded_edge * (distance > 0))
     enters, leaves = _cross_rectangle(origin, to_neighbour[..., :1] * (points @ (1, 1j)), span)
-    return np.where(enters <= 1, leaves, 0)
+    outline = leaves * (enters <= 1)  # a neighbour does not count beyond a gap
+
+    mismatch = 0 if camera.mismatch is None else np.abs(camera.mismatch[neighbours] - camera.mismatch[frames, None])
+    # Only a mosaic is further away than the reach. A standing camera returns, so its mismatch does not keep growing.
+    mismatch = mismatch / np.maximum(distance / fill_reach(camera.timeline.interval_s).before, 1)
+    levels = [(outline * (mismatch <= limit)).max(axis=1) for limit in parameters.mismatch_levels]
+    return np.stack(levels, axis=1).astype(np.float16)
 
 
 def _relative_poses(steps: Complex, frames: Index, neighbours: Index) -> Complex:
     """Return the similarities (m, k, 2) from m frames to their neighbours (m, k), along the steps between them."""
     distance = neighbours - frames[:, None]
-    poses = np.zeros((*distance.shape, 2), complex) + np.array([1, 0])
+    poses: Complex = np.zeros((*distance.shape, 2), complex) + np.array([1, 0])
     for direction, directed_steps in ((1, steps), (-1, inverse(steps))):
         carried = np.array([1, 0], complex)
         for count in range(1, (direction * distance).max() + 1):

@@ -10,6 +10,8 @@ The optimiser needs the same constraint rows in all frames, so each plane takes 
 
 from __future__ import annotations
 
+import logging
+from collections.abc import Iterator
 from dataclasses import replace
 from itertools import product
 
@@ -17,6 +19,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from stabilize.core import CameraPath, Float, Float32, Timeline
+from stabilize.geometry.fill_reach import MOSAIC_SECTION_S
 from stabilize.geometry.frame_selection import originals, select_frames, take_rows
 from stabilize.geometry.similarity import to_real
 from stabilize.geometry.smoothing import (
@@ -26,13 +29,17 @@ from stabilize.geometry.smoothing import (
     running_maximum,
     running_sum,
     stretch_maximum,
+    true_runs,
 )
-from stabilize.path.coverage import CHUNK_FRAMES, Coverage, InventedArea, covered_radii
+from stabilize.path.coverage import CHUNK_FRAMES, Coverage, InventedArea, covered_radii, mosaic_radii
 from stabilize.path.crop_solver.inputs import SolverInput, steps_to_stabilise
 from stabilize.path.crop_solver.interior_point import Problem
 from stabilize.path.shake import ROLL_RADIUS_UNITS, output_steps
+from stabilize.path.shot_names import describe_shot
 from stabilize.runtime import spool
 from stabilize.settings.keyframes import values_at
+
+logger = logging.getLogger(__name__)
 
 DISPLACEMENT = np.array([ROLL_RADIUS_UNITS, 1, 1])  # of the frame's points, by one unit of each component of an offset
 _LATTICE = np.array([point for point in product((-1, 0, 1), repeat=3) if any(point)])
@@ -56,18 +63,36 @@ def with_coverage(data: SolverInput, camera: CameraPath, rendered: Timeline | No
     if limit is None:
         return data
     if rendered is None:
-        radius = covered_radii(camera, parameters.mismatch_levels)
+        radius = covered_radii(camera, parameters)
     else:
         distinct = np.searchsorted(rendered.pts, camera.timeline.pts)
         with_duplicates = select_frames(camera, originals(distinct, len(rendered)), rendered)
-        radius = take_rows(covered_radii(with_duplicates, parameters.mismatch_levels), distinct)
+        radius = take_rows(covered_radii(with_duplicates, parameters), distinct)
 
     budget, essential = np.empty(len(radius)), _essential_offsets(data)
     for chunk in spool.chunks(len(radius), radius, size=CHUNK_FRAMES):
         invented = InventedArea(radius[chunk], camera.geometry, data.output_margin)
         unavoidable = np.maximum(invented(essential[chunk]), invented(np.zeros_like(essential[chunk])))
         budget[chunk] = np.maximum(parameters.planned_fraction * limit, unavoidable + parameters.spare_area)
+    for hold in _hold_sections(data):
+        mosaic, still_view = mosaic_radii(camera, hold, parameters)
+        extended = np.maximum(radius[hold], mosaic)
+        # The renderer has a mosaic only if the output stands still, so it counts only if it makes that possible.
+        needed = InventedArea(extended, camera.geometry, data.output_margin)(still_view)
+        if (needed <= np.maximum(budget[hold], limit)).all():
+            radius[hold], budget[hold] = extended, np.maximum(budget[hold], needed + parameters.spare_area)
+        spool.release(radius)
     return replace(data, coverage=Coverage(radius, budget, data.config.max_fill))
+
+
+def _hold_sections(data: SolverInput) -> Iterator[slice]:
+    """Yield the frames of each hold, divided where the renderer begins a new mosaic."""
+    if data.intent is None:
+        return
+    for shot in data.camera.shots:
+        section = (data.time_s[shot] - data.time_s[shot.start]) // MOSAIC_SECTION_S
+        for pairs in true_runs(data.intent.is_held[shot.start : shot.stop - 1] & (np.diff(section) == 0)):
+            yield slice(shot.start + pairs.start, shot.start + pairs.stop + 1)
 
 
 def _essential_offsets(data: SolverInput) -> Float:
@@ -141,6 +166,10 @@ def release_broken_holds(
     length = 2 * round(in_frames(parameters.ease_s, data.interval_s)) + 1
     is_released = is_confined & (running_maximum(speed * is_confined, length) > parameters.creep_speed)
     is_held[pairs] &= ~is_released
+    if is_released.any():
+        moves = [slice(shot.start + run.start, shot.start + run.stop + 1) for run in true_runs(is_released)]
+        when = data.camera.timeline.describe(moves)
+        logger.info("%s: the view is not held %s, where it would exceed path.max_invented", describe_shot(shot), when)
 
     # The smoothing time was chosen for a view that stood still anyway, so it is too short for the move.
     released, smoothness_s = np.append(is_released, is_released[-1]), data.chosen_smoothness_s.copy()

@@ -162,15 +162,17 @@ class CoverageParameters:
     confidence in neighbours on real clips.
     """
 
-    parallax: float = 0.14
+    parallax: float = 0.55
     """Distance that the tracks at the frame's edge travel against the camera path."""
-    step_error: float = 0.018
+    step_error: float = 0.045
     """Sum of the standard errors of the steps, at 30 fps."""
-    foreground_s: float = 0.25
+    foreground_s: float = 1.2
     """Time between the frames, multiplied by the fraction of the frame that has texture but moves differently."""
-    mismatch_levels: tuple[float, float, float] = (0.6, 1.2, 2.4)
+    mismatch_levels: tuple[float, float, float] = (0.2, 0.4, 0.8)
     """Largest mismatch of a usable neighbour in a bad, a typical and a good case."""
-    planned_fraction: float = 0.75
+    faded_edge: float = 0.008
+    """Width at the edge of a neighbour in which the renderer fades it out, and which therefore does not count."""
+    planned_fraction: float = 0.4
     """Fraction of `path.max_invented` that the solver plans with. The rest is a reserve for errors of prediction."""
     tolerance: float = 0.1
     """Relative excess over that budget which justifies another round."""

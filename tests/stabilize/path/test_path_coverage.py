@@ -15,7 +15,10 @@ from stabilize.geometry.fill_reach import fill_reach
 from stabilize.geometry.frame_selection import select_frames
 from stabilize.inspection.timeline_path import output_path
 from stabilize.path.crop_solver import windows
+from stabilize.path.crop_solver.parameters import CoverageParameters
+from stabilize.path.crop_solver.solve import solve_path
 from stabilize.path.crop_solver.target import solve_towards
+from stabilize.path.parameters import PathParameters
 from stabilize.path.similarity import SimilarityPath
 from stabilize.path.solvers import SOLVERS
 from stabilize.pipeline.solving import solve_with
@@ -35,13 +38,12 @@ def unseen(path: SimilarityPath, index: int) -> float:
     """Return the fraction of an output frame that neither its source nor any neighbour shows."""
     shot = next(shot for shot in path.shots if index < shot.stop)
     seen = np.zeros((180, 320), bool)
-    for source in index + np.array([0, *fill_reach(path.timeline.interval_s).offsets(index)]):
-        if shot.start <= source < shot.stop:
-            nodes = path.field(int(source), path.timeline.time_at(index)).source_px
-            corners = nodes[[0, 0, -1], [0, -1, 0]]
-            to_source = cv2.getAffineTransform(np.float32([[-0.5, -0.5], [319.5, -0.5], [-0.5, 179.5]]), corners)
-            frame = np.ones((360, 640), np.uint8)
-            seen |= cv2.warpAffine(frame, to_source, (320, 180), flags=cv2.WARP_INVERSE_MAP | cv2.INTER_NEAREST) > 0
+    sources = index + np.array([0, *fill_reach(path.timeline.interval_s).offsets(index)])
+    for source in sources.clip(shot.start, shot.stop - 1).tolist():
+        corners = path.field(source, path.timeline.time_at(index)).source_px[[0, 0, -1], [0, -1, 0]]
+        to_source = cv2.getAffineTransform(np.float32([[-0.5, -0.5], [319.5, -0.5], [-0.5, 179.5]]), corners)
+        frame = np.ones((360, 640), np.uint8)
+        seen |= cv2.warpAffine(frame, to_source, (320, 180), flags=cv2.WARP_INVERSE_MAP | cv2.INTER_NEAREST) > 0
     return 1 - seen.mean()
 
 
@@ -121,6 +123,23 @@ def test_unreliable_neighbours_narrow_the_corridor(changes: dict[str, object]) -
     assert narrow.mean() - 1 < 0.7 * (wide.mean() - 1)
 
 
+@pytest.mark.slow
+def test_a_hold_stands_still_with_a_mosaic_and_moves_gently_without_one() -> None:
+    step = shaky_steps(300, shake=0.01, roll=0)
+    step[:, 3] += np.diff(0.04 * np.sin(np.arange(300) * 2 * np.pi / 200))
+    step[:, 2] += np.diff(0.06 * np.sin(np.arange(300) * 2 * np.pi / 30))
+    held = solved(camera_of(step), max_invented=0.01)
+    assert np.ptp(held.poses()[1][:, 1].imag) * 320 < 0.5
+    assert worst(held) > 0.01  # the neighbours within reach would not suffice
+
+    changing = replace(camera_of(step), mismatch=np.arange(300, dtype=np.float32)[:, None] / 30)
+    y_px = solved(changing).poses()[1][:, 1].imag * 320
+    assert np.ptp(y_px) > 2
+    never_released = PathParameters(coverage=CoverageParameters(creep_speed=1e9))
+    kinked_px = solve_path(changing, FILL, parameters=never_released).poses()[1][:, 1].imag * 320
+    assert np.abs(np.diff(y_px, 2)).max() < 0.5 * np.abs(np.diff(kinked_px, 2)).max()
+
+
 def test_jitter_is_removed_even_without_usable_neighbours() -> None:
     camera = camera_of(shaky_steps(90, shake=0.03, roll=0))
     path = solved(replace(camera, mismatch=np.arange(90, dtype=np.float32)[:, None] * 100))
@@ -134,7 +153,8 @@ def test_the_plotted_corridor_of_a_saved_path_ends_where_the_recording_does(tmp_
     save_path(solution.path, solution.evidence, tmp_path / "path.npz")
     path = load_path(tmp_path / "path.npz")[0]
     drawn = output_path(path)
-    for edge in (drawn.low, drawn.high):
-        pose = path.crop_pose.copy()
-        pose[:, 3] += (edge - drawn.position)[:, 1] / 320
-        assert 0.01 < unseen(replace(path, crop_pose=pose), 60) < 0.02
+    for edge, outwards in ((drawn.low, -1), (drawn.high, 1)):
+        for beyond_px in (0, 12):
+            pose = path.crop_pose.copy()
+            pose[:, 3] += ((edge - drawn.position)[:, 1] + outwards * beyond_px) / 320
+            assert (unseen(replace(path, crop_pose=pose), 60) > path.coverage.budget[60]) == (beyond_px > 0)

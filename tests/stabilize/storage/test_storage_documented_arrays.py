@@ -10,6 +10,7 @@ import pytest
 from stabilize.config import Config
 from stabilize.core import PAIR_FRACTIONS, Subject
 from stabilize.path.coverage import Coverage, covered_radii
+from stabilize.path.crop_solver.parameters import CoverageParameters
 from stabilize.pipeline import solve_with
 from stabilize.storage.motion_file import save_motion
 from stabilize.storage.path_file import PATH_FORMATS, save_path
@@ -40,7 +41,8 @@ def test_the_arrays_of_a_motion(tmp_path):
 def test_the_arrays_of_a_path(tmp_path, kind):
     path = {"similarity": similarity_path, "rotation": rotation_path}[kind]()
     if kind == "similarity":
-        path = replace(path, coverage=Coverage(covered_radii(path.camera, (1, 2, 3)), np.ones(len(path.timeline)), 0.2))
+        radius = covered_radii(path.camera, CoverageParameters())
+        path = replace(path, coverage=Coverage(radius, np.ones(len(path.timeline)), 0.2))
     save_path(path, EVIDENCE, tmp_path / "a.npz")
     assert_documented(tmp_path / "a.npz", ["Path files", f"{kind.title()} paths"], shots=len(path.shots), holds=0)
 
