@@ -168,11 +168,11 @@ class CoverageParameters:
     """Sum of the standard errors of the steps, at 30 fps."""
     foreground_s: float = 1.2
     """Time between the frames, multiplied by the fraction of the frame that has texture but moves differently."""
-    mismatch_levels: tuple[float, float, float] = (0.2, 0.4, 0.8)
+    mismatch_levels: tuple[float, float, float] = (0.28, 0.5, 1.0)
     """Largest mismatch of a usable neighbour in a bad, a typical and a good case."""
     faded_edge: float = 0.008
     """Width at the edge of a neighbour in which the renderer fades it out, and which therefore does not count."""
-    planned_fraction: float = 0.4
+    planned_fraction: float = 0.45
     """Fraction of `path.max_invented` that the solver plans with. The rest is a reserve for errors of prediction."""
     tolerance: float = 0.1
     """Relative excess over that budget which justifies another round."""

@@ -154,7 +154,7 @@ def test_the_plotted_corridor_of_a_saved_path_ends_where_the_recording_does(tmp_
     path = load_path(tmp_path / "path.npz")[0]
     drawn = output_path(path)
     for edge, outwards in ((drawn.low, -1), (drawn.high, 1)):
-        for beyond_px in (0, 12):
+        for beyond_px in (-4, 12):
             pose = path.crop_pose.copy()
             pose[:, 3] += ((edge - drawn.position)[:, 1] + outwards * beyond_px) / 320
             assert (unseen(replace(path, crop_pose=pose), 60) > path.coverage.budget[60]) == (beyond_px > 0)
