@@ -8,19 +8,27 @@ from pathlib import Path
 import cv2
 import numpy as np
 
-from stabilize.rendering.compose import COMPOSERS
-
 from ..peers import REAL_CLIPS
 from ..scenes import clip_file
-from ..study import TEXT, Results, Study, method_rows, table
+from ..study import TEXT, Results, Study, finite_median, method_rows, table
+from .border_areas import BorderAreas, judge_areas
 from .held_out import Figures, Scene, UInt8, beyond, judge, open_scene, source_map
-from .render import render_luma
+from .render import render_with_masks
 
 FRAMES = 60
 SCORED_MIN = 0.002  # fraction of the output; a clip with less has next to nothing to fill
 BLUR_SIGMA = 0.02  # fraction of the width
 INPAINT_RADIUS_PX = 3.0
 OURS = "`--border fill`"
+AREAS = "areas"  # the entry of a clip that is not a method
+AREA_COLUMNS = {
+    "most_invented_percent": ("worst frame: invented (%)", 1),
+    "worst_psnr_db": ("worst frame: PSNR (dB)", 1),
+    "filled_gradient": ("gradient energy, filled", 2),
+    "invented_gradient": ("gradient energy, invented", 2),
+    "filled_flicker": ("flicker, filled (levels)", 1),
+    "invented_flicker": ("flicker, invented (levels)", 1),
+}
 
 
 def baselines(scene: Scene) -> Iterator[dict[str, UInt8]]:
@@ -39,20 +47,21 @@ def baselines(scene: Scene) -> Iterator[dict[str, UInt8]]:
         yield {"mirror": mirrored, "blur": blurred, "inpaint": np.asarray(inpainted, np.uint8), "keep": kept}
 
 
-def measure(clip: str, folder: Path) -> dict[str, Figures]:
+def measure(clip: str, folder: Path) -> dict[str, Figures | BorderAreas]:
     """Score each method on the start of a clip; none if there is too little to fill."""
     scene = open_scene(clip_file(clip), FRAMES, folder)
     if np.mean([frame.ring.mean() for frame in scene.truth]) < SCORED_MIN:
         return {}
     frames = list(baselines(scene))
     outputs = {method: [frame[method] for frame in frames] for method in frames[0]}
-    outputs[OURS] = render_luma(scene.file, scene.path, COMPOSERS["fill"])
-    return {method: judge(lumas, scene.truth) for method, lumas in outputs.items()}
+    outputs[OURS], masks = render_with_masks(scene.file, scene.path)
+    figures = {method: judge(lumas, scene.truth) for method, lumas in outputs.items()}
+    return {**figures, AREAS: judge_areas(outputs[OURS], masks, scene.truth)}
 
 
 def medians(results: Results) -> str:
     """Write the medians, and on how many clips filling is best."""
-    scored = {clip: methods for clip, methods in results.items() if methods}
+    scored = {clip: {name: one[name] for name in one if name != AREAS} for clip, one in results.items() if one}
     if not scored:
         return "None of the clips has a border to fill."
     best = [max(methods, key=lambda name: methods[name]["psnr_db"]) for methods in scored.values()]
@@ -64,4 +73,13 @@ def medians(results: Results) -> str:
     )
 
 
-STUDY = Study(REAL_CLIPS, measure, {"fill": medians})
+def areas(results: Results) -> str:
+    """Write the worst frame of each clip, and compare its invented areas with those filled from other frames."""
+    values = {clip: [one[AREAS][name] for name in AREA_COLUMNS] for clip, one in results.items() if one}
+    if not values:
+        return "None of the clips has a border to fill."
+    values["**median**"] = [finite_median(column) for column in zip(*values.values(), strict=True)]
+    return table({"clip": TEXT, **dict(AREA_COLUMNS.values())}, [[clip, *row] for clip, row in values.items()])
+
+
+STUDY = Study(REAL_CLIPS, measure, {"fill": medians, "fill-areas": areas})

@@ -131,32 +131,34 @@ def judge(outputs: Sequence[UInt8], truth: Sequence[Truth]) -> Figures:
     """Compare output frames (rows, cols) with the truth; NaN where there is no ring."""
     with np.errstate(invalid="ignore", divide="ignore"):
         pixels = np.sum([frame.ring.sum() for frame in truth])
-        squares = np.sum([_squares(out, frame.luma, frame.ring) for out, frame in zip(outputs, truth, strict=True)])
+        squares = np.sum(
+            [sum_of_squares(out, frame.luma, frame.ring) for out, frame in zip(outputs, truth, strict=True)]
+        )
         psnr = 10 * np.log10(255**2 * pixels / squares)
         ssim = np.sum([_ssim(out, frame) for out, frame in zip(outputs, truth, strict=True)]) / pixels
         lumas, rings = [frame.luma for frame in truth], [frame.ring for frame in truth]
         flicker = _change(outputs, rings) - _change(lumas, rings)
-        gradient = _gradient_energy(outputs, rings) / _gradient_energy(lumas, rings)
+        gradient = gradient_energy(outputs, rings) / gradient_energy(lumas, rings)
     return Figures(float(psnr), float(ssim), float(flicker), float(gradient))
 
 
-def _squares(a: UInt8, b: UInt8, where: Bool) -> float:
+def sum_of_squares(a: UInt8, b: UInt8, where: Bool) -> float:
     return float(np.square(a[where].astype(np.float64) - b[where]).sum())
 
 
 def _change(lumas: Sequence[UInt8], rings: Sequence[Bool]) -> np.float64:
     """RMS from frame to frame where both have a ring."""
     both = [a & b for a, b in pairwise(rings)]
-    total = sum(_squares(a, b, where) for a, b, where in zip(lumas[:-1], lumas[1:], both, strict=True))
+    total = sum(sum_of_squares(a, b, where) for a, b, where in zip(lumas[:-1], lumas[1:], both, strict=True))
     return np.float64(np.sqrt(np.float64(total) / np.sum([where.sum() for where in both])))
 
 
-def _gradient_energy(lumas: Sequence[UInt8], rings: Sequence[Bool]) -> np.float64:
+def gradient_energy(lumas: Sequence[UInt8], rings: Sequence[Bool]) -> np.float64:
     """Sum of squared differences of neighbours that both lie in the ring."""
     total = 0.0
     for luma, ring in zip(lumas, rings, strict=True):
-        total += _squares(luma[1:], luma[:-1], ring[1:] & ring[:-1])
-        total += _squares(luma[:, 1:], luma[:, :-1], ring[:, 1:] & ring[:, :-1])
+        total += sum_of_squares(luma[1:], luma[:-1], ring[1:] & ring[:-1])
+        total += sum_of_squares(luma[:, 1:], luma[:, :-1], ring[:, 1:] & ring[:, :-1])
     return np.float64(total)
 
 

@@ -9,7 +9,7 @@ from stabilize.config import with_settings
 from stabilize.core import StablePath, UInt8
 from stabilize.rendering.compose import Composer
 from stabilize.rendering.frames.matching import FrameMatcher
-from stabilize.rendering.renderer import output_frames
+from stabilize.rendering.renderer import FrameRenderer, output_frames
 from stabilize.rendering.warp.backends import open_backend
 from stabilize.settings import RenderConfig
 from stabilize.video.decode.reader import read_frames
@@ -33,3 +33,10 @@ def render_luma(
     with read_frames(info) as frames:
         sources = FrameMatcher(frames, path.timeline, file.name)
         return [frame.planes[0] for frame in output_frames(sources, path, warp, composer, part=span, size=size)]
+
+
+def render_with_masks(file: Path, path: StablePath) -> tuple[list[UInt8], list[UInt8]]:
+    """Return the luma of the output frames as a run renders them, and their masks as `--mask` writes them."""
+    renderer = FrameRenderer(probe(file), path, RenderConfig(interpolation="bicubic"), masks=True)
+    frames = list(renderer.frames())
+    return [frame.planes[0] for frame in frames], [renderer.pop_mask(frame.pts).planes[0] for frame in frames]

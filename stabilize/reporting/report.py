@@ -114,8 +114,8 @@ class Report:
     without_pans_after: Shake | None = None
     """The same for the output."""
     invented: float | None = None
-    """Mean fraction of the output's area that no usable frame shows, and that was inpainted. `filled` includes it.
-    It is measured while rendering, and is None unless the border is "fill"."""
+    """Mean fraction of the output's area that no usable frame shows and that was inpainted, including the seam.
+    Apart from that seam it is a part of `filled`. It is None unless the border is "fill"."""
     most_invented: float | None = None
     """Largest invented fraction of any frame."""
     most_invented_s: float | None = None
