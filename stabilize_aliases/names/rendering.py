@@ -24,11 +24,11 @@ NAMES: Table = {
     )
     | {"check_fill_net": Today("stabilize.pipeline.legacy:check_networks")},
     "stabilize.rendering.fill": moved("stabilize.rendering.fill.neighbours", "Layer")
-    | moved("stabilize.rendering.fill.candidates", "Candidate")
+    | moved("stabilize.rendering.fill.selection", "Candidate")
     | {
         "fill": Today("stabilize.rendering.fill.neighbours:fill_from_neighbours"),
-        "candidates": Today("stabilize.rendering.fill.candidates:find_candidates"),
-        "most_useful": Today("stabilize.rendering.fill.candidates:best_candidate"),
+        "candidates": Today("stabilize.rendering.fill.selection:find_candidates"),
+        "most_useful": Today("stabilize.rendering.fill.selection:best_candidate"),
         "fill_rest": Today("stabilize.rendering.fill.neighbours:inpaint_remainder"),
     },
     "stabilize.rendering.restore": {

@@ -17,7 +17,6 @@ import numpy as np
 
 from stabilize.core import Float32, StablePath, WarpField
 from stabilize.geometry.frame_rate import rate_factor
-from stabilize.rendering.fill.candidates import Candidate, best_candidate, find_candidates
 from stabilize.rendering.fill.gap import Gap, depth_px, feather
 from stabilize.rendering.fill.layers import (
     EDGE_PX,
@@ -33,6 +32,7 @@ from stabilize.rendering.fill.layers import (
 )
 from stabilize.rendering.fill.people import People, background_mask, detect_people
 from stabilize.rendering.fill.push_pull import push_pull
+from stabilize.rendering.fill.selection import Candidate, best_candidate, find_candidates
 from stabilize.rendering.fill.texture import add_texture, key_textures
 from stabilize.rendering.frames.luma import add_to_luma
 from stabilize.rendering.frames.matching import SourceFrame

@@ -17,10 +17,10 @@ from stabilize.core import Float32, StablePath
 from stabilize.nets.devices import device_of
 from stabilize.nets.weights import load, weights_for
 from stabilize.rendering.compose import Composer
-from stabilize.rendering.fill.candidates import NEW_FRACTION_MIN, Candidate, best_candidate, find_candidates
 from stabilize.rendering.fill.detail import DetailSource, add_detail
 from stabilize.rendering.fill.layers import alignment_grid, locate_nodes
 from stabilize.rendering.fill.residual_flow import build_flow_layers
+from stabilize.rendering.fill.selection import NEW_FRACTION_MIN, Candidate, best_candidate, find_candidates
 from stabilize.rendering.frames.matching import SourceFrame
 from stabilize.rendering.frames.network_view import NetworkView, run_network
 from stabilize.rendering.frames.rgb import frame_to_rgb, rgb_to_frame, signal_levels

@@ -16,9 +16,9 @@ from stabilize.core import Float32, StablePath, UInt8
 from stabilize.notes import rendering as rendering_notes
 from stabilize.notes.note import Note
 from stabilize.rendering.compose import Composer
-from stabilize.rendering.fill.candidates import NEW_FRACTION_MIN, find_candidates
 from stabilize.rendering.fill.layers import align_neighbour, alignment_grid, locate_nodes, luma_at_nodes, resample_nodes
 from stabilize.rendering.fill.neighbours import LAYERS_MAX, inpaint_remainder
+from stabilize.rendering.fill.selection import NEW_FRACTION_MIN, find_candidates
 from stabilize.rendering.frames.matching import SourceFrame
 from stabilize.rendering.frames.window import Window
 from stabilize.rendering.overlays.mattes import Mattes, ReadFrames

@@ -14,8 +14,8 @@ from stabilize.core import FrameGeometry, WarpField, field_nodes
 from stabilize.errors import UsageError
 from stabilize.pipeline.rules import check_live_settings
 from stabilize.rendering.compose import COMPOSERS, Composer, crop
-from stabilize.rendering.fill.candidates import find_candidates
 from stabilize.rendering.fill.layers import locate_nodes, node_grid
+from stabilize.rendering.fill.selection import find_candidates
 from stabilize.rendering.frames.matching import SourceFrame
 from stabilize.rendering.overlays.pinning import with_pinned_overlays
 from stabilize.rendering.renderer import output_frames
