@@ -35,5 +35,7 @@ def downscaled_luma(frame: Frame, long_side_px: int = LONG_SIDE_PX) -> Float32:
 
 def add_to_luma(luma: Plane, change: Float32, layout: PixelLayout) -> None:
     """Add code values to a part of a luma plane in place, rounded and clipped to those that the layout has."""
-    unit = 1 << layout.lsb_shift
-    luma[:] = (luma + unit * np.rint(change / unit)).clip(0, layout.max_value)
+    if layout.lsb_shift:
+        change = np.rint(change / (1 << layout.lsb_shift)) * (1 << layout.lsb_shift)
+    total = cv2.addWeighted(luma, 1, change, 1, 0, dtype=cv2.CV_8U if luma.itemsize == 1 else cv2.CV_16U)
+    luma[:] = cv2.threshold(total, layout.max_value, 0, cv2.THRESH_TRUNC)[1]
