@@ -83,7 +83,7 @@ def diagnose(
             return  # both of the others need the motion
         is_blurred = _blurred_frames(motion, thresholds)
         if is_blurred.mean() >= thresholds.blurred_frames:
-            if not _is_motion_blur(motion, is_blurred, thresholds):
+            if not _is_motion_blur(motion, thresholds):
                 return  # streaks of lights, whose changing shapes also pass for jitter
             if "--deblur" in available:
                 yield notes.sharpness_flickers(float(is_blurred.mean()))
@@ -260,16 +260,19 @@ def _blurred_frames(motion: Motion, parameters: DiagnosisParameters) -> NDArray[
     return np.asarray(sharpness < parameters.blurred_sharpness_ratio * np.minimum(before, after))
 
 
-def _is_motion_blur(motion: Motion, is_blurred: NDArray[np.bool_], parameters: DiagnosisParameters) -> bool:
-    """Return whether the camera is faster in most of the blurred frames (n,) than around them.
+def _is_motion_blur(motion: Motion, parameters: DiagnosisParameters) -> bool:
+    """Return whether the sharpness falls when the camera speeds up. Under flashing lights, the two are unrelated.
 
     Clipped lights at night do the opposite: their streaks add gradients, so `--deblur` takes the frames with the
     longest streaks for the sharp ones and leaves them unchanged.
     """
     pair_speed = np.pad(np.linalg.norm(motion.H_next_prev[:, :2, 2], axis=1), 1, mode="edge")
     speed = (pair_speed[:-1] + pair_speed[1:]) / 2
-    is_fast = speed > gaussian_mean(speed, parameters.sharp_reach_frames / 2)
-    return bool(np.sum(is_blurred & is_fast) > np.sum(is_blurred & ~is_fast))
+    faster, sharper = (
+        values - gaussian_mean(values, parameters.sharp_reach_frames / 2)
+        for values in (speed, np.log(motion.sharpness.astype(np.float64) + 1e-3))
+    )
+    return bool(faster @ sharper < parameters.blur_correlation_max * np.linalg.norm(faster) * np.linalg.norm(sharper))
 
 
 def _is_one_object(motion: Motion, parameters: DiagnosisParameters) -> bool:

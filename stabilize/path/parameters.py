@@ -89,6 +89,9 @@ class DiagnosisParameters:
     """Number of frames on each side in which those neighbours are looked for: as many as `--deblur` uses."""
     blurred_frames: float = 0.2
     """Fraction of blurred frames from which the sharpness is seen to flicker."""
+    blur_correlation_max: float = -0.35
+    """Correlation of speed and sharpness below which `--deblur` helps. Real clips that it sharpens have -0.4 to -0.85;
+    those with streaks or flashing lights have -0.26 or more."""
     object_span: float = 0.5
     """Largest width and height of a single object, as fractions of the frame's."""
 
