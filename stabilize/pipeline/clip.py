@@ -10,7 +10,7 @@ from dataclasses import replace
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, Generic, TypeVar, cast
 
-from stabilize.core import Motion, StablePath, Timeline
+from stabilize.core import Float32, Motion, StablePath, Timeline
 from stabilize.errors import UsageError
 from stabilize.fusion.gyro.find import candidate_logs, switched_off_notes
 from stabilize.geometry.rotation import CameraRotation
@@ -94,6 +94,7 @@ class Clip:
         self._analysis, self._on_frame = analysis, on_frame
         self._workers = None if executor is None else Workers(executor, plan.request.workers)
         self._folder: CheckpointFolder | None = None
+        self._invented: Float32 | None = None
         self._input: MediaInfo | OpenInput = plan.info
         self._seconds: dict[str, float] = {} if motion is None else {"analyse": 0.0}
         self._stage_weights = [networks.render_weights]
@@ -222,13 +223,16 @@ class Clip:
                     self.progress("render", min(done, total), total)
                 yield float((frame.pts - first_pts) * renderer.output.video.time_base), frame
         self.frame_warnings = renderer.warnings
+        self._keep_invented(renderer.invented.fractions)
 
     def report(self, target: PathLike, frames: int, warnings: Sequence[str]) -> Report:
         """Return the report of the run, given the frame count and the warnings of its rendering."""
         plan, solution = self.plan, self.solution.as_rendered(self.config.render)
         notes = (*warnings, *self._scope_notes(solution))
         notes += (self.info.decoder_note,) if self.info.decoder_note else ()
-        report = solution.report(self.info, target, self._seconds, notes, plan.request.mask, frames=frames)
+        report = solution.report(
+            self.info, target, self._seconds, notes, plan.request.mask, frames=frames, invented=self._invented
+        )
         for stage, duration_s in report.seconds.items():
             logger.debug("the stage %s took %.2f s", stage, duration_s)
         weights = dict.fromkeys(name for of_stage in self._stage_weights for name in of_stage(self.config))
@@ -251,7 +255,14 @@ class Clip:
                 frames = self._frame_count(path)
                 workers = None if self._workers is None else (self._workers, self.solution)
                 frames, notes = render_in_segments(
-                    self.plan, path, segments, self._folder, frames=frames, progress=self.progress, workers=workers
+                    self.plan,
+                    path,
+                    segments,
+                    self._folder,
+                    frames=frames,
+                    progress=self.progress,
+                    workers=workers,
+                    on_invented=self._keep_invented,
                 )
             return frames, notes if self._folder is None else (*notes, *self._folder.notes)
 
@@ -292,7 +303,12 @@ class Clip:
                     output.write(frame)
                 if self.progress:
                     self.progress("render", min(done, total), total)
+        self._keep_invented(renderer.invented.fractions)
         return done, (*renderer.warnings, *(warning for output in outputs for warning in output.warnings))
+
+    def _keep_invented(self, fractions: Float32) -> None:
+        """Keep the invented fraction of each rendered frame for the report."""
+        self._invented = fractions
 
     def _frame_count(self, path: StablePath) -> int:
         """Return the number of output frames; with frame interpolation it is an estimate."""

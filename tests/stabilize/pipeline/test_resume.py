@@ -128,6 +128,15 @@ def test_other_kinds_of_run_resume(clip, tmp_path, setting):
 
 
 @pytest.mark.slow
+def test_a_resumed_full_frame_has_the_same_border_and_reports_all_frames(clip, tmp_path):
+    config = lossless("path.border=fill", "path.frame=expand")
+    report, _ = check_resumed(clip, tmp_path, config)
+    expected = in_one_pass(clip, tmp_path / "again.mkv", config)
+    assert 0 < report.invented < min(report.most_invented, report.filled) and "invented" in report.verdict
+    assert (report.invented, report.most_invented_s) == (expected.invented, expected.most_invented_s)
+
+
+@pytest.mark.slow
 def test_interpolation_across_duplicate_frames_resumes(tmp_path):
     source = write_clip(tmp_path / "in.mp4", [4 * number // 5 for number in range(60)])
     check_resumed(source, tmp_path, lossless("render.fps=36"), [("render", 4)])
