@@ -9,8 +9,8 @@ import pytest
 
 from benchmarks.quality.disturbances import DISTURBANCES, Footage, interpolate_frames
 from benchmarks.quality.jerk import jerks
-from benchmarks.quality.robustness import CLIPS, _analyse, _encode, apply_assignment, draw_cases, warped_tracks
-from benchmarks.quality.true_motion import true_motion, with_encoder_shifts
+from benchmarks.quality.robustness import CLIPS, analyse_encoded, apply_assignment, draw_cases, encode, warped_tracks
+from benchmarks.quality.true_motion import true_motion, with_encoder_motion
 from benchmarks.tracks import three_frame_tracks
 from stabilize.geometry.visual_motion import moved_points
 from stabilize.motion.parameters import PARAMETERS
@@ -54,7 +54,9 @@ def test_a_disturbance_keeps_its_timing_at_a_higher_frame_rate(name):
 @pytest.mark.slow
 def test_the_true_motion_is_that_of_the_disturbed_frames():
     clip = DISTURBANCES["duplicates"](disturbed("bump"), np.random.default_rng(0))
-    clean, measured = (_analyse(_encode(one, 30), PARAMETERS) for one in (replace(clip, images=[WORLD] * FRAMES), clip))
+    clean, measured = (
+        analyse_encoded(encode(one, 30), PARAMETERS) for one in (replace(clip, images=[WORLD] * FRAMES), clip)
+    )
     centres = np.zeros((len(clip.images) - 1, 1, 2))
     true_px, measured_px = (
         160 * moved_points(one, slice(None), centres) for one in (true_motion(clean, clip, measured.timeline), measured)
@@ -65,8 +67,8 @@ def test_the_true_motion_is_that_of_the_disturbed_frames():
 
 def test_the_shift_of_each_decoded_frame_is_measured():
     clip = Footage.of([WORLD[:, 1:]] * 2, [], np.zeros((2, 2)))
-    [warp] = with_encoder_shifts(clip, [WORLD[:, 1:], WORLD[:, :-1]]).warps
-    assert [*warp(np.zeros(2), 0), *warp(np.zeros(2), 1)] == pytest.approx([0, 0, 1, 0], abs=0.05)
+    [warp] = with_encoder_motion(clip, [WORLD[:, 1:], WORLD[:, :-1]]).warps
+    assert [*warp(np.full(2, 80), 0), *warp(np.full(2, 80), 1)] == pytest.approx([0, 0, 1, 0], abs=0.05)
 
 
 def test_a_pan_has_no_jerk_across_a_duplicate_unless_it_stops_there():

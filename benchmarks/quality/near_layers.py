@@ -41,21 +41,21 @@ def mount(texture: Gray, rng: Generator) -> NearLayer:
     luma = _padded(texture)
     y, x = np.indices(luma.shape) / np.array(luma.shape)[:, None, None]
     depth, along = [(1 - y, x), (1 - y, x), (y, x), (x, y), (1 - x, y)][rng.integers(5)]
-    depth = depth + rng.uniform(0, 3) * (along - rng.uniform(0.3, 0.7)) ** 2 + 0.04 * _noise(luma, 80, rng)
+    depth = depth + rng.uniform(0, 3) * (along - rng.uniform(0.3, 0.7)) ** 2 + 0.04 * smooth_noise(luma, 80, rng)
     return NearLayer(luma, _lowest(depth, rng.uniform(0.1, 0.45), 0.8), _rattle(luma, rng.uniform(0, 12), rng))
 
 
 def dirty_glass(texture: Gray, rng: Generator) -> NearLayer:
     """Drops or dirt on 3 to 20 % of a pane that rattles by up to 3 px."""
-    luma = 128 + 50 * _noise(_padded(texture), rng.uniform(4, 20), rng)
-    spots = _lowest(_noise(luma, rng.uniform(6, 40), rng), rng.uniform(0.03, 0.2), rng.uniform(0.8, 3))
+    luma = 128 + 50 * smooth_noise(_padded(texture), rng.uniform(4, 20), rng)
+    spots = _lowest(smooth_noise(luma, rng.uniform(6, 40), rng), rng.uniform(0.03, 0.2), rng.uniform(0.8, 3))
     return NearLayer(luma, rng.uniform(0.4, 1) * spots, _rattle(luma, rng.uniform(0, 3), rng))
 
 
 def net(texture: Gray, rng: Generator) -> NearLayer:
     """A net or cage with meshes of 30 to 100 px, which rattles by up to 5 px."""
     luma = np.full_like(_padded(texture), rng.uniform(20, 230))
-    y, x = np.indices(luma.shape) + 3 * _noise(luma, 120, rng)
+    y, x = np.indices(luma.shape) + 3 * smooth_noise(luma, 120, rng)
     phase = (x + 1j * y) * np.exp(1j * rng.uniform(0, np.pi)) / rng.uniform(30, 100)
     wires = _lowest(np.minimum(phase.real % 1, phase.imag % 1), rng.uniform(0.05, 0.15), rng.uniform(0.7, 3))
     return NearLayer(luma, rng.uniform(0.5, 1) * wires, _rattle(luma, rng.uniform(0, 5), rng))
@@ -90,7 +90,7 @@ def _padded(texture: Gray) -> Image:
     return np.pad(texture, MARGIN_PX, "reflect").astype(np.float32)
 
 
-def _noise(like: Image, grain_px: float, rng: Generator) -> Image:
+def smooth_noise(like: Gray | Image, grain_px: float, rng: Generator) -> Image:
     """Return smooth noise with a standard deviation of about 1."""
     coarse = rng.standard_normal([round(side / grain_px) + 1 for side in like.shape], np.float32)
     return np.asarray(cv2.resize(coarse, like.shape[::-1], interpolation=cv2.INTER_CUBIC), np.float32)

@@ -8,7 +8,7 @@ path, so the disturbance cannot mislead the metric. A case passes if
   which the scene is hidden; with row vibration, at most 0.4 of the disturbed input's; and
 - its worst jerk, in source pixels, is at most the input's plus 1 px.
 
-A failed case is solved again with the true motion, and then with the true motion plus the shifts that the encoder gave
+A failed case is solved again with the true motion, and then with the true motion plus the motion that the encoder gave
 the frames. If it fails with either, the estimator is not the cause. Such cases are also counted separately.
 
 `--fps` repeats the cases at other frame rates. Above 30 fps, frames are interpolated before they are disturbed, and
@@ -54,7 +54,7 @@ from ..study import TEXT, Results, Study, table
 from ..tracks import three_frame_tracks
 from .disturbances import DISTURBANCES, RATE, Footage, interpolate_frames
 from .jerk import ALLOWED_PX, jerks, output_jerks
-from .true_motion import true_motion, with_encoder_shifts
+from .true_motion import true_motion, with_encoder_motion
 
 CLIPS = {
     "tuning": ["plaza", "corridor", "courtyard", "noticeboards", "sculpture", "walkin", "hippo", "cat"]
@@ -68,7 +68,7 @@ FRAME_RATES = (24, 30, 60, 120, 240)
 TRIPODS, BUMPED_TRIPODS = 0.12, 0.6  # fraction of all cases, and of those with a bump
 CLEAN_RATIO, CLEAN_MARGIN_PX, VIBRATION_RATIO = 1.5, 0.1, 0.4
 PASS_RATE_MIN = 0.9
-PUBLISHED_CASES, PUBLISHED_SEED = 200, 97
+PUBLISHED_CASES, PUBLISHED_SEED = 200, 131
 Cause = Literal["path", "encoder", "estimate"]
 """A case fails even with the true motion, or with that motion as it was encoded, or only with the estimated motion."""
 
@@ -148,7 +148,7 @@ def measure(cases: Sequence[Case], parameters: MotionParameters = PARAMETERS) ->
     tracks = list(three_frame_tracks(images))
     factor = max(cases[0].fps // RATE, 1)
     clean = Footage.of(interpolate_frames(images, factor), [], _camera_px(tracks, factor), factor)
-    clean_motion = _analyse(_encode(clean, cases[0].fps), parameters)
+    clean_motion = analyse_encoded(encode(clean, cases[0].fps), parameters)
     clean_jerks, clean_zoom = output_jerks(tracks, solve_motion(clean_motion).path, clean.frame[::factor])
     results = []
     for case in cases:
@@ -158,14 +158,14 @@ def measure(cases: Sequence[Case], parameters: MotionParameters = PARAMETERS) ->
         for name in case.disturbances:
             clip = DISTURBANCES[name](clip, np.random.default_rng([case.seed, list(DISTURBANCES).index(name)]))
         judge = partial(_judge, case, clip, tracks, clean_jerks * clean_zoom)
-        video = _encode(clip, case.fps)
-        motion = _analyse(video, parameters)
+        video = encode(clip, case.fps)
+        motion = analyse_encoded(video, parameters)
         result = judge(motion)
         if not result.passed:
             ideal_motion = partial(true_motion, clean_motion, timeline=motion.timeline)
             if not judge(ideal_motion(clip)).passed:
                 result = replace(result, cause="path")
-            elif not judge(ideal_motion(with_encoder_shifts(clip, _decode(video)))).passed:
+            elif not judge(ideal_motion(with_encoder_motion(clip, decode(video)))).passed:
                 result = replace(result, cause="encoder")
             else:
                 result = replace(result, cause="estimate")
@@ -214,7 +214,8 @@ def _camera_px(tracks: Sequence[Float], factor: int) -> Float:
     return np.column_stack([np.interp(np.arange(recorded[-1] + 1), recorded, axis) for axis in shake.T])
 
 
-def _encode(clip: Footage, fps: int) -> bytes:
+def encode(clip: Footage, fps: int) -> bytes:
+    """Return a clip as H.264 in MP4."""
     video = BytesIO()
     with av.open(video, "w", "mp4") as output:
         # Without cpu-independent, x264's AVX-512 code gives other results from run to run.
@@ -229,12 +230,14 @@ def _encode(clip: Footage, fps: int) -> bytes:
     return video.getvalue()
 
 
-def _decode(video: bytes) -> list[Gray]:
+def decode(video: bytes) -> list[Gray]:
+    """Return the luma of a video's frames."""
     with av.open(BytesIO(video), "r") as container:
         return [np.array(frame.to_ndarray()[: frame.height], np.uint8) for frame in container.decode(video=0)]
 
 
-def _analyse(video: bytes, parameters: MotionParameters) -> Motion:
+def analyse_encoded(video: bytes, parameters: MotionParameters = PARAMETERS) -> Motion:
+    """Return the motion of a video."""
     with TemporaryDirectory() as folder:
         file = Path(folder, "input.mp4")
         file.write_bytes(video)

@@ -29,23 +29,26 @@ def true_motion(clean: Motion, clip: Footage, timeline: Timeline) -> Motion:
     return motion if len(timeline) == len(clip.frame) else _add_duplicates(motion, clip, timeline)
 
 
-def with_encoder_shifts(clip: Footage, decoded: Sequence[Gray]) -> Footage:
-    """Return the clip with one more warp: the shift of each decoded frame against the frame that was encoded.
+def with_encoder_motion(clip: Footage, decoded: Sequence[Gray]) -> Footage:
+    """Return the clip with one more warp: the motion of each decoded frame against the frame that was encoded.
 
-    To save bits, an encoder copies blocks with the wrong motion or none. Only the shift of the whole frame is counted,
-    with most weight on strong edges, which the encoder keeps best. So this understates what the encoder has changed.
+    To save bits, an encoder copies blocks with the wrong motion or none. Only the affine motion of the whole frame is
+    counted, with most weight on strong edges, which the encoder keeps best.
     """
-    shifts = [_shift_px(clip.images[index], decoded[index]) for index in clip.frame]
-    return replace(clip, warps=(*clip.warps, lambda _, index: shifts[index]))
+    flows = [_affine_flow(clip.images[index], decoded[index]) for index in clip.frame]
+    return replace(clip, warps=(*clip.warps, lambda points, index: points @ flows[index][:2] + flows[index][2]))
 
 
-def _shift_px(original: Gray, decoded: Gray) -> Float:
-    """Return the shift (x, y) from one Lucas-Kanade step whose window is the whole frame."""
+def _affine_flow(original: Gray, decoded: Gray) -> Float:
+    """Return the factors (3, 2) of x, y and 1 in the flow, from one Lucas-Kanade step over the whole frame."""
     before, after = (
         cv2.GaussianBlur(one.astype(np.float32), (0, 0), REGISTRATION_SIGMA_PX) for one in (original, decoded)
     )
-    gradient = np.reshape(np.gradient((before + after) / 2)[::-1], (2, -1))
-    return np.asarray(np.linalg.pinv(gradient @ gradient.T) @ (gradient @ (before - after).ravel()), np.float64)
+    gradient = np.array(np.gradient((before + after) / 2)[::-1])[:, ::2, ::2]
+    y, x = 2.0 * np.indices(gradient.shape[1:])
+    jacobian = np.reshape([x * gradient, y * gradient, gradient], (6, -1))
+    difference = (before - after)[::2, ::2].ravel()
+    return np.reshape(np.linalg.pinv(jacobian @ jacobian.T) @ (jacobian @ difference), (3, 2))
 
 
 def _add_warps(clean: Motion, clip: Footage) -> Motion:

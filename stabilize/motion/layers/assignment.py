@@ -15,11 +15,11 @@ import numpy as np
 
 from stabilize.core import Float32
 from stabilize.geometry.frame_rate import RateMeter
-from stabilize.motion.layers.flow_block import flow_block
+from stabilize.motion.layers.flow_block import BlockPair, flow_block
 from stabilize.motion.layers.shot_layers import ShotLayers, remaining_weight
 from stabilize.motion.layers.split import Split
 from stabilize.motion.parameters import MotionParameters
-from stabilize.motion.sources import Picture, PointMatches
+from stabilize.motion.sources import Picture
 from stabilize.motion.tracking.corners import Corners
 from stabilize.motion.tracking.view import Assignment, View
 
@@ -56,8 +56,8 @@ class LayerAssigner:
         self._rate, self._stride = RateMeter(tick_s), 1
         self._parameters, self._live = parameters, live
         self._keeps_pixels = keeps_pixels
-        self._before: Corners | None = None
-        self._pairs: list[tuple[Corners, PointMatches]] = []  # the latest of this shot
+        self._previous: View | None = None
+        self._pairs: list[BlockPair] = []  # the latest of this shot
         self._open = _Block()
         self._waiting: deque[_Block] = deque()
         self._shot: ShotLayers | None = None
@@ -69,10 +69,10 @@ class LayerAssigner:
         self._stride = round(self._rate.push(view.pts))
         self.look_ahead = max(self.look_ahead, self._delay())
         decided = self.finish() if view.is_cut else []
-        before, self._before = None if view.is_cut or view.is_duplicate else self._before, view.corners
-        if before is not None:
-            assert view.matches is not None
-            self._pairs.append((before, view.matches))
+        previous, self._previous, before = self._previous, view, None
+        if previous is not None and not (view.is_cut or view.is_duplicate):
+            before = previous.corners
+            self._pairs.append(BlockPair.of(previous, view))
         self._open.views.append((before, view if self._keeps_pixels else self._with_shared_image(view)))
         if len(self._open.views) >= self._block_frames:
             self._close_block()
@@ -138,11 +138,11 @@ def _lasting_riders(assignments: list[Assignment]) -> Assignment | None:
         return None
     rider: Float32 = np.mean([one.rider for one in assignments], axis=0)
     evidence = np.mean([one.evidence for one in assignments], axis=0) * rider.max()
-    return replace(assignments[-1], evidence=evidence, rider=rider)
+    return replace(assignments[-1], evidence=evidence, rider=rider, weight=remaining_weight(rider))
 
 
 def _with_assignment(view: View, before: Corners, assignment: Assignment | None) -> View:
     if assignment is None or view.matches is None:
         return view
-    weight = view.matches.weight * remaining_weight(assignment.rider[before.cell])
+    weight = view.matches.weight * (1 if assignment.weight is None else assignment.weight[before.cell])
     return replace(view, matches=replace(view.matches, weight=weight), assignment=assignment)

@@ -1,6 +1,6 @@
 """Remember the layers of a shot's blocks, and assign the matches of each block in the light of all of them.
 
-A block is split in two. If one part rides with the camera, the rest is split again: behind a dashboard there may be
+A block is split in two. If one part is clearly not the world, the rest is split again: behind a dashboard there may be
 drops on the windscreen, and only then the world.
 """
 
@@ -15,7 +15,8 @@ import numpy as np
 from stabilize.core import Float32
 from stabilize.motion.layers.flow_block import FlowBlock
 from stabilize.motion.layers.split import Split, split_block
-from stabilize.motion.layers.world import LayerPair, WorldChoice, choose_world, distinctness
+from stabilize.motion.layers.world import LayerPair, WorldChoice, choose_world, compare_layers, distinctness
+from stabilize.motion.layers.world_parameters import WorldParameters
 from stabilize.motion.parameters import MotionParameters
 from stabilize.motion.tracking.view import Assignment
 
@@ -44,9 +45,9 @@ class ShotLayers:
         for depth, seen in enumerate(self._seen):
             if splits:
                 choice = self._choose(splits[-1], depth - 1)
-                if choice is None or choice.confidence * choice.rides < RIDER_MAX:
+                if choice is None or choice.confidence < RIDER_MAX:
                     break
-                block = replace(block, weight=block.weight * remaining_weight(self._rider(splits[-1], choice)))
+                block = replace(block, weight=block.weight * remaining_weight(self._excluded(splits[-1], choice)))
             if (split := split_block(block, self._parameters.split)) is None:
                 break
             first, second = (replace(layer, new_from=new_from) for layer in split.layers)
@@ -59,7 +60,7 @@ class ShotLayers:
         """Return the assignment of each step of a block that was added; nothing if it has no distinct layers."""
         if not splits:
             return []
-        evidence, rider = np.zeros((2, *splits[0].in_first.shape), np.float32)
+        evidence, excluded, rider, drag = np.zeros((4, *splits[0].in_first.shape), np.float32)
         ambiguities, rattle = [], 0.0
         for depth, split in enumerate(splits):
             if (choice := self._choose(split, depth)) is None:
@@ -67,24 +68,34 @@ class ShotLayers:
             logger.debug("two layers: %s", choice)
             preference = split.contrast * (2 * _in_world(split, choice) - 1)
             preference = np.minimum(preference, preference * split.agreement)  # A third layer is not the world either.
-            evidence += choice.confidence * remaining_weight(rider) * (preference - evidence)
-            rider = np.maximum(rider, self._rider(split, choice))
+            evidence += choice.confidence * remaining_weight(excluded) * (preference - evidence)
+            on_other = self._excluded(split, choice)
+            excluded, rider = np.maximum(excluded, on_other), np.maximum(rider, choice.rides * on_other)
+            drag = np.hypot(drag, choice.confidence * choice.rides * split.drag[not choice.is_first])
             ambiguities.append(choice.ambiguity)
             rattle = max(rattle, choice.confidence * choice.rides * choice.shaking_area)
-            if choice.confidence * choice.rides < RIDER_MAX:
+            if choice.confidence < RIDER_MAX:
                 break
         if not ambiguities:
             return []
-        return [Assignment(evidence[step], rider[step], max(ambiguities), rattle) for step in range(len(rider))]
+        weight = remaining_weight(rider) / (1 + (drag / self._parameters.world.drag_ratio) ** 2)
+        return [Assignment(evidence[i], rider[i], max(ambiguities), rattle, weight[i]) for i in range(len(rider))]
 
     def _choose(self, split: Split, depth: int) -> WorldChoice | None:
-        return choose_world(split.layers, self._seen[depth], self._grid, self._lies_on_its_side, self._parameters.world)
+        parameters = self._parameters.world
+        compared = compare_layers(split.layers, self._seen[depth], self._grid, self._lies_on_its_side, parameters)
+        return None if compared is None else choose_world(*compared, parameters)
 
-    def _rider(self, split: Split, choice: WorldChoice) -> Float32:
-        """Return the probability (m, c) of a rider. Away from its cells, a match can only resemble it by chance."""
-        rider = split.layers[1 if choice.is_first else 0]
-        is_present = np.interp(rider.occupancy, self._parameters.world.rider_occupancies, (0, 1))
-        return np.asarray(choice.confidence * choice.rides * is_present * (1 - _in_world(split, choice)), np.float32)
+    def _excluded(self, split: Split, choice: WorldChoice) -> Float32:
+        """Return the probability (m, c) that a match lies on the layer that is not the world."""
+        return choice.confidence * on_other_layer(split, choice.is_first, self._parameters.world)
+
+
+def on_other_layer(split: Split, first_is_world: bool, parameters: WorldParameters) -> Float32:
+    """Return the probability (m, c) of the layer that is not the world. Outside its cells, a match fits by chance."""
+    other, membership = (split.layers[1], 1 - split.in_first) if first_is_world else (split.layers[0], split.in_first)
+    is_present = np.interp(other.occupancy, parameters.rider_occupancies, (0, 1))
+    return np.asarray(is_present * membership * split.explained, np.float32)
 
 
 def _in_world(split: Split, choice: WorldChoice) -> Float32:

@@ -39,6 +39,10 @@ class Layer:
     """From 1 if it covers the other layer to -1 if it is covered."""
     interleaved: float
     """From 0 if it has a clear border with the other layer to 1 if they are mixed."""
+    coarse_preference: Float32
+    """(c,) from 1 where the blurred image follows it to -1 where that follows the other layer."""
+    match_fraction: float
+    """Fraction of all matches, however weak, that are clearly nearer to it than to the other layer."""
     new_from: int = 0
     """The first step that no earlier block has."""
 
@@ -54,6 +58,10 @@ class Split:
     """(m, c) from 0 where both layers move alike to 1 where a match can tell them apart."""
     agreement: Float32
     """(m, c) from 0 for a match that fits neither layer to 1 for one that fits its own."""
+    drag: tuple[Float32, Float32]
+    """(m, c) for each layer, how far the other one drags a match whose window shows both, relative to its scatter."""
+    explained: Float32
+    """(m, c) from 1 for a match that moves roughly like either layer to 0 for one that belongs to a third."""
 
 
 def split_block(block: FlowBlock, parameters: SplitParameters) -> Split | None:
@@ -88,12 +96,35 @@ def split_block(block: FlowBlock, parameters: SplitParameters) -> Split | None:
     telling = weight * contrast / (np.vdot(weight, contrast) / weight.sum() + TINY)
     squared_tolerance = noise + parameters.gap_tolerance**2 * squared_gap
     in_front, interleaved = measure_occlusion(in_first, weight * contrast, (first.motion, second.motion), block.grid)
-    layers = (
-        first.layer(telling * in_first, squared_tolerance, in_front, interleaved),
-        second.layer(telling * (1 - in_first), squared_tolerance, -in_front, interleaved),
-    )
+    preference = block.image.preference(first.flow, second.flow)
+
+    def describe(fit: _AffineFit, membership: Float32, sign: int) -> Layer:
+        occupancy, support, scatter_px = fit.measure_inliers(telling * membership, squared_tolerance)
+        is_near = (weight > 0) & (4 * fit.squared_residual < squared_gap)
+        return Layer(
+            motion=fit.motion,
+            occupancy=occupancy,
+            support=support,
+            scatter_px=scatter_px,
+            in_front=sign * in_front,
+            interleaved=interleaved,
+            coarse_preference=sign * preference,
+            match_fraction=float(np.count_nonzero(is_near) / np.count_nonzero(weight)),
+        )
+
+    layers = describe(first, in_first, 1), describe(second, 1 - in_first, -1)
     squared_residual = np.minimum(first.squared_residual, second.squared_residual)
-    return Split(layers, in_first, contrast, 1 / (1 + (squared_residual / (2 * noise)) ** 2))
+    return Split(
+        layers=layers,
+        in_first=in_first,
+        contrast=contrast,
+        agreement=1 / (1 + (squared_residual / (2 * noise)) ** 2),
+        drag=(
+            first.drag_px(second, weight * in_first) / layers[0].scatter_px,
+            second.drag_px(first, weight * (1 - in_first)) / layers[1].scatter_px,
+        ),
+        explained=1 / (1 + (squared_residual / (2 * squared_tolerance)) ** 2),
+    )
 
 
 def _slowest_cells(block: FlowBlock, parameters: SplitParameters) -> Float32:
@@ -167,8 +198,16 @@ class _AffineFit:
         self.flow = self.motion.astype(np.complex64) @ self._basis
         self.squared_residual = np.abs(self._block.flow - self.flow) ** 2
 
-    def layer(self, weight: Float32, squared_tolerance: Float32, in_front: float, interleaved: float) -> Layer:
-        """Describe the layer whose matches have these weights (m, c)."""
+    def drag_px(self, other: _AffineFit, weight: Float32) -> Float32:
+        """Return the part (m, c) of the residuals that is in proportion to the other layer's relative motion."""
+        gap, residual = other.flow - self.flow, self._block.flow - self.flow
+        gap_px = np.abs(gap)
+        weight = weight / (gap_px**2 + self.squared_residual + self._noise)
+        fraction = (weight * (residual * gap.conj()).real).sum(axis=0) / ((weight * gap_px**2).sum(axis=0) + TINY)
+        return np.asarray(np.maximum(fraction, 0) * gap_px)
+
+    def measure_inliers(self, weight: Float32, squared_tolerance: Float32) -> tuple[Float, Float, float]:
+        """Return the occupancy, support and scatter of the `Layer` whose matches have these weights (m, c)."""
         parameters = self._parameters
         # The weight counts twice, because the large window of a weak match may show a layer that is far from its cell.
         weight = weight * self._block.weight
@@ -176,4 +215,4 @@ class _AffineFit:
         occupancy = 1 / (1 + (parameters.occupied_support / (support.mean(axis=0, dtype=float) + 1e-6)) ** 3)
         log_residual = np.log(self.squared_residual + parameters.scatter_min_px**2) / 2
         scatter_px = float(np.exp(np.vdot(weight, log_residual) / (weight.sum() + TINY)))
-        return Layer(self.motion, occupancy, support.sum(axis=1, dtype=float), scatter_px, in_front, interleaved)
+        return occupancy, support.sum(axis=1, dtype=float), scatter_px

@@ -20,7 +20,7 @@ from stabilize.motion.layers.world_parameters import WorldParameters
 
 @dataclass(frozen=True, slots=True)
 class Traits:
-    """What speaks for or against one layer as the world."""
+    """What speaks for or against one layer as the world. After a change, fit `layers.world_classifier` again."""
 
     area: float
     """Fraction of the cells that it occupies."""
@@ -44,6 +44,12 @@ class Traits:
     """From 1 if it covers the other layer to -1 if it is covered."""
     interleaved: float
     """From 0 if it has a clear border with the other layer to 1 if they are mixed."""
+    coarse_area: float
+    """Fraction of the blurred image that follows it."""
+    opacity: float
+    """From 1 if the blurred image follows it in its own cells to -1 if that follows the other layer even there."""
+    match_fraction: float
+    """Fraction of all matches, however weak, that follow it."""
 
 
 def describe_layer(
@@ -77,6 +83,9 @@ def describe_layer(
         scatter_px=mean([layer.scatter_px for layer in sightings]),
         in_front=mean([layer.in_front for layer in sightings]),
         interleaved=mean([layer.interleaved for layer in sightings]),
+        coarse_area=mean([np.maximum(layer.coarse_preference, 0).mean() for layer in sightings]),
+        opacity=mean([layer.occupancy @ layer.coarse_preference / layer.occupancy.sum() for layer in sightings]),
+        match_fraction=mean([layer.match_fraction for layer in sightings]),
     )
 
 

@@ -1,8 +1,8 @@
 """Decide which of two layers is the world, from all the blocks of a shot in which both appear.
 
-The world spans the frame and reaches its edges. Unless the camera is on a tripod, it also shakes as one and travels
-through the frame over seconds. A *rider* (a mount, a net, drops on glass) stays near one place, however it rattles.
-The near and far parts of one scene are not distinct layers, because they move alike where they meet.
+`layers.world_classifier` gives the odds from their traits. The other layer is a *rider* (a mount, a net, drops on
+glass) if it stays near one place, however it rattles. The near and far parts of one scene are not distinct layers,
+because they move alike where they meet.
 
 See "Layers" in docs/method.md.
 """
@@ -11,7 +11,6 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 from dataclasses import dataclass
-from itertools import permutations
 
 import cv2
 import numpy as np
@@ -19,6 +18,7 @@ import numpy as np
 from stabilize.core import Float
 from stabilize.motion.layers.split import TINY, Layer
 from stabilize.motion.layers.traits import Traits, cell_moments, describe_layer, typical_displacement
+from stabilize.motion.layers.world_classifier import bundled_classifier
 from stabilize.motion.layers.world_parameters import WorldParameters
 
 LayerPair = tuple[Layer, Layer]
@@ -60,21 +60,21 @@ def distinctness(layers: LayerPair, grid: tuple[int, int], parameters: WorldPara
     )
 
 
-def choose_world(
+def compare_layers(
     layers: LayerPair,
     shot: Iterable[tuple[LayerPair, float]],
     grid: tuple[int, int],
     lies_on_its_side: bool,
     parameters: WorldParameters,
-) -> WorldChoice | None:
-    """Return the roles of a block's layers, or None if they are not distinct.
+) -> tuple[Traits, Traits, float] | None:
+    """Return the traits of a block's layers and, from 0 to 1, how distinct they are; None if they are not.
 
     Args:
         layers: Those of the block.
         shot: The layers and `distinctness` of the blocks around it, in their order and including itself.
         grid: Rows and columns of cells.
         lies_on_its_side: Whether players show the rows as columns.
-        parameters: The weights of the evidence.
+        parameters: The thresholds.
     """
     sightings, distinct = [], []
     for others, others_distinct in shot:
@@ -89,67 +89,43 @@ def choose_world(
         describe_layer(one, distinct, grid, lies_on_its_side, parameters) for one in zip(*sightings, strict=True)
     )
     is_distinct *= _can_be_told_apart(first, second, parameters)
-    if not is_distinct:
-        return None
-    log_odds = _world_score(first, second, parameters) - _world_score(second, first, parameters)
-    world, other = (first, second) if log_odds > 0 else (second, first)
-    doubt = max(_may_be_hidden_scene(other, world, parameters), _may_be_still_scene(other, world, parameters))
-    margin = abs(log_odds) * max(_move_unlike(first, second, parameters), parameters.alike_weight)
-    is_decided = _ramp(margin, parameters.decisive_log_odds) * (1 - doubt)
-    is_no_subject = max(_ramp(other.reach, parameters.rider_reaches), _ramp(other.spread, parameters.full_spreads))
-    # Without any shake, snow before a tripod looks just like a smooth flight behind dirty glass.
-    has_shake = _ramp(max(first.shake_px, second.shake_px), parameters.shakes_px)
-    matters = max(
-        max(_shakes_as_one(layer, parameters) * _stays(rest, parameters), _rattles(layer, parameters))
-        for layer, rest in permutations((first, second))
+    return (first, second, is_distinct) if is_distinct else None
+
+
+def choose_world(first: Traits, second: Traits, is_distinct: float, parameters: WorldParameters) -> WorldChoice:
+    """Return the roles of two layers, from the result of `compare_layers`."""
+    log_odds = bundled_classifier().log_odds(first, second)
+    log_odds *= max(_move_unlike(first, second, parameters), parameters.alike_weight)
+    # Following the calmer layer by mistake leaves the video as it is, whereas following the other one adds shake.
+    first_is_calmer = (second.shake_px - first.shake_px) / (first.shake_px + second.shake_px + parameters.shakes_px[0])
+    advantage = log_odds + parameters.calm_log_odds * first_is_calmer
+    world, other = (first, second) if advantage > 0 else (second, first)
+    is_decidable = 1 - _may_be_page(other, parameters)
+    is_no_subject = max(
+        _ramp(other.reach, parameters.rider_reaches),
+        _ramp(other.spread, parameters.full_spreads),
+        1 - _ramp(other.opacity, parameters.solid_opacities),
     )
+    # The choice hardly changes the output unless one layer shakes and one stays.
+    matters = max(_shakes_as_one(first, parameters), _shakes_as_one(second, parameters))
+    matters *= max(_stays(first, second, parameters), _stays(second, first, parameters))
+    certainty = _ramp(abs(log_odds), parameters.certain_log_odds)
+    # An uncertain choice is applied only where it is also reported. Elsewhere, the camera fit decides.
+    is_decided = max(certainty, matters * _ramp(abs(advantage), parameters.decisive_log_odds))
     return WorldChoice(
-        is_first=log_odds > 0,
-        confidence=is_distinct * is_decided * has_shake,
-        rides=_stays(other, parameters) * is_no_subject,
-        ambiguity=is_distinct * (1 - is_decided) * matters,
+        is_first=advantage > 0,
+        confidence=is_distinct * is_decidable * is_decided,
+        rides=_stays(other, world, parameters) * is_no_subject,
+        ambiguity=is_distinct * (1 - is_decidable * certainty) * matters,
         shaking_area=other.area * _ramp(other.shake_px, parameters.shakes_px),
     )
 
 
-def _world_score(layer: Traits, other: Traits, parameters: WorldParameters) -> float:
-    """Return the logarithm of the odds that a layer is the world, up to a constant."""
-    extent = (
-        parameters.spread_weight * np.log(np.clip(layer.spread, TINY, 1))
-        + parameters.reach_weight * np.log(np.clip(layer.reach, TINY, parameters.wide_reaches[1]))
-        + parameters.area_weight * np.log(min(layer.area, parameters.area_max))
-    )
-    is_object = _is_object(layer, other, parameters)
-    may_be_scene = _ramp(layer.spread, parameters.wide_spreads) * (1 - is_object)
-
-    travels = _outruns(layer, other, parameters)
-    # A large layer that stands perfectly still may be a tripod's view, behind swaying branches or a rocking boat.
-    is_larger = _ramp(layer.area / other.area, parameters.area_ratios)
-    outweighs = max(is_larger, _ramp(layer.shake_px, parameters.strong_shakes_px), _rattles(other, parameters))
-    travel_weight = np.interp(_shakes_as_one(layer, parameters), (0, 1), parameters.travel_weights)
-    # If neither travels, the other one may be a vibrating scene behind an overlay, unless this one fills the frame.
-    fills_frame = is_larger * _ramp(layer.spread, parameters.full_spreads) * _stays(layer, parameters)
-    travel = travel_weight * travels * outweighs * _reaches_edges(layer, parameters)
-    # If the camera itself vibrated, whatever travels past would vibrate too, however small it is.
-    lacks_rattle = _ramp(other.shake_px / (layer.shake_px + layer.scatter_px), parameters.unlike_ratios)
-    beats_rattle = max(may_be_scene * max(travels, fills_frame), lacks_rattle * travels)
-    rattle = parameters.rattle_weight * _rattles(other, parameters) * beats_rattle
-    # A rattling cockpit explains why the view through its window is small.
-    cockpit = parameters.cockpit_weight * _rattles(other, parameters) * _may_be_hidden_scene(layer, other, parameters)
-    return float(extent + may_be_scene * travel + rattle + cockpit - parameters.object_weight * is_object)
-
-
-def _reaches_edges(layer: Traits, parameters: WorldParameters) -> float:
-    """Return how likely a layer extends to the edges. Behind dirt, only its most textured parts are tracked."""
-    reaches, spans = _ramp(layer.reach, parameters.wide_reaches), _ramp(layer.width, parameters.wide_widths)
-    return max(reaches, spans, layer.interleaved)
-
-
-def _is_object(layer: Traits, other: Traits, parameters: WorldParameters) -> float:
-    """Return how clearly a layer moves in front of the other. A still border proves nothing: hills cover clouds."""
-    covers = _ramp(layer.in_front, parameters.covering) * (layer.speed_px > other.speed_px)
-    # Faint dirt is tracked only against the sky, so a skyline seems to cover it.
-    return covers * _ramp(other.area, parameters.large_areas) * (1 - _ramp(layer.width, parameters.skyline_widths))
+def _may_be_page(layer: Traits, parameters: WorldParameters) -> float:
+    """Return how much a layer looks like a still page around a video. No motion tells that from a rigid cockpit."""
+    surrounds = _ramp(layer.spread, parameters.page_spreads) * (1 - layer.interleaved)
+    is_solid = _ramp(layer.coarse_area, parameters.page_areas) * _ramp(layer.opacity, parameters.solid_opacities)
+    return surrounds * is_solid * (1 - _ramp(layer.speed_px, parameters.rider_travels_px))
 
 
 def _can_be_told_apart(first: Traits, second: Traits, parameters: WorldParameters) -> float:
@@ -169,38 +145,10 @@ def _move_unlike(first: Traits, second: Traits, parameters: WorldParameters) -> 
     return _ramp(ratio, parameters.unlike_ratios)
 
 
-def _may_be_hidden_scene(layer: Traits, other: Traits, parameters: WorldParameters) -> float:
-    """Return how much a layer looks like a shaky scene that shows through the other, as in a window or a player."""
-    is_scattered = _ramp(layer.spread, parameters.full_spreads) * (1 - _is_object(layer, other, parameters))
-    is_behind = max(_ramp(-layer.in_front, parameters.covering), is_scattered)
-    is_shaky_scene = _shakes_as_one(layer, parameters) * _outruns(layer, other, parameters)
-    return is_behind * is_shaky_scene * _ramp(layer.area, parameters.large_areas)
-
-
-def _may_be_still_scene(layer: Traits, other: Traits, parameters: WorldParameters) -> float:
-    """Return how much a layer looks like a tripod's view behind a rattling one. An overlay would keep to the edges."""
-    is_still = 1 - _ramp(layer.speed_px, parameters.rider_travels_px)
-    is_central = 1 - _ramp(layer.reach, parameters.rider_reaches)
-    return is_still * is_central * _ramp(layer.area, parameters.large_areas) * _rattles(other, parameters)
-
-
-def _outruns(layer: Traits, other: Traits, parameters: WorldParameters) -> float:
-    """Return how clearly a layer travels while the other stays."""
-    ratio = layer.travel_px / (other.travel_px + parameters.travel_noise_px)
-    # A ticker or rolling credits keep their direction more exactly than even a gimbal does.
-    sways = _ramp(layer.sway_px / min(layer.speed_px + TINY, parameters.sway_speed_max_px), parameters.sway_fractions)
-    travels = sways * _ramp(ratio, parameters.travel_ratios) * (1 - _rattles(layer, parameters))
-    return travels * _stays(other, parameters)
-
-
-def _stays(layer: Traits, parameters: WorldParameters) -> float:
-    return 1 - _ramp(layer.travel_px, parameters.rider_travels_px)
-
-
-def _rattles(layer: Traits, parameters: WorldParameters) -> float:
-    """Return how clearly a layer shakes without getting anywhere, which the view of a hand-held camera rarely does."""
-    wanders = _ramp(layer.travel_px / (layer.shake_px + TINY), parameters.travel_shake_ratios)
-    return _shakes_as_one(layer, parameters) * _stays(layer, parameters) * (1 - wanders)
+def _stays(layer: Traits, other: Traits, parameters: WorldParameters) -> float:
+    """Return how clearly a layer keeps its place. The other one drags the matches whose windows show both."""
+    dragged_px = parameters.drag_fraction * layer.interleaved * other.travel_px
+    return 1 - _ramp(layer.travel_px - dragged_px, parameters.rider_travels_px)
 
 
 def _shakes_as_one(layer: Traits, parameters: WorldParameters) -> float:

@@ -54,7 +54,7 @@ class SplitParameters:
 
 @parameter_class
 class WorldParameters:
-    """The choice of the world (`layers.world`). Weights are those of log odds."""
+    """The choice of the world (`layers.world`)."""
 
     earlier_blocks: int = 24
     """Number of earlier blocks of the shot that a decision uses."""
@@ -78,10 +78,8 @@ class WorldParameters:
     """Mean distinctness of the blocks from which the layers are distinct throughout."""
     travel_steps: int = 72
     """Length of the Hann window that removes rattle from a layer's velocity. What remains is its travel."""
-    travel_noise_px: float = 0.02
-    """Travel per step that tracking errors alone may cause."""
     travel_ratios: tuple[float, float] = (1.5, 4.0)
-    """Multiple of the other layer's travel that speaks for the world."""
+    """Ratio of the layers' speeds from which the slower one is recognised in another block by that."""
     rider_travels_px: tuple[float, float] = (0.15, 0.35)
     """Travel per step that rules out a rider."""
     crossing_travels_px: tuple[float, float] = (0.8, 1.6)
@@ -91,52 +89,28 @@ class WorldParameters:
     clean_ratios: tuple[float, float] = (5.0, 8.0)
     """Shake over scatter from which layers are distinct even if they do not."""
     alike_weight: float = 0.25
-    """Factor on the difference of their scores in that case."""
-    travel_shake_ratios: tuple[float, float] = (0.04, 0.12)
-    """Travel over shake below which a layer only rattles."""
+    """Factor on the log odds in that case, in which they rest on little but the layers' extent."""
     shakes_px: tuple[float, float] = (0.1, 0.3)
     """Acceleration from which a layer shakes."""
-    strong_shakes_px: tuple[float, float] = (0.6, 1.2)
-    """Acceleration that a camera has more often than a large thing in front of it."""
-    sway_fractions: tuple[float, float] = (0.03, 0.08)
-    """Sway, as a fraction of its speed, from which a moving layer is no graphic."""
-    sway_speed_max_px: float = 2.0
-    """Largest speed that counts for this."""
     shake_scatter_ratios: tuple[float, float] = (1.0, 2.0)
     """Shake over scatter from which it shakes as one, unlike snow, water or a dancer."""
-    wide_spreads: tuple[float, float] = (0.3, 0.5)
-    """Spread from which a moving layer may be the world instead of an object."""
     rider_reaches: tuple[float, float] = (0.58, 0.68)
     """Reach from which a layer that stays is a rider. Nearer to the centre, it may be the subject."""
-    wide_reaches: tuple[float, float] = (0.35, 0.55)
-    """Reach from which a layer extends to the edges."""
-    wide_widths: tuple[float, float] = (0.82, 0.95)
-    """Width from which it does so too, like a landscape between a plain sky and a dashboard."""
-    skyline_widths: tuple[float, float] = (0.9, 1.0)
-    """Width from which a layer is no object, although it seems to cover the other."""
     full_spreads: tuple[float, float] = (0.6, 0.75)
     """Spread from which a layer extends over the whole frame."""
-    area_ratios: tuple[float, float] = (0.7, 1.3)
-    """Multiple of the other layer's area from which a layer counts as the larger one."""
-    large_areas: tuple[float, float] = (0.08, 0.2)
-    """Fraction of the cells from which a covered layer may be the scene."""
-    area_max: float = 0.35
-    """Fraction of the cells beyond which a larger layer is no more likely the world."""
-    area_weight: float = 0.6
-    """Weight of the logarithm of that fraction."""
-    spread_weight: float = 1.5
-    """Weight of the logarithm of a layer's spread."""
-    reach_weight: float = 2.0
-    """Weight of the logarithm of its reach."""
-    travel_weights: tuple[float, float] = (0.7, 2.5)
-    """Gain of a wide layer that travels: if it moves smoothly, as a train does too, and if it shakes as one."""
-    rattle_weight: float = 3.0
-    """Gain of a wide layer if the other one only rattles."""
-    cockpit_weight: float = 4.5
-    """Further gain if it also looks like a shaky scene that shows through that layer."""
-    covering: tuple[float, float] = (0.15, 0.4)
-    """Result of `layers.occlusion` from which a layer is in front."""
-    object_weight: float = 1.5
-    """Loss of a layer that moves in front of the other."""
-    decisive_log_odds: tuple[float, float] = (0.4, 0.9)
-    """Difference of the layers' scores from which the choice is clear."""
+    solid_opacities: tuple[float, float] = (0.05, 0.2)
+    """Opacity from which a layer is solid enough to be a subject or a page."""
+    page_spreads: tuple[float, float] = (0.95, 1.15)
+    """Spread from which a layer surrounds the other."""
+    page_areas: tuple[float, float] = (0.1, 0.2)
+    """Fraction of the blurred image from which such a layer may be a page."""
+    drag_ratio: float = 0.8
+    """Multiple of the world's scatter by which a rider may drag a match before that loses half of its weight."""
+    calm_log_odds: float = 0.8
+    """Log odds that a shaking layer needs to draw level with a still one, since choosing it wrongly does more harm."""
+    drag_fraction: float = 0.15
+    """Fraction of the world's travel that a rider may seem to have if both are interleaved."""
+    decisive_log_odds: tuple[float, float] = (0.1, 0.5)
+    """Lead in log odds from which a layer is taken for the world."""
+    certain_log_odds: tuple[float, float] = (1.0, 2.0)
+    """Log odds from which that choice is not reported as ambiguous."""

@@ -43,6 +43,8 @@ class Assignment:
     """From 0 to 1, how clearly two layers shake differently while either could be the world."""
     rattle: float = 0.0
     """Fraction of the frame that riders cover which move in it, unlike an overlay."""
+    weight: Float32 | None = None
+    """(rows * cols,) factor on the weight of each match; it is low on and beside a rider. None changes nothing."""
 
 
 @dataclass(frozen=True, slots=True)

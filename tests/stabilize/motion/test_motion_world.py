@@ -118,3 +118,12 @@ def test_the_motion_records_the_area_that_rattles(near, area):
     frames, _ = film(hand, near, STRUT, seconds=1.5)
     motion = estimate_motion(enumerate(frames), FrameGeometry(WIDTH, HEIGHT), Fraction(1, 30), MotionConfig())
     assert motion.rattle == pytest.approx(area, abs=0.1)
+
+
+def test_a_tripod_does_not_follow_a_rattling_net_that_has_most_of_the_corners():
+    net = (np.minimum(X % 28, Y % 28) < 2).astype(np.float32)
+    scene = cv2.GaussianBlur(WORLD, (0, 0), 1.2)[:HEIGHT, :WIDTH]
+    offsets = rattle(np.arange(75)[:, None] / 30) - 50
+    wires = (cv2.warpAffine(net, np.c_[np.eye(2), offset], (WIDTH, HEIGHT)) for offset in offsets)
+    frames = [np.uint8(scene * (1 - 0.3 * opacity)) for opacity in wires]
+    assert np.median(errors_px(frames, 0)) < 0.4  # the net moves by 1.8 px

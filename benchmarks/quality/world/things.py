@@ -1,0 +1,202 @@
+"""Random things that a camera sees besides the world. Lengths are px at a long side of 640."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from dataclasses import dataclass
+
+import cv2
+import numpy as np
+from numpy.random import Generator
+
+from ...judge import Float, Gray
+from .. import near_layers
+from ..near_layers import MARGIN_PX, Image, NearLayer, smooth_noise
+from .paths import affine_maps, glide, log_uniform, rattle, wander
+
+
+@dataclass(frozen=True, slots=True)
+class Sheet:
+    """A texture that shows inside an outline. Both repeat as mirror images."""
+
+    luma: Gray | Image
+    opacity: Image
+    path: Float
+    outline_path: Float | None = None
+    """The path of the outline, if the texture slides through it."""
+    relief: Image | None = None
+    """(2, h, w) a fixed distortion of the moving texture, which makes its speed vary as on a surface in depth."""
+
+    def over(self, frames: list[Gray]) -> list[Gray]:
+        """Return the frames with the sheet in front."""
+        shape, luma = frames[0].shape, self.luma.clip(0, 255).astype(np.uint8)
+        outline_path = self.path if self.outline_path is None else self.outline_path
+        result = []
+        for frame, *maps in zip(frames, affine_maps(self.path, shape), affine_maps(outline_path, shape), strict=True):
+            front, opacity = (
+                cv2.warpAffine(np.asarray(image), to_frame, shape[::-1], borderMode=cv2.BORDER_REFLECT)
+                for image, to_frame in zip((luma, self.opacity), maps, strict=True)
+            )
+            if self.relief is not None:
+                x, y = self.relief
+                front = cv2.remap(front, x, y, cv2.INTER_LINEAR, borderMode=cv2.BORDER_REPLICATE)
+            result.append(np.asarray(cv2.blendLinear(front, frame, opacity, 1 - opacity), np.uint8))
+        return result
+
+
+Thing = Callable[[Gray, Float, Generator], list[Sheet]]
+"""thing(texture, camera, rng), where `camera` is the path that anything in the scene shares."""
+
+
+def _rider(draw: Callable[[Gray, Generator], NearLayer], rattle_max_px: float) -> Thing:
+    def rider(texture: Gray, camera: Float, rng: Generator) -> list[Sheet]:
+        layer, inside = draw(texture, rng), np.s_[MARGIN_PX:-MARGIN_PX, MARGIN_PX:-MARGIN_PX]
+        amplitude_px = log_uniform(rng, 0.3, rattle_max_px) * (rng.random() < 0.8)
+        return [Sheet(layer.luma[inside], layer.opacity[inside], rattle(len(camera), rng, amplitude_px))]
+
+    return rider
+
+
+def cockpit(texture: Gray, camera: Float, rng: Generator) -> list[Sheet]:
+    """A large part of a vehicle, around the view or on one side of it."""
+    outline = 1 - _blob(texture, rng, rng.uniform(0.3, 0.7)) if rng.integers(2) else _band(texture, rng, 0.3, 0.65)
+    return [Sheet(texture, outline, rattle(len(camera), rng, log_uniform(rng, 0.3, 6) * (rng.random() < 0.7)))]
+
+
+def graphics(texture: Gray, camera: Float, rng: Generator) -> list[Sheet]:
+    """Lines of text that stand still or scroll."""
+    letters, size = np.zeros_like(texture), log_uniform(rng, 0.5, 2.5)
+    for _ in range(rng.integers(1, 6)):
+        origin = int(rng.uniform(-0.1, 0.6) * letters.shape[1]), int(rng.beta(0.5, 0.5) * (len(letters) - 20)) + 20
+        text = "".join(map(chr, rng.integers(48, 91, rng.integers(6, 60))))
+        cv2.putText(letters, text, origin, cv2.FONT_HERSHEY_SIMPLEX, size, 255, 2, cv2.LINE_AA)
+    backing = cv2.dilate(letters, np.ones((rng.choice([2, 15]),) * 2)) * rng.uniform(0.4, 1) / 255
+    path = glide(len(camera), rng, log_uniform(rng, 0.7, 5), straight=True) * (rng.random() < 0.55)
+    return [Sheet(letters, backing.astype(np.float32), path if rng.random() < 0.7 else path[:, [1, 0, 2, 3]])]
+
+
+def ticker(texture: Gray, camera: Float, rng: Generator) -> list[Sheet]:
+    """A band that scrolls along the bottom of the frame, or along the top too."""
+    outline = np.zeros(texture.shape, np.float32)
+    top, bottom = np.rint(rng.uniform(0.06, 0.18, 2) * len(outline)).astype(int)
+    outline[: top * rng.integers(2)] = outline[-bottom:] = 1
+    return [Sheet(texture, outline, glide(len(camera), rng, log_uniform(rng, 0.7, 5), straight=True), 0 * camera)]
+
+
+def snow(texture: Gray, camera: Float, rng: Generator) -> list[Sheet]:
+    """Flakes at four depths."""
+    fall, count = glide(len(camera), rng, log_uniform(rng, 2, 16))[:, [1, 0, 2, 3]] * (1, 1, 0, 0), rng.uniform(25, 220)
+    sheets = []
+    for nearness in np.linspace(0.55, 1, 4):
+        flakes = np.zeros(texture.shape, np.float32)
+        for y, x in rng.integers(0, texture.shape, (int(count), 2)).tolist():
+            cv2.circle(flakes, (x, y), round(3 * nearness), 1, -1)
+        path = camera + nearness * fall + wander(len(camera), rng, rng.uniform(0, 6), 0)
+        sheets.append(Sheet(np.full_like(texture, 235), flakes, path))
+    return sheets
+
+
+def moving_object(texture: Gray, camera: Float, rng: Generator) -> list[Sheet]:
+    """Something that is carried, turns, dances or rocks in the scene."""
+    outline = _blob(texture, rng, rng.uniform(0.06, 0.5)) if rng.random() < 0.7 else _band(texture, rng, 0.15, 0.55)
+    sway_px = log_uniform(rng, 4, 50)
+    path = camera + wander(len(camera), rng, sway_px, sway_px * rng.uniform(0, 0.1))
+    if rng.random() < 0.35:
+        return _flexible(texture, outline, path, rng)
+    turning = wander(len(camera), rng, log_uniform(rng, 5, 70), 0) * (1, 0.5, 5, 3)
+    return [Sheet(texture, outline, path + turning, path, _relief(texture, rng))]
+
+
+def subject(texture: Gray, camera: Float, rng: Generator) -> list[Sheet]:
+    """A face in a selfie, or something that the camera follows."""
+    path = rng.uniform(-0.3, 1) * camera + wander(len(camera), rng, log_uniform(rng, 1, 15), log_uniform(rng, 0.3, 5))
+    return _flexible(texture, _blob(texture, rng, rng.uniform(0.08, 0.45)), path, rng)
+
+
+def train(texture: Gray, camera: Float, rng: Generator) -> list[Sheet]:
+    """A train, a river or clouds: the texture passes, but its outline belongs to the scene."""
+    outline = _band(texture, rng, 0.2, 0.75) if rng.random() < 0.6 else _blob(texture, rng, rng.uniform(0.2, 0.5))
+    if rng.random() < 0.4:
+        outline = np.roll(outline, rng.integers(len(outline)), axis=0)
+    speed_px = log_uniform(rng, 0.4, 25)
+    path = glide(len(camera), rng, speed_px, straight=speed_px > 3)
+    rocking = wander(len(camera), rng, rng.uniform(0, 1.5), rng.uniform(0, 0.4)) * rng.integers(2)
+    return [Sheet(texture, outline, camera + path + rocking, camera, _relief(texture, rng))]
+
+
+def screen(texture: Gray, camera: Float, rng: Generator) -> list[Sheet]:
+    """A shaky video on a screen or in a page. Before a tripod, it looks just like the view from a rigid cockpit."""
+    sway_px = log_uniform(rng, 5, 35)
+    video = wander(len(camera), rng, sway_px, sway_px * log_uniform(rng, 0.06, 0.5))
+    video += glide(len(camera), rng, rng.uniform(0, 3))
+    return [Sheet(texture, _blob(texture, rng, rng.uniform(0.1, 0.6)), camera + video, camera, _relief(texture, rng))]
+
+
+def vehicle(texture: Gray, camera: Float, rng: Generator) -> list[Sheet]:
+    """Large objects that cross the frame."""
+    path = glide(len(camera), rng, log_uniform(rng, 2, 35), straight=True)
+    return [Sheet(texture, _blob(texture, rng, rng.uniform(0.15, 0.7)), camera + path)]
+
+
+def foliage(texture: Gray, camera: Float, rng: Generator) -> list[Sheet]:
+    """Scattered leaves or fish that sway together."""
+    outline = (smooth_noise(texture, rng.uniform(15, 90), rng) > rng.uniform(0.3, 1.4)).astype(np.float32)
+    sway_px = log_uniform(rng, 2, 15)
+    return _flexible(texture, outline, camera + wander(len(camera), rng, sway_px, sway_px * rng.uniform(0, 0.15)), rng)
+
+
+def _flexible(texture: Gray, outline: Image, path: Float, rng: Generator) -> list[Sheet]:
+    """Return one rigid sheet, or two parts that move a little differently."""
+    if rng.random() < 0.6:
+        return [Sheet(texture, outline, path)]
+    part = outline * (smooth_noise(texture, 60, rng) > 0)
+    return [Sheet(texture, outline, path), Sheet(texture, part, path + wander(len(path), rng, rng.uniform(1, 6), 0.3))]
+
+
+def _relief(like: Gray, rng: Generator) -> Image:
+    depth_px = rng.uniform(0, 30)
+    return np.array([axis + depth_px * smooth_noise(like, 160, rng) for axis in np.indices(like.shape, "f4")[::-1]])
+
+
+def _blob(like: Gray, rng: Generator, cover: float) -> Image:
+    y, x = np.indices(like.shape) / np.array(like.shape)[:, None, None] - rng.normal(0.5, 0.13, (2, 1, 1))
+    distance = np.hypot(x * log_uniform(rng, 0.6, 2), y) + 0.03 * smooth_noise(like, 80, rng)
+    return np.asarray(distance < np.quantile(distance, cover), np.float32)
+
+
+def _band(like: Gray, rng: Generator, cover_min: float, cover_max: float) -> Image:
+    y, x = np.indices(like.shape) / np.array(like.shape)[:, None, None]
+    depth = [y, -y, y, -y, x][rng.integers(5)] + rng.normal(0, 0.2) * x + 0.02 * smooth_noise(like, 80, rng)
+    return np.asarray(depth < np.quantile(depth, rng.uniform(cover_min, cover_max)), np.float32)
+
+
+THINGS: dict[str, tuple[Thing, float, float]] = {
+    "screen": (screen, 0.4, 0.0),
+    "train": (train, 1.2, 0.15),
+    "vehicle": (vehicle, 0.5, 0.2),
+    "object": (moving_object, 2.0, 0.2),
+    "foliage": (foliage, 0.6, 0.1),
+    "subject": (subject, 0.9, 0.7),
+    "snow": (snow, 0.6, 0.15),
+    "net": (_rider(near_layers.net, 6), 1.2, 0.55),
+    "dirty glass": (_rider(near_layers.dirty_glass, 4), 1.4, 0.55),
+    "mount": (_rider(near_layers.mount, 14), 1.3, 0.55),
+    "cockpit": (cockpit, 0.8, 0.7),
+    "graphics": (graphics, 0.8, 0.4),
+    "ticker": (ticker, 0.0, 0.0),
+}
+"""From back to front: each thing, its relative frequency, and how often it is put before a recorded camera motion
+instead of a generated one. These are the classifier's priors: mounts mostly travel, and trains mostly pass tripods."""
+
+RARE_SHOTS = (
+    ("stand", ["ticker"]),
+    ("stand", ["graphics"]),
+    ("hand", ["ticker"]),
+    ("hand", ["dirty glass", "mount"]),
+    ("hand", ["dirty glass", "cockpit"]),
+    ("hand", ["net", "mount"]),
+    ("tripod", ["net", "vehicle"]),
+    ("tripod", ["dirty glass", "object"]),
+    ("tripod", ["foliage"]),
+)
+"""Kinds of camera, and things, that hardly ever meet by chance. They get shots of their own."""
