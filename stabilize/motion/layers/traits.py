@@ -13,6 +13,7 @@ from numpy.typing import ArrayLike
 
 from stabilize.core import Float
 from stabilize.geometry.similarity import Complex
+from stabilize.motion.fitting.models import median
 from stabilize.motion.layers.flow_block import affine_basis
 from stabilize.motion.layers.split import TINY, Layer
 from stabilize.motion.layers.world_parameters import WorldParameters
@@ -114,4 +115,4 @@ def cell_moments(weight: Float, grid: tuple[int, int]) -> Float:
 
 def typical_displacement(motion: Complex, moments: Float) -> float:
     """Return the median over time of a motion's RMS displacement in the region with these `cell_moments`."""
-    return float(np.sqrt(np.median(np.abs(np.sum(motion.conj() @ moments * motion, axis=1)))))
+    return float(np.sqrt(median(np.abs(np.sum(motion.conj() @ moments * motion, axis=1)))))

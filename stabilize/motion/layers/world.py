@@ -9,7 +9,7 @@ See "Layers" in docs/method.md.
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Collection
 from dataclasses import dataclass
 
 import cv2
@@ -62,7 +62,7 @@ def distinctness(layers: LayerPair, grid: tuple[int, int], parameters: WorldPara
 
 def compare_layers(
     layers: LayerPair,
-    shot: Iterable[tuple[LayerPair, float]],
+    shot: Collection[tuple[LayerPair, float]],
     grid: tuple[int, int],
     lies_on_its_side: bool,
     parameters: WorldParameters,
@@ -76,6 +76,8 @@ def compare_layers(
         lies_on_its_side: Whether players show the rows as columns.
         parameters: The thresholds.
     """
+    if all(value <= parameters.mean_distinctness[0] for _, value in shot):  # the usual case, and a quick test
+        return None
     sightings, distinct = [], []
     for others, others_distinct in shot:
         likeness = _likeness(layers, others, parameters)
@@ -160,13 +162,13 @@ def _likeness(layers: LayerPair, others: LayerPair, parameters: WorldParameters)
     """Return 1 if two blocks show the same layers, -1 if they do so in the other order, and 0 if neither."""
     one, other = (first.occupancy - second.occupancy for first, second in (layers, others))
     by_border = _cosine(one - one.mean(), other - other.mean())
+    if abs(by_border) > parameters.likeness_min:
+        return by_border
     # Dirt is tracked wherever the scene behind it is plain, so in a pan only its low speed and rough place remain.
     speeds_px = np.array([[np.abs(layer.motion[:, 0]).mean() for layer in pair] for pair in (layers, others)]) + TINY
     slower, others_slower = speeds_px.argmin(axis=1)
     is_much_slower = _ramp((speeds_px.max(axis=1) / speeds_px.min(axis=1)).min(), parameters.travel_ratios)
     by_speed = is_much_slower * _cosine(layers[slower].occupancy, others[others_slower].occupancy)
-    if abs(by_border) > parameters.likeness_min:
-        return by_border
     return by_speed if slower == others_slower else -by_speed
 
 
