@@ -17,6 +17,7 @@ BASE_BYTES = 130 << 20  # includes 30 MB of frames that wait for the choice of t
 BYTES_PER_PX, BYTES_PER_PX_FILLED = 300, 400
 NETWORK_BYTES = 3 << 29  # of PyTorch and a network for optical flow
 REFINEMENT_BYTES = 200 << 20  # of one window of `--quality high`, at any frame size
+DEBLUR_BYTES = 300 << 20  # of two threads that deconvolve a frame each, at a long side of 960 px or more
 LOOK_AHEAD_BYTES = 24 << 20  # of the frames that the analysis buffers for each 30 fps beyond the first
 WAITING_IMAGE_BYTES = 32 << 20  # in addition, if a tripod or a selected subject needs the pixels of all those frames
 USABLE_SHARE = 0.8  # of the machine's or the container's memory
@@ -34,7 +35,8 @@ def memory_bytes(job: Job) -> int:
     keeps_images = job.config.path.tripod or job.config.motion.subject is not None
     per_30_fps = LOOK_AHEAD_BYTES + WAITING_IMAGE_BYTES * keeps_images
     look_ahead = round(per_30_fps * (rate_factor(float(1 / video.average_rate)) - 1))
-    return BASE_BYTES + video.geometry.width * video.geometry.height * per_px + network + refinement + look_ahead
+    frames = video.geometry.width * video.geometry.height * per_px
+    return BASE_BYTES + frames + network + refinement + look_ahead + DEBLUR_BYTES * job.config.render.deblur
 
 
 def usable_memory_bytes() -> int:

@@ -14,7 +14,7 @@ from stabilize.rendering.fill.layers import resample_nodes
 from stabilize.rendering.frames.luma import downscaled_luma
 from stabilize.video.frame import Frame
 
-FLOW_MIN_PX = 12  # the shortest side of an image in which OpenCV finds flow
+FLOW_MIN_PX = 32  # OpenCV's flow can crash on a long image with a shorter side than this
 FLOW_SMOOTHING_FRACTION = 0.027  # of the long side; finer flow would bend a sharp frame into the shape of the blur
 VELOCITY_CELLS = 20, 20
 

@@ -21,7 +21,7 @@ import numpy as np
 from stabilize.core import Float, Float32, StablePath
 from stabilize.rendering.compose import Composer
 from stabilize.rendering.fill.layers import Placement, locate_nodes, node_grid, resample_nodes
-from stabilize.rendering.frames.luma import downscaled_luma, warped_luma
+from stabilize.rendering.frames.luma import add_to_luma, downscaled_luma, warped_luma
 from stabilize.rendering.frames.matching import SourceFrame
 from stabilize.rendering.frames.window import Window
 from stabilize.rendering.restore.burst import align_burst, luma_flow
@@ -97,9 +97,8 @@ def _deconvolve(window: Window, slot: Slot, path: StablePath, out: Frame, parame
     burst = align_burst([source.frame for source in near], fields, position, (rows, cols))
     correction = blur_correction(burst, parameters)
     if correction is not None:
-        luma, max_value, unit = out.planes[0], out.layout.max_value, 1 << out.layout.lsb_shift
-        steps = cv2.resize(correction * (max_value / 255 / unit), out.size, interpolation=cv2.INTER_CUBIC)
-        luma[:] = (luma + np.rint(steps) * unit).clip(0, max_value)
+        change = cv2.resize(correction * (out.layout.max_value / 255), out.size, interpolation=cv2.INTER_CUBIC)
+        add_to_luma(out.planes[0], np.asarray(change, np.float32), out.layout)
 
 
 def _energy(frame: Frame) -> float:

@@ -13,6 +13,7 @@ from stabilize.rendering.compose import Composer
 from stabilize.rendering.frames.matching import SourceFrame
 from stabilize.rendering.frames.window import Window
 from stabilize.rendering.restore import deblur
+from stabilize.rendering.restore.burst import luma_flow
 from stabilize.rendering.retiming.schedule import source_schedule
 from stabilize.video.frame import Frame
 from stabilize.video.pixel_formats import LAYOUTS
@@ -94,3 +95,9 @@ def test_a_logo_leaves_no_ghost():
     assert np.abs(restored - true)[LOGO].mean() < 3
     around = np.s_[40:100, 170:240]
     assert gain_db(true[around], recorded[around], restored[around]) > 0
+
+
+@pytest.mark.parametrize("shape", [(14, 200), (24, 640), (32, 960)])
+def test_a_narrow_image_that_stands_still_has_no_flow(shape):
+    image = np.random.default_rng(0).uniform(0, 255, shape).astype(np.float32)
+    assert np.abs(luma_flow(image, image)).max() < 0.1
