@@ -50,6 +50,7 @@ from stabilize.video.metadata.stereo import one_eye
 from stabilize.video.probe import MediaInfo
 from stabilize.video.retiming import retimed
 from stabilize.video.span import WHOLE, Span
+from stabilize.video.stereo_packing import packed_size
 from stabilize_system.messages import Message, Option
 
 logger = logging.getLogger(__name__)
@@ -242,7 +243,7 @@ def _read_again(  # noqa: PLR0917
     info: MediaInfo, path: StablePath, config: RenderConfig, framing: BarLayout | None, first: int, last: int
 ) -> Generator[SourceFrame]:
     """Yield the source frames from one index to another, from a separate decoder."""
-    pts, size = path.timeline.pts, (path.geometry.width, path.geometry.height)
+    pts, size = path.timeline.pts, packed_size((path.geometry.width, path.geometry.height), info.video.stereo)
     form = None if framing or size == (info.video.width, info.video.height) else (*size, info.video.layout)
     with read_frames(info, Span(int(pts[first]) if first else info.span.start, int(pts[last]) + 1), form) as reading:
         yield from _sources(reading, info, path, config, framing)[1]
@@ -274,12 +275,13 @@ def _composer(
     stereo, restores_stereo = info.video.stereo, config.restore == "nafssr"
     eye_config = replace(config, restore=None) if restores_stereo else config
     eyes = [_eye_composer(path, eye_config) for _ in range(2 if stereo else 1)]  # each caches data of its own frames
+    read_again = partial(_read_again, info, path, config, framing)
     if path.border == "fill" and stereo is None:
-        eyes = [with_hold_mosaics(eyes[0], path, partial(_read_again, info, path, config, framing))]
+        eyes = [with_hold_mosaics(eyes[0], path, read_again)]
     if config.pin_overlays:
         from stabilize.rendering.overlays.pinning import with_pinned_overlays
 
-        eyes = [with_pinned_overlays(eyes[0], path, partial(_read_again, info, path, config, framing))]
+        eyes = [with_pinned_overlays(eyes[0], path, read_again)]
     eyes = [invented.measure(eye) for eye in eyes]
     eyes = list(map(with_masks, eyes, masks)) or eyes
     if stereo is None:
@@ -287,6 +289,8 @@ def _composer(
     from stabilize.rendering.stereo import stereo_composer, with_stereo_restoration
 
     composer = stereo_composer(eyes, stereo)
+    if path.border == "fill":
+        composer = with_hold_mosaics(composer, path, read_again)
     return with_stereo_restoration(composer, stereo, config.device) if restores_stereo else composer
 
 

@@ -67,9 +67,11 @@ def stereo_composer(composers: Sequence[Composer], packing: Packing) -> Composer
 
     def fill(window: Window, slot: Slot, path: StablePath, out: Frame, warp: Warp) -> None:
         frames = [source.derived.get(_Eyes, partial(split_eyes, source)) for source in window.frames]
+        mosaic = [source.derived.get(_Eyes, partial(split_eyes, source)) for source in window.mosaic]
         for eye, (composer, eye_out) in enumerate(zip(composers, packing.eyes(out), strict=True)):
-            eye_window = Window(tuple(frame.sources[eye] for frame in frames), window.position, None)
-            composer.fill(eye_window, slot, _eye_path(path, frames, eye), eye_out, warp)
+            eye_frames, eye_mosaic = (tuple(frame.sources[eye] for frame in part) for part in (frames, mosaic))
+            eye_window = Window(eye_frames, window.position, None, mosaic=eye_mosaic)
+            composer.fill(eye_window, slot, _eye_path(path, mosaic + frames, eye), eye_out, warp)
 
     return replace(composers[0], fill=fill)
 

@@ -74,8 +74,11 @@ def with_coverage(data: SolverInput, camera: CameraPath, rendered: Timeline | No
         invented = InventedArea(radius[chunk], camera.geometry, data.output_margin)
         unavoidable = np.maximum(invented(essential[chunk]), invented(np.zeros_like(essential[chunk])))
         budget[chunk] = np.maximum(parameters.planned_fraction * limit, unavoidable + parameters.spare_area)
+    # In a hold, mismatch comes from passing objects. An invented strip beside them is less visible than a view that
+    # starts to move, so it ends the hold only under a limit that the user has set.
+    held_camera = replace(camera, mismatch=None) if data.config.max_invented is None else camera
     for hold in _hold_sections(data):
-        mosaic, still_view = mosaic_radii(camera, hold, parameters)
+        mosaic, still_view = mosaic_radii(held_camera, hold, parameters)
         extended = np.maximum(radius[hold], mosaic)
         # The renderer has a mosaic only if the output stands still, so it counts only if it makes that possible.
         needed = InventedArea(extended, camera.geometry, data.output_margin)(still_view)

@@ -164,7 +164,7 @@ class CoverageParameters:
 
     parallax: float = 0.55
     """Distance that the tracks at the frame's edge travel against the camera path."""
-    step_error: float = 0.045
+    step_error: float = 0.09
     """Sum of the standard errors of the steps, at 30 fps."""
     foreground_s: float = 1.2
     """Time between the frames, multiplied by the fraction of the frame that has texture but moves differently."""
@@ -172,7 +172,7 @@ class CoverageParameters:
     """Largest mismatch of a usable neighbour in a bad, a typical and a good case."""
     faded_edge: float = 0.008
     """Width at the edge of a neighbour in which the renderer fades it out, and which therefore does not count."""
-    planned_fraction: float = 0.45
+    planned_fraction: float = 0.3
     """Fraction of `path.max_invented` that the solver plans with. The rest is a reserve for errors of prediction."""
     tolerance: float = 0.1
     """Relative excess over that budget which justifies another round."""

@@ -31,6 +31,7 @@ class Gap:
         self._x[:] = (self._nodes - rows * self._grid[1]) * ((coarse_grid[1] - 1) / (self._grid[1] - 1))
         self._y[:] = rows * ((coarse_grid[0] - 1) / (self._grid[0] - 1))
         self.weight[:], self._priority[:] = known.take(self._nodes), missing.take(self._nodes)
+        self.tint = np.zeros((2, len(self._nodes)), np.float32)
         self._update_need()
 
     def add(self, neighbour: Placement, confidence: Float32, offset: Float32) -> None:
@@ -57,6 +58,21 @@ class Gap:
         self.brightening += self.opacity * (self._sample(offset) - self.brightening)
         self._priority *= 1 - MISMATCH_DISCOUNT * seen * (1 - confidence)
         self._update_need()
+
+    def add_tint(self, tint: Float32 | None) -> None:
+        """Update the `tint` that the blend needs with the result of `measure_tint` for the neighbour added last."""
+        self.tint *= 1 - self.opacity
+        if tint is not None:
+            self.tint += self.opacity * np.array([self._sample(channel) for channel in tint])
+
+    def forget_mismatches(self) -> None:
+        """Restore the full `need` where neighbours were rejected."""
+        self._priority[:] = self._priority > 0
+        self._update_need()
+
+    def open_fraction(self) -> float:
+        """Return the fraction of the output that still has any `need`."""
+        return float(np.count_nonzero(self.need) / np.prod(self._grid))
 
     def to_grid(self, values: Float32, elsewhere: float = 0) -> Float32:
         """Return the whole grid (rows, cols) with values (k,) at the nodes of the gap."""

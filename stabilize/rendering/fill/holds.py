@@ -15,9 +15,9 @@ from itertools import groupby, islice, pairwise
 import numpy as np
 
 from stabilize.core import Float32, StablePath
-from stabilize.geometry.fill_reach import fill_reach
+from stabilize.geometry.fill_reach import MOSAIC_SECTION_S, fill_reach
 from stabilize.rendering.compose import Composer
-from stabilize.rendering.fill.layers import alignment_grid, resample_nodes
+from stabilize.rendering.fill.layers import EDGE_PX, alignment_grid, resample_nodes
 from stabilize.rendering.frames.matching import SourceFrame
 from stabilize.rendering.frames.window import Window
 from stabilize.rendering.retiming.schedule import Slot
@@ -25,7 +25,6 @@ from stabilize.rendering.warp.backends import Warp
 from stabilize.runtime.parallel import Shared
 from stabilize.video.frame import Frame
 
-SECTION_S = 30.0  # a longer hold gets a new mosaic this often, because the scene and its light change
 HOLD_SPEED_MAX = 0.01  # mean speed of the output's view in a hold, in long sides per second
 MOSAIC_FRAMES_MAX = 4  # one for each corner; they stay in memory during the hold
 GAIN_MIN = 0.005  # fraction of the area of some output frame that a frame must add to be worth decoding
@@ -36,7 +35,7 @@ def with_hold_mosaics(
 ) -> Composer:
     """Wrap a composer so that its windows have a `mosaic` in holds. `read(first, last)` decodes frames by index."""
     plans, decoded = Shared[range, dict[range, list[int]]](2), Shared[range, tuple[SourceFrame, ...]](1)
-    shots, section_frames = path.shots, max(1, round(SECTION_S / path.timeline.interval_s))
+    shots, section_frames = path.shots, max(1, round(MOSAIC_SECTION_S / path.timeline.interval_s))
 
     def decode(indices: list[int]) -> Iterator[SourceFrame]:
         for index in indices:
@@ -81,7 +80,8 @@ def _choose_frames(path: StablePath, anchors: list[int]) -> list[int]:
 
     def visible_nodes(index: int) -> Float32:
         source_px = resample_nodes(path.field(index, path.timeline.time_at(index)).source_px, alignment_grid(size))
-        return np.asarray(((source_px >= -1) & (source_px <= size)).all(axis=2).ravel(), np.float32)
+        is_inside = (source_px >= EDGE_PX) & (source_px <= np.subtract(size, 1 + EDGE_PX))
+        return np.asarray(is_inside.all(axis=2).ravel(), np.float32)
 
     seen = np.array([visible_nodes(index) for index in anchors])
     offsets = np.array(anchors) - np.array(anchors)[:, None]

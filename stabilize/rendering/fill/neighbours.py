@@ -8,7 +8,7 @@ as separate layers.
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 from functools import partial
 
@@ -20,6 +20,7 @@ from stabilize.geometry.frame_rate import rate_factor
 from stabilize.rendering.fill.gap import Gap, depth_px, feather
 from stabilize.rendering.fill.layers import (
     EDGE_PX,
+    THOROUGH,
     Placement,
     alignment_grid,
     compare_neighbour,
@@ -30,24 +31,27 @@ from stabilize.rendering.fill.layers import (
     resample_nodes,
     sample_overview,
 )
+from stabilize.rendering.fill.lighting import add_levels, chroma_at_nodes, measure_tint
 from stabilize.rendering.fill.people import People, background_mask, detect_people
 from stabilize.rendering.fill.push_pull import push_pull
 from stabilize.rendering.fill.selection import Candidate, best_candidate, find_candidates
 from stabilize.rendering.fill.texture import add_texture, key_textures
-from stabilize.rendering.frames.luma import add_to_luma
 from stabilize.rendering.frames.matching import SourceFrame
 from stabilize.rendering.frames.window import Window
 from stabilize.rendering.retiming.schedule import Slot
 from stabilize.rendering.warp.backends import Warp
-from stabilize.rendering.warp.tiles import OPACITY_MIN, corners_px, covering_tiles, warp_and_blend
+from stabilize.rendering.warp.tiles import OPACITY_MIN, corners_px, warp_and_blend
 from stabilize.video.frame import Frame
 
-LAYERS_MAX = 25  # neighbours per output frame; docs/decisions.md explains these values
+LAYERS_MAX = 25  # neighbours per output frame and pass; docs/decisions.md explains these values
 GAIN_MIN = 0.02  # fraction of the missing area that another neighbour must cover
 MINOR_GAIN = 0.5  # one that covers less than this fraction, times its nearness, is placed without flow
-EXPOSURE_MIN_LEVELS = 1.0  # a difference in brightness of this many 8-bit levels is left uncorrected
-EXPOSURE_MAX_LEVELS = 20.0  # a larger one is taken for different content or light
-OPAQUE_WEIGHT = 0.2  # below this total weight, they fade into the inpainting
+HOLE_AREA = 0.01  # fraction of the output that must still be open for the second, thorough pass
+RETRY_AREA = 0.002  # fraction of the output that another alignment in that pass must be able to fill
+RETRIES_MAX = 3  # alignments of each neighbour in that pass
+EXPOSURE_MIN_LEVELS = 1.0  # a difference in brightness or colour of this many 8-bit levels is left uncorrected
+EXPOSURE_MAX_LEVELS = 30.0  # a larger one in brightness is taken for different content or light
+OPAQUE_WEIGHT = 0.2  # below this total weight, the neighbours fade into the inpainting
 COVERAGE_MIN = 0.9  # a frame with this coverage at every node needs no inpainting
 BESIDE = np.ones((3, 3), np.uint8)  # a node and those around it
 PEOPLE_FRAMES = 8  # the greatest distance at which a neighbour still shows a person's current pose, at 30 fps
@@ -101,27 +105,67 @@ def fill_from_neighbours(window: Window, slot: Slot, path: StablePath, out: Fram
 
 def _blend_neighbours(layer: Layer, known: Float32, out: Frame, warp: Warp) -> Float32:
     """Blend neighbours in where the weight `known` (rows, cols) is below 1, and return the new weight."""
-    own, own_luma, neighbours = layer.own, luma_at_nodes(layer.own), list(layer.neighbours)
-    missing_area, node_px = float(layer.missing.mean()), max(out.size) / (max(known.shape) - 1)
-    gap = Gap(known, layer.missing, own.seen.shape, node_px)
-    for _ in range(min(LAYERS_MAX, len(neighbours))):
-        need = resample_nodes(gap.to_grid(gap.need)[..., None], own.seen.shape)[..., 0]
-        if (best := best_candidate(neighbours, need, GAIN_MIN * missing_area)) is None:
-            break
-        neighbours.remove(best)
-        is_minor = np.vdot(best.seen, need) / need.size < MINOR_GAIN * best.nearness * missing_area
-        placement = best.placement if is_minor else refine_by_flow(best.placement, own, own_luma)
-        gap.add(placement, *compare_neighbour(placement, own, own_luma, EXPOSURE_MAX_LEVELS))
-        warp_and_blend(best.source.frame, placement.source_px, gap.to_grid(gap.opacity), out, warp)
-    _brighten(out, gap.to_grid(gap.brightening - gap.brightening.clip(-EXPOSURE_MIN_LEVELS, EXPOSURE_MIN_LEVELS)))
+    own, own_luma, own_chroma = layer.own, luma_at_nodes(layer.own), chroma_at_nodes(layer.own)
+    gap = Gap(known, layer.missing, own.seen.shape, node_px=max(out.size) / (max(known.shape) - 1))
+    for placement, confidence, offset in _aligned_neighbours(layer, gap, own_luma):
+        gap.add(placement, confidence, offset)
+        gap.add_tint(measure_tint(placement, own, own_chroma, confidence))
+        warp_and_blend(placement.source.frame, placement.source_px, gap.to_grid(gap.opacity), out, warp)
+    for channel, levels in enumerate((gap.brightening, *gap.tint)):
+        visible = levels - levels.clip(-EXPOSURE_MIN_LEVELS, EXPOSURE_MIN_LEVELS)
+        if visible.any():
+            add_levels(out, channel, gap.to_grid(visible))
     return gap.to_grid(gap.weight, elsewhere=1)
 
 
-def _brighten(out: Frame, levels: Float32) -> None:
-    """Add 8-bit `levels`, given at the nodes (rows, cols), to the luma of a frame in place."""
-    for tile in covering_tiles(np.abs(levels), out.size) if levels.any() else ():
-        luma = out.planes[0][tile.y, tile.x]
-        add_to_luma(luma, tile.at_samples(levels[..., None], luma)[..., 0] * (out.layout.max_value / 255), out.layout)
+def _aligned_neighbours(layer: Layer, gap: Gap, own_luma: Float32) -> Iterator[tuple[Placement, Float32, Float32]]:
+    """Yield neighbours with the results of `compare_neighbour`. The caller adds each to the gap before the next.
+
+    A quick pass fills most frames. While a large hole remains, a second pass tries the neighbours with more effort.
+    """
+    own, missing_area = layer.own, float(layer.missing.mean())
+    for best, need in _choose_neighbours(layer, gap, GAIN_MIN * missing_area):
+        is_minor = np.vdot(best.seen, need) / need.size < MINOR_GAIN * best.nearness * missing_area
+        placement = best.placement if is_minor else refine_by_flow(best.placement, own, own_luma)
+        yield placement, *compare_neighbour(placement, own, own_luma, EXPOSURE_MAX_LEVELS)
+    gap.forget_mismatches()
+    for best, need in _choose_neighbours(layer, gap, RETRY_AREA):
+        if gap.open_fraction() < HOLE_AREA:
+            return
+        yield _compare_and_realign(best.placement, own, own_luma, need)
+
+
+def _choose_neighbours(layer: Layer, gap: Gap, area_min: float) -> Iterator[tuple[Candidate, Float32]]:
+    """Yield the best remaining neighbour for the gap's current need, and that need on the `alignment_grid`."""
+    neighbours = list(layer.neighbours)
+    for _ in range(min(LAYERS_MAX, len(neighbours))):
+        need = resample_nodes(gap.to_grid(gap.need)[..., None], layer.own.seen.shape)[..., 0]
+        if (best := best_candidate(neighbours, need, area_min)) is None:
+            return
+        neighbours.remove(best)
+        yield best, need
+
+
+def _compare_and_realign(
+    neighbour: Placement, own: Placement, own_luma: Float32, need: Float32
+) -> tuple[Placement, Float32, Float32]:
+    """Return a neighbour's final placement, and the results of `compare_neighbour` for it.
+
+    Where there is `need` (rows, cols) but it does not match, the cause is often the parallax of a near object. A
+    thorough flow then refines it for as long as that fills more.
+    """
+    confidence, offset = compare_neighbour(neighbour, own, own_luma, EXPOSURE_MAX_LEVELS)
+    for _ in range(RETRIES_MAX):
+        offered = need * neighbour.seen
+        accepted = np.vdot(offered, confidence)
+        if offered.sum() - accepted <= RETRY_AREA * need.size:
+            break
+        refined = refine_by_flow(neighbour, own, own_luma, THOROUGH)
+        new_confidence, new_offset = compare_neighbour(refined, own, own_luma, EXPOSURE_MAX_LEVELS)
+        if np.vdot(need * refined.seen, new_confidence) <= accepted:
+            break
+        neighbour, confidence, offset = refined, new_confidence, new_offset
+    return neighbour, confidence, offset
 
 
 def _within_edge(depth: Float32, node_px: float) -> Float32:

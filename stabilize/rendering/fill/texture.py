@@ -21,7 +21,7 @@ from stabilize.geometry.fill_reach import fill_reach
 from stabilize.rendering.fill.layers import resample_nodes, sample_bilinear
 from stabilize.rendering.fill.push_pull import push_pull
 from stabilize.rendering.fill.shift_map import CELL, grow_shift_map
-from stabilize.rendering.frames.luma import add_to_luma
+from stabilize.rendering.frames.luma import add_to_plane
 from stabilize.rendering.frames.matching import SourceFrame
 from stabilize.rendering.frames.window import Window
 from stabilize.rendering.warp.tiles import OPACITY_MIN, covering_tiles
@@ -31,11 +31,14 @@ SceneMask = Callable[[SourceFrame], Float32 | None]
 
 GUIDE_SAMPLES = 120  # long side of the downscaled frame on which patches are compared
 EXTENSION_SAMPLES = 5 * CELL  # width of the extension; beyond it, the extended frame is mirrored
-CROSSOVER_SIGMA = 0.8  # detail is what a Gaussian blur of this many samples removes
+SMOOTH_SCALE = 2  # resolution of `Texture.smooth` over that of this guide; coarser detail would show copied shapes
+CROSSOVER_SIGMA = 0.8  # detail is what a Gaussian blur of this many samples of `Texture.smooth` removes
 ROUGHNESS_WEIGHT = 3.0  # of roughness against luma when patches are compared (texture features, Newson et al. 2014)
-ROUGHNESS_BLOCKS = 40  # along the long side of the output, in which the texture is matched to its surroundings
-DETAIL_LIMIT = 6.0  # largest detail, in multiples of the surrounding roughness: a copied edge would be a ghost
-GAIN_MAX = 2.5  # largest amplification of the texture; a dissolve alone needs 1.4
+ROUGHNESS_BLOCKS = 80  # along the long side of the output, in which the texture is matched to its surroundings
+MEDIAN_SIDE = 5  # of the filter that keeps single edges from counting as roughness of those surroundings
+MEAN_OVER_MEDIAN = 1.3  # of absolute differences in a texture: 1.18 if they are Gaussian, 1.44 if Laplacian
+DETAIL_LIMIT = 3.5  # largest detail, in multiples of the surrounding roughness: a copied edge would be a ghost
+GAIN_MAX = 2.0  # largest amplification of the texture; a dissolve alone needs 1.4
 
 
 @dataclass(frozen=True, slots=True)
@@ -44,7 +47,7 @@ class Texture:
 
     luma: Plane
     sample_px: int
-    """The side of a sample of the other arrays."""
+    """The side of a sample of `shift_px` and `roughness`."""
     smooth: Float32
     """The downscaled luma without its detail."""
     shift_px: Float32
@@ -56,7 +59,7 @@ class Texture:
         """Return the detail at positions (rows, cols, 2) in or around the key frame."""
         x, y = self._mirrored(source_px)
         shift = cv2.remap(self.shift_px, *self._to_samples(x, y), cv2.INTER_NEAREST, borderMode=cv2.BORDER_REPLICATE)
-        x, y, scale = x + shift[..., 0], y + shift[..., 1], 1 / self.sample_px
+        x, y, scale = x + shift[..., 0], y + shift[..., 1], SMOOTH_SCALE / self.sample_px
         copied = cv2.remap(self.luma, x, y, cv2.INTER_CUBIC, borderMode=cv2.BORDER_REPLICATE)
         return np.asarray(copied - sample_bilinear(self.smooth, x, y, scale, (scale - 1) / 2), np.float32)
 
@@ -120,10 +123,11 @@ def extend_frame(source: SourceFrame, scene_mask: SceneMask) -> Texture | None:
         return None
     shifts = cell_shifts.repeat(CELL, axis=0).repeat(CELL, axis=1)
     y, x = np.indices(shifts.shape[:2]) + shifts.transpose(2, 0, 1) - EXTENSION_SAMPLES
+    finer = _reduce(whole_samples, (SMOOTH_SCALE * cols, SMOOTH_SCALE * rows))
     return Texture(
         luma,
         sample_px,
-        smooth=np.asarray(cv2.GaussianBlur(small, (0, 0), CROSSOVER_SIGMA), np.float32),
+        smooth=np.asarray(cv2.GaussianBlur(finer, (0, 0), CROSSOVER_SIGMA), np.float32),
         shift_px=np.ascontiguousarray(sample_px * shifts[..., ::-1], np.float32),
         roughness=np.asarray(cv2.GaussianBlur(roughness[y, x], (0, 0), CELL / 2), np.float32),
     )
@@ -148,16 +152,16 @@ def add_texture(out: Frame, known: Float32, opacity: Float32, textures: list[Pla
         detail = sum(one.weight * one.texture.detail_at(tile.at_samples(one.source_px, luma)) for one in textures)
         gain, limit = tile.at_samples(gain_and_limit, luma).transpose(2, 0, 1)
         added = limit * np.tanh(gain * detail / limit) * tile.at_samples(opacity[..., None], luma)[..., 0]
-        add_to_luma(luma, added, out.layout)
+        add_to_plane(luma, added, out.layout)
 
 
 def _surrounding_roughness(out: Frame, known: Float32) -> Float32:
     """Return the roughness of blocks (rows, cols) of a frame, continued from where it is `known` at its nodes."""
     cols, rows = (max(2, round(ROUGHNESS_BLOCKS * side / max(out.size))) for side in out.size)
-    differences = _differences(out.planes[0])
+    differences = MEAN_OVER_MEDIAN * cv2.medianBlur(_differences(out.planes[0]), MEDIAN_SIDE)
     counts = cv2.erode(cv2.resize(known, differences.shape[::-1]), np.ones((3, 3), np.uint8))  # without the seam
     weight, total = (_reduce(np.asarray(one, np.float32), (cols, rows)) for one in (counts, counts * differences))
-    return push_pull((total / np.maximum(weight, OPACITY_MIN))[..., None], weight / 2)[..., 0]
+    return push_pull((total / np.maximum(weight, OPACITY_MIN))[..., None], weight)[..., 0]
 
 
 def _differences(luma: Plane) -> Float32:

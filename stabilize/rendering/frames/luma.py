@@ -33,9 +33,9 @@ def downscaled_luma(frame: Frame, long_side_px: int = LONG_SIDE_PX) -> Float32:
     return np.asarray(small * np.float32(255 / frame.layout.max_value), np.float32)
 
 
-def add_to_luma(luma: Plane, change: Float32, layout: PixelLayout) -> None:
-    """Add code values to a part of a luma plane in place, rounded and clipped to those that the layout has."""
+def add_to_plane(samples: Plane, change: Float32, layout: PixelLayout) -> None:
+    """Add code values to a part of a plane in place, rounded and clipped to those that the layout has."""
     if layout.lsb_shift:
         change = np.rint(change / (1 << layout.lsb_shift)) * (1 << layout.lsb_shift)
-    total = cv2.addWeighted(luma, 1, change, 1, 0, dtype=cv2.CV_8U if luma.itemsize == 1 else cv2.CV_16U)
-    luma[:] = cv2.threshold(total, layout.max_value, 0, cv2.THRESH_TRUNC)[1]
+    total = cv2.addWeighted(samples, 1, change, 1, 0, dtype=cv2.CV_8U if samples.itemsize == 1 else cv2.CV_16U)
+    samples[:] = cv2.threshold(total, layout.max_value, 0, cv2.THRESH_TRUNC)[1]

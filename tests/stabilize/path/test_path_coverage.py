@@ -133,10 +133,12 @@ def test_a_hold_stands_still_with_a_mosaic_and_moves_gently_without_one() -> Non
     assert worst(held) > 0.01  # the neighbours within reach would not suffice
 
     changing = replace(camera_of(step), mismatch=np.arange(300, dtype=np.float32)[:, None] / 30)
-    y_px = solved(changing).poses()[1][:, 1].imag * 320
+    assert np.ptp(solved(changing).poses()[1][:, 1].imag) * 320 < 0.5  # only a limit set by the user ends this hold
+    limited = replace(FILL, max_invented=0.02)
+    y_px = solve_path(changing, limited).poses()[1][:, 1].imag * 320
     assert np.ptp(y_px) > 2
     never_released = PathParameters(coverage=CoverageParameters(creep_speed=1e9))
-    kinked_px = solve_path(changing, FILL, parameters=never_released).poses()[1][:, 1].imag * 320
+    kinked_px = solve_path(changing, limited, parameters=never_released).poses()[1][:, 1].imag * 320
     assert np.abs(np.diff(y_px, 2)).max() < 0.5 * np.abs(np.diff(kinked_px, 2)).max()
 
 

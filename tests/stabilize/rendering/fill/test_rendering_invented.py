@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
+
 import cv2
 import numpy as np
 import pytest
@@ -14,10 +16,12 @@ from stabilize.rendering.fill.shift_map import CELL, grow_shift_map
 from stabilize.rendering.frames.matching import SourceFrame
 from stabilize.rendering.frames.window import sliding_windows
 from stabilize.rendering.renderer import output_frames
+from stabilize.rendering.stereo import stereo_composer
 from stabilize.rendering.warp.backends import open_backend
 from stabilize.settings import RenderConfig
 from stabilize.video.pixel_formats import LAYOUTS
 from stabilize.video.span import Span
+from stabilize.video.stereo_packing import Packing
 from tests.stabilize.rendering.rendering_scene import TICKS, WIDTH, ShiftPath, picture
 
 GRAVEL = 0.5 + 0.2 * cv2.GaussianBlur(np.random.default_rng(0).normal(size=(256, 256)), (0, 0), 0.8)
@@ -108,6 +112,24 @@ def test_a_hold_is_filled_from_a_darker_frame_beyond_the_window():
     (luma,) = render(sources, path, 70, composer=composer)
     assert np.abs(luma - picture((0, 0), shown=gravel).planes[0])[HOLE].mean() < 4
     assert not plan_mosaics(tilting(80), range(80))
+
+    packing = Packing(side_by_side=True)
+    pairs = [replace(one, frame=packing.joined([one.frame] * 2)) for one in sources]
+    both_eyes = stereo_composer([COMPOSERS["fill"]] * 2, packing)
+    composer = with_hold_mosaics(both_eyes, path, lambda first, last: (one for one in pairs[first:]))
+    assert np.abs(render(pairs, path, 70, composer=composer) - np.tile(luma, 2)).mean() < 0.2
+
+
+@pytest.mark.slow_after_first
+@pytest.mark.parametrize("name", ["yuv420p", "yuva420p", "nv12", "p010le"])
+def test_a_neighbour_under_another_light_takes_the_colour_of_the_frame(name):
+    camera, layout = np.array([(HOLE_PX, 0.0), (-4, 0)]), LAYOUTS[name]
+    path = ShiftPath(camera, 0 * camera, (slice(0, 2),), "fill")
+    sources = film(path, name)
+    np.atleast_3d(sources[1].frame.planes[1])[..., 0] += (layout.max_value + (1 << layout.lsb_shift)) // 8
+    out, _ = output_frames(sources, path, open_backend(RenderConfig(), "left"), COMPOSERS["fill"])
+    for plane, truth in zip(out.planes, picture((0, 0), 0, layout, shown=gravel).planes, strict=True):
+        assert np.abs(plane - truth.astype(float))[:, : HOLE_PX // 2].mean() < 0.025 * layout.max_value
 
 
 @pytest.mark.parametrize("rate_hz", [30, 60, 240])
