@@ -33,6 +33,7 @@ GUIDE_SAMPLES = 120  # long side of the downscaled frame on which patches are co
 EXTENSION_SAMPLES = 5 * CELL  # width of the extension; beyond it, the extended frame is mirrored
 SMOOTH_SCALE = 2  # resolution of `Texture.smooth` over that of this guide; coarser detail would show copied shapes
 CROSSOVER_SIGMA = 0.8  # detail is what a Gaussian blur of this many samples of `Texture.smooth` removes
+CROSSOVER_MIN_PX = 1.6  # in a small frame, a narrower blur would leave out part of the grain
 ROUGHNESS_WEIGHT = 3.0  # of roughness against luma when patches are compared (texture features, Newson et al. 2014)
 ROUGHNESS_BLOCKS = 80  # along the long side of the output, in which the texture is matched to its surroundings
 MEDIAN_SIDE = 5  # of the filter that keeps single edges from counting as roughness of those surroundings
@@ -124,10 +125,11 @@ def extend_frame(source: SourceFrame, scene_mask: SceneMask) -> Texture | None:
     shifts = cell_shifts.repeat(CELL, axis=0).repeat(CELL, axis=1)
     y, x = np.indices(shifts.shape[:2]) + shifts.transpose(2, 0, 1) - EXTENSION_SAMPLES
     finer = _reduce(whole_samples, (SMOOTH_SCALE * cols, SMOOTH_SCALE * rows))
+    sigma = max(CROSSOVER_SIGMA, CROSSOVER_MIN_PX * SMOOTH_SCALE / sample_px)
     return Texture(
         luma,
         sample_px,
-        smooth=np.asarray(cv2.GaussianBlur(finer, (0, 0), CROSSOVER_SIGMA), np.float32),
+        smooth=np.asarray(cv2.GaussianBlur(finer, (0, 0), sigma), np.float32),
         shift_px=np.ascontiguousarray(sample_px * shifts[..., ::-1], np.float32),
         roughness=np.asarray(cv2.GaussianBlur(roughness[y, x], (0, 0), CELL / 2), np.float32),
     )
