@@ -15,7 +15,7 @@ import numpy as np
 
 from stabilize.core import Float32
 from stabilize.geometry.frame_rate import RateMeter
-from stabilize.motion.layers.flow_block import BlockPair, flow_block
+from stabilize.motion.layers.flow_block import BlockPair, FlowBlock, flow_block
 from stabilize.motion.layers.shot_layers import ShotLayers, remaining_weight
 from stabilize.motion.layers.split import Split
 from stabilize.motion.parameters import MotionParameters
@@ -30,6 +30,8 @@ class _Block:
 
     views: list[tuple[Corners | None, View]] = field(default_factory=list)
     """Each view, with the corners that its matches start from; None if it has no motion to assign."""
+    flows: FlowBlock | None = None
+    """Its matches by step and cell; None until it is complete, or if it has none."""
     splits: list[Split] = field(default_factory=list)
     """Its layers. The fit of a short last block includes earlier pairs."""
     steps: list[int] = field(default_factory=list)
@@ -111,7 +113,7 @@ class LayerAssigner:
         if not pair_count:
             return
         pairs = self._pairs = self._pairs[-max(pair_count, self._block_frames) :]
-        flows = flow_block(pairs, self._stride)
+        flows = block.flows = flow_block(pairs, self._stride)
         self._shot = self._shot or ShotLayers(flows.grid, self._lies_on_its_side, self._parameters)
         block.steps = [pair // self._stride for pair in range(len(pairs) - pair_count, len(pairs))]
         block.splits = self._shot.add(flows, new_from=block.steps[0])
@@ -128,7 +130,9 @@ class LayerAssigner:
 
     def _assign(self, block: _Block) -> list[Assignment]:
         """Return the assignment of each pair of a block; nothing if it has no distinct layers."""
-        of_steps = self._shot.assign(block.splits) if self._shot else []
+        if self._shot is None or block.flows is None:
+            return []
+        of_steps = self._shot.assign(self._shot.revise(block.flows, block.splits))
         return [of_steps[step] for step in block.steps] if of_steps else []
 
 

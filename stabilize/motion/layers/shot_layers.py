@@ -9,6 +9,8 @@ from __future__ import annotations
 import logging
 from collections import deque
 from dataclasses import replace
+from itertools import islice
+from operator import itemgetter
 
 import numpy as np
 
@@ -48,13 +50,26 @@ class ShotLayers:
                 if choice is None or choice.confidence < RIDER_MAX:
                     break
                 block = replace(block, weight=block.weight * remaining_weight(self._excluded(splits[-1], choice)))
-            if (split := split_block(block, self._parameters.split)) is None:
+            if (found := self._split(block, new_from)) is None:
                 break
-            first, second = (replace(layer, new_from=new_from) for layer in split.layers)
-            layers = first, second
-            seen.append((layers, distinctness(layers, self._grid, self._parameters.world)))
-            splits.append(replace(split, layers=layers))
+            seen.append((found[0].layers, found[1]))
+            splits.append(found[0])
         return splits
+
+    def revise(self, block: FlowBlock, splits: list[Split]) -> list[Split]:
+        """Return better splits of a block that was added, if it has missed layers that a block beside it shows."""
+        if not splits:
+            return splits
+        seen, distinct_min = self._seen[0], self._parameters.world.mean_distinctness[1]
+        own = next(index for index, (layers, _) in enumerate(seen) if layers is splits[0].layers)
+        clearest, its_distinctness = max(islice(seen, max(own - 1, 0), None), key=itemgetter(1))
+        if not seen[own][1] < distinct_min < its_distinctness:
+            return splits
+        found = self._split(block, splits[0].layers[0].new_from, clearest)
+        if found is None or found[1] < distinct_min:
+            return splits
+        seen[own] = found[0].layers, found[1]
+        return [found[0]]
 
     def assign(self, splits: list[Split]) -> list[Assignment]:
         """Return the assignment of each step of a block that was added; nothing if it has no distinct layers."""
@@ -80,6 +95,14 @@ class ShotLayers:
             return []
         weight = remaining_weight(rider) / (1 + (drag / self._parameters.world.drag_ratio) ** 2)
         return [Assignment(evidence[i], rider[i], max(ambiguities), rattle, weight[i]) for i in range(len(rider))]
+
+    def _split(self, block: FlowBlock, new_from: int, like: LayerPair | None = None) -> tuple[Split, float] | None:
+        """Return the result of `split_block` with its distinctness."""
+        if (split := split_block(block, self._parameters.split, like)) is None:
+            return None
+        first, second = (replace(layer, new_from=new_from) for layer in split.layers)
+        split = replace(split, layers=(first, second))
+        return split, distinctness(split.layers, self._grid, self._parameters.world)
 
     def _choose(self, split: Split, depth: int) -> WorldChoice | None:
         parameters = self._parameters.world

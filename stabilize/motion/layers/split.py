@@ -64,17 +64,25 @@ class Split:
     """(m, c) from 1 for a match that moves roughly like either layer to 0 for one that belongs to a third."""
 
 
-def split_block(block: FlowBlock, parameters: SplitParameters) -> Split | None:
-    """Return the two layers that explain a block best, or None if it has too few matches."""
+def split_block(block: FlowBlock, parameters: SplitParameters, like: tuple[Layer, Layer] | None = None) -> Split | None:
+    """Return the two layers that explain a block best, or None if it has too few matches.
+
+    With the layers of another block as `like`, the fit starts from their cells.
+    """
     weight, cell_weight = block.weight, block.weight.sum(axis=0) + TINY
     is_seed = _slowest_cells(block, parameters)
     if len(weight) < parameters.steps_min or not is_seed.any():
         return None
     noise = parameters.noise_px**2 + parameters.noise_sigmas**2 * block.variance
     first, second = (_AffineFit(block, noise, parameters) for _ in range(2))
-    first.start(weight * (is_seed + 1e-5) / (noise + np.abs(block.flow) ** 2))
-    first.update(weight * (is_seed + 1e-5))
-    second.start(weight * _dissent(block, first, noise))
+    if like is None:
+        first.start(weight * (is_seed + 1e-5) / (noise + np.abs(block.flow) ** 2))
+        first.update(weight * (is_seed + 1e-5))
+        second.start(weight * _dissent(block, first, noise))
+    else:
+        for fit, own, other in zip((first, second), like, like[::-1], strict=True):
+            is_alone = own.occupancy * (1 - other.occupancy)
+            fit.start(weight * (is_alone**2 + 1e-6).astype(np.float32))
 
     def probability_of_first() -> Float32:
         log_ratio = np.log((noise + second.squared_residual) / (noise + first.squared_residual))

@@ -1,6 +1,8 @@
 """Which layer is the world. The frames are cut from two images at known offsets, in px."""
 
+from dataclasses import replace
 from fractions import Fraction
+from itertools import pairwise
 
 import cv2
 import numpy as np
@@ -9,6 +11,8 @@ import pytest
 from stabilize.core import FrameGeometry
 from stabilize.motion.estimate import estimate_motion
 from stabilize.motion.layers.assignment import LayerAssigner
+from stabilize.motion.layers.flow_block import BlockPair, flow_block
+from stabilize.motion.layers.shot_layers import ShotLayers
 from stabilize.motion.parameters import PARAMETERS
 from stabilize.motion.sources import SOURCES
 from stabilize.motion.stage import push_all
@@ -127,3 +131,15 @@ def test_a_tripod_does_not_follow_a_rattling_net_that_has_most_of_the_corners():
     wires = (cv2.warpAffine(net, np.c_[np.eye(2), offset], (WIDTH, HEIGHT)) for offset in offsets)
     frames = [np.uint8(scene * (1 - 0.3 * opacity)) for opacity in wires]
     assert np.median(errors_px(frames, 0)) < 0.4  # the net moves by 1.8 px
+
+
+def test_a_later_block_reveals_a_layer_that_the_first_fit_missed():
+    views = list(follow_views(map(prepare_view, enumerate(film(hand, rattle, STRUT)[0])), SOURCES["klt"]))
+    pairs = [BlockPair.of(*both) for both in pairwise(views)]
+    early, late = flow_block(pairs[:36], 1), flow_block(pairs[36:], 1)
+    shot = ShotLayers(early.grid, False, PARAMETERS)
+    missed = shot.add(replace(early, flow=0 * early.flow), 0)
+    shot.add(late, 0)
+    assert not shot.assign(missed)
+    rider = np.mean([one.rider for one in shot.assign(shot.revise(early, missed))], axis=0).reshape(early.grid)
+    assert rider[:4].mean() > 0.8 and rider[-3:].mean() < 0.1
