@@ -299,8 +299,10 @@ def _show(result: Result, quiet: bool, as_json: bool) -> None:
     elif not quiet:
         say(f"{result.job.target}: {result.verdict or 'already done'}")
         if result.report is not None and result.report.shake_unknown == "ambiguous":  # The user has to decide.
-            for warning in result.report.warnings:
-                complain(f"warning: {result.job.source}: {warning}")
+            from stabilize.cli.summary import warning_rows
+
+            for label, text in warning_rows(result.report.warnings):
+                complain(f"{label}: {result.job.source}: {text}")
 
 
 @contextmanager
