@@ -21,7 +21,7 @@ import numpy as np
 from stabilize.core import Float, Float32, StablePath
 from stabilize.rendering.compose import Composer
 from stabilize.rendering.fill.layers import Placement, locate_nodes, node_grid, resample_nodes
-from stabilize.rendering.frames.luma import add_to_luma, downscaled_luma, warped_luma
+from stabilize.rendering.frames.luma import add_to_plane, downscaled_luma, warped_luma
 from stabilize.rendering.frames.matching import SourceFrame
 from stabilize.rendering.frames.window import Window
 from stabilize.rendering.restore.burst import align_burst, luma_flow
@@ -98,7 +98,7 @@ def _deconvolve(window: Window, slot: Slot, path: StablePath, out: Frame, parame
     correction = blur_correction(burst, parameters)
     if correction is not None:
         change = cv2.resize(correction * (out.layout.max_value / 255), out.size, interpolation=cv2.INTER_CUBIC)
-        add_to_luma(out.planes[0], np.asarray(change, np.float32), out.layout)
+        add_to_plane(out.planes[0], np.asarray(change, np.float32), out.layout)
 
 
 def _energy(frame: Frame) -> float:
