@@ -31,6 +31,7 @@ NAMES: Table = {
         "most_useful": Today("stabilize.rendering.fill.selection:best_candidate"),
         "fill_rest": Today("stabilize.rendering.fill.neighbours:inpaint_remainder"),
     },
+    "stabilize.rendering.fill.neighbours": moved("stabilize.rendering.fill.selection", "Candidate"),
     "stabilize.rendering.restore": {
         "restored": Today("stabilize.rendering.restore.networks:with_restoration"),
         "check_restore": Today("stabilize.pipeline.legacy:check_networks"),

@@ -34,7 +34,7 @@ from stabilize.rendering.fill.layers import (
 from stabilize.rendering.fill.lighting import add_levels, chroma_at_nodes, measure_tint
 from stabilize.rendering.fill.people import People, background_mask, detect_people
 from stabilize.rendering.fill.push_pull import push_pull
-from stabilize.rendering.fill.selection import Candidate, best_candidate, find_candidates
+from stabilize.rendering.fill.selection import Neighbour, best_candidate, find_candidates
 from stabilize.rendering.fill.texture import add_texture, key_textures
 from stabilize.rendering.frames.matching import SourceFrame
 from stabilize.rendering.frames.window import Window
@@ -42,6 +42,7 @@ from stabilize.rendering.retiming.schedule import Slot
 from stabilize.rendering.warp.backends import Warp
 from stabilize.rendering.warp.tiles import OPACITY_MIN, corners_px, warp_and_blend
 from stabilize.video.frame import Frame
+from stabilize_aliases.old_names import keep_old_names
 
 LAYERS_MAX = 25  # neighbours per output frame and pass; docs/decisions.md explains these values
 GAIN_MIN = 0.02  # fraction of the missing area that another neighbour must cover
@@ -66,7 +67,7 @@ class Layer:
 
     own: Placement
     """The placement of the region in the source frame itself, on the `alignment_grid`."""
-    neighbours: Sequence[Candidate]
+    neighbours: Sequence[Neighbour]
     missing: Float32
     """(rows, cols) 1 where the output reaches beyond the frame."""
 
@@ -135,7 +136,7 @@ def _aligned_neighbours(layer: Layer, gap: Gap, own_luma: Float32) -> Iterator[t
         yield _compare_and_realign(best.placement, own, own_luma, need)
 
 
-def _choose_neighbours(layer: Layer, gap: Gap, area_min: float) -> Iterator[tuple[Candidate, Float32]]:
+def _choose_neighbours(layer: Layer, gap: Gap, area_min: float) -> Iterator[tuple[Neighbour, Float32]]:
     """Yield the best remaining neighbour for the gap's current need, and that need on the `alignment_grid`."""
     neighbours = list(layer.neighbours)
     for _ in range(min(LAYERS_MAX, len(neighbours))):
@@ -185,8 +186,8 @@ def _texture_mask(window: Window, rotation: int | None, source: SourceFrame) -> 
 
 
 def _people_candidates(
-    people: People, field: WarpField, neighbours: Sequence[Candidate], rate_factor: float
-) -> list[Candidate]:
+    people: People, field: WarpField, neighbours: Sequence[Neighbour], rate_factor: float
+) -> list[Neighbour]:
     """Return near neighbours aligned on their people, or none if the people move with the background."""
     reach_frames = round(PEOPLE_FRAMES * rate_factor)
     near = [one for one in neighbours if abs(one.source.index - people.source.index) <= reach_frames]
@@ -196,7 +197,7 @@ def _people_candidates(
     return [one.restricted(people.mask(one.source), theirs) for one, theirs in found]
 
 
-def _split_layers(people: People, field: WarpField, whole: Layer, foreground: list[Candidate]) -> tuple[Layer, Layer]:
+def _split_layers(people: People, field: WarpField, whole: Layer, foreground: list[Neighbour]) -> tuple[Layer, Layer]:
     """Return the layer of the people and the layer of the background."""
     source, grid = people.source, whole.own.seen.shape
     front, back = (locate_nodes(source, field, grid, mask) for mask in (people.mask(source), people.behind(source)))
@@ -252,3 +253,6 @@ def inpaint_remainder(out: Frame, known: Float32, share: Float32, warp: Warp) ->
         filled = push_pull(small.reshape(*shape[:2], -1).astype(np.float32), weight.astype(np.float32))
         planes.append(np.rint(filled).astype(plane.dtype).reshape(shape))
     warp_and_blend(Frame(out.pts, out.layout, tuple(planes)), corners_px((cols, rows)), share, out, warp)
+
+
+keep_old_names(__name__)

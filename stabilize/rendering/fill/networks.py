@@ -20,7 +20,7 @@ from stabilize.rendering.compose import Composer
 from stabilize.rendering.fill.detail import DetailSource, add_detail
 from stabilize.rendering.fill.layers import alignment_grid, locate_nodes
 from stabilize.rendering.fill.residual_flow import build_flow_layers
-from stabilize.rendering.fill.selection import NEW_FRACTION_MIN, Candidate, best_candidate, find_candidates
+from stabilize.rendering.fill.selection import NEW_FRACTION_MIN, Neighbour, best_candidate, find_candidates
 from stabilize.rendering.frames.matching import SourceFrame
 from stabilize.rendering.frames.network_view import NetworkView, run_network
 from stabilize.rendering.frames.rgb import frame_to_rgb, rgb_to_frame, signal_levels
@@ -93,7 +93,7 @@ def _with_margin(size: tuple[int, int], frame: tuple[int, int], out: tuple[int, 
     return width, height
 
 
-def _neighbours(view: NetworkView) -> tuple[list[Candidate], Float32]:
+def _neighbours(view: NetworkView) -> tuple[list[Neighbour], Float32]:
     """Return the candidates for filling, and a mask (rows, cols) that is 1 outside the source frame."""
     centre = view.window.centre
     grid = alignment_grid(view.picture.shape[1::-1])
@@ -166,7 +166,7 @@ def _load_difrint(device: Device) -> Inpainter:
 
     def inpaint(view: NetworkView) -> Float32:
         neighbours, missing = _neighbours(view)
-        sides: tuple[list[Candidate], list[Candidate]] = [], []
+        sides: tuple[list[Neighbour], list[Neighbour]] = [], []
         for one in neighbours:
             sides[one.source.index > view.window.centre.index].append(one)
         best = [best_candidate(side, missing, 0.0) if side else None for side in sides]

@@ -6,13 +6,14 @@ import math
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 from functools import partial
+from typing import TypeVar
 
 import numpy as np
 
 from stabilize.core import Float32, StablePath, WarpField
 from stabilize.geometry.fill_reach import fill_reach
 from stabilize.geometry.frame_rate import rate_factor
-from stabilize.rendering.fill.layers import Placement, locate_nodes
+from stabilize.rendering.fill.layers import Placement, locate_nodes, resample_nodes
 from stabilize.rendering.frames.matching import SourceFrame
 from stabilize.rendering.frames.window import Window
 from stabilize.rendering.retiming.schedule import Slot
@@ -22,7 +23,7 @@ NEW_FRACTION_MIN = 0.01  # fraction of the missing area that another neighbour m
 
 
 @dataclass(slots=True, eq=False)
-class Candidate:
+class Neighbour:
     """A neighbouring frame that may cover part of the missing area. It is placed only when that is first needed."""
 
     source: SourceFrame
@@ -54,19 +55,33 @@ class Candidate:
         self._placement = self._placement or locate_nodes(self.source, self.field, self.grid, self.mask)
         return self._placement
 
-    def restricted(self, mask: Float32, field: WarpField | None = None) -> Candidate:
+    def restricted(self, mask: Float32, field: WarpField | None = None) -> Neighbour:
         """Return the part of it within another mask, optionally with its own warp field."""
         mask = mask if self.mask is None else mask * self.mask
-        return Candidate(self.source, lambda: field or self.field, self.grid, self.nearness, mask)
+        return Neighbour(self.source, lambda: field or self.field, self.grid, self.nearness, mask)
 
 
-def find_candidates(window: Window, slot: Slot, path: StablePath, own: Placement) -> list[Candidate]:
+@dataclass(frozen=True, slots=True, eq=False)
+class Candidate:
+    """A `Neighbour` whose field and coverage are given, as in releases up to 0.4."""
+
+    source: SourceFrame
+    field: WarpField
+    seen: Float32
+    nearness: float
+    mask: Float32 | None = None
+
+
+Choice = TypeVar("Choice", bound=Neighbour | Candidate)
+
+
+def find_candidates(window: Window, slot: Slot, path: StablePath, own: Placement) -> list[Neighbour]:
     """Return the neighbours that are considered for filling (`geometry.fill_reach`), on the grid of `own`."""
     index, interval_s = window.centre.index, path.timeline.interval_s
     reach, near_frames = fill_reach(interval_s), NEAR_FRAMES * rate_factor(interval_s)
     sources = (window.first_from(index + offset) for offset in reach.offsets(index))
     return [
-        Candidate(
+        Neighbour(
             source,
             partial(path.field, other, slot.time_s),
             own.seen.shape,
@@ -78,12 +93,14 @@ def find_candidates(window: Window, slot: Slot, path: StablePath, own: Placement
     ]
 
 
-def best_candidate(neighbours: Sequence[Candidate], missing: Float32, least: float) -> Candidate | None:
+def best_candidate(neighbours: Sequence[Choice], missing: Float32, least: float) -> Choice | None:
     """Return the neighbour that covers most of `missing` (rows, cols), weighted by its nearness in time.
 
     Neighbours that cover less than the fraction `least` are excluded first, so that a distant one can still be chosen.
     The result is None if none remains.
     """
+    if neighbours and isinstance(given := neighbours[0], Candidate):
+        missing = resample_nodes(missing[..., None], given.seen.shape)[..., 0]
     total, best, best_score = float(missing.mean()), None, -1.0
     for one in sorted(neighbours, key=lambda one: -one.nearness):
         if total < least or one.nearness * total <= best_score:
