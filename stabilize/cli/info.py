@@ -23,7 +23,6 @@ from stabilize.video.encode.codecs import Encoding
 from stabilize.video.encode.containers import TrackPlan, check_tracks, is_regenerated
 from stabilize.video.encode.output_plan import OutputPlan
 from stabilize.video.encode.plan import plan_output
-from stabilize.video.metadata.side_data import check_flat
 from stabilize.video.probe import MediaInfo, Track, VideoInfo
 
 
@@ -49,8 +48,6 @@ def plan(source: Source, target: Path, config: Config, frame_numbers: Sequence[i
     """Inspect a video and plan its run. Raises UsageError or InputError for what `run` would refuse."""
     run = plan_run(source, config, Request(target, frame_numbers=tuple(frame_numbers)))
     info, config = run.source, run.config
-    if not config.motion.flat:
-        check_flat(info.path, info.video.marks)
     output = plan_output(run.output, target, config.encode, run.size)
     if config.path.frame == "expand":
         output = replace(output, warnings=(*output.warnings, output_notes.larger_than_shown()))

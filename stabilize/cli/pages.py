@@ -28,10 +28,10 @@ OPTION_GROUPS = {
     "--track-region --pin-overlays --subject --stabilize-on --strength --model --zoom --border --max-fill "
     "--max-invented --frame --deblur --flow",
     "Trimming, framing and speed": "--start --end --duration --aspect --center --output-size --scale --no-upscale "
-    "--remove-bars --uncropped --speed --slow --hyperlapse --output-fps --vfr --pitch",
+    "--view --remove-bars --uncropped --speed --slow --hyperlapse --output-fps --vfr --pitch",
     "Encoding": "--codec --crf --bitrate --encoder --encoder-preset --pix-fmt --no-audio --interpolation",
     "Checking the result": "--preview --compare --mask",
-    "Input": "--join --fps --deinterlace --active-area --stereo --eye-resolution --flat",
+    "Input": "--join --fps --deinterlace --active-area --stereo --eye-resolution --projection --flat",
     "Lens and gyroscope log": "--lens --lens-correction --horizon --focal --gyro-nudge --gyro-columns --gyro-units "
     "--time-unit --ois",
     "Settings and reports": "--config --set --print-config --print-schema --quiet --verbose --json --help --help-all",

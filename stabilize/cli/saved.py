@@ -26,7 +26,7 @@ def plan_saved(  # noqa: PLR0917
     """Load a saved motion or path, and plan a run of the part of the video that it covers."""
     from stabilize.cli.progress import progress
     from stabilize.pipeline.plan import plan_run
-    from stabilize.pipeline.source import inspect_video, with_saved_part
+    from stabilize.pipeline.source import inspect_video, with_saved_part, with_saved_projection
 
     info = inspect_video(source, config)
     with progress(not silent) as step:
@@ -34,7 +34,7 @@ def plan_saved(  # noqa: PLR0917
     solution = None if path_file is None else solution_of(path_file, info.path)
     path = None if solution is None else solution.path
     if (saved := path or motion) is not None:
-        config = with_saved_part(config, info, saved.timeline)
+        config = with_saved_part(with_saved_projection(config, saved.geometry), info, saved.timeline)
     return plan_run(info, config, request, path), motion, solution
 
 

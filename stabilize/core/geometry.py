@@ -6,14 +6,17 @@
 from __future__ import annotations
 
 from dataclasses import dataclass, replace
+from typing import Literal
 
 import numpy as np
 from numpy.typing import NDArray
 
 from stabilize.core.checks import require
+from stabilize.core.pickling import accepts_older_pickles
 
 Float = NDArray[np.float64]
 Sides = tuple[int, int, int, int]  # px at the left, top, right and bottom
+Projection = Literal["equirect"]
 SIDE_PX_MAX = 1 << 16  # largest width or height of a frame
 QUARTER_TURNS_DEG = (0, 90, 180, 270)
 ASPECT_MAX = 1e10  # largest pixel aspect ratio; it allows every ratio of two 32-bit integers
@@ -61,6 +64,7 @@ class Bars:
 NO_BARS = Bars()
 
 
+@accepts_older_pickles
 @dataclass(frozen=True, slots=True)
 class FrameGeometry:
     """The size and orientation of a frame, and its unit frame.
@@ -80,8 +84,11 @@ class FrameGeometry:
     """Display rotation in degrees clockwise; None if an old file does not record it."""
     bars: Bars = NO_BARS
     """The black bars around the active area."""
+    projection: Projection | None = None
+    """How the frame shows a sphere; None for flat video."""
 
     def __post_init__(self) -> None:
+        require(self.projection in (None, "equirect"), "projection must be equirect, if there is one")
         for name in ("width", "height"):
             side = getattr(self, name)
             fits = isinstance(side, int) and 0 < side <= SIDE_PX_MAX
@@ -92,6 +99,11 @@ class FrameGeometry:
         require(valid, f"rotation must be one of {', '.join(map(str, QUARTER_TURNS_DEG))} degrees")
         whole = self.width + sum(self.bars.sides[0::2]), self.height + sum(self.bars.sides[1::2])
         require(max(whole) <= SIDE_PX_MAX, f"a frame with its bars must be at most {SIDE_PX_MAX} pixels a side")
+
+    @property
+    def is_sphere(self) -> bool:
+        """Whether the frames are those of 360-degree video."""
+        return self.projection is not None
 
     @property
     def whole(self) -> FrameGeometry:

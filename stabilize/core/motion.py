@@ -110,6 +110,9 @@ class Motion:
 
     Coordinates are in the unit frame (see `FrameGeometry`), so they do not depend on the resolution. A point `p` of one
     frame appears at `H_next_prev(p) + mesh(p)` in the next.
+
+    In 360-degree video (`geometry.is_sphere`), `H_next_prev` is the rotation matrix that maps directions, the mesh is
+    zero, and errors are in radians. That is also the motion of a flat view to the front with a focal length of 1.
     """
 
     timeline: Timeline

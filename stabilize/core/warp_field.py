@@ -32,3 +32,14 @@ class WarpField:
         require(self.source_px.ndim == 3 and self.source_px.shape[2] == 2, "source_px must be (rows, cols, 2)")
         require(min(self.source_px.shape[:2]) >= 2, "a field needs at least two nodes along either side")
         require(bool(np.isfinite(self.source_px).all()), "a field must be finite")
+
+
+@dataclass(frozen=True, slots=True)
+class SphereField(WarpField):
+    """The backward map between equirectangular frames.
+
+    Its nodes are exact, but cannot be interpolated across the seam or near a pole, so the renderer uses the rotation.
+    """
+
+    R_source_output: Float
+    """(3, 3) maps a direction in the output to that in the source, in the axes of `geometry.sphere`."""

@@ -40,6 +40,22 @@ class DuplicateParameters:
 
 
 @parameter_class
+class SphereFusionParameters:
+    """The weights of the sources of a 360-degree camera's rotation (`fusion.sphere`)."""
+
+    log_error_rad: float = 1e-3
+    """Standard error of a pair's rotation by the log, mostly from its timing."""
+    prior_error_rad: float = 0.03
+    """Standard deviation of a pair's rotation from the mean of its neighbours."""
+    prior_sigma_s: float = 0.5
+    """Standard deviation of the window of that mean."""
+    prior_support_min: float = 0.1
+    """Known fraction of the window below which the mean fades to no rotation."""
+    gravity_sigma_s: float = 1.0
+    """Standard deviation of the window in which the direction of gravity is averaged."""
+
+
+@parameter_class
 class FusionParameters:
     """The thresholds by which the visual motion, a gyro log and the prior are combined."""
 
@@ -70,6 +86,8 @@ class FusionParameters:
     """
     duplicates: DuplicateParameters = field(default_factory=DuplicateParameters)
     """Which duplicate frames get the warp of their original."""
+    sphere: SphereFusionParameters = field(default_factory=SphereFusionParameters)
+    """The same weights for 360-degree video."""
 
 
 DEFAULT_FUSION = FusionParameters()

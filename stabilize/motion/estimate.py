@@ -19,6 +19,7 @@ from stabilize.motion.parameters import PARAMETERS, MotionParameters
 from stabilize.motion.parts import in_parts, part_starts
 from stabilize.motion.records import FrameCallback, collect
 from stabilize.motion.sources import SOURCES
+from stabilize.motion.sphere.atlas import Atlas
 from stabilize.motion.stage_process import has_cores_for_process
 from stabilize.motion.stream import Keep, MotionStream, picture_size, tracker_parameters
 from stabilize.motion.tracking.tracks import follow_views
@@ -139,6 +140,9 @@ def estimate_frames(
         return in_parts(views, begin, time_base, first_pts)
 
     tracking = tracker_parameters(geometry, config, parameters)
+    if geometry.is_sphere:
+        atlas = Atlas(picture_size(geometry, config))
+        pictures = ((pts, atlas.render(equirect)) for pts, equirect in pictures)
     if eyes is None:
         tracked = _views(pictures, config, time_base, first_pts, tracking, on_flow=on_flow)
         with processes, prefetch(tracked, AHEAD_FRAMES) as views:

@@ -23,6 +23,7 @@ from stabilize.motion.layers.parameters import (
 )
 from stabilize.motion.layers.world_parameters import SplitParameters, WorldParameters
 from stabilize.motion.objects.parameters import BoxFlowParameters, BoxTrackParameters
+from stabilize.motion.sphere.parameters import SphereParameters
 from stabilize.motion.tracking.parameters import LucasKanadeParameters, TrackingParameters
 from stabilize.runtime.parameter_class import parameter_class
 
@@ -165,6 +166,8 @@ class MotionParameters:
     """The detection of dissolves and wipes."""
     look_ahead: LookAheadParameters = field(default_factory=LookAheadParameters, kw_only=True)
     """The number of later frames that each stage waits for."""
+    sphere: SphereParameters = field(default_factory=SphereParameters, kw_only=True)
+    """The rotation fit of 360-degree video."""
 
 
 PARAMETERS = MotionParameters()

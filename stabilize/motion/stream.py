@@ -25,6 +25,7 @@ from stabilize.motion.observer import TrackedPoints
 from stabilize.motion.parameters import PARAMETERS, MotionParameters
 from stabilize.motion.shots import ShotFilter
 from stabilize.motion.sources import SOURCES
+from stabilize.motion.sphere.atlas import Atlas
 from stabilize.motion.stage import Stage, push_all
 from stabilize.motion.stage_process import ProcessStage
 from stabilize.motion.tracking.stored_matches import median_residuals
@@ -35,6 +36,7 @@ from stabilize.nets.person_segmentation import people_net
 from stabilize.settings import MotionConfig
 from stabilize_aliases.old_names import keep_old_names
 
+SPHERE_WIDTH_FACTOR = 1.5  # Width of a 360-degree frame over `long_side`. The atlas has three quarters of that.
 Keep = Callable[[float], bool]  # whether to store the matches of a pair, given its end time in seconds
 
 
@@ -47,7 +49,8 @@ def analysis_size(geometry: FrameGeometry, long_side: int) -> tuple[int, int]:
 
 def picture_size(geometry: FrameGeometry, config: MotionConfig) -> tuple[int, int]:
     """(width, height) of the pictures that a stream with these settings is pushed: the source may ask for its own."""
-    return analysis_size(geometry, SOURCES[config.flow].needs.long_side_px or config.long_side)
+    long_side = SOURCES[config.flow].needs.long_side_px or config.long_side
+    return analysis_size(geometry, round(long_side * SPHERE_WIDTH_FACTOR) if geometry.is_sphere else long_side)
 
 
 def tracker_parameters(
@@ -104,8 +107,43 @@ class MotionStream:
         self._view_stages: list[Stage[View, View]] = [
             shots,
             *([TransitionFilter(parameters, tick_s=tick_s)] if is_whole else []),
-            SceneFilter(geometry, size, replace(config, overlays="off"), 0, parameters),  # the user's regions
         ]
+        self._motion_stages: list[Stage[FrameMotion, FrameMotion]] = []
+        self._camera: Stage[View, FrameMotion]
+        if geometry.is_sphere:
+            from stabilize.motion.sphere.camera import RotationEstimator  # imported late: most videos are flat
+
+            self._camera = RotationEstimator(geometry, tick_s, config, parameters, Atlas(size), observed=observed)
+        else:
+            live_budget = None if is_whole else budget - shots.look_ahead
+            self._add_flat_stages(geometry, tick_s, config, parameters, budget=live_budget, process_owner=process_owner)
+        self._config = config
+        self._point_tracker: Tracker | None = None  # for views that arrive without matches
+        self._last: View | None = None
+        self._subject = SubjectFollower(geometry.half_extent, time_base, geometry.rotation, parameters)
+        point = config.subject_point
+        self._tracker = None if point is None else ObjectTracker(geometry, point, is_whole, parameters)
+        self._untracked: deque[UInt8] = deque()  # frames whose motion is not final
+        net = people_net() if is_whole and not geometry.is_sphere else None  # live video has no time for it
+        self._outliner = None if net is None else Outliner(net, geometry.rotation, parameters)
+        self._half_extent = geometry.half_extent
+        self._px_per_unit = geometry.half_long_px
+        self._keep, self._time_base, self._first_pts = keep, time_base, first_pts
+
+    def _add_flat_stages(
+        self,
+        geometry: FrameGeometry,
+        tick_s: float,
+        config: MotionConfig,
+        parameters: MotionParameters,
+        *,
+        budget: int | None,
+        process_owner: ExitStack | None,
+    ) -> None:
+        """Add the layers, masks and camera fit of flat video. Live video has a `budget` of frames left to wait for."""
+        delays, is_whole, size = parameters.look_ahead, budget is None, picture_size(geometry, config)
+        user_regions = SceneFilter(geometry, size, replace(config, overlays="off"), 0, parameters)
+        self._view_stages.append(user_regions)
         if config.overlays == "auto":
             self._view_stages += [
                 LayerAssigner(
@@ -119,30 +157,15 @@ class MotionStream:
                     geometry, size, MotionConfig(), delays.overlay_frames * is_whole, parameters, tick_s=tick_s
                 ),
             ]
-        smoothed = min(delays.smoother_frames if is_whole else delays.live_smoother_frames, budget - shots.look_ahead)
-        self._camera: Stage[View, FrameMotion] = CameraEstimator(
-            geometry, tick_s, config, parameters, smoothed, observed=observed
-        )
+        smoothed = delays.smoother_frames if budget is None else min(delays.live_smoother_frames, budget)
+        self._camera = CameraEstimator(geometry, tick_s, config, parameters, smoothed, observed=self._observed)
         if process_owner is not None and is_whole and not config.reference:
             self._camera = ProcessStage(self._camera, process_owner)
-        self._motion_stages: list[Stage[FrameMotion, FrameMotion]] = []
         if config.reference:
             self._view_stages.append(DriftFilter(delays.drift_frames * is_whole, parameters, tick_s=tick_s))
         else:
             still = StillFilter(geometry.half_extent, 2 / max(size), tick_s, parameters, delays.still_frames * is_whole)
             self._motion_stages.append(still)
-        self._config = config
-        self._point_tracker: Tracker | None = None  # for views that arrive without matches
-        self._last: View | None = None
-        self._subject = SubjectFollower(geometry.half_extent, time_base, geometry.rotation, parameters)
-        point = config.subject_point
-        self._tracker = None if point is None else ObjectTracker(geometry, point, is_whole, parameters)
-        self._untracked: deque[UInt8] = deque()  # frames whose motion is not final
-        net = people_net() if look_ahead_max is None else None  # live video has no time for it
-        self._outliner = None if net is None else Outliner(net, geometry.rotation, parameters)
-        self._half_extent = geometry.half_extent
-        self._px_per_unit = geometry.half_long_px
-        self._keep, self._time_base, self._first_pts = keep, time_base, first_pts
 
     @property
     def look_ahead(self) -> int:

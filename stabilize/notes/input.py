@@ -54,6 +54,12 @@ def black_bars(area: str, *, are_kept: bool) -> Note:
     return Note("black_bars", "warning", f"the video has black bars, so the area {area} is stabilised", remedy=remedy)
 
 
+def looks_spherical() -> Note:
+    text = "the left and right edges continue each other, as in a 360-degree video, but it was stabilised as flat"
+    remedy = Message(Option("--projection", "equirect"), " stabilises it as a sphere")
+    return Note("looks_spherical", "note", text, remedy)
+
+
 def deinterlaced_live() -> Note:
     return Note("deinterlaced", "note", "the video is interlaced and is deinterlaced at its frame rate")
 

@@ -64,6 +64,11 @@ class Shake:
         if not all(isfinite(value) and value >= 0 for value in (self.shift_percent, self.roll_deg)):
             raise ValueError("shake must be finite, and 0 or more")
 
+    @property
+    def sphere_deg(self) -> float:
+        """For 360-degree video, the rotation about all three axes in degrees. Half the long side stands for 1 rad."""
+        return float(np.hypot(np.degrees(self.shift_percent / 50), self.roll_deg))
+
 
 def cropping_ratio(path: SolvedPath) -> float:
     """Return the fraction of the input's frame area that a path retains, averaged over all frames.

@@ -19,6 +19,8 @@ from stabilize.motion.sources.weights_key import flow_weights_key
 from stabilize.motion.stream import picture_size
 from stabilize.motion.tracking.view import Shown
 from stabilize.path.online.budget import split_look_ahead
+from stabilize.pipeline.sphere_layout import LayoutCheck
+from stabilize.pipeline.sphere_rules import check_sphere_settings
 from stabilize.runtime import spool
 from stabilize.runtime.parallel import prefetch
 from stabilize.runtime.progress import FrameProgress, StageProgress
@@ -29,7 +31,7 @@ from stabilize.storage.motion_file import fingerprint
 from stabilize.video.decode.frame_reader import FrameReader
 from stabilize.video.decode.open_input import OpenInput
 from stabilize.video.decode.reader import read_luma, read_rgb
-from stabilize.video.metadata.side_data import check_flat
+from stabilize.video.metadata.projection import check_projection
 from stabilize.video.metadata.stereo import one_eye
 from stabilize.video.probe import MediaInfo
 from stabilize.video.span import WHOLE, Span
@@ -63,13 +65,14 @@ def measure(
     info = source.info if isinstance(source, OpenInput) else source
     analyser = Analyser(info, config, matches, parameters, observed=on_pair is not None, on_flow=on_flow)
     frame_progress = (lambda done: progress("analyse", done, info.video.frames)) if progress else None
+    layout = LayoutCheck(info, flat=config.motion.flat)
     with (
         analyser.open_reader(source=source) as reader,
         prefetch(reader, READ_AHEAD_FRAMES) as images,
-        closing(analyser.estimate(images, frame_progress)) as frames,
+        closing(analyser.estimate(layout.watch(images), frame_progress)) as frames,
     ):
         motion = analyser.collect(_report_pairs(frames, on_pair), on_frame)
-    return motion, (*reader.report.warnings, *analyser.warnings(motion))
+    return motion, (*reader.report.warnings, *layout.notes, *analyser.warnings(motion))
 
 
 def _report_pairs(frames: Iterable[tuple[int, FrameMotion]], on_pair: PairCallback | None) -> Iterator[FrameMotion]:
@@ -82,7 +85,7 @@ def _report_pairs(frames: Iterable[tuple[int, FrameMotion]], on_pair: PairCallba
 
 @dataclass(frozen=True, slots=True)
 class Analyser:
-    """The steps of the analysis of one video. Raises UsageError for a 360-degree video."""
+    """The steps of the analysis of one video. Raises InputError or UsageError for an unsupported sphere."""
 
     info: MediaInfo
     config: Config
@@ -97,7 +100,9 @@ class Analyser:
 
     def __post_init__(self) -> None:
         if not self.config.motion.flat:
-            check_flat(self.info.path, self.info.video.marks)
+            check_projection(self.info)
+        if self.geometry.is_sphere:
+            check_sphere_settings(self.config)
 
     @property
     def geometry(self) -> FrameGeometry:

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections import deque
 from contextlib import closing
 from dataclasses import dataclass, replace
-from itertools import dropwhile
+from itertools import dropwhile, takewhile
 
 from stabilize.core import Motion
 from stabilize.motion.parts import part_count, warm_up_pts
@@ -13,6 +13,7 @@ from stabilize.motion.sources import CLASSICAL_SOURCES
 from stabilize.pipeline.analysis import READ_AHEAD_FRAMES, Analyser, analysis_key, duration_s
 from stabilize.pipeline.helper_processes import helper_count
 from stabilize.pipeline.resume import Workers, by_checkpoint, complete_stage
+from stabilize.pipeline.sphere_layout import LayoutCheck
 from stabilize.runtime.parallel import prefetch
 from stabilize.runtime.progress import FrameProgress, StageProgress
 from stabilize.settings.config import Config
@@ -55,6 +56,9 @@ def measure_in_parts(
     An analysis that cannot be divided (`MotionConfig.is_undivided`) has one checkpoint, at its end.
     """
     analyser, is_whole = Analyser(info, with_absolute_files(config), matches), config.motion.is_undivided
+    layout = LayoutCheck(info, flat=config.motion.flat)
+    with analyser.open_reader() as reader:  # here, because the first part may have a checkpoint or go to a worker
+        deque(takewhile(lambda _: not layout.is_decided, layout.watch(reader)), maxlen=0)
     key = analysis_key(info, analyser.config, matches, weights_state())
     checkpoints = folder.stage("analyse", key, 1 if is_whole else _checkpoint_count(info))
     task = _AnalysisTask(analyser, checkpoints)
@@ -67,7 +71,7 @@ def measure_in_parts(
     else:
         parts = (load_motion_part(checkpoints.file(number), analyser.geometry) for number in range(checkpoints.count))
         motion = analyser.collect(frame for part in parts for frame in part)
-    return motion, (*warnings, *analyser.warnings(motion))
+    return motion, (*warnings, *layout.notes, *analyser.warnings(motion))
 
 
 @dataclass(frozen=True, slots=True)

@@ -14,7 +14,8 @@ from stabilize.motion.stream import picture_size
 from stabilize.pipeline.preview import is_preview
 from stabilize.pipeline.request import Request
 from stabilize.pipeline.rules import check_rules
-from stabilize.pipeline.source import Source, inspect_video
+from stabilize.pipeline.source import Source, inspect_video, with_saved_projection
+from stabilize.pipeline.sphere_rules import check_sphere_rules
 from stabilize.rendering.warp.size import planned_size, planned_source_region, planned_window
 from stabilize.settings import Border
 from stabilize.settings.config import Config
@@ -25,6 +26,7 @@ from stabilize.video.decode.trim import part_of
 from stabilize.video.encode.containers import container_of
 from stabilize.video.encode.limits import check_output_length
 from stabilize.video.image_sequence import sequence_outputs
+from stabilize.video.metadata.projection import check_projection
 from stabilize.video.metadata.stereo import one_eye
 from stabilize.video.probe import MediaInfo
 from stabilize.video.retiming import retimed
@@ -69,10 +71,14 @@ def plan_run(source: Source, config: Config | None, request: Request, saved: Sta
     if request.replaces_preview and request.target is not None and is_preview(request.target):
         config = with_overwrite(config)
     check_rules(config, request)
+    config = config if saved is None else with_saved_projection(config, saved.geometry)
     # A stream can be read only once, so its caller decides how.
     whole = source if isinstance(source, MediaInfo) and request.purpose == "live" else inspect_video(source, config)
     info = replace(part_of(whole, config.part), is_previewed=request.replaces_preview)
     video, path, render = info.video, config.path, config.render
+    if not config.motion.flat:
+        check_projection(info)
+    check_sphere_rules(config, request, is_sphere=video.projection is not None)
     if saved is None:
         window = planned_window(planned_source_region(video, path, render), path, render)
         border, reshaped = path.output_border, path.frame == "expand" or any(window)

@@ -44,7 +44,7 @@ from stabilize.pipeline.rules import check_model, check_quality, pinning_conflic
 from stabilize.pipeline.stutter import find_cadence, stutter_notes
 from stabilize.pipeline.tracking_notes import ambiguity_warnings, overlay_notes, untracked_warnings
 from stabilize.rendering.warp.size import reframed_geometry, with_output_aspect
-from stabilize.reporting.evidence import evidence, interpolated_shake, subject_shake
+from stabilize.reporting.evidence import evidence, interpolated_shake, subject_shake, with_gyro_use
 from stabilize.reporting.solution import Solution, timed
 from stabilize.reporting.tracking import tracking_of
 from stabilize.runtime.progress import StageProgress
@@ -67,6 +67,10 @@ def solve_with(
     parameters: Parameters = DEFAULT_PARAMETERS,
 ) -> Solution:
     """Solve the path and collect the evidence for a report. `rotation` is from `rotation_of`. Raises like `solve`."""
+    if motion.geometry.is_sphere:
+        from stabilize.pipeline.sphere_solving import sphere_solution  # imported late: it loads SciPy
+
+        return sphere_solution(motion, rotation, config, progress, parameters)
     seconds: dict[str, float] = {}
     notes: tuple[str, ...] = horizon_notes(config.path, rotation, parameters=parameters.fusion.log)
     notes += ignored_settings(config.path) + _unused_lens_notes(config, rotation)
@@ -107,10 +111,8 @@ def solve_with(
     )
     if cadence is not None and not cadence.is_even and not facts.shake_unknown:
         facts = replace(facts, interpolated=interpolated_shake(path, residual, tracking, cadence))
-    fraction = 0.0 if used.rotation is None else float(used.rotation.in_use.mean())
     chosen_s = path.smoothness_range_s if isinstance(path, SimilarityPath) else None
-    gyro_sync = None if rotation is None else rotation.sync
-    facts = replace(facts, gyro_sync=gyro_sync, gyro_fraction=fraction, smoothness_range_s=chosen_s)
+    facts = replace(with_gyro_use(facts, rotation, used.rotation), smoothness_range_s=chosen_s)
     return Solution(path, facts, seconds, gyro_weight=None if used.rotation is None else used.rotation.weight)
 
 
@@ -154,6 +156,8 @@ def checked_path(
 
     Raises like `pipeline.solve`.
     """
+    if motion.geometry.is_sphere:  # its one source of motion leaves nothing to repair
+        return solve_with(motion, gyro, config, progress, parameters=parameters).path, Sources(motion, gyro)
     is_final = config.fuse.quality == "standard"
     if not is_final:
         check_quality(config, None if video is None else video.video.stereo is not None)

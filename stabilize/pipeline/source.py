@@ -6,7 +6,7 @@ import math
 from contextlib import suppress
 from dataclasses import replace
 
-from stabilize.core import Timeline
+from stabilize.core import FrameGeometry, Timeline
 from stabilize.errors import InputError, UsageError
 from stabilize.settings import PartConfig
 from stabilize.settings.config import Config
@@ -16,6 +16,7 @@ from stabilize.video.decode.interlace_detection import with_interlacing
 from stabilize.video.decode.reader import read_frames
 from stabilize.video.decode.trim import part_of
 from stabilize.video.descriptions import log_input
+from stabilize.video.metadata.projection import with_projection
 from stabilize.video.metadata.stereo import with_stereo
 from stabilize.video.probe import MediaInfo, probe
 from stabilize.video.span import Span
@@ -26,13 +27,14 @@ Source = PathLike | MediaInfo
 
 
 def inspect_video(source: Source, config: Config) -> MediaInfo:
-    """Return the whole video with its interlacing, stereo layout, active area and decoder decided.
+    """Return the whole video with its projection, interlacing, stereo layout, active area and decoder decided.
 
     What a `MediaInfo` has decided already is not detected again. Raises InputError, UsageError.
     """
     info, decode = source if isinstance(source, MediaInfo) else probe(source), config.effective_decode
     if info.video.interlacing is None:  # otherwise it was inspected and logged before
         log_input(info)
+    info = with_projection(info, decode, flat=config.motion.flat)
     info = with_bars(with_stereo(with_interlacing(info, decode), decode), decode, config.part)
     return with_hwaccel(info, decode.hwaccel)
 
@@ -40,6 +42,18 @@ def inspect_video(source: Source, config: Config) -> MediaInfo:
 def select_video(source: Source, config: Config) -> MediaInfo:
     """Return `inspect_video`, trimmed to the part that the settings select."""
     return part_of(inspect_video(source, config), config.part)
+
+
+def with_saved_projection(config: Config, saved: FrameGeometry) -> Config:
+    """Return the settings with the projection of a saved motion or path. Raises UsageError if they name the other."""
+    wants_sphere = config.decode.projection == "equirect" or config.render.view is not None
+    if config.motion.flat if saved.is_sphere else wants_sphere:
+        option = Option("--flat", True) if saved.is_sphere else Option("--projection", "equirect")
+        kind = "a sphere" if saved.is_sphere else "flat"
+        raise UsageError(Message(f"the video was analysed as {kind}: analyse it again with ", option))
+    if saved.is_sphere:
+        return replace(config, decode=replace(config.decode, projection="equirect"))
+    return replace(config, motion=replace(config.motion, flat=True))
 
 
 def with_saved_part(config: Config, info: MediaInfo, saved: Timeline) -> Config:

@@ -6,12 +6,14 @@ The shake is that of the tracked motion (`path.residual`), over the frames in wh
 
 from __future__ import annotations
 
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 
 import numpy as np
 
 from stabilize.core import Float
+from stabilize.core.geometry import Projection
 from stabilize.core.gyro_sync import GyroSync
+from stabilize.geometry.rotation import CameraRotation
 from stabilize.geometry.similarity import inverse, to_complex
 from stabilize.geometry.smoothing import high_pass, in_frames
 from stabilize.notes.motion import Unmeasurable, tracking_unreliable
@@ -112,6 +114,8 @@ class Evidence:
     """The same for the output."""
     interpolated: InterpolatedShake | None = None
     """What changes if the path is rendered with frame interpolation; None without duplicate or skipped frames."""
+    projection: Projection | None = None
+    """That of 360-degree video, whose shake is that of a front view with a field of view of 90 degrees."""
 
     def __post_init__(self) -> None:
         shares = (self.crop_kept, self.least_crop_kept, self.crop_breathing, self.crop_limit, self.at_crop_limit)
@@ -178,7 +182,14 @@ def evidence(  # noqa: PLR0917
         holds_s=holds or (),
         without_pans_before=without_pans[0],
         without_pans_after=without_pans[1],
+        projection=path.geometry.projection,
     )
+
+
+def with_gyro_use(facts: Evidence, synchronised: CameraRotation | None, used: CameraRotation | None) -> Evidence:
+    """Add how a log was synchronised, and the fraction of the frames in which the path `used` it."""
+    sync = None if synchronised is None else synchronised.sync
+    return replace(facts, gyro_sync=sync, gyro_fraction=0.0 if used is None else float(used.in_use.mean()))
 
 
 def interpolated_shake(

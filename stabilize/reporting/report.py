@@ -5,6 +5,7 @@ from __future__ import annotations
 from dataclasses import asdict, dataclass
 from typing import Any
 
+from stabilize.core.geometry import Projection
 from stabilize.core.gyro_sync import GyroSync
 from stabilize.notes.motion import Unmeasurable
 from stabilize.notes.note import Note, notes_json
@@ -120,6 +121,8 @@ class Report:
     """Largest invented fraction of any frame."""
     most_invented_s: float | None = None
     """Time of that frame, in seconds from the first frame, before any retiming; None if nothing was invented."""
+    projection: Projection | None = None
+    """That of 360-degree video, whose shake is that of a front view with a field of view of 90 degrees."""
 
     @property
     def cropping_ratio(self) -> float:

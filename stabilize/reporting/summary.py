@@ -44,6 +44,8 @@ def verdict(figures: Report | Evidence, frames: int = 0) -> str:
 
 def summary_message(figures: Report | Evidence) -> Message:
     """Return the summary of `verdict` as a message that names its options as data."""
+    if figures.projection is not None:
+        return Message(_steadiness(figures), ", stabilised as a sphere")
     facts = [_steadiness(figures), *_remaining_roll(figures), _kept(figures)]
     if figures.border != "crop":
         facts.append(f"{_percent(figures.filled)} filled on average, {_percent(figures.most_filled)} at most")
@@ -177,7 +179,7 @@ def evidence_rows(source: Report | Evidence, summary: str, frames: int, shots: i
         *([("gyro log", _gyro_use(source.gyro_fraction))] if source.gyro_used else []),
         *([("smoothing", smoothing_text(source.smoothness_range_s))] if source.smoothness_range_s else []),
         *([("held still", _held(source.held_fraction, len(source.holds_s)))] if source.held_fraction else []),
-        ("cropping ratio", _cropping(source)),
+        *([] if source.projection else [("cropping ratio", _cropping(source))]),
         *([] if source.border == "crop" else [("filled", _filled(source))]),
         *_invented_rows(source),
         *([] if source.shake_unknown else _shake_rows(source)),
@@ -187,6 +189,8 @@ def evidence_rows(source: Report | Evidence, summary: str, frames: int, shots: i
 def _shake_rows(source: Report | Evidence) -> list[tuple[str, str]]:
     """Return the rows of shake and roll, except one that would show only zeros."""
     before, after, part = source.shake_before, source.shake_after, measured_part_text(source.shake_fraction)
+    if source.projection is not None:
+        return [("predicted shake", f"{after.sphere_deg:.3f} degrees (input {before.sphere_deg:.3f}){part}")]
     shake, without_pans = _shift_text(before, after) + part, _without_kept_pans(source)
     roll = f"{after.roll_deg:.3f} degrees (input {before.roll_deg:.3f})"
     return [

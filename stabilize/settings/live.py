@@ -9,6 +9,7 @@ from stabilize.settings.values import HwAccel
 CROPPED = "it is always cropped"
 NO_LOG = "it cannot use a gyroscope log"
 REAL_TIME = "it cannot be retimed"
+NO_SPHERE = "it cannot be 360-degree video"
 LIVE_SETTINGS: dict[str, tuple[tuple[Any, ...], str]] = {
     "fuse.quality": (("standard",), "it needs future frames"),
     "path.solver": (("online",), "every solver except online needs the whole video"),
@@ -29,6 +30,8 @@ LIVE_SETTINGS: dict[str, tuple[tuple[Any, ...], str]] = {
     "render.fps": ((None,), REAL_TIME),
     "render.hyperlapse": ((None,), REAL_TIME),
     "render.variable_rate": ((False,), REAL_TIME),
+    "render.view": ((None,), NO_SPHERE),
+    "decode.projection": (("auto",), NO_SPHERE),
     "decode.hwaccel": (get_args(HwAccel), ""),
     "decode": (("frame", "auto", None), "frames are processed as they arrive"),
     "gyro": ((None, "off"), NO_LOG),

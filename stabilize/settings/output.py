@@ -24,6 +24,7 @@ from stabilize.settings.values import (
     KeyedSpeed,
     Pitch,
     RestoreNet,
+    SphereView,
     Text,
 )
 from stabilize_aliases.old_names import positional_fields
@@ -207,6 +208,17 @@ class RenderConfig(Settings):
             details="The summary still describes the cropped result.",
         ),
     ] = False
+    view: Annotated[
+        SphereView | None,
+        about(
+            "Write a flat view of a 360-degree video.",
+            "--view",
+            "degrees",
+            "YAW,PITCH,FOV",
+            "the whole sphere",
+            details="Yaw turns right, pitch turns up, and the field of view is horizontal.",
+        ),
+    ] = None
 
     @property
     def has_own_times(self) -> bool:

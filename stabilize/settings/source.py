@@ -126,3 +126,14 @@ class DecodeConfig(Settings):
             },
         ),
     ] = "off"
+    projection: Annotated[
+        Literal["auto", "equirect"],
+        about(
+            "Projection of 360-degree video.",
+            "--projection",
+            choices={
+                "auto": "from the file's metadata; flat if there is none",
+                "equirect": "a whole sphere in equirectangular projection",
+            },
+        ),
+    ] = "auto"

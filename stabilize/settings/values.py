@@ -41,6 +41,11 @@ ActiveArea: TypeAlias = Annotated[
         extra={"noun": "a mode or a rectangle"},
     ),
 ]
+_ANGLE = r" ?[-+]?[0-9]{1,3}(\.[0-9]{1,16})?"
+SphereView: TypeAlias = Annotated[
+    str,
+    Meta(pattern=rf"^{_ANGLE},{_ANGLE},{_ANGLE}$", examples=["0,0,90", "-45,10,100"], extra={"noun": "three angles"}),
+]
 Second: TypeAlias = Annotated[float, Meta(ge=0, le=1e9)]
 Share: TypeAlias = Annotated[float, Meta(ge=0, le=1)]
 Smoothness: TypeAlias = Annotated[float, Meta(gt=0, le=60)]

@@ -23,6 +23,7 @@ from stabilize.notes.note import Note, NoteRecord, as_notes
 from stabilize.path.coverage import RAYS, TRUST_LEVELS, Coverage
 from stabilize.path.measure import SolvedPath, window_cropping_ratio
 from stabilize.path.rotation.path import RotationPath
+from stabilize.path.rotation.sphere_path import SpherePath
 from stabilize.path.similarity import SimilarityPath
 from stabilize.reporting.evidence import Evidence, zoom_range
 from stabilize.reporting.tracking import Tracking
@@ -125,6 +126,7 @@ def load_path(file: str | os.PathLike[str]) -> tuple[SolvedPath, Evidence, Finge
             isinstance(name, str) and name in PATH_FORMATS,
             f"its kind is {name!r:.20}, not one of: {', '.join(PATH_FORMATS)}",
         )
+        require(geometry.is_sphere == (name == "sphere"), "its kind does not fit its projection")
         fmt, shots = PATH_FORMATS[name], _read_shots(archive, len(timeline))
         arrays = archive.arrays(fmt.specs(len(timeline), geometry, archive.header[name]))
         path = fmt.read(timeline, geometry, shots, arrays, archive.header[name])
@@ -260,9 +262,19 @@ def _read_rotation(
     return RotationPath(timeline, geometry, shots, camera, arrays["virtual"], arrays["zoom"], correction)
 
 
+SPHERE_ARRAYS = "orientation", "virtual"
 PATH_FORMATS = {
     "similarity": _PathFormat(
         SimilarityPath, _similarity_arrays, _similarity_facts, _similarity_specs, _read_similarity
     ),
     "rotation": _PathFormat(RotationPath, _rotation_arrays, _rotation_facts, _rotation_specs, _read_rotation),
+    "sphere": _PathFormat(
+        SpherePath,
+        lambda path: {name: getattr(path, name) for name in SPHERE_ARRAYS},
+        lambda _: {},
+        lambda frames, *_: dict.fromkeys(SPHERE_ARRAYS, (np.float64, (frames, 3))),
+        lambda timeline, geometry, shots, arrays, _: SpherePath(
+            timeline, geometry, shots, arrays["orientation"], arrays["virtual"]
+        ),
+    ),
 }

@@ -57,6 +57,7 @@ SECTIONS: dict[str, dict[str, str]] = {
         "render.scale": "Output scale",
         "render.no_enlarge": "Never upscale",
         "render.remove_bars": "Remove black bars",
+        "render.view": "Flat view of a 360° video",
         "render.uncropped": "Export uncropped",
         "render.interpolation": "Resampling filter",
         "render.deblur": "Reduce motion blur",

@@ -19,7 +19,7 @@ from av.sidedata.sidedata import Type as SideData
 from av.stream import Disposition
 
 from stabilize.core import FrameGeometry
-from stabilize.core.geometry import Bars
+from stabilize.core.geometry import Bars, Projection
 from stabilize.errors import InputError
 from stabilize.settings import Pitch
 from stabilize.video.buffers import frame_layout
@@ -153,11 +153,14 @@ class VideoInfo:
     """What lies around the active area; None: not decided (`video.decode.active_area`), and whole frames are used."""
     hwaccel: HardwareDecoding | None = field(default=None, kw_only=True)
     """How it is decoded; None: in software."""
+    projection: Projection | None = field(default=None, kw_only=True)
+    """How the frames are stabilised as a sphere; None: as flat, or not decided yet (`video.metadata.projection`)."""
 
     @property
     def geometry(self) -> FrameGeometry:
         """Size, pixel aspect and rotation of the active area, which is what motion and path are of."""
-        whole = FrameGeometry(self.width, self.height, float(self.sample_aspect_ratio), self.rotation)
+        aspect = float(self.sample_aspect_ratio)
+        whole = FrameGeometry(self.width, self.height, aspect, self.rotation, projection=self.projection)
         return whole.inside(self.bars) if self.bars else whole
 
 

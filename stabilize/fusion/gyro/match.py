@@ -22,6 +22,7 @@ from stabilize.fusion.gyro.parameters import (
     LogParameters,
     MatchingParameters,
 )
+from stabilize.fusion.gyro.sphere_view import with_view_matches, without_optics
 from stabilize.fusion.gyro.sync_ranges import END_S
 from stabilize.fusion.uncertainty import DEFAULT_UNCERTAINTY, UncertaintyParameters, misleading_pairs
 from stabilize.geometry.grid import node_positions
@@ -91,6 +92,9 @@ def compare_logs(
     uncertainty: UncertaintyParameters = DEFAULT_UNCERTAINTY,
 ) -> Comparison:
     """Synchronise the candidates in order until one is accepted. Failures become notes, not errors."""
+    if motion.geometry.is_sphere:
+        motion, candidates = with_view_matches(motion), without_optics(candidates)
+        config = replace(config, focal_px=motion.geometry.half_long_px, lens=None, ois=OIS_OFF)
     make_tracks = partial(motion_tracks, motion, parameters=parameters, uncertainty=uncertainty)
     try:
         match, messages = match_logs(candidates, make_tracks, config.focal_px, config.lens)

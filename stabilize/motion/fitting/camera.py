@@ -119,7 +119,8 @@ class CameraEstimator:
             agreement = np.zeros(len(cell)) if direct_fit is None else direct_fit.agreement
             frame = replace(frame, fit=FitDetail(cell, background, agreement, previous.masks, view.assignment))
         if measurement is None:
-            return replace(frame, motion=unmeasured(self._diagnose_failure(previous, view), self._mesh_shape))
+            status = diagnose_failure(previous, view, median(self._recent_sharpness), self._parameters)
+            return replace(frame, motion=unmeasured(status, self._mesh_shape))
 
         motion, row_term = measurement
         if self._key_frames is not None:
@@ -148,18 +149,18 @@ class CameraEstimator:
         mesh = unfold(mesh, self._geometry.half_extent, self._parameters)
         return replace(motion, H_next_prev=H_next_prev, mesh=mesh.astype(np.float16))
 
-    def _diagnose_failure(self, previous: View, view: View) -> PairStatus:
-        """Return the most obvious reason why the motion between two views could not be measured."""
-        thresholds = self._parameters.camera
-        for image in (previous.picture, view.picture):
-            if image.mean < thresholds.dark_mean_level and image.deviation < thresholds.dark_deviation_levels:
-                return PairStatus.DARK
-        usual_sharpness = median(self._recent_sharpness)
-        if min(previous.sharpness, view.sharpness) < thresholds.blurred_sharpness_ratio * usual_sharpness:
-            return PairStatus.BLURRED
-        # `texture` is the fraction of the visible cells whose corner is clearly stronger than noise.
-        clear_corners = previous.corners.texture * previous.corners.visible_cells
-        return PairStatus.NO_CONSENSUS if clear_corners >= self._parameters.support_min else PairStatus.TEXTURELESS
+
+def diagnose_failure(previous: View, view: View, usual_sharpness: float, parameters: MotionParameters) -> PairStatus:
+    """Return the most obvious reason why the motion between two views could not be measured."""
+    thresholds = parameters.camera
+    for image in (previous.picture, view.picture):
+        if image.mean < thresholds.dark_mean_level and image.deviation < thresholds.dark_deviation_levels:
+            return PairStatus.DARK
+    if min(previous.sharpness, view.sharpness) < thresholds.blurred_sharpness_ratio * usual_sharpness:
+        return PairStatus.BLURRED
+    # `texture` is the fraction of the visible cells whose corner is clearly stronger than noise.
+    clear_corners = previous.corners.texture * previous.corners.visible_cells
+    return PairStatus.NO_CONSENSUS if clear_corners >= parameters.support_min else PairStatus.TEXTURELESS
 
 
 def _scene_cells(previous: View, view: View) -> int:

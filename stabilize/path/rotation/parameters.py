@@ -25,3 +25,7 @@ class RotationParameters:
     and fully. A camera that looks straight up or down has no horizon."""
     uncovered_fraction_max: float = 0.05
     """Largest fraction of the frames that may lie outside the gyro log."""
+    sphere_smoothness_s: float = 2.0
+    """Automatic smoothing time of 360-degree video. It costs no crop, and a viewer feels every sway in a headset."""
+    end_taper_sigmas: float = 1.0
+    """Time from the ends of such a shot over which the frames gain their weight, in smoothing times."""

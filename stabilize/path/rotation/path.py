@@ -101,18 +101,9 @@ class RotationPath:
 
     def poses(self) -> tuple[Complex, Complex]:
         """Return the accumulated roll and shift (n, 2) of the input and of the output, in units."""
-        before, after = self._steps(self.camera.orientation), self._steps(self.virtual)
+        before, after = (centre_steps(one, self.camera.lens.focal) for one in (self.camera.orientation, self.virtual))
         after[:, 2:] /= self.width_share[1:, None]  # the crop enlarges it
         return poses_along(before), poses_along(after)
-
-    def _steps(self, orientation: Float) -> Float:
-        """Return the similarities (n-1, 4) by which distant points move at the centre of the frame."""
-        R = Rotation.from_rotvec(orientation)
-        relative = R[1:].inv() * R[:-1]
-        ahead = relative.apply([0.0, 0.0, 1.0])
-        shift = self.camera.lens.focal * ahead[:, :2] / np.maximum(ahead[:, 2:], AHEAD_MIN)
-        roll = relative.as_rotvec()[:, 2]
-        return np.column_stack([np.cos(roll), np.sin(roll), shift])
 
     def field(self, source: int, time_s: float) -> WarpField:
         """Return the warp from the output at `time_s` into frame `source`, row by row as that was exposed.
@@ -121,12 +112,26 @@ class RotationPath:
         """
         warn_of_active_area(self.geometry)
         before, after, fraction = frames_around(self, source, time_s)
-        first = Rotation.from_rotvec(self.virtual[before])
-        turn = (first.inv() * Rotation.from_rotvec(self.virtual[after])).as_rotvec()
-        virtual = first * Rotation.from_rotvec(fraction * turn)
+        virtual = interpolate_rotation(self.virtual[before], self.virtual[after], fraction)
         zoom = (1 - fraction) * self.zoom[before] + fraction * self.zoom[after]
         R_source_virtual = Rotation.from_rotvec(self.camera.orientation[source]).inv() * virtual
         rays = self.correction.rays(output_nodes(self.geometry)[None] / zoom)
         turn_back = np.broadcast_to(R_source_virtual.as_rotvec(), rays.shape)
         source_units = self.camera.project(slice(source, source + 1), rotate_rays(turn_back, rays))
         return warp_field(finite_points(source_units[0]), self.geometry)
+
+
+def centre_steps(orientation: Float, focal: float) -> Float:
+    """Return the similarities (n-1, 4) by which distant points move at the centre of the frame."""
+    R = Rotation.from_rotvec(orientation)
+    relative = R[1:].inv() * R[:-1]
+    ahead = relative.apply([0.0, 0.0, 1.0])
+    shift = focal * ahead[:, :2] / np.maximum(ahead[:, 2:], AHEAD_MIN)
+    roll = relative.as_rotvec()[:, 2]
+    return np.column_stack([np.cos(roll), np.sin(roll), shift])
+
+
+def interpolate_rotation(start: Float, end: Float, fraction: float) -> Rotation:
+    """Return the orientation at a fraction of the shortest way between two rotation vectors."""
+    first = Rotation.from_rotvec(start)
+    return first * Rotation.from_rotvec(fraction * (first.inv() * Rotation.from_rotvec(end)).as_rotvec())

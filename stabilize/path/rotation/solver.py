@@ -189,7 +189,7 @@ def _target(shot: _Shot, config: PathConfig, time_s: Float, interval_s: float, h
         smooth = Rotation.from_matrix(nearest_rotations(np.broadcast_to(matrices.mean(axis=0), matrices.shape)))
     else:
         smooth = _smooth(matrices, horizon * values_at(config.smoothness_s, time_s) / interval_s)
-    fraction = _strengths(config.strength, shot.geometry, time_s)
+    fraction = axis_strengths(config.strength, shot.geometry, time_s)
     virtual = real * Rotation.from_rotvec(fraction * (real.inv() * smooth).as_rotvec())
     if config.horizon_deg is None or not shot.camera.gravity:
         return virtual
@@ -214,7 +214,7 @@ def _smooth(matrices: Float, sigma: Float) -> Rotation:
     return Rotation.from_matrix(nearest_rotations(mean))
 
 
-def _strengths(strength: AxisStrength, geometry: FrameGeometry, time_s: Float) -> Float:
+def axis_strengths(strength: AxisStrength, geometry: FrameGeometry, time_s: Float) -> Float:
     """Return the strengths (n, 3) about the camera's x, y and z axes. A rotation about x moves the image along y."""
     x, y = (strength.y, strength.x) if geometry.lies_on_its_side else (strength.x, strength.y)
     return np.column_stack([values_at(fraction, time_s) for fraction in (y, x, strength.roll)])

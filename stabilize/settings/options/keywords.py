@@ -38,6 +38,7 @@ class _Decode(TypedDict, total=False):
     """How the input is decoded."""
 
     deinterlace: Literal["frame", "field", "off"] | None
+    projection: Literal["auto", "equirect"] | None
     stereo: Literal["auto", "sbs", "tab", "mkv3d", "off"] | None
     eye_resolution: Literal["auto", "full", "half"] | None
     active_area: str | None
@@ -128,6 +129,7 @@ class _Render(TypedDict, total=False):
     interpolator: values.Between | None
     no_upscale: bool | None
     remove_bars: bool | None
+    view: str | None
     uncropped: bool | None
     deblur: bool | None
     vfr: bool | None

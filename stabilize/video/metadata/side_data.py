@@ -27,7 +27,8 @@ _FRAME_SIDE_DATA = (
 )
 _ONE = 1 << 16  # 1 in the first two columns of a display matrix
 _ROTATIONS = {0: (_ONE, 0), 90: (0, _ONE), 180: (-_ONE, 0), 270: (0, -_ONE)}  # (cos, sin) of clockwise degrees
-_V360_INPUTS = {"half equirectangular": "hequirect", "cubemap": "c3x2", "fisheye": "fisheye"}  # FFmpeg's filter
+EQUIRECTANGULAR = "equirectangular"  # FFmpeg's name
+V360_INPUTS = {"half equirectangular": "hequirect", "cubemap": "c3x2", "fisheye": "fisheye"}  # FFmpeg's filter
 _FLAT = ("", "rectilinear")  # projections
 SIDE_BY_SIDE, TOP_AND_BOTTOM, INVERTED = "side by side", "top and bottom", " (inverted)"  # FFmpeg's words
 _STEREO_KINDS = {1: SIDE_BY_SIDE, 2: TOP_AND_BOTTOM}  # AVStereo3DType
@@ -69,7 +70,7 @@ EMPTY = SideDataInfo()
 def check_flat(path: Path, marks: SideDataInfo) -> None:
     """Raise `InputError` for a 360-degree video, whose motion no planar model describes."""
     if marks.projection:
-        view = f"v360={_V360_INPUTS.get(marks.projection, 'e')}:flat:yaw=0:h_fov=100:v_fov=68:w=1920:h=1080"
+        view = f"v360={V360_INPUTS.get(marks.projection, 'e')}:flat:yaw=0:h_fov=100:v_fov=68:w=1920:h=1080"
         raise InputError(
             Message(
                 f"{path}: is a 360-degree video ({marks.projection}); extract a flat view and stabilise that: "

@@ -1,0 +1,81 @@
+"""The rotation solver for 360-degree video, where no crop limits the virtual camera (Kopf 2016)."""
+
+from __future__ import annotations
+
+import numpy as np
+from scipy.spatial.transform import Rotation
+
+from stabilize.core import Float
+from stabilize.core.sphere_camera import SphereCamera
+from stabilize.geometry.sphere import UP
+from stabilize.path.rotation.parameters import RotationParameters
+from stabilize.path.rotation.solver import axis_strengths
+from stabilize.path.rotation.sphere_path import SpherePath
+from stabilize.path.rotation.spline import smooth_orientations
+from stabilize.runtime.progress import SolverProgress
+from stabilize.settings import PathConfig
+from stabilize.settings.keyframes import values_at
+
+INTERVALS = 0.25, 100.0  # range of the frame intervals, relative to the median; others come from a damaged clock
+UPRIGHT_MIN = 0.5  # length of the mean of the camera's up vector, below which it tumbles and has no usual attitude
+TINY = 1e-12
+
+
+def solve_sphere(
+    camera: SphereCamera, config: PathConfig, progress: SolverProgress | None, parameters: RotationParameters
+) -> SpherePath:
+    """Return the path of a virtual camera that follows the real one smoothly, or with `tripod` stands still."""
+    time_s, virtual = camera.timeline.time_s, np.empty_like(camera.orientation)
+    for shot in camera.shots:
+        real = Rotation.from_rotvec(camera.orientation[shot])
+        target = _follow(real, time_s[shot], camera.timeline.interval_s, config, parameters)
+        if config.tripod:
+            target = _lock(real, target[0])
+        target = _towards(real, target, axis_strengths(config.strength, camera.geometry, time_s[shot]))
+        if config.horizon_deg is not None and camera.up is not None and np.isfinite(camera.up[shot]).all():
+            target = _level(target, camera.up[shot], np.radians(values_at(config.horizon_deg, time_s[shot])))
+        virtual[shot] = target.as_rotvec()
+        if progress:
+            progress(shot.stop, len(time_s))
+    return SpherePath(camera.timeline, camera.geometry, camera.shots, camera.orientation, virtual)
+
+
+def _follow(
+    real: Rotation, time_s: Float, interval_s: float, config: PathConfig, parameters: RotationParameters
+) -> Rotation:
+    """Return the smoothed orientations of a shot."""
+    smoothness_s = parameters.sphere_smoothness_s if config.auto_smoothness else config.smoothness_s
+    sigma = values_at(smoothness_s, time_s) / interval_s
+    time = np.concatenate([[0], np.cumsum((np.diff(time_s) / interval_s).clip(*INTERVALS))])
+    # An end of the shot cuts a swing in half. With its full weight, that half would tilt the path for seconds.
+    from_end = 1 + np.minimum(time, time[-1] - time)
+    taper = np.minimum(parameters.end_taper_sigmas * sigma, from_end.max())
+    weight = np.sin(np.pi / 2 * np.minimum(from_end / taper, 1)) ** 2
+    return smooth_orientations(real, time, np.minimum(sigma, len(time)), weight)
+
+
+def _lock(real: Rotation, start: Rotation) -> Rotation:
+    """Return the one orientation with the heading at the `start` and the camera's mean attitude."""
+    mean_up = real.apply(UP).mean(axis=0)
+    return _shortest_turn(start.apply(UP), mean_up) * start if np.linalg.norm(mean_up) > UPRIGHT_MIN else start
+
+
+def _level(virtual: Rotation, up: Float, limit_rad: Float) -> Rotation:
+    """Bring the top of the frame within `limit_rad` (n,) of the world's `up` (n, 3), in both pitch and roll."""
+    # The mount's attitude is removed first: for a camera that hangs upside down, the shortest turn is unstable.
+    mounted = virtual * _shortest_turn(UP, virtual.inv().apply(up).mean(axis=0))
+    level = mounted * _shortest_turn(UP, mounted.inv().apply(up))
+    tilt_rad = (virtual.inv() * level).magnitude()
+    return _towards(virtual, level, (1 - limit_rad / (tilt_rad + TINY)).clip(0)[:, None])
+
+
+def _towards(start: Rotation, end: Rotation, fraction: Float) -> Rotation:
+    """Return the orientations at fractions (n, 1), or (n, 3) for each axis, of the way from `start` to `end`."""
+    return start * Rotation.from_rotvec(fraction * (start.inv() * end).as_rotvec())
+
+
+def _shortest_turn(start: Float, end: Float) -> Rotation:
+    """Return the smallest rotations that take the directions `start` (..., 3) to `end`; a roll if they are opposite."""
+    axis = np.cross(start, end) + np.array([0, 0, TINY])
+    sine = np.linalg.norm(axis, axis=-1, keepdims=True)
+    return Rotation.from_rotvec(axis / sine * np.arctan2(sine, np.sum(start * end, axis=-1, keepdims=True)))

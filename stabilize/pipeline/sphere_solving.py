@@ -1,0 +1,38 @@
+"""The solve stage for 360-degree video, which has no crop, wobble or subject to check and to report."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from functools import partial
+
+from stabilize.core import Motion
+from stabilize.fusion.gyro.horizon import horizon_notes
+from stabilize.fusion.sphere import sphere_camera
+from stabilize.geometry.rotation import CameraRotation
+from stabilize.path.rotation.sphere import solve_sphere
+from stabilize.pipeline.parameters import Parameters
+from stabilize.pipeline.sphere_rules import check_sphere_settings
+from stabilize.pipeline.tracking_notes import untracked_warnings
+from stabilize.reporting.evidence import evidence, with_gyro_use
+from stabilize.reporting.solution import Solution, timed
+from stabilize.reporting.tracking import tracking_of
+from stabilize.runtime.progress import StageProgress
+from stabilize.settings.config import Config
+
+
+def sphere_solution(
+    motion: Motion, log: CameraRotation | None, config: Config, progress: StageProgress | None, parameters: Parameters
+) -> Solution:
+    """Fuse and smooth the rotations of a sphere. Raises UsageError for a setting that needs flat frames."""
+    check_sphere_settings(config)
+    seconds: dict[str, float] = {}
+    with timed(seconds, "solve"):
+        camera = sphere_camera(motion, log, parameters.fusion.sphere)
+        on_shot = partial(progress, "solve") if progress else None
+        path = solve_sphere(camera, config.path, on_shot, parameters.path.rotation)
+    notes = horizon_notes(config.path, log, parameters=parameters.fusion.log) if camera.up is None else ()
+    notes += untracked_warnings(motion, log, config.motion)
+    tracking = tracking_of(motion, log, path.timeline)
+    facts = evidence(path, path.crop, motion.unmeasured, log is not None, notes, tracking.support, tracking=tracking)
+    facts = replace(with_gyro_use(facts, log, log), at_crop_limit=0.0)
+    return Solution(path, facts, seconds, gyro_weight=None if log is None else log.weight)
