@@ -9,12 +9,12 @@ import numpy as np
 
 from stabilize import kernels
 from stabilize.core import Float32, WarpField
-from stabilize.rendering.warp.sampling import SAMPLERS, Band, bicubic, bilinear
+from stabilize.core.warp_field import SphereField
+from stabilize.rendering.warp.sampling import BAND_SAMPLES, SAMPLERS, Band, bicubic, bilinear
 from stabilize.rendering.warp.siting import Index, chroma_siting, first_sample, node_intervals, plane_nodes
+from stabilize.rendering.warp.sphere import sample_sphere, sphere_map
 from stabilize.settings import RenderConfig
 from stabilize.video.frame import Frame, PixelLayout, Plane
-
-BAND_SAMPLES = 1 << 15  # a map of this size stays in a core's cache until it is read, and BLAS starts no threads
 
 
 class CpuWarp:
@@ -25,6 +25,9 @@ class CpuWarp:
         self._siting = siting
 
     def __call__(self, source: Frame, field: WarpField, out: Frame) -> None:
+        if isinstance(field, SphereField):
+            self._warp_sphere(source, field, out)
+            return
         nodes: dict[tuple[int, int], tuple[Float32, Float32, Float32, Float32]] = {}  # chroma planes share them
         for layout, plane, target in zip(source.layout.planes, source.planes, out.planes, strict=True):
             shifts = layout.width_shift, layout.height_shift
@@ -37,6 +40,12 @@ class CpuWarp:
             else:
                 self._sample(plane, plane_map(field, out.size, shifts, self._siting), target)
                 _clamp_to_depth(target, source.layout)
+
+    def _warp_sphere(self, source: Frame, field: SphereField, out: Frame) -> None:
+        for layout, plane, target in zip(source.layout.planes, source.planes, out.planes, strict=True):
+            where = sphere_map(field, source.size, out.size, layout, self._siting)
+            sample_sphere(plane, where, target, self._sample)
+            _clamp_to_depth(target, source.layout)
 
     def can_blend(self, source: Frame, out: Frame) -> bool:
         """Return whether `blend` supports these frames."""

@@ -16,6 +16,8 @@ import numpy as np
 from stabilize.core import Float32
 from stabilize.video.frame import Plane
 
+BAND_SAMPLES = 1 << 15  # a map of this size stays in a core's cache until it is read, and BLAS starts no threads
+
 
 class Band(NamedTuple):
     """A band of rows of an output plane, with the source coordinates (rows, width) of its samples."""
