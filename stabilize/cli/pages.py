@@ -25,7 +25,7 @@ class CommandPage:
 
 OPTION_GROUPS = {
     "Stabilisation": "--preset --quality --smoothness --max-crop --full-frame --tripod --gyro --ignore "
-    "--track-region --pin-overlays --subject --stabilize-on --strength --model --zoom --border --max-fill "
+    "--track-region --scene --pin-overlays --subject --stabilize-on --strength --model --zoom --border --max-fill "
     "--max-invented --frame --deblur --flow",
     "Trimming, framing and speed": "--start --end --duration --aspect --center --output-size --scale --no-upscale "
     "--view --remove-bars --uncropped --speed --slow --hyperlapse --output-fps --vfr --pitch",
@@ -114,7 +114,7 @@ COMMANDS = {
         STAGES,
         "Estimate the motion of a video and save it.",
         ("stabilize analyze clip.mp4", "stabilize analyze night.mp4 --flow dis -o night.npz"),
-        "--tripod --ignore --track-region --subject --start --end --flow",
+        "--tripod --ignore --track-region --scene --subject --start --end --flow",
         aliases=("analyse",),
     ),
     "solve": CommandPage(

@@ -18,6 +18,7 @@ from stabilize.motion.layers.drift import DriftFilter
 from stabilize.motion.layers.masking import SceneFilter
 from stabilize.motion.layers.outline import Outliner
 from stabilize.motion.layers.subject import SubjectFollower
+from stabilize.motion.layers.world import favour_shaking
 from stabilize.motion.log import log_pair
 from stabilize.motion.objects.tracker import ObjectTracker
 from stabilize.motion.observation import FrameMotion
@@ -142,6 +143,8 @@ class MotionStream:
     ) -> None:
         """Add the layers, masks and camera fit of flat video. Live video has a `budget` of frames left to wait for."""
         delays, is_whole, size = parameters.look_ahead, budget is None, picture_size(geometry, config)
+        if config.scene == "shaking":
+            parameters = replace(parameters, world=favour_shaking(parameters.world))
         user_regions = SceneFilter(geometry, size, replace(config, overlays="off"), 0, parameters)
         self._view_stages.append(user_regions)
         if config.overlays == "auto":

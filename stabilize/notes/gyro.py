@@ -35,6 +35,11 @@ def log_refused(log: str, reason: str, *, is_expected: bool) -> Note:
     return Note("gyro_unused", severity, Message(f"the gyroscope log {log} {FALLBACK}: ", reason))
 
 
+def scene_chosen_by_log() -> Note:
+    text = "two parts of the frame move differently, and the gyroscope log shows that the shaking one is the scene"
+    return Note("scene_from_gyro", "note", text, Message(Option("--scene", "shaking"), " saves the second analysis"))
+
+
 def log_passed_over(message: str) -> Note:
     """`message` is the `gyro` package's account of a log that it could not read or synchronise."""
     return Note("gyro_unused", "warning", message)

@@ -30,6 +30,8 @@ def other_layer_shakes(ranges_s: TimeRanges) -> Note:
     text = f"two parts of the frame shake differently {describe_ranges(ranges_s)}, and either could be the scene"
     remedy = Message(
         "`stabilize inspect VIDEO` shows which one was tracked; select the scene with ",
+        Option("--scene", "shaking"),
+        " or ",
         Option("--track-region"),
         ", exclude the other part with ",
         Option("--ignore"),

@@ -7,6 +7,7 @@ from collections.abc import Callable, Generator, Iterator, Sequence
 from concurrent.futures import Executor
 from contextlib import ExitStack, closing, contextmanager, suppress
 from dataclasses import replace
+from itertools import tee
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, Generic, TypeVar, cast
 
@@ -15,6 +16,7 @@ from stabilize.errors import UsageError
 from stabilize.fusion.gyro.find import candidate_logs, switched_off_notes
 from stabilize.geometry.rotation import CameraRotation
 from stabilize.motion.records import FrameCallback
+from stabilize.notes.gyro import scene_chosen_by_log
 from stabilize.notes.path import summary_at_input_speed, summary_of_whole_path
 from stabilize.pipeline import networks, sinks
 from stabilize.pipeline.analysis import measure
@@ -44,6 +46,7 @@ if TYPE_CHECKING:
 logger = logging.getLogger(__name__)
 
 T = TypeVar("T")
+AMBIGUITY_TO_RETRY = 0.2  # mean `Motion.ambiguity` from which a refused log is compared with the other layer
 Analysis = Callable[[MediaInfo | OpenInput, Config, StageProgress | None, bool], tuple[Motion, tuple[str, ...]]]
 """A replacement for `measure`."""
 Rendering = Callable[[MediaInfo, Solution, PathLike, Config, StageProgress | None], tuple[str, ...]]
@@ -100,6 +103,7 @@ class Clip:
         self._stage_weights = [networks.render_weights]
         if solution is None:
             self._stage_weights[:0] = [*([] if motion else [networks.motion_weights]), networks.solver_weights]
+        logs, self._spare_logs = (None, None) if logs is None else tee(logs)
         given = {"motion": motion, "solution": solution, "logs": logs}
         vars(self).update({name: value for name, value in given.items() if value})
 
@@ -167,8 +171,23 @@ class Clip:
             from stabilize.fusion.corrected_frames import NO_LENS
 
             raise UsageError(NO_LENS)  # before the analysis
+        may_analyse_again = self._analysis is None and self._on_frame is None and "motion" not in vars(self)
+        if may_analyse_again and self.rotation is None and self.logs is not None:
+            self._try_shaking_scene()
         solution = solve_with(self.motion, self.rotation, self.config, self.progress, self.info)
         return solution.after(self._seconds, self.notes)
+
+    def _try_shaking_scene(self) -> None:
+        """If the layers are ambiguous and the log was refused, take the other layer provided that the log fits it."""
+        ambiguity, match = self.motion.ambiguity, self.comparison.match
+        if match is None or ambiguity is None or ambiguity.mean() < AMBIGUITY_TO_RETRY:
+            return
+        config = replace(self.config, motion=replace(self.config.motion, scene="shaking"))
+        other = Clip(replace(self.plan, config=config), self.progress, logs=self._spare_logs)
+        if other.rotation is not None:
+            vars(self).update(motion=other.motion, comparison=other.comparison, rotation=other.rotation)
+            self.notes = (*other.notes, scene_chosen_by_log())
+        self._seconds |= {stage: self._seconds[stage] + spent_s for stage, spent_s in other._seconds.items()}
 
     def start_s(self, timeline: Timeline) -> float:
         """Return the time from the first frame of the file to the first one of a motion or a path."""

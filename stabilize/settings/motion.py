@@ -122,6 +122,14 @@ class MotionConfig(Settings):
             "is there, in seconds or as MM:SS.",
         ),
     ] = None
+    scene: Annotated[
+        Literal["auto", "shaking"],
+        about(
+            "Which part of the frame is the scene, if two parts move differently.",
+            "--scene",
+            choices={"auto": "decide from the whole shot", "shaking": "the one that shakes more, as from a cockpit"},
+        ),
+    ] = "auto"
 
     def __post_init__(self) -> None:
         Settings.__post_init__(self)

@@ -40,6 +40,7 @@ SECTIONS: dict[str, dict[str, str]] = {
         "path.steady": "Stabilise on",
         "motion.subject": "Subject position",
         "motion.ignore": "Ignored regions",
+        "motion.scene": "Layer of the scene",
         "motion.track_region": "Tracked regions",
         "motion.overlays": "Overlay detection",
         "render.pin_overlays": "Keep overlays in place",

@@ -55,7 +55,7 @@ class CameraEstimator:
         observed: bool = False,
     ) -> None:
         self._observed = observed
-        self._is_scene_given = config.track_region is not None
+        self._is_scene_given = config.track_region is not None or config.scene != "auto"
         self.look_ahead = look_ahead
         self._geometry = geometry
         self._tick_s = tick_s

@@ -70,6 +70,7 @@ def describe_layer(
     motion = np.concatenate([sightings[0].motion, *(layer.motion[layer.new_from :] for layer in sightings[1:])])
     window = np.hanning(min(len(motion), parameters.travel_steps) + 2)[1:-1]
     lasting = np.column_stack([np.convolve(coefficient, window / window.sum(), "valid") for coefficient in motion.T])
+    speed_px, travel_px = (typical_displacement(one, moments.mean(axis=0)) for one in (motion, lasting))
     centres = moments[:, 0]
     sways_px, shakes_px = np.transpose([_sway_and_shake(*one) for one in zip(sightings, centres, strict=True)])
     return Traits(
@@ -77,8 +78,9 @@ def describe_layer(
         spread=mean(3 * np.sqrt(np.abs(np.linalg.det(moments)))),
         reach=mean(moments[:, 1, 1] + moments[:, 2, 2]),
         width=mean(np.sqrt(3 * np.abs(moments[:, across, across] - moments[:, 0, across] ** 2))),
-        speed_px=typical_displacement(motion, moments.mean(axis=0)),
-        travel_px=typical_displacement(lasting, moments.mean(axis=0)),
+        speed_px=speed_px,
+        # Unlike the median speed, the average includes the few steps in which a small layer's fit has slipped.
+        travel_px=min(travel_px, parameters.travel_per_speed_max * speed_px),
         sway_px=mean(sways_px),
         shake_px=mean(shakes_px),
         scatter_px=mean([layer.scatter_px for layer in sightings]),

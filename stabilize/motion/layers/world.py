@@ -10,7 +10,7 @@ See "Layers" in docs/method.md.
 from __future__ import annotations
 
 from collections.abc import Collection
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 
 import cv2
 import numpy as np
@@ -97,6 +97,9 @@ def compare_layers(
 def choose_world(first: Traits, second: Traits, is_distinct: float, parameters: WorldParameters) -> WorldChoice:
     """Return the roles of two layers, from the result of `compare_layers`."""
     log_odds = bundled_classifier().log_odds(first, second)
+    log_odds += parameters.graphics_log_odds * (
+        _is_graphics(second, first, parameters) - _is_graphics(first, second, parameters)
+    )
     log_odds *= max(_move_unlike(first, second, parameters), parameters.alike_weight)
     # Following the calmer layer by mistake leaves the video as it is, whereas following the other one adds shake.
     first_is_calmer = (second.shake_px - first.shake_px) / (first.shake_px + second.shake_px + parameters.shakes_px[0])
@@ -121,6 +124,23 @@ def choose_world(first: Traits, second: Traits, is_distinct: float, parameters: 
         ambiguity=is_distinct * (1 - is_decidable * certainty) * matters,
         shaking_area=other.area * _ramp(other.shake_px, parameters.shakes_px),
     )
+
+
+def _is_graphics(layer: Traits, other: Traits, parameters: WorldParameters) -> float:
+    """Return how clearly a layer is a small still patch in a frame that otherwise shakes as one.
+
+    The classifier has seen few cameras that only vibrate, and takes such a scene for a rattling mount.
+    """
+    size_ratio = max(layer.match_fraction / (other.match_fraction + TINY), layer.spread / (other.spread + TINY))
+    is_small = 1 - _ramp(size_ratio, parameters.graphics_size_ratios)
+    is_still = 1 - _ramp(layer.speed_px, parameters.rider_travels_px)
+    is_solid = _ramp(other.opacity, parameters.solid_opacities)
+    return is_small * is_still * is_solid * _ramp(other.shake_px / other.scatter_px, parameters.clean_ratios)
+
+
+def favour_shaking(parameters: WorldParameters) -> WorldParameters:
+    """Return the parameters for a video whose scene is known to shake: no still layer is the world, or a page."""
+    return replace(parameters, calm_log_odds=-parameters.shaking_log_odds, page_areas=(1.0, 2.0))
 
 
 def _may_be_page(layer: Traits, parameters: WorldParameters) -> float:

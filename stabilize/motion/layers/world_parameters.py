@@ -78,6 +78,8 @@ class WorldParameters:
     """Mean distinctness of the blocks from which the layers are distinct throughout."""
     travel_steps: int = 72
     """Length of the Hann window that removes rattle from a layer's velocity. What remains is its travel."""
+    travel_per_speed_max: float = 1.5
+    """Largest travel of a layer, as a multiple of its median speed."""
     travel_ratios: tuple[float, float] = (1.5, 4.0)
     """Ratio of the layers' speeds from which the slower one is recognised in another block by that."""
     rider_travels_px: tuple[float, float] = (0.15, 0.35)
@@ -108,6 +110,12 @@ class WorldParameters:
     """Multiple of the world's scatter by which a rider may drag a match before that loses half of its weight."""
     calm_log_odds: float = 0.8
     """Log odds that a shaking layer needs to draw level with a still one, since choosing it wrongly does more harm."""
+    shaking_log_odds: float = 6.0
+    """Log odds in favour of the shaking layer instead, if the user or a gyro log says that the scene shakes."""
+    graphics_log_odds: float = 3.0
+    """Log odds against a small still layer, such as a timestamp, if the rest of the frame shakes as one."""
+    graphics_size_ratios: tuple[float, float] = (0.2, 0.4)
+    """Ratio of its matches, or of its spread, to those of the rest from which it is not small."""
     drag_fraction: float = 0.15
     """Fraction of the world's travel that a rider may seem to have if both are interleaved."""
     decisive_log_odds: tuple[float, float] = (0.1, 0.5)

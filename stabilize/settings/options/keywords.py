@@ -65,6 +65,7 @@ class _Motion(_Tripod, total=False):
     flat: bool | None
     ignore: Regions | None
     track_region: Regions | None
+    scene: Literal["auto", "shaking"] | None
     subject: str | None
 
 

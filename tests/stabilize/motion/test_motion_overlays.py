@@ -64,6 +64,7 @@ def errors_px(motions, offsets):
 def test_text_is_no_subject_and_does_not_bend_the_mesh(opacity):
     motion = measured(with_text(opacity))
     assert motion.subject is None
+    assert not motion.ambiguity.any()
     assert errors_px(motion.H_next_prev, SHAKY).max() < 0.1
     assert np.abs(motion.mesh).max(axis=(1, 2, 3)).mean() * WIDTH / 2 < 0.3
 
@@ -97,7 +98,9 @@ def test_live_video_learns_a_dashboard_without_waiting():
 def test_the_background_of_a_tripod_shot_is_no_overlay(front, where):
     frames = layered(STILL, front, where)
     assert overlay_boxes([list(enumerate(frames))], GEOMETRY) == []
-    assert np.array_equal(measured(frames).H_next_prev, measured(frames, overlays="off").H_next_prev)
+    motion = measured(frames)
+    assert not motion.overlay.any()
+    assert errors_px(motion.H_next_prev, STILL).max() < 0.1
 
 
 def test_the_horizon_ahead_of_a_steady_camera_is_no_overlay():
