@@ -30,6 +30,19 @@ def warp_bilinear(
 ) -> None:
     """Like `warp_bicubic`, with bilinear interpolation."""
 
+def warp_sphere(
+    source: _Samples,
+    of_columns: Float32,
+    of_rows: Float32,
+    samples_per_rad: tuple[float, float],
+    centre: tuple[float, float],
+    out: _Samples,
+    deep: bool,
+    linear: bool,
+    /,
+) -> None:
+    """Fill `out` from an equirectangular plane, along the fields of a `rendering.warp.sphere.SphereMap`."""
+
 def blend_plane(
     source: _Samples,
     x: Float32,

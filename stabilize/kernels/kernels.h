@@ -92,6 +92,12 @@ typedef struct {
     int deep, linear; /* 10 bits instead of 8; bilinear instead of bicubic */
 } Sampling;
 
+/* As in rendering/warp/sphere.py. */
+typedef struct {
+    Array of_columns, of_rows;
+    float scale_x, scale_y, centre_x, centre_y;
+} SphereMap;
+
 typedef struct {
     float node_px, edge_px, edge_weight, mismatch_discount, enough;
 } GapWeights;
@@ -104,6 +110,7 @@ typedef struct {
 /* What they do is said in _compiled.pyi. */
 void warp_plane(Array source, Array x, Array y, const float *node_row, const float *node_col, Array out, Sampling how,
                 float *scratch); /* 10 rows, each 2 LANES longer than one of `out` */
+void warp_sphere(Array source, SphereMap map, Array out, Sampling how, float *scratch); /* 14 such rows */
 void blend_plane(Array source, Array x, Array y, Array opacity, Array out, Siting across, Siting down, Sampling how,
                  float least, float *scratch); /* 11 such rows */
 void push_pull(Array values, Array weight, Array out, float known, float *scratch); /* PUSH_PULL_SCRATCH */

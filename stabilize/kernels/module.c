@@ -5,7 +5,7 @@
 #include "kernels.h"
 #include "processor.h"
 
-#define INTERFACE 9 /* as in __init__.py */
+#define INTERFACE 10 /* as in __init__.py */
 #define ARRAYS_MAX 8
 #define SIDE_MAX 32000 /* coordinates have 16 bits */
 
@@ -80,6 +80,23 @@ static PyObject *call_warp_plane(PyObject *arguments, int linear) {
 
 static PyObject *call_warp_bicubic(PyObject *module, PyObject *arguments) { return call_warp_plane(arguments, 0); }
 static PyObject *call_warp_bilinear(PyObject *module, PyObject *arguments) { return call_warp_plane(arguments, 1); }
+
+static PyObject *call_warp_sphere(PyObject *module, PyObject *arguments) {
+    Arguments given = {0};
+    PyObject **o = given.objects;
+    SphereMap map;
+    Sampling how;
+    int fit = PyArg_ParseTuple(arguments, "OOO(ff)(ff)Opp", o, o + 1, o + 2, &map.scale_x, &map.scale_y, &map.centre_x,
+                               &map.centre_y, o + 3, &how.deep, &how.linear) && hold(&given, how.deep ? "HffH" : "BffB", 1);
+    Array *a = given.arrays, source = a[0], out = a[3];
+    map.of_columns = a[1], map.of_rows = a[2];
+    fit = fit && is_plane(source) && is_plane(out) && has_shape(map.of_columns, 3, out.cols) &&
+          has_shape(map.of_rows, 4, out.rows) && reserve(&given, 14 * (out.cols + 2 * LANES), sizeof(float));
+    Py_BEGIN_ALLOW_THREADS
+    if (fit) warp_sphere(source, map, out, how, given.scratch);
+    Py_END_ALLOW_THREADS
+    return release(&given, fit);
+}
 
 static PyObject *call_blend_plane(PyObject *module, PyObject *arguments) {
     Arguments given = {0};
@@ -421,6 +438,7 @@ static PyObject *call_interior_point(PyObject *module, PyObject *arguments) {
 static PyMethodDef functions[] = {
     {"warp_bicubic", call_warp_bicubic, METH_VARARGS, NULL},
     {"warp_bilinear", call_warp_bilinear, METH_VARARGS, NULL},
+    {"warp_sphere", call_warp_sphere, METH_VARARGS, NULL},
     {"blend_plane", call_blend_plane, METH_VARARGS, NULL},
     {"push_pull", call_push_pull, METH_VARARGS, NULL},
     {"sample_bilinear", call_sample_bilinear, METH_VARARGS, NULL},

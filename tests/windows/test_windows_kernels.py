@@ -11,7 +11,11 @@ from tests.windows.wine import PYTHON, ROOT, run, windows_path
 
 @pytest.mark.usefixtures("folder")
 def test_the_unit_tests_of_kernels_and_locks_pass() -> None:
-    files = "stabilize/kernels/test_kernels.py", "system/test_system_locks.py"
+    files = (
+        "stabilize/kernels/test_kernels.py",
+        "stabilize/kernels/test_sphere_kernel.py",
+        "system/test_system_locks.py",
+    )
     tests = [windows_path(ROOT / "tests" / file) for file in files]
     # With CI set, the tests fail instead of being skipped if the kernels do not load.
     done = run("env", "CI=true", "PYTEST_ADDOPTS=", *PYTHON, "-m", "pytest", "-q", "-p", "no:cacheprovider", *tests)

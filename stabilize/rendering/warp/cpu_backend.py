@@ -44,8 +44,11 @@ class CpuWarp:
     def _warp_sphere(self, source: Frame, field: SphereField, out: Frame) -> None:
         for layout, plane, target in zip(source.layout.planes, source.planes, out.planes, strict=True):
             where = sphere_map(field, source.size, out.size, layout, self._siting)
-            sample_sphere(plane, where, target, self._sample)
-            _clamp_to_depth(target, source.layout)
+            if self._has_kernel(source.layout, plane, target):
+                kernels.compiled.warp_sphere(plane, *where, target, *self._sampling(source.layout))
+            else:
+                sample_sphere(plane, where, target, self._sample)
+                _clamp_to_depth(target, source.layout)
 
     def can_blend(self, source: Frame, out: Frame) -> bool:
         """Return whether `blend` supports these frames."""

@@ -157,9 +157,7 @@ def test_values_are_spread_as_by_opencv(shape, known):
 def test_a_grid_is_sampled_as_by_opencv(shape):
     rng = np.random.default_rng(3)
     values, (x, y) = rng.random(shape, np.float32), rng.uniform(-1, 5, (2, 7, 131)) * np.reshape(shape[::-1], (2, 1, 1))
-    np.testing.assert_allclose(
-        *with_and_without(lambda: layers.sample_bilinear(values, x, y, 0.25, -0.375)), atol=1e-4
-    )
+    np.testing.assert_allclose(*with_and_without(lambda: layers.sample_bilinear(values, x, y, 0.25, -0.375)), atol=1e-4)
 
 
 @built
