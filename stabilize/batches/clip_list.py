@@ -8,13 +8,15 @@ import re
 from collections.abc import Iterable
 from pathlib import Path
 
-from stabilize.errors import UsageError
+from stabilize.errors import UsageError, file_errors
 from stabilize.settings.config import Config, entries
-from stabilize.settings.overrides import MAX_NAME_CHARACTERS, with_settings
+from stabilize.settings.overrides import MAX_NAME_CHARACTERS, nested, updated, with_settings
 from stabilize.settings.regions import regions_in
 from stabilize_system.lists import Row
+from stabilize_system.messages import Message, Option
 
 SOURCE, OUTPUT, GYRO = "source", "output", "gyro"  # the columns that name files
+LUT = "render.lut"
 # A column of this form is meant as a setting, so a typing error in it is refused and not ignored.
 _SETTING = re.compile(r"[a-z_]{2,}\.[a-z_].*")
 _LABEL = re.compile(r"[^\W\d_][^/\\_]{0,60}")  # begins with a letter; has no folder and no underscore
@@ -31,7 +33,14 @@ def row_config(row: Row, config: Config) -> Config:
     folder = Path(row.path).parent
     for name in cells.keys() & {"motion.ignore", "motion.track_region"}:
         cells[name] = regions_in(folder, cells[name])
-    return with_settings(config, [f"{name}={_as_toml(cell)}" for name, cell in cells.items()])
+    if cells.pop(LUT, None):
+        with file_errors():
+            config = updated(config, nested(LUT, str(row.file(LUT))))
+    listed = with_settings(config, [f"{name}={_as_toml(cell)}" for name, cell in cells.items()])
+    if listed.render.vf != config.render.vf:  # lists travel with footage from other people
+        reason = "a list of clips cannot set filters, since they can read and write files: remove the column, and use "
+        raise UsageError(Message(reason, Option("--vf")))
+    return listed
 
 
 def is_summary(row: Row) -> bool:

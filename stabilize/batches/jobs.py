@@ -24,7 +24,7 @@ from stabilize.settings.config_file import to_toml
 from stabilize.settings.options.calls import with_options
 from stabilize.settings.options.keywords import Options
 from stabilize.settings.overrides import with_overwrite
-from stabilize.storage.input_files import setting_files
+from stabilize.storage.input_files import filter_digests, setting_files
 from stabilize.storage.motion_file import fingerprint
 from stabilize.video.chapters.detection import group_chapters, left_out_among
 from stabilize.video.encode.containers import CONTAINERS, output_suffix
@@ -80,7 +80,7 @@ class Job:
         return self.source, *self.later_chapters
 
     def key(self) -> str:
-        """Return a hash of the input, logs, weights, settings and version. Equal keys give the same output.
+        """Return a hash of the input, logs, weights, LUT, settings and version. Equal keys give the same output.
 
         Raises:
             InputError: A file cannot be read.
@@ -90,8 +90,10 @@ class Job:
         named = filter(os.path.isfile, setting_files(self.config))  # a missing one may not be needed
         files = [fingerprint(file).sha256 for file in (*self.videos, *self.logs(), *named, *weight_files(self.config))]
         encode = replace(self.config.encode, overwrite=False)
-        settings = tomllib.loads(to_toml(replace(self.config, encode=encode)))  # without the comments' wording
-        facts = [__version__, settings, *files, *folder_state(self.config.gyro.lens)]
+        render = replace(self.config.render, lut=None)  # a LUT counts by its content, not by its name
+        config = replace(self.config, render=render, encode=encode)
+        settings = tomllib.loads(to_toml(config))  # without the comments' wording
+        facts = [__version__, settings, *files, *folder_state(config.gyro.lens), *filter_digests(self.config.render)]
         return hashlib.sha256(json.dumps(facts).encode()).hexdigest()
 
     def logs(self) -> list[Path]:

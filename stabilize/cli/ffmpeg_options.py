@@ -27,6 +27,12 @@ FFMPEG_OPTIONS = {
     "-crf": "--crf",
     "-preset": "--preset",
     "-pix_fmt": "--pix-fmt",
+    "-vf": "--vf",
+    "-filter:v": "--vf",
+    "-color_primaries": "--color-primaries",
+    "-color_trc": "--color-trc",
+    "-colorspace": "--colorspace",
+    "-color_range": "--color-range",
     "-hwaccel": "--hwaccel",
 }
 
@@ -61,7 +67,7 @@ def translate(words: Sequence[str], takes_value: Mapping[str, bool]) -> list[str
 
 
 def _check_verbose_option(word: str, next_word: str, known: Container[str]) -> None:
-    """Raise UsageError for FFmpeg's `-v LEVEL`, -vf, -vn and the like, which the parser would read as our -v."""
+    """Raise UsageError for FFmpeg's `-v LEVEL`, -vn, -vsync and the like, which the parser would read as our -v."""
     if word == "-v" and next_word in _LOG_LEVELS and not os.path.exists(next_word):
         raise UsageError(f"-v takes no log level: remove '{next_word}'; -vv prints more, and --quiet less")
     if word.startswith("-v") and word != "-v" and f"-{word[2]}" not in known:

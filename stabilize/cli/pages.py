@@ -30,6 +30,8 @@ OPTION_GROUPS = {
     "Trimming, framing and speed": "--start --end --duration --aspect --center --output-size --scale --no-upscale "
     "--view --remove-bars --uncropped --speed --slow --hyperlapse --output-fps --vfr --pitch",
     "Encoding": "--codec --crf --bitrate --encoder --encoder-preset --pix-fmt --no-audio --interpolation",
+    "Filters and colour": "--lut --vf --output-color --color-primaries --color-trc --colorspace --color-range "
+    "--master-display --max-cll",
     "Checking the result": "--preview --compare --mask",
     "Input": "--join --fps --deinterlace --active-area --stereo --eye-resolution --projection --flat",
     "Lens and gyroscope log": "--lens --lens-correction --horizon --focal --gyro-nudge --gyro-columns --gyro-units "

@@ -45,7 +45,12 @@ class SheetRenderer:
         self._is_repaired = repaired_frames(run.solution)
         self._own_notes = overlay_fit_notes(run) if run.unavailable is None else (run.unavailable,)
         self._has_slits = "slits" in names
-        self._renderer = FrameRenderer(plan.info, path, plan.config.render, masks=self._has_masks)
+        render = plan.config.render
+        if render.vf is not None:  # the panels draw the warp's geometry on the output
+            from stabilize.rendering.filters.stage import colour_settings
+
+            render = colour_settings(render)
+        self._renderer = FrameRenderer(plan.info, path, render, masks=self._has_masks)
         geometry = replace(path.geometry, rotation=plan.info.video.rotation)
         input_view = Viewport.within(geometry, (long_side, long_side))
         width, height = self._renderer.size
@@ -90,7 +95,7 @@ class SheetRenderer:
         with closing(self._renderer.frames_with_input(part)) as frames:
             for source, output in frames:
                 before = context.input_view.rgb(source.whole or source.frame, colour)
-                after = context.output_view.rgb(output, colour)
+                after = context.output_view.rgb(output, self._renderer.output.video.colour)
                 if self._has_slits:
                     slits = slits_of(before, after)
                     context.scans.add(slits)

@@ -177,3 +177,24 @@ def interior_point(
     (M, t), increasing and padded with -1, and their complex `factors` (M, 2 t). `rows` (2, 4 M) holds weights and
     offsets. Returns 0 at convergence, NaN on failure, and else the last gap relative to the objective.
     """
+
+def apply_lut(
+    y: NDArray[np.uint8 | np.uint16],
+    u: NDArray[np.uint8 | np.uint16],
+    v: NDArray[np.uint8 | np.uint16],
+    matrices: NDArray[np.float32],
+    curves: NDArray[np.float32],
+    cube: NDArray[np.float32],
+    out_y: NDArray[np.uint8 | np.uint16],
+    out_u: NDArray[np.uint8 | np.uint16],
+    out_v: NDArray[np.uint8 | np.uint16],
+    across: tuple[int, int],
+    down: tuple[int, int],
+    bits: int,
+    /,
+) -> None:
+    """Convert YCbCr planes through a LUT, as `rendering.filters.colour_transform` does.
+
+    `matrices` (6, 4) holds two affine maps: from samples to node indices, and from RGB to samples. `curves` (3, n) and
+    `cube` (m ** 3, 4) are skipped if they have one node. Each axis is (log2 of the subsampling, siting).
+    """

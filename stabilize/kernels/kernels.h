@@ -138,3 +138,18 @@ int band_factorise(Array band);
 void band_solve(Array factor, double *x);
 void band_multiply(Array band, const double *x, double *sums);
 double interior_point(Programme programme, double *state, double *scratch); /* the band, and 3 states */
+
+/* The tables of `apply_lut`, as _compiled.pyi describes them. */
+typedef struct {
+    Array matrices, curves;
+    const float *cube;
+    int nodes, bits;
+} ColourLut;
+
+/* Of chroma along an axis: log2 of the factor, and the position of a sample in half luma samples. */
+typedef struct {
+    int shift, siting;
+} Subsampling;
+
+#define LUT_ROW(cols) ((cols) + 160) /* floats in each of the four rows of the scratch */
+void apply_lut(ColourLut lut, const Array *in, const Array *out, Subsampling across, Subsampling down, float *scratch);

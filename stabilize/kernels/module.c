@@ -5,8 +5,8 @@
 #include "kernels.h"
 #include "processor.h"
 
-#define INTERFACE 10 /* as in __init__.py */
-#define ARRAYS_MAX 8
+#define INTERFACE 11 /* as in __init__.py */
+#define ARRAYS_MAX 9
 #define SIDE_MAX 32000 /* coordinates have 16 bits */
 
 typedef struct {
@@ -118,6 +118,31 @@ static PyObject *call_blend_plane(PyObject *module, PyObject *arguments) {
 
 static int is_image(Array array) {
     return array.rows > 0 && array.cols > 0 && array.rows <= SIDE_MAX && array.cols <= SIDE_MAX;
+}
+
+static int is_subsampling(Subsampling axis) { return (axis.shift == 0 || axis.shift == 1) && axis.siting >= 0 && axis.siting <= 2; }
+
+static PyObject *call_apply_lut(PyObject *module, PyObject *arguments) {
+    Arguments given = {0};
+    PyObject **o = given.objects;
+    ColourLut lut;
+    Subsampling across, down;
+    int fit = PyArg_ParseTuple(arguments, "OOOOOOOOO(ii)(ii)i", o, o + 1, o + 2, o + 3, o + 4, o + 5, o + 6, o + 7, o + 8,
+                               &across.shift, &across.siting, &down.shift, &down.siting, &lut.bits) &&
+              hold(&given, lut.bits > 8 ? "HHHfffHHH" : "BBBfffBBB", 3);
+    Array *in = given.arrays, *out = given.arrays + 6, cube = given.arrays[5];
+    lut.matrices = given.arrays[3], lut.curves = given.arrays[4];
+    lut.cube = (const float *)cube.data, lut.nodes = (int)lround(cbrt(cube.rows));
+    fit = fit && is_subsampling(across) && is_subsampling(down) && lut.bits >= 8 && lut.bits <= 16 && is_image(in[0]) &&
+          has_shape(in[1], (in[0].rows + down.shift) >> down.shift, (in[0].cols + across.shift) >> across.shift) &&
+          has_shape(in[2], in[1].rows, in[1].cols) && has_shape(lut.matrices, 6, 4) && lut.curves.rows == 3 &&
+          lut.nodes <= 256 && has_shape(cube, lut.nodes * lut.nodes * lut.nodes, 4) && cube.stride == 4 * sizeof(float);
+    for (int c = 0; c < 3; c++) fit = fit && has_shape(out[c], in[c].rows, in[c].cols);
+    fit = fit && reserve(&given, 4 * LUT_ROW(in[0].cols), sizeof(float));
+    Py_BEGIN_ALLOW_THREADS
+    if (fit) apply_lut(lut, in, out, across, down, given.scratch);
+    Py_END_ALLOW_THREADS
+    return release(&given, fit);
 }
 
 static PyObject *call_push_pull(PyObject *module, PyObject *arguments) {
@@ -440,6 +465,7 @@ static PyMethodDef functions[] = {
     {"warp_bilinear", call_warp_bilinear, METH_VARARGS, NULL},
     {"warp_sphere", call_warp_sphere, METH_VARARGS, NULL},
     {"blend_plane", call_blend_plane, METH_VARARGS, NULL},
+    {"apply_lut", call_apply_lut, METH_VARARGS, NULL},
     {"push_pull", call_push_pull, METH_VARARGS, NULL},
     {"sample_bilinear", call_sample_bilinear, METH_VARARGS, NULL},
     {"locate_nodes", call_locate_nodes, METH_VARARGS, NULL},

@@ -79,6 +79,9 @@ INLINE I32 round_to_i32(F32 a) { return (I32){_mm256_cvtps_epi32(a.v)}; } /* tie
 INLINE F32 all_f32(float value) { return (F32){_mm256_set1_ps(value)}; }
 INLINE F32 load_f32(const float *at) { return (F32){_mm256_loadu_ps(at)}; }
 INLINE F32 load_halves_f32(const float *low, const float *high) { return (F32){_mm256_castsi256_ps(load_halves(low, high).v)}; }
+INLINE F32 spread_pair_f32(const float *at) { /* at[0] throughout the low half, at[1] throughout the high one */
+    return (F32){_mm256_blend_ps(_mm256_broadcast_ss(at), _mm256_broadcast_ss(at + 1), 0xF0)};
+}
 INLINE void store_f32(float *at, F32 a) { _mm256_storeu_ps(at, a.v); }
 BINARY(F32, add_f32, _mm256_add_ps)
 BINARY(F32, sub_f32, _mm256_sub_ps)

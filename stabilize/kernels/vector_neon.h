@@ -84,6 +84,7 @@ INLINE I32 round_to_i32(F32 a) { return (I32){vcvtnq_s32_f32(a.low), vcvtnq_s32_
 INLINE F32 all_f32(float value) { return (F32){vdupq_n_f32(value), vdupq_n_f32(value)}; }
 INLINE F32 load_f32(const float *at) { return (F32){vld1q_f32(at), vld1q_f32(at + 4)}; }
 INLINE F32 load_halves_f32(const float *low, const float *high) { return (F32){vld1q_f32(low), vld1q_f32(high)}; }
+INLINE F32 spread_pair_f32(const float *at) { return (F32){vdupq_n_f32(at[0]), vdupq_n_f32(at[1])}; }
 INLINE void store_f32(float *at, F32 a) {
     vst1q_f32(at, a.low);
     vst1q_f32(at + 4, a.high);

@@ -30,7 +30,7 @@ from stabilize.settings.config import Config
 from stabilize.settings.options.calls import with_options
 from stabilize.video.image_sequence import exact_rate
 from stabilize.video.probe import MediaInfo, probe
-from stabilize.video.rgb_planes import PIX_FMT, rgb_to_planes
+from stabilize.video.rgb_planes import COLOUR, PIX_FMT, rgb_to_planes
 from stabilize_gyro.log import GyroLog
 from stabilize_system import raise_as, write_text
 from stabilize_system.frame_arrays import FPS_MAX, FPS_MIN, FrameArrays, check_fps, to_numpy, write_video
@@ -100,7 +100,7 @@ def _write_frames(source: ArrayInput, file: Path) -> MediaInfo:
     # The container states no frame count, and its duration leaves out the last frame.
     info = probe(file)
     rate = (count - 1) / (pts[-1] * time_base) if count > 1 else exact_rate(check_fps(source.fps))
-    video = replace(info.video, frames=count, average_rate=rate.limit_denominator(1001))
+    video = replace(info.video, frames=count, average_rate=rate.limit_denominator(1001), colour=COLOUR)
     return replace(info, video=video, duration_s=float(count / rate))
 
 

@@ -25,7 +25,7 @@ from stabilize.pipeline.output_checkpoint import finished_report, save_output_ch
 from stabilize.pipeline.parts import has_parts, measure_in_parts
 from stabilize.pipeline.plan import RunPlan
 from stabilize.pipeline.resume import Workers
-from stabilize.pipeline.segments import plan_segments, render_in_segments
+from stabilize.pipeline.segments import one_pass_notes, plan_segments, render_in_segments
 from stabilize.pipeline.solving import solve_with
 from stabilize.rendering.renderer import FrameRenderer
 from stabilize.reporting.report import Report
@@ -270,6 +270,7 @@ class Clip:
             segments = plan_segments(self.plan, path, self._workers)
             if self._folder is None or segments is None:
                 frames, notes = self._render_in_one_pass(path)
+                notes += one_pass_notes(self.config.render) if self._workers else ()
             else:
                 frames = self._frame_count(path)
                 workers = None if self._workers is None else (self._workers, self.solution)

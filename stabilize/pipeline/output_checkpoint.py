@@ -19,6 +19,7 @@ from stabilize.pipeline.resume import run_key
 from stabilize.reporting.report import Report
 from stabilize.settings.overrides import with_overwrite
 from stabilize.storage.checkpoints import OUTPUT_STAGE, CheckpointFolder, Checkpoints, Defects, resume_folder
+from stabilize.storage.input_files import filter_digests
 from stabilize.storage.keys import file_state
 from stabilize_system import read_bytes, write_text
 from stabilize_system.errors import LocalFileError
@@ -50,4 +51,4 @@ def finished_report(plan: RunPlan) -> Report | None:
 
 def _key(plan: RunPlan) -> str:
     outputs = [file_state(file) for file in (plan.request.target, plan.request.mask) if file is not None]
-    return run_key(plan, with_overwrite(plan.config), outputs)
+    return run_key(plan, with_overwrite(plan.config), outputs, filter_digests(plan.config.render))

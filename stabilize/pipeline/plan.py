@@ -6,6 +6,7 @@ import os
 from collections.abc import Iterable
 from dataclasses import dataclass, replace
 from pathlib import Path
+from typing import TYPE_CHECKING
 
 from stabilize.core import StablePath
 from stabilize.errors import UsageError, file_errors
@@ -33,6 +34,9 @@ from stabilize.video.retiming import retimed
 from stabilize_system import check_files, collisions
 from stabilize_system.messages import Message, Option
 
+if TYPE_CHECKING:
+    from stabilize.rendering.filters.stage import FilterStage
+
 
 @dataclass(frozen=True, slots=True)
 class RunPlan:
@@ -51,6 +55,8 @@ class RunPlan:
     """(width, height) of the output in stored px, before a path expands or shrinks it."""
     border: Border
     """What the output shows beyond the frame."""
+    filters: FilterStage | None = None
+    """What follows the warp; `output` and `size` describe its result. For a saved path, only the renderer has it."""
 
 
 def plan_run(source: Source, config: Config | None, request: Request, saved: StablePath | None = None) -> RunPlan:
@@ -90,7 +96,18 @@ def plan_run(source: Source, config: Config | None, request: Request, saved: Sta
     check_rules(config, request, border=border, stereo=video.stereo is not None, reshaped=reshaped)
     output = retimed(info, render)
     check_output_length(output, video.frames, info.duration_s)
-    return RunPlan(config, request, whole, info, output, planned_size(video, path, render), border)
+    plan = RunPlan(config, request, whole, info, output, planned_size(video, path, render), border)
+    # A saved path decides the size itself, and no analysis delays the renderer's own check.
+    is_filtered = render.has_filters and saved is None and request.purpose not in ("handover", "inverse")
+    return _with_filters(plan) if is_filtered else plan
+
+
+def _with_filters(plan: RunPlan) -> RunPlan:
+    """Read the LUT and try the filters, so that their errors come before the analysis."""
+    from stabilize.rendering.filters.stage import FilterStage
+
+    filters = FilterStage(plan.output, plan.size, plan.config.render, masks=plan.request.mask is not None)
+    return replace(plan, output=filters.output, size=filters.size, filters=filters)
 
 
 def with_output_rate(config: Config) -> Config:

@@ -19,6 +19,7 @@ import numpy as np
 
 from stabilize.core import Float32, StablePath
 from stabilize.errors import file_errors
+from stabilize.notes.note import Note
 from stabilize.pipeline.plan import RunPlan
 from stabilize.pipeline.resume import Workers, by_checkpoint, complete_stage
 from stabilize.rendering.renderer import FrameRenderer
@@ -26,6 +27,7 @@ from stabilize.reporting.solution import Solution
 from stabilize.runtime.progress import FrameProgress, StageProgress
 from stabilize.settings import RenderConfig
 from stabilize.storage.checkpoints import CheckpointFolder, Checkpoints, Defects
+from stabilize.storage.input_files import filter_digests, with_absolute_files
 from stabilize.storage.keys import result_key, weights_state
 from stabilize.video.descriptions import log_encoding
 from stabilize.video.encode.mux import output_errors
@@ -61,6 +63,9 @@ def plan_segments(plan: RunPlan, path: StablePath, workers: Workers | None) -> S
     if not plan.request.is_video_file or plan.request.mask is not None:
         logger.info("rendering in one pass: only a video file without a mask can be joined from segments")
         return None
+    if notes := one_pass_notes(plan.config.render):
+        logger.info("rendering in one pass: %s", notes[0].message)
+        return None
     first_s, last_s = (pace.shown(int(pts) * timeline.time_base) for pts in timeline.pts[[0, -1]])
     is_resampled = plan.config.render.has_new_pictures
     frames = round((last_s - first_s) * rate) + 1 if is_resampled else len(timeline)
@@ -81,6 +86,17 @@ def plan_segments(plan: RunPlan, path: StablePath, workers: Workers | None) -> S
         input_s = [pace.filmed(first_s + (start - Fraction(1, 2)) / rate) for start in starts]
         starts = np.searchsorted(timeline.pts, [float(time_s / timeline.time_base) for time_s in input_s]).tolist()
     return Segments(tuple(sorted({0, *starts, len(timeline)})), length, digest)
+
+
+def one_pass_notes(config: RenderConfig) -> tuple[Note, ...]:
+    """Return a note if the FFmpeg filters rule out segments."""
+    if config.vf is None:
+        return ()
+    from stabilize.notes.filters import filter_needs_one_pass
+    from stabilize.rendering.filters.catalogue import sequential_filter
+
+    name = sequential_filter(config.vf)
+    return () if name is None else (filter_needs_one_pass(name),)
 
 
 def render_in_segments(
@@ -109,7 +125,7 @@ def render_in_segments(
     Returns:
         The number of frames written, and the warnings.
     """
-    info, config, target = plan.info, plan.config, plan.request.target
+    info, config, target = plan.info, with_absolute_files(plan.config), plan.request.target
     assert target is not None
     renderer = FrameRenderer(info, path, config.render)
     output = plan_output(renderer.output, target, config.encode, renderer.size)
@@ -117,7 +133,7 @@ def render_in_segments(
     # `--encoder auto` may choose differently in the next run, and a new driver may write other stream headers.
     encoding = output.encoding.encoder.library, output.encoding.options, output.encoding.extradata
     settings = config.render, replace(config.encode, overwrite=False), encoding, output.info.origin
-    key = result_key(info, segments, settings, weights_state())
+    key = result_key(info, segments, settings, weights_state(), filter_digests(config.render))
     checkpoints = folder.stage("render", key, len(segments.borders) - 1)
     task = _RenderTask(info, path, config.render, output, segments, checkpoints)
     with ExitStack() as stack:

@@ -138,9 +138,13 @@ def write_comparison(plan: RunPlan, progress: StageProgress | None) -> None:
     with_bars = plans_bars(video, path, render)
     eye = source_region(video, with_bars)
     size = packed_size(scaled_size(eye, render, planned_window(eye, path, render)), video.stereo)
+    if plan.filters is not None and plan.filters.input_size != plan.size:  # fill the half, in the output's pixel aspect
+        width = size[0] * video.sample_aspect_ratio / plan.output.video.sample_aspect_ratio
+        scale = min(plan.size[0] / width, plan.size[1] / size[1])
+        size = round(width * scale), round(size[1] * scale)
     report = (lambda done: progress("compare", min(done, video.frames), video.frames)) if progress else None
     info = within(plan.info, NO_BARS) if with_bars else plan.info
-    write_side_by_side(info, request.target, request.compare, plan.config.encode, size, report)
+    write_side_by_side(info, request.target, request.compare, plan.config.encode, size, report, render=render)
 
 
 @dataclass(frozen=True, slots=True)

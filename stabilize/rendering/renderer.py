@@ -72,7 +72,7 @@ class FrameRenderer:
         self.info = _analysed_input(info, path, config)
         """The input as it is read."""
         self.output = retimed(self.info, config)
-        """The input on the clock of the output."""
+        """The input on the clock of the output, and with its colours."""
         scaled = plan_scaling(self.info, path, config)
         self.size, self.path, self._form, self._framing = scaled.size, scaled.path, scaled.form, scaled.framing
         self.warnings: tuple[str, ...] = (
@@ -84,6 +84,13 @@ class FrameRenderer:
         self.invented = InventedArea(self.path)
         """The invented area of the frames that were rendered so far."""
         self._config = config
+        self._warped_size, self._filters = self.size, None
+        if config.has_filters:
+            from stabilize.rendering.filters.stage import FilterStage
+
+            self._filters = FilterStage(self.output, self.size, config, masks=masks)
+            self.output, self.size = self._filters.output, self._filters.size
+            self.warnings += tuple(self._filters.notes)
         self._skip_offsets_s = skip_offsets_s(path, SkipParameters()) if config.has_new_pictures else None
         self._input: tuple[FrameReader[Frame], FrameMatcher | ActiveAreas] | None = None
         self._masks: list[dict[int, Frame]] = [{} for _ in range(2 if self.info.video.stereo else 1) if masks]
@@ -117,6 +124,7 @@ class FrameRenderer:
     ) -> Generator[tuple[T, Frame]]:
         """Yield each output frame with what `keep` returns for its input frame."""
         info, path, config, framing = self.info, self.path, self._config, self._framing
+        size, filters = self._warped_size, self._filters
         warp = open_backend(config, info.video.colour.chroma_location)
         composer = _composer(info, path, config, framing, masks=self._masks, invented=self.invented)
         schedule = _schedule(self.output, path, config)
@@ -137,10 +145,10 @@ class FrameRenderer:
             if self._skip_offsets_s is not None:
                 sources = at_capture_times(sources, self._skip_offsets_s)
             self._input = reading, matching
-            workers = worker_count(config, self.size, (info.video.width, info.video.height))
+            workers = worker_count(config, size, (info.video.width, info.video.height))
             logger.info(
                 "warping to %dx%d px at %.5g fps: backend %s, %s interpolation, border %s, %d threads",
-                *self.size,
+                *size,
                 self.output.video.average_rate,
                 config.backend,
                 config.interpolation,
@@ -148,8 +156,8 @@ class FrameRenderer:
                 workers,
             )
             logger.debug("the compiled kernels are %s", "in use" if kernels.USED else "not in use")
-            composed = output_frames(sources, path, warp, composer, record_slots, own, self.size, workers=workers)
-            with closing(composed) as frames:
+            composed = output_frames(sources, path, warp, composer, record_slots, own, size, workers=workers)
+            with closing(composed), closing(filters.apply(composed, workers) if filters else composed) as frames:
                 yield from ((kept.popleft(), frame) for frame in frames)
         self.warnings = (*reading.report.warnings, *self.warnings, *matching.warnings, *composer.warnings())
 

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Generator
 from dataclasses import replace
 
 import numpy as np
@@ -10,7 +11,7 @@ from stabilize.core.geometry import NO_BARS
 from stabilize.rendering.warp.size import resize_frame
 from stabilize.runtime.parallel import prefetch
 from stabilize.runtime.progress import FrameProgress
-from stabilize.settings import EncodeConfig
+from stabilize.settings import EncodeConfig, RenderConfig
 from stabilize.video.buffers import new_frame
 from stabilize.video.decode.active_area import active_part
 from stabilize.video.decode.reader import read_frames
@@ -19,7 +20,7 @@ from stabilize.video.encode.selection import software_settings
 from stabilize.video.encode.writer import VideoWriter
 from stabilize.video.frame import Frame
 from stabilize.video.metadata.colour import FULL_RANGE
-from stabilize.video.probe import MediaInfo, probe
+from stabilize.video.probe import MediaInfo, VideoInfo, probe
 from stabilize_system.reading import PathLike
 
 FRAMES_AHEAD = 4  # frames of each video that are decoded in advance
@@ -39,12 +40,14 @@ def write_side_by_side(  # noqa: PLR0917
     encode: EncodeConfig,
     size: Size | None = None,
     progress: FrameProgress | None = None,
+    *,
+    render: RenderConfig | None = None,
 ) -> None:
     """Write a video with the input on the left and its output on the right. Audio is kept.
 
     `size` is the size of the input's image within the output, which may have a margin around it; the default is the
-    whole output. A larger size is scaled down to fit. If `info` has bars, only its active area is shown. Raises
-    OutputError.
+    whole output. A larger size is scaled down to fit. If `info` has bars, only its active area is shown. The input gets
+    the LUT and the colour filters of `render`, since both halves share their colour tags. Raises OutputError.
     """
     stabilised = replace(probe(output), is_named_in_output=False)
     video = stabilised.video
@@ -56,7 +59,7 @@ def write_side_by_side(  # noqa: PLR0917
     read_size = (info.video.width, info.video.height) if bars else inner
     with (
         VideoWriter(stabilised, target, _software_encoding(encode), both) as writer,
-        prefetch(read_frames(info, form=(*read_size, video.layout)), FRAMES_AHEAD) as before,
+        prefetch(_input_frames(info, read_size, video, render), FRAMES_AHEAD) as before,
         prefetch(read_frames(stabilised, form=(*half, video.layout)), FRAMES_AHEAD) as after,
     ):
         for done, (left, right) in enumerate(zip(before, after, strict=False), start=1):
@@ -67,6 +70,19 @@ def write_side_by_side(  # noqa: PLR0917
             writer.write(out)
             if progress:
                 progress(done)
+
+
+def _input_frames(info: MediaInfo, size: Size, output: VideoInfo, render: RenderConfig | None) -> Generator[Frame]:
+    """Yield the input's frames in the pixel format and the colours of the output."""
+    if render is None or not render.has_filters:
+        with read_frames(info, form=(*size, output.layout)) as frames:
+            yield from frames
+        return
+    from stabilize.rendering.filters.stage import FilterStage, colour_settings
+
+    filters = FilterStage(info, size, colour_settings(render))
+    with read_frames(info, form=(*size, info.video.layout)) as frames:
+        yield from (filters.convert(frame, output.layout, output.colour) for frame in filters.apply(frames))
 
 
 def _software_encoding(encode: EncodeConfig) -> EncodeConfig:

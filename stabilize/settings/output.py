@@ -8,6 +8,7 @@ from typing import Annotated, cast
 
 from msgspec import Meta
 
+from stabilize.settings import values
 from stabilize.settings.deprecated import DEPRECATED_NETWORKS
 from stabilize.settings.schema import SettingError, Settings, about, brief
 from stabilize.settings.values import (
@@ -219,6 +220,49 @@ class RenderConfig(Settings):
             details="Yaw turns right, pitch turns up, and the field of view is horizontal.",
         ),
     ] = None
+    lut: Annotated[
+        values.RawText | None,
+        about("Apply a 1-D or 3-D LUT (.cube) after the warp.", "--lut", metavar="FILE", none="none"),
+    ] = None
+    vf: Annotated[
+        values.RawText | None,
+        about(
+            "Apply FFmpeg filters after the warp and the LUT, such as unsharp.", "--vf", metavar="CHAIN", none="none"
+        ),
+    ] = None
+    color: Annotated[
+        values.OutputColor | None,
+        about("Colour space that the LUT or the filters produce.", "--output-color", metavar="NAME", none="unchanged"),
+    ] = None
+    color_primaries: Annotated[
+        values.Primaries | None,
+        about("Tag the colour primaries.", "--color-primaries", metavar="NAME", none="unchanged"),
+    ] = None
+    color_trc: Annotated[
+        values.Transfer | None,
+        about("Tag the transfer function.", "--color-trc", "", "NAME", "unchanged", aliases=values.TRANSFER_ALIASES),
+    ] = None
+    colorspace: Annotated[
+        values.Matrix | None, about("Convert to this YCbCr matrix.", "--colorspace", metavar="NAME", none="unchanged")
+    ] = None
+    color_range: Annotated[
+        values.ColorRange | None,
+        about("Convert to tv (limited) or pc (full).", "--color-range", none="unchanged", aliases=values.RANGE_ALIASES),
+    ] = None
+    master_display: Annotated[
+        values.MasterDisplay | None,
+        about("HDR10 mastering display, as for x265.", "--master-display", "", "TEXT", "the input's, if it applies"),
+    ] = None
+    max_cll: Annotated[
+        values.LightLevels | None,
+        about("HDR10 content light levels.", "--max-cll", "cd/m2", "CLL,FALL", "the input's, if they apply"),
+    ] = None
+
+    @property
+    def has_filters(self) -> bool:
+        """Whether the warped frames get a LUT, FFmpeg filters or another colour description."""
+        tags = self.color, self.color_primaries, self.color_trc, self.colorspace, self.color_range
+        return any((self.lut, self.vf, *tags, self.master_display, self.max_cll))
 
     @property
     def has_own_times(self) -> bool:

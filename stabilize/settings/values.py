@@ -46,6 +46,30 @@ SphereView: TypeAlias = Annotated[
     str,
     Meta(pattern=rf"^{_ANGLE},{_ANGLE},{_ANGLE}$", examples=["0,0,90", "-45,10,100"], extra={"noun": "three angles"}),
 ]
+# Unlike `Text`, a file name or a filter chain may hold tabs and line breaks.
+RawText: TypeAlias = Annotated[str, Meta(min_length=1, max_length=MAX_TEXT_CHARACTERS, pattern=r"^[^\x00]*$")]
+OutputColor: TypeAlias = Literal["input", "bt709", "srgb", "bt2020", "hlg", "pq"]
+# The next four have FFmpeg's names.
+Primaries: TypeAlias = Literal["bt709", "bt470bg", "smpte170m", "bt2020", "smpte431", "smpte432", "unknown"]
+Transfer: TypeAlias = Literal[
+    "bt709", "smpte170m", "linear", "iec61966-2-1", "bt2020-10", "bt2020-12", "smpte2084", "arib-std-b67", "unknown"
+]
+Matrix: TypeAlias = Literal["bt709", "bt470bg", "smpte170m", "bt2020nc"]
+ColorRange: TypeAlias = Literal["tv", "pc"]
+TRANSFER_ALIASES = {"srgb": "iec61966-2-1", "pq": "smpte2084", "hlg": "arib-std-b67"}
+RANGE_ALIASES = {"limited": "tv", "mpeg": "tv", "full": "pc", "jpeg": "pc"}
+_PAIR = r"\([0-9]{1,9},[0-9]{1,9}\)"
+MasterDisplay: TypeAlias = Annotated[
+    str,
+    Meta(
+        pattern=rf"^G{_PAIR}B{_PAIR}R{_PAIR}WP{_PAIR}L{_PAIR}$",
+        examples=["G(13250,34500)B(7500,3000)R(34000,16000)WP(15635,16450)L(10000000,1)"],
+        extra={"noun": "a display"},
+    ),
+]
+LightLevels: TypeAlias = Annotated[
+    str, Meta(pattern=r"^[0-9]{1,5},[0-9]{1,5}$", examples=["1000,400"], extra={"noun": "two light levels"})
+]
 Second: TypeAlias = Annotated[float, Meta(ge=0, le=1e9)]
 Share: TypeAlias = Annotated[float, Meta(ge=0, le=1)]
 Smoothness: TypeAlias = Annotated[float, Meta(gt=0, le=60)]

@@ -2,17 +2,20 @@
 
 from __future__ import annotations
 
+import hashlib
 import os
 from collections.abc import Iterable, Iterator
 from dataclasses import replace
 from operator import attrgetter
 from pathlib import Path
 
+from stabilize.errors import file_errors
+from stabilize.settings import RenderConfig
 from stabilize.settings.config import Config
 from stabilize.settings.regions import IMAGE_SUFFIXES, SEPARATOR, split_regions
 from stabilize.settings.values import NETWORK_SUFFIXES
 from stabilize.video.chapters.manifest import read_manifest
-from stabilize_system.reading import PathLike
+from stabilize_system.reading import PathLike, local_file
 
 FILE_SETTINGS: dict[str, str | tuple[str, ...]] = {
     "gyro.lens": "",
@@ -20,6 +23,7 @@ FILE_SETTINGS: dict[str, str | tuple[str, ...]] = {
     "motion.flow": NETWORK_SUFFIXES,
     "motion.ignore": IMAGE_SUFFIXES,
     "motion.track_region": IMAGE_SUFFIXES,
+    "render.lut": "",
 }
 """Settings that name an input file, each with the suffix that tells a file from their other values ("": any value).
 
@@ -31,7 +35,28 @@ batch clips when it changes; in the section `motion`, also cached analyses.
 def setting_files(config: Config, section: str = "") -> list[Path]:
     """Return the files that the settings name, or those of one section."""
     names = (name for name in FILE_SETTINGS if name.startswith(section))
-    return [Path(value) for name in names for value in _values(config, name) if _is_file(name, value)]
+    files = [Path(value) for name in names for value in _values(config, name) if _is_file(name, value)]
+    return [*files, *_chain_files(config.render)] if section in ("", "render") else files
+
+
+def filter_digests(config: RenderConfig) -> list[str]:
+    """Return a hash of the LUT and of each file that the filters read. Raises InputError.
+
+    It covers the whole content, because two grades can have the same size, the same ends and the same date.
+    """
+    digests = []
+    for file in filter(None, (config.lut, *filter(os.path.getsize, _chain_files(config)))):
+        with file_errors(), local_file(file).open("rb") as stream:
+            digests.append(hashlib.file_digest(stream, "sha256").hexdigest())
+    return digests
+
+
+def _chain_files(config: RenderConfig) -> list[Path]:
+    if config.vf is None:
+        return []
+    from stabilize.rendering.filters.catalogue import chain_files
+
+    return chain_files(config.vf)
 
 
 def with_absolute_files(config: Config) -> Config:

@@ -82,7 +82,7 @@ def live(
 
     Args:
         frames: uint8 images of shape (h, w) or (h, w, 3), in RGB or BGR order. Each is copied, so the source may reuse
-            its buffer.
+            its buffer. A LUT and FFmpeg filters need RGB order.
         config: Settings; None for the defaults. `path.aspect`, `render.scale` and `render.size` set the output size.
             Retiming, restoration, lens correction, horizon lock and the choice of solver are ignored with a
             `UserWarning`.
@@ -125,10 +125,14 @@ def live(
     rate = 1 / Fraction(1 / fps).limit_denominator(1_000_000)
     info = raw_info(Y4mHeader(b"", first.layout, FrameGeometry(*first.size), rate, "left"))
     info = within(info, given_bars(config.decode, info.video.geometry, first.layout))
+    if config.render.has_filters:
+        from stabilize.streaming.filtered_images import as_yuv, filter_images
+
+        info = as_yuv(info)
     plan = plan_run(info, array_settings(config), Request(purpose="live"))
     plan, turn_of = replace(plan, config=config), None if rotations is None else known.pop
-    for frame in planned_frames(plan, chain([first], rest), fixed_size=False, gray=_gray, turn_of=turn_of):
-        yield frame.planes[0]
+    warped = planned_frames(plan, chain([first], rest), fixed_size=False, gray=_gray, turn_of=turn_of)
+    yield from filter_images(warped, info, config.render) if plan.filters else (frame.planes[0] for frame in warped)
 
 
 @takes_options(ArrayOptions)
@@ -199,7 +203,7 @@ def stabilize_frames(
         raise UsageError("gyro and OIS samples in memory need frames in memory: for a video file, give their paths")
     config = without_idle_networks(with_options(config, ois=cast("PathLike | None", ois)))
     clip = Clip(plan_run(os.fsdecode(source), config, Request(gyro=cast("PathLike | None", gyro))))
-    convert = _converter(clip.info, pixels)
+    convert = _converter(clip.plan.output, pixels)
     for time_s, frame in clip.frames():
         yield StabilizedFrame(time_s, convert(frame))
 

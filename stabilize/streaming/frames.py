@@ -73,14 +73,15 @@ def luma(frame: Frame, size: tuple[int, int]) -> UInt8:
 def planned_frames(
     plan: RunPlan, frames: Iterable[Frame], *, fixed_size: bool = True, gray: Gray = luma, turn_of: TurnOf | None = None
 ) -> Iterator[Frame]:
-    """Return `steady_frames` in the size and aspect ratio of a plan.
+    """Return `steady_frames` in the size and aspect ratio of a plan, before its filters.
 
     Without `fixed_size`, frames that the plan does not resize keep their own size when that changes.
     """
     config, video = plan.config, plan.info.video
     shown = planned_source_region(video, config.path, config.render)
     size = scaled_size(shown, config.render, planned_window(shown, config.path, config.render))
-    is_resized = fixed_size or plan.size != (shown.width, shown.height)
+    warped_size = plan.filters.input_size if plan.filters else plan.size
+    is_resized = fixed_size or warped_size != (shown.width, shown.height)
     return steady_frames(
         frames,
         video.time_base,
@@ -89,7 +90,7 @@ def planned_frames(
         siting=video.colour.chroma_location,
         rotation=video.rotation,
         size=size if is_resized else None,
-        output_size=plan.size if is_resized else None,
+        output_size=warped_size if is_resized else None,
         bars=video.geometry.bars,
         gray=gray,
         turn_of=turn_of,

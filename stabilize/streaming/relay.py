@@ -77,7 +77,11 @@ def relay(feed: Feed, target: PathLike, config: Config, report: Callable[[Passed
     steady = planned_frames(plan, feed)
     passed = Passed()
     stopped: BaseException | None = None
-    output = open_live_sink(target, opened.input, config.encode, plan.size, opened.header)
+    source, header = opened.input, opened.header
+    if plan.filters is not None:
+        steady = plan.filters.apply(steady)
+        source, header = replace(source, info=replace(source.info, video=plan.output.video)), None
+    output = open_live_sink(target, source, config.encode, plan.size, header)
     with suppress(BrokenPipeError), closing(feed), output as sink:
         room = _room(target)
         try:
@@ -97,6 +101,7 @@ def relay(feed: Feed, target: PathLike, config: Config, report: Callable[[Passed
                 raise
             stopped = error
     notes = *area_notes(info.video.geometry), *filter(None, [info.decoder_note])
+    notes += tuple(plan.filters.notes if plan.filters else ())
     report(replace(passed, warnings=(*notes, *opened.warnings(), *output.warnings)))
     if stopped is not None:
         raise stopped

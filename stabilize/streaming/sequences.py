@@ -22,7 +22,7 @@ from stabilize.runtime.progress import StageProgress
 from stabilize.settings.config import Config
 from stabilize.settings.options.calls import takes_options, with_options
 from stabilize.settings.options.keywords import ArrayOptions
-from stabilize.video.rgb_planes import planes_to_rgb
+from stabilize.video.rgb_planes import COLOUR, planes_to_rgb
 from stabilize_system.frame_arrays import FrameArrays, check_frames, to_numpy
 from stabilize_system.reading import PathLike
 
@@ -132,6 +132,8 @@ def frame_arrays(frames: object, name: str, pixels: str) -> FrameArrays:
 
 def output_arrays(clip: Clip, arrays: FrameArrays) -> Generator[tuple[float, Any]]:
     """Yield the timestamp in seconds of each output frame, and its image in the form of the input frames."""
+    filters = clip.plan.filters
     with closing(clip.frames()) as frames:
         for time_s, frame in frames:
-            yield time_s, arrays.from_rgb(planes_to_rgb(frame.planes))
+            result = frame if filters is None else filters.convert(frame, clip.info.video.layout, COLOUR)
+            yield time_s, arrays.from_rgb(planes_to_rgb(result.planes))

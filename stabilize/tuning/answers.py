@@ -48,7 +48,7 @@ class Session:
     ) -> None:
         self.clip, self.config, self.target, self.put_back = clip, config, target, put_back
         self.other_inputs = [file for file in other_inputs if file is not None]
-        self.pictures = Pictures(clip.info)
+        self.pictures = Pictures(clip.info, config.render)
         self.tracks = TrackOverlay()
         self.rendering: Rendering | None = None
 

@@ -3,8 +3,8 @@
 from __future__ import annotations
 
 from collections import OrderedDict
-from collections.abc import Iterator
-from contextlib import ExitStack
+from collections.abc import Generator, Iterator
+from contextlib import ExitStack, closing
 from dataclasses import dataclass
 from threading import Lock
 
@@ -15,8 +15,10 @@ from stabilize.core.geometry import NO_BARS
 from stabilize.errors import InputError
 from stabilize.motion.stream import analysis_size
 from stabilize.runtime.parallel import prefetch
+from stabilize.settings import RenderConfig
+from stabilize.video.buffers import frame_to_ndarray
 from stabilize.video.decode.active_area import within
-from stabilize.video.decode.reader import read_rgb
+from stabilize.video.decode.reader import read_frames, read_rgb
 from stabilize.video.metadata.stereo import one_eye
 from stabilize.video.probe import MediaInfo
 from stabilize.video.span import Span
@@ -40,13 +42,16 @@ class Picture:
 
 
 class Pictures:
-    """The frames of a video around the last one that was asked for. Several threads may ask at once."""
+    """The frames of a video around the last one that was asked for. Several threads may ask at once.
 
-    def __init__(self, info: MediaInfo) -> None:
+    They get the LUT and the colour filters of `render`.
+    """
+
+    def __init__(self, info: MediaInfo, render: RenderConfig | None = None) -> None:
         info = within(info, NO_BARS)  # the page shows whole frames, to which the coordinates of settings refer
         self.size = analysis_size(one_eye(info.video).geometry, LONG_SIDE_PX)
         """(width, height) in square px."""
-        self._info = info
+        self._info, self._render = info, render or RenderConfig()
         self._near_ticks = ON_THE_WAY_S_MAX / float(info.video.time_base)
         self._lock = Lock()
         self._kept: OrderedDict[int, Picture] = OrderedDict()
@@ -81,9 +86,23 @@ class Pictures:
         self._last, self._since = None, pts
         stereo = self._info.video.stereo
         size = packed_size(self.size, stereo)
-        reader = self._reading.enter_context(read_rgb(self._info, size, Span(pts, self._info.span.stop)))
+        reader = self._reading.enter_context(closing(self._read(size, Span(pts, self._info.span.stop))))
         pictures = (Picture(at, _jpeg(stereo.halves(rgb)[0] if stereo else rgb)) for at, rgb in reader)
         self._coming = self._reading.enter_context(prefetch(pictures, AHEAD_FRAMES))
+
+    def _read(self, size: tuple[int, int], span: Span) -> Generator[tuple[int, UInt8]]:
+        """Yield the timestamp and the RGB image of each frame."""
+        if not self._render.has_filters:
+            with read_rgb(self._info, size, span) as images:
+                yield from images
+            return
+        from stabilize.rendering.filters.stage import FilterStage, colour_settings
+
+        filters = FilterStage(self._info, size, colour_settings(self._render))
+        colour = filters.output.video.colour
+        with read_frames(self._info, span, (*size, self._info.video.layout)) as frames:
+            for frame in filters.apply(frames):
+                yield frame.pts, frame_to_ndarray(frame, "rgb24", colour.matrix, colour.range)
 
     def _keep(self, picture: Picture) -> None:
         if self._last is not None:

@@ -27,9 +27,11 @@ def render_still(info: MediaInfo, solved: Solved, frame: int) -> bytes:
         raise UsageError(f"frame {frame} is not on this path")
     config = replace(solved.config.render, slow=1.0, speed=1.0, fps=None, variable_rate=False)
     config = replace(config, fill_net=None, restore=None)
-    pts, video = path.timeline.pts, info.video
+    pts = path.timeline.pts
     on_path = replace(info, span=Span(int(pts[0]), int(pts[-1]) + 1))
-    with closing(FrameRenderer(on_path, path, config).frames(slice(index, index + 1))) as frames:
+    renderer = FrameRenderer(on_path, path, config)
+    video = renderer.output.video
+    with closing(renderer.frames(slice(index, index + 1))) as frames:
         output = next(frames, None)
     if output is None:
         raise UsageError(f"frame {frame} cannot be decoded")

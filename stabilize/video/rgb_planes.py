@@ -14,8 +14,10 @@ import numpy as np
 from numpy.typing import NDArray
 
 from stabilize.video.frame import Plane
+from stabilize.video.metadata.colour import LIMITED_RANGE, MATRIX_CODES, Colour
 
 PIX_FMT = "yuv444p12le"
+COLOUR = Colour(matrix=MATRIX_CODES["smpte170m"], range=LIMITED_RANGE)
 # ITU-R BT.601, for R, G, B and Y from 0 to 1, and Cb and Cr from -0.5 to 0.5.
 _YCBCR_FROM_RGB = np.array([[0.299, 0.587, 0.114], [-0.168736, -0.331264, 0.5], [0.5, -0.418688, -0.081312]])
 # The sample values of zero and of the full span of Y, Cb and Cr, scaled from 8 to 12 bits.

@@ -136,6 +136,15 @@ class _Render(TypedDict, total=False):
     vfr: bool | None
     hyperlapse: int | str | None
     pin_overlays: bool | None
+    lut: PathLike | None
+    vf: str | None
+    output_color: values.OutputColor | None
+    color_primaries: values.Primaries | None
+    color_trc: values.Transfer | str | None
+    colorspace: values.Matrix | None
+    color_range: values.ColorRange | str | None
+    master_display: str | None
+    max_cll: str | None
 
 
 class _Encode(TypedDict, total=False):

@@ -44,6 +44,9 @@ _MATRICES = _COMMON_NAMES | {
     16: "ycgco-re",
     17: "ycgco-ro",
 }
+PRIMARIES_CODES = {name: code for code, name in _PRIMARIES.items()}
+TRANSFER_CODES = {name: code for code, name in _TRANSFERS.items()}
+MATRIX_CODES = {name: code for code, name in _MATRICES.items()}
 
 
 @dataclass(frozen=True, slots=True)

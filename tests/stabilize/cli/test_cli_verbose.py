@@ -73,7 +73,9 @@ def test_the_library_logs_without_installing_a_handler(clip, caplog, capsys):
     assert not logging.getLogger("stabilize").handlers and not capsys.readouterr().err
 
 
-@pytest.mark.parametrize("words, error", [("-v error", "-v takes no log level"), ("-vf hflip", "No such option: -vf")])
+@pytest.mark.parametrize(
+    "words, error", [("-v error", "-v takes no log level"), ("-vsync 0", "No such option: -vsync")]
+)
 def test_options_of_ffmpeg_are_not_mistaken_for_it(cli, words, error):
     result = cli("run", "clip.mp4", *words.split())
     assert result.code == 2 and error in result.err

@@ -1,0 +1,31 @@
+"""Warnings and notes about LUTs, FFmpeg filters and the colour description of their output."""
+
+from __future__ import annotations
+
+from stabilize.notes.note import Note
+from stabilize_system.messages import Message, Option
+
+
+def matrix_assumed(matrix: str) -> Note:
+    return Note("matrix_assumed", "note", f"the input has no colour matrix tag, so it is read as {matrix}")
+
+
+def hdr_metadata_outdated(primaries: str, transfer: str) -> Note:
+    text = f"the input's HDR metadata is left out, since the output has {primaries} primaries and {transfer} transfer"
+    return Note("hdr_metadata_outdated", "note", text)
+
+
+def light_levels_outdated(levels: tuple[int, int]) -> Note:
+    text = "MaxCLL and MaxFALL are left out, since a LUT or filter can change them"
+    remedy = Message(Option("--max-cll", f"{levels[0]},{levels[1]}"), " keeps those of the input")
+    return Note("hdr_metadata_outdated", "note", text, remedy=remedy)
+
+
+def colours_only_tagged(primaries: str, transfer: str) -> Note:
+    text = f"the input's {primaries} primaries and {transfer} transfer get other tags, but are not converted"
+    return Note("colours_only_tagged", "warning", text, remedy=Message("convert them with ", Option("--lut")))
+
+
+def filter_needs_one_pass(name: str) -> Note:
+    text = f"the filter {name} may depend on earlier frames or a local file, so one process renders the whole video"
+    return Note("filter_needs_one_pass", "note", text)

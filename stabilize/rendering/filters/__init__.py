@@ -1,0 +1,1 @@
+"""What follows the warp: a LUT, FFmpeg filters, and the colour description of their result. `stage` joins them."""

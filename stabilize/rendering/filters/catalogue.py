@@ -1,0 +1,98 @@
+"""What is known of FFmpeg's filters beyond what a short trial shows. A filter that is not listed is still accepted."""
+
+from __future__ import annotations
+
+import difflib
+import os
+import re
+from pathlib import Path
+
+import av.filter
+
+from stabilize.rendering.filters.syntax import FilterSpec, chain_error, parse_chain
+from stabilize_system.messages import Message, Option
+
+
+def _names(text: str) -> frozenset[str]:
+    return frozenset(text.split())
+
+
+# These add, drop, reorder or delay frames, some of them only late in a video.
+RETIMING = _names(
+    "concat cue decimate dejudder detelecine doubleweave fps framerate framestep freezeframes fsync interlace "
+    "interleave loop minterpolate mpdecimate pullup random realtime repeatfields reverse segment select separatefields "
+    "setpts shuffleframes telecine thumbnail tile tiltandshift tinterlace tpad trim untile weave xfade zoompan"
+)
+RETIMING_ADVICE = Message(
+    "use ",
+    Option("--speed"),
+    ", ",
+    Option("--output-fps"),
+    ", ",
+    Option("--start"),
+    " or ",
+    Option("--end"),
+    " instead",
+)
+# The result of these depends only on each pixel's own colour.
+COLOUR = _names(
+    "chromahold colorbalance colorchannelmixer colorcontrast colorcorrect colorhold colorize colorlevels colormatrix "
+    "colorspace colortemperature curves eq exposure format hsvhold hue huesaturation limiter lut lut1d lut3d lutrgb "
+    "lutyuv monochrome negate pseudocolor selectivecolor setparams setrange swapuv tonemap vibrance"
+)
+# These keep nothing from one frame to the next, unless an expression does.
+STATELESS = COLOUR | _names(
+    "avgblur bilateral blend boxblur cas chromanr chromashift convolution copy crop dblur dctdnoiz deband deblock "
+    "drawbox drawgrid fillborders gblur gradfun hflip hstack lenscorrection median nlmeans null overlay pad pixelize "
+    "rgbashift rotate scale setdar setsar smartblur split transpose unsharp v360 vflip vstack yaepblur zscale"
+)
+_STATEFUL_EXPRESSION = re.compile(r"\b(?:n|N|randomi?|st|ld)\b")  # the frame counter, and stored values
+_REPORT_WRITERS = _names("deshake metadata psnr signature ssim ssim360 vmafmotion xpsnr")
+# For common filters that PyAV's wheels lack.
+_ALTERNATIVES = {
+    "eq": "hue, curves or colorlevels",
+    "hqdn3d": "atadenoise, fftdnoiz or nlmeans",
+    "boxblur": "avgblur or gblur",
+    "smartblur": "bilateral or unsharp",
+    "colormatrix": "colorspace",
+    "zscale": "scale or colorspace",
+}
+
+
+def check_available(spec: FilterSpec) -> None:
+    """Raise UsageError if a filter cannot be used."""
+    if spec.name.startswith("vidstab"):
+        raise chain_error(f"remove {spec.name}: the frames are already stabilised when they reach the filters")
+    if spec.name in ("buffer", "buffersink", "abuffer", "abuffersink"):
+        raise chain_error(f"remove {spec.name}: the input and the output are connected automatically")
+    if spec.name not in av.filter.filters_available:
+        similar = difflib.get_close_matches(spec.name.lower(), av.filter.filters_available, 1, 0.8)
+        suggestion = _ALTERNATIVES.get(spec.name) or "".join(similar)
+        advice = f"try {suggestion}, or pipe" if suggestion else "pipe"
+        raise chain_error(f"PyAV's FFmpeg has no filter '{spec.name}': {advice} the output to the ffmpeg program")
+
+
+def chain_files(chain: str) -> list[Path]:
+    """Return the files that a chain reads: the values of its options that name one. Raises UsageError."""
+    readers = (spec for spec in parse_chain(chain) if spec.name not in _REPORT_WRITERS)
+    return [Path(value) for spec in readers for value in spec.values if os.path.isfile(value)]
+
+
+def sequential_filter(chain: str) -> str | None:
+    """Return the name of a filter that may give other frames in a segment than in a whole pass, or None.
+
+    That includes one with a relative file name, since a worker may run in another folder.
+    """
+    for spec in parse_chain(chain):
+        is_portable = all(file.is_absolute() for file in chain_files(spec.text))
+        if spec.name not in STATELESS or _STATEFUL_EXPRESSION.search(spec.arguments) or not is_portable:
+            return spec.name
+    return None
+
+
+def colour_chain(chain: str) -> str | None:
+    """Return only the colour filters of a chain, or None. Those of a graph with branches may not cover the frame."""
+    filters = parse_chain(chain)
+    if not all(spec.feeds_next and not spec.outputs for spec in filters[:-1]):
+        return None
+    return ",".join(spec.text for spec in filters if spec.name in COLOUR) or None
