@@ -11,8 +11,8 @@ from stabilize.video.decode.sphere_detection import Layout, detect_layout
 from stabilize.video.metadata.projection import stereo_sphere, unsupported_sphere
 from stabilize.video.probe import MediaInfo
 
-EXAMINED_FRAMES = range(0, 61, 4)  # a video may fade in
-AGREEING_FRAMES = 3
+EXAMINED_FRAMES = 0, 5, 15, 30, 60  # a video may fade in
+AGREEING_FRAMES = 2
 ASPECT_RATIOS = 1.7, 2.1  # Spheres are stored at 2:1, and by some sites at 16:9.
 
 

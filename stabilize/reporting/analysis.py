@@ -7,7 +7,9 @@ from dataclasses import dataclass
 import numpy as np
 
 from stabilize.core import Motion
+from stabilize.core.geometry import Projection
 from stabilize.fusion.camera_path import camera_path
+from stabilize.fusion.parameters import DEFAULT_FUSION
 from stabilize.geometry.crop import IDENTITY
 from stabilize.notes.motion import UNMEASURABLE, Unmeasurable
 from stabilize.path.measure import Shake
@@ -40,10 +42,14 @@ class AnalysisSummary:
     """Number of frames that repeat the previous one."""
     subject_frames: int
     """Number of frames with a foreground subject."""
+    projection: Projection | None = None
+    """That of 360-degree video; see `Evidence.projection`."""
 
 
 def unstabilised_solution(motion: Motion) -> Solution:
     """Return the path that follows the input's camera, so that a motion can be measured and drawn like any path."""
+    if motion.geometry.is_sphere:
+        return _unstabilised_sphere(motion)
     frames = len(motion.timeline)
     camera = camera_path(motion, FuseConfig(), hold_duplicates=True)
     path = SimilarityPath(camera, np.tile(IDENTITY, (frames, 1)))
@@ -54,11 +60,21 @@ def unstabilised_solution(motion: Motion) -> Solution:
     return Solution(path, statistics, {})
 
 
+def _unstabilised_sphere(motion: Motion) -> Solution:
+    from stabilize.fusion.sphere import sphere_camera  # imported late: these load SciPy
+    from stabilize.path.rotation.sphere_path import SpherePath
+
+    camera, tracking = sphere_camera(motion, None, DEFAULT_FUSION.sphere), tracking_of(motion, None, motion.timeline)
+    path = SpherePath(camera.timeline, camera.geometry, camera.shots, camera.orientation, camera.orientation)
+    statistics = evidence(path, path.crop, motion.unmeasured, False, (), tracking.support, tracking=tracking)
+    return Solution(path, statistics, {})
+
+
 def summarize_analysis(motion: Motion) -> AnalysisSummary:
     """Return the statistics of a motion."""
     statistics = unstabilised_solution(motion).evidence
     error = np.zeros(0) if motion.error is None else motion.error[motion.measured & (motion.error > 0)]
-    error_px = error * motion.geometry.half_long_px
+    error_px = error * motion.geometry.half_long_px / (np.pi if motion.geometry.is_sphere else 1)
     return AnalysisSummary(
         shake=None if statistics.shake_unknown else statistics.shake_before,
         shake_unknown=statistics.shake_unknown,
@@ -68,14 +84,16 @@ def summarize_analysis(motion: Motion) -> AnalysisSummary:
         error_max_px=float(error_px.max()) if len(error_px) else None,
         duplicates=0 if motion.duplicate is None else int(np.count_nonzero(motion.duplicate)),
         subject_frames=0 if motion.subject is None else int(np.count_nonzero(motion.subject.share)),
+        projection=motion.geometry.projection,
     )
 
 
 def analysis_rows(summary: AnalysisSummary) -> list[tuple[str, str]]:
     """Return the label and the text of a row for each statistic that applies."""
-    rows = []
-    if summary.shake is not None:
-        part = measured_part_text(summary.shake_fraction)
+    rows, part = [], measured_part_text(summary.shake_fraction)
+    if summary.shake is not None and summary.projection is not None:
+        rows.append(("shake", f"{summary.shake.sphere_deg:.3f} degrees{part}"))
+    elif summary.shake is not None:
         rows.append(("shake", f"{summary.shake.shift_percent:.3f} % of the long side{part}"))
         rows.append(("roll", f"{summary.shake.roll_deg:.3f} degrees"))
     if summary.shake_unknown is not None:

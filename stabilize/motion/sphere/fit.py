@@ -55,24 +55,28 @@ def fit_rotation(matches: RayMatches, parameters: SphereParameters, start: Float
     noise_px = np.hypot(parameters.noise_px, parameters.noise_per_flow * median(flow_px))
     variance = (matches.error_px**2 + noise_px**2) / matches.px_per_rad**2
     tolerance = parameters.outlier_sigmas**2
+    is_resting = np.exp(-((flow_px / parameters.resting_px) ** 2))
     if start is None:
-        is_resting = np.exp(-((flow_px / parameters.resting_px) ** 2))
         vote = matches.weight * (1 - (1 - parameters.resting_vote) * is_resting)
         start = _best_hypothesis(matches, vote, tolerance * variance, parameters.hypotheses)
 
     R_next_prev, rays = start, matches.next
     residual = rays - matches.prev @ R_next_prev.T
+    # A match that rests where the rotation predicts flow rides with the camera, and must not pass for parallax.
+    is_scene = 1 + is_resting * np.expm1(-_dot(residual, residual) / (tolerance * variance))
+    weight = matches.weight * is_scene
     # Points flow towards the direction that the camera leaves.
-    epipole = _unit(matches.weight / np.sqrt(_dot(residual, residual) + variance) @ residual + TINY)
+    epipole = _unit(weight / np.sqrt(_dot(residual, residual) + variance) @ residual + TINY)
     for _ in range(parameters.iterations):
         across = np.cross(rays, epipole)
         sine = np.sqrt(_dot(across, across)) + TINY  # of the angle from the epipole
         across /= sine[:, None]
         along = np.cross(across, rays)
         off_line, on_line = _dot(residual, across), _dot(residual, along)
-        parallax = parameters.parallax_spread * _weighted_median(on_line / sine, matches.weight)
+        parallax = parameters.parallax_spread * _weighted_median(on_line / sine, weight)
         line_variance = variance + (parallax * sine) ** 2
-        agreement = 1 / (1 + (off_line**2 / variance + on_line**2 / line_variance) / tolerance) ** 2  # Geman-McClure
+        squared_sigmas = off_line**2 / variance + on_line**2 / line_variance
+        agreement = is_scene / (1 + squared_sigmas / tolerance) ** 2  # Geman-McClure
 
         # The unknowns are a small rotation and a shift of the epipole, which turns the lines.
         jacobian = np.block([[-along, across * (on_line / sine)[:, None]], [across, np.zeros_like(across)]])

@@ -13,7 +13,8 @@ Layout = Literal["equirect", "top and bottom", "side by side", "fisheyes", "othe
 SIZE_PX = 256, 128  # at which an image is examined
 DETAIL_PX = 15  # Only finer structure counts, because both edges of any landscape are bright above and dark below.
 DETAIL_LEVELS_MIN = 1.0  # RMS of that structure below which nothing can be compared
-DIFFERENT, ALIKE = 0.3, 0.7  # correlations of that structure
+ALIKE = 0.7  # correlation of that structure
+ALIKE_EYES = 0.45  # Disparity lowers it. That suffices for top and bottom, but a corridor has similar sides.
 POLE_CONTRAST = 0.5  # largest detail along a pole's row, relative to that of the rows around the horizon
 BLACK_LEVEL, CIRCLE_MARGIN = 32, 1.15  # Beyond this multiple of its radius, the surround of a fisheye is that dark.
 
@@ -21,11 +22,13 @@ BLACK_LEVEL, CIRCLE_MARGIN = 32, 1.15  # Beyond this multiple of its radius, the
 def detect_layout(image: UInt8) -> Layout | None:
     """Return what a gray or RGB image shows; None if it is too plain to tell. A cube map or a flat image is "other"."""
     small = cv2.resize(image, SIZE_PX, interpolation=cv2.INTER_AREA).astype(np.float32)
+    # The edges keep their own columns, which are nearer to each other than averaged ones.
+    small[:, [0, -1]] = cv2.resize(image[:, [0, -1]], (2, len(small)), interpolation=cv2.INTER_AREA)
     gray = small.mean(axis=2) if small.ndim == 3 else small
     if _shows_two_circles(gray):
         return "fisheyes"
     down, across = (gray - cv2.blur(gray, window) for window in ((1, DETAIL_PX), (DETAIL_PX, 1)))
-    if _correlation(*np.vsplit(across, 2)) > ALIKE and _correlation(*np.vsplit(down, 2)) > ALIKE:
+    if all(_correlation(*np.vsplit(detail, 2)) > ALIKE_EYES for detail in (across, down)):
         return "top and bottom"
     if _correlation(*np.hsplit(across, 2)) > ALIKE:
         return "side by side"
@@ -37,7 +40,7 @@ def detect_layout(image: UInt8) -> Layout | None:
     distant = np.fmax.reduce([0, *(_correlation(down[:, x], down[:, -x]) for x in (width // 16, width // 8))])
     if has_poles and seam > ALIKE and 1 - seam < (1 - distant) / 3:
         return "equirect"
-    return "other" if seam < DIFFERENT and not has_poles else None
+    return "other" if seam < ALIKE and not has_poles else None
 
 
 def _correlation(first: Float32, second: Float32) -> float:
