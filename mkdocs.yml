@@ -57,6 +57,7 @@ nav:
       - Reframing: reframing.md
       - Slow motion, speed ramps and hyperlapse: slow-motion.md
       - 3-D video: stereo.md
+      - 360-degree video: 360-video.md
   - Files and workflows:
       - Output files: files.md
       - Exporting to editors: editors.md

@@ -19,7 +19,7 @@ STUDIES = (
     *(f"quality.{name}" for name in ("comparison", "dvs_definitions", "published", "robustness", "online", "depth")),
     *(f"speed.{name}" for name in ("runs", "footage", "scaling", "scoring", "stages", "long_recordings", "live")),
     *(f"gyro.{name}" for name in ("recordings", "reading")),
-    *(f"features.{name}" for name in ("fill", "deblurring", "interpolation", "stereo", "trajectory")),
+    *(f"features.{name}" for name in ("fill", "deblurring", "interpolation", "stereo", "sphere", "trajectory")),
     *(f"networks.{name}" for name in ("flow", "solvers", "dvs", "fill", "restoration", "film", "cost")),
 )
 """The modules that define a `STUDY`. Their packages are the groups."""

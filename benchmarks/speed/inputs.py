@@ -7,6 +7,7 @@ from pathlib import Path
 from ..peers import CLIPS, FFMPEG, ROOT, WORK, Encoder, call, fingerprint, unfinished
 
 WALK, SELFIE = ROOT / "samples/clips/walk.mp4", CLIPS / "selfie.mp4"
+DRONE = CLIPS.with_name("sphere") / "drone.mp4"
 ROADRUN, PUPPY, LAWN = (CLIPS.with_name("viewing") / f"{name}.mp4" for name in ("roadrun", "puppy", "lawn"))
 
 

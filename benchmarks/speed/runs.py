@@ -23,7 +23,7 @@ from .. import peers
 from ..arguments import make_parser, split_options
 from ..peers import ROOT, WORK, Cost, Encoder
 from ..study import TEXT, Results, Study, table
-from .inputs import LAWN, PUPPY, ROADRUN, SELFIE, WALK, in_phone_format, reduced, repeated, scaled
+from .inputs import DRONE, LAWN, PUPPY, ROADRUN, SELFIE, WALK, in_phone_format, reduced, repeated, scaled
 
 IMPORTS = (sys.executable, "-c", "import numpy, cv2, av")
 NO_ENCODER, NO_ENCODER_RATIO_MAX = "1080p-no-encoder", 2 / 3
@@ -50,6 +50,7 @@ CASES = {
     "1080p-high": Case(partial(scaled, SELFIE, 1080, 300), "veryfast", options=("--quality", "high")),
     "4k-veryfast": Case(partial(scaled, SELFIE, 2160, 120), "veryfast", 1.8),
     "4k-hevc": Case(partial(in_phone_format, LAWN, 60), "veryfast", 1.45),
+    "sphere": Case(partial(reduced, DRONE, 3840, 150), "veryfast", 2.0, options=("--projection", "equirect")),
     "720p-full-frame": Case(lambda: PUPPY, "veryfast", 2.0, options=("--full-frame",)),
     "640": Case(partial(reduced, ROADRUN, 640, 240), "veryfast", 2.3),
     "640-full-frame": Case(partial(reduced, ROADRUN, 640, 240), "veryfast", 4.5, options=("--full-frame",)),

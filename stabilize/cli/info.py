@@ -53,7 +53,10 @@ def plan(source: Source, target: Path, config: Config, frame_numbers: Sequence[i
         output = replace(output, warnings=(*output.warnings, output_notes.larger_than_shown()))
     elif config.render.no_enlarge and run.border == "crop":
         output = replace(output, warnings=(*output.warnings, output_notes.smaller_than_shown()))
-    tracks, overlays = tuple(check_tracks(output.info, output.container)), tuple(detected_overlays(info))
+    tracks = tuple(check_tracks(output.info, output.container))
+    if info.video.projection is not None:  # presets and overlays concern the crop of flat video
+        return Plan(info, output, tracks, camera=camera_facts(info, config.gyro))
+    overlays = tuple(detected_overlays(info))
     return Plan(info, output, tracks, proposed_preset(info, overlays), camera_facts(info, config.gyro), overlays)
 
 
@@ -163,6 +166,7 @@ def _video(info: MediaInfo) -> str:
         f"rotated by {video.rotation} degrees{_shown(video)}" if video.rotation else "",
         "interlaced" if video.interlaced else "",
         f"3-D ({video.stereo.name}{', half resolution' * video.stereo.squeezed})" if video.stereo else "",
+        "360 degrees (equirectangular)" if video.projection else "",
     ]
     return ", ".join(filter(None, facts))
 

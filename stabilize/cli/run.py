@@ -112,6 +112,7 @@ def run(
     target = None if output is None else Path(output)
     request = Request(target, gyro=gyro, mask=mask, compare=compare, workers=workers, scheduler=scheduler)
     request = replace(request, cached=cached, preview=preview is not None, local_workers=scheduler is None)
+    request = replace(request, named=choices.named)
     if not join and pictures is None and (len(sources or ()) > 1 or os.path.isdir(source)):
         _run_several(sources or [], config, request, choices.file, quiet=quiet, as_json=as_json)
         return

@@ -14,7 +14,7 @@ from stabilize.path.measure import SolvedPath
 from stabilize.pipeline.clip import Clip, lazy
 from stabilize.pipeline.plan import plan_run
 from stabilize.pipeline.request import Request
-from stabilize.pipeline.source import Source
+from stabilize.pipeline.source import Source, with_saved_projection
 from stabilize.runtime.progress import StageProgress
 from stabilize.settings.config import Config
 from stabilize.video.analysed_video import check_video
@@ -42,6 +42,8 @@ class Footage(Clip):
         saved_path: SolvedPath | None = None,
         progress: StageProgress | None = None,
     ) -> None:
+        if (saved := saved_path or saved_motion) is not None:
+            config = with_saved_projection(config, saved.geometry)
         plan = plan_run(info, config, Request(purpose="handover", gyro=gyro, cached=True))
         super().__init__(plan, progress, motion=saved_motion)
         self.saved_path = saved_path

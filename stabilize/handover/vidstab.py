@@ -92,7 +92,7 @@ def load_trf(file: Path, info: MediaInfo, progress: StageProgress | None = None)
     """
     if info.video.stereo is not None:
         raise MotionError(f"{file}: vid.stab treats both views of a stereo video as one; use `stabilize analyse`")
-    contents, geometry = trf.read_trf(file), info.video.geometry.whole
+    contents, geometry = trf.read_trf(file), replace(info.video.geometry.whole, projection=None)
     times = _frame_times(info, progress)
     frames = max(contents, default=0) if isinstance(contents, dict) else len(contents)
     if frames != len(times):

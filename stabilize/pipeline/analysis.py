@@ -32,6 +32,7 @@ from stabilize.video.decode.frame_reader import FrameReader
 from stabilize.video.decode.open_input import OpenInput
 from stabilize.video.decode.reader import read_luma, read_rgb
 from stabilize.video.metadata.projection import check_projection
+from stabilize.video.metadata.side_data import check_flat
 from stabilize.video.metadata.stereo import one_eye
 from stabilize.video.probe import MediaInfo
 from stabilize.video.span import WHOLE, Span
@@ -103,6 +104,8 @@ class Analyser:
             check_projection(self.info)
         if self.geometry.is_sphere:
             check_sphere_settings(self.config)
+        elif not self.config.motion.flat:  # a caller that has not decided the projection expects flat video
+            check_flat(self.info.path, self.info.video.marks)
 
     @property
     def geometry(self) -> FrameGeometry:

@@ -24,9 +24,10 @@ from stabilize.fusion.uncertainty import DEFAULT_UNCERTAINTY, UncertaintyParamet
 from stabilize.motion.estimate import estimate_motion
 from stabilize.motion.stream import picture_size
 from stabilize.runtime.progress import FrameProgress
-from stabilize.settings import MotionConfig
+from stabilize.settings import DecodeConfig, MotionConfig
 from stabilize.video.decode.reader import read_luma
 from stabilize.video.encode.containers import CONTAINERS
+from stabilize.video.metadata.projection import with_projection
 from stabilize.video.probe import MediaInfo, probe
 from stabilize.video.span import Span
 from stabilize_gyro.errors import GyroError
@@ -121,7 +122,7 @@ def find_folder_logs(
 def _excerpt_rates(video: Path, parameters: LogParameters, uncertainty: UncertaintyParameters) -> Iterator[VideoTurns]:
     """Yield the camera's angular rates in each excerpt of a video that can be decoded and tracked."""
     try:
-        info = probe(video)
+        info = with_projection(probe(video), DecodeConfig(), flat=False)
         for span in _excerpt_spans(info, parameters.matching.folder_excerpt_s):
             rates = _estimate_rates(info, span, parameters, uncertainty)
             if rates is not None:

@@ -22,7 +22,7 @@ from stabilize.fusion.gyro.parameters import (
     LogParameters,
     MatchingParameters,
 )
-from stabilize.fusion.gyro.sphere_view import with_view_matches, without_optics
+from stabilize.fusion.gyro.sphere_view import view_matches, without_optics
 from stabilize.fusion.gyro.sync_ranges import END_S
 from stabilize.fusion.uncertainty import DEFAULT_UNCERTAINTY, UncertaintyParameters, misleading_pairs
 from stabilize.geometry.grid import node_positions
@@ -93,7 +93,7 @@ def compare_logs(
 ) -> Comparison:
     """Synchronise the candidates in order until one is accepted. Failures become notes, not errors."""
     if motion.geometry.is_sphere:
-        motion, candidates = with_view_matches(motion), without_optics(candidates)
+        candidates = without_optics(candidates)
         config = replace(config, focal_px=motion.geometry.half_long_px, lens=None, ois=OIS_OFF)
     make_tracks = partial(motion_tracks, motion, parameters=parameters, uncertainty=uncertainty)
     try:
@@ -156,7 +156,7 @@ def motion_tracks(
 
     Pairs in which the tracker followed noise or blur are left out, because they falsely appear to stand still.
     """
-    geometry, matches = motion.geometry, motion.matches
+    geometry, matches = motion.geometry, view_matches(motion) if motion.geometry.is_sphere else motion.matches
     is_reliable_pair = ~misleading_pairs(motion, uncertainty)
     is_used = (matches.weight >= parameters.matching.match_weight_min) & is_reliable_pair[matches.pair]
     width = round(geometry.width * geometry.pixel_aspect)

@@ -21,8 +21,8 @@ MATCH_GRID = 6, 10  # rows and columns
 MATCH_EXTENT = 0.7  # fraction of the frame that they span, which leaves them room to move
 
 
-def with_view_matches(motion: Motion) -> Motion:
-    """Return the motion with the matches of its front view, in the pairs that are compared with a log."""
+def view_matches(motion: Motion) -> Matches:
+    """Return the matches of the front view, in the pairs that are compared with a log."""
     time_s = motion.timeline.time_s
     is_compared = np.fromiter(map(sync_time_filter(float(time_s[-1])), time_s[1:]), bool)
     pairs = np.flatnonzero(motion.measured & is_compared)
@@ -30,7 +30,7 @@ def with_view_matches(motion: Motion) -> Motion:
     rays = np.column_stack([nodes, np.ones(len(nodes))]) @ motion.H_next_prev[pairs].transpose(0, 2, 1)
     start = np.tile(nodes, (len(pairs), 1)).astype(np.float32)
     end = (rays[..., :2] / rays[..., 2:]).reshape(-1, 2).astype(np.float32)
-    return replace(motion, matches=Matches(pairs.repeat(len(nodes)), start, end, np.ones(len(start), np.float32)))
+    return Matches(pairs.repeat(len(nodes)), start, end, np.ones(len(start), np.float32))
 
 
 def without_optics(candidates: Iterable[Candidate]) -> Iterator[Candidate]:
