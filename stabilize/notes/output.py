@@ -211,6 +211,33 @@ def projection_lost(projection: str) -> Note:
     return Note("projection_lost", "warning", text)
 
 
+def projection_not_held(muxer: str) -> Note:
+    text = f"the 360-degree metadata is left out, because {muxer} cannot hold it, so players will show a flat frame"
+    return Note("projection_lost", "warning", text, remedy="write a .mp4, .mov, .mkv or .webm file")
+
+
+def ambisonics_rotated(codec: str) -> Note:
+    return Note("track_converted", "note", f"the ambisonic audio is rotated with the image and written as {codec}")
+
+
+def ambisonics_not_rotated(index: int) -> Note:
+    text = (
+        f"the ambisonic audio of track {index} is not rotated with the image, so its directions follow the camera; "
+        "rotation needs four channels in AmbiX order, and a .mp4, .mov, .mkv or .webm output"
+    )
+    return Note("audio_not_rotated", "warning", text)
+
+
+def four_channels_not_rotated(index: int) -> Note:
+    text = f"track {index} has four audio channels but no ambisonic metadata, so it is not rotated with the image"
+    return Note("audio_not_rotated", "warning", text, remedy="if it is AmbiX, add spatial audio metadata to the input")
+
+
+def ambisonics_lost(index: int) -> Note:
+    text = f"the ambisonic metadata of track {index} is left out, so players will treat its channels as loudspeakers"
+    return Note("ambisonics_lost", "warning", text, remedy="write the same container as the input")
+
+
 def stereo_layout_lost(layout: str, muxer: str) -> Note:
     text = f"the 3-D metadata ({layout}) is left out, because {muxer} cannot hold it"
     return Note("stereo_lost", "warning", text, remedy="write a .mkv file")

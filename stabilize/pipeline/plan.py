@@ -17,6 +17,7 @@ from stabilize.pipeline.request import Request
 from stabilize.pipeline.rules import check_rules
 from stabilize.pipeline.source import Source, inspect_video, with_saved_projection
 from stabilize.pipeline.sphere_rules import check_sphere_rules
+from stabilize.rendering.sphere_output import with_sphere_output
 from stabilize.rendering.warp.size import planned_size, planned_source_region, planned_window
 from stabilize.settings import Border
 from stabilize.settings.config import Config
@@ -94,7 +95,7 @@ def plan_run(source: Source, config: Config | None, request: Request, saved: Sta
         border, reshaped = saved.border, any(saved.margin)
         check_area(info, saved.geometry, config.decode, render.remove_bars)
     check_rules(config, request, border=border, stereo=video.stereo is not None, reshaped=reshaped)
-    output = retimed(info, render)
+    output = with_sphere_output(retimed(info, render), render)
     check_output_length(output, video.frames, info.duration_s)
     plan = RunPlan(config, request, whole, info, output, planned_size(video, path, render), border)
     # A saved path decides the size itself, and no analysis delays the renderer's own check.

@@ -16,6 +16,7 @@ from stabilize.motion.estimate import estimate_motion
 from stabilize.motion.layers.overlay_boxes import EXCERPT_FRAMES, Box, overlay_boxes
 from stabilize.motion.stream import picture_size
 from stabilize.pipeline.analysis import duration_s
+from stabilize.rendering.warp.size import sphere_output_size
 from stabilize.runtime.parallel import prefetch
 from stabilize.settings import MotionConfig, PartConfig
 from stabilize.settings.config import Config
@@ -67,7 +68,12 @@ def preview_config(  # noqa: PLR0917
     is_free &= config.encode.encoder in ("software", "auto")  # a named one may not take this video as H.264
     scale = config.render.scale
     if config.render.size is None and scale == 1:
-        scale = min(max(SCALE_MIN, LONG_SIDE_PX_MIN / max(info.video.width, info.video.height)), 1.0)
+        size = (
+            sphere_output_size(info.video, config.render)
+            if config.render.view
+            else (info.video.width, info.video.height)
+        )
+        scale = min(max(SCALE_MIN, LONG_SIDE_PX_MIN / max(size)), 1.0)
     return replace(
         config,
         motion=replace(config.motion, long_side=min(config.motion.long_side, ANALYSIS_PX)),

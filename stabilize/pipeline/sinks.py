@@ -20,7 +20,7 @@ from stabilize.rendering.fill.mask import mask_writer
 from stabilize.rendering.renderer import FrameRenderer
 from stabilize.rendering.side_by_side import check_side_by_side, write_side_by_side
 from stabilize.rendering.warp.backends import open_backend
-from stabilize.rendering.warp.size import planned_window, plans_bars, scaled_size, source_region
+from stabilize.rendering.warp.size import planned_window, plans_bars, scaled_size, source_region, sphere_output_size
 from stabilize.runtime.progress import StageProgress
 from stabilize.settings import EncodeConfig, RenderConfig
 from stabilize.storage.input_files import run_inputs
@@ -137,9 +137,13 @@ def write_comparison(plan: RunPlan, progress: StageProgress | None) -> None:
     assert request.target is not None and request.compare is not None
     with_bars = plans_bars(video, path, render)
     eye = source_region(video, with_bars)
-    size = packed_size(scaled_size(eye, render, planned_window(eye, path, render)), video.stereo)
+    if video.projection is not None:
+        size, aspect = sphere_output_size(video, render), 1 if render.view else video.sample_aspect_ratio
+    else:
+        size = packed_size(scaled_size(eye, render, planned_window(eye, path, render)), video.stereo)
+        aspect = video.sample_aspect_ratio
     if plan.filters is not None and plan.filters.input_size != plan.size:  # fill the half, in the output's pixel aspect
-        width = size[0] * video.sample_aspect_ratio / plan.output.video.sample_aspect_ratio
+        width = size[0] * float(aspect / plan.output.video.sample_aspect_ratio)
         scale = min(plan.size[0] / width, plan.size[1] / size[1])
         size = round(width * scale), round(size[1] * scale)
     report = (lambda done: progress("compare", min(done, video.frames), video.frames)) if progress else None

@@ -35,10 +35,13 @@ from stabilize.rendering.retiming.schedule import (
 )
 from stabilize.rendering.retiming.skips import at_capture_times, skip_offsets_s
 from stabilize.rendering.scaling import plan_scaling, size_with_margin
+from stabilize.rendering.sphere_output import with_sphere_output
 from stabilize.rendering.warp.backends import Warp, open_backend
+from stabilize.rendering.warp.sphere_view import with_view
 from stabilize.runtime.parallel import cores, map_in_order, prefetch
 from stabilize.settings import RenderConfig
 from stabilize.settings.deprecated import deprecation_warnings
+from stabilize.settings.view import parse_view
 from stabilize.video.analysed_video import check_video
 from stabilize.video.buffers import new_frame
 from stabilize.video.decode.active_area import align_bars
@@ -71,7 +74,7 @@ class FrameRenderer:
     def __init__(self, info: MediaInfo, path: StablePath, config: RenderConfig, *, masks: bool = False) -> None:
         self.info = _analysed_input(info, path, config)
         """The input as it is read."""
-        self.output = retimed(self.info, config)
+        self.output = with_sphere_output(retimed(self.info, config), config, path)
         """The input on the clock of the output, and with its colours."""
         scaled = plan_scaling(self.info, path, config)
         self.size, self.path, self._form, self._framing = scaled.size, scaled.path, scaled.form, scaled.framing
@@ -125,7 +128,7 @@ class FrameRenderer:
         """Yield each output frame with what `keep` returns for its input frame."""
         info, path, config, framing = self.info, self.path, self._config, self._framing
         size, filters = self._warped_size, self._filters
-        warp = open_backend(config, info.video.colour.chroma_location)
+        warp = with_view(open_backend(config, info.video.colour.chroma_location), parse_view(config.view))
         composer = _composer(info, path, config, framing, masks=self._masks, invented=self.invented)
         schedule = _schedule(self.output, path, config)
         if part is None:

@@ -13,12 +13,14 @@ from stabilize.rendering.warp.size import (
     scaled_geometry,
     scaled_size,
     source_region,
+    sphere_output_size,
+    sphere_reading_size,
     window_size,
 )
 from stabilize.settings import RenderConfig
 from stabilize.video.decode.active_area import within
 from stabilize.video.decode.frame_reader import FrameFormat
-from stabilize.video.probe import MediaInfo
+from stabilize.video.probe import MediaInfo, VideoInfo
 from stabilize.video.stereo_packing import packed_size
 
 
@@ -38,6 +40,8 @@ class Scaling:
 
 def plan_scaling(info: MediaInfo, path: StablePath, config: RenderConfig) -> Scaling:
     geometry, stereo = path.geometry, info.video.stereo
+    if geometry.is_sphere:
+        return _sphere_scaling(info.video, path, config)
     with_bars = keeps_bars(geometry, config) and not any(path.margin)
     video = source_region(within(info, geometry.bars).video, with_bars)
     window = path.margin if min(path.margin) < 0 else (0, 0)
@@ -54,6 +58,13 @@ def plan_scaling(info: MediaInfo, path: StablePath, config: RenderConfig) -> Sca
     elif not any(window):
         output_size = size_with_margin(size, path)
     return Scaling(packed_size(output_size, stereo), path, form, framing)
+
+
+def _sphere_scaling(video: VideoInfo, path: StablePath, config: RenderConfig) -> Scaling:
+    size, output_size = sphere_reading_size(video, config), sphere_output_size(video, config)
+    if size == (video.width, video.height):
+        return Scaling(output_size, path)
+    return Scaling(output_size, path.resized(scaled_geometry(path.geometry, size)), (*size, video.layout))
 
 
 def size_with_margin(size: tuple[int, int], path: StablePath) -> tuple[int, int]:

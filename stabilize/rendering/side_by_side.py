@@ -8,10 +8,13 @@ from dataclasses import replace
 import numpy as np
 
 from stabilize.core.geometry import NO_BARS
-from stabilize.rendering.warp.size import resize_frame
+from stabilize.rendering.warp.cpu_backend import CpuWarp
+from stabilize.rendering.warp.size import resize_frame, sphere_reading_size
+from stabilize.rendering.warp.sphere_view import view_field
 from stabilize.runtime.parallel import prefetch
 from stabilize.runtime.progress import FrameProgress
 from stabilize.settings import EncodeConfig, RenderConfig
+from stabilize.settings.view import parse_view
 from stabilize.video.buffers import new_frame
 from stabilize.video.decode.active_area import active_part
 from stabilize.video.decode.reader import read_frames
@@ -47,7 +50,8 @@ def write_side_by_side(  # noqa: PLR0917
 
     `size` is the size of the input's image within the output, which may have a margin around it; the default is the
     whole output. A larger size is scaled down to fit. If `info` has bars, only its active area is shown. The input gets
-    the LUT and the colour filters of `render`, since both halves share their colour tags. Raises OutputError.
+    the LUT and the colour filters of `render`, since both halves share their colour tags, and its view of a sphere.
+    Raises OutputError.
     """
     stabilised = replace(probe(output), is_named_in_output=False)
     video = stabilised.video
@@ -57,6 +61,8 @@ def write_side_by_side(  # noqa: PLR0917
     black = 0 if video.colour.range == FULL_RANGE else 16 << video.layout.bits - 8
     bars = info.video.bars or NO_BARS
     read_size = (info.video.width, info.video.height) if bars else inner
+    if render is not None and render.view is not None:
+        read_size = sphere_reading_size(info.video, render)
     with (
         VideoWriter(stabilised, target, _software_encoding(encode), both) as writer,
         prefetch(_input_frames(info, read_size, video, render), FRAMES_AHEAD) as before,
@@ -65,7 +71,7 @@ def write_side_by_side(  # noqa: PLR0917
         for done, (left, right) in enumerate(zip(before, after, strict=False), start=1):
             out = new_frame(right.layout, *both, right.pts, right.duration)
             offsets = (0, half[axis == 0]) if video.rotation in INPUT_FIRST else (half[axis == 0], 0)
-            for frame, offset in zip((resize_frame(active_part(left, bars), inner), right), offsets, strict=True):
+            for frame, offset in zip((_input_image(left, info, inner, render), right), offsets, strict=True):
                 _paste_centred(frame, out, half, (offset * axis, offset * (1 - axis)), black)
             writer.write(out)
             if progress:
@@ -83,6 +89,15 @@ def _input_frames(info: MediaInfo, size: Size, output: VideoInfo, render: Render
     filters = FilterStage(info, size, colour_settings(render))
     with read_frames(info, form=(*size, info.video.layout)) as frames:
         yield from (filters.convert(frame, output.layout, output.colour) for frame in filters.apply(frames))
+
+
+def _input_image(frame: Frame, info: MediaInfo, size: Size, render: RenderConfig | None) -> Frame:
+    """Return the part of an input frame that is compared: its active area, or the view of a sphere."""
+    if render is None or (view := parse_view(render.view)) is None:
+        return resize_frame(active_part(frame, info.video.bars or NO_BARS), size)
+    out = new_frame(frame.layout, *size, frame.pts)
+    CpuWarp(render, info.video.colour.chroma_location)(frame, view_field(view, np.eye(3), frame.size, size), out)
+    return out
 
 
 def _software_encoding(encode: EncodeConfig) -> EncodeConfig:

@@ -28,6 +28,7 @@ from stabilize.settings.values import (
     SphereView,
     Text,
 )
+from stabilize.settings.view import parse_view
 from stabilize_aliases.old_names import positional_fields
 from stabilize_system.messages import Message, Option
 
@@ -263,6 +264,10 @@ class RenderConfig(Settings):
         """Whether the warped frames get a LUT, FFmpeg filters or another colour description."""
         tags = self.color, self.color_primaries, self.color_trc, self.colorspace, self.color_range
         return any((self.lut, self.vf, *tags, self.master_display, self.max_cll))
+
+    def __post_init__(self) -> None:
+        Settings.__post_init__(self)
+        parse_view(self.view)
 
     @property
     def has_own_times(self) -> bool:

@@ -271,10 +271,10 @@ PATH_FORMATS = {
     "sphere": _PathFormat(
         SpherePath,
         lambda path: {name: getattr(path, name) for name in SPHERE_ARRAYS},
-        lambda _: {},
+        lambda path: {"is_levelled": path.is_levelled},
         lambda frames, *_: dict.fromkeys(SPHERE_ARRAYS, (np.float64, (frames, 3))),
-        lambda timeline, geometry, shots, arrays, _: SpherePath(
-            timeline, geometry, shots, arrays["orientation"], arrays["virtual"]
+        lambda timeline, geometry, shots, arrays, facts: SpherePath(
+            timeline, geometry, shots, arrays["orientation"], arrays["virtual"], is_levelled=bool(facts["is_levelled"])
         ),
     ),
 }

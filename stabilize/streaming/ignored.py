@@ -26,7 +26,8 @@ IGNORED_LIVE = {
 
 def array_settings(config: Config) -> Config:
     """Return the sections that concern arrays; the others say how files are read and written."""
-    return Config(motion=config.motion, fuse=config.fuse, path=config.path, render=config.render)
+    decode = replace(Config().decode, projection=config.decode.projection)
+    return Config(motion=config.motion, fuse=config.fuse, path=config.path, render=config.render, decode=decode)
 
 
 def without_offline_settings(config: Config) -> Config:
@@ -43,7 +44,7 @@ def sequence_settings(config: Config) -> Config:
     names = [entry.name for entry, _ in unsupported_live_settings(config)]
     ignored = [name for name in names if name in IGNORED_LIVE or name.startswith("part.")]
     config = _reset(config, {name: live_notes.ignored_for_sequence(name) for name in ignored})
-    decode = replace(Config().decode, deinterlace="off", active_area=config.decode.active_area)
+    decode = replace(array_settings(config).decode, deinterlace="off", active_area=config.decode.active_area)
     return without_idle_networks(replace(config, decode=decode))
 
 

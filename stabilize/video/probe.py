@@ -22,6 +22,7 @@ from stabilize.core import FrameGeometry
 from stabilize.core.geometry import Bars, Projection
 from stabilize.errors import InputError
 from stabilize.settings import Pitch
+from stabilize.video.audio.ambisonics import Ambisonics, SceneRotation, find_ambisonics
 from stabilize.video.buffers import frame_layout
 from stabilize.video.decode.container import (
     check_size,
@@ -77,6 +78,10 @@ class Track:
     """Whether its codec is a lossless audio codec."""
     is_late: bool = False
     """Whether it is audio of a stream that had no packet at the beginning, so that `start_s` is unknown."""
+    channels: int = 0
+    """Number of audio channels."""
+    ambisonics: Ambisonics | None = None
+    """Its format, if it is marked as ambisonic audio."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -206,6 +211,8 @@ class MediaInfo:
     """SMPTE timecode of the first frame of the file; "" if it has none."""
     may_start_with_bars: bool = field(default=True, kw_only=True)
     """False if no side of the file's first frame is black, so that the search for bars need not decode it again."""
+    scene_rotation: SceneRotation | None = field(default=None, kw_only=True)
+    """For the output of a sphere, the rotation that its ambisonic audio must follow; otherwise None."""
 
     @property
     def is_part(self) -> bool:
@@ -254,7 +261,8 @@ def describe(container: Any, stream: Any, path: PathLike, sample: Sample, size_b
         duration_s=duration / av.time_base if duration > 0 else 0.0,
         video=video,
         tracks=tuple(
-            _track(s, descriptions.get(s.index, StreamDescription()).line, sample.starts_s) for s in container.streams
+            _track(s, descriptions.get(s.index, StreamDescription()).line, sample.starts_s, Path(path))
+            for s in container.streams
         ),
         chapters=tuple(_chapter(c) for c in container.chapters()),
         metadata=camera_date_tags(container.metadata, Path(path), demuxer, video.codec, sample.key_frame),
@@ -362,7 +370,7 @@ def _frames_by_duration(stream: Any, rate: Fraction) -> int:
     return round(duration * rate)
 
 
-def _track(stream: Any, description: str, starts_s: dict[int, Fraction]) -> Track:
+def _track(stream: Any, description: str, starts_s: dict[int, Fraction], path: Path) -> Track:
     context = stream.codec_context
     is_audio = stream.type == "audio" and context is not None
     tag = re.search(r"\((\S{4}) / 0x[0-9A-F]+\)", description)
@@ -377,6 +385,8 @@ def _track(stream: Any, description: str, starts_s: dict[int, Fraction]) -> Trac
         start_s=starts_s.get(stream.index, Fraction(stream.start_time or 0) * Fraction(stream.time_base or 0)),
         packet_s=Fraction(context.frame_size, context.sample_rate) if is_audio and context.sample_rate else Fraction(0),
         is_lossless=is_audio and context.codec.lossless,
+        channels=context.layout.nb_channels if is_audio else 0,
+        ambisonics=find_ambisonics(stream, path) if is_audio else None,
     )
 
 

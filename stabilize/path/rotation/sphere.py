@@ -26,6 +26,7 @@ def solve_sphere(
 ) -> SpherePath:
     """Return the path of a virtual camera that follows the real one smoothly, or with `tripod` stands still."""
     time_s, virtual = camera.timeline.time_s, np.empty_like(camera.orientation)
+    is_levelled = False
     for shot in camera.shots:
         real = Rotation.from_rotvec(camera.orientation[shot])
         target = _follow(real, time_s[shot], camera.timeline.interval_s, config, parameters)
@@ -34,10 +35,13 @@ def solve_sphere(
         target = _towards(real, target, axis_strengths(config.strength, camera.geometry, time_s[shot]))
         if config.horizon_deg is not None and camera.up is not None and np.isfinite(camera.up[shot]).all():
             target = _level(target, camera.up[shot], np.radians(values_at(config.horizon_deg, time_s[shot])))
+            is_levelled = True
         virtual[shot] = target.as_rotvec()
         if progress:
             progress(shot.stop, len(time_s))
-    return SpherePath(camera.timeline, camera.geometry, camera.shots, camera.orientation, virtual)
+    return SpherePath(
+        camera.timeline, camera.geometry, camera.shots, camera.orientation, virtual, is_levelled=is_levelled
+    )
 
 
 def _follow(

@@ -36,6 +36,8 @@ class SpherePath:
     """(n, 3) rotation vectors of R_world_virtual."""
     notes: tuple[str, ...] = ()
     """Messages for the user."""
+    is_levelled: bool = False
+    """Whether gravity has set the horizon, so that the pitch and roll of the input's pose no longer apply."""
 
     def __post_init__(self) -> None:
         require(self.geometry.is_sphere, "the projection of a spherical path must be equirect")

@@ -14,6 +14,7 @@ from stabilize.core.geometry import NO_BARS
 from stabilize.errors import UsageError
 from stabilize.geometry.warp import Margin, window_margin
 from stabilize.settings import PathConfig, RenderConfig
+from stabilize.settings.view import parse_view
 from stabilize.video.encode.limits import check_output_size
 from stabilize.video.frame import Frame
 from stabilize.video.metadata.stereo import one_eye
@@ -24,12 +25,14 @@ from stabilize_system.messages import Message, Option
 SIZE_PATTERN = re.compile(r"(\d{1,5})?x(\d{1,5})?")
 EVEN_PX, ROUNDING_PX = 2, 1e-6  # every pixel format and encoder accepts even sizes
 DISTORTION_MAX = 0.01  # the relative change of the aspect ratio that rounding may cause
+VIEW_STEP_PX = 32, 18  # the default size of a view is a multiple of this: 16:9 with even sides
+WARP_SHRINK_MAX = 1.25  # the factor up to which the warp, which has no low-pass filter, may shrink a sphere
 
 
 def with_output_aspect(path: PathConfig, config: RenderConfig, geometry: FrameGeometry) -> PathConfig:
     """Return the path settings with the aspect ratio of --output-size, if that differs from the frame's."""
     width, height = _requested_sides(config)
-    if path.aspect is not None or not (width and height):
+    if path.aspect is not None or geometry.is_sphere or not (width and height):
         return path
     geometry = geometry.whole if keeps_bars(reframed_geometry(geometry, path), config) else geometry
     frame_width, frame_height = geometry.half_extent[::-1] if geometry.lies_on_its_side else geometry.half_extent
@@ -69,6 +72,8 @@ def planned_source_region(video: VideoInfo, path: PathConfig, config: RenderConf
 
 def planned_size(video: VideoInfo, path: PathConfig, config: RenderConfig) -> tuple[int, int]:
     """Return the output's (width, height) in stored px before the path is known. Raises like `scaled_size`."""
+    if video.projection is not None:
+        return sphere_output_size(video, config)
     eye = planned_source_region(video, path, config)
     size = packed_size(window_size(eye, config, planned_window(eye, path, config)), video.stereo)
     check_output_size(size)
@@ -107,12 +112,31 @@ def scaled_size(video: VideoInfo, config: RenderConfig, window: Margin = (0, 0))
         )
     scaled = config.scale * video.width, config.scale * video.height
     width, height = scaled if config.size is None else _requested_frame_size(video, config, window)
-    if (round(width), round(height)) == (video.width, video.height):
-        return video.width, video.height
-    step_x, step_y = (max(1 << shift for shift in shifts) for shifts in _chroma_shifts(video))
-    size = max(round(width / step_x), 1) * step_x, max(round(height / step_y), 1) * step_y
-    check_output_size(size)
-    return size
+    return _whole_samples(video, width, height)
+
+
+def sphere_output_size(video: VideoInfo, config: RenderConfig) -> tuple[int, int]:
+    """Return the (width, height) of a sphere or its view, which take any aspect ratio. Raises like `scaled_size`."""
+    width, height = video.width, video.height
+    if view := parse_view(config.view):  # its centre has the resolution of the sphere's equator
+        focal_px = video.width / (2 * math.pi)
+        steps = max(round(min(2 * view.half_width * focal_px, video.width) / VIEW_STEP_PX[0]), 1)
+        width, height = steps * VIEW_STEP_PX[0], steps * VIEW_STEP_PX[1]
+    factors = [side / default for side, default in zip(_requested_sides(config), (width, height), strict=True) if side]
+    if factors:
+        _check_no_scale(config)
+    factors = factors or [config.scale]
+    return _whole_samples(video, factors[0] * width, factors[-1] * height)
+
+
+def sphere_reading_size(video: VideoInfo, config: RenderConfig) -> tuple[int, int]:
+    """Return the (width, height) at which a sphere is read: its own, unless the warp would shrink it and alias."""
+    needed: tuple[float, float] = sphere_output_size(video, config)
+    if view := parse_view(config.view):
+        focal_px = needed[0] / 2 / view.half_width
+        needed = 2 * math.pi * focal_px, math.pi * focal_px
+    sides = zip((video.width, video.height), needed, strict=True)
+    return _whole_samples(video, *(side if side <= WARP_SHRINK_MAX * enough else enough for side, enough in sides))
 
 
 def cropped_size(size: tuple[int, int], share: float) -> tuple[int, int]:
@@ -139,12 +163,7 @@ def _requested_sides(config: RenderConfig) -> tuple[int, int]:
 def _requested_frame_size(video: VideoInfo, config: RenderConfig, window: Margin) -> tuple[float, float]:
     """Return the stored frame size that --output-size requires; an omitted side keeps the aspect ratio."""
     requested = _requested_sides(config)
-    if config.scale != 1:
-        raise UsageError(
-            Message(
-                Option("--scale"), " and ", Option("--output-size"), " both set the output size: remove one of them"
-            )
-        )
+    _check_no_scale(config)
     on_side = video.geometry.lies_on_its_side
     stored = video.width + 2 * window[0], video.height + 2 * window[1]
     displayed = stored[::-1] if on_side else stored
@@ -159,6 +178,25 @@ def _requested_frame_size(video: VideoInfo, config: RenderConfig, window: Margin
         )
     across, down = (factors[-1], factors[0]) if on_side else (factors[0], factors[-1])
     return across * video.width, down * video.height
+
+
+def _check_no_scale(config: RenderConfig) -> None:
+    if config.scale != 1:
+        raise UsageError(
+            Message(
+                Option("--scale"), " and ", Option("--output-size"), " both set the output size: remove one of them"
+            )
+        )
+
+
+def _whole_samples(video: VideoInfo, width: float, height: float) -> tuple[int, int]:
+    """Round a size to whole chroma samples, unless it is the video's own. Raises UsageError if it is too large."""
+    if (round(width), round(height)) == (video.width, video.height):
+        return video.width, video.height
+    step_x, step_y = (max(1 << shift for shift in shifts) for shifts in _chroma_shifts(video))
+    size = max(round(width / step_x), 1) * step_x, max(round(height / step_y), 1) * step_y
+    check_output_size(size)
+    return size
 
 
 def _chroma_shifts(video: VideoInfo) -> tuple[list[int], list[int]]:

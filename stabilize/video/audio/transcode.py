@@ -1,4 +1,4 @@
-"""Re-encode audio that is retimed or spliced, or that a container cannot hold in its codec or in sync."""
+"""Re-encode audio that is retimed, spliced or rotated, or that a container cannot hold in its codec or in sync."""
 
 from __future__ import annotations
 
@@ -11,12 +11,15 @@ import av
 import numpy as np
 
 from stabilize.settings import Pitch
+from stabilize.video.audio.ambisonics import SceneRotation
 from stabilize.video.audio.tempo import AudioRetimer
 from stabilize.video.speed import NORMAL_SPEED, TimeMap
 
 _ENCODERS = {"opus": "libopus", "mp3": "libmp3lame"}  # FFmpeg's, where not named as the codec
 _BITS_PER_S = 96_000  # per channel: no difference is heard from the usual sound of cameras
 _LAYOUTS = {3: ("3.0",), 4: ("4.0", "quad"), 5: ("5.0",), 6: ("5.1",), 7: ("6.1",), 8: ("7.1",)}  # by channels
+# The channels of a sound field need their relative phase, which AAC's noise substitution and intensity stereo lose.
+_AMBISONIC_OPTIONS = {"aac": {"aac_pns": "0", "aac_is": "0"}, "opus": {"mapping_family": "2"}}
 _GAP_S_MIN = 0.02  # smaller differences between the times in a file and the samples are rounding, or a drifting clock
 _RESTART_S = 600  # larger ones are a clock that began anew
 _LENGTH_S_MAX = 1 << 30
@@ -28,7 +31,7 @@ class AudioTranscoder:
     """Re-encodes one audio track, from the input time `start_s`, which becomes 0, up to `stop_s`.
 
     `pace` maps input time to output time. With `may_begin_late`, audio that begins after `start_s` keeps its start
-    time instead of being padded with silence.
+    time instead of being padded with silence. With a `rotation`, the audio must be first-order AmbiX.
 
     Raises FFmpeg's errors and ValueError for audio that cannot be decoded or encoded.
     """
@@ -44,12 +47,16 @@ class AudioTranscoder:
         pitch: Pitch = "keep",
         *,
         may_begin_late: bool = False,
+        rotation: SceneRotation | None = None,
     ) -> None:
         name = _ENCODERS.get(codec, codec)
         decoder = source.codec_context
-        layout = _usable_layout(name, decoder)
+        layout = _usable_layout(name, decoder) if rotation is None else "ambisonic 1" if codec == "opus" else "4.0"
         self.stream = output.add_stream(name, rate=_rate(name, decoder.sample_rate))
         self.stream.codec_context.layout = layout
+        if rotation is not None:
+            self.stream.codec_context.options = dict(_AMBISONIC_OPTIONS.get(codec, {}))
+        self._rotation = rotation
         if self.stream.codec_context.codec.lossy:
             self.stream.codec_context.bit_rate = _BITS_PER_S * self.stream.codec_context.layout.nb_channels
         self._rate = self.stream.codec_context.sample_rate
@@ -59,7 +66,7 @@ class AudioTranscoder:
         self._samples_max = round(length_s * self._rate)
         context = self.stream.codec_context
         self._paced = None if pace.is_as_filmed else AudioRetimer(pace, start_s, self._rate, pitch)
-        self._format = context.format if self._paced is None else av.AudioFormat("fltp")
+        self._format = context.format if self._paced is None and rotation is None else av.AudioFormat("fltp")
         self._width = 1 if self._format.is_planar else context.layout.nb_channels  # of a sample in an array
         self._form: tuple[Any, ...] = ()
         self._written = 0
@@ -113,6 +120,9 @@ class AudioTranscoder:
         samples = samples[:, : max(self._samples_max - self._samples, 0) * self._width]
         if not samples.size:
             return
+        if self._rotation is not None:
+            time_s = float(self._start_s) + (self._samples + np.arange(samples.shape[1])) / self._rate
+            samples = self._rotation.rotate_audio(samples, time_s)
         self._samples += samples.shape[1] // self._width
         for ready in [samples] if self._paced is None else self._paced.add(samples):
             yield from self._write(ready)
@@ -128,8 +138,10 @@ class AudioTranscoder:
         """The frame in the rate and layout of the encoder, and one format; broadcasts change theirs in the middle."""
         form = frame.format.name, frame.layout.name, frame.sample_rate
         if form != self._form:
-            context = self.stream.codec_context
-            self._form, self._resampler = form, av.AudioResampler(self._format, context.layout, self._rate)
+            layout = self.stream.codec_context.layout
+            if self._rotation is not None and frame.layout.nb_channels == layout.nb_channels:
+                layout = frame.layout  # the channels are not loudspeakers, and must not be remixed
+            self._form, self._resampler = form, av.AudioResampler(self._format, layout, self._rate)
         frame.pts = None
         return list(self._resampler.resample(frame))
 

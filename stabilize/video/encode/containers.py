@@ -95,6 +95,11 @@ class Container:
         """Whether it is MP4 or QuickTime, to which boxes can be added."""
         return self.muxer in ("mp4", "mov")
 
+    @property
+    def holds_projection(self) -> bool:
+        """Whether it can mark a video as a sphere."""
+        return self.is_quicktime or self.is_matroska
+
     def without_tracks(self) -> Container:
         """Return the container restricted to the main video track."""
         none: frozenset[str] = frozenset()
@@ -285,6 +290,13 @@ class TrackPlan:
     """A short `Note`, if the change is expected and needs no action; "": any change deserves a warning."""
     is_requested: bool = False
     """Whether the user asked for the change, which then needs no message."""
+    is_rotated: bool = False
+    """Whether it is ambisonic audio that is rotated with the image."""
+
+    @property
+    def keeps_channels(self) -> bool:
+        """Whether audio keeps the meaning of its channels; an ordinary conversion may remix them."""
+        return self.reason is None or self.is_rotated
 
     @property
     def is_lost(self) -> bool:
@@ -301,6 +313,9 @@ def check_tracks(info: MediaInfo, container: Container) -> list[TrackPlan]:
             continue
         if track.kind == "audio" and container.no_audio:
             checked.append(TrackPlan(track, Message(Option("--no-audio", True), " is set"), is_requested=True))
+            continue
+        if info.scene_rotation is not None and (of_sphere := _sphere_track(track, container)):
+            checked.append(of_sphere)
             continue
         reason, codec, note = refusal(track, container), "", ""
         if track.kind == "data" and track.tag in _AUXILIARY_DATA:
@@ -323,6 +338,20 @@ def check_tracks(info: MediaInfo, container: Container) -> list[TrackPlan]:
             codec = container.text
         checked.append(TrackPlan(track, reason, codec, note))
     return checked
+
+
+def _sphere_track(track: Track, container: Container) -> TrackPlan | None:
+    """Plan a track that depends on the orientation of a sphere; None for one that is handled as in flat video."""
+    if track.tag == "camm":
+        note = output_notes.auxiliary_track_left_out("the CAMM track, which describes the unstabilised camera,")
+        return TrackPlan(track, "it describes the unstabilised camera", note=note)
+    if not (track.ambisonics and track.ambisonics.can_rotate and container.holds_projection and container.audio):
+        return None
+    if track.codec.startswith("pcm") and track.codec in container.audio:
+        codec = track.codec
+    else:  # in Matroska, only Opus can say that it is ambisonic
+        codec = "opus" if container.is_matroska and not track.is_lossless else container.sound[track.is_lossless]
+    return TrackPlan(track, "it is rotated", codec, output_notes.ambisonics_rotated(codec), is_rotated=True)
 
 
 def _header_problem(track: Track, info: MediaInfo, container: Container) -> str | None:

@@ -8,8 +8,9 @@ from typing import NamedTuple
 
 from stabilize.notes import output as output_notes
 from stabilize.notes.note import Note, as_notes
+from stabilize.video.audio.ambisonics import FIRST_ORDER_CHANNELS
 from stabilize.video.encode.codecs import Encoding
-from stabilize.video.encode.containers import Container
+from stabilize.video.encode.containers import Container, check_tracks
 from stabilize.video.encode.streams import embedded_date, gps_position, output_time_base
 from stabilize.video.metadata.colour import UNSPECIFIED
 from stabilize.video.metadata.stereo import can_store_layout
@@ -57,6 +58,8 @@ def check_retention(info: MediaInfo, container: Container, encoding: Encoding) -
     if video.closed_captions:
         yield Retention("closed captions", False, output_notes.closed_captions_lost())
     yield from _side_data(video, container, encoding)
+    if info.scene_rotation is not None:
+        yield from _sound_fields(info, container)
     yield from _recording_tags(info, container, encoding)
     yield from _colours(video, container, encoding)
     if _rounding(video, container) > ROUNDING_MAX:
@@ -73,7 +76,9 @@ def _side_data(video: VideoInfo, container: Container, encoding: Encoding) -> It
     if marks.dynamic_hdr:
         loss = output_notes.dynamic_hdr_lost(marks.dynamic_hdr)
         yield Retention("HDR10+", False, loss, output_notes.dynamic_hdr_lost_briefly(marks.dynamic_hdr))
-    if marks.projection:
+    if video.projection:
+        yield Retention("360 degrees", container.holds_projection, output_notes.projection_not_held(container.muxer))
+    elif marks.projection:
         yield Retention("360 degrees", False, output_notes.projection_lost(marks.projection))
     if video.stereo:
         loss = output_notes.stereo_layout_lost(video.stereo.name, container.muxer)
@@ -84,6 +89,21 @@ def _side_data(video: VideoInfo, container: Container, encoding: Encoding) -> It
         yield Retention("3-D", False, output_notes.stereo_layout_ignored(marks.stereo))
     if marks.ambient_light:
         yield Retention("ambient light", container.is_quicktime, output_notes.ambient_light_lost(container.muxer))
+
+
+def _sound_fields(info: MediaInfo, container: Container) -> Iterator[Retention]:
+    """Check the audio of a sphere that is ambisonic, or may be."""
+    for plan in check_tracks(info, container):
+        track, ambisonics = plan.track, plan.track.ambisonics
+        if plan.is_lost or not (ambisonics or track.channels == FIRST_ORDER_CHANNELS):
+            continue
+        if ambisonics is None:
+            yield Retention("audio directions", False, output_notes.four_channels_not_rotated(track.index))
+            continue
+        yield Retention("audio directions", plan.is_rotated, output_notes.ambisonics_not_rotated(track.index))
+        is_in_bitstream = plan.codec == "opus" if plan.is_rotated else ambisonics.is_in_bitstream
+        is_marked = plan.keeps_channels and (container.is_quicktime or (container.is_matroska and is_in_bitstream))
+        yield Retention("ambisonics", is_marked, output_notes.ambisonics_lost(track.index))
 
 
 def _recording_tags(info: MediaInfo, container: Container, encoding: Encoding) -> Iterator[Retention]:

@@ -17,14 +17,22 @@ import av
 from stabilize.errors import OutputError, file_errors
 from stabilize.notes import output as output_notes
 from stabilize.notes.note import Note
+from stabilize.video.audio.ambisonics import SA3D
 from stabilize.video.decode.open_input import OpenInput, reopen
 from stabilize.video.encode.encoder import FrameEncoder, ordinary_scheduling, with_payload
 from stabilize.video.encode.output_plan import OutputPlan
 from stabilize.video.encode.remux import TrackCopy, trim_range_s
 from stabilize.video.encode.streams import copy_tags, embedded_date, gps_position, open_output, source_name
 from stabilize.video.metadata.camera_date import add_avi_date, add_mdpm_date
-from stabilize.video.metadata.matroska import set_pixel_aspect
-from stabilize.video.metadata.quicktime import add_ambient_light, add_position, add_stereo, add_tag
+from stabilize.video.metadata.matroska import set_pixel_aspect, set_sphere
+from stabilize.video.metadata.quicktime import (
+    add_ambient_light,
+    add_audio_box,
+    add_position,
+    add_sphere,
+    add_stereo,
+    add_tag,
+)
 from stabilize.video.probe import MediaInfo
 from stabilize.video.tracks import FileTracks
 from stabilize_system import check_target, pending_file
@@ -172,6 +180,7 @@ class OutputFile:
         of_display = aspect / Fraction(*stereo.counts) if stereo else aspect  # Matroska's display is that of one eye
         if aspect != 1 and container.is_matroska and not set_pixel_aspect(file, of_display):
             yield f"the pixel aspect ratio {aspect}"
+        yield from self._complete_sphere(file)
         if self._date and container.muxer == "avi" and not add_avi_date(file, self._date):
             yield "the recording date"
         if container.is_quicktime:
@@ -184,6 +193,16 @@ class OutputFile:
                 yield "the 3-D metadata"
             if name := source_name(info):
                 add_tag(file, SOURCE_KEY, name)  # a failure loses nothing that the input had
+
+    def _complete_sphere(self, file: Path) -> Iterator[str]:
+        assert self._copy is not None
+        video, container = self._plan.info.video, self._plan.container
+        mark_sphere = add_sphere if container.is_quicktime else set_sphere
+        if video.projection and container.holds_projection and not mark_sphere(file, video.marks.pose_deg):
+            yield "the 360-degree metadata"
+        for number, ambisonics in self._copy.ambisonics.items():
+            if container.is_quicktime and not add_audio_box(file, number, SA3D, ambisonics.sa3d):
+                yield "the ambisonic metadata"
 
 
 @contextmanager

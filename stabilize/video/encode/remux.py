@@ -11,6 +11,7 @@ import av
 
 from stabilize.notes import output as output_notes
 from stabilize.notes.note import Note
+from stabilize.video.audio.ambisonics import Ambisonics, audio_number
 from stabilize.video.audio.transcode import AudioTranscoder
 from stabilize.video.decode.open_input import reopen
 from stabilize.video.encode.containers import Container, TrackPlan, check_tracks, is_regenerated
@@ -34,6 +35,8 @@ class TrackCopy:
         self, source: Any, output: Any, info: MediaInfo, container: Container, recording: bool = False
     ) -> None:
         self.warnings: list[Note] = []
+        self.ambisonics: dict[int, Ambisonics] = {}
+        """The formats of a sphere's ambisonic tracks, by their `audio_number` in the output."""
         self._output = output
         self._info = info
         self._attaches = container.attachments
@@ -58,6 +61,9 @@ class TrackCopy:
                 self._convert(source.streams[plan.track.index], plan)
             elif not is_regenerated(plan.track, container):
                 self._add(source.streams[plan.track.index], plan.track)
+            target = self._targets.get(plan.track.index)
+            if info.scene_rotation and plan.track.ambisonics and plan.keeps_channels and target is not None:
+                self.ambisonics[audio_number(target)] = plan.track.ambisonics
 
     @property
     def indices(self) -> frozenset[int]:
@@ -100,7 +106,14 @@ class TrackCopy:
                 pace = self._info.pace
                 ends_s = Fraction(pace.filmed(self._info.origin_s)), pace.filmed(self._stop_s)
                 self._audio[index] = AudioTranscoder(
-                    stream, self._output, plan.codec, *ends_s, pace, self._info.pitch, may_begin_late=self._is_late
+                    stream,
+                    self._output,
+                    plan.codec,
+                    *ends_s,
+                    pace,
+                    self._info.pitch,
+                    may_begin_late=self._is_late,
+                    rotation=self._info.scene_rotation if plan.is_rotated else None,
                 )
             else:
                 self._subtitles[index] = SubtitleConverter(stream, self._output, plan.codec)

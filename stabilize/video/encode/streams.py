@@ -17,6 +17,7 @@ from av.stream import Disposition
 from stabilize.video.encode.codecs import Encoding
 from stabilize.video.encode.containers import Container
 from stabilize.video.metadata.colour import FULL_RANGE, LIMITED_RANGE, Colour
+from stabilize.video.metadata.matroska import PROJECTION_ROOM
 from stabilize.video.metadata.recording_time import recording_date, shift_time_tags
 from stabilize.video.pixel_formats import LAYOUTS
 from stabilize.video.probe import MediaInfo, VideoInfo
@@ -26,6 +27,7 @@ from stabilize_system.videos import METADATA_OPTIONS, SOURCE_KEY
 # Prefixes of keys that describe the input's encoding.
 _ENCODING_KEYS = ("BPS", "DURATION", "NUMBER_OF_", "_STATISTICS_", "ENCODER", "encoder", "ALPHA_MODE", "alpha_mode")
 _STEREO_KEYS = ("stereo_mode", "STEREO_MODE", "com.apple.quicktime.spatial.")  # written where they still hold
+_SPHERE_KEYS = ("spherical-video", "SPHERICAL-VIDEO")  # Spherical Video V1 in Matroska; a sphere is tagged anew
 PREVIEW_KEY = "stabilize_preview"  # never copied: what is made from a preview is the user's own file
 _BRAND_KEYS = ("major_brand", "minor_version", "compatible_brands")  # the muxer writes its own
 # Keys that the MP4 muxer writes as iTunes metadata, which players read. Others need QuickTime's free-form keys.
@@ -49,7 +51,15 @@ def clean_metadata(metadata: dict[str, str]) -> dict[str, str]:
     A QuickTime file can hold its creation time twice, in its header and as a free-form key. FFmpeg 9 reads it as
     "time;time", which it cannot parse when writing.
     """
-    left_out = (*_ENCODING_KEYS, *_STEREO_KEYS, *_BRAND_KEYS, PREVIEW_KEY, SOURCE_KEY, SOURCE_KEY.upper())
+    left_out = (
+        *_ENCODING_KEYS,
+        *_STEREO_KEYS,
+        *_SPHERE_KEYS,
+        *_BRAND_KEYS,
+        PREVIEW_KEY,
+        SOURCE_KEY,
+        SOURCE_KEY.upper(),
+    )
     cleaned = {key: value for key, value in metadata.items() if not key.startswith(left_out)}
     if "creation_time" in cleaned:
         cleaned["creation_time"] = cleaned["creation_time"].split(";")[0]
@@ -170,6 +180,9 @@ def copy_tags(output: Any, stream: Any, source: Any, info: MediaInfo, container:
     stream.disposition = original.disposition & ~Disposition.multilayer
     for target, tags in ((stream, original.metadata), (output, info.metadata)):
         target.metadata.update(output_tags(tags, info))
+    if info.video.projection and container.is_matroska:
+        key = next((key for key in stream.metadata if key.lower() == "title"), "title")
+        stream.metadata[key] = stream.metadata.get(key, "") + PROJECTION_ROOM
     if info.container == "avi" and _DAY.fullmatch(day := info.metadata.get("date", "")):
         output.metadata.setdefault("creation_time", f"{day}T12:00:00Z")  # noon is the same day in nearly every zone
     if info.is_previewed:

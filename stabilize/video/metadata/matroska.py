@@ -1,19 +1,27 @@
-"""Write the pixel aspect ratio into a finished Matroska or WebM file, as PyAV cannot pass it to the muxer.
+"""Write the pixel aspect ratio and the projection into a finished Matroska or WebM file; PyAV cannot pass them on.
 
 The muxer does not write its Tracks element as short as possible. Encoded shorter, it has room for the display size
-within the same number of bytes, so that nothing else in the file moves.
+within the same number of bytes, so that nothing else in the file moves. The projection needs more room, which is
+reserved by spaces after the name of the track.
 """
 
 from __future__ import annotations
 
+import struct
 import zlib
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from fractions import Fraction
 from pathlib import Path
+
+from stabilize.video.metadata.side_data import Pose
 
 _SEGMENT, _TRACKS, _CRC, _VOID = b"\x18\x53\x80\x67", b"\x16\x54\xae\x6b", b"\xbf", b"\xec"
 _VIDEO, _WIDTH, _HEIGHT, _NO_LACING = b"\xe0", b"\xb0", b"\xba", (b"\x9c", b"\x00")
 _DISPLAY_WIDTH, _DISPLAY_HEIGHT, _DISPLAY_UNIT = b"\x54\xb0", b"\x54\xba", b"\x54\xb2"
+_NAME, _PROJECTION = b"\x53\x6e", b"\x76\x70"
+_EQUIRECTANGULAR, _NO_BOUNDS = (b"\x76\x71", b"\x01"), (b"\x76\x72", bytes(20))
+_POSE = b"\x76\x73", b"\x76\x74", b"\x76\x75"  # yaw, pitch, roll
+PROJECTION_ROOM = " " * 64
 _HEAD_BYTES = 1 << 22  # Tracks ends within these, unless a codec header is unusually large
 _DISPLAY_SIDE_MAX = 0xFFFF  # a display size is written with two bytes per side
 Elements = list[tuple[bytes, bytes]]  # (ID, body) of EBML elements
@@ -24,11 +32,23 @@ def set_pixel_aspect(path: Path, aspect: Fraction) -> bool:
 
     Returns False if there is no room for it.
     """
+    return _edit_video(path, lambda video: _set_display_size(video, aspect))
+
+
+def set_sphere(path: Path, pose_deg: Pose) -> bool:
+    """Mark the first video track, whose name ends with PROJECTION_ROOM, as equirectangular. False if that fails."""
+    pose = [(name, struct.pack(">f", angle)) for name, angle in zip(_POSE, pose_deg, strict=True)]
+    projection = _PROJECTION, _encode([_EQUIRECTANGULAR, _NO_BOUNDS, *pose])
+    return _edit_video(path, lambda video: _encode([*(part for part in video if part[0] != _PROJECTION), projection]))
+
+
+def _edit_video(path: Path, edit: Callable[[Elements], bytes]) -> bool:
+    """Replace the body of the first Video element. Returns False if there is no room for the new one."""
     with path.open("r+b") as file:
         head = file.read(_HEAD_BYTES)
         segment = next((start for name, start, _ in _iter_elements(head, 0) if name == _SEGMENT), len(head))
         for name, start, end in _iter_elements(head, segment):
-            changed = _rewrite_tracks(_children(head[start:end]), end - start, aspect) if name == _TRACKS else None
+            changed = _rewrite_tracks(_children(head[start:end]), end - start, edit) if name == _TRACKS else None
             if changed is not None and end <= len(head):
                 file.seek(start)
                 file.write(changed)
@@ -54,15 +74,17 @@ def display_size(width: int, height: int, aspect: Fraction) -> tuple[int, int]:
     return (long, short) if ratio > 1 else (short, long)
 
 
-def _rewrite_tracks(tracks: Elements, length: int, aspect: Fraction) -> bytes | None:
-    """Return a body of Tracks of `length` bytes with the aspect in its first video track; None if it does not fit."""
+def _rewrite_tracks(tracks: Elements, length: int, edit: Callable[[Elements], bytes]) -> bytes | None:
+    """Return a body of Tracks of `length` bytes with its first video track edited; None if it does not fit."""
     entries = [(name, _children(body)) for name, body in tracks if name not in (_CRC, _VOID)]
     video = next((entry for _, entry in entries if _VIDEO in dict(entry)), None)
     if video is None:
         return None
     index = [name for name, _ in video].index(_VIDEO)
-    video[index] = (_VIDEO, _set_display_size(_children(video[index][1]), aspect))
-    shortened = [(name, _encode([part for part in entry if part != _NO_LACING])) for name, entry in entries]
+    video[index] = (_VIDEO, edit(_children(video[index][1])))
+    video[:] = [(name, body.removesuffix(PROJECTION_ROOM.encode()) if name == _NAME else body) for name, body in video]
+    needless = _NO_LACING, (_NAME, b"")
+    shortened = [(name, _encode([part for part in entry if part not in needless])) for name, entry in entries]
     has_crc = tracks[0][0] == _CRC
     spare = length - len(_encode(shortened)) - 6 * has_crc  # bytes
     if spare < 0:

@@ -1,22 +1,38 @@
 """Add boxes to a finished MP4 or QuickTime file that its muxer does not write, or that PyAV cannot pass to it.
 
 They belong to `moov`, which lies at the end of what is written here, so that nothing else in the file moves.
+The boxes of an audio track can also be read.
 """
 
 from __future__ import annotations
 
+import math
+import os
 import struct
 from collections.abc import Iterator
+from itertools import islice
 from pathlib import Path
+from typing import BinaryIO
+
+from stabilize.video.metadata.side_data import Pose
 
 _HEAD = struct.Struct(">I4s")  # size, kind
 _ENGLISH = 0x15C7  # packed language code of the position, as phones write it
 _UTF8 = 1  # type code of a `data` box
 _TAG_NAMESPACE = b"stabilize"
-# Bytes of a box before those inside it. Sample entries of video have 78.
+# Bytes of a box before those inside it.
 _FIELDS_BYTES = {b"stsd": 8}
-_ENTRY_BYTES = 78
 _FIRST_ENTRY = (b"moov", b"trak", b"mdia", b"minf", b"stbl", b"stsd", b"")  # that of the main video, the first track
+_AUDIO_ENTRY_BYTES = {0: 28, 1: 44, 2: 64}  # by the version of the entry
+_BOXES_MAX = 10_000  # that are read on one level
+_BODY_BYTES_MAX = 4096  # that are read of a box
+_SPHERICAL_V1 = bytes.fromhex("ffcc8263f8554a938814587a02521fdd") + (
+    b'<?xml version="1.0"?><rdf:SphericalVideo xmlns:rdf="http://www.w3.org/1999/02/22-rdf-syntax-ns#" '
+    b'xmlns:GSpherical="http://ns.google.com/videos/1.0/spherical/">'
+    b"<GSpherical:Spherical>true</GSpherical:Spherical><GSpherical:Stitched>true</GSpherical:Stitched>"
+    b"<GSpherical:StitchingSoftware>stabilize</GSpherical:StitchingSoftware>"
+    b"<GSpherical:ProjectionType>equirectangular</GSpherical:ProjectionType></rdf:SphericalVideo>"
+)
 
 
 def add_position(path: Path, position: str) -> bool:
@@ -50,7 +66,69 @@ def add_stereo(path: Path, side_by_side: bool) -> bool:
     return _add(path, _FIRST_ENTRY, _box(b"st3d", struct.pack(">IB", 0, 2 if side_by_side else 1)))
 
 
-def _add(path: Path, place: tuple[bytes, ...], new: bytes) -> bool:
+def add_sphere(path: Path, pose_deg: Pose) -> bool:
+    """Mark the video as equirectangular (Spherical Video V2, and V1 for older players). Returns like `add_position`."""
+    version_and_flags, no_bounds = bytes(4), bytes(16)
+    pose = struct.pack(">3i", *(round(math.remainder(angle, 360) * (1 << 16)) for angle in pose_deg))
+    header = _box(b"svhd", version_and_flags + _TAG_NAMESPACE + b"\0")
+    projection = _box(b"prhd", version_and_flags + pose) + _box(b"equi", version_and_flags + no_bounds)
+    version_2, version_1 = _box(b"sv3d", header + _box(b"proj", projection)), _box(b"uuid", _SPHERICAL_V1)
+    return _add(path, _FIRST_ENTRY, version_2) and _add(path, (b"moov", b"trak"), version_1)
+
+
+def add_audio_box(path: Path, number: int, kind: bytes, body: bytes) -> bool:
+    """Add a box to the sample entry of an audio track, counted from 0. Returns False like `add_position`."""
+    with path.open("rb") as file:
+        track = _audio_track(file, number)
+    return track is not None and _add(path, _FIRST_ENTRY, _box(kind, body), track[0])
+
+
+def read_audio_box(path: Path, number: int, kind: bytes) -> bytes:
+    """Return the body of a box in the sample entry of an audio track; empty if there is none, or no regular file."""
+    if not os.path.isfile(path):
+        return b""
+    with path.open("rb") as file:
+        if (track := _audio_track(file, number)) is None:
+            return b""
+        entry = _find(file, track[1], _FIRST_ENTRY[2:])
+        fields = _AUDIO_ENTRY_BYTES.get(int.from_bytes(_read(file, entry[8:10])), len(entry))
+        return _read(file, _find(file, entry[fields:], (kind,)))
+
+
+def _audio_track(file: BinaryIO, number: int) -> tuple[int, range] | None:
+    """Return the index of an audio track among all tracks, and the offsets of its body."""
+    movie = _find(file, range(os.fstat(file.fileno()).st_size), (b"moov",))
+    tracks = enumerate(body for kind, body in _stored_boxes(file, movie) if kind == b"trak")
+    audio = (track for track in tracks if _read(file, _find(file, track[1], (b"mdia", b"hdlr"))[8:12]) == b"soun")
+    return next(islice(audio, number, None), None)
+
+
+def _find(file: BinaryIO, body: range, place: tuple[bytes, ...]) -> range:
+    """Return the offsets of the content of the first box at `place` within a body; empty if there is none."""
+    for wanted in place:
+        found = (inner for kind, inner in _stored_boxes(file, body) if wanted in (kind, b""))
+        body = next(found, range(0))[_FIELDS_BYTES.get(wanted, 0) :]
+    return body
+
+
+def _stored_boxes(file: BinaryIO, rest: range) -> Iterator[tuple[bytes, range]]:
+    """Yield the kind and the offsets of the body of consecutive boxes, up to the first damaged one."""
+    for _ in range(_BOXES_MAX):
+        head = _read(file, rest[:16])
+        size = int.from_bytes(head[:4]) or len(rest)
+        size, head_bytes = (int.from_bytes(head[8:]), 16) if size == 1 else (size, 8)
+        if not head_bytes <= size <= len(rest):
+            return
+        yield head[4:8], rest[head_bytes:size]
+        rest = rest[size:]
+
+
+def _read(file: BinaryIO, offsets: range) -> bytes:
+    file.seek(offsets.start)
+    return file.read(min(len(offsets), _BODY_BYTES_MAX))
+
+
+def _add(path: Path, place: tuple[bytes, ...], new: bytes, track: int = 0) -> bool:
     with path.open("r+b") as file:
         start = size = 0
         kind = b""
@@ -62,21 +140,25 @@ def _add(path: Path, place: tuple[bytes, ...], new: bytes) -> bool:
         if kind != b"moov":
             return False
         file.seek(start)
-        changed = _with(file.read(), place, new)
+        changed = _with(file.read(), place, new, track)
         file.seek(start)
         file.write(changed)
     return True
 
 
-def _with(data: bytes, place: tuple[bytes, ...], new: bytes) -> bytes:
-    """Return boxes with a new one at the end of the first at `place` (b"": of any kind), which is made if missing."""
+def _with(data: bytes, place: tuple[bytes, ...], new: bytes, track: int = 0) -> bytes:
+    """Return boxes with a new one at the end of the first at `place` (b"": of any kind), which is made if missing.
+
+    Of the tracks, the one with the index `track` is taken.
+    """
     if not place:
         return data + new
-    for kind, start, end in _boxes(data):
-        if place[0] in (kind, b""):
-            inside = start + 8 + (_FIELDS_BYTES.get(kind, 0) if place[0] else _ENTRY_BYTES)
-            body = data[start + 8 : inside] + _with(data[inside:end], place[1:], new)
-            return data[:start] + _box(kind, body) + data[end:]
+    matching = (box for box in _boxes(data) if place[0] in (box[0], b""))
+    if found := next(islice(matching, track if place[0] == b"trak" else 0, None), None):
+        kind, start, end = found
+        inside = start + 8 + _FIELDS_BYTES.get(kind, 0)
+        body = data[start + 8 : inside] + _with(data[inside:end], place[1:], new, track)
+        return data[:start] + _box(kind, body) + data[end:]
     return data + _box(place[0], _with(b"", place[1:], new))
 
 

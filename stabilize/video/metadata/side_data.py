@@ -32,6 +32,10 @@ V360_INPUTS = {"half equirectangular": "hequirect", "cubemap": "c3x2", "fisheye"
 _FLAT = ("", "rectilinear")  # projections
 SIDE_BY_SIDE, TOP_AND_BOTTOM, INVERTED = "side by side", "top and bottom", " (inverted)"  # FFmpeg's words
 _STEREO_KINDS = {1: SIDE_BY_SIDE, 2: TOP_AND_BOTTOM}  # AVStereo3DType
+Pose = tuple[float, float, float]  # yaw, pitch and roll
+NO_POSE = 0.0, 0.0, 0.0
+_ANGLE = r"(-?\d{1,5}\.\d+)"
+_POSE = re.compile(rf" ?\({_ANGLE}/{_ANGLE}/{_ANGLE}\)")  # as it follows the projection in FFmpeg's dump
 
 
 @dataclass(frozen=True, slots=True)
@@ -62,6 +66,8 @@ class SideDataInfo:
     """Ambient viewing environment: illuminance in 1/10000 lux, and chromaticity (x, y) in 1/50000."""
     multiview: bool = False
     """Whether the stream has a second view in another layer (MV-HEVC), which is not decoded."""
+    pose_deg: Pose = NO_POSE
+    """The rotation that a player applies to a sphere."""
 
 
 EMPTY = SideDataInfo()
@@ -93,7 +99,8 @@ def frame_side_data(frame: Any) -> dict[SideData, bytes]:
 def parse_side_data(side_data: dict[SideData, bytes], stated: dict[str, str], multiview: bool = False) -> SideDataInfo:
     """Combine the side data of the first frame with that of the stream, `stated` in FFmpeg's dump."""
     vision = re.search(r"profile: (\d+),.*compatibility id: (\d+)", stated.get("DOVI configuration record", ""))
-    projection, stereo = stated.get("Spherical Mapping", ""), stated.get("Stereo 3D", "")
+    mapping, stereo = stated.get("Spherical Mapping", ""), stated.get("Stereo 3D", "")
+    projection, pose = _POSE.sub("", mapping), _POSE.search(mapping)
     return SideDataInfo(
         dynamic_hdr=next((name for kind, name in _DYNAMIC_HDR.items() if kind in side_data), ""),
         dolby_vision=f"{vision[1]}.{vision[2]}".removesuffix(".0") if vision else "",
@@ -101,6 +108,7 @@ def parse_side_data(side_data: dict[SideData, bytes], stated: dict[str, str], mu
         stereo=_stereo(stereo, side_data.get(SideData.STEREO3D)),
         ambient_light=_ambient_light(side_data.get(SideData.AMBIENT_VIEWING_ENVIRONMENT)),
         multiview=multiview,
+        pose_deg=(float(pose[1]), float(pose[2]), float(pose[3])) if pose else NO_POSE,
     )
 
 

@@ -19,6 +19,7 @@ from stabilize.settings import DecodeConfig
 from stabilize.video.encode.containers import check_tracks
 from stabilize.video.encode.losses import check_retention
 from stabilize.video.encode.plan import plan_output
+from stabilize.video.metadata.projection import with_projection
 from stabilize.video.metadata.stereo import with_stereo
 from stabilize.video.probe import MediaInfo, probe
 from tests.products import every_value_once
@@ -49,6 +50,7 @@ def write_sources(folder: Path) -> dict[Thing, Path]:
 
 def said(thing: Thing, info: MediaInfo, suffix: str) -> str:
     """What the product says becomes of a thing."""
+    info = with_projection(info, DecodeConfig(), flat=False)
     plan = plan_output(with_stereo(info, DecodeConfig()), Path(f"out{suffix}"))
     if thing.what in ("audio", "subtitle", "data"):
         (track,) = (of for of in check_tracks(plan.info, plan.container) if of.track.kind == thing.what)

@@ -13,6 +13,7 @@ import av
 from stabilize.settings import DecodeConfig, EncodeConfig
 from stabilize.video.decode.reader import read_frames
 from stabilize.video.encode.writer import VideoWriter
+from stabilize.video.metadata.projection import with_projection
 from stabilize.video.metadata.stereo import with_stereo
 from stabilize.video.probe import probe
 
@@ -38,7 +39,7 @@ def exact_times(path: Path) -> list[Fraction]:
 
 def rewrite(source: Path, target: Path, **config: Any) -> VideoWriter:
     """The same with new frames, as after a warp: those of a decoder carry marks of the input to some encoders."""
-    info = with_stereo(probe(source), DecodeConfig())
+    info = with_stereo(with_projection(probe(source), DecodeConfig(), flat=False), DecodeConfig())
     with VideoWriter(info, target, EncodeConfig(**config)) as writer, read_frames(source) as frames:
         for frame in frames:
             writer.write(replace(frame, buffer=None))

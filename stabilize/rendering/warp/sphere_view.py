@@ -1,0 +1,45 @@
+"""Warp a sphere into the flat view of `--view`."""
+
+from __future__ import annotations
+
+import cv2
+import numpy as np
+
+from stabilize.core import Float, WarpField
+from stabilize.core.warp_field import SphereField
+from stabilize.geometry.sphere import equirect_points
+from stabilize.rendering.warp.backends import Warp
+from stabilize.rendering.warp.sphere import ViewField
+from stabilize.settings.view import View
+from stabilize.video.frame import Frame
+
+CORNERS = np.array([[[-1, -1, 1], [1, -1, 1]], [[-1, 1, 1], [1, 1, 1]]])  # of a view, at a distance of 1
+
+
+def view_rotation(view: View | None) -> Float:
+    """Return R_sphere_view (3, 3); without a view, the identity."""
+    if view is None:
+        return np.eye(3)
+    yaw = cv2.Rodrigues(np.radians([0, view.yaw_deg, 0]))[0]
+    pitch = cv2.Rodrigues(np.radians([view.pitch_deg, 0, 0]))[0]
+    return np.asarray(yaw @ pitch, np.float64)
+
+
+def view_field(view: View, R_source_sphere: Float, source_size: tuple[int, int], size: tuple[int, int]) -> ViewField:
+    """Return the warp into a view with square pixels. Both sizes are (width, height)."""
+    R_source_view = R_source_sphere @ view_rotation(view)
+    half_extent = view.half_width, view.half_width * size[1] / size[0]
+    corners_px = equirect_points((CORNERS * (*half_extent, 1)) @ R_source_view.T, source_size)
+    return ViewField(corners_px.astype(np.float32), R_source_view, half_extent)
+
+
+def with_view(warp: Warp, view: View | None) -> Warp:
+    """Return a warp that writes the view, if there is one, in place of the whole rotated sphere."""
+    if view is None:
+        return warp
+
+    def warp_view(source: Frame, field: WarpField, out: Frame) -> None:
+        assert isinstance(field, SphereField)
+        warp(source, view_field(view, field.R_source_output, source.size, out.size), out)
+
+    return warp_view
