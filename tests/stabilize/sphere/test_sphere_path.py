@@ -63,7 +63,8 @@ def test_a_tilt_up_to_the_limit_remains():
 def test_an_axis_without_strength_is_not_corrected():
     real = shaky(TIME_S)
     pitch, yaw, _ = (real.inv() * solve(real, strength=AxisStrength(x=0))).as_rotvec(degrees=True).std(axis=0)
-    assert yaw < 1e-6 < 1 < pitch
+    assert yaw < 1e-6
+    assert pitch > 1
 
 
 @pytest.mark.parametrize("count", [1, 2, 3, 300, pytest.param(6000, marks=pytest.mark.slow)])
