@@ -49,6 +49,9 @@ TRACK_REGION_HELP = "Measure motion only in this rectangle: X,Y,WIDTH,HEIGHT in 
 IGNORE_HELP = "Do not measure motion in this rectangle, written as for --track-region."
 TrackRegion = Annotated[list[str] | None, typer.Option("--track-region", metavar="REGION", help=TRACK_REGION_HELP)]
 Ignore = Annotated[list[str] | None, typer.Option("--ignore", metavar="REGION", help=IGNORE_HELP)]
+PROJECTION_HELP = "equirect measures the rotational shake of 360-degree video; auto does if a video has that metadata."
+Projection = Annotated[str, typer.Option("--projection", metavar="auto|equirect", help=PROJECTION_HELP)]
+Flat = Annotated[bool, typer.Option("--flat", help="Measure 360-degree video as if it were flat.")]
 
 
 def metrics_command(
@@ -59,6 +62,8 @@ def metrics_command(
     mode: Mode = None,
     track_region: TrackRegion = None,
     ignore: Ignore = None,
+    projection: Projection = "auto",
+    flat: Flat = False,
     show_all: Annotated[bool, typer.Option("--all", help="Print all metrics, not only the main ones.")] = False,
     as_json: Annotated[bool, typer.Option("--json", help="Print all metrics as JSON.")] = False,
     csv: Annotated[Path | None, typer.Option("--csv", help="Write per-frame measurements to this CSV file.")] = None,
@@ -71,13 +76,14 @@ def metrics_command(
     """Measure the stability, distortion, cropping ratio, residual shake and worst jerk of a stabilised video.
 
     The video may come from any stabiliser. Several outputs are compared side by side. For a trimmed output, the
-    matching part of the input is found automatically.
+    matching part of the input is found automatically. 360-degree video gets its rotational shake in degrees instead.
     """
     from stabilize_metrics.input_search import choose_input, input_candidates
     from stabilize_metrics.judging import Session, parse_modes
     from stabilize_metrics.parallel import prepare_process
     from stabilize_metrics.progress import progress
     from stabilize_metrics.robust.selection import select
+    from stabilize_metrics.sphere.projection import choose_sphere, flat_only
     from stabilize_metrics.video import expected_frames, probe, unchanged
 
     modes = parse_modes(mode or ())
@@ -93,14 +99,18 @@ def metrics_command(
     with file_errors():
         check_files(inputs, [csv, report], overwrite)
     if ref is None and not no_ref:
-        ref = choose_input(outs, candidates, complain)
+        ref = choose_input(outs, candidates, complain, projection, flat=flat)
+    is_sphere = choose_sphere([*outs, ref], projection, flat=flat)
+    if is_sphere and (report or has_regions):
+        raise flat_only("--report" if report else "--ignore" if ignore else "--track-region")
     if csv is not None and ref is None and modes != ("robust",):
         raise UsageError(f"--csv has no values per frame in mode {modes[0]} without the input: pass it with --ref")
     selection = select(track_region or (), ignore or (), probe(ref or outs[0]).size) if has_regions else None
     show_progress = not (quiet or as_json)
     texts: dict[Path, str] = {}
     by_mode: dict[str, list[Judgement]] = {name: [] for name in modes}
-    with unchanged(*outs, ref), closing(Session(ref, modes, len(outs), selection=selection)) as session:
+    session = Session(ref, modes, len(outs), selection=selection, is_sphere=is_sphere)
+    with unchanged(*outs, ref), closing(session):
         for out, name in product(outs, modes):
             label = f"measuring {out.name}" + f" ({name})" * (len(modes) > 1)
             with progress(label, expected_frames(probe(out)), show_progress) as tick:
@@ -117,15 +127,19 @@ def metrics_command(
             with file_errors():
                 write_text(path, text, inputs, overwrite)
     finally:  # print the scores even if the files cannot be written
-        everything = [judgement for judgements in by_mode.values() for judgement in judgements]
-        if as_json:
-            _print_json(everything)
-        else:
-            for judgements in by_mode.values():
-                _print_tables(judgements, show_all)
-        _ask_if_swapped(everything)
-        _warn_of_violations(everything)
-        _warn_of_layers(everything)
+        _print_results(by_mode, as_json, show_all)
+
+
+def _print_results(by_mode: dict[str, list[Judgement]], as_json: bool, show_all: bool) -> None:
+    everything = [judgement for judgements in by_mode.values() for judgement in judgements]
+    if as_json:
+        _print_json(everything)
+    else:
+        for judgements in by_mode.values():
+            _print_tables(judgements, show_all)
+    _ask_if_swapped(everything)
+    _warn_of_violations(everything)
+    _warn_of_layers(everything)
 
 
 def _check_file_options(outs: list[Path], modes: tuple[str, ...], csv: Path | None, report: Path | None) -> None:
@@ -167,7 +181,8 @@ def _print_json(judgements: list[Judgement]) -> None:
     from stabilize_metrics.verdict import verdict
 
     facts: list[dict[str, Any]] = [
-        {"verdict": verdict(one), "timing": asdict(one.timing)} | one.as_dict() for one in judgements
+        {"verdict": verdict(one), "timing": asdict(one.timing), "projection": one.projection} | one.as_dict()
+        for one in judgements
     ]
     for judged in facts:
         judged["scores"] |= _by_old_names(judged["scores"])

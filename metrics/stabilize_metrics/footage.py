@@ -11,7 +11,7 @@ from itertools import count
 from stabilize_metrics.compat.sift import Features
 from stabilize_metrics.model import Timing
 from stabilize_metrics.scene import Bars, Mask, find_bars, find_overlays, sample_frames
-from stabilize_metrics.similarity import describe
+from stabilize_metrics.similarity import describe, match
 from stabilize_metrics.spool import Spool
 from stabilize_metrics.video import (
     GrayFrame,
@@ -48,6 +48,11 @@ class Scene:
         """Return the features of the scene in a frame of the video."""
         return describe(self.bars.remove(frame.gray), self.overlays, long_side)
 
+    def similarity(self, first: Features, second: Features) -> float:
+        """Return how alike two frames are, from their `features`; 0 if they do not match."""
+        found = match(first, second)
+        return found.similarity if found else 0.0
+
 
 class Footage:
     """The frames of a video. Those that have been read are spooled, and the decoder waits behind the last one.
@@ -55,12 +60,14 @@ class Footage:
     Only frames that did not fit into the spool are decoded again. For one thread at a time; `close` it after use.
     """
 
+    scene_type = Scene
+
     def __init__(self, info: VideoInfo, *, full_size: bool = False) -> None:
         self.info = info
         self.log = ReadLog()
         """The damage up to the last frame that was read."""
         # Always an explicit size, because some files change their frame size midway.
-        self._size = info.size if full_size else working_size(info.size, WORK_LONG_SIDE_PX)
+        self._size = info.size if full_size else self._analysis_size()
         self._spool = Spool()
         self._decoder: Generator[tuple[GrayFrame | None, ReadLog]] | None = None
         self._position = 0  # index of the decoder's next frame
@@ -85,7 +92,7 @@ class Footage:
     @property
     def small(self) -> Footage:
         """The video at analysis size. A larger one gets a second decoder, as its frames would fill the spool."""
-        if self._size == working_size(self.info.size, WORK_LONG_SIDE_PX):
+        if self._size == self._analysis_size():
             return self
         self._small = self._small or Footage(self.info)
         return self._small
@@ -95,7 +102,7 @@ class Footage:
         """Bars and overlays, from the start of the video."""
         # Not a cached_property: before Python 3.12, its lock would let only one video be decoded at a time.
         if self._scene is None:
-            self._scene = Scene(sample_frames(self.frames()))
+            self._scene = self.scene_type(sample_frames(self.frames()))
         return self._scene
 
     def frames_at(self, times: Sequence[GrayFrame], timing: Timing) -> list[tuple[GrayFrame, GrayFrame]]:
@@ -110,6 +117,9 @@ class Footage:
         self._spool.close()
         if self._small is not None:
             self._small.close()
+
+    def _analysis_size(self) -> tuple[int, int]:
+        return working_size(self.info.size, WORK_LONG_SIDE_PX)
 
     def _decode(self, index: int) -> GrayFrame | None:
         if self._decoder is None or index < self._position:

@@ -11,6 +11,8 @@ from stabilize_metrics.dataset.layout import SUFFIXES
 from stabilize_metrics.errors import MismatchError, VideoReadError
 from stabilize_metrics.footage import Footage
 from stabilize_metrics.matching import find_timing
+from stabilize_metrics.sphere.footage import SphereFootage
+from stabilize_metrics.sphere.projection import choose_sphere
 from stabilize_metrics.video import probe
 from stabilize_system.errors import LocalFileError
 from stabilize_system.messages import Message, Option
@@ -68,10 +70,17 @@ def _by_default_name(out: Path) -> list[Path]:
     return sorted(videos, key=lambda file: file.suffix.lower() != suffix)
 
 
-def choose_input(outs: Sequence[Path], candidates: Sequence[Path], on_note: Callable[[str], None]) -> Path | None:
+def choose_input(
+    outs: Sequence[Path],
+    candidates: Sequence[Path],
+    on_note: Callable[[str], None],
+    projection: str = "auto",
+    *,
+    flat: bool = False,
+) -> Path | None:
     """Return the first candidate whose content matches every output, or None. Each decision goes to `on_note`."""
     for candidate in candidates:
-        if reason := _rejection(outs, candidate):
+        if reason := _rejection(outs, candidate, projection, flat):
             on_note(f"note: {candidate} is not used as the input: {reason}")
         else:
             on_note(f"note: using {candidate} as the input")
@@ -81,14 +90,16 @@ def choose_input(outs: Sequence[Path], candidates: Sequence[Path], on_note: Call
     return None
 
 
-def _rejection(outs: Sequence[Path], candidate: Path) -> str:
+def _rejection(outs: Sequence[Path], candidate: Path, projection: str, flat: bool) -> str:
     """Return why a video is not the input of these outputs; empty if it is. An unreadable output is an error."""
     for info in map(probe, outs):
         try:
-            with closing(Footage(info)) as output, closing(Footage(probe(candidate))) as source:
+            footage = SphereFootage if choose_sphere([*outs, candidate], projection, flat=flat) else Footage
+            with closing(footage(info)) as output, closing(footage(probe(candidate))) as source:
                 find_timing(output, source)
         except MismatchError:
-            return f"its content does not match {info.path}"
+            as_spheres = " as a 360-degree sphere" * (footage is SphereFootage)
+            return f"its content does not match {info.path}{as_spheres}"
         except VideoReadError as error:
             return str(error)
     return ""

@@ -24,6 +24,8 @@ from stabilize_metrics.robust.regions import Region, output_region, own_region
 from stabilize_metrics.robust.selection import Selection
 from stabilize_metrics.robust.series import load_scipy
 from stabilize_metrics.scene import Bars, Mask
+from stabilize_metrics.sphere.footage import SphereFootage
+from stabilize_metrics.sphere.projection import check_seam, choose_sphere, flat_only, sphere_hint
 from stabilize_metrics.spool import Spool
 from stabilize_metrics.video import (
     FramePair,
@@ -52,6 +54,8 @@ def judge(
     tick: Tick | None = None,
     *,
     fps: float | None = None,
+    projection: str = "auto",
+    flat: bool = False,
 ) -> Judgement:
     """Measure the quality of a stabilised video.
 
@@ -66,15 +70,18 @@ def judge(
         mode: The metric definitions, one of `MODES`. Without `ref`, those of papers give only stability.
         tick: Called after each frame with the number of frames measured so far.
         fps: Frame rate of frames in memory. None means that of the other video if it is a file, and otherwise 30.
+        projection: "equirect" measures both videos as 360-degree spheres. "auto" does so if either has that metadata.
+        flat: Measure the frames as flat video, whatever their metadata says.
 
     Returns:
         All metrics by key. The main keys of `robust` are "stability", "distortion", "visible" (the cropping ratio),
-        "shake" (the residual shake) and "worst_jerk".
+        "shake" (the residual shake) and "worst_jerk". Spheres have "rotational_shake", "yaw_shake", "pitch_shake",
+        "roll_shake" and "rotational_jerk" instead, in degrees.
 
     Raises:
         VideoReadError: A video or an array cannot be read, or a file changed during the measurement.
         MismatchError: `out` was not made from `ref`.
-        MetricsError: The mode is unknown. This is also the base class of the other errors.
+        MetricsError: The mode is unknown, or needs flat video. This is also the base class of the other errors.
 
     Example:
         ```python
@@ -84,8 +91,11 @@ def judge(
         print(result["stability"].value, result["stability"].input)
         ```
     """
-    with video_files(out, ref, fps) as (out_file, ref_file), closing(Session(ref_file, mode)) as session:
-        return session.judge(out_file, tick)
+    check_mode(mode)
+    with video_files(out, ref, fps) as (out_file, ref_file):
+        is_sphere = choose_sphere((out_file, ref_file), projection, flat=flat)
+        with closing(Session(ref_file, mode, is_sphere=is_sphere)) as session:
+            return session.judge(out_file, tick)
 
 
 class Session:
@@ -93,7 +103,8 @@ class Session:
 
     Frames and features are kept where another of the `outputs` or modes needs them. Those of an output are kept until
     the next output, so measure each one in all its modes first. The results do not depend on `threads`, which defaults
-    to one per core. `selection` limits where the mode `robust` tracks motion.
+    to one per core. `selection` limits where the mode `robust` tracks motion. `is_sphere` is the result of
+    `choose_sphere`; without it, videos with spherical metadata are refused.
     """
 
     def __init__(
@@ -104,11 +115,14 @@ class Session:
         threads: int | None = None,
         *,
         selection: Selection | None = None,
+        is_sphere: bool | None = None,
     ) -> None:
-        self.selection = selection
+        self.selection, self.is_sphere = selection, is_sphere
         self.modes = (mode,) if isinstance(mode, str) else tuple(mode)
         for name in self.modes:
             check_mode(name)
+            if is_sphere and name != "robust":
+                raise flat_only(f"the mode {name}")
         self.ref, self.threads, self.is_shared = ref, threads or usable_cores(), outputs > 1
         self._shares_features = len(FULL_SIZE_MODES.intersection(self.modes)) > 1
         self.of_input = Spool(enabled=self.is_shared or self._shares_features)
@@ -147,7 +161,10 @@ class Session:
             self._source.close()
 
     def _open(self, path: Path) -> Footage:
-        return Footage(probe(path), full_size=self.modes != ("robust",))
+        info = probe(path)
+        if info.projection and self.is_sphere is None:
+            raise UsageError(f"{path}: is 360-degree video, which has other metrics; use `stabilize metrics`")
+        return SphereFootage(info) if self.is_sphere else Footage(info, full_size=self.modes != ("robust",))
 
     def _close_output(self) -> None:
         if self._output is not None:
@@ -189,13 +206,19 @@ def _judged(out: Path, session: Session, mode: str, tick: Tick | None) -> Judgem
     with working(_threads(session, mode, output.video), session.of_input, output.features) as work:
         if mode == "robust":
             work.start(load_scipy)  # while the first frames are being decoded
-        if source is None and mode == "robust":
+        if source is None and session.is_sphere:
+            check_seam(output.video)
+            alone = ((frame, None) for frame in output.video.frames(keep=False))
+            found = _sphere(_counted(alone, tick), output.video.info, None, work)
+        elif source is None and mode == "robust":
             found = _robust_alone(output.video.small, work, tick, session.selection)
         elif source is None:
             found = _published_alone(mode, session.frames(output.video, mode), output.video.info, work, tick)
         else:
             found = _compared(output, session, mode, work, tick)
     notes = found.notes + _damage(_sized(output.video, mode), "output")
+    if mode == "robust" and not session.is_sphere:
+        notes += sphere_hint(output.video.small)
     if session.selection and mode == "robust":
         notes += (session.selection.note,)
     return replace(found, out=with_frame_count(output.video.info), notes=notes)
@@ -240,7 +263,9 @@ def _compared(output: _Output, session: Session, mode: str, work: Work, tick: Ti
     common = CommonFrames(
         session.frames(video, mode), session.frames(source, mode, keep=session.is_shared), ref, timing
     )
-    if mode == "robust":
+    if session.is_sphere:
+        found = _sphere(_counted(common, tick), out, ref, work)
+    elif mode == "robust":
         found = _robust(_counted(common, tick), video.small, source.small, timing, work, selection=session.selection)
     else:
         found = _published(mode, _counted(common, tick), out, ref, work)
@@ -263,6 +288,12 @@ def _robust(
     )
     bars = {"bars_out": np.array(astuple(after.bars)), "bars_in": np.array(astuple(before.bars))}
     return replace(found, notes=found.notes + before.notes("input") + after.notes("output"), extra=found.extra | bars)
+
+
+def _sphere(pairs: FramePairs, out: VideoInfo, ref: VideoInfo | None, work: Work) -> Judgement:
+    from stabilize_metrics.sphere.scores import judge_sphere
+
+    return judge_sphere(pairs, out, ref, work)
 
 
 def _published(mode: str, pairs: FramePairs, out: VideoInfo, ref: VideoInfo, work: Work) -> Judgement:

@@ -20,7 +20,8 @@ from stabilize_metrics.footage import Footage
 from stabilize_metrics.model import Series, Timing
 from stabilize_metrics.parallel import Work
 from stabilize_metrics.scene import Bars
-from stabilize_metrics.similarity import match
+from stabilize_metrics.sphere.footage import SphereFootage
+from stabilize_metrics.sphere.projection import check_seam
 from stabilize_metrics.takes import Moment, are_unrelated, changes, is_degraded
 from stabilize_metrics.video import GrayFrame, VideoInfo, pairing_tolerance_s
 
@@ -32,6 +33,7 @@ COARSE_STEP_S = 0.25  # between the frames of a long search range that are tried
 TIMING_GAIN_MIN = 1.1  # by which an offset or a speed must increase the similarity
 OTHER_MOMENT_S = 0.4  # closer frames may be the same moment, if a tool has resampled the timestamps
 OWN_MOMENT_MIN = 0.85  # similarity to the paired frames, over that to the best frames of other moments
+SPHERE_OWN_MOMENT_MIN = 0.5  # the same for spheres, whose similarity also depends on their orientations
 OTHER_SCENE = "the videos show different footage"
 OTHER_TAKE = "the videos show the same scene, but not the same moments (another take or part, or a speed ramp)"
 NEARBY_S = (-1.2, -0.8, -0.4, -0.2, 0.2, 0.4, 0.8, 1.2)  # where better matches reveal a varying speed
@@ -43,25 +45,39 @@ def find_timing(out: Footage, ref: Footage, work: Work | None = None) -> Timing:
     # Both videos are decoded at the same time.
     if out.info.path == ref.info.path or not all(list(work.map(lambda video: video.scene.samples, (out, ref)))):
         return Timing()
+    is_sphere = isinstance(out, SphereFootage)
+    if is_sphere:
+        check_seam(out)
+        check_seam(ref)
     is_longer = out.info.duration_s > ref.info.duration_s > 0
     short, long = (ref, out) if is_longer else (out, ref)
     for count, long_side in (QUICK, THOROUGH):
         best = _search(short, long, count, long_side, work).best_timing(short.info)
         if best.similarity > best.elsewhere:
             break
-    is_retimed = long.info.duration_s - short.info.duration_s > OTHER_MOMENT_S
+    if reason := _sphere_mismatch(best) if is_sphere else _flat_mismatch(short, long, best, work):
+        raise MismatchError(
+            f"{out.info.path} does not match {ref.info.path}: {reason}. "
+            "Use the video that it was made from as the reference, or measure it without a reference"
+        )
+    return best.timing.inverse() if is_longer else best.timing
+
+
+def _flat_mismatch(short: Footage, long: Footage, best: _Trial, work: Work) -> str:
+    """Return why two flat videos do not match at their best timing; empty if they do."""
     if best.is_textured and _is_worse(best.similarity, best.elsewhere) and not is_degraded(changes(best.moments)):
-        reason = OTHER_TAKE if best.elsewhere else OTHER_SCENE
-    elif _is_other_take(short, long, best, work) or (
-        is_retimed and _closer_look(short, long, work).drifts(best.timing)
-    ):
-        reason = OTHER_TAKE
-    else:
-        return best.timing.inverse() if is_longer else best.timing
-    raise MismatchError(
-        f"{out.info.path} does not match {ref.info.path}: {reason}. "
-        "Use the video that it was made from as the reference, or measure it without a reference"
-    )
+        return OTHER_TAKE if best.elsewhere else OTHER_SCENE
+    if _is_other_take(short, long, best, work):
+        return OTHER_TAKE
+    is_retimed = long.info.duration_s - short.info.duration_s > OTHER_MOMENT_S
+    return OTHER_TAKE if is_retimed and _closer_look(short, long, work).drifts(best.timing) else ""
+
+
+def _sphere_mismatch(best: _Trial) -> str:
+    """Return why two spheres do not match at their best timing; empty if they do."""
+    if not best.is_textured or best.similarity > SPHERE_OWN_MOMENT_MIN * best.elsewhere:
+        return ""
+    return OTHER_TAKE if best.elsewhere else f"{OTHER_SCENE}, or only one of them is a whole sphere"
 
 
 def _search(short: Footage, long: Footage, count: int, long_side: int, work: Work) -> _Search:
@@ -157,9 +173,10 @@ class _Search:
     def _trial(self, timing: Timing) -> _Trial:
         t_s, moments = self.moments(timing)
         own, found = ([moment.features[side] for moment in moments] for side in (0, 1))
-        paired = sum(map(_similarity, own, found))
+        similarity = self.video.scene.similarity
+        paired = sum(map(similarity, own, found))
         elsewhere = sum(
-            max((_similarity(one, found[j]) for j in np.flatnonzero(abs(t_s - t) >= OTHER_MOMENT_S)), default=0.0)
+            max((similarity(one, found[j]) for j in np.flatnonzero(abs(t_s - t) >= OTHER_MOMENT_S)), default=0.0)
             for one, t in zip(own, t_s, strict=True)
         )
         textured = sum(min(len(a.points), len(b.points)) >= FEATURES_MIN for a, b in zip(own, found, strict=True))
@@ -199,10 +216,5 @@ class _Search:
     def _compare(self, candidate: tuple[GrayFrame, list[GrayFrame]]) -> list[tuple[int, float, float]]:
         """Return the index, offset and similarity of each probe."""
         frame, probes = candidate
-        found = self._features(frame)
-        return [(one.index, frame.t_s - one.t_s, _similarity(self.features[one.index], found)) for one in probes]
-
-
-def _similarity(first: Features, second: Features) -> float:
-    found = match(first, second)
-    return found.similarity if found else 0.0
+        found, similarity = self._features(frame), self.video.scene.similarity
+        return [(one.index, frame.t_s - one.t_s, similarity(self.features[one.index], found)) for one in probes]

@@ -104,6 +104,8 @@ class Judgement:
     """Data for the HTML report and the summary: spectra, wobble maps and black bars."""
     timing: Timing = field(default_factory=Timing)
     """Which part of the input the output shows."""
+    projection: Literal["flat", "equirect"] = "flat"
+    """How the frames were measured. A sphere has only the rotational metrics, such as "rotational_shake"."""
 
     def __getitem__(self, name: str) -> Score:
         scores = {score.name: score for score in self.scores}

@@ -7,6 +7,8 @@ from stabilize_metrics.protocols import UNCROPPED_MODES
 
 HEADLINE = ("stability", "distortion", "visible", "shake", "worst_jerk")
 """Keys of the five main results of the mode `robust`."""
+SPHERE_KEYS = ("rotational_shake", "yaw_shake", "pitch_shake", "roll_shake", "rotational_jerk", "rotational_jerk_time")
+"""Keys of all results for 360-degree video."""
 
 # Key: (name, meaning), for the mode `robust`. docs/metrics.md has the full definitions.
 _ROBUST = {
@@ -45,6 +47,12 @@ _ROBUST = {
     "crop_right": ("right crop", "Mean fraction of the width cropped on the right."),
     "crop_top": ("top crop", "Mean fraction of the height cropped at the top."),
     "crop_bottom": ("bottom crop", "Mean fraction of the height cropped at the bottom."),
+    "rotational_shake": ("rotational shake", "RMS angle between the camera's orientation and its smoothed version."),
+    "yaw_shake": ("yaw shake", "The part of it that turns the front view left and right."),
+    "pitch_shake": ("pitch shake", "The part that tilts the front view up and down."),
+    "roll_shake": ("roll shake", "The part that rolls the front view."),
+    "rotational_jerk": ("worst jerk", "Largest change in rotation from one frame to the next."),
+    "rotational_jerk_time": ("time of worst jerk", "Time of the worst jerk, from the output's first frame."),
 }
 _PUBLISHED = {
     "visible": "retained area",

@@ -5,6 +5,7 @@ from __future__ import annotations
 from dataclasses import dataclass
 
 import numpy as np
+from numpy.typing import NDArray
 
 from stabilize_metrics.compat.sift import RANSAC_PX, Features, detect, ratio_matches
 from stabilize_metrics.opencv import cv2
@@ -55,5 +56,11 @@ def match(first: Features, second: Features) -> Match | None:
     if len(np.unique(second.points[target[mask.ravel() > 0]].round(), axis=0)) < INLIERS_MIN:
         return None
     # All matches count, not only the inliers: a mesh warp or parallax correction is not a homography.
-    distance = np.linalg.norm(first.descriptors[source] - second.descriptors[target], axis=1)
-    return Match(np.asarray(H, np.float64), float(np.exp(-0.5 * (distance / DESCRIPTOR_SIGMA) ** 2).sum()))
+    similarity = descriptor_similarity(first.descriptors[source], second.descriptors[target])
+    return Match(np.asarray(H, np.float64), similarity)
+
+
+def descriptor_similarity(first: NDArray[np.float32], second: NDArray[np.float32]) -> float:
+    """Return the number of matched descriptors (N, 128), weighted by how alike they are."""
+    distance = np.linalg.norm(first - second, axis=1)
+    return float(np.exp(-0.5 * (distance / DESCRIPTOR_SIGMA) ** 2).sum())

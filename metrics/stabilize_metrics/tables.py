@@ -62,13 +62,13 @@ def best_cells(rows: Sequence[Sequence[str]], contests: Iterable[tuple[str, Iter
     return frozenset(best)
 
 
-def number(value: float | None, unit: str = "share") -> str:
+def number(value: float | None, unit: str = "share", decimals: int = 2) -> str:
     """Format a value with the precision of its unit; a dash for None."""
     if value is None:
         return NO_VALUE
     if unit == "share":
         return f"{value:z.4f}"
-    return f"{value:z.2f}" if abs(value) < 100 else f"{value:.0f}"
+    return f"{value:z.{decimals}f}" if abs(value) < 100 else f"{value:.0f}"
 
 
 def scores_table(judgement: Judgement) -> Table:
@@ -95,7 +95,8 @@ def _all_keys(judgements: list[Judgement]) -> list[str]:
 def headline_table(judgements: list[Judgement]) -> Table:
     """Return the main scores of one or more outputs, with their meanings and how to get the others."""
     first = judgements[0]
-    keys = [key for key in main_keys(first.mode) if key in first]
+    is_flat = first.projection == "flat"
+    keys = [key for key in main_keys(first.mode) if key in first] if is_flat else _all_keys(judgements)
     table, legend, hints = _side_by_side(judgements, keys), [], ["Use --all for all metrics."]
     if first.mode == "robust":
         legend = [f"{label(key)}: {meaning(key)}" for key in keys if first[key].better != "neither"]
@@ -104,6 +105,8 @@ def headline_table(judgements: list[Judgement]) -> Table:
         legend = [AREA_NOTE]
     else:
         hints.append("Add --ref INPUT for the other metrics.")
+    if not is_flat:
+        hints = ["Measured as 360-degree video, which has no cropping ratio or distortion."]
     notes = [line for block in (legend, table.notes, hints) if block for line in ("", *block)]
     return replace(table, notes=tuple(notes))
 
@@ -134,7 +137,8 @@ def _row(scores: list[Score], judgement: Judgement) -> tuple[str, ...]:
     first = scores[0]
     values = [score.value for score in scores] + ([first.input] if judgement.ref else [])
     name = f"{label(first.name, judgement.mode)} {ARROWS[first.better]}".rstrip()
-    return name, *(number(value, first.unit) for value in values), unit_label(first.unit)
+    decimals = 2 if judgement.projection == "flat" else 3
+    return name, *(number(value, first.unit, decimals) for value in values), unit_label(first.unit)
 
 
 def _notes(judgements: list[Judgement], keys: list[str]) -> tuple[str, ...]:

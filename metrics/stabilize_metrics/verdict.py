@@ -12,6 +12,7 @@ BREATHING_SEEN = 0.5  # %, more than the input's
 EMPTY_SEEN = 0.005  # fraction of the frame
 SOFT = 0.85  # of the input's sharpness
 ALIGNED_MIN = 0.1  # fraction of the frames; with fewer, the videos are not known to match
+UNMEASURED = "shake could not be measured (that needs one continuous second of trackable motion)"
 NO_ROLL = Score("roll", 0.0, "deg", "lower", 0.0)  # the roll of a subject is not measured
 
 
@@ -19,6 +20,8 @@ def verdict(judgement: Judgement) -> str:
     """Summarise a result, for example "4.1x steadier, cropping ratio 0.82". Empty for the published modes."""
     if judgement.mode != "robust":
         return ""
+    if judgement.projection != "flat":
+        return _sphere_steadiness(judgement["rotational_shake"])
     if "visible" in judgement and judgement["visible"].failures > (1 - ALIGNED_MIN) * judgement["visible"].total:
         return "not compared with the input, because too few frames could be aligned with it"
     steadiness = _steadiness(judgement["shake"], judgement["roll"])
@@ -36,13 +39,25 @@ def _added_jerk(judgement: Judgement) -> list[str]:
 
 def _steadiness(shake: Score, roll: Score = NO_ROLL) -> str:
     if shake.value is None or roll.value is None:
-        return "shake could not be measured (that needs one continuous second of trackable motion)"
+        return UNMEASURED
     is_still = shake.value < STILL_SHAKE and roll.value < STILL_ROLL_DEG
     if shake.input is None or roll.input is None:
         return "as steady as a tripod" if is_still else f"residual shake {shake.value:.2f} % of the long side"
     if shake.input < STILL_SHAKE and roll.input < STILL_ROLL_DEG:
         return "already steady" if is_still else "shaky although the input was steady"
-    score = roll if shake.input < STILL_SHAKE else shake  # a camera may only roll
+    return _improvement(roll if shake.input < STILL_SHAKE else shake)  # a camera may only roll
+
+
+def _sphere_steadiness(shake: Score) -> str:
+    if shake.value is None:
+        return UNMEASURED
+    if shake.input is None:
+        return f"rotational shake {shake.value:.3f} degrees"
+    change = "already steady" if max(shake.value, shake.input) < STILL_ROLL_DEG else _improvement(shake)
+    return f"{change}, rotational shake from {shake.input:.3f} to {shake.value:.3f} degrees"
+
+
+def _improvement(score: Score) -> str:
     ratio = float(score.input or 0) / max(float(score.value or 0), 1e-6)
     if ratio > RATIO_MAX:
         return f"more than {RATIO_MAX:.0f}x steadier"

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import heapq
+import struct
 from collections import deque
 from collections.abc import Generator, Iterable, Iterator
 from concurrent.futures import ThreadPoolExecutor
@@ -28,6 +29,10 @@ REORDER_WINDOW_FRAMES = 6  # how far timestamps may be out of order
 TIE_S = 1e-4  # from a frame to the next where both have the same timestamp
 FRAMES_AHEAD = 4  # that a decoder prepares: key frames take longer than the others
 MAX_DAMAGED_PACKETS = 1000  # stop reading a file that is nothing but damage
+EQUIRECT = "equirect"
+# By AVSphericalProjection; 4 is rectilinear.
+PROJECTIONS = {0: EQUIRECT, 1: "cube map", 2: "part of a sphere", 3: "half a sphere", 4: "", 5: "fisheye"}
+STEREO_TYPES = 1, 2  # AVStereo3DType: side by side, and top and bottom
 
 
 @dataclass(frozen=True)
@@ -43,6 +48,8 @@ class VideoInfo:
     duration_s: float
     """0 if the container does not state it."""
     rotation_deg: int
+    projection: str = ""
+    """From the spherical metadata: "equirect", or a description of another layout; empty if there is none."""
 
 
 @dataclass(frozen=True)
@@ -99,7 +106,22 @@ def probe(path: Path) -> VideoInfo:
         size = (frame.height, frame.width) if rotation % 180 else (frame.width, frame.height)
         rate = stream.average_rate or stream.guessed_rate
         duration = stream.duration * stream.time_base if stream.duration else (container.duration or 0) / 1e6
-        return VideoInfo(path, size, float(rate or 0), int(stream.frames), float(duration), rotation)
+        return VideoInfo(
+            path, size, float(rate or 0), int(stream.frames), float(duration), rotation, _projection(frame)
+        )
+
+
+def _projection(frame: Any) -> str:
+    """Return the projection in the side data of a decoded frame. Both structures start with their type."""
+    try:
+        spherical, stereo = (frame.side_data.get(kind) for kind in ("SPHERICAL", "STEREO3D"))
+    except ValueError:  # PyAV refuses all side data if one kind is newer than itself
+        return ""
+    if spherical is None:
+        return ""
+    projection = PROJECTIONS.get(struct.unpack_from("=i", bytes(spherical))[0], "another projection")
+    is_stereo = stereo is not None and struct.unpack_from("=i", bytes(stereo))[0] in STEREO_TYPES
+    return "stereo" if projection and is_stereo else projection
 
 
 def expected_frames(info: VideoInfo) -> int:

@@ -18,6 +18,7 @@ from stabilize_metrics.names import label, main_keys, meaning, unit_label
 from stabilize_metrics.report.media import Embedded, embed, mime_data
 from stabilize_metrics.report.moments import Moment, worst_moments
 from stabilize_metrics.report.plots import chart_html, crop_chart, path_chart, spectrum_chart
+from stabilize_metrics.sphere.projection import flat_only
 from stabilize_metrics.tables import ARROWS, number
 from stabilize_metrics.verdict import verdict
 from stabilize_system.text import clean
@@ -40,7 +41,7 @@ def report_page(*judgements: Judgement, judgement: Judgement | None = None) -> s
 
     Raises:
         VideoReadError: A video can no longer be read.
-        MetricsError: A result has another mode or another input, or there are more than six.
+        MetricsError: A result has another mode or another input, is of 360-degree video, or there are more than six.
 
     Example:
         ```python
@@ -84,6 +85,8 @@ def _check(judgements: tuple[Judgement, ...]) -> None:
     modes = {judgement.mode for judgement in judgements}
     if modes != {"robust"}:
         raise UsageError(f"a report is only available for the mode robust, not {', '.join(modes)}")
+    if any(judgement.projection != "flat" for judgement in judgements):
+        raise flat_only("the HTML report")
     if len(judgements) > OUTPUTS_MAX:
         raise UsageError(f"a report shows up to {OUTPUTS_MAX} videos, not {len(judgements)}")
     if len({judgement.ref and judgement.ref.path for judgement in judgements}) > 1:

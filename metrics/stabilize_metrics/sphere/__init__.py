@@ -1,0 +1,1 @@
+"""Rotational shake of equirectangular 360-degree video."""

@@ -1,0 +1,155 @@
+"""The rotational shake of 360-degree video, against known rotations."""
+
+import json
+import shutil
+
+import numpy as np
+import pytest
+from scipy.ndimage import map_coordinates
+from typer.testing import CliRunner
+
+from stabilize_metrics import MetricsError, MismatchError, judge, report_page
+from stabilize_metrics.__main__ import app
+from stabilize_metrics.dataset.run import _judge
+from stabilize_metrics.sphere.shake import measure_shake
+from tests.metrics import scenes
+from tests.metrics.spheres import FPS, film, panorama, rotations, shake_degrees, v360
+from tests.stabilize.video.camera_files import ENTRY, add, box
+
+T_S = np.arange(FPS + 1) / FPS
+
+
+def rms(angles):
+    return np.sqrt(np.square(angles).sum(axis=1).mean())
+
+
+def steps_of(cameras):
+    return (cameras[:-1].inv() * cameras[1:]).as_rotvec()
+
+
+def tag(file, projection=b"equi", stereo=0):
+    add(file, ENTRY, box(b"st3d", bytes(4), bytes([stereo])))
+    layout = box(b"proj", box(b"prhd", bytes(16)), box(projection, bytes(20)))
+    return add(file, ENTRY, box(b"sv3d", box(b"svhd", bytes(5)), layout))
+
+
+def write(file, frames):
+    return scenes.write(file, frames, FPS, "libx264", {"crf": "0", "preset": "ultrafast"})
+
+
+def metrics(*arguments):
+    return CliRunner().invoke(app(), ["judge", *map(str, arguments), "-q"], catch_exceptions=False)
+
+
+@pytest.fixture(scope="module")
+def pair(tmp_path_factory):
+    """An untagged output with a tenth of the shake, which looks elsewhere, and its tagged input."""
+    folder, shake = tmp_path_factory.mktemp("sphere"), shake_degrees(T_S)
+    out = write(folder / "a_stabilized.mp4", film(rotations([120, 70, 20]) * rotations(shake / 10)))
+    return out, tag(write(folder / "a.mp4", film(rotations(shake))))
+
+
+@pytest.mark.parametrize("rate", [(90, 0, 0), (0, 90, 0), (150, -200, 100)])
+@pytest.mark.parametrize("frames", [31, 150])
+def test_a_steady_turn_is_no_shake_despite_dropped_frames_and_rounded_timestamps(rate, frames):
+    t_s = np.delete(np.arange(frames), [9, 20, 21]) / 30
+    shake = measure_shake(t_s.round(3), steps_of(rotations(np.outer(t_s, rate))))
+    assert abs(shake.angles).max() < 1e-6 and np.nanmax(shake.jerk) < 1e-6
+
+
+def test_a_fast_spin_has_no_smoothed_orientation():
+    t_s = np.arange(90) / 30
+    assert np.isnan(measure_shake(t_s, steps_of(rotations(np.outer(t_s, (600, 0, 0))))).angles).all()
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(("rate", "gain"), [((91, 0, 0), 1), ((0, 91, 0), 1), ((0, 91, 0), 0)])
+def test_each_frame_is_exact_through_a_full_turn_with_a_hand_in_view(rate, gain):
+    t_s = np.arange(4 * FPS + 1) / FPS
+    shake = gain * shake_degrees(t_s)
+    frames = film(rotations(np.outer(t_s, rate)) * rotations(shake), size=(960, 480))
+    for frame in frames:
+        frame[340:] = panorama(1)[340:]  # a fifth of the sphere
+    result = judge(frames, fps=FPS, projection="equirect")
+    measured = np.column_stack([result.frames[f"{axis}_shake_out_deg"] for axis in ("yaw", "pitch", "roll")])
+    assert rms(measured - shake) < 0.01
+    assert result["rotational_shake"].value == pytest.approx(rms(shake), abs=0.01)
+    assert result["pitch_shake"].value == pytest.approx(rms(shake[:, 1:2]), abs=0.01)
+
+
+@pytest.mark.slow
+def test_a_bobbing_walk_beside_a_wall_is_no_rotation():
+    polar, azimuth = (np.indices((320, 640)) + 0.5) * np.pi / 320
+    rays = np.dstack([np.sin(polar) * np.sin(azimuth), np.cos(polar), np.sin(polar) * np.cos(azimuth)])
+    volume, frames = np.random.default_rng(0).normal(size=(64, 64, 64)), []
+    for t_s in np.arange(46) / 30:
+        position_m = np.array([3 + 0.03 * np.sin(6 * t_s), -3.4 + 0.03 * np.sin(12 * t_s), t_s])
+        distance_m = ((5 * np.sign(rays) - position_m) / rays).min(axis=2, keepdims=True)  # in a cube of 10 m
+        noise = map_coordinates(volume, 32 + 5 * (position_m + distance_m * rays).T, order=1).T
+        frames.append(np.clip(128 + 50 * noise, 0, 255).astype(np.uint8))
+    assert judge(frames, projection="equirect")["rotational_shake"].value < 0.03  # the wall sways by 0.6 degrees
+
+
+@pytest.mark.slow
+def test_a_cut_is_no_shake_and_darkness_is_no_result():
+    result = judge([panorama()[::2, ::2]] * 9 + [panorama(1)[::2, ::2]] * 9, fps=FPS, projection="equirect")
+    assert result["rotational_shake"].failures == 1 and result["rotational_shake"].value < 0.001
+    for count in (1, 20):
+        dark = np.zeros((count, 32, 64), np.uint8)
+        assert all(score.value is None for score in judge(dark, dark, fps=FPS, projection="equirect").scores)
+
+
+@pytest.mark.slow
+def test_the_metadata_of_either_video_gives_only_rotational_metrics(pair):
+    out, ref = pair
+    facts, expected = json.loads(metrics(out, "--json").stdout), rms(shake_degrees(T_S))
+    assert facts["projection"] == "equirect" and facts["ref"]["path"] == str(ref)
+    assert {score["unit"] for score in facts["scores"].values()} == {"deg", "s"}
+    shake = facts["scores"]["rotational_shake"]
+    assert (shake["input"], shake["value"]) == pytest.approx((expected, expected / 10), abs=0.01)
+    text = metrics(ref, "--ref", out).stdout
+    assert f"shakier than the input, rotational shake from {shake['value']:.3f} to {shake['input']:.3f}" in text
+    assert "yaw shake" in text and "long side" not in text and "stability" not in text
+
+
+@pytest.mark.slow
+def test_flat_metrics_on_request_or_with_a_hint(pair):
+    untagged, forced = judge(pair[0]), judge(pair[1], flat=True)
+    assert untagged.projection == forced.projection == "flat" and "shake" in forced
+    assert "360-degree" in " ".join(untagged.notes) and "360-degree" not in " ".join(forced.notes)
+
+
+@pytest.mark.slow
+def test_a_flat_view_and_other_footage_are_not_compared_with_a_sphere(pair, tmp_path):
+    ref = shutil.copy(pair[1], tmp_path / "a.mp4")
+    view = write(tmp_path / "a_stabilized.mp4", [v360(panorama(), "e:flat:h_fov=100:v_fov=60")] * len(T_S))
+    with pytest.raises(MismatchError, match="A flat view cannot be compared with a sphere"):
+        judge(view, ref)
+    with pytest.raises(MismatchError, match="edges do not meet"):
+        judge(view, projection="equirect")
+    with pytest.raises(MismatchError, match="different footage"):
+        judge([panorama(1)] * len(T_S), ref)
+    facts = json.loads(metrics(view, "--json").stdout)
+    assert facts["projection"] == "flat" and facts["ref"] is None
+
+
+@pytest.mark.slow
+def test_what_needs_flat_frames_is_refused(pair, tmp_path):
+    ref = pair[1]
+    for options in (("--mode", "dvs"), ("--report", tmp_path / "a.html"), ("--ignore", "0,0,9,9")):
+        with pytest.raises(MetricsError, match="not available for 360-degree video"):
+            metrics(ref, *options)
+    with pytest.raises(MetricsError, match="not available for 360-degree video"):
+        report_page(judge(ref))
+    with pytest.raises(MetricsError, match="contradicts"):
+        metrics(ref, "--flat", "--projection", "equirect")
+    with pytest.raises(MetricsError, match="unknown projection"):
+        judge(ref, projection="cube")
+    ((scores, reason),) = _judge([str(pair[0])], str(ref), ["robust"], 1, [None])
+    assert scores is None and "is 360-degree video" in reason
+
+
+@pytest.mark.parametrize(("layout", "name"), [({"stereo": 1}, "stereo"), ({"projection": b"cbmp"}, "cube map")])
+def test_other_layouts_are_refused(tmp_path, layout, name):
+    with pytest.raises(MetricsError, match=name):
+        judge(tag(write(tmp_path / "a.mp4", np.zeros((2, 32, 64), np.uint8)), **layout))
