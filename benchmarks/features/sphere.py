@@ -12,12 +12,13 @@ import stabilize
 from stabilize.core import Motion
 from stabilize.path.rotation.sphere_path import SpherePath
 
-from ..judge import Float
+from ..judge import Float, smooth
 from ..peers import CLIPS, FFMPEG, Encoder, call
 from ..study import TEXT, Results, Study, table
 
 FOOTAGE = CLIPS.with_name("sphere")
 RATE, SECONDS, WIDTH_PX = 30, 10, 1024
+BLACK_FRAMES = 2  # at the start of the drone's clip
 SHAKE_DEG, SHAKE_HZ = 2.0, (1, 8)
 TIME_S = np.arange(RATE * SECONDS) / RATE
 CASES = {  # the file, and the intended turn about x, y and z in degrees
@@ -49,7 +50,7 @@ def rotate_video(source: Path, R_source_output: Rotation, target: Path) -> Path:
         ),
         encoding="ascii",
     )
-    scale = f"setpts=N/{RATE}/TB,scale={WIDTH_PX}:{WIDTH_PX // 2},setsar=1,format=gray"
+    scale = f"trim=start_frame={BLACK_FRAMES},setpts=N/{RATE}/TB,scale={WIDTH_PX}:{WIDTH_PX // 2},setsar=1,format=gray"
     filters = f"{scale},sendcmd=f='{commands}',v360=e:e" if steps.any() else scale
     encoding = "-r", str(RATE), "-frames:v", str(len(TIME_S)), *Encoder("veryfast", 20).ffmpeg, "-an"
     call([*FFMPEG, "-stream_loop", "-1", "-i", str(source), "-vf", filters, *encoding, str(target)])
@@ -81,14 +82,15 @@ def measure_case(case: str, folder: Path) -> dict[str, float]:
         plain = rotate_video(FOOTAGE / name, intended, folder / "plain.mp4")
         intended = corrections(stabilize.analyse(plain, projection="equirect"))
     output = camera * corrections(stabilize.analyse(shaken, projection="equirect"))
-    error_deg = np.degrees((intended.inv() * output).magnitude())
-    return {"rms": rms(error_deg), "largest": float(error_deg.max()), "drift": float(drift_deg)}
+    error_deg = (intended.inv() * output).as_rotvec(degrees=True)
+    whole, shake = np.linalg.norm([error_deg, error_deg - smooth(error_deg, 0.5 * RATE)], axis=2)
+    return {"shake": rms(shake), "whole": rms(whole), "drift": float(drift_deg)}
 
 
 def sphere_table(results: Results) -> str:
     """Write a row for each case."""
-    columns = {"remaining, RMS (degrees)": 3, "largest (degrees)": 3, "drift with `--tripod` (degrees)": 3}
-    rows = [[case, one["rms"], one["largest"], one["drift"]] for case, one in results.items()]
+    columns = {"remaining shake (degrees)": 3, "whole error (degrees)": 3, "drift with `--tripod` (degrees)": 3}
+    rows = [[case, one["shake"], one["whole"], one["drift"]] for case, one in results.items()]
     return table({"footage": TEXT, **columns}, rows)
 
 
