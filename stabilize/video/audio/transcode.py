@@ -139,7 +139,8 @@ class AudioTranscoder:
         form = frame.format.name, frame.layout.name, frame.sample_rate
         if form != self._form:
             layout = self.stream.codec_context.layout
-            if self._rotation is not None and frame.layout.nb_channels == layout.nb_channels:
+            is_sound_field = self._rotation is not None or frame.layout.name.startswith("ambisonic")
+            if is_sound_field and frame.layout.nb_channels == layout.nb_channels:
                 layout = frame.layout  # the channels are not loudspeakers, and must not be remixed
             self._form, self._resampler = form, av.AudioResampler(self._format, layout, self._rate)
         frame.pts = None

@@ -257,6 +257,8 @@ def refusal(track: Track, container: Container) -> str | None:
         return None if container.attachments else f"{container.muxer} cannot hold attachments"
     if track.kind == "data":
         return _data_refusal(track, container)
+    if track.ambisonics and track.ambisonics.is_in_bitstream and container.muxer == "mpegts":
+        return "mpegts cannot hold ambisonic opus audio"
     allowed = {"audio": container.audio, "subtitle": container.subtitle}.get(track.kind, frozenset())
     return None if track.codec in allowed else f"{container.muxer} cannot hold {track.codec} {track.kind}"
 

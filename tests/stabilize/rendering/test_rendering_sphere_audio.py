@@ -71,6 +71,13 @@ def test_audio_that_cannot_be_rotated_is_copied_with_a_warning(tmp_path, sa3d, s
     assert ("ambisonics_lost" in kinds) == (sa3d not in target.read_bytes()) == is_lost
 
 
+def test_a_codec_that_the_container_lacks_is_converted_channel_by_channel(tmp_path):
+    render_turned(tone_ahead(tmp_path / "in.mp4"), opus := tmp_path / "opus.mkv")
+    for source in (opus, tone_ahead(tmp_path / "pcm.mov", "pcm_s16le")):
+        assert "ambisonics_lost" in render_turned(source, target := source.with_suffix(".ts"))
+        assert direction(target) == [0, 0, 1]
+
+
 def test_damaged_boxes_are_read_without_an_error(tmp_path):
     file = tone_ahead(tmp_path / "in.mp4")
     movie = box(b"moov", *found(file, b"moov"))
