@@ -52,6 +52,7 @@ nav:
       - Warp models: warp-models.md
       - Horizon lock and lens correction: horizon.md
       - Deblurring: deblurring.md
+      - LUTs and filters: filters.md
       - People and other subjects: people.md
       - Black bars and overlays: overlays.md
       - Reframing: reframing.md

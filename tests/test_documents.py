@@ -28,7 +28,7 @@ PAGES = [ROOT / "README.md", *sorted((ROOT / "docs").rglob("*.md"))]
 HOW_TO_PAGES = [
     "index", "presets", "cropping", "high-quality",
     "rolling-shutter", "reframing", "people", "slow-motion", "stereo", "overlays", "warp-models",
-    "chapters", "editors",
+    "chapters", "editors", "filters",
 ]  # fmt: skip
 
 
@@ -117,6 +117,8 @@ def test_a_how_to_page_runs(name: str, tmp_path: Path) -> None:
     mask = np.zeros((72, 128), np.uint8)
     mask[:8, :24] = 255
     cv2.imwrite(str(tmp_path / "mask.png"), mask)
+    cv2.imwrite(str(tmp_path / "logo.png"), mask[:16, :32])
+    (tmp_path / "grade.cube").write_text("LUT_1D_SIZE 2\n0 0 0\n1 0.9 0.8\n")
     assert len(run_page(page, tmp_path)) == len(commands(page)) > 0
 
 

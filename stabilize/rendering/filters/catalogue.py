@@ -78,6 +78,12 @@ def chain_files(chain: str) -> list[Path]:
     return [Path(value) for spec in readers for value in spec.values if os.path.isfile(value)]
 
 
+def replaced_files(chain: str) -> list[Path]:
+    """Return the existing files that a chain would replace with its reports. Raises UsageError."""
+    writers = (spec for spec in parse_chain(chain) if spec.name in _REPORT_WRITERS)
+    return [Path(value) for spec in writers for value in spec.values if os.path.isfile(value)]
+
+
 def sequential_filter(chain: str) -> str | None:
     """Return the name of a filter that may give other frames in a segment than in a whole pass, or None.
 

@@ -151,16 +151,23 @@ def _output_format(graph: FilterGraph, file_times: object) -> FilterFormat:
     buffer, pixel_aspect = _trial(graph)
     size = buffer.width, buffer.height
     check_output_size(size)
-    layout, colour = source.layout, replace(source.colour, primaries=buffer.color_primaries, transfer=buffer.color_trc)
+    # Filters that combine frames, such as tmix and hstack, forget the tags without changing the colour space.
+    primaries = _specified(buffer.color_primaries, source.colour.primaries)
+    transfer = _specified(buffer.color_trc, source.colour.transfer)
+    layout, colour = source.layout, replace(source.colour, primaries=primaries, transfer=transfer)
     own_layout = LAYOUTS.get(buffer.format.name)
     if own_layout is not None and len(own_layout.planes) > 1:
         if re.search(rf"\b{own_layout.name.removesuffix('le')}(le)?\b", graph.chain):
             layout = own_layout
-        matrix = colour.matrix if buffer.colorspace == UNSPECIFIED else buffer.colorspace
+        matrix = _specified(buffer.colorspace, colour.matrix)
         colour = replace(colour, matrix=matrix, range=buffer.color_range or colour.range)
     if colour.range != FULL_RANGE:
         layout = LAYOUTS[layout.name.replace("yuvj", "yuv")]
     return FilterFormat(size, layout, colour, pixel_aspect)
+
+
+def _specified(tag: int, fallback: int) -> int:
+    return fallback if tag == UNSPECIFIED else tag
 
 
 def _trial(graph: FilterGraph) -> tuple[Any, Fraction]:
@@ -184,4 +191,4 @@ def _trial(graph: FilterGraph) -> tuple[Any, Fraction]:
                 raise _failure(reason) from error
             raise
     aspects = re.findall(r" sar:([1-9]\d*/[1-9]\d*) ", "".join(text for _, _, text in messages))
-    return results[0], Fraction(aspects[-1] if aspects else 1)
+    return results[0], Fraction(aspects[-1]) if aspects else graph.source.pixel_aspect

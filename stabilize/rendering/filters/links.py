@@ -42,6 +42,8 @@ def append_chain(graph: Any, previous: Any, chain: str) -> Any:
     if outputs[0].position not in fed:
         raise chain_error("the video does not reach the output of the chain: check its labels")
     for source, target in links:
+        if source.position in _downstream(target.position, links):
+            raise chain_error(f"the output of {specs[source.position].name} leads back to it: check the labels")
         filters[source.position].link_to(filters[target.position], source.number, target.number)
     previous.link_to(filters[inputs[0].position], 0, inputs[0].number)
     last = graph.add("null")

@@ -6,9 +6,10 @@ from collections.abc import Generator, Iterable
 from contextlib import ExitStack, closing
 from dataclasses import replace
 
+from stabilize.errors import file_errors
 from stabilize.notes import filters as notes
 from stabilize.notes.note import Note
-from stabilize.rendering.filters.catalogue import colour_chain
+from stabilize.rendering.filters.catalogue import colour_chain, replaced_files
 from stabilize.rendering.filters.colour_transform import ColourTransform, in_layout
 from stabilize.rendering.filters.cube import Lut, read_cube
 from stabilize.rendering.filters.graph import FilterFormat, FilterGraph
@@ -20,6 +21,7 @@ from stabilize.settings import RenderConfig
 from stabilize.video.frame import Frame, PixelLayout
 from stabilize.video.metadata.colour import FULL_RANGE, UNSPECIFIED, Colour
 from stabilize.video.probe import MediaInfo
+from stabilize_system import check_distinct
 from stabilize_system.messages import Option
 
 
@@ -49,6 +51,8 @@ class FilterStage:
             check_lut_output_is_known(video.colour, config)
             form = self._add_transform(form, config, lut)
         if config.vf is not None:
+            with file_errors():
+                check_distinct([info.path, config.lut], replaced_files(config.vf))
             graph = FilterGraph(config.vf, form, video.rotation, video.time_base, video.average_rate)
             form = graph.output_format()
             self._steps.append((graph, form))

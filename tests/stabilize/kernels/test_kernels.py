@@ -25,12 +25,15 @@ from stabilize.path.crop_solver import interior_point
 from stabilize.rendering.fill import layers
 from stabilize.rendering.fill.gap import Gap
 from stabilize.rendering.fill.push_pull import push_pull
+from stabilize.rendering.filters.colour_transform import ColourTransform
+from stabilize.rendering.filters.cube import Lut, Table
 from stabilize.rendering.frames.matching import SourceFrame
 from stabilize.rendering.warp.cpu_backend import CpuWarp
 from stabilize.rendering.warp.tiles import warp_and_blend
 from stabilize.settings import RenderConfig
 from stabilize.video.decode.downscale import downscale_plane
 from stabilize.video.frame import Frame
+from stabilize.video.metadata.colour import Colour
 from stabilize.video.pixel_formats import LAYOUTS
 from tests.stabilize.path.shaking_camera import shaky_steps
 from tests.stabilize.path.two_paths import ABSOLUTE, SQUARED, objective, two_path_problem
@@ -385,3 +388,28 @@ def test_grids_are_sampled_alike(shape, dtype):
     grids, points = rng.normal(size=(*shape, 2)).astype(dtype), rng.uniform(-1.2, 1.2, (shape[0], 50, 2))
     points[:, :3] = (-1, -0.6), (1, 0.6), (np.nan, np.nan)
     np.testing.assert_allclose(*with_and_without(lambda: sample(grids, points, (1.0, 0.6))), atol=1e-12)
+
+
+@built
+@pytest.mark.parametrize("tables", ["", "curves", "cube", "curves cube"])
+@pytest.mark.parametrize(
+    ("pix_fmt", "siting"),
+    [
+        ("yuv420p", "left"),
+        ("yuv420p10le", "top"),
+        ("yuv422p", "center"),
+        ("yuv440p", "bottom"),
+        ("yuv444p12le", "left"),
+    ],
+)
+def test_a_lut_gives_the_samples_of_numpy(pix_fmt, siting, tables):
+    rng, layout, domain = np.random.default_rng(0), LAYOUTS[pix_fmt], np.array([[-0.2, 0, 0.1], [1, 1.2, 0.9]])
+    rows = {"curves": 5, "cube": 5**3}
+    lut = Lut(
+        **{name: Table(np.float32(rng.uniform(-0.1, 1.1, (rows[name], 3))), 5, domain) for name in tables.split()}
+    )
+    planes = tuple(rng.integers(0, 1 << layout.bits, layout.plane_shape(i, 257, 7), layout.dtype) for i in range(3))
+    transform = ColourTransform(layout, Colour(2, 2, 9, 1, siting), Colour(2, 2, 1, 2, siting), lut)
+    for compiled, library in zip(*with_and_without(lambda: transform(Frame(0, layout, planes)).planes), strict=True):
+        difference = np.abs(compiled.astype(int) - library)
+        assert difference.max() <= 1 and difference.mean() < 0.05
