@@ -16,9 +16,6 @@ def main(arguments: "list[str] | None" = None) -> None:
     gc.set_threshold(2000)  # the default since Python 3.13; the earlier 700 interrupts the imports far more often
     try:
         signals.catch()
-        from stabilize.runtime.dataclass_methods import defer_dataclass_methods
-
-        defer_dataclass_methods()
         from stabilize.cli.boundary import run_process  # takes 0.1 s, in which Ctrl-C must already be caught
 
         code = run_process(arguments)
