@@ -17,6 +17,7 @@ import numpy as np
 
 from stabilize.core import Float32, UInt8
 from stabilize.errors import file_errors
+from stabilize.inspection.sphere_tracks import equirect_flow, equirect_tracks
 from stabilize.inspection.store import ArrayStore
 from stabilize.inspection.viewport import upright_image, upright_vectors
 from stabilize.motion.observer import TrackedPoints
@@ -105,6 +106,10 @@ class FlowRecorder:
 
     def add(self, tracked: TrackedPoints, dense: DenseField | None) -> None:
         """Record the next pair. This is the `on_flow` callback of `pipeline.analysis.measure`."""
+        if (geometry := self._video.geometry).is_sphere:
+            is_needed = self._folder is not None or self._keeps(tracked.pts)
+            dense = equirect_flow(tracked, dense, geometry) if dense is not None and is_needed else None
+            tracked = equirect_tracks(tracked, geometry)
         if not self._lengths_unit:
             self._first_number = frame_number(self._video, tracked.pts)
         if self._folder is not None:

@@ -67,10 +67,13 @@ def tracks_panel(context: PanelContext) -> Panel:
         MaskReason.OVERLAY: settings.overlays == "auto",
         MaskReason.DRIFT: settings.reference,
     }
-    legend = [Key("dot", LAYER_COLOURS[layer], LAYER_NAMES[layer]) for layer in Layer]
+    is_flat = not view.geometry.is_sphere
+    legend = [Key("dot", LAYER_COLOURS[one], LAYER_NAMES[one]) for one in Layer if is_flat or one != Layer.SUBJECT]
     legend.append(Key("ring", WHITE, "outlier of the camera fit"))
     legend += [
-        Key("area", LAYER_COLOURS[MASK_LAYERS[mask]], MASK_NAMES[mask]) for mask in MaskReason if is_possible[mask]
+        Key("area", LAYER_COLOURS[MASK_LAYERS[mask]], MASK_NAMES[mask])
+        for mask in MaskReason
+        if is_flat and is_possible[mask]
     ]
     legend += [Key("line", LAYER_COLOURS[Layer.SUBJECT], "subject outline")] if motion.subject else []
     legend += [BARS_KEY] if view.geometry.bars else []
@@ -94,7 +97,7 @@ def _followed_layer(run: ObservedRun, index: int, tracks: FrameTracks, subject_w
     if run.rotation is not None and run.rotation.weight[index] > 0:
         scene += " and gyro"
     percent = round(100 * subject_weight)
-    if not percent and _moves_like_overlay(tracks):
+    if not percent and not run.solution.path.geometry.is_sphere and _moves_like_overlay(tracks):
         return f"The path follows the {scene}, whose tracks move like the overlay."
     if not percent:
         return f"The path follows the {scene}."
@@ -115,7 +118,7 @@ def _moves_like_overlay(tracks: FrameTracks) -> bool:
 def overlay_fit_notes(run: ObservedRun) -> tuple[Note, ...]:
     """Return a warning with the times at which the fit keeps moving like an overlay, if there are any."""
     motion = run.motion
-    if motion is None or run.recorders is None or not len(motion.status):
+    if motion is None or run.recorders is None or not len(motion.status) or motion.geometry.is_sphere:
         return ()
     is_on_overlay = np.zeros(len(motion.status), bool)
     for index in np.flatnonzero(motion.measured).tolist():

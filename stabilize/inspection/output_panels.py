@@ -58,6 +58,9 @@ def output_panel(context: PanelContext) -> Panel:
     size = f"{geometry.width}x{geometry.height}"
     displayed_size = "{:.0f}x{:.0f}".format(*geometry.displayed_size)
     display = "" if displayed_size == size else f", displayed as {displayed_size}"
+    if geometry.is_sphere:
+        content = "the whole sphere" if context.run.plan.config.render.view is None else "a flat view of the sphere"
+        return Panel("Output", (), lambda frame: (frame.output, f"{size} px, {content}."))
     description = f"{size} px{display}, border: {context.path.border}"
     return Panel("Output", (), lambda frame: (frame.output, f"{description}, zoom {zoom[frame.index]:.2f}."))
 

@@ -9,6 +9,7 @@ from html import escape
 import numpy as np
 
 from stabilize.core import Motion
+from stabilize.errors import UsageError
 from stabilize.geometry.similarity import Complex
 from stabilize.inspection.timeline import Series, events_panel, path_panels, tracking_panels
 from stabilize.inspection.timeline_path import input_position
@@ -30,6 +31,7 @@ COLUMNS = (
     "mean retained width (%)",
     "minimum retained width (%)",
 )
+SPHERE_COLUMNS = ("rotational shake (degrees)", "roll (degrees)")
 STYLE = """:root { color-scheme: light dark }
 body { font: 15px/1.4 system-ui, sans-serif; max-width: 72rem; margin: 2rem auto; padding: 0 1rem }
 h1 { font-size: 1.3rem; overflow-wrap: anywhere }
@@ -40,7 +42,7 @@ tbody th { min-width: 12rem; text-align: left; overflow-wrap: anywhere; border-l
 svg { width: 100%; height: auto }"""
 CAPTION = (
     "<p>The values of an output are predictions; <code>stabilize metrics</code> measures a rendered video. "
-    "The curves are in pixels of the input, and interpolate the motion of untracked frames.</p>"
+    "The curves are in {unit}, and interpolate the motion of untracked frames.</p>"
 )
 
 
@@ -66,9 +68,11 @@ def path_page(
 
     title = escape(clean(title))
     head = f'<!doctype html>\n<html lang="en"><meta charset="utf-8"><title>{title}</title>\n<style>{STYLE}</style>'
-    header = "".join(f"<th>{column}" for column in ("", "", *COLUMNS))
+    is_sphere = _are_spheres(paths, motions or {})
+    caption = CAPTION.format(unit="degrees" if is_sphere else "pixels of the input")
+    header = "".join(f"<th>{column}" for column in ("", "", *(SPHERE_COLUMNS if is_sphere else COLUMNS)))
     table = f"<table><thead><tr>{header}</thead>{''.join(rows)}</table>"
-    return "\n".join([head, f"<h1>{title}</h1>", table, CAPTION, *drawings, ""])
+    return "\n".join([head, f"<h1>{title}</h1>", table, caption, *drawings, ""])
 
 
 def path_image(
@@ -84,6 +88,15 @@ def path_image(
     return charts.render_image(charts.Chart(panels, title=title), suffix)
 
 
+def _are_spheres(paths: Mapping[str, SolvedPath], motions: Mapping[str, Motion]) -> bool:
+    """Return whether the files are of 360-degree video. Raises UsageError if only some are."""
+    names = {path.geometry.is_sphere: name for name, path in paths.items()}
+    names |= {motion.geometry.is_sphere: name for name, motion in motions.items()}
+    if len(names) > 1:
+        raise UsageError(f"{names[True]} is of 360-degree video, and {names[False]} is not: plot them separately")
+    return True in names
+
+
 def _compare(
     paths: Mapping[str, SolvedPath],
     evidence: Mapping[str, Evidence],
@@ -91,6 +104,7 @@ def _compare(
     progress: StageProgress | None,
 ) -> tuple[str, list[str], list[charts.Panel]]:
     """Return the title, the table's rows as HTML, and the panels of the timeline."""
+    kind = "Camera orientations" if _are_spheres(paths, motions) else "Camera paths"
     outputs = [
         Series(path, name, charts.colour(index), holds_s=evidence[name].holds_s if name in evidence else ())
         for index, (name, path) in enumerate(paths.items())
@@ -109,7 +123,7 @@ def _compare(
     panels = [events_panel(series, motion, f"Events in {series.label}") for series, motion in analyses]
     panels += [events_panel(series, None, f"Events in {series.label}") for series in outputs if series.holds_s]
     panels += [replace(panel, height_px=PANEL_HEIGHT_PX) for panel in curves]
-    return "Camera paths: " + ", ".join(series.label for series in all_series), rows, panels
+    return f"{kind}: " + ", ".join(series.label for series in all_series), rows, panels
 
 
 def acceleration_px(path: SolvedPath) -> tuple[float, float]:
@@ -136,16 +150,17 @@ def _distinct_inputs(all_series: Sequence[Series]) -> list[Series]:
 
 def _table_rows(series: Series, evidence: Evidence | None, *, has_output: bool) -> str:
     """Return the table's row for a path's input and, unless the path stands for a motion, that for its output."""
-    path = series.path
+    path, is_sphere = series.path, series.path.geometry.is_sphere
     shakes = shake(path) if evidence is None else (evidence.shake_before, evidence.shake_after)
-    before, after = (_cells(one.shift_percent, one.roll_deg) for one in shakes)
+    before, after = (_cells(one.sphere_deg if is_sphere else one.shift_percent, one.roll_deg) for one in shakes)
     if evidence is not None and evidence.shake_unknown:
         before = after = f'<td colspan="2">{UNMEASURABLE[evidence.shake_unknown]}'
-    acceleration_before, acceleration_after = acceleration_px(path)
-    rows = [f"<td>input{before}{_cells(acceleration_before)}"]
-    if has_output:
+    if not is_sphere:
+        acceleration_before, acceleration_after = acceleration_px(path)
         width = 100 * path.width_share
-        rows.append(f"<td>output{after}{_cells(acceleration_after, crop_breathing(path), width.mean(), width.min())}")
+        before += _cells(acceleration_before)
+        after += _cells(acceleration_after, crop_breathing(path), width.mean(), width.min())
+    rows = [f"<td>input{before}", *([f"<td>output{after}"] if has_output else [])]
     name = f'<th rowspan="{len(rows)}" style="--line: {series.colour}">{escape(clean(series.label))}'
     return f"<tbody><tr>{name}{'<tr>'.join(rows)}</tbody>"
 

@@ -9,7 +9,7 @@ from pathlib import Path
 
 from stabilize.core import Timeline
 from stabilize.errors import UsageError, file_errors
-from stabilize.inspection.sheets import PANELS
+from stabilize.inspection.sheets import PANELS, SPHERE_PANELS
 from stabilize.pipeline.plan import RunPlan
 from stabilize.settings.parsing import parse_clock
 from stabilize.settings.schema import brief
@@ -75,10 +75,10 @@ class InspectionRequest:
             raise UsageError(Message(Option("--at"), f": {brief(self.at)} is not a time; give seconds or MM:SS"))
         return float(time_s)
 
-    def panels(self, has_fill: bool) -> list[str]:
+    def panels(self, has_fill: bool, is_sphere: bool = False) -> list[str]:
         """Return the names of the panels in order. By default, `fill` is among them only if the run fills borders."""
         if self.show is None:
-            return [name for name in PANELS if name != "fill" or has_fill]
+            return [name for name in (SPHERE_PANELS if is_sphere else PANELS) if name != "fill" or has_fill]
         lists = [self.show] if isinstance(self.show, str) else self.show
         return list(dict.fromkeys(name.strip().lower() for names in lists for name in names.split(",")))
 
@@ -104,6 +104,10 @@ class InspectionRequest:
             raise UsageError(
                 Message("3-D video cannot be inspected: extract one view, or add ", Option("--stereo", "off"))
             )
+        for name in self.panels(has_fill=False, is_sphere=True) if plan.info.video.geometry.is_sphere else ():
+            if name not in SPHERE_PANELS:
+                problem = f": 360-degree video is only rotated, so it has no panel {brief(name)}"
+                raise UsageError(Message(Option("--show"), f"{problem}; choose from {', '.join(SPHERE_PANELS)}"))
         if plan.config.render.has_own_times:
             raise UsageError(
                 Message(

@@ -22,7 +22,7 @@ from stabilize.notes.note import Note
 from stabilize.pipeline.plan import RunPlan, plan_run
 from stabilize.pipeline.request import Request
 from stabilize.pipeline.sinks import check_components
-from stabilize.pipeline.source import Source, inspect_video, with_saved_part
+from stabilize.pipeline.source import Source, inspect_video, with_saved_part, with_saved_projection
 from stabilize.reporting.solution import Solution
 from stabilize.runtime import spool
 from stabilize.runtime.progress import StageProgress
@@ -82,7 +82,7 @@ def inspect_run(
         progress: Called as `progress(stage, done, total)`, with counts of frames.
         gyro: Path of a gyroscope log. None searches for one, as `stabilize_video` does.
         show: The panels in order, from "tracks", "flow", "mesh", "crop", "output", "fill" and "slits". None shows all
-            that apply.
+            that apply. 360-degree video has no "mesh", "crop" or "fill".
         at: Time of a .png image in the input, in seconds or as "MM:SS"; None for the middle.
         panel_size: Long side of each panel in pixels; None chooses it from the video.
         save_flow: A folder in which to write the flow of each frame pair as a .flo file.
@@ -122,7 +122,7 @@ def inspect_run(
         check_origin(info.path, origin, Path(path))
         solution = Solution(saved_path, evidence, {})
     if (saved := saved_path or saved_motion) is not None:
-        config = with_saved_part(config, info, saved.timeline)
+        config = with_saved_part(with_saved_projection(config, saved.geometry), info, saved.timeline)
     plan = plan_run(info, config, Request(gyro=gyro), saved_path)
     return write_inspection(plan, request, progress, motion=saved_motion, solution=solution, title=info.path.name)
 
@@ -142,7 +142,8 @@ def write_inspection(
     if saved is not None:
         check_video(plan.info, saved)
     check_components(plan)
-    target, names, long_side = request.target, request.panels(has_fill=plan.border != "crop"), request.long_side(plan)
+    names = request.panels(has_fill=plan.border != "crop", is_sphere=plan.info.video.geometry.is_sphere)
+    target, long_side = request.target, request.long_side(plan)
     if request.suffix not in (".png", ".html"):
         writers.sheet_writer(plan.info, target, plan.config.encode, (long_side, long_side)).dry_run()
     with spool.use_folder_of(target), ExitStack() as stack:

@@ -33,6 +33,7 @@ PANELS: dict[str, Callable[[PanelContext], Panel]] = {
     "slits": slits_panel,
 }
 ANALYSIS_PANELS = frozenset({"tracks", "flow", "mesh"})  # these need an observed analysis
+SPHERE_PANELS = "tracks", "flow", "output", "slits"
 
 
 class SheetRenderer:
@@ -112,12 +113,13 @@ class SheetRenderer:
         origin_s = self.time_s(0)
         holds_s = tuple((origin_s + start_s, origin_s + end_s) for start_s, end_s in self.run.solution.evidence.holds_s)
         span_s = self.time_s(self.indices[0]), self.time_s(self.indices[-1])
-        draw_hold_strip(self._sheet.strip(sheet), holds_s, span_s, self.time_s(frame.index))
+        is_sphere = self.run.solution.path.geometry.is_sphere
+        draw_hold_strip(self._sheet.strip(sheet), None if is_sphere else holds_s, span_s, self.time_s(frame.index))
         return sheet
 
     def _heading(self, index: int) -> str:
         run, shots = self.run, self.run.solution.path.shots
-        solver = run.plan.config.path.solver
+        solver = "rotation" if run.solution.path.geometry.is_sphere else run.plan.config.path.solver
         parts = ["saved path" if run.has_saved_path else f"solver {'least-squares' if solver == 'l1' else solver}"]
         if run.solution.gyro_weight is not None:
             parts.append(f"trust in the log {run.solution.gyro_weight[index]:.2f}")

@@ -15,6 +15,7 @@ from numpy.typing import NDArray
 from stabilize.core import Float, Motion, PairStatus
 from stabilize.geometry.rotation import CameraRotation
 from stabilize.geometry.smoothing import true_runs
+from stabilize.inspection.sphere_angles import input_curves, log_curves, output_curves
 from stabilize.inspection.timeline_path import input_position, output_path, velocity
 from stabilize.inspection.timeline_weights import source_weights
 from stabilize.path.measure import SolvedPath
@@ -31,6 +32,8 @@ WEIGHT_COLOURS = (GREEN, PURPLE, ORANGE)
 # The title of each axis's panel, and the smallest range that it shows.
 POSITIONS = (("Camera x (px, right)", 2.0), ("Camera y (px, down)", 2.0), ("Camera roll (°, clockwise)", 0.2))
 VELOCITIES = (("Velocity x (px/s)", 10.0), ("Velocity y (px/s)", 10.0), ("Roll rate (°/s)", 1.0))
+ANGLES = (("Yaw (°, right)", 0.2), ("Pitch (°, up)", 0.2), ("Roll (°, clockwise)", 0.2))
+RATES = (("Yaw rate (°/s)", 1.0), ("Pitch rate (°/s)", 1.0), ("Roll rate (°/s)", 1.0))
 PANEL_HEIGHT_PX = 84
 HELD = "held still"
 
@@ -72,7 +75,7 @@ def run_panels(
 ) -> list[Panel]:
     """Return the timeline of one run. Panels whose values are not known are left out."""
     output = Series(solution.path, start_s=start_s, holds_s=solution.evidence.holds_s)
-    panels = path_panels([replace(output, label="input", colour=GREY)], [output], progress)
+    panels = path_panels([replace(output, label="input", colour=GREY)], [output], progress, log=rotation)
     if motion is None:
         return panels
     path, time_s = solution.path, output.time_s
@@ -93,13 +96,21 @@ def run_panels(
 
 
 def path_panels(
-    inputs: Sequence[Series], outputs: Sequence[Series], progress: StageProgress | None = None
+    inputs: Sequence[Series],
+    outputs: Sequence[Series],
+    progress: StageProgress | None = None,
+    *,
+    log: CameraRotation | None = None,
 ) -> list[Panel]:
-    """Return the panels of position, velocity, zoom and crop. A single output is drawn in its corridor."""
+    """Return the panels of position, velocity, zoom and crop. A single output is drawn in its corridor.
+
+    Spheres have angles and rates instead, which include the `log` of the first input.
+    """
+    if inputs[0].path.geometry.is_sphere:
+        return _sphere_panels(inputs, outputs, log)
     solved = [output_path(series.path, progress) for series in outputs]
     curves = [(series, input_position(series.path)) for series in inputs]
     curves += [(series, output.position) for series, output in zip(outputs, solved, strict=True)]
-    cuts = Events(np.concatenate([series.time_s[frame_events(series.path)["cut"]] for series in inputs]))
     panels = []
     for axis, (title, span_min) in enumerate(POSITIONS):
         marks: list[Mark] = [series.line(position[:, axis]) for series, position in curves]
@@ -107,12 +118,29 @@ def path_panels(
             low, high = solved[0].low[:, axis], solved[0].high[:, axis]
             label = "fill corridor" if outputs[0].path.border == "fill" else "crop corridor"
             marks.append(Band(outputs[0].time_s, low, high, label, outputs[0].colour))
-        panels.append(_panel(title, [*marks, cuts], span_min))
+        panels.append(_panel(title, [*marks, _cuts(inputs)], span_min))
     holds = outputs[0].hold_marks() if len(outputs) == 1 else []
     for axis, (title, span_min) in enumerate(VELOCITIES):
         lines = [series.line(velocity(series.path, position)[:, axis]) for series, position in curves]
         panels.append(_panel(title, [*lines, *holds], span_min))
     return panels + _crop_panels(outputs) if outputs else panels
+
+
+def _sphere_panels(inputs: Sequence[Series], outputs: Sequence[Series], log: CameraRotation | None) -> list[Panel]:
+    curves = [(series, input_curves(series.path)) for series in inputs]
+    if log is not None:
+        logged = replace(inputs[0], label="gyro log", colour=PURPLE, style="dotted")
+        curves.append((logged, log_curves(logged.path, log)))
+    curves += [(series, output_curves(series.path)) for series in outputs]
+    return [
+        _panel(title, [*(series.line(values[kind][:, axis]) for series, values in curves), _cuts(inputs)], span_min)
+        for kind, axes in enumerate((ANGLES, RATES))
+        for axis, (title, span_min) in enumerate(axes)
+    ]
+
+
+def _cuts(inputs: Sequence[Series]) -> Events:
+    return Events(np.concatenate([series.time_s[frame_events(series.path)["cut"]] for series in inputs]))
 
 
 def _crop_panels(outputs: Sequence[Series]) -> list[Panel]:
@@ -132,14 +160,17 @@ def tracking_panels(analyses: Sequence[tuple[Series, Motion]], other_errors: Seq
     """Return the panels of how much of the frame supports each motion, and of its standard error."""
     supports: list[Mark] = []
     errors: list[Mark] = []
+    is_sphere = any(motion.geometry.is_sphere for _, motion in analyses)
+    area, unit = ("sphere", "°") if is_sphere else ("frame", "px")
     for series, motion in analyses:
         supports.append(series.line(100 * at_frames(motion.coverage, motion, series.path)))
         if motion.error is not None:
-            error_px = np.where(motion.measured, motion.error, np.nan) * motion.geometry.half_long_px
-            errors.append(series.line(at_frames(error_px, motion, series.path)))
+            scale = np.degrees(1) if is_sphere else motion.geometry.half_long_px
+            error = np.where(motion.measured, motion.error, np.nan) * scale
+            errors.append(series.line(at_frames(error, motion, series.path)))
     return [
-        Panel("Support (% of the frame)", supports, height_px=PANEL_HEIGHT_PX, y_range=(0, 105)),
-        Panel("Standard error (px)", [*errors, *other_errors], height_px=PANEL_HEIGHT_PX, y_range=(0, None)),
+        Panel(f"Support (% of the {area})", supports, height_px=PANEL_HEIGHT_PX, y_range=(0, 105)),
+        Panel(f"Standard error ({unit})", [*errors, *other_errors], height_px=PANEL_HEIGHT_PX, y_range=(0, None)),
     ]
 
 

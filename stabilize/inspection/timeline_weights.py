@@ -26,13 +26,15 @@ def source_weights(solution: Solution, motion: Motion, rotation: CameraRotation 
     """Return values (n-1,) from 0 to 1 by name, or nothing if the solution does not record how it used its log.
 
     "image" and "gyro" add up to 1, or to less where the motion was interpolated. "trust in the log" is the factor on
-    the log's precision, which is 0 where the log has no samples or was rejected.
+    the log's precision, which is 0 where the log has no samples or was rejected. A sphere with a log has only that.
     """
     if not solution.evidence.gyro_used:
         return {"image": motion.measured.astype(np.float64)}
     if rotation is None or solution.gyro_weight is None:
         return {}
     path = solution.path
+    if path.geometry.is_sphere:
+        return {"trust in the log": np.minimum(solution.gyro_weight[1:], solution.gyro_weight[:-1])}
     fields = rotation_fields(replace(rotation, agreement=solution.gyro_weight), motion.mesh_shape)
     trust = fields.trust * (motion.status != PairStatus.CUT)
     if isinstance(path, SimilarityPath) and path.correction is not None:

@@ -18,6 +18,7 @@ from numpy.typing import NDArray
 
 from stabilize.core import Float32, FrameGeometry, Motion, UInt8
 from stabilize.geometry.grid import sample
+from stabilize.inspection.sphere_tracks import equirect_tracks
 from stabilize.inspection.store import ArrayStore
 from stabilize.motion.fitting.models import transfer
 from stabilize.motion.layers.shot_layers import RIDER_MAX
@@ -86,7 +87,7 @@ class TrackRecorder:
     """
 
     def __init__(self, geometry: FrameGeometry, parameters: MotionParameters = PARAMETERS) -> None:
-        self._half_extent, self._parameters = geometry.half_extent, parameters
+        self._geometry, self._half_extent, self._parameters = geometry, geometry.half_extent, parameters
         self._store = ArrayStore()
 
     def __enter__(self) -> Self:
@@ -104,10 +105,17 @@ class TrackRecorder:
         tracked, fit, motion = frame.tracked, frame.fit, frame.motion
         if tracked is None or fit is None or motion is None:
             return
+        rotated = None
+        if self._geometry.is_sphere:
+            rotated = equirect_tracks(tracked, self._geometry, motion.H_next_prev).matches.points
+            tracked = equirect_tracks(tracked, self._geometry)
         corners, is_found = tracked.corners, tracked.matches.weight > 0
         prev, next_ = (corners.to_unit(points)[is_found] for points in (corners.points, tracked.matches.points))
-        local_motion = sample(motion.mesh[None], prev[None], self._half_extent)[0]
-        residual = next_ - transfer(motion.H_next_prev, prev) - local_motion
+        if rotated is None:
+            local_motion = sample(motion.mesh[None], prev[None], self._half_extent)[0]
+            residual = next_ - transfer(motion.H_next_prev, prev) - local_motion
+        else:
+            residual = next_ - corners.to_unit(rotated)[is_found]
 
         cell_count = corners.grid[0] * corners.grid[1]
         cell_layer = np.full(cell_count, Layer.IGNORED, np.uint8)

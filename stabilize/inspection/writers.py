@@ -36,7 +36,7 @@ def sheet_writer(info: MediaInfo, target: Path, config: EncodeConfig, size: Size
     """Return a writer of upright 8-bit video that has only the timestamps of the input. Raises UsageError."""
     video = replace(info.video, width=size[0], height=size[1], sample_aspect_ratio=Fraction(1), bars=None)
     video = replace(video, codec="h264", profile="", pix_fmt=LAYOUT.name, layout=LAYOUT, colour=COLOUR, hdr=None)
-    video = replace(video, rotation=0, display_matrix=None, marks=EMPTY, closed_captions=False)
+    video = replace(video, rotation=0, display_matrix=None, marks=EMPTY, closed_captions=False, projection=None)
     if config.named_codec in (None, "h264") and config.encoder == "software" and "h264" in container_of(target).video:
         crf = VIDEO_CRF if config.crf is None and config.bitrate is None else config.crf
         config = replace(config, codec="h264", preset=config.preset or VIDEO_PRESET, crf=crf)
