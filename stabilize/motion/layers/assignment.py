@@ -16,6 +16,7 @@ import numpy as np
 from stabilize.core import Float32
 from stabilize.geometry.frame_rate import RateMeter
 from stabilize.motion.layers.flow_block import BlockPair, FlowBlock, flow_block
+from stabilize.motion.layers.overlays import ComparisonSchedule
 from stabilize.motion.layers.shot_layers import ShotLayers, remaining_weight
 from stabilize.motion.layers.split import Split
 from stabilize.motion.parameters import MotionParameters
@@ -41,8 +42,8 @@ class _Block:
 class LayerAssigner:
     """Passes views on with their `assignment`, at most `look_ahead` frames late; at once if it is `live`.
 
-    `tick_s` is the time base in seconds. Unless `keeps_pixels`, the views of a step wait with one gray image between
-    them, which is all that overlay detection needs.
+    `tick_s` is the time base in seconds. Unless `keeps_pixels`, only the views that overlay detection compares
+    keep their gray image.
     """
 
     def __init__(
@@ -58,6 +59,7 @@ class LayerAssigner:
         self._rate, self._stride = RateMeter(tick_s), 1
         self._parameters, self._live = parameters, live
         self._keeps_pixels = keeps_pixels
+        self._schedule = ComparisonSchedule(parameters)
         self._previous: View | None = None
         self._pairs: list[BlockPair] = []  # the latest of this shot
         self._open = _Block()
@@ -75,7 +77,8 @@ class LayerAssigner:
         if previous is not None and not (view.is_cut or view.is_duplicate):
             before = previous.corners
             self._pairs.append(BlockPair.of(previous, view))
-        self._open.views.append((before, view if self._keeps_pixels else self._with_shared_image(view)))
+            self._schedule.advance(self._stride)
+        self._open.views.append((before, view if self._keeps_pixels else self._without_unused_pixels(view)))
         if len(self._open.views) >= self._block_frames:
             self._close_block()
         if self._live:
@@ -91,15 +94,16 @@ class LayerAssigner:
         decided = self._release(keep=0)
         self._pairs, self._open, self._latest = [], _Block(), None
         self._shot = None
+        self._schedule = ComparisonSchedule(self._parameters)
         return decided
 
     @property
     def _block_frames(self) -> int:
         return self._parameters.split.block_steps * self._stride
 
-    def _with_shared_image(self, view: View) -> View:
-        waiting, picture = self._open.views, view.picture
-        gray = waiting[-1][1].picture.gray if len(waiting) % self._stride else picture.gray
+    def _without_unused_pixels(self, view: View) -> View:
+        picture = view.picture
+        gray = picture.gray if self._schedule.is_compared else picture.gray[:0].copy()  # a slice would keep it alive
         return replace(view, picture=Picture(gray, picture.coarse[:0].copy(), picture.mean, picture.deviation))
 
     def _delay(self) -> int:

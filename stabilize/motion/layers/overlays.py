@@ -28,12 +28,37 @@ Mask = NDArray[np.bool_]
 NEIGHBOURS = np.ones((3, 3), np.uint8)
 
 
+class ComparisonSchedule:
+    """Counts the frame pairs of a shot. It needs no matches, so the frames to compare are known in advance."""
+
+    def __init__(self, parameters: MotionParameters) -> None:
+        self._steps_per_comparison = parameters.overlays.comparison_frames
+        self._steps = self._pairs_of_step = 0
+
+    def advance(self, stride: int) -> None:
+        """Count a pair; `stride` pairs form a step."""
+        self._pairs_of_step += 1
+        if self._pairs_of_step >= stride:
+            self._steps, self._pairs_of_step = self._steps + 1, 0
+
+    @property
+    def ends_step(self) -> bool:
+        """Whether the latest frame completes a step."""
+        return self._pairs_of_step == 0
+
+    @property
+    def is_compared(self) -> bool:
+        """Whether the detector may read the pixels of the latest frame, as it does those of a shot's first."""
+        return self.ends_step and self._steps % self._steps_per_comparison == 0
+
+
 class OverlayDetector:
     """Finds overlays in a video, one frame after the other. `lies_on_its_side`: players show its rows as columns."""
 
     def __init__(self, lies_on_its_side: bool, parameters: MotionParameters = PARAMETERS) -> None:
         self._parameters = parameters
         self._lies_on_its_side = lies_on_its_side
+        self._schedule = ComparisonSchedule(parameters)
         self._reference: Gradients | None = None
         self._steps: deque[Float32] = deque()  # (cells, 2) of each step since the reference, px; NaN: not tracked
         self._pairs: list[Float32] = []  # the same for the pairs of an incomplete step
@@ -50,17 +75,19 @@ class OverlayDetector:
         """
         thresholds = self._parameters.overlays
         if before is None or matches is None or self._reference is None:
+            self._schedule = ComparisonSchedule(self._parameters)
             self._reference = Gradients(gray)
             self._candidates = self._overlay = self._confirmed = np.zeros(block_grid(gray.shape), bool)
             self._steps.clear()
             self._pairs.clear()
             return self._overlay
         self._pairs.append(cell_steps(before, matches, self._parameters))
-        if len(self._pairs) < stride:
+        self._schedule.advance(stride)
+        if not self._schedule.ends_step:
             return self._overlay
         self._steps.append(np.sum(self._pairs, axis=0))
         self._pairs.clear()
-        if len(self._steps) % thresholds.comparison_frames:
+        if not self._schedule.is_compared:
             return self._overlay
         steps = np.array(self._steps).reshape(len(self._steps), *before.grid, 2)
         steps = steps.swapaxes(1, 2) if self._lies_on_its_side else steps
