@@ -1,10 +1,11 @@
-"""Recognise a failed allocation, which each library reports in its own way. Imports none of them."""
+"""Release freed memory, and recognise each library's report of a failed allocation without importing that library."""
 
 from __future__ import annotations
 
 import errno
 import mmap
 import re
+import sys
 
 from stabilize_system.messages import Message, Option
 
@@ -41,3 +42,11 @@ def can_allocate(size_bytes: int) -> bool:
     except (OSError, MemoryError, OverflowError):
         return False
     return True
+
+
+def trim_heap() -> None:
+    """Return the freed memory that glibc has kept to the system. With other C libraries this does nothing."""
+    import ctypes  # imported late: `--help` loads this module
+
+    if sys.platform == "linux" and (malloc_trim := getattr(ctypes.CDLL(None), "malloc_trim", None)):
+        malloc_trim(0)

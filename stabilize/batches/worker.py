@@ -105,7 +105,6 @@ def _run_until_stopped(job: Job, processes: int) -> JobResult:
     """Run a job in the child. A stop signal removes the temporary files and ends the process."""
     try:
         signals.catch()  # from here on, any line may raise Interrupted
-        heap.share_between_threads()
         prepare_process(processes)
         result = _run_job(job)
         signals.ignore()

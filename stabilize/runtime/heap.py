@@ -5,26 +5,28 @@ from __future__ import annotations
 import ctypes
 import sys
 
+from stabilize_system.memory import trim_heap
+
 M_TRIM_THRESHOLD, M_MMAP_THRESHOLD, M_ARENA_MAX = -1, -3, -8  # of malloc.h
 BLOCK_BYTES_MAX = 32 << 20  # the most that glibc allows: a frame of 4K and 10 bits fits
 
 
 def reuse() -> None:
     """Make the whole process reuse freed frame buffers, because the system has to zero fresh pages."""
-    _call("mallopt", M_MMAP_THRESHOLD, BLOCK_BYTES_MAX)
-    _call("mallopt", M_TRIM_THRESHOLD, 2 * BLOCK_BYTES_MAX)
+    _set_option(M_MMAP_THRESHOLD, BLOCK_BYTES_MAX)
+    _set_option(M_TRIM_THRESHOLD, 2 * BLOCK_BYTES_MAX)
 
 
 def share_between_threads() -> None:
-    """Give new threads no heaps of their own. `trim` cannot shrink those, so they would grow from clip to clip."""
-    _call("mallopt", M_ARENA_MAX, 1)
+    """Give new threads no heaps of their own. `trim` cannot shrink those, so a stage would keep its memory."""
+    _set_option(M_ARENA_MAX, 1)
 
 
 def trim() -> None:
     """Return freed memory now: tens of megabytes after a solve."""
-    _call("malloc_trim", 0)
+    trim_heap()
 
 
-def _call(name: str, *arguments: int) -> None:
-    if sys.platform == "linux" and (function := getattr(ctypes.CDLL(None), name, None)):
-        function(*arguments)
+def _set_option(option: int, value: int) -> None:
+    if sys.platform == "linux" and (mallopt := getattr(ctypes.CDLL(None), "mallopt", None)):
+        mallopt(option, value)

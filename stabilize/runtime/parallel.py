@@ -49,6 +49,7 @@ def prepare_process(processes: int = 1) -> None:
     from stabilize.runtime import heap
 
     heap.reuse()
+    heap.share_between_threads()
     os.environ.setdefault("OMP_WAIT_POLICY", "PASSIVE")
     if usable_cores() < scheduled_cores():  # OpenMP does not know a container's CPU quota
         os.environ.setdefault("OMP_NUM_THREADS", str(usable_cores()))
