@@ -11,15 +11,15 @@ class SphereParameters:
 
     noise_px: float = 0.1
     """Error that a match has beyond the tracker's estimate, mostly from stitching."""
-    noise_per_flow: float = 0.03
+    noise_per_flow: float = 0.01
     """Further error per pixel of typical flow: a rolling shutter bends the sphere, and tracking windows turn."""
-    outlier_sigmas: float = 3.0
+    outlier_sigmas: float = 4.0
     """Residual, in standard errors, at which a match keeps a quarter of its weight."""
     hypotheses: int = 48
     """Number of rotations through two matches from which the fit chooses its start."""
     iterations: int = 6
     """Number of reweighted Gauss-Newton steps."""
-    parallax_spread: float = 3.0
+    parallax_spread: float = 5.0
     """Standard deviation of the parallax along the epipolar lines, as a multiple of its median."""
     nadir_degrees: tuple[float, float] = (20.0, 60.0)
     """Angles below the horizon between which the weight falls, because the operator or the mount is usually there."""
