@@ -44,8 +44,10 @@ def filter_digests(config: RenderConfig) -> list[str]:
 
     It covers the whole content, because two grades can have the same size, the same ends and the same date.
     """
+    files = [] if config.lut is None else [Path(config.lut)]
+    files += [file for file in _chain_files(config) if file.stat().st_size]
     digests = []
-    for file in filter(None, (config.lut, *filter(os.path.getsize, _chain_files(config)))):
+    for file in files:
         with file_errors(), local_file(file).open("rb") as stream:
             digests.append(hashlib.file_digest(stream, "sha256").hexdigest())
     return digests

@@ -19,13 +19,14 @@ LUMA_WEIGHTS = {
     "smpte240m": (0.212, 0.087),
     "bt2020nc": (0.2627, 0.0593),
 }
+_MATRIX_BY_PRIMARIES = {"bt709": "bt709", "bt2020": "bt2020nc", "bt470bg": "bt470bg", "smpte170m": "smpte170m"}
 HD_WIDTH_MIN_PX, SD_HEIGHT_MAX_PX = 1280, 576
 
 
 def with_assumed_matrix(colour: Colour, size: tuple[int, int]) -> Colour:
-    """Fill in a missing matrix and range as players do: BT.709 for HD, BT.601 below it, and limited range."""
+    """Fill in a missing matrix from the primaries or, as players do, from the size. A missing range is limited."""
     is_hd = size[0] >= HD_WIDTH_MIN_PX or size[1] > SD_HEIGHT_MAX_PX
-    assumed = "bt2020nc" if colour.primaries_name == "bt2020" else "bt709" if is_hd else "smpte170m"
+    assumed = _MATRIX_BY_PRIMARIES.get(colour.primaries_name, "bt709" if is_hd else "smpte170m")
     matrix = MATRIX_CODES[assumed] if colour.matrix == UNSPECIFIED else colour.matrix
     return replace(colour, matrix=matrix, range=colour.range or LIMITED_RANGE)
 

@@ -91,7 +91,7 @@ def test_tune_shows_the_same_colours(chart, lut, monkeypatch):
         return centres(cv2.imdecode(np.frombuffer(data, np.uint8), cv2.IMREAD_COLOR))[..., ::-1] / 255
 
     monkeypatch.setattr("stabilize.tuning.pictures.QUALITY", 100)
-    config = stabilize.with_options(None, lut=lut, vf="hflip,negate", color_range="pc", max_crop=0)
+    config = stabilize.with_options(None, lut=lut, vf="hflip,atadenoise,negate", color_range="pc", max_crop=0)
     clip = Clip(probe(chart), config, None)
     with closing(Session(clip, config, chart.with_name("out.mkv"))) as session:
         assert clip.analysis.ended.wait(60)

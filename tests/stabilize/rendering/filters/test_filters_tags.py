@@ -6,6 +6,8 @@ import pytest
 
 from stabilize.cli.boundary import run
 from stabilize.errors import UsageError
+from stabilize.rendering.filters.ycbcr import with_assumed_matrix
+from stabilize.video.metadata.colour import Colour
 from stabilize.video.metadata.side_data import Hdr
 from stabilize.video.probe import probe
 from tests.stabilize.rendering.filters.charts import (
@@ -67,3 +69,8 @@ def test_another_matrix_and_range_keep_the_colours(chart):
     assert run(["run", str(chart), "-colorspace", "smpte170m", "-color_range", "full", "-o", str(output)]) == 0
     assert (probe(output).video.colour.matrix, probe(output).video.colour.range) == (BT601, FULL)
     assert error_levels(read_chart(output), read_chart(chart)) < 2
+
+
+def test_a_missing_matrix_follows_from_the_primaries_or_the_size():
+    cases = (Colour(), (720, 576)), (Colour(), (1280, 536)), (Colour(BT709), (640, 360)), (Colour(BT2020), (640, 360))
+    assert [with_assumed_matrix(*case).matrix for case in cases] == [BT601, BT709, BT709, BT2020]
