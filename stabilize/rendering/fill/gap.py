@@ -6,7 +6,7 @@ import numpy as np
 
 from stabilize import kernels
 from stabilize.core import Float32
-from stabilize.rendering.fill.layers import EDGE_PX, Placement, sample_bilinear, sample_overview
+from stabilize.rendering.fill.layers import Placement, edge_margin_px, sample_bilinear, sample_overview
 
 EDGE_WEIGHT = 0.5  # the weight of a frame at its edge; it is 1 from one node further in, which feathers the seams
 ENOUGH_WEIGHT = 0.3  # where the frames so far have this total weight, no further neighbour is sought
@@ -40,13 +40,13 @@ class Gap:
         This sets the `opacity` with which it must be blended in. It updates the total `weight`, the `brightening` that
         the blend needs, in 8-bit levels, and the `need` for another neighbour, from 0 to 1.
         """
-        depth = depth_px(neighbour)
+        depth, edge_px = depth_px(neighbour), edge_margin_px(neighbour.source)
         if kernels.USED and neighbour.mask is None:
-            constants = self._node_px, EDGE_PX, EDGE_WEIGHT, MISMATCH_DISCOUNT, ENOUGH_WEIGHT
+            constants = self._node_px, edge_px, EDGE_WEIGHT, MISMATCH_DISCOUNT, ENOUGH_WEIGHT
             kernels.compiled.add_to_gap(depth, confidence, offset, self._state, *constants)
             return
         depth, confidence = self._sample(depth), self._sample(confidence)
-        seen, beside = feather(depth, self._node_px), (depth > -self._node_px).astype(np.float32)
+        seen, beside = feather(depth, self._node_px, edge_px), (depth > -self._node_px).astype(np.float32)
         if neighbour.mask is not None:
             source_px = np.dstack([self._sample(neighbour.source_px[..., axis]) for axis in (0, 1)])
             in_mask = sample_overview(neighbour.mask, Placement(neighbour.source, source_px, seen))[0]
@@ -94,7 +94,7 @@ def depth_px(at: Placement) -> Float32:
     return np.asarray(np.minimum(across, down), np.float32)
 
 
-def feather(depth: Float32, node_px: float) -> Float32:
-    """Return the weight of a frame from the `depth_px` of the nodes. It fades out towards the frame's edge."""
-    weight = (EDGE_WEIGHT + (depth - EDGE_PX) * ((1 - EDGE_WEIGHT) / node_px)).clip(0, 1)
-    return np.asarray(weight * (depth >= EDGE_PX), np.float32)
+def feather(depth: Float32, node_px: float, edge_px: float) -> Float32:
+    """Return the weight of a frame from the `depth_px` of the nodes. It fades out towards its `edge_margin_px`."""
+    weight = (EDGE_WEIGHT + (depth - edge_px) * ((1 - EDGE_WEIGHT) / node_px)).clip(0, 1)
+    return np.asarray(weight * (depth >= edge_px), np.float32)

@@ -17,16 +17,20 @@ from stabilize.core import Float32, UInt8, WarpField
 from stabilize.rendering.fill.push_pull import push_pull
 from stabilize.rendering.frames.matching import OVERVIEW_PX, SourceFrame
 from stabilize.rendering.warp.tiles import resample
+from stabilize.video.frame import Plane
 
 NODES_LONG_SIDE = OVERVIEW_PX
-EDGE_PX = 1.0  # the ignored margin of a frame: its outermost pixel is often dark or mixed with the border
+EDGE_PX = 1.0  # the ignored margin of a frame whose outermost pixels are dark or mixed with a border
+CLEAN_EDGE_PX = -0.5  # any other frame is used up to the outer edges of those pixels
+EDGE_STEP_MAX = 0.04  # relative difference in mean luma between a clean edge and the line two pixels further in
 ALIGNMENT_CELLS = 80  # along the long side of the grid on which frames are compared
 RESIDUAL_LEVELS = 8.0  # the residual after alignment, in 8-bit levels, that halves the weight of the flow there
 BLOCK_NODES = 2  # side of a block, as in kernels.h: similarity is smooth, so each block has one estimate
 NODES_MIN = 16  # along each side of the images that DIS gets; smaller ones are padded
 SIMILARITY_WINDOW = np.array([0.22, 0.56, 0.22], np.float32)  # weights of blocks: about 5 % of the long side
 EXPOSURE_BLOCKS = 7  # side of the area over which a difference in brightness is averaged
-SIMILARITY_RAMP = 0.5, 0.8  # below the first value a neighbour shows something else, above the second it matches
+PARTIAL_RAMP = 0.2, 0.5  # similarity: below this range a neighbour shows something else, above it a partial match
+SIMILARITY_RAMP = 0.5, 0.8  # from a partial match to a full one
 OVERLAP_RAMP = 0.0, 0.2  # fraction of the overlap that matches: over this range a neighbour gains its weight
 
 _of_thread = threading.local()  # holds DIS objects, which take longer to set up than to run on such small images
@@ -48,6 +52,16 @@ THOROUGH = FlowEffort(patch_stride=3, descent_steps=16, flow_max=15.0)
 
 
 @dataclass(frozen=True, slots=True)
+class Tolerance:
+    """The differences from a frame that are accepted in a neighbour."""
+
+    offset_max: float = 0.0
+    """The largest difference in brightness that is corrected, in 8-bit levels."""
+    partial_confidence: float = 0.0
+    """The confidence of a partial match, such as an object that has moved slightly."""
+
+
+@dataclass(frozen=True, slots=True)
 class Placement:
     """The position and visibility of the output's nodes (rows, cols) in one source frame."""
 
@@ -59,6 +73,13 @@ class Placement:
     """(rows, cols) 1 where the node is visible in it, else 0."""
     mask: Float32 | None = None
     """A mask of the frame's overview that is 1 where nodes count as visible; None means all 1."""
+
+
+@dataclass(frozen=True, slots=True)
+class _EdgeMargin:
+    """The result of `edge_margin_px`, as a frame caches it."""
+
+    width_px: float
 
 
 def node_grid(size: tuple[int, int]) -> tuple[int, int]:
@@ -73,20 +94,33 @@ def alignment_grid(size: tuple[int, int]) -> tuple[int, int]:
     return rows, cols
 
 
+def edge_margin_px(source: SourceFrame) -> float:
+    """Return how far inside the centres of a frame's outermost pixels its usable area begins."""
+    margin: _EdgeMargin = source.derived.get(_EdgeMargin, lambda: _measure_edge(source.frame.planes[0]))
+    return margin.width_px
+
+
+def _measure_edge(luma: Plane) -> _EdgeMargin:
+    lines = [side[:3].sum(axis=1).tolist() for side in (luma, luma[::-1], luma.T, luma.T[::-1])]
+    is_clean = all(abs(sums[0] - sums[-1]) <= EDGE_STEP_MAX * sums[-1] for sums in lines)
+    return _EdgeMargin(CLEAN_EDGE_PX if is_clean else EDGE_PX)
+
+
 def locate_nodes(
     source: SourceFrame, field: WarpField, grid: tuple[int, int], mask: Float32 | None = None
 ) -> Placement:
     """Locate the output's nodes in a source frame by its warp field. Only nodes inside `mask` count as visible."""
-    last_x, last_y = (side - 1 - EDGE_PX for side in source.frame.size)
+    edge_px = edge_margin_px(source)
+    last_x, last_y = (side - 1 - edge_px for side in source.frame.size)
     if kernels.USED:
         nodes, planes = np.ascontiguousarray(field.source_px, np.float32), np.empty((3, *grid), np.float32)
         pairs, stacked = nodes.reshape(len(nodes), -1), planes.reshape(-1, grid[1])
-        kernels.compiled.locate_nodes(pairs, stacked, EDGE_PX, last_x, last_y)
+        kernels.compiled.locate_nodes(pairs, stacked, edge_px, last_x, last_y)
         whole = Placement(source, planes[:2].transpose(1, 2, 0), planes[2])
     else:
         source_px = resample_nodes(field.source_px, grid)
         x, y = source_px[..., 0], source_px[..., 1]
-        seen = (x >= EDGE_PX) & (x <= last_x) & (y >= EDGE_PX) & (y <= last_y)
+        seen = (x >= edge_px) & (x <= last_x) & (y >= edge_px) & (y <= last_y)
         whole = Placement(source, source_px, seen.astype(np.float32))
     if mask is None:
         return whole
@@ -117,7 +151,7 @@ def align_neighbour(neighbour: Placement, own: Placement, own_luma: Float32) -> 
     Both placements are on the `alignment_grid`.
     """
     refined = refine_by_flow(neighbour, own, own_luma)
-    return refined, compare_neighbour(refined, own, own_luma, offset_max=0)[0]
+    return refined, compare_neighbour(refined, own, own_luma, Tolerance())[0]
 
 
 def refine_by_flow(neighbour: Placement, own: Placement, own_luma: Float32, effort: FlowEffort = QUICK) -> Placement:
@@ -127,18 +161,19 @@ def refine_by_flow(neighbour: Placement, own: Placement, own_luma: Float32, effo
 
 
 def compare_neighbour(
-    neighbour: Placement, own: Placement, own_luma: Float32, offset_max: float
+    neighbour: Placement, own: Placement, own_luma: Float32, tolerance: Tolerance
 ) -> tuple[Float32, Float32]:
     """Return the confidence of a neighbour (rows, cols), from 0 to 1, and the offset by which it must be brightened.
 
-    The offset (rows, cols) is in 8-bit levels, and at most `offset_max` in either direction.
+    The offset (rows, cols) is in 8-bit levels.
     """
     moments = _block_moments(own_luma, luma_at_nodes(neighbour), own.seen * neighbour.seen)
     overlap = moments[0]
-    similarity, offset = push_pull(_compare_blocks(moments, offset_max), overlap).transpose(2, 0, 1)
+    similarity, offset = push_pull(_compare_blocks(moments, tolerance.offset_max), overlap).transpose(2, 0, 1)
     matches = _ramp(similarity, *SIMILARITY_RAMP)
     matching_fraction = np.vdot(matches, overlap) / max(overlap.sum(), BLOCK_NODES**-2)
-    confidence = matches * _ramp(matching_fraction, *OVERLAP_RAMP)
+    partly_matches = tolerance.partial_confidence * _ramp(similarity, *PARTIAL_RAMP)
+    confidence = np.maximum(matches, partly_matches) * _ramp(matching_fraction, *OVERLAP_RAMP)
     return _blocks_to_nodes(confidence, own.seen.shape), _blocks_to_nodes(offset, own.seen.shape)
 
 

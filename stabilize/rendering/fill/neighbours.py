@@ -22,8 +22,10 @@ from stabilize.rendering.fill.layers import (
     EDGE_PX,
     THOROUGH,
     Placement,
+    Tolerance,
     alignment_grid,
     compare_neighbour,
+    edge_margin_px,
     locate_nodes,
     luma_at_nodes,
     node_grid,
@@ -51,8 +53,8 @@ HOLE_AREA = 0.01  # fraction of the output that must still be open for the secon
 RETRY_AREA = 0.002  # fraction of the output that another alignment in that pass must be able to fill
 RETRIES_MAX = 3  # alignments of each neighbour in that pass
 EXPOSURE_MIN_LEVELS = 1.0  # a difference in brightness or colour of this many 8-bit levels is left uncorrected
-EXPOSURE_MAX_LEVELS = 30.0  # a larger one in brightness is taken for different content or light
 OPAQUE_WEIGHT = 0.2  # below this total weight, the neighbours fade into the inpainting
+TOLERANCE = Tolerance(offset_max=30.0, partial_confidence=0.15)  # so one partial match alone is not opaque
 COVERAGE_MIN = 0.9  # a frame with this coverage at every node needs no inpainting
 BESIDE = np.ones((3, 3), np.uint8)  # a node and those around it
 PEOPLE_FRAMES = 8  # the greatest distance at which a neighbour still shows a person's current pose, at 30 fps
@@ -82,13 +84,14 @@ def fill_from_neighbours(window: Window, slot: Slot, path: StablePath, out: Fram
     node_px = max(out.size) / (max(grid) - 1)
     nodes = locate_nodes(window.centre, field, grid)
     depth = depth_px(nodes)
-    own_weight, inside = feather(depth, node_px), _within_edge(depth, node_px)
+    own_weight, inside = feather(depth, node_px, edge_margin_px(window.centre)), _within_edge(depth, node_px)
     own = locate_nodes(window.centre, field, alignment_grid(out.size))
     whole = Layer(own, find_candidates(window, slot, path, own), 1 - nodes.seen)
     people, rate = detect_people(window.centre, rotation), rate_factor(path.timeline.interval_s)
     foreground = [] if people is None else _people_candidates(people, field, whole.neighbours, rate)
     if people is None or not foreground:
-        known = covered = background = _coverage(_blend_neighbours(whole, own_weight, out, warp), inside)
+        recorded = _blend_neighbours(whole, own_weight, out, warp)
+        known = covered = background = _coverage(recorded, inside)
     else:
         front, back = _split_layers(people, field, whole, foreground)
         weight, person, inpainted = _fill_people(front, own_weight, out, warp)
@@ -98,7 +101,9 @@ def fill_from_neighbours(window: Window, slot: Slot, path: StablePath, out: Fram
         has_person = (person > OPACITY_MIN) | ((inpainted > 0) & (recorded < OPAQUE_WEIGHT))
         background = known * (cv2.dilate(has_person.view(np.uint8), BESIDE, iterations=2) == 0)  # nor the outline
     if covered.min() < COVERAGE_MIN:
-        inpaint_remainder(out, background, 1 - covered, warp)
+        # Doubtful neighbours surround a hole and change with every frame, so they must not colour it.
+        reliability = np.maximum(recorded, inside) ** 2
+        inpaint_remainder(out, background * reliability, 1 - covered, warp)
         textures = key_textures(window, path, slot.time_s, partial(_texture_mask, window, rotation))
         add_texture(out, background, 1 - covered, textures)
     return np.stack([own_weight, known]).transpose(1, 2, 0)
@@ -128,7 +133,7 @@ def _aligned_neighbours(layer: Layer, gap: Gap, own_luma: Float32) -> Iterator[t
     for best, need in _choose_neighbours(layer, gap, GAIN_MIN * missing_area):
         is_minor = np.vdot(best.seen, need) / need.size < MINOR_GAIN * best.nearness * missing_area
         placement = best.placement if is_minor else refine_by_flow(best.placement, own, own_luma)
-        yield placement, *compare_neighbour(placement, own, own_luma, EXPOSURE_MAX_LEVELS)
+        yield placement, *compare_neighbour(placement, own, own_luma, TOLERANCE)
     gap.forget_mismatches()
     for best, need in _choose_neighbours(layer, gap, RETRY_AREA):
         if gap.open_fraction() < HOLE_AREA:
@@ -155,14 +160,14 @@ def _compare_and_realign(
     Where there is `need` (rows, cols) but it does not match, the cause is often the parallax of a near object. A
     thorough flow then refines it for as long as that fills more.
     """
-    confidence, offset = compare_neighbour(neighbour, own, own_luma, EXPOSURE_MAX_LEVELS)
+    confidence, offset = compare_neighbour(neighbour, own, own_luma, TOLERANCE)
     for _ in range(RETRIES_MAX):
         offered = need * neighbour.seen
         accepted = np.vdot(offered, confidence)
         if offered.sum() - accepted <= RETRY_AREA * need.size:
             break
         refined = refine_by_flow(neighbour, own, own_luma, THOROUGH)
-        new_confidence, new_offset = compare_neighbour(refined, own, own_luma, EXPOSURE_MAX_LEVELS)
+        new_confidence, new_offset = compare_neighbour(refined, own, own_luma, TOLERANCE)
         if np.vdot(need * refined.seen, new_confidence) <= accepted:
             break
         neighbour, confidence, offset = refined, new_confidence, new_offset
