@@ -42,7 +42,7 @@ def _fuse_turns(motion: Motion, log: CameraRotation | None, parameters: SphereFu
     total_precision = precision + 1 / parameters.prior_error_rad**2
     known_part, confidence = weighted_sum / total_precision, precision / total_precision
     sigma = in_frames(parameters.prior_sigma_s, motion.timeline.interval_s)
-    turns = np.zeros_like(known_part)
+    turns = np.zeros(known_part.shape)
     for pairs in (slice(shot.start, shot.stop - 1) for shot in motion.shots if shot.stop - shot.start > 1):
         support = np.maximum(gaussian_mean(confidence[pairs], sigma), parameters.prior_support_min)
         turns[pairs] = known_part[pairs] + (1 - confidence[pairs]) * gaussian_mean(known_part[pairs], sigma) / support

@@ -103,7 +103,9 @@ class Clip:
         self._stage_weights = [networks.render_weights]
         if solution is None:
             self._stage_weights[:0] = [*([] if motion else [networks.motion_weights]), networks.solver_weights]
-        logs, self._spare_logs = (None, None) if logs is None else tee(logs)
+        self._spare_logs: Iterator[Candidate] | None = None  # for a second analysis
+        if logs is not None:
+            logs, self._spare_logs = tee(logs)
         given = {"motion": motion, "solution": solution, "logs": logs}
         vars(self).update({name: value for name, value in given.items() if value})
 

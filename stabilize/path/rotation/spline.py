@@ -37,7 +37,7 @@ def smooth_orientations(real: Rotation, time: Float, sigma: Float, weight: Float
     bandwidth = (BANDWIDTH_PER_SIGMA * sigma).clip(*BANDWIDTH_FRAMES)
     per_interval = 1 / np.diff(time).repeat(3)
     shape = len(per_interval) - 3, len(per_interval)
-    to_acceleration = sparse.diags([-per_interval[:-3], per_interval[3:]], [0, 3], shape=shape)
+    to_acceleration: Any = sparse.diags(np.array([-per_interval[:-3], per_interval[3:]]), [0, 3], shape=shape)
     smooth = real
     for step in range(1, STEPS_MAX):
         stiffness = (weight / np.minimum(bandwidth, WIDENING**step) ** 4).repeat(3)

@@ -11,6 +11,7 @@ from stabilize.config import Config
 from stabilize.core import PAIR_FRACTIONS, Subject
 from stabilize.path.coverage import Coverage, covered_radii
 from stabilize.path.crop_solver.parameters import CoverageParameters
+from stabilize.path.rotation.sphere_path import SpherePath
 from stabilize.pipeline import solve_with
 from stabilize.storage.motion_file import save_motion
 from stabilize.storage.path_file import PATH_FORMATS, save_path
@@ -37,9 +38,15 @@ def test_the_arrays_of_a_motion(tmp_path):
     assert_documented(tmp_path / "a.npz", ["Motion files"], m=0)
 
 
+def sphere_path():
+    flat = rotation_path()
+    geometry = replace(flat.geometry, projection="equirect")
+    return SpherePath(flat.timeline, geometry, flat.shots, flat.camera.orientation, flat.virtual)
+
+
 @pytest.mark.parametrize("kind", PATH_FORMATS)
 def test_the_arrays_of_a_path(tmp_path, kind):
-    path = {"similarity": similarity_path, "rotation": rotation_path}[kind]()
+    path = {"similarity": similarity_path, "rotation": rotation_path, "sphere": sphere_path}[kind]()
     if kind == "similarity":
         radius = covered_radii(path.camera, CoverageParameters())
         path = replace(path, coverage=Coverage(radius, np.ones(len(path.timeline)), 0.2))

@@ -37,9 +37,9 @@ def test_colours_that_only_dolby_vision_explains(tmp_path: Path) -> None:
     assert graded(plan_output(info, tmp_path / "out.mp4").warnings) == [("dolby_vision_lost", "warning")]
 
 
-def test_a_360_degree_video_is_refused_with_the_way_to_a_flat_view(tmp_path: Path) -> None:
+def test_a_stereo_sphere_is_refused_with_the_way_to_one_eye(tmp_path: Path) -> None:
     source = SPHERE(tmp_path)
-    with pytest.raises(InputError, match=r"360-degree.*ffmpeg -i sphere.mp4 -vf v360=e:flat.*flat=True"):
+    with pytest.raises(InputError, match=r"360-degree.*ffmpeg -i sphere.mp4 -vf crop=iw/2.*flat=True"):
         analyse(source)
     assert len(analyse(source, with_settings(Config(), ["motion.flat=true"])).timeline) == 12
 
