@@ -12,6 +12,7 @@ from stabilize_metrics.compat.sift import homography as sift_homography
 from stabilize_metrics.opencv import cv2
 from stabilize_metrics.robust.motion import Matrix, PairMotion, Points, between
 from stabilize_metrics.video import Gray
+from stabilize_system.memory import trim_heap
 
 Positions = NDArray[np.float64]  # (N, 2) px
 REWARP_MIN_PX = 1.0  # a prediction closer than this needs no second warp
@@ -62,7 +63,9 @@ def refine(out: Gray, ref: Gray, B: Matrix, out_points: Points) -> Alignment | N
 
 def search(out: Gray, ref: Gray) -> Matrix | None:
     """Estimate B without a prediction, from SIFT matches over the whole frame."""
-    return sift_homography(sift_detect(ref), sift_detect(out))
+    features = sift_detect(ref), sift_detect(out)
+    trim_heap()  # SIFT's pyramid is the largest allocation of this mode, and would often stay resident until the end.
+    return sift_homography(*features)
 
 
 @dataclass

@@ -10,12 +10,13 @@ from collections import deque
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass, field, replace
 from functools import partial
+from itertools import chain, islice
 
 import numpy as np
 from numpy.typing import NDArray
 
 from stabilize_metrics.parallel import Work, with_previous
-from stabilize_metrics.robust.align import Aligner, Alignment, warp
+from stabilize_metrics.robust.align import Aligner, Alignment, search, warp
 from stabilize_metrics.robust.fidelity import aligned_itf_db, blacked_out, frame_mask, itf_db, sharpness
 from stabilize_metrics.robust.geometry import Crop, anisotropy, crop, near_margins, project, to_native
 from stabilize_metrics.robust.groups import cell_moves
@@ -201,17 +202,29 @@ def measure(
     """
     work, result = work or Work(), Measured(Track(), Track(), Overlap())
     of_input = overlays[1] if untracked[1] is None else untracked[1]
+    aligner, pairs = _start_alignment(pairs)
     detected = work.map(partial(_detect_and_track_input, (overlays[0], of_input), work), _with_last_input(pairs))
     tracked = _recorded(work.map(partial(_track_output, overlays[0], untracked[0]), with_previous(detected)), result)
     if ref is None:
         deque(tracked, maxlen=0)
         return result
     is_known = False  # whether the previous frame's alignment gave a valid crop
-    aligned = with_previous(_aligned(tracked, result.overlap))
+    aligned = with_previous(_aligned(tracked, aligner, result.overlap))
     for found, steps in work.map(partial(_overlap, (ref.size, out.size)), aligned):
         result.overlap.add(found, steps if is_known else UNKNOWN_STEPS)
         is_known = bool(np.isfinite(found.visible))
     return result
+
+
+def _start_alignment(pairs: FramePairs) -> tuple[Aligner, FramePairs]:
+    """Return an aligner that has searched the first pair, and all pairs.
+
+    That search sets the peak memory, so it runs before the tracking threads add their buffers.
+    """
+    remaining = iter(pairs)
+    first = list(islice(remaining, 1))
+    B_out_in = next((search(out.gray, ref.gray) for out, ref in first if ref is not None), None)
+    return Aligner(B_out_in), chain(first, remaining)
 
 
 def _with_last_input(pairs: FramePairs) -> Iterator[tuple[_Pair, GrayFrame | None]]:
@@ -253,8 +266,7 @@ def _recorded(pairs: Iterable[_Pair], result: Measured) -> Iterator[_Pair]:
         yield pair
 
 
-def _aligned(pairs: Iterable[_Pair], overlap: Overlap) -> Iterator[_Pair]:
-    aligner = Aligner()
+def _aligned(pairs: Iterable[_Pair], aligner: Aligner, overlap: Overlap) -> Iterator[_Pair]:
     for pair in pairs:
         overlap.unmatched += pair.ref is None
         motions = _motion(pair.out_step), _motion(pair.ref_step)
