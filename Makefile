@@ -7,7 +7,7 @@ PIP := $(PY) -m pip install --quiet --no-compile
 # setuptools frames a warning that folders here are named like the packages: they are the packages.
 QUIET := PYTHONWARNINGS='ignore:Editable installation'
 
-.PHONY: install install-nets test-weights run test test-slow test-by-hand test-windows test-arm gate benchmarks lint types check samples settings site gallery clean
+.PHONY: install install-nets test-weights run test test-slow test-by-hand test-windows test-arm gate benchmarks lint types check samples settings reference site gallery clean
 
 $(STAMP): pyproject.toml constraints.txt setup.py gyro.py metrics.py localfiles.py $(wildcard stabilize/kernels/*.[ch])
 	test -x $(PY) || $(PYTHON) -m venv .venv
@@ -76,3 +76,6 @@ clean:
 
 settings: $(STAMP)  ## write docs/settings.md from the descriptions in stabilize/settings/
 	$(PY) -m stabilize.config > docs/settings.md
+
+reference: $(STAMP)  ## write the pages of docs/api from the docstrings
+	$(PY) -m tests.api_reference.pages

@@ -14,26 +14,13 @@ theme:
       scheme: default
     - media: "(prefers-color-scheme: dark)"
       scheme: slate
-plugins:
-  - search
-  - mkdocstrings:
-      handlers:
-        python:
-          paths: [., gyro, metrics]
-          options:
-            docstring_options: {returns_named_value: true, warn_missing_types: false}
-            docstring_section_style: list
-            filters: ["!^_", "!^file_errors$"]
-            heading_level: 3
-            members_order: source
-            show_attribute_values: false
-            show_labels: false
-            show_root_heading: true
-            show_source: false
+plugins: [search]
+validation: {anchors: warn, omitted_files: warn}
 markdown_extensions: [tables, {toc: {toc_depth: 3}}, admonition, pymdownx.superfences, pymdownx.highlight]
 exclude_docs: |
   *.ipynb
   package.md
+  api/contents.yml
 nav:
   - Home: index.md
   - Getting started:

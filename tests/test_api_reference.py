@@ -38,12 +38,39 @@ def test_every_exported_function_documents_its_arguments_and_result():
         assert ("\nReturns:\n" in text or "\nYields:\n" in text) == (signature.return_annotation != "None"), name
 
 
+def shown_in_reference():
+    """The text under each heading that names an object."""
+    text = "".join(page.read_text("utf-8") for page in REFERENCE.glob("*.md"))
+    return dict(re.findall(r"^### `([\w.]+)`\n(.*?)(?=^#{1,3} |\Z)", text, re.MULTILINE | re.DOTALL))
+
+
+def resolve(path):
+    return pkgutil.resolve_name(":".join(path.rsplit(".", 1)))
+
+
 def test_the_reference_shows_every_export():
-    shown = {name for page in REFERENCE.glob("*.md") for name in re.findall(r"^::: (\S+)", page.read_text(), re.M)}
-    objects = [pkgutil.resolve_name(name) for name in shown]  # the reference may use another public name of an export
+    objects = list(map(resolve, shown_in_reference()))  # the reference may use another public name of an export
     for name, value in EXPORTS.items():
-        module, own_name = name.rpartition(".")[0], getattr(value, "__name__", "")
-        assert not own_name or value in objects or importlib.import_module(module) in objects, name
+        assert not hasattr(value, "__name__") or value in objects, name
+
+
+def test_the_reference_shows_the_real_signatures():
+    functions = {path: text for path, text in shown_in_reference().items() if inspect.isfunction(resolve(path))}
+    assert "stabilize.pipeline.stabilize_path" in functions
+    for path, text in functions.items():
+        printed = ast.parse(re.search(r"```python\n(.*?)```", text, re.DOTALL)[1]).body[0].args
+        real = inspect.signature(resolve(path)).parameters.values()
+        assert [one.arg for one in printed.args] == [one.name for one in real if one.kind == one.POSITIONAL_OR_KEYWORD]
+        assert [one.arg for one in printed.kwonlyargs] == [one.name for one in real if one.kind == one.KEYWORD_ONLY]
+
+
+@pytest.mark.slow
+def test_the_reference_agrees_with_the_docstrings():
+    pytest.importorskip("griffe")
+    from tests.api_reference.pages import generate_pages
+
+    committed = {page: page.read_text("utf-8") for page in REFERENCE.glob("*.md")}
+    assert committed == generate_pages(), "run `make reference`"
 
 
 def test_the_calls_in_the_examples_fit_their_signatures():

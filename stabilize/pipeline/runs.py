@@ -129,7 +129,16 @@ def stabilize_path(
 ) -> Report:
     """Render a video along a path that was solved earlier, and return the report of the whole run.
 
-    `solution` comes from `solve_video` or from a saved path file. The other arguments are those of `stabilize_video`.
+    Args:
+        source: The video for which the path was solved.
+        solution: The second result of `solve_video`.
+        target: The output video or image sequence.
+        config: The settings for decoding, rendering and encoding. The path is not solved again.
+        progress: Called with the progress of the rendering.
+        mask: A file for the mask video, as in `stabilize_video`.
+
+    Returns:
+        The report, including the measurements and warnings of the earlier stages.
     """
     plan = plan_run(source, config, Request(target, mask=mask), solution.path)
     return Clip(plan, progress, solution=solution).write()

@@ -13,9 +13,8 @@ from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
 
-import yaml
-
 from stabilize_aliases.packages import PACKAGES, own_name
+from tests.api_reference.contents import Entry, all_entries
 from tests.source_tree import module_name, source_files
 
 ROOT = Path(__file__).parents[2]
@@ -59,10 +58,9 @@ def _exported() -> Found:
 
 
 def _in_reference() -> Found:
-    for page in (ROOT / "docs" / "api").glob("*.md"):
-        for path, options in re.findall(r"^::: (\S+)\n(?: +options: (.*))?", _text(page), re.MULTILINE):
-            is_module = path in module_paths()
-            yield from _of_module(path) if is_module else _of_object(path, yaml.safe_load(options) or {})
+    modules = module_paths()
+    for entry in all_entries():
+        yield from _of_module(entry.path) if entry.path in modules else _of_object(entry)
 
 
 def _in_pages() -> Found:
@@ -75,7 +73,7 @@ def _in_pages() -> Found:
         module, _, name = path.rpartition(".")
         # Settings (`gyro.use`) and files (`metrics.md`) look like Python names; `hasattr` tells them apart.
         if own_name(module) in modules and hasattr(importlib.import_module(module), name):
-            yield from _of_object(path, {}) if path in paths else [(module, name)]
+            yield from _of_object(Entry(path)) if path in paths else [(module, name)]
 
 
 def _of_module(path: str) -> Found:
@@ -92,13 +90,12 @@ def _of_module(path: str) -> Found:
         yield from ((path, f"{name}.{member}") for member in members(getattr(module, name)))
 
 
-def _of_object(path: str, options: dict[str, Any]) -> Found:
-    """Yield a name with the members that mkdocstrings shows of it, given the `options` of its entry."""
-    module, _, name = path.rpartition(".")
-    shown = options.get("members", members(pkgutil.resolve_name(f"{module}:{name}"))) or ()
-    hidden = [pattern.removeprefix("!") for pattern in options.get("filters", ())]
+def _of_object(entry: Entry) -> Found:
+    """Yield a name with the members that its entry selects."""
+    module, _, name = entry.path.rpartition(".")
+    shown = filter(entry.shows, members(pkgutil.resolve_name(f"{module}:{name}")))
     yield module, name
-    yield from ((module, f"{name}.{one}") for one in shown if not any(re.search(pattern, one) for pattern in hidden))
+    yield from ((module, f"{name}.{member}") for member in shown)
 
 
 def _text(file: Path) -> str:
