@@ -12,7 +12,7 @@ from stabilize_metrics.errors import MismatchError, VideoReadError
 from stabilize_metrics.footage import Footage
 from stabilize_metrics.matching import find_timing
 from stabilize_metrics.sphere.footage import SphereFootage
-from stabilize_metrics.sphere.projection import choose_sphere
+from stabilize_metrics.sphere.projection import choose_sphere, is_untagged_sphere
 from stabilize_metrics.video import probe
 from stabilize_system.errors import LocalFileError
 from stabilize_system.messages import Message, Option
@@ -96,6 +96,8 @@ def _rejection(outs: Sequence[Path], candidate: Path, projection: str, flat: boo
         try:
             footage = SphereFootage if choose_sphere([*outs, candidate], projection, flat=flat) else Footage
             with closing(footage(info)) as output, closing(footage(probe(candidate))) as source:
+                if footage is Footage and not flat and is_untagged_sphere(source) and not is_untagged_sphere(output):
+                    return f"it looks like a 360-degree sphere, and {info.path} does not"
                 find_timing(output, source)
         except MismatchError:
             as_spheres = " as a 360-degree sphere" * (footage is SphereFootage)

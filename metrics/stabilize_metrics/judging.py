@@ -218,7 +218,7 @@ def _judged(out: Path, session: Session, mode: str, tick: Tick | None) -> Judgem
             found = _compared(output, session, mode, work, tick)
     notes = found.notes + _damage(_sized(output.video, mode), "output")
     if mode == "robust" and not session.is_sphere:
-        notes += sphere_hint(output.video.small)
+        notes += sphere_hint(output.video.small, source and source.small)
     if session.selection and mode == "robust":
         notes += (session.selection.note,)
     return replace(found, out=with_frame_count(output.video.info), notes=notes)

@@ -51,4 +51,4 @@ def _euler_angles(cameras: Rotation) -> Float:
     R_world_cam = cameras.as_matrix()
     longitude, latitude = angles_of(R_world_cam[:, :, 2]).T
     roll = np.arctan2(R_world_cam[:, 1, 0], R_world_cam[:, 1, 1])
-    return np.degrees(np.column_stack([longitude, -latitude, roll]))
+    return np.asarray(np.degrees([longitude, -latitude, roll]).T)

@@ -23,6 +23,10 @@ def rms(angles):
     return np.sqrt(np.square(angles).sum(axis=1).mean())
 
 
+def measured_angles(result):
+    return np.column_stack([result.frames[f"{axis}_shake_out_deg"] for axis in ("yaw", "pitch", "roll")])
+
+
 def steps_of(cameras):
     return (cameras[:-1].inv() * cameras[1:]).as_rotvec()
 
@@ -71,23 +75,32 @@ def test_each_frame_is_exact_through_a_full_turn_with_a_hand_in_view(rate, gain)
     for frame in frames:
         frame[340:] = panorama(1)[340:]  # a fifth of the sphere
     result = judge(frames, fps=FPS, projection="equirect")
-    measured = np.column_stack([result.frames[f"{axis}_shake_out_deg"] for axis in ("yaw", "pitch", "roll")])
-    assert rms(measured - shake) < 0.01
+    assert rms(measured_angles(result) - shake) < 0.01
     assert result["rotational_shake"].value == pytest.approx(rms(shake), abs=0.01)
     assert result["pitch_shake"].value == pytest.approx(rms(shake[:, 1:2]), abs=0.01)
 
 
-@pytest.mark.slow
-def test_a_bobbing_walk_beside_a_wall_is_no_rotation():
+def walk_beside_a_wall(shake):
+    """Return the frames of a bobbing walk at 30 fps, in which the wall sways by 0.6 degrees."""
     polar, azimuth = (np.indices((320, 640)) + 0.5) * np.pi / 320
-    rays = np.dstack([np.sin(polar) * np.sin(azimuth), np.cos(polar), np.sin(polar) * np.cos(azimuth)])
+    own_rays = -np.dstack([np.sin(polar) * np.sin(azimuth), np.cos(polar), np.sin(polar) * np.cos(azimuth)])
     volume, frames = np.random.default_rng(0).normal(size=(64, 64, 64)), []
-    for t_s in np.arange(46) / 30:
-        position_m = np.array([3 + 0.03 * np.sin(6 * t_s), -3.4 + 0.03 * np.sin(12 * t_s), t_s])
+    for index, camera in enumerate(rotations(shake).as_matrix()):
+        t_s, rays = index / 30, own_rays @ camera.T
+        position_m = np.array([3 + 0.03 * np.sin(6 * t_s), 3.4 + 0.03 * np.sin(12 * t_s), t_s])
         distance_m = ((5 * np.sign(rays) - position_m) / rays).min(axis=2, keepdims=True)  # in a cube of 10 m
         noise = map_coordinates(volume, 32 + 5 * (position_m + distance_m * rays).T, order=1).T
         frames.append(np.clip(128 + 50 * noise, 0, 255).astype(np.uint8))
-    assert judge(frames, projection="equirect")["rotational_shake"].value < 0.03  # the wall sways by 0.6 degrees
+    return np.array(frames)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("mount_rows", [slice(0), slice(220, None), slice(100)])
+def test_parallax_is_no_rotation_with_a_mount_below_or_above(mount_rows):
+    shake = shake_degrees(np.arange(31) / 30) / 5
+    frames = walk_beside_a_wall(shake)
+    frames[:, mount_rows] = v360(panorama(1), "e:e", (640, 320))[mount_rows]
+    assert rms(measured_angles(judge(frames, projection="equirect")) - shake) < 0.03
 
 
 @pytest.mark.slow
@@ -131,6 +144,8 @@ def test_a_flat_view_and_other_footage_are_not_compared_with_a_sphere(pair, tmp_
         judge([panorama(1)] * len(T_S), ref)
     facts = json.loads(metrics(view, "--json").stdout)
     assert facts["projection"] == "flat" and facts["ref"] is None
+    shutil.copy(pair[0], ref)  # without metadata
+    assert "it looks like a 360-degree sphere" in metrics(view).stderr
 
 
 @pytest.mark.slow

@@ -8,7 +8,7 @@ from stabilize_metrics.model import Series
 from stabilize_metrics.opencv import cv2
 
 HYPOTHESES = 48
-ITERATIONS = 10
+ITERATIONS = 6
 SIGMA_PER_MEDIAN = 1.4826  # of the absolute values of Gaussian noise
 CUTOFF_SIGMAS = 4.0  # of Tukey's biweight
 SIGMA_MIN_RAD = 1e-5  # identical frames have no noise
@@ -28,11 +28,12 @@ def consensus_rotation(before: Series, after: Series) -> tuple[Series, Series]:
     return rotations[best], errors[best]
 
 
-def small_rotation(before: Series, after: Series) -> Series:
-    """Return the rotation (3, 3) between unit vectors (N, 3) that are already aligned to about a degree.
+def small_rotation(before: Series, after: Series) -> tuple[Series, float]:
+    """Return the rotation (3, 3) between unit vectors (N, 3) that are aligned to about a degree, and its misfit.
 
     When the camera travels, near objects move along great circles through its direction of travel. The errors along
     and across those circles therefore get separate scales, so that parallax has little weight where there is any.
+    The misfit is the upper quartile of the errors across them, in radians.
     """
     flow, rotation_vector, weight = after - before, np.zeros(3), np.ones(len(before))
     for _ in range(ITERATIONS):
@@ -45,7 +46,8 @@ def small_rotation(before: Series, after: Series) -> Series:
         weight, scale = root_weight**2, root_weight / sigmas
         jacobian = np.cross(before, directions) * scale[..., None]
         rotation_vector += np.linalg.lstsq(jacobian.reshape(-1, 3), (errors * scale).ravel(), rcond=None)[0]
-    return np.asarray(cv2.Rodrigues(rotation_vector)[0], float)
+    misfit = max(float(np.quantile(abs(errors[0]), 0.75)), SIGMA_MIN_RAD)
+    return np.asarray(cv2.Rodrigues(rotation_vector)[0], float), misfit
 
 
 def _travel_direction(rays: Series, residual: Series, weight: Series) -> Series:

@@ -45,11 +45,18 @@ def check_seam(video: Footage) -> None:
         raise MismatchError(Message(fault, remedy, Option("--projection")))
 
 
-def sphere_hint(video: Footage) -> tuple[str, ...]:
-    """Return a note if an untagged video that was measured as flat looks like a sphere."""
+def is_untagged_sphere(video: Footage) -> bool:
+    """Return whether a video without spherical metadata has the aspect ratio and the closed seam of a sphere."""
     width, height = video.info.size
-    if not video.info.projection and abs(width / height - 2) < 0.05 and _seam_gap(video) < SEAM_CLOSED_MAX:
+    return not video.info.projection and abs(width / height - 2) < 0.05 and _seam_gap(video) < SEAM_CLOSED_MAX
+
+
+def sphere_hint(output: Footage, source: Footage | None) -> tuple[str, ...]:
+    """Return a note if a video that was measured as flat looks like a sphere."""
+    if is_untagged_sphere(output):
         return (Message("this looks like 360-degree video, to which these metrics do not apply: use ", AS_SPHERE),)
+    if source is not None and is_untagged_sphere(source):
+        return ("the input looks like 360-degree video, so the comparison does not hold: measure the output alone",)
     return ()
 
 

@@ -11,7 +11,7 @@ from stabilize_metrics.names import SPHERE_KEYS
 from stabilize_metrics.parallel import Work
 from stabilize_metrics.robust.jerk import worst
 from stabilize_metrics.sphere.shake import Shake, measure_shake
-from stabilize_metrics.sphere.tracking import SphereFrame, measure_step, prepare_frame
+from stabilize_metrics.sphere.tracking import SphereFrame, candidate_steps, choose_steps, prepare_frame
 from stabilize_metrics.video import FramePair, FramePairs, VideoInfo
 
 AXES = "yaw", "pitch", "roll"
@@ -40,11 +40,14 @@ def judge_sphere(pairs: FramePairs, out: VideoInfo, ref: VideoInfo | None, work:
 
 def _measure(pairs: FramePairs, work: Work) -> list[Shake]:
     """Return the shake of the output and of the input. The latter has no frames if there is no input."""
-    rows: tuple[list[Series], list[Series]] = [], []
-    for side, row in work.map(_timed_step, _links(work.map(_prepare_pair, pairs))):
-        rows[side].append(row)
-    tables = (np.reshape(of_video, (-1, 4)) for of_video in rows)
-    return [measure_shake(table[:, 0], table[1:, 1:]) for table in tables]
+    times_s: tuple[list[float], list[float]] = [], []
+    candidates: tuple[list[Series], list[Series]] = [], []
+    for video, time_s, of_pair in work.map(_track_link, _links(work.map(_prepare_pair, pairs))):
+        times_s[video].append(time_s)
+        if of_pair is not None:
+            candidates[video].append(of_pair)
+    arrays = ((np.array(t_s), np.array(steps)) for t_s, steps in zip(times_s, candidates, strict=True))
+    return [measure_shake(t_s, choose_steps(t_s, steps)) for t_s, steps in arrays]
 
 
 def _prepare_pair(pair: FramePair) -> list[SphereFrame]:
@@ -55,15 +58,15 @@ def _links(pairs: Iterable[list[SphereFrame]]) -> Iterable[tuple[int, Link]]:
     """Yield the links of the output (0) and the input (1). An input frame that is paired again is skipped."""
     latest: dict[int, SphereFrame] = {}
     for pair in pairs:
-        for side, current in enumerate(pair):
-            previous, latest[side] = latest.get(side), current
+        for video, current in enumerate(pair):
+            previous, latest[video] = latest.get(video), current
             if previous is None or previous.frame.index != current.frame.index:
-                yield side, (previous, current)
+                yield video, (previous, current)
 
 
-def _timed_step(task: tuple[int, Link]) -> tuple[int, Series]:
-    side, (previous, current) = task
-    return side, np.append(current.frame.t_s, np.zeros(3) if previous is None else measure_step(previous, current))
+def _track_link(task: tuple[int, Link]) -> tuple[int, float, Series | None]:
+    video, (previous, current) = task
+    return video, current.frame.t_s, None if previous is None else candidate_steps(previous, current)
 
 
 def _values(shake: Shake) -> dict[str, float]:

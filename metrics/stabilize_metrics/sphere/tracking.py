@@ -1,4 +1,8 @@
-"""Measure the camera's rotation between two equirectangular frames."""
+"""Measure the camera's rotation between two equirectangular frames.
+
+Where the scene has parallax, one pair cannot tell it from a hand or a mount. Each pair is therefore fitted six times,
+without one side of the sphere in turn, and the side whose absence keeps improving the fit most is left out.
+"""
 
 from __future__ import annotations
 
@@ -10,7 +14,9 @@ from scipy.spatial.transform import Rotation
 
 from stabilize_metrics.model import Series
 from stabilize_metrics.opencv import cv2
-from stabilize_metrics.sphere.faces import Faces
+from stabilize_metrics.robust.path import in_frames
+from stabilize_metrics.robust.series import gaussian
+from stabilize_metrics.sphere.faces import AXES, Faces
 from stabilize_metrics.sphere.fit import consensus_rotation, small_rotation
 from stabilize_metrics.video import Gray, GrayFrame
 
@@ -22,6 +28,9 @@ COARSE_LEVELS, FINE_LEVELS = 3, 1
 ROUND_TRIP_MAX_PX = 0.5
 TRACKS_MIN, TRACKED_FRACTION_MIN = 12, 0.4  # after a cut, only the mount and chance matches remain
 MEDIAN_ERROR_MAX_RAD = np.radians(2)  # leaves room for parallax
+SIDE_COSINE = 1 / 3  # a side reaches 70 degrees from its axis, and is a third of the sphere
+SIDE_SIGMA_S = 1.0  # of the window in which the misfits are compared
+CANDIDATES_SHAPE = len(AXES), 4
 
 
 @dataclass(frozen=True)
@@ -44,13 +53,13 @@ def prepare_frame(frame: GrayFrame) -> SphereFrame:
     return SphereFrame(frame, faces, views, np.asarray(() if corners is None else corners, np.float32).reshape(-1, 2))
 
 
-def measure_step(previous: SphereFrame, current: SphereFrame) -> Series:
-    """Return the camera's rotation vector (3,) in its own axes; NaN if it cannot be measured.
+def candidate_steps(previous: SphereFrame, current: SphereFrame) -> Series:
+    """Return six rows of the camera's rotation vector in its own axes and the misfit; NaN if tracking fails.
 
     The corners are tracked a second time into views that follow the first estimate. Their windows then neither turn
     nor leave their view, so the accuracy does not depend on the size of the rotation.
     """
-    failed, corners = np.full(3, np.nan), previous.corners
+    failed, corners = np.full(CANDIDATES_SHAPE, np.nan), previous.corners
     if min(len(corners), len(current.corners)) < TRACKS_MIN:
         return failed
     subset = corners[:: max(len(corners) // COARSE_CORNERS, 1)].copy()
@@ -64,8 +73,22 @@ def measure_step(previous: SphereFrame, current: SphereFrame) -> Series:
     R_fine, errors = consensus_rotation(before, after)
     if np.median(errors) > MEDIAN_ERROR_MAX_RAD:
         return failed
-    R_next_prev = R_coarse @ R_fine @ small_rotation(before, after @ R_fine)
-    return np.asarray(Rotation.from_matrix(R_next_prev.T).as_rotvec())
+    rows = []
+    for axis in AXES[:, 2]:
+        is_used = before @ axis < SIDE_COSINE
+        is_used |= is_used.mean() < 0.5  # a side with most of the tracks is the scene
+        R_rest, misfit = small_rotation(before[is_used], after[is_used] @ R_fine)
+        R_next_prev = R_coarse @ R_fine @ R_rest
+        rows.append([*Rotation.from_matrix(R_next_prev.T).as_rotvec(), misfit])
+    return np.array(rows)
+
+
+def choose_steps(t_s: Series, candidates: Series) -> Series:
+    """Return the rotation vectors (N-1, 3) between frames at t_s (N,), from their `candidate_steps`."""
+    if not len(candidates):
+        return np.empty((0, 3))
+    misfits = gaussian(np.nan_to_num(candidates[..., 3]), in_frames(SIDE_SIGMA_S, t_s), mirrored=True)
+    return np.asarray(candidates[np.arange(len(candidates)), misfits.argmin(axis=1), :3])
 
 
 def _track(source: SphereFrame, views: Gray, points: NDArray[np.float32], levels: int) -> tuple[Series, Series]:
