@@ -35,8 +35,7 @@ nav:
       - Gyroscope logs: gyro-logs.md
       - Live video: live.md
       - High quality: high-quality.md
-      - Rolling shutter: rolling-shutter.md
-      - Warp models: warp-models.md
+      - Rolling shutter and warp models: rolling-shutter.md
       - Horizon lock and lens correction: horizon.md
       - Deblurring: deblurring.md
       - LUTs and filters: filters.md
@@ -47,12 +46,11 @@ nav:
       - 3-D video: stereo.md
       - 360-degree video: 360-video.md
   - Files and workflows:
-      - Output files: files.md
+      - Input and output files: files.md
       - Exporting to editors: editors.md
       - Split recordings: chapters.md
       - Resuming an interrupted run: resume.md
-      - Batches and CSV lists: batches.md
-      - Workers and clusters: clusters.md
+      - Batches and clusters: batches.md
       - Hardware acceleration: hardware.md
   - Measuring quality:
       - Examine a phone recording: workbench.md
@@ -73,7 +71,6 @@ nav:
       - Compatibility: compatibility.md
   - Python:
       - Guide: python.md
-      - Arrays and tensors: arrays.md
       - stabilize API: api/stabilize.md
       - Settings API: api/config.md
       - Data types and plug-ins: api/types.md

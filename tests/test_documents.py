@@ -27,7 +27,7 @@ from tests.short_clips import write_small
 PAGES = [ROOT / "README.md", *sorted((ROOT / "docs").rglob("*.md"))]
 HOW_TO_PAGES = [
     "index", "presets", "cropping", "high-quality",
-    "rolling-shutter", "reframing", "people", "slow-motion", "stereo", "overlays", "warp-models",
+    "rolling-shutter", "reframing", "people", "slow-motion", "stereo", "overlays", "deblurring",
     "chapters", "editors", "filters",
 ]  # fmt: skip
 
@@ -110,6 +110,8 @@ def test_the_tutorial_runs(clips: Path) -> None:
 @pytest.mark.parametrize("name", HOW_TO_PAGES)
 def test_a_how_to_page_runs(name: str, tmp_path: Path) -> None:
     """None of them needs a gyro log, so a few frames are enough."""
+    if name == "editors":
+        pytest.importorskip("opentimelineio")
     page = ROOT / "docs" / f"{name}.md"
     for clip in ("walk.mp4", "clip.mp4", "dive.mp4", "GX010123.MP4", "GX020123.MP4"):
         if clip in page.read_text(encoding="utf-8"):
@@ -133,16 +135,27 @@ def test_the_python_page_runs(clips: Path) -> None:
 
 
 @pytest.mark.slow
-def test_the_arrays_page_runs(clips: Path) -> None:
-    run_page(ROOT / "docs" / "arrays.md", clips)
-
-
-@pytest.mark.slow
 def test_the_notebook_runs(clips: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.chdir(clips)
     cells = json.loads((ROOT / "docs" / "paths.ipynb").read_text())["cells"]
     exec("\n".join("".join(cell["source"]) for cell in cells if cell["cell_type"] == "code"), {})
     assert (clips / "smoother.mp4").exists()
+
+
+def anchors(page: Path) -> set[str]:
+    """The anchors that GitHub gives to the headings of a page."""
+    headings = re.findall(r"^#+ (.*)", page.read_text("utf-8"), re.MULTILINE)
+    return {re.sub(r"[^\w -]", "", heading).lower().replace(" ", "-") for heading in headings}
+
+
+@pytest.mark.parametrize(
+    "page", [*PAGES, ROOT / "CHANGELOG.md", ROOT / "CONTRIBUTING.md"], ids=lambda page: str(page.relative_to(ROOT))
+)
+def test_links_work_without_the_site(page: Path) -> None:
+    prose = re.sub(r"```.*?```", "", page.read_text("utf-8"), flags=re.DOTALL)
+    for name, anchor in re.findall(r"\]\(([\w./-]*)(?:#([\w-]+))?\)", prose):
+        target = page.parent / name if name else page
+        assert target.exists() and (not anchor or anchor in anchors(target)), f"{name}#{anchor}"
 
 
 @pytest.mark.slow

@@ -258,7 +258,7 @@ class PathConfig(Settings):
             metavar="TARGET",
             old_option="--steady",
             choices={
-                "auto": "both, weighted by their areas",
+                "auto": "both, as far as the subject gains more than the scene loses",
                 "background": "only the background",
                 "subject": "only the person or object in the foreground",
             },
