@@ -5,11 +5,15 @@ from __future__ import annotations
 from dataclasses import replace
 from functools import partial
 
+import numpy as np
+
 from stabilize.core import Motion
 from stabilize.fusion.gyro.horizon import horizon_notes
 from stabilize.fusion.sphere import sphere_camera
 from stabilize.geometry.rotation import CameraRotation
+from stabilize.path.measure import Shake
 from stabilize.path.rotation.sphere import solve_sphere
+from stabilize.path.shake import SHAKE_SIGMA_S
 from stabilize.pipeline.parameters import Parameters
 from stabilize.pipeline.sphere_rules import check_sphere_settings
 from stabilize.pipeline.tracking_notes import untracked_warnings
@@ -18,6 +22,8 @@ from stabilize.reporting.solution import Solution, timed
 from stabilize.reporting.tracking import tracking_of
 from stabilize.runtime.progress import StageProgress
 from stabilize.settings.config import Config
+
+RANDOM_WALK_VARIANCE = 0.234  # of a random walk with unit steps about its Gaussian mean, per frame of sigma
 
 
 def sphere_solution(
@@ -34,5 +40,20 @@ def sphere_solution(
     notes += untracked_warnings(motion, log, config.motion)
     tracking = tracking_of(motion, log, path.timeline)
     facts = evidence(path, path.crop, motion.unmeasured, log is not None, notes, tracking.support, tracking=tracking)
-    facts = replace(with_gyro_use(facts, log, log), at_crop_limit=0.0)
+    facts = replace(
+        with_gyro_use(facts, log, log),
+        at_crop_limit=0.0,
+        shake_after=_with_fit_error(facts.shake_after, motion),
+        without_pans_after=facts.without_pans_after and _with_fit_error(facts.without_pans_after, motion),
+    )
     return Solution(path, facts, seconds, gyro_weight=None if log is None else log.weight)
+
+
+def _with_fit_error(shake: Shake, motion: Motion) -> Shake:
+    """Add the shake that the errors of the fitted rotations leave in the output. The path itself cannot show it."""
+    if motion.error is None or not motion.measured.any():
+        return shake
+    steps = RANDOM_WALK_VARIANCE * SHAKE_SIGMA_S / motion.timeline.interval_s
+    per_axis_rad = np.median(motion.error[motion.measured]) * np.sqrt(steps / 3)
+    shift_percent = np.hypot(shake.shift_percent, 50 * np.sqrt(2) * per_axis_rad)
+    return Shake(float(shift_percent), float(np.hypot(shake.roll_deg, np.degrees(per_axis_rad))))
