@@ -148,7 +148,7 @@ def write_comparison(plan: RunPlan, progress: StageProgress | None) -> None:
         size = round(width * scale), round(size[1] * scale)
     report = (lambda done: progress("compare", min(done, video.frames), video.frames)) if progress else None
     info = within(plan.info, NO_BARS) if with_bars else plan.info
-    write_side_by_side(info, request.target, request.compare, plan.config.encode, size, report, render=render)
+    write_side_by_side(info, request.target, request.compare, plan.config.encode, size, report, render)
 
 
 @dataclass(frozen=True, slots=True)

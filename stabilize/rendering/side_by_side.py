@@ -43,7 +43,6 @@ def write_side_by_side(  # noqa: PLR0917
     encode: EncodeConfig,
     size: Size | None = None,
     progress: FrameProgress | None = None,
-    *,
     render: RenderConfig | None = None,
 ) -> None:
     """Write a video with the input on the left and its output on the right. Audio is kept.
