@@ -88,7 +88,8 @@ class Timeline:
     @property
     def interval_s(self) -> float:
         """Median time between two frames; 1/30 s for a single frame, or if the timestamps imply over 10,000 fps."""
-        return self._median_s if self._median_s >= INTERVAL_S_MIN else DEFAULT_INTERVAL_S
+        median_s = self._median_s
+        return median_s if median_s >= INTERVAL_S_MIN else DEFAULT_INTERVAL_S
 
     @property
     def intervals(self) -> NDArray[np.float64]:

@@ -41,7 +41,7 @@ def output_nodes(geometry: FrameGeometry, margin: Margin = (0, 0), nodes: Shape 
 
     `nodes` is the size of the grid for an output without a margin.
     """
-    rows, cols = _node_counts(geometry, margin, nodes)
+    rows, cols = node_counts(geometry, margin, nodes)
     y = field_nodes(rows, geometry.height + 2 * margin[1]) - margin[1]
     x = field_nodes(cols, geometry.width + 2 * margin[0]) - margin[0]
     points = geometry.to_unit(np.stack([axis.ravel() for axis in np.meshgrid(x, y)], axis=1))
@@ -61,7 +61,7 @@ def nodes_for(wobble: Float16) -> Shape:
     return NODES[::-1] if rows > cols else NODES
 
 
-def _node_counts(geometry: FrameGeometry, margin: Margin, nodes: Shape) -> Shape:
+def node_counts(geometry: FrameGeometry, margin: Margin, nodes: Shape) -> Shape:
     """Scale the grid size `nodes` to an output with a margin, so that its cells are no larger than without one."""
     rows, cols = (
         1 + -(-(count - 1) * (side_px + 2 * margin_px) // side_px)  # the number of cells is rounded up
@@ -77,5 +77,5 @@ def finite_points(source: Float) -> Float:
 
 def warp_field(source: Float, geometry: FrameGeometry, margin: Margin = (0, 0), nodes: Shape = NODES) -> WarpField:
     """Convert the source positions (rows * cols, 2) of the `output_nodes` from units to a `WarpField` in pixels."""
-    shape = _node_counts(geometry, margin, nodes)
+    shape = node_counts(geometry, margin, nodes)
     return WarpField(geometry.to_px(source).reshape(*shape, 2).astype(np.float32, order="C"))

@@ -74,8 +74,17 @@ def locate_nodes(field: Float32, out: Float32, first: float, last_x: float, last
 def add_to_gap(depth: Float32, confidence: Float32, offset: Float32, state: Float32, /, *constants: float) -> None:
     """Update the `state` (7, k) of a gap with a neighbour's three grids, as `Gap.add` of `rendering.fill.gap`."""
 
-def block_moments(first: Float32, second: Float32, both: Float32, out: Float32, /) -> None:
-    """Fill `out` (5 * rows, cols) with block means, as `_block_moments` of `rendering.fill.layers`."""
+def add_grid(grid: Float32, plane: _Samples, deep: bool, /) -> None:
+    """Add the code values of an edge-to-edge node grid to a plane of 8 bits, or of 10 if `deep`."""
+
+def similarity_field(wobble: Float, nodes: Float, out: Float32, cols: int, /, *mapping: tuple[float, ...]) -> None:
+    """Fill `out` as `geometry.similarity_field` does. Each array is one row of (x, y) pairs."""
+
+def extend_flow(before: Float32, after: Float32, overlap: Float32, flow: Float32, /, *constants: float) -> None:
+    """Change `flow` (rows, 2 * cols) in place, as `_extend_flow` of `rendering.fill.layers`."""
+
+def compare_images(first: Float32, second: Float32, both: Float32, out: Float32, /, *constants: object) -> None:
+    """Fill `out` (2 * rows, cols) with the confidence and offset of `_compare_images` in `rendering.fill.layers`."""
 
 def local_contrast(level: _Level, out: _Level, reach: int, /) -> None:
     """Fill `out` with a level less its mean within `reach`, and a mirrored `BORDER`. Samples must not be negative."""

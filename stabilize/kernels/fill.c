@@ -1,15 +1,5 @@
 /* Operations on the node grids of border filling. The loops are plain C, which the compiler vectorises. */
-#include "kernels.h"
-
-INLINE Array plane_of(Array planes, int rows, int index) {
-    return (Array){ROW(char, planes, index * rows), planes.stride, rows, planes.cols};
-}
-
-INLINE Array take(float **scratch, int rows, int cols) {
-    Array array = {(char *)*scratch, cols * (ptrdiff_t)sizeof(float), rows, cols};
-    *scratch += (ptrdiff_t)rows * cols;
-    return array;
-}
+#include "grids.h"
 
 /* A side of `size` samples is reduced to (size + 1) / 2. Sample i then averages samples 2 i - 1, 2 i and 2 i + 1, with
  * weights `before`, `middle` and `after`.
@@ -144,34 +134,6 @@ KERNEL void sample_bilinear(Array image, Array x, Array y, Array out, float scal
         }
 }
 
-/* A block at the edge may have fewer nodes, and is the mean of those. */
-KERNEL void block_moments(Array first, Array second, Array both, Array out, float *scratch) {
-    int blocks = out.rows / MOMENTS, cols = both.cols, whole = clamp(cols / BLOCK_NODES, 0, out.cols);
-    for (int block = 0; block < blocks; block++) {
-        int top = block * BLOCK_NODES, rows = clamp(both.rows - top, 0, BLOCK_NODES);
-        memset(scratch, 0, MOMENTS * cols * sizeof *scratch);
-        for (int row = top; row < top + rows; row++) {
-            const float *w = ROW(float, both, row), *one = ROW(float, first, row), *other = ROW(float, second, row);
-            INDEPENDENT for (int i = 0; i < cols; i++) {
-                float a = one[i] * w[i], b = other[i] * w[i];
-                scratch[i] += w[i], scratch[cols + i] += a, scratch[2 * cols + i] += b;
-                scratch[3 * cols + i] += a * a + b * b, scratch[4 * cols + i] += (a - b) * (a - b);
-            }
-        }
-        for (int k = 0; k < MOMENTS; k++) {
-            float *sums = scratch + k * cols, *to = ROW(float, out, k * blocks + block), last = 0;
-            INDEPENDENT for (int i = 0; i < whole; i++) {
-                float sum = 0;
-                for (int j = 0; j < BLOCK_NODES; j++) sum += sums[BLOCK_NODES * i + j];
-                to[i] = sum / (rows * BLOCK_NODES);
-            }
-            if (whole == out.cols) continue;
-            for (int i = whole * BLOCK_NODES; i < cols; i++) last += sums[i];
-            to[whole] = last / (rows * (cols - whole * BLOCK_NODES));
-        }
-    }
-}
-
 /* One coordinate of a row of (x, y) pairs, interpolated at `cols` positions from its first pair to its last. */
 INLINE void stretch(const float *pairs, const int *left, const float *fraction, int cols, float *out) {
     for (int i = 0; i < cols; i++) out[i] = pairs[left[i]] + fraction[i] * (pairs[left[i] + 2] - pairs[left[i]]);
@@ -227,5 +189,36 @@ KERNEL void add_to_gap(Array depth, Array confidence, Array offset, Array state,
         brightening[i] += opacity[i] * (interpolate(offset, left, top, right, down) - brightening[i]);
         priority[i] *= 1 - how.mismatch_discount * seen * (1 - trust);
         need[i] = weight[i] < how.enough ? priority[i] * (1 - weight[i] / how.enough) : 0;
+    }
+}
+
+/* Most nodes are 0, so each row is interpolated only in the chunks of samples that lie beside another value. */
+KERNEL void add_grid(Array grid, Array plane, int deep, float *scratch) {
+    float across = (grid.cols - 1.0f) / plane.cols, down = (grid.rows - 1.0f) / plane.rows, *fraction = scratch;
+    int *left = (int *)(scratch + plane.cols);
+    for (int i = 0; i < plane.cols; i++)
+        left[i] = clamp((int)((i + 0.5f) * across), 0, grid.cols - 2), fraction[i] = (i + 0.5f) * across - left[i];
+    for (int above = 0, top = 0, bottom = 0; above < grid.rows - 1; above++, top = bottom) {
+        const float *upper = ROW(float, grid, above), *lower = ROW(float, grid, above + 1);
+        while (bottom < plane.rows && (bottom + 0.5f) * down < above + 1) bottom++;
+        for (int start = 0; start < plane.cols && top < bottom; start += CHUNK) {
+            int count = clamp(plane.cols - start, 0, CHUNK), changes = 0, *node = left + start;
+            for (int i = node[0]; i <= node[count - 1] + 1; i++) changes |= (upper[i] != 0) | (lower[i] != 0);
+            if (!changes) continue;
+            float first[CHUNK], slope[CHUNK];
+            for (int i = 0; i < count; i++) {
+                first[i] = upper[node[i]] + fraction[start + i] * (upper[node[i] + 1] - upper[node[i]]);
+                slope[i] = lower[node[i]] + fraction[start + i] * (lower[node[i] + 1] - lower[node[i]]) - first[i];
+            }
+            for (int row = top; row < bottom; row++) {
+                float part = (row + 0.5f) * down - above;
+#define ADD_TO_ROW(type, largest) \
+    INDEPENDENT for (int i = 0; i < count; i++) { \
+        type *sample = ROW(type, plane, row) + start + i; \
+        *sample = (type)clamp((int)(*sample + first[i] + part * slope[i] + 0.5f), 0, largest); \
+    }
+                if (deep) { ADD_TO_ROW(uint16_t, 1023) } else { ADD_TO_ROW(uint8_t, 255) }
+            }
+        }
     }
 }

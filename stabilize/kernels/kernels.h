@@ -65,7 +65,7 @@ static inline int clamp(int value, int low, int high) { return value < low ? low
 #define MEAN_SIDE_MAX 16 /* of a block whose sum has 16 bits */
 #define LEVELS_MAX 8 /* of a pyramid */
 #define TERMS_MAX 17 /* basis functions that are fitted with a homography: the longer side of a mesh */
-#define BLOCK_NODES 2 /* side of the blocks of `block_moments` */
+#define BLOCK_NODES 2 /* side of the blocks of `compare_images` */
 #define MOMENTS 5 /* that it computes */
 #define PUSH_PULL_SCRATCH(rows, cols, channels) ((size_t)((rows) + 16) * ((cols) + 16) * ((channels) + 1))
 
@@ -102,6 +102,17 @@ typedef struct {
     float node_px, edge_px, edge_weight, mismatch_discount, enough;
 } GapWeights;
 
+typedef struct {
+    int wobble_cols;
+    double half_width, half_height, a, b, x, y, scale_x, scale_y, centre_x, centre_y;
+} FieldMap;
+
+typedef struct {
+    float offset_max, partial_confidence, partial_ramp[2], similarity_ramp[2], overlap_ramp[2];
+    float window_side, residual_levels, known;
+    int exposure_blocks;
+} Comparison;
+
 /* Along one axis, in luma pixels: the position of a plane's first sample, the step to the next, and the output's length. */
 typedef struct {
     float first, step, length;
@@ -117,7 +128,12 @@ void push_pull(Array values, Array weight, Array out, float known, float *scratc
 void sample_bilinear(Array image, Array x, Array y, Array out, float scale, float offset);
 void locate_nodes(Array field, Array out, float first, float last_x, float last_y, float *scratch); /* 6 rows of `out` */
 void add_to_gap(Array depth, Array confidence, Array offset, Array state, GapWeights how);
-void block_moments(Array first, Array second, Array both, Array out, float *scratch); /* MOMENTS rows */
+void add_grid(Array grid, Array plane, int deep, float *scratch); /* 2 rows of `plane` */
+void similarity_field(Array wobble, Array nodes, Array out, FieldMap map, double *scratch); /* 2 rows */
+void extend_flow(Array before, Array after, Array overlap, Array flow, float flow_max, float residual_levels, float known,
+                 float *scratch); /* 5 images, and PUSH_PULL_SCRATCH for 2 channels */
+void compare_images(Array first, Array second, Array both, Array out, Comparison how,
+                    float *scratch); /* PUSH_PULL_SCRATCH for 3 channels, and `exposure_blocks` */
 void local_contrast(Array level, Array out, int reach, int32_t *scratch); /* 2 rows of zeros, each `reach` longer */
 void refine_matches(Array prev, Array next, Array points, const float *gain, Array guesses, Array out, Search search);
 void combine_levels(Array points, Array measured, Array by_level, ErrorModel model, Array out);

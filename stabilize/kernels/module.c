@@ -5,7 +5,7 @@
 #include "kernels.h"
 #include "processor.h"
 
-#define INTERFACE 11 /* as in __init__.py */
+#define INTERFACE 12 /* as in __init__.py */
 #define ARRAYS_MAX 9
 #define SIDE_MAX 32000 /* coordinates have 16 bits */
 
@@ -203,16 +203,63 @@ static PyObject *call_add_to_gap(PyObject *module, PyObject *arguments) {
     return release(&given, fit);
 }
 
-static PyObject *call_block_moments(PyObject *module, PyObject *arguments) {
+static PyObject *call_add_grid(PyObject *module, PyObject *arguments) {
     Arguments given = {0};
     PyObject **o = given.objects;
-    int fit = PyArg_ParseTuple(arguments, "OOOO", o, o + 1, o + 2, o + 3) && hold(&given, "ffff", 1);
-    Array *a = given.arrays, first = a[0], second = a[1], both = a[2], out = a[3];
-    fit = fit && is_image(both) && has_shape(first, both.rows, both.cols) && has_shape(second, both.rows, both.cols) &&
-          out.rows % MOMENTS == 0 && out.rows / MOMENTS <= (both.rows + BLOCK_NODES - 1) / BLOCK_NODES &&
-          out.cols <= (both.cols + BLOCK_NODES - 1) / BLOCK_NODES && reserve(&given, MOMENTS * both.cols, sizeof(float));
+    int deep, fit = PyArg_ParseTuple(arguments, "OOp", o, o + 1, &deep) && hold(&given, deep ? "fH" : "fB", 1);
+    Array grid = given.arrays[0], plane = given.arrays[1];
+    fit = fit && grid.rows >= 2 && grid.cols >= 2 && is_plane(plane) && reserve(&given, 2 * plane.cols, sizeof(float));
     Py_BEGIN_ALLOW_THREADS
-    if (fit) block_moments(first, second, both, out, given.scratch);
+    if (fit) add_grid(grid, plane, deep, given.scratch);
+    Py_END_ALLOW_THREADS
+    return release(&given, fit);
+}
+
+static PyObject *call_similarity_field(PyObject *module, PyObject *arguments) {
+    Arguments given = {0};
+    PyObject **o = given.objects;
+    FieldMap map;
+    int fit = PyArg_ParseTuple(arguments, "OOOi(dd)(dddd)(dd)(dd)", o, o + 1, o + 2, &map.wobble_cols, &map.half_width,
+                               &map.half_height, &map.a, &map.b, &map.x, &map.y, &map.scale_x, &map.scale_y, &map.centre_x,
+                               &map.centre_y) && hold(&given, "ddf", 1);
+    Array *a = given.arrays, wobble = a[0], nodes = a[1], out = a[2];
+    fit = fit && wobble.rows == 1 && map.wobble_cols >= 2 && wobble.cols / 4 >= map.wobble_cols && nodes.rows == 1 &&
+          nodes.cols % 2 == 0 && has_shape(out, 1, nodes.cols) && reserve(&given, 2 * nodes.cols, sizeof(double));
+    if (fit) similarity_field(wobble, nodes, out, map, given.scratch); /* too brief to release the GIL */
+    return release(&given, fit);
+}
+
+static PyObject *call_extend_flow(PyObject *module, PyObject *arguments) {
+    Arguments given = {0};
+    PyObject **o = given.objects;
+    float flow_max, residual_levels, known;
+    int fit = PyArg_ParseTuple(arguments, "OOOOfff", o, o + 1, o + 2, o + 3, &flow_max, &residual_levels, &known) &&
+              hold(&given, "ffff", 1);
+    Array *a = given.arrays, before = a[0], after = a[1], overlap = a[2], flow = a[3];
+    int rows = before.rows, cols = before.cols;
+    fit = fit && is_image(before) && rows >= 2 && cols >= 2 && has_shape(after, rows, cols) && has_shape(overlap, rows, cols) &&
+          has_shape(flow, rows, 2 * cols) && reserve(&given, PUSH_PULL_SCRATCH(rows, cols, 2 + 5), sizeof(float));
+    Py_BEGIN_ALLOW_THREADS
+    if (fit) extend_flow(before, after, overlap, flow, flow_max, residual_levels, known, given.scratch);
+    Py_END_ALLOW_THREADS
+    return release(&given, fit);
+}
+
+static PyObject *call_compare_images(PyObject *module, PyObject *arguments) {
+    Arguments given = {0};
+    PyObject **o = given.objects;
+    Comparison how;
+    int fit = PyArg_ParseTuple(arguments, "OOOOff(ff)(ff)(ff)fffi", o, o + 1, o + 2, o + 3, &how.offset_max,
+                               &how.partial_confidence, how.partial_ramp, how.partial_ramp + 1, how.similarity_ramp,
+                               how.similarity_ramp + 1, how.overlap_ramp, how.overlap_ramp + 1, &how.window_side,
+                               &how.residual_levels, &how.known, &how.exposure_blocks) && hold(&given, "ffff", 1);
+    Array *a = given.arrays, first = a[0], second = a[1], both = a[2], out = a[3];
+    int rows = both.rows, cols = both.cols;
+    fit = fit && is_image(both) && rows >= 3 && cols >= 3 && has_shape(first, rows, cols) && has_shape(second, rows, cols) &&
+          has_shape(out, 2 * rows, cols) && how.exposure_blocks % 2 == 1 &&
+          reserve(&given, PUSH_PULL_SCRATCH(rows, cols, 3) + how.exposure_blocks, sizeof(float));
+    Py_BEGIN_ALLOW_THREADS
+    if (fit) compare_images(first, second, both, out, how, given.scratch);
     Py_END_ALLOW_THREADS
     return release(&given, fit);
 }
@@ -470,7 +517,10 @@ static PyMethodDef functions[] = {
     {"sample_bilinear", call_sample_bilinear, METH_VARARGS, NULL},
     {"locate_nodes", call_locate_nodes, METH_VARARGS, NULL},
     {"add_to_gap", call_add_to_gap, METH_VARARGS, NULL},
-    {"block_moments", call_block_moments, METH_VARARGS, NULL},
+    {"add_grid", call_add_grid, METH_VARARGS, NULL},
+    {"similarity_field", call_similarity_field, METH_VARARGS, NULL},
+    {"extend_flow", call_extend_flow, METH_VARARGS, NULL},
+    {"compare_images", call_compare_images, METH_VARARGS, NULL},
     {"local_contrast", call_local_contrast, METH_VARARGS, NULL},
     {"refine_matches", call_refine_matches, METH_VARARGS, NULL},
     {"combine_levels", call_combine_levels, METH_VARARGS, NULL},

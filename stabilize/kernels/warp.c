@@ -130,6 +130,22 @@ INLINE int is_visible(Array opacity, int row, const float *node_col, int start, 
     return visible;
 }
 
+/* The first column from `start`, in steps of LANES, that may be visible. Most of a border's grid is empty. */
+INLINE int skip_invisible(Array opacity, int row, const float *node_col, int start, int cols, float least) {
+    const float *upper = ROW(float, opacity, row), *lower = ROW(float, opacity, row + 1);
+    int node = node_before(node_col[start], opacity.cols);
+    for (; node + 8 <= opacity.cols; node += 8) {
+        float excess[8];
+        uint64_t bits[4];
+        F32 larger = maximum_f32(load_f32(upper + node), load_f32(lower + node));
+        store_f32(excess, maximum_f32(plus_product_f32(larger, all_f32(-1), all_f32(least)), all_f32(0)));
+        memcpy(bits, excess, sizeof bits);
+        if (bits[0] | bits[1] | bits[2] | bits[3]) break;
+    }
+    while (start + LANES < cols && node_col[start + LANES - 1] < node - 1) start += LANES;
+    return start;
+}
+
 /* Opacities count from 0 to 1, so the result lies between the two samples. */
 #define DEFINE_BLEND(name, type) \
     INLINE void name(const type *other, const float *above, const float *below, float share, int count, type *out) { \
@@ -158,7 +174,7 @@ KERNEL void blend_plane(Array source, Array x, Array y, Array opacity, Array out
                 node_before(among_nodes(down, bottom, opacity.rows), opacity.rows) != upper)
                 break;
         for (int next = 0; next < out.cols; next += LANES) {
-            int start = next;
+            int start = next = skip_invisible(opacity, upper, of_opacity.node_col, next, out.cols, least);
             while (next < out.cols && is_visible(opacity, upper, of_opacity.node_col, next, out.cols, least)) next += LANES;
             if (next == start) continue;
             int end = clamp(next, 0, out.cols);

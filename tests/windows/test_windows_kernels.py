@@ -13,6 +13,7 @@ from tests.windows.wine import PYTHON, ROOT, run, windows_path
 def test_the_unit_tests_of_kernels_and_locks_pass() -> None:
     files = (
         "stabilize/kernels/test_kernels.py",
+        "stabilize/kernels/test_fill_kernels.py",
         "stabilize/kernels/test_sphere_kernel.py",
         "system/test_system_locks.py",
     )

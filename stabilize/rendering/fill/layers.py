@@ -14,7 +14,7 @@ import numpy as np
 
 from stabilize import kernels
 from stabilize.core import Float32, UInt8, WarpField
-from stabilize.rendering.fill.push_pull import push_pull
+from stabilize.rendering.fill.push_pull import KNOWN, push_pull
 from stabilize.rendering.frames.matching import OVERVIEW_PX, SourceFrame
 from stabilize.rendering.warp.tiles import resample
 from stabilize.video.frame import Plane
@@ -22,7 +22,7 @@ from stabilize.video.frame import Plane
 NODES_LONG_SIDE = OVERVIEW_PX
 EDGE_PX = 1.0  # the ignored margin of a frame whose outermost pixels are dark or mixed with a border
 CLEAN_EDGE_PX = -0.5  # any other frame is used up to the outer edges of those pixels
-EDGE_STEP_MAX = 0.04  # relative difference in mean luma between a clean edge and the line two pixels further in
+EDGE_STEP_MAX = 0.1  # relative difference in mean luma between a clean edge and the line two pixels further in
 ALIGNMENT_CELLS = 80  # along the long side of the grid on which frames are compared
 RESIDUAL_LEVELS = 8.0  # the residual after alignment, in 8-bit levels, that halves the weight of the flow there
 BLOCK_NODES = 2  # side of a block, as in kernels.h: similarity is smooth, so each block has one estimate
@@ -167,14 +167,25 @@ def compare_neighbour(
 
     The offset (rows, cols) is in 8-bit levels.
     """
-    moments = _block_moments(own_luma, luma_at_nodes(neighbour), own.seen * neighbour.seen)
+    return _compare_images(own_luma, luma_at_nodes(neighbour), own.seen * neighbour.seen, tolerance)
+
+
+def _compare_images(first: Float32, second: Float32, both: Float32, tolerance: Tolerance) -> tuple[Float32, Float32]:
+    """Return the results of `compare_neighbour` for two images (rows, cols), from where `both` are valid."""
+    if kernels.USED:
+        out = np.empty((2, *both.shape), np.float32)
+        limits = tolerance.offset_max, tolerance.partial_confidence, PARTIAL_RAMP, SIMILARITY_RAMP, OVERLAP_RAMP
+        constants = SIMILARITY_WINDOW[0], RESIDUAL_LEVELS, KNOWN, EXPOSURE_BLOCKS
+        kernels.compiled.compare_images(first, second, both, out.reshape(-1, both.shape[1]), *limits, *constants)
+        return out[0], out[1]
+    moments = _block_moments(first, second, both)
     overlap = moments[0]
     similarity, offset = push_pull(_compare_blocks(moments, tolerance.offset_max), overlap).transpose(2, 0, 1)
     matches = _ramp(similarity, *SIMILARITY_RAMP)
     matching_fraction = np.vdot(matches, overlap) / max(overlap.sum(), BLOCK_NODES**-2)
     partly_matches = tolerance.partial_confidence * _ramp(similarity, *PARTIAL_RAMP)
     confidence = np.maximum(matches, partly_matches) * _ramp(matching_fraction, *OVERLAP_RAMP)
-    return _blocks_to_nodes(confidence, own.seen.shape), _blocks_to_nodes(offset, own.seen.shape)
+    return _blocks_to_nodes(confidence, both.shape), _blocks_to_nodes(offset, both.shape)
 
 
 def _block_means(values: Float32) -> Float32:
@@ -194,8 +205,8 @@ def _displace(source_px: Float32, flow: Float32) -> WarpField:
     rows, cols = source_px.shape[:2]
     across = (source_px[rows // 2, -1] - source_px[rows // 2, 0]) / (cols - 1)
     down = (source_px[-1, cols // 2] - source_px[0, cols // 2]) / (rows - 1)
-    moved = [source_px[..., axis] + across[axis] * flow[..., 0] + down[axis] * flow[..., 1] for axis in (0, 1)]
-    return WarpField(np.stack(moved, axis=2))
+    flow_px = (flow.reshape(-1, 2) @ np.array([across, down])).reshape(flow.shape)
+    return WarpField(np.asarray(cv2.merge([source_px[..., 0], source_px[..., 1]]) + flow_px, np.float32))
 
 
 def _ramp(values: Float32, none: float, full: float) -> Float32:
@@ -208,11 +219,18 @@ def _flow(own: Placement, own_luma: Float32, neighbour: Placement, effort: FlowE
     # Outside the overlap both images are the same, which holds uncertain flow at the edge close to the path's field.
     before = neighbour_luma + own.seen * (own_luma - neighbour_luma)
     after = before + neighbour.seen * (neighbour_luma - before)
-    overlap = own.seen * neighbour.seen
-    flow = _dense_flow(before, after, effort)
+    return _extend_flow(before, after, own.seen * neighbour.seen, _dense_flow(before, after, effort), effort.flow_max)
+
+
+def _extend_flow(before: Float32, after: Float32, overlap: Float32, flow: Float32, flow_max: float) -> Float32:
+    """Continue a flow (rows, cols, 2) smoothly from where it aligns two images within their overlap."""
+    if kernels.USED:
+        pairs = flow.copy().reshape(len(flow), -1)
+        kernels.compiled.extend_flow(before, after, overlap, pairs, flow_max, RESIDUAL_LEVELS, KNOWN)
+        return pairs.reshape(flow.shape)
     y, x = np.indices(overlap.shape, np.float32)
     residual = sample_bilinear(after, x + flow[..., 0], y + flow[..., 1]) - before
-    near = flow[..., 0] ** 2 + flow[..., 1] ** 2 < effort.flow_max**2
+    near = flow[..., 0] ** 2 + flow[..., 1] ** 2 < flow_max**2
     return push_pull(flow, overlap * near / (1 + (residual / RESIDUAL_LEVELS) ** 2))
 
 
@@ -237,11 +255,6 @@ def _block_moments(first: Float32, second: Float32, both: Float32) -> Float32:
 
     They are of `both` itself, of each image, of the sum of their squares and of their squared difference.
     """
-    if kernels.USED:
-        rows, cols = (round(nodes / BLOCK_NODES) for nodes in both.shape)
-        moments = np.empty((5 * rows, cols), np.float32)
-        kernels.compiled.block_moments(first, second, both, moments)
-        return moments.reshape(5, rows, cols)
     first, second = first * both, second * both
     return np.array([_block_means(one) for one in (both, first, second, first**2 + second**2, (first - second) ** 2)])
 

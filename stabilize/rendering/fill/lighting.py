@@ -8,6 +8,7 @@ from functools import partial
 import cv2
 import numpy as np
 
+from stabilize import kernels
 from stabilize.core import Float32
 from stabilize.rendering.fill.layers import ALIGNMENT_CELLS, Placement, sample_bilinear
 from stabilize.rendering.fill.push_pull import push_pull
@@ -50,6 +51,10 @@ def measure_tint(neighbour: Placement, own: Placement, own_chroma: Float32, conf
 
 def add_levels(out: Frame, channel: int, levels: Float32) -> None:
     """Add 8-bit `levels`, given at the nodes (rows, cols), to a channel of a frame in place. Channel 0 is luma."""
+    plane, is_deep = _channels(out)[channel], out.layout.max_value == 1023
+    if kernels.takes(plane, deep=is_deep):
+        kernels.compiled.add_grid(levels * np.float32(out.layout.max_value / 255), plane, is_deep)
+        return
     for tile in covering_tiles(np.abs(levels), out.size):
         samples = _channels(Frame(out.pts, out.layout, tile.planes(out)))[channel]
         change = tile.at_samples(levels[..., None], samples)[..., 0] * (out.layout.max_value / 255)

@@ -87,8 +87,8 @@ def fill_from_neighbours(window: Window, slot: Slot, path: StablePath, out: Fram
     own_weight, inside = feather(depth, node_px, edge_margin_px(window.centre)), _within_edge(depth, node_px)
     own = locate_nodes(window.centre, field, alignment_grid(out.size))
     whole = Layer(own, find_candidates(window, slot, path, own), 1 - nodes.seen)
-    people, rate = detect_people(window.centre, rotation), rate_factor(path.timeline.interval_s)
-    foreground = [] if people is None else _people_candidates(people, field, whole.neighbours, rate)
+    people = detect_people(window.centre, rotation)
+    foreground = [] if people is None else _people_candidates(people, field, whole.neighbours, path.timeline.interval_s)
     if people is None or not foreground:
         recorded = _blend_neighbours(whole, own_weight, out, warp)
         known = covered = background = _coverage(recorded, inside)
@@ -191,10 +191,10 @@ def _texture_mask(window: Window, rotation: int | None, source: SourceFrame) -> 
 
 
 def _people_candidates(
-    people: People, field: WarpField, neighbours: Sequence[Neighbour], rate_factor: float
+    people: People, field: WarpField, neighbours: Sequence[Neighbour], interval_s: float
 ) -> list[Neighbour]:
     """Return near neighbours aligned on their people, or none if the people move with the background."""
-    reach_frames = round(PEOPLE_FRAMES * rate_factor)
+    reach_frames = round(PEOPLE_FRAMES * rate_factor(interval_s))
     near = [one for one in neighbours if abs(one.source.index - people.source.index) <= reach_frames]
     found = [(one, theirs) for one in near if (theirs := people.field(field, one.source)) is not None]
     if sum(people.move_apart(field, theirs, one.field) for one, theirs in found) <= SEPARATE_FRACTION * len(near):

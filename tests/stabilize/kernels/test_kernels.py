@@ -22,12 +22,8 @@ from stabilize.motion.tracking.corners import corners
 from stabilize.motion.tracking.levels import combine_levels
 from stabilize.motion.tracking.lucas_kanade import contrast_pyramid, track_points
 from stabilize.path.crop_solver import interior_point
-from stabilize.rendering.fill import layers
-from stabilize.rendering.fill.gap import Gap
-from stabilize.rendering.fill.push_pull import push_pull
 from stabilize.rendering.filters.colour_transform import ColourTransform
 from stabilize.rendering.filters.cube import Lut, Table
-from stabilize.rendering.frames.matching import SourceFrame
 from stabilize.rendering.warp.cpu_backend import CpuWarp
 from stabilize.rendering.warp.tiles import warp_and_blend
 from stabilize.settings import RenderConfig
@@ -141,59 +137,6 @@ def test_a_frame_is_blended_in_one_pass_as_by_tiles(size, nodes, opacity_nodes, 
     compiled, plain = with_and_without(blended)
     assert np.abs(compiled - plain).max() <= 1 and np.mean(compiled != plain) < 0.01
     assert (compiled != np.concatenate([np.pad(plane, 16) for plane in below], axis=None)).any()
-
-
-@built
-@pytest.mark.parametrize(
-    "shape", [(1, 1, 1), (2, 9, 2), (3, 3, 1), (34, 60, 2), (137, 241, 3), (5, 999, 1), (999, 3, 1)]
-)
-@pytest.mark.parametrize("known", [0, 0.02, 0.7])
-def test_values_are_spread_as_by_opencv(shape, known):
-    rng = np.random.default_rng(2)
-    values = rng.uniform(-10, 10, shape).astype(np.float32)
-    weight = (rng.random(shape[:2]) * (rng.random(shape[:2]) < known)).astype(np.float32)
-    np.testing.assert_allclose(*with_and_without(lambda: push_pull(values, weight)), atol=0.02)
-
-
-@built
-@pytest.mark.parametrize("shape", [(2, 2), (135, 240)])
-def test_a_grid_is_sampled_as_by_opencv(shape):
-    rng = np.random.default_rng(3)
-    values, (x, y) = rng.random(shape, np.float32), rng.uniform(-1, 5, (2, 7, 131)) * np.reshape(shape[::-1], (2, 1, 1))
-    np.testing.assert_allclose(*with_and_without(lambda: layers.sample_bilinear(values, x, y, 0.25, -0.375)), atol=1e-4)
-
-
-@built
-@pytest.mark.parametrize(("nodes", "grid"), [((2, 2), (2, 2)), ((19, 33), (69, 121)), ((73, 129), (7, 10))])
-def test_nodes_are_located_as_by_opencv(nodes, grid):
-    source = SourceFrame(0, 0.0, Frame(0, LAYOUTS["gray"], (np.zeros((30, 40), np.uint8),)))
-    field = WarpField(np.random.default_rng(5).uniform(-10, 50, (*nodes, 2)).astype(np.float32))
-    compiled, plain = with_and_without(lambda: layers.locate_nodes(source, field, grid))
-    np.testing.assert_allclose(compiled.source_px, plain.source_px, atol=2e-3)
-    assert (compiled.seen != plain.seen).mean() < 1e-3
-
-
-@built
-def test_neighbours_are_added_to_a_gap_as_by_numpy():
-    source = SourceFrame(0, 0.0, Frame(0, LAYOUTS["gray"], (np.zeros((30, 40), np.uint8),)))
-
-    def add_three():
-        rng = np.random.default_rng(6)
-        known = rng.choice(np.float32([0, 0.5, 1]), (17, 25))
-        gap = Gap(known, np.float32(known == 0), (5, 7), 2.5)
-        for x, y, confidence, offset in rng.random((3, 4, 5, 7), np.float32):
-            gap.add(layers.Placement(source, 60 * np.dstack([x, y]) - 10, x), confidence, offset)
-        return gap.weight, gap.opacity, gap.brightening, gap.need
-
-    np.testing.assert_allclose(*with_and_without(add_three), atol=1e-4)
-
-
-@built
-@pytest.mark.parametrize("shape", [(3, 241), (136, 241), (241, 135), (10, 14), (14, 10)])
-def test_block_moments_are_those_of_opencv(shape):
-    first, second, chance = np.random.default_rng(4).random((3, *shape), np.float32)
-    both = (chance > 0.3).astype(np.float32)
-    np.testing.assert_allclose(*with_and_without(lambda: layers._block_moments(first, second, both)), atol=1e-5)
 
 
 @built

@@ -141,3 +141,13 @@ def test_a_window_has_all_neighbours_and_few_other_earlier_frames(rate_hz):
         shot = shots[index >= 43]
         needed = {min(max(index + offset, shot.start), shot.stop - 1) for offset in reach.offsets(index)}
         assert needed <= {source.index for source in window.frames} and window.position <= 15
+
+
+def test_a_neighbour_is_used_up_to_its_edge_unless_that_is_dark():
+    camera = np.array([(HOLE_PX, 0.0), (5, 0)])
+    path = ShiftPath(camera, 0 * camera, (slice(0, 2),), "fill")
+    clean, dark = film(path), film(path)
+    assert np.abs(render(clean, path, 0)[0, :, 5] - clean[1].frame.planes[0][:, 0]).mean() < 3
+    for source in dark:
+        source.frame.planes[0][:, 0] = 0
+    assert render(dark, path, 0)[0].mean(axis=0).min() > 100
