@@ -98,11 +98,12 @@ KERNEL void push_pull(Array values, Array weight, Array out, float known, float 
         enlarge(plane_of(means, rows, c), plane_of(values, weight.rows, c), weight, plane_of(out, weight.rows, c), scratch);
 }
 
-/* Eight positions along an axis of `size` samples: the sample before each, and the fraction of the way to the next. */
-INLINE void split(const float *at, float scale, float offset, int size, int *whole, float *fraction) {
-    F32 position = plus_product_f32(all_f32(offset), load_f32(at), all_f32(scale));
-    store_f32(fraction, minimum_f32(maximum_f32(position, all_f32(0)), all_f32((float)(size - 1)))); /* NaN becomes 0 */
-    for (int i = 0; i < 8; i++) {
+/* Positions along an axis of `size` samples: the sample before each, and the fraction of the way to the next. */
+INLINE void split(const float *at, int count, float scale, float offset, int size, int *whole, float *fraction) {
+    INDEPENDENT for (int i = 0; i < count; i++) fraction[i] = offset + at[i] * scale;
+    for (int i = 0; i < count; i += 8) /* NaN becomes 0 */
+        store_f32(fraction + i, minimum_f32(maximum_f32(load_f32(fraction + i), all_f32(0)), all_f32((float)(size - 1))));
+    INDEPENDENT for (int i = 0; i < count; i++) {
         whole[i] = (int)fraction[i] < size - 2 ? (int)fraction[i] : size - 2;
         fraction[i] -= whole[i];
     }
@@ -111,16 +112,13 @@ INLINE void split(const float *at, float scale, float offset, int size, int *who
 #define CHUNK 64 /* positions that are split before any is read */
 
 KERNEL void sample_bilinear(Array image, Array x, Array y, Array out, float scale, float offset) {
-    float xs[CHUNK] = {0}, ys[CHUNK] = {0}, right[CHUNK], down[CHUNK], upper[2 * CHUNK], lower[2 * CHUNK];
+    float right[CHUNK] = {0}, down[CHUNK] = {0}, upper[2 * CHUNK], lower[2 * CHUNK];
     int left[CHUNK], top[CHUNK];
     for (int row = 0; row < out.rows; row++)
         for (int start = 0; start < out.cols; start += CHUNK) {
             int count = clamp(out.cols - start, 0, CHUNK);
-            memcpy(xs, ROW(float, x, row) + start, count * sizeof *xs), memcpy(ys, ROW(float, y, row) + start, count * sizeof *ys);
-            for (int i = 0; i < CHUNK; i += 8) {
-                split(xs + i, scale, offset, image.cols, left + i, right + i);
-                split(ys + i, scale, offset, image.rows, top + i, down + i);
-            }
+            split(ROW(float, x, row) + start, count, scale, offset, image.cols, left, right);
+            split(ROW(float, y, row) + start, count, scale, offset, image.rows, top, down);
             for (int i = 0; i < count; i++) {
                 memcpy(upper + 2 * i, ROW(float, image, top[i]) + left[i], 2 * sizeof(float));
                 memcpy(lower + 2 * i, ROW(float, image, top[i] + 1) + left[i], 2 * sizeof(float));

@@ -49,7 +49,8 @@ from stabilize_aliases.old_names import keep_old_names
 LAYERS_MAX = 25  # neighbours per output frame and pass; docs/decisions.md explains these values
 GAIN_MIN = 0.02  # fraction of the missing area that another neighbour must cover
 MINOR_GAIN = 0.5  # one that covers less than this fraction, times its nearness, is placed without flow
-HOLE_AREA = 0.01  # fraction of the output that must still be open for the second, thorough pass
+HOLE_AREA = 0.002  # fraction of the output that must still be open for the second, thorough pass
+PATCH_AREA = 0.0005  # fraction of the output that a neighbour in that pass must cover
 RETRY_AREA = 0.002  # fraction of the output that another alignment in that pass must be able to fill
 RETRIES_MAX = 3  # alignments of each neighbour in that pass
 EXPOSURE_MIN_LEVELS = 1.0  # a difference in brightness or colour of this many 8-bit levels is left uncorrected
@@ -127,7 +128,7 @@ def _blend_neighbours(layer: Layer, known: Float32, out: Frame, warp: Warp) -> F
 def _aligned_neighbours(layer: Layer, gap: Gap, own_luma: Float32) -> Iterator[tuple[Placement, Float32, Float32]]:
     """Yield neighbours with the results of `compare_neighbour`. The caller adds each to the gap before the next.
 
-    A quick pass fills most frames. While a large hole remains, a second pass tries the neighbours with more effort.
+    A quick pass fills most frames. While a hole remains, a second pass tries the neighbours with more effort.
     """
     own, missing_area = layer.own, float(layer.missing.mean())
     for best, need in _choose_neighbours(layer, gap, GAIN_MIN * missing_area):
@@ -135,9 +136,9 @@ def _aligned_neighbours(layer: Layer, gap: Gap, own_luma: Float32) -> Iterator[t
         placement = best.placement if is_minor else refine_by_flow(best.placement, own, own_luma)
         yield placement, *compare_neighbour(placement, own, own_luma, TOLERANCE)
     gap.forget_mismatches()
-    for best, need in _choose_neighbours(layer, gap, RETRY_AREA):
-        if gap.open_fraction() < HOLE_AREA:
-            return
+    choices = _choose_neighbours(layer, gap, PATCH_AREA)
+    while gap.open_fraction() >= HOLE_AREA and (choice := next(choices, None)):
+        best, need = choice
         yield _compare_and_realign(best.placement, own, own_luma, need)
 
 
