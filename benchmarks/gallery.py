@@ -1,14 +1,15 @@
-"""Render the animations of the README and the gallery, and write docs/gallery.md.
+"""Render the images of the README and the gallery, and write docs/gallery.md.
 
-The clips are synthetic (`samples`), so the images may be redistributed.
+The README's images, `demo` and `stages`, need the test data. The other clips are synthetic (`samples`).
 """
 
 from __future__ import annotations
 
 import subprocess
 import sys
-from collections.abc import Iterator, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
+from functools import partial
 from pathlib import Path
 from tempfile import TemporaryDirectory
 
@@ -23,10 +24,14 @@ from stabilize_system.charts import GREY, Chart, Line, Panel, render_svg
 from stabilize_system.writing import write_bytes, write_text
 
 from .arguments import make_parser
+from .footage import write_phone_clip
+from .stage_image import stage_image
 
 ROOT = Path(__file__).parents[1]
 CLIPS, IMAGES, PAGE = ROOT / "samples" / "clips", ROOT / "docs" / "images", ROOT / "docs" / "gallery.md"
 SECONDS, QUALITY, GAP_PX = 4.0, 50, 8  # of an animation
+RATE_HZ, WIDTH_PX = 10, 320  # frame rate of an animation, and width of each video in it
+DEMO_RATE_HZ, DEMO_WIDTH_PX = 30, 288
 
 
 @dataclass(frozen=True, slots=True)
@@ -38,9 +43,6 @@ class Entry:
     text: str
     clip: str
     options: tuple[str, ...] = ()
-    rate: int = 10
-    width_px: int = 320
-    """Of each half."""
 
     @property
     def command(self) -> str:
@@ -49,7 +51,16 @@ class Entry:
 
 HEAD = """# Gallery
 
-Each animation shows the input on the left and the output on the right. All clips are synthetic: they are rendered by
+![A walk: the input, the default output and the full-frame output](images/demo.webp)
+
+This is real footage with simulated shake. The recording is `hero7.mp4` from GoPro's
+[gpmf-parser](https://github.com/gopro/gpmf-parser) (© 2017 GoPro, Inc., [MIT licence](images/LICENSE.txt)), which the
+camera had already stabilised. A virtual camera adds rotation, rolling shutter and OIS, and writes the gyro and OIS log
+that both runs use. The report of [`stabilize metrics`](metrics.md) compares the default output with the input:
+
+![The report: the main metrics of input and output, and both videos side by side](images/report.webp)
+
+The other animations show the input on the left and the output on the right. Their clips are synthetic, rendered by
 the `samples` package. To run the examples, prepare a folder in a clone of the project:
 
 ```sh
@@ -59,7 +70,6 @@ cd out/gallery
 ```
 """
 ENTRIES = (
-    Entry("demo", "Walking", "The default settings, without a gyro log.", "demo", rate=30, width_px=416),
     Entry("tripod", "Tripod mode", "All camera motion is removed, as in a locked-off shot.", "handheld", ("--tripod",)),
     Entry(
         *("full-frame", "Full frame", "Nothing is cropped. Missing borders are filled from neighbouring frames."),
@@ -87,9 +97,16 @@ def clip_of(entry: Entry, folder: Path) -> Path:
     return folder / name
 
 
-def labelled_frames(file: Path, entry: Entry, label: str) -> Iterator[np.ndarray]:
-    """Yield the RGB frames of one half of an animation, fitted into a white 16:9 frame."""
-    width, height = entry.width_px, entry.width_px * 9 // 16
+def stabilise(source: Path, output: Path, *options: str) -> Path:
+    """Run `stabilize run`, and return its output."""
+    command = [sys.executable, "-m", "stabilize", "run", str(source), "-o", str(output), "-q", *options]
+    subprocess.run(command, check=True, cwd=ROOT)
+    return output
+
+
+def labelled_frames(file: Path, label: str, rate_hz: int, width: int) -> Iterator[np.ndarray]:
+    """Yield the RGB frames of one video of an animation, fitted into a white 16:9 frame."""
+    height = width * 9 // 16
     with av.open(str(file)) as container:
         due_s = 0.0
         for frame in container.decode(video=0):
@@ -103,24 +120,38 @@ def labelled_frames(file: Path, entry: Entry, label: str) -> Iterator[np.ndarray
                 image[6:32, 6 : text_width + 22] = 24
                 cv2.putText(image, label, (14, 25), cv2.FONT_HERSHEY_SIMPLEX, 0.6, (255, 255, 255), 1, cv2.LINE_AA)
                 yield image
-                due_s += 1 / entry.rate
+                due_s += 1 / rate_hz
 
 
-def animation(before: Path, after: Path, entry: Entry) -> bytes:
-    """Return an animated WebP of two videos side by side."""
-    pairs = zip(labelled_frames(before, entry, "Input"), labelled_frames(after, entry, "Stabilised"), strict=False)
-    images = [np.hstack([left, np.full_like(left[:, :GAP_PX], 255), right]) for left, right in pairs]
+def animation(videos: Mapping[str, Path], rate_hz: int = RATE_HZ, width_px: int = WIDTH_PX) -> bytes:
+    """Return an animated WebP of videos side by side, each labelled with its key."""
+    columns = [np.stack(list(labelled_frames(file, label, rate_hz, width_px))) for label, file in videos.items()]
+    gap = np.full_like(columns[0][:, :, :GAP_PX], 255)
+    images = np.concatenate([part for column in columns for part in (gap, column)][1:], axis=2)
     with TemporaryDirectory() as folder:
         file = Path(folder, "animation.webp")
         with av.open(str(file), "w", options={"loop": "0"}) as out:
             options = {"quality": str(QUALITY), "preset": "picture"}
-            stream = out.add_stream("libwebp", rate=entry.rate, options=options)  # libwebp_anim leaves stale blocks
+            stream = out.add_stream("libwebp", rate=rate_hz, options=options)  # libwebp_anim leaves stale blocks
             context = stream.codec_context
             (context.height, context.width), context.pix_fmt = images[0].shape[:2], "yuv420p"
             for image in images:
                 out.mux(stream.encode(av.VideoFrame.from_ndarray(image, format="rgb24")))
             out.mux(stream.encode(None))
         return file.read_bytes()
+
+
+def entry_animation(entry: Entry, folder: Path) -> bytes:
+    """Return an animation of the gallery."""
+    source = clip_of(entry, folder)
+    return animation({"Input": source, "Stabilised": stabilise(source, folder / "steady.mp4", *entry.options)})
+
+
+def demo_animation(folder: Path) -> bytes:
+    """Return the animation of the README: the input, the default output and the full frame."""
+    source = write_phone_clip(folder)
+    cropped, full = stabilise(source, folder / "cropped.mp4"), stabilise(source, folder / "full.mp4", "--full-frame")
+    return animation({"Input": source, "Stabilised": cropped, "Full frame": full}, DEMO_RATE_HZ, DEMO_WIDTH_PX)
 
 
 def path_drawing() -> str:
@@ -141,19 +172,16 @@ def page() -> str:
 
 
 def main(words: Sequence[str] | None = None) -> int:
+    renderers: dict[str, Callable[[Path], bytes]] = {entry.name: partial(entry_animation, entry) for entry in ENTRIES}
+    renderers |= {"demo": demo_animation, "stages": lambda folder: stage_image(write_phone_clip(folder))}
     parser = make_parser("gallery", __doc__)
-    parser.add_argument("--only", nargs="+", metavar="NAME", help="render only these animations")
-    only = parser.parse_args(words).only
+    parser.add_argument("--only", nargs="+", choices=list(renderers), help="render only these images")
+    names = parser.parse_args(words).only or renderers
     IMAGES.mkdir(exist_ok=True)
-    for entry in ENTRIES:
-        if only and entry.name not in only:
-            continue
+    for name in names:
         with TemporaryDirectory() as folder:
-            source, steady = clip_of(entry, Path(folder)), Path(folder, "steady.mp4")
-            command = [sys.executable, "-m", "stabilize", "run", str(source), "-o", str(steady), "-q", *entry.options]
-            subprocess.run(command, check=True, cwd=ROOT)
-            write_bytes(IMAGES / f"{entry.name}.webp", animation(source, steady, entry), overwrite=True)
-        print(IMAGES / f"{entry.name}.webp")
+            write_bytes(IMAGES / f"{name}.webp", renderers[name](Path(folder)), overwrite=True)
+        print(IMAGES / f"{name}.webp")
     write_text(IMAGES / "path.svg", path_drawing(), overwrite=True)
     write_text(PAGE, page(), overwrite=True)
     return 0

@@ -1,10 +1,9 @@
-"""Take the screenshots of `stabilize tune` and of the metrics report in headless Chromium, on a synthetic clip."""
+"""Take the screenshots of `stabilize tune` and of the metrics report in headless Chromium, on the README's clip."""
 
 from __future__ import annotations
 
 import base64
 import json
-import shutil
 import subprocess
 import sys
 from collections.abc import Sequence
@@ -16,11 +15,11 @@ from stabilize_system.writing import write_bytes
 from tests.metrics.chromium import Chromium
 
 from .arguments import make_parser
+from .footage import write_phone_clip
 
-ROOT = Path(__file__).parents[1]
-CLIP, IMAGES = ROOT / "samples" / "demo.mp4", ROOT / "docs" / "images"
+IMAGES = Path(__file__).parents[1] / "docs" / "images"
 STABILIZE = (sys.executable, "-m", "stabilize")
-FRAME, QUALITY = 102, 75
+FRAME, QUALITY = 69, 75
 
 
 def capture(browser: Chromium) -> bytes:
@@ -59,9 +58,9 @@ def main(words: Sequence[str] | None = None) -> int:
     make_parser("screenshots", __doc__).parse_args(words)
     with TemporaryDirectory() as folder, closing(Chromium()) as browser:
         browser.call("Emulation.setScrollbarsHidden", hidden=True)
-        shutil.copy(CLIP, folder)
+        clip = write_phone_clip(Path(folder))
         for name, page in (("tune", tune_page), ("report", report_page)):
-            write_bytes(IMAGES / f"{name}.webp", page(browser, Path(folder, CLIP.name)), overwrite=True)
+            write_bytes(IMAGES / f"{name}.webp", page(browser, clip), overwrite=True)
             print(IMAGES / f"{name}.webp")
     return 0
 

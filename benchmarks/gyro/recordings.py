@@ -98,9 +98,11 @@ def headline(results: Results) -> str:
         100 * (finite_median(_ratio(one[kind]) for one in results.values()) - 1) for kind in ("acceleration", "black")
     )
     return (
-        f"In the median of {len(results)} real recordings, a gyro log changes the remaining track acceleration by "
-        f"{whole:+.0f} %, and by {black:+.0f} % in a second that is blacked out\n"
-        "([gyro logs](docs/benchmarks/gyro.md))."
+        "A gyro log helps where the image cannot be tracked, as in darkness or blur; "
+        "elsewhere it usually adds little. "
+        f"In the median of [{len(results)} real recordings](docs/benchmarks/gyro.md),\n"
+        f"it changes the acceleration of tracked points by {black:+.0f} % in a blacked-out second, "
+        f"and by {whole:+.0f} % in intact video."
     )
 
 

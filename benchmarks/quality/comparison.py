@@ -2,7 +2,10 @@
 
 from __future__ import annotations
 
+import math
 from pathlib import Path
+
+import numpy as np
 
 from ..judge import LONG_SIDE
 from ..peers import REAL_CLIPS
@@ -59,16 +62,32 @@ def _per_clip(results: Results, metric: str) -> str:
     return f"{finite_median(own / peer for own, peer in pairs):.2f} times"
 
 
+def shake_ratio_at_equal_crop(clip: Results) -> float:
+    """Return our default run's shake as a multiple of vid.stab's at the same cropping ratio.
+
+    vid.stab's shake is interpolated linearly between the input and its settings. The result is NaN if we crop more
+    than all of them.
+    """
+    versions = (INPUT, *(f"vid.stab {frames}" for frames in SMOOTHINGS))
+    cropping_ratios, shakes = np.array(sorted((clip[one]["cropping_ratio"], clip[one]["shake"]) for one in versions)).T
+    peer_shake = np.interp(clip[OURS]["cropping_ratio"], cropping_ratios, shakes, left=math.nan)
+    return float(clip[OURS]["shake"] / peer_shake)
+
+
 def headline(results: Results) -> str:
-    """Write the table of the README."""
+    """Write the table of the README, and the comparison at equal crop."""
     rows = [[title, *_medians(results, metric)] for metric, title in METRICS.items()]
+    ratios = [ratio for ratio in map(shake_ratio_at_equal_crop, results.values()) if math.isfinite(ratio)]
     return (
-        f"The table gives medians over {len(results)} real clips, which were also used during development.\n\n"
+        f"These are medians over [{len(results)} real clips](docs/benchmarks/quality.md), "
+        "which were also used during development.\n\n"
         f"{table({'metric': TEXT} | dict.fromkeys(COMPARED, 2), rows)}\n\n"
-        f"Compared clip by clip, the median difference in cropping ratio is {_per_clip(results, 'cropping_ratio')}. "
-        f"vid.stab leaves less shake on {_wins(results, 'shake', PEER, OURS)} of the clips\n"
-        f"and less distortion on {_wins(results, 'distortion', PEER, OURS)} "
-        "([method and all clips](docs/benchmarks/quality.md))."
+        f"vid.stab leaves less shake on {_wins(results, 'shake', PEER, OURS)} clips "
+        f"and less distortion on {_wins(results, 'distortion', PEER, OURS)}. "
+        f"**At equal crop**, with vid.stab's shake interpolated between its settings "
+        f"on the {len(ratios)} clips that allow it,\n"
+        f"we leave a median of {finite_median(ratios):.2f} times its shake, "
+        f"and lose on {sum(ratio > 1 for ratio in ratios)} clips."
     )
 
 
