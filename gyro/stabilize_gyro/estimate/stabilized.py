@@ -79,8 +79,11 @@ def _seed(points: NormalizedMatches, log: GyroLog, offset_s: float) -> Seed:
     starts_s = time_s + offset_s - interval_s / 2 + slips_s[:, None]
     turned = integrals(log.time_s, log.gyro_rad_s, starts_s.ravel(), starts_s.ravel() + interval_s)
     logged = turned.reshape(len(slips_s), -1, 3) / interval_s
+    # With the wrong roll, a slip by half a swing would fit, so it has to beat the best roll at the stated time.
+    predictions = logged.copy()
+    predictions[steps] = _quarter_turns(seen, logged[steps], interval_s).apply(logged[steps])
     # Parallax changes slowly, so the changes of the rates are compared.
-    best = _clearly_best(np.diff(seen, axis=0), np.diff(logged, axis=1), stated=steps)
+    best = _clearly_best(np.diff(seen, axis=0), np.diff(predictions, axis=1), stated=steps)
     R_cam_log = _quarter_turns(seen, logged[best], interval_s)
     a, b = (rates - rates.mean(axis=0) for rates in (seen, R_cam_log.apply(logged[best])))
     correlation = float(np.sum(a * b) / max(np.sqrt(np.sum(a * a) * np.sum(b * b)), 1e-300))
