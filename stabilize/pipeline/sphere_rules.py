@@ -26,6 +26,7 @@ UNSUPPORTED: dict[str, str] = {
         (NO_FRAMING, "path.aspect path.center"),
         (FLAT_ONLY, "motion.subject path.steady render.deblur render.restore render.pin_overlays"),
         (FLAT_ONLY, "render.slow render.speed render.fps render.hyperlapse"),
+        (Message("select the scene with ", Option("--track-region")), "motion.scene"),
         ("a sphere is resampled on the CPU", "render.backend"),
     )
     for name in names.split()
@@ -62,6 +63,9 @@ def check_sphere_rules(config: Config, request: Request, *, is_sphere: bool) -> 
 
 def check_sphere_settings(config: Config, named: Collection[str] = ()) -> None:
     """Raise UsageError for a setting that a sphere cannot follow. A preset's value counts only if it is `named`."""
+    if config.path.tripod and config.path.strength != Config().path.strength:
+        options = Message(Option("--tripod", True), " and ", Option("--strength"))
+        raise UsageError(Message(options, " would make a turning 360-degree video jump: remove one of them"))
     for entry, standard in zip(entries(config), entries(), strict=True):
         if entry.name not in UNSUPPORTED:
             continue

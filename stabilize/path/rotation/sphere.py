@@ -2,6 +2,9 @@
 
 from __future__ import annotations
 
+from collections.abc import Callable
+from functools import partial
+
 import numpy as np
 from scipy.spatial.transform import Rotation
 
@@ -29,12 +32,13 @@ def solve_sphere(
     is_levelled = False
     for shot in camera.shots:
         real = Rotation.from_rotvec(camera.orientation[shot])
-        target = _follow(real, time_s[shot], camera.timeline.interval_s, config, parameters)
+        follow = partial(_follow, time_s[shot], camera.timeline.interval_s, config, parameters)
+        target = follow(real)
         if config.tripod:
             target = _lock(real, target[0])
         target = _towards(real, target, axis_strengths(config.strength, camera.geometry, time_s[shot]))
         if config.horizon_deg is not None and camera.up is not None and np.isfinite(camera.up[shot]).all():
-            target = _level(target, camera.up[shot], np.radians(values_at(config.horizon_deg, time_s[shot])))
+            target = _level(target, camera.up[shot], np.radians(values_at(config.horizon_deg, time_s[shot])), follow)
             is_levelled = True
         virtual[shot] = target.as_rotvec()
         if progress:
@@ -45,7 +49,7 @@ def solve_sphere(
 
 
 def _follow(
-    real: Rotation, time_s: Float, interval_s: float, config: PathConfig, parameters: RotationParameters
+    time_s: Float, interval_s: float, config: PathConfig, parameters: RotationParameters, real: Rotation
 ) -> Rotation:
     """Return the smoothed orientations of a shot."""
     smoothness_s = parameters.sphere_smoothness_s if config.auto_smoothness else config.smoothness_s
@@ -64,17 +68,26 @@ def _lock(real: Rotation, start: Rotation) -> Rotation:
     return _shortest_turn(start.apply(UP), mean_up) * start if np.linalg.norm(mean_up) > UPRIGHT_MIN else start
 
 
-def _level(virtual: Rotation, up: Float, limit_rad: Float) -> Rotation:
+def _level(virtual: Rotation, up: Float, limit_rad: Float, follow: Callable[[Rotation], Rotation]) -> Rotation:
     """Bring the top of the frame within `limit_rad` (n,) of the world's `up` (n, 3), in both pitch and roll."""
+
+    def turn_to_level(orientation: Rotation) -> Rotation:
+        return _shortest_turn(UP, orientation.inv().apply(up))
+
     # The mount's attitude is removed first: for a camera that hangs upside down, the shortest turn is unstable.
     mounted = virtual * _shortest_turn(UP, virtual.inv().apply(up).mean(axis=0))
-    level = mounted * _shortest_turn(UP, mounted.inv().apply(up))
-    tilt_rad = (virtual.inv() * level).magnitude()
-    return _towards(virtual, level, (1 - limit_rad / (tilt_rad + TINY)).clip(0)[:, None])
+    level = mounted * turn_to_level(mounted)
+    if np.max(turn_to_level(mounted).magnitude()) > np.pi / 2:  # The heading spins while the camera turns over.
+        smoothed = follow(level)
+        level = smoothed * turn_to_level(smoothed)
+    tilt = -turn_to_level(virtual).as_rotvec()
+    tilt_rad = np.linalg.norm(tilt, axis=1)
+    kept_rad = np.min([tilt_rad, limit_rad, np.pi - tilt_rad], axis=0)  # At half a turn, a tilt has no direction.
+    return level * Rotation.from_rotvec(tilt * (kept_rad / (tilt_rad + TINY))[:, None])
 
 
 def _towards(start: Rotation, end: Rotation, fraction: Float) -> Rotation:
-    """Return the orientations at fractions (n, 1), or (n, 3) for each axis, of the way from `start` to `end`."""
+    """Return the orientations at fractions (n, 3), one for each axis, of the way from `start` to `end`."""
     return start * Rotation.from_rotvec(fraction * (start.inv() * end).as_rotvec())
 
 

@@ -72,3 +72,12 @@ def test_an_axis_without_strength_is_not_corrected():
 def test_any_length_and_smoothing_time_stays_near_the_camera(count, smoothness_s):
     time_s = np.arange(count) / 240
     assert angles_deg(solve(shaky(time_s), time_s, smoothness_s=smoothness_s), shaky(time_s)).max() < 6
+
+
+@pytest.mark.parametrize("limit_deg", [0, 5])
+def test_the_horizon_does_not_jump_upside_down_or_in_a_loop(limit_deg):
+    hanging, looping = steady(180 + 10 * np.sin(TIME_S / 2), (0, 0, 1)), shaky(TIME_S, (90, 4, 0))
+    for real, step_max_deg in (hanging, 0.3), (looping, 6):
+        virtual = solve(real, horizon_deg=limit_deg)
+        assert angles_deg(virtual[:-1], virtual[1:]).max() < step_max_deg
+        assert np.min(virtual.apply(UP) @ UP) > np.cos(np.radians(limit_deg + 0.01))
