@@ -57,7 +57,7 @@ def black_bars(area: str, *, are_kept: bool) -> Note:
 def looks_spherical() -> Note:
     text = "the left and right edges continue each other, as in a 360-degree video, but it was stabilised as flat"
     remedy = Message(Option("--projection", "equirect"), " stabilises it as a sphere")
-    return Note("looks_spherical", "note", text, remedy)
+    return Note("looks_spherical", "warning", text, remedy)
 
 
 def deinterlaced_live() -> Note:

@@ -47,5 +47,5 @@ class LayoutCheck:
         elif layout == "fisheyes":
             raise unsupported_sphere(info, "shows two unstitched fisheyes", "stitch them in the camera's software")
         elif layout == "other":
-            fault = "has edges that do not meet, as in a cube map, unstitched fisheyes or a flat video"
-            raise unsupported_sphere(info, fault, "convert a cube map", "v360=c3x2:e")
+            fault = "has edges that do not meet, as in a cube map, a half sphere or unstitched fisheyes"
+            raise unsupported_sphere(info, fault, "convert it with FFmpeg's v360 filter or the camera's software")

@@ -40,20 +40,26 @@ def sphere_solution(
     notes += untracked_warnings(motion, log, config.motion)
     tracking = tracking_of(motion, log, path.timeline)
     facts = evidence(path, path.crop, motion.unmeasured, log is not None, notes, tracking.support, tracking=tracking)
+    # The errors are a part of the input's measured shake too, so that limits them.
+    error_rad = min(_shake_of_errors(motion), np.radians(facts.shake_before.sphere_deg))
     facts = replace(
         with_gyro_use(facts, log, log),
         at_crop_limit=0.0,
-        shake_after=_with_fit_error(facts.shake_after, motion),
-        without_pans_after=facts.without_pans_after and _with_fit_error(facts.without_pans_after, motion),
+        shake_after=_with_fit_error(facts.shake_after, error_rad),
+        without_pans_after=facts.without_pans_after and _with_fit_error(facts.without_pans_after, error_rad),
     )
     return Solution(path, facts, seconds, gyro_weight=None if log is None else log.weight)
 
 
-def _with_fit_error(shake: Shake, motion: Motion) -> Shake:
-    """Add the shake that the errors of the fitted rotations leave in the output. The path itself cannot show it."""
+def _shake_of_errors(motion: Motion) -> float:
+    """Return the shake in radians that the errors of the fit leave in the output. The path itself cannot show it."""
     if motion.error is None or not motion.measured.any():
-        return shake
+        return 0.0
     steps = RANDOM_WALK_VARIANCE * SHAKE_SIGMA_S / motion.timeline.interval_s
-    per_axis_rad = np.median(motion.error[motion.measured]) * np.sqrt(steps / 3)
+    return float(np.median(motion.error[motion.measured]) * np.sqrt(steps))
+
+
+def _with_fit_error(shake: Shake, error_rad: float) -> Shake:
+    per_axis_rad = error_rad / np.sqrt(3)
     shift_percent = np.hypot(shake.shift_percent, 50 * np.sqrt(2) * per_axis_rad)
     return Shake(float(shift_percent), float(np.hypot(shake.roll_deg, np.degrees(per_axis_rad))))

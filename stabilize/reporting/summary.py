@@ -45,7 +45,8 @@ def verdict(figures: Report | Evidence, frames: int = 0) -> str:
 def summary_message(figures: Report | Evidence) -> Message:
     """Return the summary of `verdict` as a message that names its options as data."""
     if figures.projection is not None:
-        return Message(_steadiness(figures), ", stabilised as a sphere")
+        # On a walk, the errors of the fit reach RESOLVED_PERCENT, so that gives an estimate and no lower bound.
+        return Message(_steadiness(figures).replace("at least", "about"), ", stabilised as a sphere")
     facts = [_steadiness(figures), *_remaining_roll(figures), _kept(figures)]
     if figures.border != "crop":
         facts.append(f"{_percent(figures.filled)} filled on average, {_percent(figures.most_filled)} at most")

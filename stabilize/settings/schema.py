@@ -201,7 +201,8 @@ def _number_hint(value: Any, hint: Any) -> str:
         return _comma_hint(value, hint) if isinstance(value, str) else ""
     if _is_fraction(hint) and (1 < number <= 100 or (found is not None and found[2])):
         return f"; it is a fraction: {number:g} % is {number / 100:g}"
-    return "" if found is None else f"; write {number:g}"
+    is_valid = found is not None and any(_accepts(hint, one) for one in (number, round(number), f"{number:g}"))
+    return f"; write {number:g}" if is_valid else ""
 
 
 def _comma_hint(text: str, hint: Any) -> str:

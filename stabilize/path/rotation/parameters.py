@@ -29,3 +29,7 @@ class RotationParameters:
     """Automatic smoothing time of 360-degree video. It costs no crop, and a viewer feels every sway in a headset."""
     end_taper_sigmas: float = 1.0
     """Time from the ends of such a shot over which the frames gain their weight, in smoothing times."""
+    lag_max_deg: float = 10.0
+    """Lasting angle between the real and the smoothed 360-degree camera that marks an intended turn, and not shake."""
+    turn_smoothness_s: float = 0.3
+    """Shortest automatic smoothing time around such a turn."""

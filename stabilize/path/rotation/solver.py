@@ -253,14 +253,14 @@ def _turn_into_frame(shot: _Shot, virtual: Callable[[Float], Rotation]) -> Rotat
     most = _bisect(lambda effort: ~is_outside(effort), none, whole)
     logger.info("%s: the crop limit reduces the smoothing in %d frames", describe_shot(shot.frames), np.sum(most < 1))
     for _ in range(ROUNDS_MAX):
-        effort = _smooth_below(most, shot.fade_frames)
+        effort = smooth_below(most, shot.fade_frames)
         outside = is_outside(effort)
         if not outside.any():
             return virtual(effort)
         most = np.where(outside, np.minimum(effort * shot.parameters.effort_factor, most), most)
     logger.info("%s: %d frames fit only without smoothing", describe_shot(shot.frames), outside.sum())
     most[outside] = 0  # without smoothing these frames are inside
-    effort = _smooth_below(most, shot.fade_frames)
+    effort = smooth_below(most, shot.fade_frames)
     return virtual(np.where(is_outside(effort), 0.0, effort))
 
 
@@ -290,7 +290,7 @@ def _bisect(fits: Callable[[Float], NDArray[np.bool_]], good: Float, target: Flo
     return good
 
 
-def _smooth_below(values: Float, radius: int) -> Float:
+def smooth_below(values: Float, radius: int) -> Float:
     """Return a smooth curve that is nowhere above the values (n,)."""
     return -_smooth_above(-values, radius)
 

@@ -10,9 +10,10 @@ from scipy.spatial.transform import Rotation
 
 from stabilize.core import Float
 from stabilize.core.sphere_camera import SphereCamera
+from stabilize.geometry.smoothing import gaussian_mean, in_frames
 from stabilize.geometry.sphere import UP
 from stabilize.path.rotation.parameters import RotationParameters
-from stabilize.path.rotation.solver import axis_strengths
+from stabilize.path.rotation.solver import ROUNDS_MAX, axis_strengths, smooth_below
 from stabilize.path.rotation.sphere_path import SpherePath
 from stabilize.path.rotation.spline import smooth_orientations
 from stabilize.runtime.progress import SolverProgress
@@ -32,13 +33,13 @@ def solve_sphere(
     is_levelled = False
     for shot in camera.shots:
         real = Rotation.from_rotvec(camera.orientation[shot])
-        follow = partial(_follow, time_s[shot], camera.timeline.interval_s, config, parameters)
-        target = follow(real)
-        if config.tripod:
-            target = _lock(real, target[0])
+        follow = partial(_follow, time_s[shot], camera.timeline.interval_s, parameters)
+        target = _lock(real) if config.tripod else follow(config, real)
         target = _towards(real, target, axis_strengths(config.strength, camera.geometry, time_s[shot]))
         if config.horizon_deg is not None and camera.up is not None and np.isfinite(camera.up[shot]).all():
-            target = _level(target, camera.up[shot], np.radians(values_at(config.horizon_deg, time_s[shot])), follow)
+            limit_rad = np.radians(values_at(config.horizon_deg, time_s[shot]))
+            follow_evenly = partial(follow, PathConfig(smoothness_s=parameters.sphere_smoothness_s))
+            target = _level(target, camera.up[shot], limit_rad, follow_evenly)
             is_levelled = True
         virtual[shot] = target.as_rotvec()
         if progress:
@@ -49,12 +50,26 @@ def solve_sphere(
 
 
 def _follow(
-    time_s: Float, interval_s: float, config: PathConfig, parameters: RotationParameters, real: Rotation
+    time_s: Float, interval_s: float, parameters: RotationParameters, config: PathConfig, real: Rotation
 ) -> Rotation:
-    """Return the smoothed orientations of a shot."""
+    """Return the smoothed orientations of a shot. An automatic smoothing time is shorter around quick turns."""
     smoothness_s = parameters.sphere_smoothness_s if config.auto_smoothness else config.smoothness_s
     sigma = values_at(smoothness_s, time_s) / interval_s
     time = np.concatenate([[0], np.cumsum((np.diff(time_s) / interval_s).clip(*INTERVALS))])
+    shortest = in_frames(parameters.turn_smoothness_s, interval_s)
+    fade_frames = min(round(in_frames(parameters.sphere_smoothness_s, interval_s)), len(time))
+    smooth = _fit_spline(real, time, sigma, parameters)
+    for _ in range(ROUNDS_MAX if config.auto_smoothness else 0):
+        lag_deg = np.linalg.norm(gaussian_mean((smooth.inv() * real).as_rotvec(degrees=True), shortest), axis=1)
+        lags = (lag_deg > parameters.lag_max_deg) & (sigma > shortest)
+        if not lags.any():
+            break
+        sigma = np.maximum(sigma * smooth_below(np.where(lags, parameters.effort_factor, 1), fade_frames), shortest)
+        smooth = _fit_spline(real, time, sigma, parameters)
+    return smooth
+
+
+def _fit_spline(real: Rotation, time: Float, sigma: Float, parameters: RotationParameters) -> Rotation:
     # An end of the shot cuts a swing in half. With its full weight, that half would tilt the path for seconds.
     from_end = 1 + np.minimum(time, time[-1] - time)
     taper = np.minimum(parameters.end_taper_sigmas * sigma, from_end.max())
@@ -62,9 +77,9 @@ def _follow(
     return smooth_orientations(real, time, np.minimum(sigma, len(time)), weight)
 
 
-def _lock(real: Rotation, start: Rotation) -> Rotation:
-    """Return the one orientation with the heading at the `start` and the camera's mean attitude."""
-    mean_up = real.apply(UP).mean(axis=0)
+def _lock(real: Rotation) -> Rotation:
+    """Return the one orientation with the heading of the first frame and the camera's mean attitude."""
+    start, mean_up = real[0], real.apply(UP).mean(axis=0)
     return _shortest_turn(start.apply(UP), mean_up) * start if np.linalg.norm(mean_up) > UPRIGHT_MIN else start
 
 

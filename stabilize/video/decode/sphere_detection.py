@@ -16,6 +16,7 @@ DETAIL_LEVELS_MIN = 1.0  # RMS of that structure below which nothing can be comp
 ALIKE = 0.7  # correlation of that structure
 ALIKE_EYES = 0.45  # Disparity lowers it. That suffices for top and bottom, but a corridor has similar sides.
 POLE_CONTRAST = 0.5  # largest detail along a pole's row, relative to that of the rows around the horizon
+HALF_ASPECT_MAX = 1.4  # A half sphere has poles too, but it is square.
 BLACK_LEVEL, CIRCLE_MARGIN = 32, 1.15  # Beyond this multiple of its radius, the surround of a fisheye is that dark.
 
 
@@ -40,7 +41,8 @@ def detect_layout(image: UInt8) -> Layout | None:
     distant = np.fmax.reduce([0, *(_correlation(down[:, x], down[:, -x]) for x in (width // 16, width // 8))])
     if has_poles and seam > ALIKE and 1 - seam < (1 - distant) / 3:
         return "equirect"
-    return "other" if seam < ALIKE and not has_poles else None
+    may_be_half = image.shape[1] < HALF_ASPECT_MAX * len(image)
+    return "other" if seam < ALIKE and (may_be_half or not has_poles) else None
 
 
 def _correlation(first: Float32, second: Float32) -> float:

@@ -45,6 +45,11 @@ def stereo_sphere(info: MediaInfo, side_by_side: bool) -> InputError:
 
 def unsupported_sphere(info: MediaInfo, fault: str, remedy: str, filters: str = "") -> InputError:
     """Return a refusal, with the FFmpeg `filters` that carry out the remedy."""
-    command = f" (ffmpeg -i {quote(info.path.name)} -vf {filters} -c:a copy new.mp4)" if filters else ""
-    text = f"{info.path}: {fault}, which is not supported; {remedy}{command}, or treat it as flat video with "
-    return InputError(Message(text, Option("--flat", True)))
+    projection, flat = Option("--projection", "equirect"), Option("--flat", True)
+    if filters:  # FFmpeg would copy the metadata, which no longer holds
+        remedy += f" (ffmpeg -i {quote(info.path.name)} -vf {filters},sidedata=delete -c:a copy new.mp4)"
+    if ":flat:" not in filters:
+        remedy = Message(remedy, " and stabilise that with ", projection)
+    as_flat = Message("use ", flat) if info.video.marks.projection else Message("remove ", projection)
+    text = f"{info.path}: {fault}, which is not supported; "
+    return InputError(Message(text, remedy, ", or to treat it as flat video, ", as_flat))

@@ -38,14 +38,25 @@ def test_dropped_frames_do_not_bend_a_turn():
 
 @pytest.mark.parametrize("turn_deg", [90, 180, 360, 1080])
 def test_a_sudden_spin_becomes_a_smooth_level_turn(turn_deg):
-    virtual = solve(steady((TIME_S - 4).clip(0, 1), (0, turn_deg, 0)) * shaky(TIME_S))
+    virtual = solve(steady((TIME_S - 4).clip(0, 1), (0, turn_deg, 0)) * shaky(TIME_S), smoothness_s=2)
     turns = (virtual[:-1].inv() * virtual[1:]).as_rotvec(degrees=True)
     assert np.abs(np.diff(turns, axis=0)).max() < 0.05 * turn_deg / 30
     assert np.degrees(np.arccos(virtual.apply(UP) @ UP)).max() < 1
 
 
 def test_a_tripod_keeps_the_first_heading_through_a_full_turn():
-    assert angles_deg(solve(shaky(TIME_S, (0, 36, 0)), tripod=True), Rotation.identity()).max() < 0.1
+    real = shaky(TIME_S, (0, 36, 0))
+    first_heading = Rotation.from_rotvec(real[0].as_rotvec() * (0, 1, 0))
+    assert angles_deg(solve(real, tripod=True), first_heading).max() < 0.1
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(("turn_deg", "start_s", "count"), [(180, 1.2, 100), (90, 2, 300), (360, 4, 300)])
+def test_a_quick_turn_keeps_its_time_and_the_headings_around_it(turn_deg, start_s, count):
+    time_s = TIME_S[:count]
+    intended = steady((time_s - start_s).clip(0, 1), (0, turn_deg, 0))
+    error_deg = angles_deg(solve(intended * shaky(time_s), time_s), intended)
+    assert error_deg[np.abs(time_s - start_s - 0.5) > 1].max() < 0.06 * turn_deg
 
 
 @pytest.mark.parametrize("mount_deg", [(25, 0, 0), (-10, 0, 20), (90, 0, 0), (0, 0, 180)])

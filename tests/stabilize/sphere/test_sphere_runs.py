@@ -103,6 +103,7 @@ def test_other_layouts_are_refused(frames, tmp_path):
     images = {
         "stereo": np.vstack([frames[0], np.roll(frames[0], 1, axis=1)]),
         "fisheye": frames[0] * np.tile(disc, 2),
+        "half sphere": frames[0, :, :HEIGHT],
         "cube map": np.uint8(room.texture(0)[:240, :360]),
     }
     for cause, image in images.items():
