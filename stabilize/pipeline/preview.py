@@ -67,7 +67,7 @@ def preview_config(  # noqa: PLR0917
     is_free = config.encode.codec is None and config.encode.preset is None and "h264" in container_of(target).video
     is_free &= config.encode.encoder in ("software", "auto")  # a named one may not take this video as H.264
     scale = config.render.scale
-    if config.render.size is None and scale == 1:
+    if config.render.size is None and scale == 1 and not _needs_full_size(config.render.vf):
         size = (
             sphere_output_size(info.video, config.render)
             if config.render.view
@@ -81,6 +81,15 @@ def preview_config(  # noqa: PLR0917
         render=replace(config.render, scale=scale, interpolation="bilinear"),
         encode=replace(config.encode, codec="h264", preset="veryfast") if is_free else config.encode,
     )
+
+
+def _needs_full_size(chain: str | None) -> bool:
+    """Whether a filter chain may have positions or sizes in pixels."""
+    if chain is None:
+        return False
+    from stabilize.rendering.filters.catalogue import is_colour_only
+
+    return not is_colour_only(chain)
 
 
 def is_preview(file: PathLike) -> bool:

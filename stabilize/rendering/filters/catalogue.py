@@ -5,6 +5,7 @@ from __future__ import annotations
 import difflib
 import os
 import re
+from collections.abc import Sequence
 from pathlib import Path
 
 import av.filter
@@ -47,7 +48,18 @@ STATELESS = COLOUR | _names(
     "rgbashift rotate scale setdar setsar smartblur split transpose unsharp v360 vflip vstack yaepblur zscale"
 )
 _STATEFUL_EXPRESSION = re.compile(r"\b(?:n|N|randomi?|st|ld)\b")  # the frame counter, and stored values
-_REPORT_WRITERS = _names("deshake metadata psnr signature ssim ssim360 vmafmotion xpsnr")
+# A filter -> the position and the names of its option for a file that it writes, as of FFmpeg 8.1.
+_OUTPUT_FILE_OPTIONS: dict[str, tuple[int | str, ...]] = {
+    **dict.fromkeys(("metadata", "ametadata"), (5, "file")),
+    **dict.fromkeys(("psnr", "ssim", "ssim360", "vmafmotion", "xpsnr"), (0, "stats_file", "f")),
+    "curves": (7, "plot"),
+    "deshake": (10, "filename"),
+    "firequalizer": (9, "dumpfile"),
+    "libvmaf": (0, "log_path"),
+    "loudnorm": (11, "stats_file"),
+    "paletteuse": (5, "debug_kdtree"),
+    "signature": (2, "filename"),
+}
 # For common filters that PyAV's wheels lack.
 _ALTERNATIVES = {
     "eq": "hue, curves or colorlevels",
@@ -74,14 +86,35 @@ def check_available(spec: FilterSpec) -> None:
 
 def chain_files(chain: str) -> list[Path]:
     """Return the files that a chain reads: the values of its options that name one. Raises UsageError."""
-    readers = (spec for spec in parse_chain(chain) if spec.name not in _REPORT_WRITERS)
-    return [Path(value) for spec in readers for value in spec.values if os.path.isfile(value)]
+    return [Path(value) for spec in parse_chain(chain) for value in spec.values if os.path.isfile(value)]
 
 
-def replaced_files(chain: str) -> list[Path]:
-    """Return the existing files that a chain would replace with its reports. Raises UsageError."""
-    writers = (spec for spec in parse_chain(chain) if spec.name in _REPORT_WRITERS)
-    return [Path(value) for spec in writers for value in spec.values if os.path.isfile(value)]
+def check_writes_no_file(filters: Sequence[FilterSpec]) -> None:
+    """Raise UsageError if a filter would write a file.
+
+    FFmpeg replaces such a file without asking whenever a graph is built, even for a trial.
+    """
+    for spec in filters:
+        if (file := spec.option(_OUTPUT_FILE_OPTIONS.get(spec.name, ()))) is not None:
+            raise chain_error(
+                f"{spec.name} would write '{file}', but filters may not write files, since they could replace an "
+                "input: remove that option, or run the filter in the ffmpeg program"
+            )
+    names = {spec.name for spec in filters}
+    if "curves" in names and names & {"sendcmd", "asendcmd"}:  # no other of these options can be set by a command
+        raise chain_error("sendcmd can make curves write a file over an input: switch curves with enable= instead")
+
+
+def changes_projection(chain: str) -> bool:
+    """Return whether a chain converts equirectangular frames to another projection. Raises UsageError."""
+    outputs = (spec.option((1, "output")) for spec in parse_chain(chain) if spec.name == "v360")
+    *_, last_output = "equirect", *outputs
+    return last_output not in ("e", "equirect", "0")  # the default is a cube map
+
+
+def is_colour_only(chain: str) -> bool:
+    """Return whether a chain has only colour filters, whose result is the same at any size. Raises UsageError."""
+    return all(spec.name in COLOUR for spec in parse_chain(chain))
 
 
 def sequential_filter(chain: str) -> str | None:

@@ -10,6 +10,7 @@ from dataclasses import dataclass, replace
 from fractions import Fraction
 from functools import lru_cache
 from itertools import chain as concatenate
+from itertools import islice
 from typing import Any
 
 import av
@@ -76,7 +77,9 @@ class FilterGraph:
         for frame in concatenate(frames, [None]):
             if frame is not None:
                 pending.append((frame.pts, frame.duration))
-            for buffer in _exchange(graph, frame and self._to_buffer(frame, origin)):
+            ready = _exchange(graph, frame and self._to_buffer(frame, origin))
+            # The output ends with the video, even if a second source is longer or looped.
+            for buffer in islice(ready, len(pending) if frame is None else None):
                 if not pending or buffer.pts is None:
                     raise chain_error("the chain changes the timing by adding frames: ", RETIMING_ADVICE)
                 expected_s = (pending[0][0] - origin) * self.time_base

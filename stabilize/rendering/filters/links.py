@@ -6,7 +6,7 @@ from collections.abc import Sequence
 from itertools import zip_longest
 from typing import Any, NamedTuple
 
-from stabilize.rendering.filters.catalogue import RETIMING, RETIMING_ADVICE, check_available
+from stabilize.rendering.filters.catalogue import RETIMING, RETIMING_ADVICE, check_available, check_writes_no_file
 from stabilize.rendering.filters.syntax import FilterSpec, chain_error, parse_chain
 
 
@@ -27,7 +27,8 @@ def append_chain(graph: Any, previous: Any, chain: str) -> Any:
     specs = parse_chain(chain)
     for spec in specs:
         check_available(spec)
-    filters = [graph.add(spec.name, spec.arguments, name=spec.instance) for spec in specs]
+    check_writes_no_file(specs)
+    filters = [graph.add(spec.name, _arguments(spec), name=spec.instance) for spec in specs]
     links, inputs, outputs = _find_links(specs, filters)
     for side, pads in (("input", inputs), ("output", outputs)):
         if len(pads) != 1:
@@ -49,6 +50,15 @@ def append_chain(graph: Any, previous: Any, chain: str) -> Any:
     last = graph.add("null")
     filters[outputs[0].position].link_to(last, outputs[0].number)
     return last
+
+
+def _arguments(spec: FilterSpec) -> str:
+    """Return the options of a filter, with decoding threads turned off.
+
+    PyAV holds the GIL while it frees a graph and waits for its threads. A thread that logs then waits for the GIL.
+    """
+    is_decoder = spec.name in ("movie", "amovie")
+    return f"{spec.arguments.removesuffix(':')}:dec_threads=1" if is_decoder and spec.arguments else spec.arguments
 
 
 def _find_links(

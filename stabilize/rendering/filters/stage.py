@@ -6,10 +6,9 @@ from collections.abc import Generator, Iterable
 from contextlib import ExitStack, closing
 from dataclasses import replace
 
-from stabilize.errors import file_errors
 from stabilize.notes import filters as notes
 from stabilize.notes.note import Note
-from stabilize.rendering.filters.catalogue import colour_chain, replaced_files
+from stabilize.rendering.filters.catalogue import changes_projection, colour_chain
 from stabilize.rendering.filters.colour_transform import ColourTransform, in_layout
 from stabilize.rendering.filters.cube import Lut, read_cube
 from stabilize.rendering.filters.graph import FilterFormat, FilterGraph
@@ -21,7 +20,6 @@ from stabilize.settings import RenderConfig
 from stabilize.video.frame import Frame, PixelLayout
 from stabilize.video.metadata.colour import FULL_RANGE, UNSPECIFIED, Colour
 from stabilize.video.probe import MediaInfo
-from stabilize_system import check_distinct
 from stabilize_system.messages import Option
 
 
@@ -51,8 +49,10 @@ class FilterStage:
             check_lut_output_is_known(video.colour, config)
             form = self._add_transform(form, config, lut)
         if config.vf is not None:
-            with file_errors():
-                check_distinct([info.path, config.lut], replaced_files(config.vf))
+            if video.projection and config.view is None and changes_projection(config.vf):
+                reason = "v360 changes the projection, but the output is tagged as equirectangular: use "
+                raise chain_error(reason, Option("--view"), " for a flat view")
+            form = replace(form, colour=replace(form.colour, matrix=self._assume_matrix(form.colour).matrix))
             graph = FilterGraph(config.vf, form, video.rotation, video.time_base, video.average_rate)
             form = graph.output_format()
             self._steps.append((graph, form))
@@ -96,11 +96,16 @@ class FilterStage:
         assumed = with_assumed_matrix(colour, self._video_size)
         return assumed.matrix, assumed.range
 
+    def _assume_matrix(self, colour: Colour) -> Colour:
+        """Return the tags with the matrix and range that players assume, and add a note if the matrix is missing."""
+        assumed = with_assumed_matrix(colour, self._video_size)
+        if colour.matrix == UNSPECIFIED:
+            self.notes.append(notes.matrix_assumed(assumed.matrix_name))
+        return assumed
+
     def _add_transform(self, form: FilterFormat, config: RenderConfig, lut: Lut | None = None) -> FilterFormat:
         """Add a conversion to the stated matrix and range, and return the format of its result."""
-        source = with_assumed_matrix(form.colour, self._video_size)
-        if form.colour.matrix == UNSPECIFIED:
-            self.notes.append(notes.matrix_assumed(source.matrix_name))
+        source = self._assume_matrix(form.colour)
         target = stated_colour(source, config)
         transform = ColourTransform(form.layout, source, target, lut)
         self._steps.append(transform)

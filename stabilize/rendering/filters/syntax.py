@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import re
+from collections.abc import Collection
 from typing import NamedTuple
 
 from stabilize.errors import UsageError
@@ -17,7 +18,7 @@ _FILTER = re.compile(
     rf"(?P<outputs>{_LABELS})\s*(?P<separator>[,;]|\Z)\s*",
     re.DOTALL | re.ASCII,
 )
-_OPTION = re.compile(rf"(?:\s*\w+=)?((?:{_PROTECTED}|[^:])+)", re.DOTALL)
+_OPTION = re.compile(rf"(?!\Z)(?:\s*(\w+)\s*=)?((?:{_PROTECTED}|[^:])*):?", re.DOTALL | re.ASCII)
 
 
 class FilterSpec(NamedTuple):
@@ -40,7 +41,13 @@ class FilterSpec(NamedTuple):
     @property
     def values(self) -> list[str]:
         """The values of its options, without quoting."""
-        return [_unquote(value.strip()) for value in _OPTION.findall(self.arguments)]
+        return [_unquote(value.strip()) for _, value in _OPTION.findall(self.arguments)]
+
+    def option(self, keys: Collection[int | str]) -> str | None:
+        """Return the last value of an option, or None. `keys` are its names, and its position if it is not named."""
+        options = enumerate(_OPTION.findall(self.arguments))
+        values = [value for position, (name, value) in options if (name or position) in keys]
+        return _unquote(values[-1].strip()) if values else None
 
 
 def parse_chain(chain: str) -> list[FilterSpec]:

@@ -1,9 +1,13 @@
 """FFmpeg chains: their syntax, the format of their output, and what is refused."""
 
+import subprocess
+import sys
+
 import cv2
 import numpy as np
 import pytest
 
+from stabilize.cli.boundary import run
 from stabilize.errors import UsageError
 from stabilize.rendering.filters.catalogue import colour_chain, sequential_filter
 from stabilize.video.probe import probe
@@ -18,6 +22,9 @@ from tests.stabilize.rendering.filters.charts import (
     read_chart,
     write_chart,
 )
+from tests.stabilize.rendering.sphere_files import MARKS, ffmpeg
+
+_, needs_ffmpeg = MARKS
 
 
 @pytest.mark.slow_after_first
@@ -74,7 +81,11 @@ def test_a_logo_is_added_after_the_lut_and_time_counts_from_the_start(chart, lut
         ("setpts=2*PTS", "timing"),
         ("yadif=1", "timing"),
         ("tblend", "timing"),
-        ("color[endless];[endless][in]overlay", "timing"),
+        ("color=r=50[endless];[endless][in]overlay", "timing"),
+        ("tpad=stop=1", "timing"),
+        ("fps=50", "timing"),
+        ("loop=1:3", "timing"),
+        ("sendcmd=f=commands.txt,curves", "write a file"),
         ("scale='1", "cannot parse"),
         ("overlay", "one open input"),
         ("split", "one open output"),
@@ -97,3 +108,67 @@ def test_only_stateless_chains_are_divided_and_only_colour_filters_previewed():
     assert list(map(sequential_filter, chains)) == [None, "tmix", "hue"]
     assert colour_chain("crop=8:8,hue=s='min(1,t)',unsharp") == "hue=s='min(1,t)'"
     assert colour_chain("split[a][b];[b]negate,[a]hstack") is None
+
+
+@pytest.mark.slow_after_first
+@pytest.mark.parametrize("second", ["movie=logo.png:loop=0,setpts=N/25/TB", "color=white:16x16:r=60:d=9"])
+def test_the_output_ends_before_a_longer_second_source(chart, monkeypatch, second):
+    monkeypatch.chdir(chart.parent)
+    cv2.imwrite("logo.png", np.full((16, 16, 3), 255, np.uint8))
+    output = filtered(chart, vf=f"{second}[logo];[in][logo]overlay")
+    assert error_levels(read_chart(output)[0, 0], 1) < 2
+    assert [frame[:2] for frame in decoded(output)] == [frame[:2] for frame in decoded(chart)]
+
+
+@pytest.mark.slow
+@needs_ffmpeg
+def test_a_trial_with_a_second_video_does_not_deadlock(chart):
+    ffmpeg("-f", "lavfi", "-i", "testsrc2=640x360:d=1", chart.with_name("second.mp4"))
+    program = """
+import stabilize
+for x in range(20):
+    chain = f"movie=second.mp4:dec_threads=4[r];[in][r]overlay={x}:eof_action=pass"
+    stabilize.stabilize_video("chart.mkv", f"{x}.mkv", vf=chain)
+"""
+    subprocess.run([sys.executable, "-c", program], cwd=chart.parent, check=True, timeout=50)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(("chain", "size"), [("crop=800:40", (800, 40)), ("negate", (480, 32))])
+def test_a_preview_is_downscaled_only_for_colour_filters(tmp_path, chain, size):
+    source, target = write_chart(tmp_path / "in.mkv", colours=np.tile(COLOURS, (1, 10, 1))), tmp_path / "out.mp4"
+    assert run(["run", str(source), "--vf", chain, "--preview", "1", "-o", str(target)], False) == 0
+    assert (probe(target).video.width, probe(target).video.height) == size
+
+
+@pytest.mark.slow
+@needs_ffmpeg
+def test_untagged_hd_is_filtered_as_bt709(tmp_path):
+    colours, source = np.tile(COLOURS, (1, 14, 1)), tmp_path / "untagged.mkv"
+    untag = "setparams=colorspace=unknown:color_primaries=unknown:color_trc=unknown"
+    ffmpeg("-i", write_chart(tmp_path / "in.mkv", "yuv444p10le", colours=colours), "-vf", untag, "-c", "ffv1", source)
+    assert probe(source).video.colour.matrix != BT709
+    assert error_levels(read_chart(filtered(source, vf="lutrgb=r=0"), 4, 84), colours * [0, 1, 1]) < 2
+
+
+@pytest.mark.parametrize(
+    "chain",
+    [
+        "curves=vintage:plot={}",
+        "curves=vintage: plot = '{}'",
+        "curves=vintage:::::::{}",
+        "deshake=filename={}",
+        "metadata=print:file={}",
+        "split,psnr={}",
+        "split,ssim=f={}",
+        "vmafmotion={}",
+        "color=s=16x16[p];[in][p]paletteuse=debug_kdtree={}",
+    ],
+)
+def test_a_filter_writes_no_file(chart, monkeypatch, chain):
+    monkeypatch.chdir(chart.parent)
+    before = chart.read_bytes()
+    for name in (chart.name, "new.txt"):
+        with pytest.raises(UsageError, match=f"would write '{name}'"):
+            filtered(chart, vf=chain.format(name))
+    assert chart.read_bytes() == before and not chart.with_name("new.txt").exists()
