@@ -35,7 +35,7 @@ from stabilize.rendering.retiming.schedule import (
 )
 from stabilize.rendering.retiming.skips import at_capture_times, skip_offsets_s
 from stabilize.rendering.scaling import plan_scaling, size_with_margin
-from stabilize.rendering.sphere_output import with_sphere_output
+from stabilize.rendering.sphere_output import stabilised_pose, with_sphere_output
 from stabilize.rendering.warp.backends import Warp, open_backend
 from stabilize.rendering.warp.sphere_view import with_view
 from stabilize.runtime.parallel import cores, map_in_order, prefetch
@@ -128,7 +128,8 @@ class FrameRenderer:
         """Yield each output frame with what `keep` returns for its input frame."""
         info, path, config, framing = self.info, self.path, self._config, self._framing
         size, filters = self._warped_size, self._filters
-        warp = with_view(open_backend(config, info.video.colour.chroma_location), parse_view(config.view))
+        backend = open_backend(config, info.video.colour.chroma_location)
+        warp = with_view(backend, parse_view(config.view), stabilised_pose(info, path))
         composer = _composer(info, path, config, framing, masks=self._masks, invented=self.invented)
         schedule = _schedule(self.output, path, config)
         if part is None:

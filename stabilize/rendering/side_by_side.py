@@ -95,7 +95,8 @@ def _input_image(frame: Frame, info: MediaInfo, size: Size, render: RenderConfig
     if render is None or (view := parse_view(render.view)) is None:
         return resize_frame(active_part(frame, info.video.bars or NO_BARS), size)
     out = new_frame(frame.layout, *size, frame.pts)
-    CpuWarp(render, info.video.colour.chroma_location)(frame, view_field(view, np.eye(3), frame.size, size), out)
+    field = view_field(view, info.video.marks.pose_deg, np.eye(3), frame.size, size)
+    CpuWarp(render, info.video.colour.chroma_location)(frame, field, out)
     return out
 
 

@@ -92,3 +92,12 @@ def test_damaged_boxes_are_read_without_an_error(tmp_path):
 def test_the_motion_track_of_the_camera_is_left_out(tmp_path):
     assert "track_left_out" in render_turned(telemetry(tmp_path, b"camm"), tmp_path / "out.mp4")
     assert len(found(tmp_path / "out.mp4", b"moov", b"trak")) == 1
+
+
+@pytest.mark.parametrize(("is_levelled", "expected"), [(False, [-0.866, 0.5, 0]), (True, [-1, 0, 0])])
+def test_the_tone_follows_the_pose_in_a_view(tmp_path, is_levelled, expected):
+    render_turned(tone_ahead(tmp_path / "in.mp4"), source := tmp_path / "posed.mp4")
+    pose = struct.pack(">4i", 0, 90 << 16, 30 << 16, 0)
+    source.write_bytes(source.read_bytes().replace(box(b"prhd", bytes(16)), box(b"prhd", pose)))
+    render_turned(source, tmp_path / "out.mp4", render=RenderConfig(view="0,0,90"), is_levelled=is_levelled)
+    assert direction(tmp_path / "out.mp4") == expected

@@ -14,6 +14,7 @@ from tests.stabilize.rendering.sphere_files import MARKS, ffmpeg, render_turned,
 
 pytestmark = MARKS
 POSE_DEG = 90, -5, 12
+V360_POSE = "v360=e:e:roll=-12:pitch=5:yaw=-90:rorder=rpy"  # v360 rotates the viewer, and a pose the sphere
 VIEW, V360_VIEW = "170,40,90", "v360=e:flat:yaw=170:pitch=40:h_fov=90:v_fov=58.716:w=160:h=90"
 
 
@@ -65,7 +66,7 @@ def test_a_view_of_the_rotated_sphere_matches_v360_and_is_flat(sphere, tmp_path,
     target, (width, height) = tmp_path / "out.mp4", size
     assert not render_turned(sphere, target, (10, 20, 30), RenderConfig(view=VIEW, **settings))
     view = f"yaw=170:pitch=40:h_fov=90:v_fov={2 * np.degrees(np.arctan(height / width))}:w={width}:h={height}"
-    assert matches_v360(luma(target), sphere, f"v360=e:e:yaw=10:pitch=20:roll=30,v360=e:flat:{view}")
+    assert matches_v360(luma(target), sphere, f"v360=e:e:yaw=10:pitch=20:roll=30,{V360_POSE},v360=e:flat:{view}")
     stream = video_stream(target)
     assert "projection" not in stream and stream["sample_aspect_ratio"] == "1:1"
 
@@ -95,7 +96,7 @@ def test_every_command_gives_the_same_view(sphere, tmp_path, monkeypatch):
         assert run([str(sphere) if word == "IN" else word for word in command.split()], False) == 0
     halves = (luma("both.mp4", f"crop=160:90:{x}:0") for x in (0, 160))
     for image in (luma("preview.mp4"), luma("run.mp4"), luma("render.mp4"), *halves):
-        assert matches_v360(image, sphere, V360_VIEW)
+        assert matches_v360(image, sphere, f"{V360_POSE},{V360_VIEW}")
 
 
 def test_the_functions_for_arrays_give_the_same_view(sphere):
@@ -103,7 +104,8 @@ def test_the_functions_for_arrays_give_the_same_view(sphere):
     options = {"projection": "equirect", "view": VIEW}
     of_file = list(stabilize.stabilize_frames(sphere, pixels="gray", **options))
     of_array = list(stabilize.stabilize_frames(frames, **options))
-    for image in (of_file[0][1], of_array[0][1], stabilize.stabilize_array(frames, **options).frames[0]):
+    assert matches_v360(of_file[0][1].ravel(), sphere, f"{V360_POSE},{V360_VIEW}")
+    for image in (of_array[0][1], stabilize.stabilize_array(frames, **options).frames[0]):
         assert matches_v360(image.ravel(), sphere, V360_VIEW)
 
 
@@ -143,3 +145,25 @@ def test_a_lost_projection_is_reported_with_its_cause(sphere, tmp_path, name, fl
 def test_an_iterator_of_spheres_is_refused_instead_of_cropped():
     with pytest.raises(UsageError, match="360-degree"):
         next(stabilize.stabilize_frames(iter(np.zeros((3, 64, 128, 3), np.uint8)), projection="equirect"))
+
+
+@pytest.mark.parametrize(
+    ("pose_deg", "view", "is_levelled", "turn"),
+    [
+        ((0, 0, 180), "0,0,90", False, "hflip,vflip"),
+        ((70, 30, 90), "70,30,90", False, "transpose=clock"),
+        ((70, 30, 90), "70,0,90", True, "null"),
+    ],
+)
+def test_a_view_finds_the_centre_of_the_frame_where_the_pose_puts_it(tmp_path, pose_deg, view, is_levelled, turn):
+    """By FFmpeg's spherical.h, positive angles move the front to the right and upwards, and tilt it to the right."""
+    source, target = write_sphere(tmp_path / "in.mp4", pose_deg=pose_deg), tmp_path / "out.mp4"
+    render_turned(source, target, render=RenderConfig(view=view, size="160x160"), is_levelled=is_levelled)
+    assert matches_v360(luma(target), source, f"v360=e:flat:h_fov=90:v_fov=90:w=160:h=160,{turn}")
+
+
+def test_a_filter_may_rotate_a_sphere_but_not_change_its_projection(sphere, tmp_path):
+    for options in ("e:flat", "output=fisheye", "e"):
+        with pytest.raises(UsageError, match=r"changes the projection.*view"):
+            render_turned(sphere, tmp_path / "out.mp4", render=RenderConfig(vf=f"v360={options}:w=512:h=256"))
+    render_turned(sphere, tmp_path / "out.mp4", render=RenderConfig(vf="v360=e:e:yaw=90"))
