@@ -103,7 +103,9 @@ def edge_margin_px(source: SourceFrame) -> float:
 def _measure_edge(luma: Plane) -> _EdgeMargin:
     lines = [side[:3].sum(axis=1).tolist() for side in (luma, luma[::-1], luma.T, luma.T[::-1])]
     is_clean = all(abs(sums[0] - sums[-1]) <= EDGE_STEP_MAX * sums[-1] for sums in lines)
-    return _EdgeMargin(CLEAN_EDGE_PX if is_clean else EDGE_PX)
+    # If the seam is narrower than a pixel, the outermost pixel may share a wholly inpainted chroma sample.
+    clean_edge_px = CLEAN_EDGE_PX if max(luma.shape) >= NODES_LONG_SIDE else 0.0
+    return _EdgeMargin(clean_edge_px if is_clean else EDGE_PX)
 
 
 def locate_nodes(

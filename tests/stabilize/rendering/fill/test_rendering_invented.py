@@ -147,7 +147,7 @@ def test_a_neighbour_is_used_up_to_its_edge_unless_that_is_dark():
     camera = np.array([(HOLE_PX, 0.0), (5, 0)])
     path = ShiftPath(camera, 0 * camera, (slice(0, 2),), "fill")
     clean, dark = film(path), film(path)
-    assert np.abs(render(clean, path, 0)[0, :, 5] - clean[1].frame.planes[0][:, 0]).mean() < 3
+    assert np.abs(render(clean, path, 0)[0, :, 6] - clean[1].frame.planes[0][:, 1]).mean() < 3
     for source in dark:
         source.frame.planes[0][:, 0] = 0
     assert render(dark, path, 0)[0].mean(axis=0).min() > 100
