@@ -22,7 +22,7 @@ from stabilize.video.frame import Plane
 NODES_LONG_SIDE = OVERVIEW_PX
 EDGE_PX = 1.0  # the ignored margin of a frame whose outermost pixels are dark or mixed with a border
 CLEAN_EDGE_PX = -0.5  # any other frame is used up to the outer edges of those pixels
-EDGE_STEP_MAX = 0.1  # relative difference in mean luma between a clean edge and the line two pixels further in
+EDGE_STEPS = 0.08, 0.16  # relative difference in mean luma from the line two pixels further in: clean, and not clean
 ALIGNMENT_CELLS = 80  # along the long side of the grid on which frames are compared
 RESIDUAL_LEVELS = 8.0  # the residual after alignment, in 8-bit levels, that halves the weight of the flow there
 BLOCK_NODES = 2  # side of a block, as in kernels.h: similarity is smooth, so each block has one estimate
@@ -102,10 +102,10 @@ def edge_margin_px(source: SourceFrame) -> float:
 
 def _measure_edge(luma: Plane) -> _EdgeMargin:
     lines = [side[:3].sum(axis=1).tolist() for side in (luma, luma[::-1], luma.T, luma.T[::-1])]
-    is_clean = all(abs(sums[0] - sums[-1]) <= EDGE_STEP_MAX * sums[-1] for sums in lines)
+    step = max(abs(sums[0] - sums[-1]) / max(sums[-1], 1) for sums in lines)
     # If the seam is narrower than a pixel, the outermost pixel may share a wholly inpainted chroma sample.
     clean_edge_px = CLEAN_EDGE_PX if max(luma.shape) >= NODES_LONG_SIDE else 0.0
-    return _EdgeMargin(clean_edge_px if is_clean else EDGE_PX)
+    return _EdgeMargin(float(np.interp(step, EDGE_STEPS, (clean_edge_px, EDGE_PX))))
 
 
 def locate_nodes(
