@@ -63,9 +63,6 @@ def check_sphere_rules(config: Config, request: Request, *, is_sphere: bool) -> 
 
 def check_sphere_settings(config: Config, named: Collection[str] = ()) -> None:
     """Raise UsageError for a setting that a sphere cannot follow. A preset's value counts only if it is `named`."""
-    if config.path.tripod and config.path.strength != Config().path.strength:
-        options = Message(Option("--tripod", True), " and ", Option("--strength"))
-        raise UsageError(Message(options, " would make a turning 360-degree video jump: remove one of them"))
     for entry, standard in zip(entries(config), entries(), strict=True):
         if entry.name not in UNSUPPORTED:
             continue

@@ -103,7 +103,10 @@ def _level(virtual: Rotation, up: Float, limit_rad: Float, follow: Callable[[Rot
 
 def _towards(start: Rotation, end: Rotation, fraction: Float) -> Rotation:
     """Return the orientations at fractions (n, 3), one for each axis, of the way from `start` to `end`."""
-    return start * Rotation.from_rotvec(fraction * (start.inv() * end).as_rotvec())
+    turn = (start.inv() * end).as_rotvec()
+    # At half a turn the shortest way changes sides, and only the whole way does not jump.
+    least_fraction = np.interp(np.linalg.norm(turn, axis=1, keepdims=True), (np.pi / 2, np.pi), (0, 1))
+    return start * Rotation.from_rotvec(np.maximum(fraction, least_fraction) * turn)
 
 
 def _shortest_turn(start: Float, end: Float) -> Rotation:

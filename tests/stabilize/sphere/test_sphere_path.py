@@ -92,3 +92,8 @@ def test_the_horizon_does_not_jump_upside_down_or_in_a_loop(limit_deg):
         virtual = solve(real, horizon_deg=limit_deg)
         assert angles_deg(virtual[:-1], virtual[1:]).max() < step_max_deg
         assert np.min(virtual.apply(UP) @ UP) > np.cos(np.radians(limit_deg + 0.01))
+
+
+def test_a_partial_correction_does_not_jump_at_half_a_turn():
+    virtual = solve(steady(TIME_S, (0, 60, 0)), tripod=True, strength=AxisStrength(x=0.5))
+    assert angles_deg(virtual[:-1], virtual[1:]).max() < 5
