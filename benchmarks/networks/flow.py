@@ -26,6 +26,7 @@ UInt8 = NDArray[np.uint8]
 Flow = Callable[[UInt8, UInt8], Float32]  # of two gray pictures: (h, w, 2), px; NaN where nothing is found
 
 PAIRS = TEST_DATA / "flow"
+RAFT_SMALL = TEST_DATA / "nets" / "raft-small.pth"
 ALIGNED_CLIPS = ("sculpture", "walkin", "dusk", "fpv", "rotated180", "corridor")  # none is in the training corpus
 ALIGNED_FRAMES = (10, 30)
 UNKNOWN = 1e8  # px: from here on the truth is not known
@@ -62,6 +63,16 @@ def network(name: str, *, trained: bool = True) -> Flow:
     from stabilize.nets.flow.estimator import FlowEstimator
 
     estimator = FlowEstimator(name if trained else build_untrained(name), "cpu")
+    return lambda a, b: estimator(a, b)[0]
+
+
+def published_raft_small() -> Flow:
+    """Return RAFT-small with its authors' weights, which are part of the test data."""
+    from stabilize.nets.flow.estimator import FlowEstimator
+    from stabilize.nets.flow.raft import raft_small
+    from stabilize.nets.weights.reader import read_content, state_dict_of
+
+    estimator = FlowEstimator(raft_small(state_dict_of(read_content(RAFT_SMALL.read_bytes()))), "cpu")
     return lambda a, b: estimator(a, b)[0]
 
 
@@ -105,6 +116,7 @@ METHODS: dict[str, Callable[[], Flow]] = {
     "klt": lambda: sparse,
     "dis-fast": partial(dis, cv2.DISOPTICAL_FLOW_PRESET_FAST),
     "dis-medium": partial(dis, cv2.DISOPTICAL_FLOW_PRESET_MEDIUM),
+    "raft-small": published_raft_small,
     "pwc-small": partial(network, "pwc-small"),
     "pwc-small-untrained": partial(network, "pwc-small", trained=False),
     "multigrid": partial(network, "multigrid"),
