@@ -54,6 +54,7 @@ nav:
       - Hardware acceleration: hardware.md
   - Measuring quality:
       - Examine a phone recording: workbench.md
+      - Inspect a run: inspect.md
       - Metrics: metrics.md
       - Scoring a dataset: datasets.md
   - Neural networks:
@@ -64,8 +65,6 @@ nav:
       - Command line: cli.md
       - Summary, warnings and notes: messages.md
       - Settings: settings.md
-      - Panels of inspect: inspect.md
-      - Timeline of inspect and plot: timeline.md
       - Motion and path files: saved-arrays.md
       - Size limits: limits.md
       - Compatibility: compatibility.md
