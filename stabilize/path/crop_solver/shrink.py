@@ -17,7 +17,8 @@ from stabilize_system.messages import Message, Option
 
 logger = logging.getLogger(__name__)
 
-SHRINK_FACTORS = (0.999, 0.995, 0.99, 0.98, 0.95, 0.9, 0.8)  # applied in turn; few frames need a second
+# These are applied in turn, and few frames need a second. They grow slowly, because the last one mostly crops too much.
+SHRINK_FACTORS = (0.999, 0.999, 0.998, 0.998, 0.998, 0.997, 0.995, 0.99, 0.99, 0.98, 0.97, 0.9, 0.8)
 FADE_FRAMES = 30  # on each side of a frame that shrinks, at 30 fps
 LESS_WOBBLE = Message(
     "raise ",
