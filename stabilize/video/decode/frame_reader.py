@@ -36,7 +36,7 @@ from stabilize_system.reading import PathLike
 T = TypeVar("T")
 _THREADS_MAX = 8  # each has a frame in memory
 _PIXELS_PER_THREAD = 640 * 540  # that one thread decodes as fast as the analysis takes frames
-_SINGLE_THREAD_PIXELS_MAX = 1280 * 720  # on two cores; with larger frames, the analysis waits for a single thread
+_SINGLE_THREAD_PIXELS_MAX = 1920 * 1088  # up to this size, the other stages keep a second core busy
 _LIVE_RECORD_FRAMES = 100_000  # after which it is counted what is missing, and forgotten: live video has no end
 _END_GAP_S_MAX = 0.5  # tolerated difference between the last frame and the duration in the header
 Source = PathLike | MediaInfo | OpenInput  # a probed file must not have changed since
