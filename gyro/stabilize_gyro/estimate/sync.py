@@ -238,9 +238,8 @@ def _fit_full(problem: Problem, start: Fit) -> tuple[Fit, float]:
     overfit_ratio = _overfit_noise_ratio(sample)
     noise_reduction = rotation_fit.sigma_px / (overfit_ratio * translation_fit.sigma_px)
     fit = translation_fit if noise_reduction > PARALLAX_NOISE_RATIO_MIN else rotation_fit
-    # A translation also explains much of a lens shift. So the lens-shift model is fitted only if the translation model
-    # achieves half of the required reduction, on a logarithmic scale.
-    if noise_reduction > np.sqrt(LENS_SHIFT_NOISE_RATIO_MIN):
+    # A translation also explains much of a lens shift. Where it explains nothing, that model need not be fitted.
+    if fit is translation_fit:
         shift_fit = solve(sample, log, prior.mean, prior, kind=MotionModel.LENS_SHIFT, accuracy=ROUGH)
         beats_rotation = shift_fit.sigma_px < rotation_fit.sigma_px / LENS_SHIFT_NOISE_RATIO_MIN
         equals_translation = shift_fit.sigma_px < PARALLAX_NOISE_RATIO_MIN * overfit_ratio * translation_fit.sigma_px
