@@ -42,7 +42,8 @@ def _write_video(container: av.container.OutputContainer, spec: ClipSpec, crf: i
     stream = container.add_stream("libx264", rate=Fraction(spec.defects.stated_fps or spec.fps).limit_denominator(1001))
     context = stream.codec_context
     context.width, context.height, context.pix_fmt = spec.width, spec.height, "yuv420p"
-    context.options = {"crf": str(crf), "preset": preset, "threads": "1"}  # one thread: the same file everywhere
+    # The last two options give the same file everywhere. With AVX-512, x264 otherwise differs from run to run.
+    context.options = {"crf": str(crf), "preset": preset, "threads": "1", "x264-params": "cpu-independent=1"}
     stream.time_base = stream.codec_context.time_base = TIME_BASE
     context.color_primaries = context.color_trc = context.colorspace = 1  # BT.709
     context.color_range = 1
