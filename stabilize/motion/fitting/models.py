@@ -121,3 +121,10 @@ def median(values: ArrayLike) -> float:
     """Return the median of one or more values (k,), with less overhead than `np.median`."""
     ordered = np.sort(values)
     return float(ordered[len(ordered) // 2] + ordered[(len(ordered) - 1) // 2]) / 2
+
+
+def weighted_median(values: Float, weight: Float) -> float:
+    """Return the smallest of the values (k,) at which their weights (k,) add up to half of the total."""
+    order = np.argsort(values)
+    cumulative_weight = np.cumsum(weight[order])
+    return float(values[order[np.searchsorted(cumulative_weight, cumulative_weight[-1] / 2)]])

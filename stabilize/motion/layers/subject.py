@@ -21,7 +21,7 @@ from stabilize.geometry.grid import sample
 from stabilize.geometry.smoothing import gaussian_mean, in_frames, running_maximum, stretch_maximum
 from stabilize.geometry.subject import displacement_at
 from stabilize.motion.fitting.mesh import mesh_shape
-from stabilize.motion.fitting.models import errors, packed, robust_weight, similarity
+from stabilize.motion.fitting.models import errors, packed, robust_weight, similarity, weighted_median
 from stabilize.motion.layers.candidate import Candidate, Sighting
 from stabilize.motion.observation import NOTHING, FrameMotion, PairMatches, SubjectObservation
 from stabilize.motion.parameters import PARAMETERS, MotionParameters
@@ -175,16 +175,10 @@ def _group_motion(prev: Float, next_: Float, weight: Float, parameters: MotionPa
         matches = packed(prev), packed(next_), packed(weight)[None]
         kernels.compiled.fit_group(*matches, np.array([thresholds.fit_scales_units]), H.reshape(1, 9))
         return H
-    H[:2, 2] = [_weighted_median(axis, weight) for axis in (next_ - prev).T]
+    H[:2, 2] = [weighted_median(axis, weight) for axis in (next_ - prev).T]
     for scale in thresholds.fit_scales_units:
         H = similarity(prev, next_, weight * robust_weight(errors(H, prev, next_), scale) + 1e-12)
     return H
-
-
-def _weighted_median(values: Float, weight: Float) -> float:
-    order = np.argsort(values)
-    reached = np.cumsum(weight[order])
-    return float(values[order][np.searchsorted(reached, reached[-1] / 2)])
 
 
 def _evidence(from_camera: Float, from_group: Float, parameters: MotionParameters) -> Float:

@@ -13,7 +13,7 @@ from numpy.typing import ArrayLike
 
 from stabilize.core import Float
 from stabilize.geometry.similarity import Complex
-from stabilize.motion.fitting.models import median
+from stabilize.motion.fitting.models import median, weighted_median
 from stabilize.motion.layers.flow_block import affine_basis
 from stabilize.motion.layers.split import TINY, Layer
 from stabilize.motion.layers.world_parameters import WorldParameters
@@ -102,9 +102,7 @@ def _sway_and_shake(layer: Layer, point: Float) -> tuple[float, float]:
 
     def median_across(vectors: Complex, weight: Float) -> float:
         size = np.abs(vectors - direction * (vectors * direction.conjugate()).real)
-        order = np.argsort(size)
-        cumulative_weight = np.cumsum(weight[order])
-        return float(size[order][np.searchsorted(cumulative_weight, cumulative_weight[-1] / 2)])
+        return weighted_median(size, weight)
 
     return median_across(velocity, support), median_across(np.diff(velocity), np.minimum(support[1:], support[:-1]))
 

@@ -13,7 +13,7 @@ import cv2
 import numpy as np
 
 from stabilize.core import Float
-from stabilize.motion.fitting.models import median
+from stabilize.motion.fitting.models import median, weighted_median
 from stabilize.motion.sphere.parameters import SphereParameters
 
 TINY = 1e-12
@@ -73,7 +73,7 @@ def fit_rotation(matches: RayMatches, parameters: SphereParameters, start: Float
         across /= sine[:, None]
         along = np.cross(across, rays)
         off_line, on_line = _dot(residual, across), _dot(residual, along)
-        parallax = parameters.parallax_spread * _weighted_median(on_line / sine, weight)
+        parallax = parameters.parallax_spread * weighted_median(on_line / sine, weight)
         line_variance = variance + (parallax * sine) ** 2
         squared_sigmas = off_line**2 / variance + on_line**2 / line_variance
         agreement = is_scene / (1 + squared_sigmas / tolerance) ** 2  # Geman-McClure
@@ -86,7 +86,7 @@ def fit_rotation(matches: RayMatches, parameters: SphereParameters, start: Float
         update = covariance @ (weighted @ np.concatenate([off_line, on_line]))
         R_next_prev, epipole = rotation_matrix(update[:3]) @ R_next_prev, _unit(epipole + update[3:])
         residual = rays - matches.prev @ R_next_prev.T
-    residual_rad = _weighted_median(np.abs(off_line), matches.weight * agreement)
+    residual_rad = weighted_median(np.abs(off_line), matches.weight * agreement)
     return RotationFit(R_next_prev, agreement, residual_rad, float(np.sqrt(np.trace(covariance[:3, :3]))))
 
 
@@ -110,12 +110,6 @@ def _best_hypothesis(matches: RayMatches, vote: Float, tolerance: Float, count: 
     outer_products = (matches.next.T[:, None] * matches.prev.T).reshape(9, -1)
     cosine = np.einsum("hm,mk->hk", rotations.reshape(-1, 9), outer_products)
     return np.asarray(rotations[np.argmax(np.sum(vote / (1 + 2 * (1 - cosine) / tolerance), axis=1))])
-
-
-def _weighted_median(values: Float, weight: Float) -> float:
-    order = np.argsort(values)
-    cumulative_weight = np.cumsum(weight[order])
-    return float(values[order[np.searchsorted(cumulative_weight, cumulative_weight[-1] / 2)]])
 
 
 def _dot(first: Float, second: Float) -> Float:

@@ -10,7 +10,7 @@ from scipy.spatial.transform import Rotation
 
 from stabilize.core import Float
 from stabilize.core.sphere_camera import SphereCamera
-from stabilize.geometry.smoothing import gaussian_mean, in_frames
+from stabilize.geometry.smoothing import gaussian_mean, in_frames, running_sum
 from stabilize.geometry.sphere import UP
 from stabilize.path.rotation.parameters import RotationParameters
 from stabilize.path.rotation.solver import ROUNDS_MAX, axis_strengths, smooth_below
@@ -55,7 +55,7 @@ def _follow(
     """Return the smoothed orientations of a shot. An automatic smoothing time is shorter around quick turns."""
     smoothness_s = parameters.sphere_smoothness_s if config.auto_smoothness else config.smoothness_s
     sigma = values_at(smoothness_s, time_s) / interval_s
-    time = np.concatenate([[0], np.cumsum((np.diff(time_s) / interval_s).clip(*INTERVALS))])
+    time = running_sum((np.diff(time_s) / interval_s).clip(*INTERVALS))
     shortest = in_frames(parameters.turn_smoothness_s, interval_s)
     fade_frames = min(round(in_frames(parameters.sphere_smoothness_s, interval_s)), len(time))
     smooth = _fit_spline(real, time, sigma, parameters)
@@ -91,8 +91,9 @@ def _level(virtual: Rotation, up: Float, limit_rad: Float, follow: Callable[[Rot
 
     # The mount's attitude is removed first: for a camera that hangs upside down, the shortest turn is unstable.
     mounted = virtual * _shortest_turn(UP, virtual.inv().apply(up).mean(axis=0))
-    level = mounted * turn_to_level(mounted)
-    if np.max(turn_to_level(mounted).magnitude()) > np.pi / 2:  # The heading spins while the camera turns over.
+    levelling = turn_to_level(mounted)
+    level = mounted * levelling
+    if np.max(levelling.magnitude()) > np.pi / 2:  # The heading spins while the camera turns over.
         smoothed = follow(level)
         level = smoothed * turn_to_level(smoothed)
     tilt = -turn_to_level(virtual).as_rotvec()
