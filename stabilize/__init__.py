@@ -34,7 +34,7 @@ if TYPE_CHECKING:
     from stabilize.streaming.sequences import stabilize_array
     from stabilize.video.chapters.joining import join
 
-__version__ = "0.4.0"
+__version__ = "0.5.0"
 __all__ = [
     "ActiveAreaWarning",
     "Config",
