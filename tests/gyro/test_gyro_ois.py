@@ -1,6 +1,7 @@
 """OIS samples from tables: reading, `--ois`, the calibration of their scale and signs, and `--ois-free`."""
 
 import json
+import re
 from dataclasses import replace
 
 import av
@@ -158,6 +159,19 @@ def test_scale_signs_axes_and_delay_are_estimated_unless_they_are_stated():
     contradicted, notes = match_logs([Candidate(replace(log, raw_ois=inverted))], lambda: tracks)
     assert contradicted.sync.accepted and contradicted.log.ois is None and contradicted.notes
     assert any(note.startswith("o.csv") for note in notes)
+
+
+@pytest.mark.slow
+def test_the_delay_is_given_with_a_standard_error_that_covers_the_truth_and_grows_with_parallax():
+    def delay_and_error_ms(scene):
+        log = simulate.log(scene)
+        shift_px = simulate.World(scene).lens_shift(log.time_s - scene.offset_s) * scene.focal_px
+        match = match_of(replace(log, raw_ois=RawOis(log.time_s - 0.003, shift_px, True)), simulate.tracks(scene))
+        return re.search(r"(\S+) \+- (\S+) ms", " ".join(match.notes)).groups()
+
+    delay_ms, error_ms = np.array([delay_and_error_ms(replace(SCENE, translate=on)) for on in (False, True)], float).T
+    assert (np.abs(delay_ms - 3) < 2 * error_ms).all()
+    assert error_ms[0] < 1 < error_ms[1] < 3
 
 
 @pytest.mark.slow

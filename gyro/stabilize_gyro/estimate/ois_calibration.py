@@ -21,6 +21,7 @@ from .ois_from_video import synchronized_model
 from .problem import SyncSettings
 from .residuals import MotionModel, evaluate, pair_jacobian, residual_px, solve_pairs
 from .result import SyncResult
+from .solve import STD_INFLATION, sandwich_covariance
 from .sync import SAMPLE_MATCHES, SAMPLE_PAIRS, synchronize
 from .tracks import Tracks
 from .translation import loss_weight, noise_px
@@ -61,6 +62,17 @@ class _JointModel:
         return replace(obs, normalized=obs.normalized - shift_px / obs.focal_px), self.spline, camera
 
 
+@dataclass(frozen=True, slots=True)
+class _JointFit:
+    """The result of fitting a `_JointModel`."""
+
+    unknowns: Float
+    std: Float
+    """Standard errors of the unknowns; 0 for those that were fixed."""
+    noise_px: float
+    """Robust standard deviation of one component of a residual."""
+
+
 def synchronize_with_raw_ois(
     tracks: Tracks, log: GyroLog, raw: RawOis, settings: SyncSettings
 ) -> tuple[GyroLog, SyncResult, str]:
@@ -94,7 +106,8 @@ def synchronize_with_raw_ois(
     counts_per_px = np.array(OIS_COUNTS_PER_FRAME) / (tracks.width, tracks.height)
     # The translation model can absorb a shift, so it only refines the result where parallax remains.
     for kind in (MotionModel.ROTATION, MotionModel.TRANSLATION):
-        unknowns, noise_with_ois_px = _fit(model, unknowns, prior_std, kind)
+        with_ois = _fit(model, unknowns, prior_std, kind)
+        unknowns = with_ois.unknowns
         px_per_unit = unknowns[_MATRIX].reshape(2, 2) / position_std
         ois = OisLog(time_s + unknowns[_DELAY], position @ px_per_unit.T * counts_per_px)
         timing = _with_timing(first_sync, camera.plus(unknowns[_CAMERA]))
@@ -102,13 +115,13 @@ def synchronize_with_raw_ois(
         sync = synchronize(remove_lens_shift(tracks, shift, timing), replace(log, ois=ois), settings)
         if sync.kind != MotionModel.TRANSLATION:
             break
-    _, noise_without_ois_px = _fit(model, np.zeros(len(prior_std)), np.append(camera_std, np.zeros(5)), kind)
-    if not (sync.accepted and noise_with_ois_px < NOISE_RATIO_MAX * noise_without_ois_px):
+    without_ois = _fit(model, np.zeros(len(prior_std)), np.append(camera_std, np.zeros(5)), kind)
+    if not (sync.accepted and with_ois.noise_px < NOISE_RATIO_MAX * without_ois.noise_px):
         return log, first_sync, OisNote(file_name, ": ", _refusal_note(raw, log, first_sync.log_time(tracks.time_s)))
     if log.frame_time_s is not None:  # frame times give the delay directly, and it must not be added twice
         ois = replace(ois, time_s=time_s)
         sync = synchronize_with_ois(tracks, replace(log, ois=ois), settings)
-    note = OisNote(file_name, ": ", _calibration_note(raw, px_per_unit, float(unknowns[_DELAY])))
+    note = OisNote(file_name, ": ", _calibration_note(raw, px_per_unit, with_ois))
     return replace(log, ois=ois), sync, note
 
 
@@ -127,13 +140,14 @@ def _camera_prior_std(sync: SyncResult, settings: SyncSettings) -> Float:
     return np.array([std.get(name, 0.0) for name in PARAMETERS])
 
 
-def _fit(model: _JointModel, start: Float, prior_std: Float, kind: MotionModel) -> tuple[Float, float]:
-    """Fit the unknowns by reweighted Gauss-Newton steps, and return them with the residual noise in pixels.
+def _fit(model: _JointModel, start: Float, prior_std: Float, kind: MotionModel) -> _JointFit:
+    """Fit the unknowns by reweighted Gauss-Newton steps.
 
     Steps are in units of `prior_std`, so the zero-mean prior adds the identity to the Hessian.
     """
     is_free = prior_std > 0
     basis = np.diag(prior_std)[is_free]
+    prior_information = np.eye(len(basis))
     unknowns = start
     residuals = evaluate(*model.corrected(unknowns), kind)
     for _ in range(ITERATIONS_MAX):
@@ -144,15 +158,17 @@ def _fit(model: _JointModel, start: Float, prior_std: Float, kind: MotionModel) 
         J = change_px * sqrt_weight / DIFFERENCE_STEP
         if (J_pair := pair_jacobian(model.obs, residuals)) is not None:
             J = _project_out(model.obs, J, J_pair * sqrt_weight)
-        J = J.reshape(len(basis), -1)
-        hessian = J @ J.T + np.eye(len(basis))
-        gradient = J @ (error_px * sqrt_weight).ravel() + unknowns[is_free] / prior_std[is_free]
+        pair_gradient = model.obs.pairs.sum(np.einsum("prk,rk->pk", J, error_px * sqrt_weight))
+        data_hessian = np.tensordot(J, J, ((1, 2), (1, 2)))
+        hessian = data_hessian + prior_information
+        gradient = pair_gradient.sum(axis=1) + unknowns[is_free] / prior_std[is_free]
         step = -np.linalg.solve(hessian, gradient)
         unknowns = unknowns + step @ basis / max(float(np.abs(step).max()), 1.0)  # a trust region of one prior sigma
         residuals = evaluate(*model.corrected(unknowns), kind)
         if step @ hessian @ step < CONVERGED_SIGMAS**2:
             break
-    return unknowns, noise_px(residuals.error_px)
+    variance = np.diag(sandwich_covariance(data_hessian, pair_gradient, prior_information))
+    return _JointFit(unknowns, STD_INFLATION[kind] * np.sqrt(variance) @ basis, noise_px(residuals.error_px))
 
 
 def _project_out(obs: Observations, J: Float, J_pair: Float) -> Float:
@@ -169,8 +185,8 @@ def _with_timing(sync: SyncResult, camera: Camera) -> SyncResult:
     return replace(sync, offset_s=first_frame_s, drift=camera.drift, readout_s=float(camera.readout_s.sum()))
 
 
-def _calibration_note(raw: RawOis, px_per_unit: Float, delay_s: float) -> str:
-    delay = f"the gyro lags the OIS samples by {1000 * delay_s:.1f} ms"
+def _calibration_note(raw: RawOis, px_per_unit: Float, fit: _JointFit) -> str:
+    delay = f"the gyro lags the OIS samples by {1000 * fit.unknowns[_DELAY]:.1f} +- {1000 * fit.std[_DELAY]:.1f} ms"
     if raw.is_in_pixels:
         return f"the video confirms the OIS shift; {delay}"
     right, down = (f"{per_x:.3g} ois_x {per_y:+.3g} ois_y" for per_x, per_y in px_per_unit)

@@ -286,23 +286,34 @@ def _make_fit(obs: Observations, residuals: Residuals, prior: Prior) -> Fit:
 
 
 def _covariance(equations: _Equations, prior: Prior) -> Float:
-    """Return the cluster-robust ("sandwich") covariance (14, 14) (White 1980; Liang and Zeger 1986).
+    """Return the covariance (14, 14) of the camera parameters, which is zero for the fixed ones."""
+    free = prior.free
+    covariance = np.zeros((len(PARAMETERS), len(PARAMETERS)))
+    covariance[np.ix_(free, free)] = sandwich_covariance(
+        equations.H[np.ix_(free, free)], equations.gradient[free], np.diag(prior.information[free])
+    )
+    return covariance
+
+
+def sandwich_covariance(hessian: Float, pair_gradient: Float, prior_information: Float) -> Float:
+    """Return the cluster-robust ("sandwich") covariance (p, p) of a fit (White 1980; Liang and Zeger 1986).
 
     The errors of consecutive pairs are correlated over an unknown time. Each variance is therefore the largest over
     several block lengths, and at least that for independent errors. The correlations are those of the shortest blocks.
+
+    Args:
+        hessian: (p, p) Hessian of the data term.
+        pair_gradient: (p, pairs) each frame pair's part of its gradient.
+        prior_information: (p, p) inverse covariance of the prior.
     """
-    free = prior.free
-    information = np.diag(prior.information[free])
-    inverse_hessian = np.linalg.pinv(equations.H[np.ix_(free, free)] + information, hermitian=True)
+    inverse_hessian = np.linalg.pinv(hessian + prior_information, hermitian=True)
     sandwiches = [
-        inverse_hessian @ (_block_scatter(equations.gradient[free], block) + information) @ inverse_hessian
+        inverse_hessian @ (_block_scatter(pair_gradient, block) + prior_information) @ inverse_hessian
         for block in SANDWICH_BLOCK_PAIRS
     ]
     largest_variance = np.maximum.reduce([np.diag(one) for one in (*sandwiches, inverse_hessian)])
     inflation = np.sqrt(largest_variance / np.maximum(np.diag(sandwiches[0]), 1e-300))
-    covariance = np.zeros((len(PARAMETERS), len(PARAMETERS)))
-    covariance[np.ix_(free, free)] = sandwiches[0] * inflation[:, None] * inflation
-    return covariance
+    return np.asarray(sandwiches[0] * inflation[:, None] * inflation)
 
 
 def _block_scatter(gradient: Float, block: int) -> Float:
