@@ -9,7 +9,7 @@ import numpy as np
 from stabilize.core import Float, Float32, FrameGeometry, Motion, PairStatus, StablePath
 from stabilize.geometry.smoothing import true_runs
 from stabilize.path.measure import SolvedPath, kept, shake_along, steadied_parts
-from stabilize.reporting.displayed import scene_motion
+from stabilize.reporting.displayed import displayed_edge_crop, scene_motion
 from stabilize.reporting.solution import Solution
 from stabilize.reporting.summary import STEADY_SHIFT_PERCENT, smoothing_text, summary_message
 from stabilize.tuning.advice import advice_text
@@ -24,12 +24,9 @@ def facts(solution: Solution, motion: Motion, first: int = 0) -> dict[str, Any]:
     `pts` covers the whole motion; curves and frame numbers count from the start of the path.
     """
     path, frames = solution.path, len(solution.path.timeline)
-    shake, quarter_turns = shake_along(path), (path.geometry.rotation or 0) // 90
+    shake = shake_along(path)
     across, down, roll = np.array([scene_motion(path, which) for which in (0, 1)]).transpose(2, 0, 1)
-    edges = 100 * path.edge_crop.T
-    for _ in range(quarter_turns):
-        edges = edges[[3, 2, 0, 1]]  # left, right, top, bottom
-    curves = {"across": across, "down": down, "roll": roll, "edges": edges}
+    curves = {"across": across, "down": down, "roll": roll, "edges": 100 * displayed_edge_crop(path).T}
     curves |= {"shake": 100 / 2 * np.array(shake), "zoom": 1 / path.width_share[None]}
     unmeasured = (~motion.measured & (motion.status != PairStatus.CUT))[first : first + frames - 1]
     chosen_s = solution.evidence.smoothness_range_s

@@ -3,11 +3,12 @@
 import { timeText } from "./clock.js";
 
 // `least` is the smallest range of a row, so that a negligible change does not fill it.
+// The server sends the motion of the image. `camera` rows negate it, to show the camera's path as `inspect` does.
 const ROWS = [
   { name: "Shake", unit: "%", curve: "shake", least: 0.5, colours: ["--in", "--out"], zero: true },
-  { name: "Position X", unit: "px", curve: "across", least: 10, colours: ["--in", "--out"] },
-  { name: "Position Y", unit: "px", curve: "down", least: 10, colours: ["--in", "--out"] },
-  { name: "Roll", unit: "°", curve: "roll", least: 1, colours: ["--in", "--out"] },
+  { name: "Camera x", unit: "px, right", curve: "across", camera: true, least: 10, colours: ["--in", "--out"] },
+  { name: "Camera y", unit: "px, down", curve: "down", camera: true, least: 10, colours: ["--in", "--out"] },
+  { name: "Roll", unit: "°, clockwise", curve: "roll", camera: true, least: 1, colours: ["--in", "--out"] },
   { name: "Zoom", unit: "×", curve: "zoom", least: 0.2, colours: ["--out"] },
   { name: "Edge crop", unit: "%", curve: "edges", least: 5, colours: ["--left", "--right", "--top", "--bottom"], zero: true, parts: ["L", "R", "T", "B"] },
 ];
@@ -17,7 +18,7 @@ export const NAMES_PX = 176, RIGHT_PX = 10, FONT = "11px system-ui, sans-serif";
 const STEPS = [[0.1, 2], [0.2, 2], [0.5, 5], [1, 5], [2, 4], [5, 5], [10, 5], [30, 6], [60, 6], [120, 4], [300, 5], [600, 5], [1800, 6], [3600, 6]];
 
 export class Timeline {
-  #canvas; #clock; #still = document.createElement("canvas"); #facts = null; #keys = []; #trim = [null, null]; #frame = 0;
+  #canvas; #clock; #still = document.createElement("canvas"); #facts = null; #lines = []; #keys = []; #trim = [null, null]; #frame = 0;
 
   // `seek(frame)` moves the playhead. `dragEnd(end, frame)` moves the in point (end 0) or the out point (1), until `dropped()`.
   constructor(canvas, clock, { seek, dragEnd, dropped }) {
@@ -45,6 +46,7 @@ export class Timeline {
   // `facts` of the path, if there is one; the times of keyframes in seconds; the in and out points.
   show(facts, keys, trim) {
     [this.#facts, this.#keys, this.#trim] = [facts, keys, trim];
+    this.#lines = ROWS.map((row) => rowLines(row, facts));
     this.#redraw();
   }
 
@@ -128,7 +130,7 @@ export class Timeline {
   }
 
   #drawFacts(context, height) {
-    const { cuts, unsteadied, unmeasured, first, curves } = this.#facts, rowHeight = this.#rowHeight;
+    const { cuts, unsteadied, unmeasured, first } = this.#facts, rowHeight = this.#rowHeight;
     const band = (parts, colour, opacity) => {
       Object.assign(context, { globalAlpha: opacity, fillStyle: this.#colour(colour) });
       for (const [start, stop] of parts) context.fillRect(this.#x(first + start), AXIS_PX, Math.max(this.#x(stop) - this.#x(start), 2), height);
@@ -137,7 +139,7 @@ export class Timeline {
     band(unmeasured, "--dim", 0.35);
     band(unsteadied, "--bad", 0.25);
     this.#rows.forEach((row, i) => {
-      const lines = curves[row.curve], [low, high] = range(lines, row.zero, row.least);
+      const lines = this.#lines[i], [low, high] = range(lines, row.zero, row.least);
       const y = (value) => AXIS_PX + (i + 1) * rowHeight - 2 - ((value - low) / (high - low)) * (rowHeight - 5);
       lines.forEach((line, which) => this.#line(context, line, y, row.colours[which]));
     });
@@ -186,12 +188,18 @@ export class Timeline {
   #says(context, row, i) {
     const middle = AXIS_PX + (i + 0.5) * this.#rowHeight;
     Object.assign(context, { font: FONT, fillStyle: this.#colour("--ink") }).fillText(`${row.name} (${row.unit})`, 12, middle - 1);
-    (this.#facts?.curves[row.curve] ?? []).forEach((line, which) => {
+    (this.#lines[i] ?? []).forEach((line, which) => {
       const value = line[this.#frame - this.#facts.first], [step, digits] = row.parts ? [40, 1] : [56, 2];
       context.fillStyle = this.#colour(row.colours[which]);
       if (value !== undefined) context.fillText(`${row.parts ? `${row.parts[which]} ` : ""}${value.toFixed(digits)}`, 12 + which * step, middle + 10);
     });
   }
+}
+
+// The curves of a row, each with a value for every frame of the path.
+function rowLines(row, facts) {
+  const lines = facts?.curves[row.curve] ?? [];
+  return row.camera ? lines.map((line) => line.map((value) => -value)) : lines;
 }
 
 // The seconds between the labels of a time axis, and the ticks into which each such step is divided.

@@ -7,13 +7,15 @@ import subprocess
 import sys
 import tomllib
 from collections.abc import Iterator
-from itertools import islice
+from itertools import islice, pairwise
 from pathlib import Path
 
 import cv2
 import numpy as np
 import pytest
 
+from stabilize import analyse, solve
+from stabilize.inspection.timeline_path import input_position
 from stabilize.rendering.renderer import FrameRenderer
 from stabilize.settings import RenderConfig
 from stabilize.video.probe import probe
@@ -51,6 +53,19 @@ def test_it_loads_and_asks_nobody_else(browser: Chromium, served: Served, look: 
     )
     assert browser.run(f"{unnamed} || e.labels?.length)).map((e) => e.outerHTML)") == []
     assert complaints(browser) == []
+
+
+def test_the_timeline_shows_the_camera_path_of_inspect(browser: Chromium, served: Served, clip: Path) -> None:
+    expected = input_position(solve(analyse(clip)))[30]
+    open_page(browser, served)
+    browser.run("var written = []; timeline.getContext('2d').fillText = (text) => written.push(text); null")
+    change(browser, "seek", 30)
+    browser.wait(f"{SHOWN}.startsWith('30 ')")
+    written = browser.run("written")
+    input_values = dict(pairwise(written))  # each row's name is followed by the input's value at the playhead
+    shown = [float(value) for name, value in input_values.items() if name.startswith(("Camera", "Roll"))]
+    assert np.abs(expected).min() > 0.05
+    np.testing.assert_allclose(shown, expected, atol=0.02)
 
 
 @pytest.fixture
