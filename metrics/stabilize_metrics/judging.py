@@ -25,7 +25,7 @@ from stabilize_metrics.robust.selection import Selection
 from stabilize_metrics.robust.series import load_scipy
 from stabilize_metrics.scene import Bars, Mask
 from stabilize_metrics.sphere.footage import SphereFootage
-from stabilize_metrics.sphere.projection import check_seam, choose_sphere, flat_only, sphere_hint
+from stabilize_metrics.sphere.projection import AS_FLAT, check_seam, choose_sphere, flat_only, sphere_hint
 from stabilize_metrics.spool import Spool
 from stabilize_metrics.video import (
     FramePair,
@@ -37,6 +37,7 @@ from stabilize_metrics.video import (
     unchanged,
     with_frame_count,
 )
+from stabilize_system.messages import Message
 from stabilize_system.resources import total_memory_bytes, usable_cores
 
 logger = logging.getLogger("stabilize.metrics")
@@ -163,7 +164,8 @@ class Session:
     def _open(self, path: Path) -> Footage:
         info = probe(path)
         if info.projection and self.is_sphere is None:
-            raise UsageError(f"{path}: is 360-degree video, which has other metrics; use `stabilize metrics`")
+            fault = f"{path}: is 360-degree video, which has other metrics"
+            raise UsageError(Message(f"{fault}; use `stabilize metrics`, or ", AS_FLAT))
         return SphereFootage(info) if self.is_sphere else Footage(info, full_size=self.modes != ("robust",))
 
     def _close_output(self) -> None:

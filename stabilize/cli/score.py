@@ -5,7 +5,7 @@ from __future__ import annotations
 from pathlib import Path
 
 from stabilize.cli.arguments import Scheduler
-from stabilize_metrics.cli import Mode, Quiet
+from stabilize_metrics.cli import Flat, Mode, Quiet
 from stabilize_metrics.dataset import cli as scoring
 from stabilize_metrics.dataset.cli import Dataset, OverwriteScores, Processes, Results, ScoresFolder, TablesAsJson
 
@@ -15,6 +15,7 @@ def score(
     results: Results = None,
     *,
     mode: Mode = None,
+    flat: Flat = False,
     to: ScoresFolder = Path("scores"),
     jobs: Processes = 0,
     scheduler: Scheduler = None,
@@ -34,4 +35,6 @@ def score(
 
     count, modes = jobs or usable_cores(), mode or ()
     workers = processes(count) if scheduler is None else lambda _: cluster_executor(scheduler, count)
-    scoring.score(dataset, modes, to, workers, as_json=as_json, overwrite=overwrite, quiet=quiet, results=results or ())
+    scoring.score(
+        dataset, modes, to, workers, as_json=as_json, overwrite=overwrite, quiet=quiet, results=results or (), flat=flat
+    )

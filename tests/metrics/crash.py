@@ -4,7 +4,7 @@ import os
 from pathlib import Path
 
 
-def judge_or_crash(outs, *_):
+def judge_or_crash(outs, *_, **__):
     if any(Path(out).stem == "deadly" for out in outs):
         os.write(2, b"corrupt macroblock\n")
         os._exit(9)

@@ -10,7 +10,6 @@ from typer.testing import CliRunner
 
 from stabilize_metrics import MetricsError, MismatchError, judge, report_page
 from stabilize_metrics.__main__ import app
-from stabilize_metrics.dataset.run import _judge
 from stabilize_metrics.sphere.shake import measure_shake
 from tests.metrics import scenes
 from tests.metrics.spheres import FPS, film, panorama, rotations, shake_degrees, v360
@@ -160,8 +159,18 @@ def test_what_needs_flat_frames_is_refused(pair, tmp_path):
         metrics(ref, "--flat", "--projection", "equirect")
     with pytest.raises(MetricsError, match="unknown projection"):
         judge(ref, projection="cube")
-    ((scores, reason),) = _judge([str(pair[0])], str(ref), ["robust"], 1, [None])
-    assert scores is None and "is 360-degree video" in reason
+
+
+@pytest.mark.slow
+def test_score_measures_a_sphere_only_as_flat_video_and_on_request(pair, tmp_path):
+    manifest, ref = tmp_path / "clips.csv", pair[1]
+    manifest.write_text(f"input,output\n{ref},{ref}\n")
+    words = ["score", str(manifest), "-o", str(tmp_path / "scores"), "--json"]
+    scored, refused = (CliRunner().invoke(app(), [*words, *flag]) for flag in (["--flat"], []))
+    assert scored.exit_code == 0
+    (stored,) = (tmp_path / "scores" / "finished").iterdir()
+    assert json.loads(stored.read_text())["scores"]["shake"]["value"] == judge(ref, ref, flat=True)["shake"].value
+    assert refused.exit_code == 3 and "is 360-degree video" in refused.stderr and "--flat" in refused.stderr
 
 
 @pytest.mark.parametrize(("layout", "name"), [({"stereo": 1}, "stereo"), ({"projection": b"cbmp"}, "cube map")])

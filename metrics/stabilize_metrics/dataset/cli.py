@@ -8,12 +8,13 @@ from __future__ import annotations
 
 import json
 from collections.abc import Sequence
+from dataclasses import replace
 from pathlib import Path
 from typing import TYPE_CHECKING, Annotated
 
 import typer
 
-from stabilize_metrics.cli import Mode, Quiet
+from stabilize_metrics.cli import Flat, Mode, Quiet
 from stabilize_metrics.protocols import violation, violation_warning
 from stabilize_system.resources import usable_cores
 from stabilize_system.terminal import complain, say
@@ -54,6 +55,7 @@ def score_command(
     results: Results = None,
     *,
     mode: Mode = None,
+    flat: Flat = False,
     to: ScoresFolder = Path("scores"),
     jobs: Processes = 0,
     as_json: TablesAsJson = False,
@@ -63,8 +65,8 @@ def score_command(
     """Compare stabilisation methods on a dataset such as NUS, and write tables as Markdown, LaTeX and CSV."""
     from stabilize_metrics.dataset.run import processes
 
-    workers, modes = processes(jobs or usable_cores()), mode or ()
-    score(dataset, modes, to, workers, as_json=as_json, overwrite=overwrite, quiet=quiet, results=results or ())
+    workers, modes, folders = processes(jobs or usable_cores()), mode or (), results or ()
+    score(dataset, modes, to, workers, as_json=as_json, overwrite=overwrite, quiet=quiet, results=folders, flat=flat)
 
 
 def score(
@@ -77,6 +79,7 @@ def score(
     overwrite: bool,
     quiet: bool,
     results: Sequence[Path] = (),
+    flat: bool = False,
 ) -> None:
     """Run the command `score` on workers of any kind."""
     from stabilize_metrics.dataset.layout import find_jobs
@@ -89,7 +92,7 @@ def score(
     from stabilize_metrics.tables import print_table
 
     modes = parse_modes([mode] if isinstance(mode, str) else mode)
-    pairs = find_jobs(dataset, results)
+    pairs = [replace(job, flat=flat) for job in find_jobs(dataset, results)]
     inputs = [dataset, *(path for job in pairs for path in (job.ref, job.out, job.uncropped) if path)]
     for name in modes:
         prepare(to, name, inputs, overwrite)

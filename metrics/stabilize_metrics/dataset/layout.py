@@ -39,6 +39,8 @@ class Job:
     mode: str = "robust"
     uncropped: Path | None = None
     """The same result before it was cropped, if the method wrote both."""
+    flat: bool = False
+    """Whether 360-degree video is measured as flat video, instead of being refused."""
 
     def in_mode(self, mode: str) -> Job:
         """Return the job for a mode, with the version of the result that the mode expects."""

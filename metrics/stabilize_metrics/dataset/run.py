@@ -11,6 +11,7 @@ from collections.abc import Callable, Iterable, Iterator, Sequence
 from concurrent.futures import FIRST_COMPLETED, BrokenExecutor, Executor, Future, wait
 from contextlib import AbstractContextManager, closing
 from dataclasses import dataclass
+from functools import partial
 from pathlib import Path
 from typing import Any
 
@@ -177,8 +178,8 @@ def _pool(jobs: list[Job], workers: Workers, crashed: list[Outcome], counts: Fra
         futures = {}
         for task, paths, count in zip(tasks, outs, threads, strict=True):
             files = [counts.file(job) if isinstance(workers, LocalWorkers) else None for job in task]
-            modes = [job.mode for job in task]
-            futures[_submit(pool, _judge, paths, os.path.abspath(task[0].ref), modes, count, files)] = task
+            ref, modes = os.path.abspath(task[0].ref), [job.mode for job in task]
+            futures[_submit(pool, partial(_judge, flat=task[0].flat), paths, ref, modes, count, files)] = task
         for future in _as_completed(futures, counts.show):
             task, error = futures[future], future.exception()
             if isinstance(error, BrokenExecutor):
@@ -190,9 +191,9 @@ def _pool(jobs: list[Job], workers: Workers, crashed: list[Outcome], counts: Fra
 
 def _by_input(jobs: list[Job]) -> list[list[Job]]:
     """Group the jobs, with the largest files first, so that no long task is left for the end."""
-    tasks: dict[Path, list[Job]] = {}
+    tasks: dict[tuple[Path, bool], list[Job]] = {}
     for job in jobs:
-        tasks.setdefault(job.ref, []).append(job)
+        tasks.setdefault((job.ref, job.flat), []).append(job)
     return sorted(tasks.values(), key=lambda task: sum(sum(stamp(job.out)[2:3]) for job in task), reverse=True)
 
 
@@ -216,7 +217,7 @@ def _as_completed(futures: Iterable[Future[Any]], on_poll: Callable[[], None]) -
 
 
 def _judge(
-    outs: list[str], ref: str, modes: list[str], threads: int, progress_files: list[Path | None]
+    outs: list[str], ref: str, modes: list[str], threads: int, progress_files: list[Path | None], *, flat: bool = False
 ) -> list[Result]:
     """Judge the outputs of one input, in a worker. The lists have an entry per job."""
     from stabilize_metrics.judging import Session
@@ -224,7 +225,8 @@ def _judge(
 
     prepare_process()
     results: list[Result] = []
-    with closing(Session(Path(ref), sorted(set(modes)), len(set(outs)), threads)) as session:
+    is_sphere = False if flat else None
+    with closing(Session(Path(ref), sorted(set(modes)), len(set(outs)), threads, is_sphere=is_sphere)) as session:
         for out, mode, file in zip(outs, modes, progress_files, strict=True):
             try:
                 results.append((session.judge(Path(out), reporter(file), mode).as_dict(), ""))
