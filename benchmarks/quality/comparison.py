@@ -112,6 +112,18 @@ def all_clips(results: Results) -> str:
     return table({title: TEXT if title == "clip" else 2 for title in columns}, zip(*columns.values(), strict=True))
 
 
+def equal_crop(results: Results) -> str:
+    """Write the comparison at equal crop, and name the clips that we lose and those that it leaves out."""
+    ratios = {clip: shake_ratio_at_equal_crop(versions) for clip, versions in results.items()}
+    lost = [f"`{clip}` ({ratio:.2f})" for clip, ratio in ratios.items() if ratio > 1]
+    left_out = [f"`{clip}`" for clip, ratio in ratios.items() if math.isnan(ratio)]
+    return (
+        f"The median ratio is {finite_median(ratios.values()):.2f} over {len(ratios) - len(left_out)} clips. "
+        f"vid.stab is steadier on {', '.join(lost) or 'none'}.\n"
+        f"We crop more than all of its settings on {', '.join(left_out) or 'none'}."
+    )
+
+
 def chart(results: Results) -> str:
     """Draw the median shake against the median cropping ratio for every setting."""
 
@@ -135,5 +147,6 @@ BLOCKS = {
     "comparison": summary,
     "comparison-chart": lambda _: _chart_link(".."),
     "comparison-clips": all_clips,
+    "equal-crop": equal_crop,
 }
 STUDY = Study(REAL_CLIPS, measure, BLOCKS, {CHART: chart})
