@@ -48,15 +48,18 @@ class Outcome:
         """The remarks of the judgement."""
         return tuple((self.judgement or {}).get("says", ()))
 
+    def score(self, name: str) -> dict[str, Any]:
+        """Return the fields of a score; empty if the clip failed or has no such score."""
+        return dict((self.judgement or {}).get("scores", {}).get(name, {}))
+
     def reason(self, name: str) -> str:
         """Return why a score of a measured clip has no value; empty if it has one."""
-        score = (self.judgement or {}).get("scores", {}).get(name)
+        score = self.score(name)
         return str(score.get("note", "")) if score and score["value"] is None else ""
 
     def value(self, name: str) -> float | None:
         """Return a score's value; None if the clip failed or the score could not be measured."""
-        score = (self.judgement or {}).get("scores", {}).get(name)
-        return None if score is None else score["value"]
+        return self.score(name).get("value")
 
 
 @dataclass(frozen=True)

@@ -9,6 +9,7 @@ from dataclasses import replace
 from statistics import fmean
 from typing import Any
 
+from stabilize_metrics.dataset.caveats import partial_measurement_notes, ranking_notes
 from stabilize_metrics.dataset.run import Outcome
 from stabilize_metrics.dataset.statistics import MIN_CLIPS, Mean, bootstrap, duel
 from stabilize_metrics.model import VERSION, Better
@@ -37,6 +38,7 @@ MEANS_NOTES = (
 SUMMARY_NOTE = "Mean over clips, in all and per category. The row (input) is for the unstabilised clips."
 ARROWS_NOTE = "↑ means that higher is better, ↓ that lower is better. A distortion of 1 means none."
 SHORT_LABELS = {"visible": "cropping", "cropping": "cropping", "shake": "shake", "worst_jerk": "jerk"}
+FAILURES_NOTE = "Failures are the frames that could not be measured, of all frames, for the metric that has the most."
 WINS_NOTE = "Percentage of clips on which the first method is better than the second. Ties count half."
 
 
@@ -124,6 +126,13 @@ def _dash_notes(outcomes: Sequence[Outcome], names: Sequence[str], mode: str) ->
     ]
 
 
+def _summary_notes(outcomes: Sequence[Outcome], mode: str) -> list[str]:
+    """Return what a reader must know about the means of the headline scores."""
+    names = headline_scores(mode)
+    kinds = (_dash_notes, partial_measurement_notes, ranking_notes)
+    return [note for notes_of in kinds for note in notes_of(outcomes, names, mode)]
+
+
 def _caption(outcomes: Sequence[Outcome], mode: str) -> str:
     """Return a warning if the means of two methods are over different clips."""
     methods = len({o.job.method for o in outcomes})
@@ -173,7 +182,7 @@ def paper_table(outcomes: Sequence[Outcome], mode: str) -> Table:
         for group in _rivals(names, [row[1] for row in rows])
         for column in range(header.index("all"), len(header))
     )
-    notes = (SUMMARY_NOTE, ARROWS_NOTE, *_dash_notes(outcomes, headline_scores(mode), mode))
+    notes = (SUMMARY_NOTE, ARROWS_NOTE, *_summary_notes(outcomes, mode))
     table = Table(f"Summary · {mode}", header, tuple(rows), notes, keys=2, label=f"tab:{mode}-summary")
     table = replace(table, caption=_caption(outcomes, mode), best=best_cells(rows, contests))
     return _with_definitions(table, outcomes, mode)
@@ -202,7 +211,7 @@ def terminal_table(outcomes: Sequence[Outcome], mode: str) -> Table:
     counts = (f"{method} {sum(1 for o in members if o.judgement)}/{len(members)}" for method, _, members in groups[:-1])
     lower = ["Residual shake and worst jerk are in % of the long side; lower is better."] if mode == "robust" else []
     higher = f"{'Otherwise, higher' if lower else 'Higher'} is better: a distortion of 1 means no distortion."
-    notes = (*lower, higher, f"Clips scored: {', '.join(counts)}.", *_dash_notes(outcomes, names, mode))
+    notes = (*lower, higher, f"Clips scored: {', '.join(counts)}.", *_summary_notes(outcomes, mode))
     rivals = _rivals([row // len(groups) for row in range(len(rows))], [row[1] for row in rows])
     best = _best_in_columns(rows, rivals, 2, [_first(outcomes, name, "better") for name in names])
     table = Table(f"Mean over clips · {mode}", header, tuple(rows), notes, 2, _caption(outcomes, mode), best=best)
@@ -223,7 +232,7 @@ def clip_table(outcomes: Sequence[Outcome], names: Sequence[str], mode: str) -> 
         cells = {name: number(o.value(name), _unit(outcomes, name)) for name in names}
         cells["failures"] = o.error or _failures(o)
         rows.append((o.job.method, o.job.category, o.job.clip, *(cells[column] for column in columns)))
-    return Table(f"Clips · {mode}", ("method", "category", "clip", *columns), tuple(rows), keys=3)
+    return Table(f"Clips · {mode}", ("method", "category", "clip", *columns), tuple(rows), (FAILURES_NOTE,), keys=3)
 
 
 def _failures(outcome: Outcome) -> str:
@@ -267,7 +276,7 @@ def _means(outcomes: Any, name: str, which: str) -> Mean:
 
 
 def _value(outcome: Outcome, name: str, which: str) -> float | None:
-    return outcome.judgement["scores"].get(name, {}).get(which) if outcome.judgement else None
+    return outcome.score(name).get(which)
 
 
 def _interval(mean: Mean, unit: str) -> str:

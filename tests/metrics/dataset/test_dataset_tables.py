@@ -14,12 +14,12 @@ from stabilize_metrics.judging import MODES, judge
 from stabilize_metrics.model import VERSION
 
 
-def outcome(method, category, stability, shake):
+def outcome(method, category, stability, shake, failures=0):
     scores = {
         "stability": {"value": stability, "input": 0.99, "unit": "share", "better": "higher"},
         "shake": {"value": shake, "input": 0.01, "unit": "%", "better": "lower"},
     }
-    scores = {name: score | {"failures": 0, "total": 9} for name, score in scores.items()}
+    scores = {name: score | {"failures": failures, "total": 20} for name, score in scores.items()}
     return Outcome(Job(method, category, "0", Path("i"), Path("o")), {"scores": scores})
 
 
@@ -54,6 +54,29 @@ def test_the_caption_warns_of_means_over_different_clips():
     failed = [*OUTCOMES[:3], Outcome(OUTCOMES[3].job, None, "broken")]
     assert "same clips" in terminal_table(failed, "robust").caption
     assert "same clips" not in terminal_table(OUTCOMES, "robust").caption
+
+
+def added_notes(outcomes):
+    """The notes that both summaries have for these outcomes, but not for ordinary ones."""
+    notes = [note for note in terminal_table(outcomes, "robust").notes if not note.startswith("Clips scored")]
+    added = [note for note in notes if note not in terminal_table(OUTCOMES, "robust").notes]
+    assert all(note in result_texts(outcomes, "robust")["robust_summary.md"] for note in added)
+    return added
+
+
+def test_the_summaries_count_clips_of_which_many_frames_were_not_measured():
+    assert added_notes([*OUTCOMES[:3], outcome("b", "walk", 0.7, 0.3, failures=2)]) == []
+    (note,) = added_notes([*OUTCOMES[:3], outcome("b", "walk", 0.7, 0.3, failures=3)])
+    assert "b 1/2" in note and "a 0/2" not in note
+
+
+def test_the_summaries_say_if_one_clip_decides_the_best_mean():
+    def scored(**shakes):
+        return [outcome(method, str(n), 0.9, one) for method, own in shakes.items() for n, one in enumerate(own)]
+
+    assert added_notes(scored(a=(0.1, 0.1, 7.5), b=(0.9, 0.7, 7.0))) == []
+    (note,) = added_notes(scored(a=(0.1, 0.1, 11.0), b=(0.9, 0.7, 7.0)))
+    assert "shake" in note and "a is better on 2 of 3 clips" in note
 
 
 @pytest.mark.parametrize("mode", MODES)
