@@ -190,12 +190,13 @@ def _print_json(judgements: list[Judgement]) -> None:
 
 
 def _print_tables(judgements: list[Judgement], show_all: bool) -> None:
+    from stabilize_metrics.names import output_names
     from stabilize_metrics.tables import comparison_table, headline_table, print_table, scores_table
     from stabilize_metrics.verdict import verdict
 
     if judgements[0].mode == "robust":
-        for judgement in judgements:
-            say(f"{judgement.out.path.name}: {verdict(judgement)}")
+        for name, judgement in zip(output_names(judgements), judgements, strict=True):
+            say(f"{name}: {verdict(judgement)}")
         say("")
     if show_all:
         print_table(scores_table(judgements[0]) if len(judgements) == 1 else comparison_table(judgements))

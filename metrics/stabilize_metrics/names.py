@@ -2,7 +2,10 @@
 
 from __future__ import annotations
 
-from stabilize_metrics.model import VERSION
+from collections.abc import Sequence
+from pathlib import Path
+
+from stabilize_metrics.model import VERSION, Judgement
 from stabilize_metrics.protocols import UNCROPPED_MODES
 
 HEADLINE = ("stability", "distortion", "visible", "shake", "worst_jerk")
@@ -129,3 +132,26 @@ def definitions(mode: str, violation: str = "", *, has_input: bool = True) -> st
     if violation:
         comparable = f"Do not rank by these values or compare them with published ones: an output is {violation}"
     return f"Definitions: {source} (mode {mode}, stabilize metrics version {VERSION}). {comparable}."
+
+
+def video_names(judgements: Sequence[Judgement]) -> dict[Path, str]:
+    """Name each output and input by the shortest end of its path that no other of them shares.
+
+    That is usually the file name. The results of two batches have the same file names, and so get their folders too.
+    """
+    paths = {video.path for one in judgements for video in (one.out, one.ref) if video}
+
+    def shortest_ending(path: Path) -> str:
+        for length in range(1, len(path.parts)):
+            ending = path.parts[-length:]
+            if all(other.parts[-length:] != ending for other in paths - {path}):
+                return str(Path(*ending))
+        return str(path)
+
+    return {path: shortest_ending(path) for path in paths}
+
+
+def output_names(judgements: Sequence[Judgement]) -> list[str]:
+    """Return the `video_names` of the outputs, in order."""
+    names = video_names(judgements)
+    return [names[one.out.path] for one in judgements]

@@ -11,7 +11,17 @@ from typing import Any
 
 from stabilize_aliases.old_names import keep_old_names
 from stabilize_metrics.model import Judgement, Score
-from stabilize_metrics.names import AREA_NOTE, PAPER_MODES_HINT, definitions, label, main_keys, meaning, unit_label
+from stabilize_metrics.names import (
+    AREA_NOTE,
+    PAPER_MODES_HINT,
+    definitions,
+    label,
+    main_keys,
+    meaning,
+    output_names,
+    unit_label,
+    video_names,
+)
 from stabilize_metrics.protocols import REMEDIES, violation
 from stabilize_metrics.robust.layers import find_layer_note
 from stabilize_metrics.swap import SWAPPED_NOTE
@@ -113,7 +123,7 @@ def headline_table(judgements: list[Judgement]) -> Table:
 
 def _side_by_side(judgements: list[Judgement], keys: list[str]) -> Table:
     first = judgements[0]
-    names = [one.out.path.name for one in judgements] if len(judgements) > 1 else ["output"]
+    names = output_names(judgements) if len(judgements) > 1 else ["output"]
     rows = tuple(_row([one[key] for one in judgements], first) for key in keys)
     contests = ((first[key].better, [(row, 1 + n) for n in range(len(names))]) for row, key in enumerate(keys))
     header = ("metric", *names, *_input_column(first), "unit")
@@ -128,9 +138,9 @@ def _input_column(judgement: Judgement) -> tuple[str, ...]:
 
 
 def _title(judgements: list[Judgement]) -> str:
-    first = judgements[0]
-    name = first.out.path.name if len(judgements) == 1 else f"{len(judgements)} outputs"
-    return f"{name}{f' against {first.ref.path.name}' if first.ref else ''} (mode {first.mode})"
+    first, names = judgements[0], video_names(judgements)
+    name = names[first.out.path] if len(judgements) == 1 else f"{len(judgements)} outputs"
+    return f"{name}{f' against {names[first.ref.path]}' if first.ref else ''} (mode {first.mode})"
 
 
 def _row(scores: list[Score], judgement: Judgement) -> tuple[str, ...]:

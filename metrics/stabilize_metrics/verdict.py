@@ -8,6 +8,7 @@ STILL_SHAKE = 0.1  # % of the long side: a camera on a tripod
 STILL_ROLL_DEG = 0.05
 RATIO_SEEN = 1.05  # a smaller change of the shake is not visible
 RATIO_MAX = 100.0  # a larger ratio only means that the output is still
+RATIO_CLEAR = 2.0  # a gain that every viewer sees
 BREATHING_SEEN = 0.5  # %, more than the input's
 EMPTY_SEEN = 0.005  # fraction of the frame
 SOFT = 0.85  # of the input's sharpness
@@ -24,7 +25,7 @@ def verdict(judgement: Judgement) -> str:
         return _sphere_steadiness(judgement["rotational_shake"])
     if "visible" in judgement and judgement["visible"].failures > (1 - ALIGNED_MIN) * judgement["visible"].total:
         return "not compared with the input, because too few frames could be aligned with it"
-    steadiness = _steadiness(judgement["shake"], judgement["roll"])
+    steadiness = _steadiness(judgement["shake"], judgement["roll"]) + _vibration_gain(judgement)
     if "subject" in judgement and judgement["subject_shake"].value is not None:
         steadiness = f"subject {_steadiness(judgement['subject_shake'])}, background {steadiness}"
     return "; ".join([*_added_jerk(judgement), ", ".join([steadiness, *_losses(judgement)])])
@@ -48,6 +49,17 @@ def _steadiness(shake: Score, roll: Score = NO_ROLL) -> str:
     return _improvement(roll if shake.input < STILL_SHAKE else shake)  # a camera may only roll
 
 
+def _vibration_gain(judgement: Judgement) -> str:
+    """Add the gain in vibration if the shake hides it. In a pan, most of the shake is the pan's start and stop."""
+    if "vibration" not in judgement:
+        return ""
+    shake, vibration = judgement["shake"], judgement["vibration"]
+    if shake.value is None or vibration.value is None or (shake.input or 0) < STILL_SHAKE:
+        return ""
+    is_hidden = _gain(shake) < RATIO_CLEAR <= _gain(vibration)
+    return f" counting pans and slow sway ({_factor(_gain(vibration))} less vibration)" if is_hidden else ""
+
+
 def _sphere_steadiness(shake: Score) -> str:
     if shake.value is None:
         return UNMEASURED
@@ -57,12 +69,19 @@ def _sphere_steadiness(shake: Score) -> str:
     return f"{change}, rotational shake from {shake.input:.3f} to {shake.value:.3f} degrees"
 
 
+def _gain(score: Score) -> float:
+    """Return the input's value divided by the output's."""
+    return float(score.input or 0) / max(float(score.value or 0), 1e-6)
+
+
+def _factor(ratio: float) -> str:
+    return f"more than {RATIO_MAX:.0f}x" if ratio > RATIO_MAX else f"{ratio:.{1 if ratio < 10 else 0}f}x"
+
+
 def _improvement(score: Score) -> str:
-    ratio = float(score.input or 0) / max(float(score.value or 0), 1e-6)
-    if ratio > RATIO_MAX:
-        return f"more than {RATIO_MAX:.0f}x steadier"
+    ratio = _gain(score)
     if ratio > RATIO_SEEN:
-        return f"{ratio:.{1 if ratio < 10 else 0}f}x steadier"
+        return f"{_factor(ratio)} steadier"
     return "shakier than the input" if ratio < 1 / RATIO_SEEN else "no steadier than the input"
 
 
@@ -74,7 +93,7 @@ def _losses(judgement: Judgement) -> list[str]:
     if (visible := values.get("visible")) is not None:
         found.append(f"cropping ratio {visible:.2f}")
     if (empty := values.get("empty_max")) is not None and empty > EMPTY_SEEN:
-        found.append(f"black or filled borders on up to {100 * empty:.0f} % of the frame")
+        found.append(f"black or filled borders on up to {100 * empty:.{1 if empty < 0.1 else 0}f} % of the frame")
     breathing = (values.get("breathing") or 0) - (inputs.get("breathing") or 0)
     if judgement.ref and breathing > BREATHING_SEEN:
         found.append(f"zoom varies by {breathing:.1f} % more than in the input")

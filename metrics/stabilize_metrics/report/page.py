@@ -14,7 +14,7 @@ import numpy as np
 
 from stabilize_metrics.errors import UsageError
 from stabilize_metrics.model import Judgement, Score, Series
-from stabilize_metrics.names import label, main_keys, meaning, unit_label
+from stabilize_metrics.names import label, main_keys, meaning, output_names, unit_label
 from stabilize_metrics.report.media import Embedded, embed, mime_data
 from stabilize_metrics.report.moments import Moment, worst_moments
 from stabilize_metrics.report.plots import chart_html, crop_chart, path_chart, spectrum_chart
@@ -57,24 +57,25 @@ def report_page(*judgements: Judgement, judgement: Judgement | None = None) -> s
     style, script, page = (_asset(f) for f in ("style.css", "app.js", "template.html"))
     headlines = main_keys("robust")
     names = [score.name for score in judgements[0].scores if all(score.name in one for one in judgements)]
+    titles = output_names(judgements)
     return Template(page).substitute(
-        title=_escaped(", ".join(judgement.out.path.name for judgement in judgements)),
+        title=_escaped(", ".join(titles)),
         style=style,
         script=script,
         style_hash=_hash(style),
         script_hash=_hash(script),
         lead=_lead(judgements[0]),
-        verdicts="".join(_verdict(i, judgement, len(outs) > 1) for i, judgement in enumerate(judgements)),
+        verdicts="".join(_verdict(i, one, titles[i] if len(outs) > 1 else "") for i, one in enumerate(judgements)),
         says=_notes(judgements, outs),
         players=_players(judgements, outs, embed(ref, timing=judgements[0].timing) if ref else None),
         header=_header(judgements),
         headlines=_score_rows(judgements, [name for name in headlines if name in names]),
         scores=_score_rows(judgements, [name for name in names if name not in headlines]),
-        moments="".join(_moments(*one) for one in zip(judgements, moments, outs, range(len(outs)), strict=True)),
+        moments="".join(_moments(*one) for one in zip(titles, moments, outs, range(len(outs)), strict=True)),
         path=chart_html(path_chart(judgements)),
         spectrum=chart_html(spectrum_chart(judgements)),
         crops=chart_html(crop_chart(judgements)) if ref else "",
-        maps="".join(_map(key(i), judgement.out.path.name) for i, judgement in enumerate(judgements)),
+        maps="".join(_map(key(i), title) for i, title in enumerate(titles)),
         without_ref="" if ref else "hidden",
         one_picture="" if ref or len(outs) > 1 else "hidden",
         data=_json(_data(judgements)),
@@ -125,8 +126,8 @@ def _lead(judgement: Judgement) -> str:
     return _escaped(f"{text}; compared with {ref.path.name} ({ref.size[0]}×{ref.size[1]}, {ref.fps:.3g} fps)")
 
 
-def _verdict(index: int, judgement: Judgement, named: bool) -> str:
-    name = f"{judgement.out.path.name}: " if named else ""
+def _verdict(index: int, judgement: Judgement, title: str) -> str:
+    name = f"{title}: " if title else ""
     return f'<p class="verdict"><span class="key {key(index)}"></span>{_escaped(name + verdict(judgement))}</p>'
 
 
@@ -143,8 +144,8 @@ def _players(judgements: tuple[Judgement, ...], outs: list[Embedded], ref: Embed
     before = judgements[0].ref
     players = [_player("in", f"Input · {before.path.name}", ref, len(outs))] if ref and before else []
     players += [
-        _player(key(i), f"Output · {judgement.out.path.name}", out)
-        for i, (judgement, out) in enumerate(zip(judgements, outs, strict=True))
+        _player(key(i), f"Output · {title}", out)
+        for i, (title, out) in enumerate(zip(output_names(judgements), outs, strict=True))
     ]
     return "\n".join(players)
 
@@ -173,7 +174,7 @@ def _header(judgements: tuple[Judgement, ...]) -> str:
 
 
 def _names(judgements: tuple[Judgement, ...]) -> list[str]:
-    return ["output"] if len(judgements) == 1 else [judgement.out.path.name for judgement in judgements]
+    return ["output"] if len(judgements) == 1 else output_names(judgements)
 
 
 def _score_rows(judgements: tuple[Judgement, ...], names: list[str]) -> str:
@@ -198,9 +199,9 @@ def _score_row(scores: list[Score], names: list[str]) -> str:
     return f"<tr>{''.join(cells)}</tr>"
 
 
-def _moments(judgement: Judgement, moments: tuple[Moment, ...], out: Embedded, index: int) -> str:
+def _moments(title: str, moments: tuple[Moment, ...], out: Embedded, index: int) -> str:
     if not moments:
-        return f"<p>{_escaped(judgement.out.path.name)}: no notable moments.</p>"
+        return f"<p>{_escaped(title)}: no notable moments.</p>"
     found = zip(moments, out.thumbs, strict=True)
     return "".join(_moment(moment, thumb, out.seconds, key(index)) for moment, thumb in found)
 

@@ -8,6 +8,7 @@ from dataclasses import replace
 import numpy as np
 
 from stabilize_metrics.model import Judgement
+from stabilize_metrics.names import output_names
 from stabilize_system.charts import Chart, Line, Panel, Spans, render_svg
 
 # style.css has the same colours for the players, and replaces them in its dark scheme.
@@ -74,7 +75,7 @@ def spectrum_chart(judgements: Sequence[Judgement]) -> Chart:
 def crop_chart(judgements: Sequence[Judgement]) -> Chart:
     """Plot the crop at the four edges, in one panel for each output."""
     panels = []
-    for judgement in judgements:
+    for judgement, name in zip(judgements, output_names(judgements), strict=True):
         lines = [
             Line(
                 judgement.frames["t_s"],
@@ -86,7 +87,7 @@ def crop_chart(judgements: Sequence[Judgement]) -> Chart:
             for edge, colour in zip(("left", "right", "top", "bottom"), OUTPUT_COLOURS[1:5], strict=True)
             if (crop := judgement.frames.get(f"crop_{edge}")) is not None
         ]
-        title = "Crop (%)" if len(judgements) == 1 else f"Crop of {judgement.out.path.name} (%)"
+        title = "Crop (%)" if len(judgements) == 1 else f"Crop of {name} (%)"
         panels.append(Panel(title, lines, height_px=190, y_span_min=1.0))
     return Chart(panels)
 
@@ -94,7 +95,7 @@ def crop_chart(judgements: Sequence[Judgement]) -> Chart:
 def _videos(judgements: Sequence[Judgement]) -> list[tuple[Judgement, str, str, str]]:
     """Return the result, the side in its column names, the label and the colour, for the input and each output."""
     outputs = [
-        (judgement, "out", judgement.out.path.name if len(judgements) > 1 else "output", colour)
-        for judgement, colour in zip(judgements, OUTPUT_COLOURS, strict=False)
+        (judgement, "out", name if len(judgements) > 1 else "output", colour)
+        for judgement, name, colour in zip(judgements, output_names(judgements), OUTPUT_COLOURS, strict=False)
     ]
     return [(judgements[0], "in", "input", INPUT_COLOUR), *outputs]

@@ -99,6 +99,20 @@ def test_the_verdict_says_what_was_steadied() -> None:
     assert verdict(judgement(shake=(0.5, 1.0))) == "2.0x steadier"
 
 
+def test_the_verdict_gives_the_gain_in_vibration_only_where_a_pan_hides_it() -> None:
+    assert "3.0x less vibration" in verdict(judgement(shake=(5.4, 5.0), vibration=(7.0, 21.0)))
+    assert "vibration" not in verdict(judgement(shake=(1.0, 5.0), vibration=(7.0, 21.0)))
+    assert "vibration" not in verdict(judgement(shake=(5.4, 5.0), vibration=(20.0, 21.0)))
+
+
+def test_videos_with_the_same_file_name_are_told_apart_by_their_folders() -> None:
+    one = judgement(shake=(0.5, 1.0))
+    ref = replace(one.out, path=Path("/data/clips/a.mp4"))
+    files = ("results/klt/run/a.mp4", "results/dis/run/a.mp4", "results/b.mp4")
+    table = comparison_table([replace(one, out=replace(ref, path=Path(file)), ref=ref) for file in files])
+    assert [*map(Path, table.header[1:4])] == [Path("klt/run/a.mp4"), Path("dis/run/a.mp4"), Path("b.mp4")]
+
+
 def test_a_comparison_has_the_scores_that_all_have() -> None:
     alone, both = judgement(shake=(0.5, 1.0)), judgement(shake=(0.5, 1.0), subject=(0.4, 0.4))
     for order in ([alone, both], [both, alone]):
