@@ -105,7 +105,7 @@ class Report:
     gyro_sync: GyroSync | None = None
     """The gyro log's `offset_s`, `video_start_s`, `readout_s`, `focal_px` and `ois`; None if they are not known."""
     verdict: str = ""
-    """The one-line summary of the run, such as "6.1x steadier, cropping ratio 0.88, zoom 104 to 109 %"."""
+    """The one-line summary of the run, such as "6.1x steadier (predicted), cropping ratio 0.88, constant zoom"."""
     held_fraction: float | None = None
     """Fraction of the time in which the output is known to stand still; None if that could not be measured."""
     holds_s: tuple[tuple[float, float], ...] = ()

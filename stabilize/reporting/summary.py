@@ -29,7 +29,7 @@ MEASURED_THROUGHOUT = 0.95  # fraction of the pairs; cuts alone leave out a few
 
 
 def verdict(figures: Report | Evidence, frames: int = 0) -> str:
-    """Summarise a run in one line, for example "6.1x steadier, cropping ratio 0.88, zoom 104 to 109 %".
+    """Summarise a run in one line, for example "6.1x steadier (predicted), cropping ratio 0.88, constant zoom".
 
     Args:
         figures: The report of a run, or the evidence of a solved path.
@@ -45,8 +45,7 @@ def verdict(figures: Report | Evidence, frames: int = 0) -> str:
 def summary_message(figures: Report | Evidence) -> Message:
     """Return the summary of `verdict` as a message that names its options as data."""
     if figures.projection is not None:
-        # On a walk, the errors of the fit reach RESOLVED_PERCENT, so that gives an estimate and no lower bound.
-        return Message(_steadiness(figures).replace("at least", "about"), ", stabilised as a sphere")
+        return Message(_steadiness(figures), ", stabilised as a sphere")
     facts = [_steadiness(figures), *_remaining_roll(figures), _kept(figures)]
     if figures.border != "crop":
         facts.append(f"{_percent(figures.filled)} filled on average, {_percent(figures.most_filled)} at most")
@@ -84,8 +83,8 @@ def _steadiness(figures: Report | Evidence) -> str:
         return "already steady"
     if figures.subject_before and figures.subject_after and figures.subject_before.shift_percent > STEADY_SHIFT_PERCENT:
         subject = _shift_gain(figures.subject_before, figures.subject_after)
-        return f"subject {subject}, background {_background_gain(figures)}"
-    return _background_gain(figures)
+        return f"subject {subject}, background {_background_gain(figures)} (predicted)"
+    return f"{_background_gain(figures)} (predicted)"
 
 
 def _remaining_roll(figures: Report | Evidence) -> list[str]:
@@ -128,8 +127,8 @@ def _camera_gain(before: Shake, after: Shake) -> str:
 
 def _shift_gain(before: Shake, after: Shake) -> str:
     ratio = before.shift_percent / max(after.shift_percent, RESOLVED_PERCENT)
-    is_bound = after.shift_percent < RESOLVED_PERCENT and ratio <= STEADIER_RATIO_MAX
-    return f"{'at least ' if is_bound else ''}{_steadier(ratio)}"
+    is_unresolved = after.shift_percent < RESOLVED_PERCENT and STEADIER_RATIO_MIN <= ratio <= STEADIER_RATIO_MAX
+    return f"{'about ' if is_unresolved else ''}{_steadier(ratio)}"
 
 
 def _steadier(ratio: float) -> str:

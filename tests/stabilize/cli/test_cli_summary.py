@@ -31,14 +31,14 @@ def of(**changes: Any) -> str:
 
 
 def test_a_steadied_clip() -> None:
-    assert of() == "6.1x steadier, cropping ratio 0.88, constant zoom"
+    assert of() == "6.1x steadier (predicted), cropping ratio 0.88, constant zoom"
 
 
 @pytest.mark.parametrize(
     "after, text",
     [
-        (0.0, "at least 38x steadier"),
-        (0.079, "at least 38x steadier"),
+        (0.0, "about 38x steadier"),
+        (0.079, "about 38x steadier"),
         (0.1, "30x steadier"),
         (0.2, "15x steadier"),
         (2.5, "1.2x steadier"),
@@ -48,7 +48,7 @@ def test_a_steadied_clip() -> None:
     ],
 )
 def test_how_much_steadier(after: float, text: str) -> None:
-    assert of(shake_after=Shake(after, 0.1)) == f"{text}, cropping ratio 0.88, constant zoom"
+    assert of(shake_after=Shake(after, 0.1)) == f"{text} (predicted), cropping ratio 0.88, constant zoom"
 
 
 def test_a_camera_that_only_rolls_is_judged_by_its_roll() -> None:
@@ -64,7 +64,7 @@ def test_hardly_any_shake() -> None:
 
 def test_a_full_frame() -> None:
     full = {"border": "fill", "crop_kept": 1.0, "crop_breathing": 0.0, "filled": 0.021, "most_filled": 0.31}
-    expected = "6.1x steadier, no crop, 2.1 % filled on average, 31 % at most"
+    expected = "6.1x steadier (predicted), no crop, 2.1 % filled on average, 31 % at most"
     assert of(**full) == expected
     assert of(**full | {"crop_kept": 0.92}) == expected.replace("no crop", "cropping ratio 0.92")
 
