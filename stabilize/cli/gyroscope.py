@@ -62,6 +62,7 @@ def sync(  # noqa: PLR0917
         Path | None,
         typer.Option("--ois-free", metavar="VIDEO", help="Write the video with only the lens shift of OIS undone."),
     ] = None,
+    gyro: Annotated[Path | None, typer.Option("--gyro", metavar="FILE", help="The same as LOG, as in run.")] = None,
 ) -> None:
     """Synchronise a gyroscope log with a video.
 
@@ -75,6 +76,7 @@ def sync(  # noqa: PLR0917
     from stabilize_gyro.readers.companions import log_files
     from stabilize_gyro.readers.ois_table import OIS_OFF
 
+    log = _named_log(log, gyro)
     if ois_free is not None and ois == OIS_OFF:
         raise UsageError("--ois-free needs the lens shift that --ois off ignores: remove one of the two")
     options = logs.read_options(columns, gyro_units, accel_units, time_unit, log_format)
@@ -111,6 +113,15 @@ def sync(  # noqa: PLR0917
             logs.say(f"{'OIS-free':>9}  {ois_free}")
     if not match.sync.accepted:
         raise typer.Exit(1)
+
+
+def _named_log(argument: Path | None, option: Path | None) -> Path | None:
+    """Return the log that was given after the video or with --gyro."""
+    from stabilize_gyro.errors import UsageError
+
+    if argument is not None and option is not None:
+        raise UsageError(f"two logs were given, {argument} and {option}: name only one")
+    return argument or option
 
 
 @app.command()

@@ -121,7 +121,7 @@ def rows(plan: Plan) -> list[tuple[str, str]]:
         ("encoding", _encoding(output.encoding)),
         *((label, text) for label, text in _camera_rows(plan.camera) if text),
         *([("overlays", _overlays(plan))] if plan.overlays else []),
-        *([] if plan.preset is None else [("preset", "{}: {}".format(*plan.preset))]),
+        *([] if plan.preset is None else [("preset", "{} is suggested, because {}".format(*plan.preset))]),
         *capability_rows(),
         *(("warning", note.message) for note in output.warnings if note.severity == "warning"),
         *(("note", _detail(note)) for note in output.details),

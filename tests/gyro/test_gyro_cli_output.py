@@ -186,6 +186,9 @@ def test_sync_names_its_log_and_tries_all_candidates(
     assert run(["gyro", "sync", str(tmp_path / "clip.mp4"), str(tmp_path / "clip.gcsv")]) == 1
     printed = capsys.readouterr().out
     assert f"log  {tmp_path / 'clip.gcsv'} (gcsv)" in printed and "result  nothing fits" in printed
+    by_option = ["gyro", "sync", str(tmp_path / "clip.mp4"), "--gyro", str(tmp_path / "clip.gcsv")]
+    assert run(by_option) == 1 and capsys.readouterr().out == printed
+    assert run([*by_option, str(tmp_path / "clip_gyro.txt")]) == 2
 
 
 def test_sync_uses_the_log_of_the_lens(tmp_path: Path, monkeypatch: pytest.MonkeyPatch, command: Command) -> None:
