@@ -17,6 +17,7 @@ from stabilize_metrics.errors import UsageError
 from stabilize_metrics.footage import Footage
 from stabilize_metrics.matching import find_timing
 from stabilize_metrics.model import SKIPPED, Judgement, Timing
+from stabilize_metrics.names import distinct_names
 from stabilize_metrics.pairing import CommonFrames
 from stabilize_metrics.parallel import Work, working
 from stabilize_metrics.progress import Tick
@@ -330,12 +331,13 @@ def _damage(video: Footage, name: str) -> tuple[str, ...]:
 
 
 def _timing_notes(timing: Timing, out: VideoInfo, ref: VideoInfo) -> tuple[str, ...]:
+    names = distinct_names({out.path, ref.path})
     if timing.speed != 1:
-        return (f"{out.path.name} plays at {timing.speed:.3g}x speed; the input was measured at that speed too",)
+        return (f"{names[out.path]} plays at {timing.speed:.3g}x speed; the input was measured at that speed too",)
     if timing.offset_s <= 0:  # `CommonFrames` describes an input that is the trimmed one
         return ()
     times = f"{timing.offset_s:.2f} to {timing.offset_s + out.duration_s:.2f} s"
-    return (f"{out.path.name} shows {times} of {ref.path.name}; only that part was compared",)
+    return (f"{names[out.path]} shows {times} of {names[ref.path]}; only that part was compared",)
 
 
 def _counted(pairs: FramePairs, tick: Tick | None) -> Iterator[FramePair]:

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Sequence, Set
 from pathlib import Path
 
 from stabilize_metrics.model import VERSION, Judgement
@@ -134,12 +134,11 @@ def definitions(mode: str, violation: str = "", *, has_input: bool = True) -> st
     return f"Definitions: {source} (mode {mode}, stabilize metrics version {VERSION}). {comparable}."
 
 
-def video_names(judgements: Sequence[Judgement]) -> dict[Path, str]:
-    """Name each output and input by the shortest end of its path that no other of them shares.
+def distinct_names(paths: Set[Path]) -> dict[Path, str]:
+    """Name each file by the shortest end of its path that no other of them shares.
 
     That is usually the file name. The results of two batches have the same file names, and so get their folders too.
     """
-    paths = {video.path for one in judgements for video in (one.out, one.ref) if video}
 
     def shortest_ending(path: Path) -> str:
         for length in range(1, len(path.parts)):
@@ -149,6 +148,11 @@ def video_names(judgements: Sequence[Judgement]) -> dict[Path, str]:
         return str(path)
 
     return {path: shortest_ending(path) for path in paths}
+
+
+def video_names(judgements: Sequence[Judgement]) -> dict[Path, str]:
+    """Return the `distinct_names` of some outputs and their input."""
+    return distinct_names({video.path for one in judgements for video in (one.out, one.ref) if video})
 
 
 def output_names(judgements: Sequence[Judgement]) -> list[str]:

@@ -9,6 +9,7 @@ STILL_ROLL_DEG = 0.05
 RATIO_SEEN = 1.05  # a smaller change of the shake is not visible
 RATIO_MAX = 100.0  # a larger ratio only means that the output is still
 RATIO_CLEAR = 2.0  # a gain that every viewer sees
+VIBRATION_SEEN_PX = 1.0  # at a long side of 1920 px
 BREATHING_SEEN = 0.5  # %, more than the input's
 EMPTY_SEEN = 0.005  # fraction of the frame
 SOFT = 0.85  # of the input's sharpness
@@ -56,7 +57,7 @@ def _vibration_gain(judgement: Judgement) -> str:
     shake, vibration = judgement["shake"], judgement["vibration"]
     if shake.value is None or vibration.value is None or (shake.input or 0) < STILL_SHAKE:
         return ""
-    is_hidden = _gain(shake) < RATIO_CLEAR <= _gain(vibration)
+    is_hidden = (vibration.input or 0) > VIBRATION_SEEN_PX and _gain(shake) < RATIO_CLEAR <= _gain(vibration)
     return f" counting pans and slow sway ({_factor(_gain(vibration))} less vibration)" if is_hidden else ""
 
 

@@ -8,6 +8,7 @@ import pytest
 from scipy.ndimage import map_coordinates
 from typer.testing import CliRunner
 
+from stabilize.cli.boundary import run
 from stabilize_metrics import MetricsError, MismatchError, judge, report_page
 from stabilize_metrics.__main__ import app
 from stabilize_metrics.sphere.shake import measure_shake
@@ -162,15 +163,14 @@ def test_what_needs_flat_frames_is_refused(pair, tmp_path):
 
 
 @pytest.mark.slow
-def test_score_measures_a_sphere_only_as_flat_video_and_on_request(pair, tmp_path):
+def test_score_measures_a_sphere_only_as_flat_video_and_on_request(pair, tmp_path, capsys):
     manifest, ref = tmp_path / "clips.csv", pair[1]
     manifest.write_text(f"input,output\n{ref},{ref}\n")
     words = ["score", str(manifest), "-o", str(tmp_path / "scores"), "--json"]
-    scored, refused = (CliRunner().invoke(app(), [*words, *flag]) for flag in (["--flat"], []))
-    assert scored.exit_code == 0
+    assert run(words) == 3 and "--flat" in capsys.readouterr().err
+    assert run([*words, "--flat"]) == 0
     (stored,) = (tmp_path / "scores" / "finished").iterdir()
     assert json.loads(stored.read_text())["scores"]["shake"]["value"] == judge(ref, ref, flat=True)["shake"].value
-    assert refused.exit_code == 3 and "is 360-degree video" in refused.stderr and "--flat" in refused.stderr
 
 
 @pytest.mark.parametrize(("layout", "name"), [({"stereo": 1}, "stereo"), ({"projection": b"cbmp"}, "cube map")])

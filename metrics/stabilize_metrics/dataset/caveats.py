@@ -7,7 +7,7 @@ from collections.abc import Sequence
 from statistics import fmean
 
 from stabilize_metrics.dataset.run import Outcome
-from stabilize_metrics.dataset.statistics import duel
+from stabilize_metrics.dataset.statistics import MIN_CLIPS, duel
 from stabilize_metrics.names import label
 
 FAILED_FRACTION_MAX = 0.1  # of a clip's frames; a cut or a few blurred frames stay below it
@@ -48,7 +48,7 @@ def ranking_notes(outcomes: Sequence[Outcome], names: Sequence[str], mode: str) 
         for rival, values in by_method.items():
             pairs = [(values[clip], by_method[leader][clip]) for clip in values.keys() & by_method[leader].keys()]
             wins = duel(rival, leader, pairs, better).wins
-            if wins > len(pairs) / 2:
+            if len(pairs) >= MIN_CLIPS and wins > len(pairs) / 2:
                 notes.append(
                     f"In {label(name, mode)}, {leader} has the best mean, "
                     f"but {rival} is better on {wins} of {len(pairs)} clips."

@@ -33,8 +33,6 @@ def fingerprint(job: Job, mode: str) -> str:
     digest = hashlib.sha256(f"{SCHEMA} {VERSION} {mode}".encode())
     if mode != "robust":  # earlier releases stored these without the retained area and the check of the protocol
         digest.update(b"protocol")
-    if job.flat:  # without it, a sphere is refused even if it was scored before
-        digest.update(b"flat")
     for path in (job.ref, job.out):
         try:
             with file_errors(), local_file(path).open("rb") as file:

@@ -129,8 +129,9 @@ def _dash_notes(outcomes: Sequence[Outcome], names: Sequence[str], mode: str) ->
 def _summary_notes(outcomes: Sequence[Outcome], mode: str) -> list[str]:
     """Return what a reader must know about the means of the headline scores."""
     names = headline_scores(mode)
-    kinds = (_dash_notes, partial_measurement_notes, ranking_notes)
-    return [note for notes_of in kinds for note in notes_of(outcomes, names, mode)]
+    notes = [*_dash_notes(outcomes, names, mode), *partial_measurement_notes(outcomes, names, mode)]
+    is_ranked = not violation(note for outcome in outcomes for note in outcome.notes)
+    return [*notes, *ranking_notes(outcomes, names, mode)] if is_ranked else notes
 
 
 def _caption(outcomes: Sequence[Outcome], mode: str) -> str:

@@ -2,6 +2,7 @@
 
 import csv
 import re
+from dataclasses import replace
 from pathlib import Path
 
 import pytest
@@ -12,6 +13,7 @@ from stabilize_metrics.dataset.run import Outcome
 from stabilize_metrics.dataset.summary import terminal_table
 from stabilize_metrics.judging import MODES, judge
 from stabilize_metrics.model import VERSION
+from stabilize_metrics.protocols import REMEDIES
 
 
 def outcome(method, category, stability, shake, failures=0):
@@ -75,8 +77,12 @@ def test_the_summaries_say_if_one_clip_decides_the_best_mean():
         return [outcome(method, str(n), 0.9, one) for method, own in shakes.items() for n, one in enumerate(own)]
 
     assert added_notes(scored(a=(0.1, 0.1, 7.5), b=(0.9, 0.7, 7.0))) == []
-    (note,) = added_notes(scored(a=(0.1, 0.1, 11.0), b=(0.9, 0.7, 7.0)))
+    assert added_notes(scored(a=(0.5, 0.1, 0.1), b=(0.4,))) == []  # one clip in common shows nothing
+    skewed = scored(a=(0.1, 0.1, 11.0), b=(0.9, 0.7, 7.0))
+    (note,) = added_notes(skewed)
     assert "shake" in note and "a is better on 2 of 3 clips" in note
+    unranked = [replace(one, judgement=one.judgement | {"says": [*REMEDIES][:1]}) for one in skewed]
+    assert note not in terminal_table(unranked, "robust").notes
 
 
 @pytest.mark.parametrize("mode", MODES)

@@ -103,6 +103,7 @@ def test_the_verdict_gives_the_gain_in_vibration_only_where_a_pan_hides_it() -> 
     assert "3.0x less vibration" in verdict(judgement(shake=(5.4, 5.0), vibration=(7.0, 21.0)))
     assert "vibration" not in verdict(judgement(shake=(1.0, 5.0), vibration=(7.0, 21.0)))
     assert "vibration" not in verdict(judgement(shake=(5.4, 5.0), vibration=(20.0, 21.0)))
+    assert "vibration" not in verdict(judgement(shake=(5.4, 5.0), vibration=(0.02, 0.08)))
 
 
 def test_videos_with_the_same_file_name_are_told_apart_by_their_folders() -> None:
