@@ -20,7 +20,7 @@ from stabilize.video.decode.reader import read_frames
 from tests.released.record import CLIPS, keys
 from tests.released.records import SAVED, saved
 
-RELEASES = ("5eb91fd", "ec619e2")
+RELEASES = ("5eb91fd", "ec619e2", "50b9f34")
 PATHS = [file for release in RELEASES for file in saved(f"{release}/*_path.npz")]
 FIRST = SAVED / RELEASES[0]  # only this one has trained weights
 
@@ -39,6 +39,16 @@ def as_json(value):
     return json.loads(json.dumps(value))
 
 
+def loaded_array(path, evidence, name):
+    """What a loaded path has for an array of its file."""
+    if name == "holds_s":
+        return np.reshape(evidence.holds_s, (-1, 2))
+    if field := {"covered_radius": "radius", "invented_budget": "budget"}.get(name):
+        return getattr(path.coverage, field)
+    found = getattr(path if hasattr(path, name) else path.camera, name)
+    return 0 if found is None else found
+
+
 @pytest.mark.slow_after_first
 @pytest.mark.parametrize("file", [*PATHS, *(file for release in RELEASES for file in saved(f"{release}/path_*.npz"))])
 def test_a_path_keeps_every_stored_value(file):
@@ -49,16 +59,20 @@ def test_a_path_keeps_every_stored_value(file):
         np.testing.assert_array_equal([shot.stop for shot in path.shots], stored["shot_stops"])
         np.testing.assert_allclose(path.edge_crop, stored["edge_crop"], atol=1e-6)  # it is derived from the rest
         for name in set(stored) - {"header", "pts", "shot_stops", "edge_crop"}:
-            found = getattr(path if hasattr(path, name) else path.camera, name)
-            np.testing.assert_array_equal(0 if found is None else found, stored[name], name)
+            np.testing.assert_array_equal(loaded_array(path, evidence, name), stored[name], name)
     notes = [note.record() for note in evidence.notes] if header["schema"] > 5 else evidence.notes
     assert (
-        as_json(asdict(evidence) | {"notes": notes}).items()
+        as_json(asdict(evidence) | {"notes": notes, "holds_s": ()}).items()  # the holds are in an array
         >= (header["evidence"] | {"notes": header["notes"]}).items()
     )
     assert as_json(asdict(path.geometry)).items() >= header["geometry"].items()
     assert (str(path.timeline.time_base), source.sha256) == (header["time_base"], header["source"]["sha256"])
     facts = header[header["kind"]]
+    if header["kind"] == "sphere":
+        assert path.is_levelled == facts["is_levelled"]
+        return
+    if "max_fill" in facts:
+        assert path.coverage.max_fill == facts["max_fill"]
     assert (path.border, list(path.margin)) == (facts.get("border", "crop"), facts.get("margin", [0, 0]))
     assert (path.correction and path.correction.focal) == (facts["correction"] and facts["correction"]["focal"])
 
@@ -66,7 +80,7 @@ def test_a_path_keeps_every_stored_value(file):
 @pytest.mark.slow_after_first
 @pytest.mark.parametrize("file", PATHS)
 def test_a_path_renders_its_video(file, tmp_path):
-    video = file.parent / ("bars.mp4" if file.stem == "bars_path" else "small.mp4")
+    video = file.parent / {"bars_path": "bars.mp4", "sphere_path": "sphere.mp4"}.get(file.stem, "small.mp4")
     timing = {"high_path": ["--end", "0.3"], "hyperlapse_path": ["--hyperlapse", "2"]}.get(file.stem, [])
     assert run(["render", str(video), "--path", str(file), "-o", str(tmp_path / "out.mp4"), *timing, "-q"]) == 0
     with np.load(file) as stored:
@@ -83,6 +97,12 @@ def test_a_motion_with_bars_is_solved_and_rendered_inside_them(folder, tmp_path)
     stabilize.render(folder / "bars.mp4", path, tmp_path / "out.mp4")
     luma = np.array([frame.planes[0] for frame in read_frames(tmp_path / "out.mp4")])
     assert luma.shape == (24, 130, 160) and luma[:, :16].max() < 32 < luma[:, 24:100].mean()
+
+
+@pytest.mark.parametrize("file", saved("*/sphere_analysis.npz"))
+def test_the_motion_of_a_sphere_is_solved_as_a_sphere(file):
+    before, after = stabilize.shake(stabilize.solve(load_motion(file)[0]))
+    assert before.sphere_deg == pytest.approx(2, rel=0.1) and after.sphere_deg < 0.1 * before.sphere_deg
 
 
 @pytest.mark.slow

@@ -22,7 +22,8 @@ MOTIONS = [
     *saved("0b6750e/walk_motion.npz"),
     *saved("5eb91fd/walk_motion.npz"),
     *saved("ec619e2/walk_motion.npz"),
-    *saved("*/bars_analysis.npz"),
+    *saved("50b9f34/walk_motion.npz"),
+    *saved("*/*_analysis.npz"),
 ]
 
 
