@@ -37,6 +37,7 @@ ENCODER, OUTPUT = Encoder("veryfast"), WORK / "scaling.mp4"
 TITLES = {"start": "start-up", "analyse": "analysis", "solve": "solving", "render": "rendering", "all": "a transcode"}
 POLL_S = 0.05  # a thread that ends loses at most so much of its CPU time
 SAMPLES_PER_S = 50
+PY_SPY = shutil.which("py-spy", path=Path(sys.executable).parent) or "py-spy"  # `make` does not activate .venv
 # The command line, on a machine with more cores. It announces each phase and waits for an answer.
 PROGRAM = """
 import contextlib, os, sys
@@ -103,7 +104,7 @@ class LockSampler:
 
     def __init__(self, pid: int) -> None:
         self._files = WORK / "scaling-lock.txt", WORK / "scaling-active.txt"
-        command = ["py-spy", "record", f"--pid={pid}", f"--rate={SAMPLES_PER_S}", "-fraw", "--threads", "--nonblocking"]
+        command = [PY_SPY, "record", f"--pid={pid}", f"--rate={SAMPLES_PER_S}", "-fraw", "--threads", "--nonblocking"]
         self._spies = []
         for file, only in zip(self._files, (["--gil"], []), strict=True):
             file.write_text("")
@@ -215,7 +216,7 @@ def main(arguments: Sequence[str]) -> int:
     parser.add_argument("--video", type=Path, help="another clip")
     parser.add_argument("--before", type=Path, help="also project this checkout of the project")
     args = parser.parse_args(own_arguments)
-    if not shutil.which("py-spy"):
+    if not shutil.which(PY_SPY):
         parser.error("py-spy is missing: pip install py-spy")
     WORK.mkdir(exist_ok=True)
     source = args.video.resolve() if args.video else scaled(SELFIE, 1080, round(30 * args.seconds))
