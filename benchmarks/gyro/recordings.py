@@ -65,7 +65,7 @@ def _stabilise(recording: Recording, source: Path, frames: slice, folder: Path) 
     motion, output, results = pipeline.analyse(source, CONFIG), folder / "output.mp4", []
     for log in (None, recording.log_file):
         solution = pipeline.solve_motion(motion, CONFIG, gyro=log)
-        pipeline.render(DATA / recording.video, solution.path, output, CONFIG)
+        pipeline.render(DATA / recording.video, solution.path, output, CONFIG, check_source=False)
         results.append(track_acceleration(output, part=frames))
     missing = np.isnan([one.per_frame_px for one in results]).any(axis=0)
     common = [replace(one, per_frame_px=np.where(missing, np.nan, one.per_frame_px)) for one in results]
