@@ -95,12 +95,13 @@ def test_the_comparison_counts_wins_in_each_metrics_direction_and_draws_every_se
     assert own.shape == (3, 2) and (own > peer).all()  # wider is further right, and steadier is further down
 
 
-@pytest.mark.parametrize(("cropping_ratio", "expected"), [(0.95, 3 / 9), (0.8, 3 / 4), (0.7, 1), (0.5, math.nan)])
+@pytest.mark.parametrize(("cropping_ratio", "expected"), [(0.95, 3 / 9), (0.8, 3 / 4), (0.7, 1), (0.5, 3.5 / 2)])
 def test_the_comparison_at_equal_crop_interpolates_but_does_not_extrapolate(cropping_ratio, expected):
     points = {"input": (1, 10), "vid.stab 10": (0.9, 8), "vid.stab 30": (0.8, 4), "vid.stab 60": (0.6, 2)}
+    points |= {"stabilize max crop 5 %": (0.99, 9), "stabilize 10 %": (0.7 if cropping_ratio < 0.7 else 0.98, 4)}
     points["stabilize default"] = cropping_ratio, 3
     clip = {name: {"cropping_ratio": ratio, "shake": shake} for name, (ratio, shake) in points.items()}
-    assert comparison.shake_ratio_at_equal_crop(clip) == pytest.approx(expected, nan_ok=True)
+    assert comparison.shake_ratio_at_equal_crop(clip) == pytest.approx(expected)
 
 
 def test_the_code_digest_covers_sources_and_weights_but_not_results(tmp_path):

@@ -94,15 +94,15 @@ def _ratio(pair: list[float]) -> float:
 
 def headline(results: Results) -> str:
     """Write the sentence of the README."""
-    whole, black = (
-        100 * (finite_median(_ratio(one[kind]) for one in results.values()) - 1) for kind in ("acceleration", "black")
+    black, blurred, whole = (
+        finite_median(_ratio(one[kind]) for one in results.values()) for kind in ("black", "blurred", "acceleration")
     )
     return (
-        "A gyro log helps where the image cannot be tracked, as in darkness or blur; "
+        "A gyro log helps where the image cannot be tracked, as in darkness; "
         "elsewhere it usually adds little. "
         f"In the median of [{len(results)} real recordings](docs/benchmarks/gyro.md),\n"
-        f"it changes the acceleration of tracked points by {black:+.0f} % in a blacked-out second, "
-        f"and by {whole:+.0f} % in intact video."
+        f"it multiplies the acceleration of tracked points by {black:.2f} in a black second, "
+        f"{blurred:.2f} in a blurred one and {whole:.2f} in intact video."
     )
 
 

@@ -2,10 +2,11 @@
 
 from __future__ import annotations
 
-import math
+from collections.abc import Iterable
 from pathlib import Path
 
 import numpy as np
+from numpy.typing import NDArray
 
 from ..judge import LONG_SIDE
 from ..peers import REAL_CLIPS
@@ -63,29 +64,33 @@ def _per_clip(results: Results, metric: str) -> str:
 
 
 def shake_ratio_at_equal_crop(clip: Results) -> float:
-    """Return our default run's shake as a multiple of vid.stab's at the same cropping ratio.
+    """Return our shake as a multiple of vid.stab's, at the lowest cropping ratio that both programs reach.
 
-    vid.stab's shake is interpolated linearly between the input and its settings. The result is NaN if we crop more
-    than all of them.
+    Ours reaches that of its default run. Each program's shake is interpolated linearly between the input and its
+    settings, and never extrapolated.
     """
-    versions = (INPUT, *(f"vid.stab {frames}" for frames in SMOOTHINGS))
-    cropping_ratios, shakes = np.array(sorted((clip[one]["cropping_ratio"], clip[one]["shake"]) for one in versions)).T
-    peer_shake = np.interp(clip[OURS]["cropping_ratio"], cropping_ratios, shakes, left=math.nan)
-    return float(clip[OURS]["shake"] / peer_shake)
+
+    def curve(versions: Iterable[str]) -> NDArray[np.float64]:
+        """Return the cropping ratios, ascending, and their shake."""
+        return np.array(sorted((clip[one]["cropping_ratio"], clip[one]["shake"]) for one in (INPUT, *versions))).T
+
+    own = curve(f"stabilize {name}" for name in CROP_LIMITS)
+    peer = curve(f"vid.stab {frames}" for frames in SMOOTHINGS)
+    cropping_ratio = max(clip[OURS]["cropping_ratio"], peer[0].min())
+    return float(np.interp(cropping_ratio, *own) / np.interp(cropping_ratio, *peer))
 
 
 def headline(results: Results) -> str:
     """Write the table of the README, and the comparison at equal crop."""
     rows = [[title, *_medians(results, metric)] for metric, title in METRICS.items()]
-    ratios = [ratio for ratio in map(shake_ratio_at_equal_crop, results.values()) if math.isfinite(ratio)]
+    ratios = [shake_ratio_at_equal_crop(clip) for clip in results.values()]
+    shake, view, distortion = (_wins(results, metric, PEER, OURS) for metric in ("shake", *HIGHER_IS_BETTER))
     return (
         f"These are medians over [{len(results)} real clips](docs/benchmarks/quality.md), "
         "which were also used during development.\n\n"
         f"{table({'metric': TEXT} | dict.fromkeys(COMPARED, 2), rows)}\n\n"
-        f"vid.stab leaves less shake on {_wins(results, 'shake', PEER, OURS)} clips "
-        f"and less distortion on {_wins(results, 'distortion', PEER, OURS)}. "
-        f"**At equal crop**, with vid.stab's shake interpolated between its settings "
-        f"on the {len(ratios)} clips that allow it,\n"
+        f"vid.stab leaves less shake on {shake} clips, crops less on {view} and distorts less on {distortion}. "
+        "**At equal crop**, interpolated between each program's settings,\n"
         f"we leave a median of {finite_median(ratios):.2f} times its shake, "
         f"and lose on {sum(ratio > 1 for ratio in ratios)} clips."
     )
@@ -113,14 +118,12 @@ def all_clips(results: Results) -> str:
 
 
 def equal_crop(results: Results) -> str:
-    """Write the comparison at equal crop, and name the clips that we lose and those that it leaves out."""
+    """Write the comparison at equal crop, and name the clips that we lose."""
     ratios = {clip: shake_ratio_at_equal_crop(versions) for clip, versions in results.items()}
     lost = [f"`{clip}` ({ratio:.2f})" for clip, ratio in ratios.items() if ratio > 1]
-    left_out = [f"`{clip}`" for clip, ratio in ratios.items() if math.isnan(ratio)]
     return (
-        f"The median ratio is {finite_median(ratios.values()):.2f} over {len(ratios) - len(left_out)} clips. "
-        f"vid.stab is steadier on {', '.join(lost) or 'none'}.\n"
-        f"We crop more than all of its settings on {', '.join(left_out) or 'none'}."
+        f"The median ratio is {finite_median(ratios.values()):.2f} over {len(ratios)} clips. "
+        f"vid.stab is steadier on {', '.join(lost) or 'none'}."
     )
 
 
