@@ -9,7 +9,7 @@ QUIET := PYTHONWARNINGS='ignore:Editable installation'
 
 .PHONY: install install-nets test-weights run test test-slow test-by-hand test-windows test-arm gate benchmarks lint types check samples settings reference site gallery clean
 
-$(STAMP): pyproject.toml constraints.txt setup.py gyro.py metrics.py localfiles.py $(wildcard stabilize/kernels/*.[ch])
+$(STAMP): pyproject.toml constraints.txt setup.py $(wildcard stabilize/_compat/top_level/*.py stabilize/kernels/*.[ch])
 	test -x $(PY) || $(PYTHON) -m venv .venv
 	$(PIP) --upgrade pip
 	$(QUIET) $(PIP) --editable '.[dev]' --constraint constraints.txt
@@ -56,7 +56,7 @@ lint: $(STAMP)
 	$(PY) -m ruff check .
 
 types: $(STAMP)
-	$(PY) -m mypy
+	$(PY) .ci/check_types.py
 
 check: lint types test
 

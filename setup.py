@@ -3,10 +3,11 @@
 from copy import copy
 from pathlib import Path
 
-from setuptools import Extension, setup
+from setuptools import Extension, find_namespace_packages, setup
 from setuptools.command.build_ext import build_ext
 from setuptools.command.build_py import build_py
 
+PACKAGE_DIR = {"stabilize": "stabilize", "stabilize.gyro": "gyro", "stabilize.metrics": "metrics"}
 FOLDER = Path("stabilize/kernels")
 ENTRY = (FOLDER / "module.c").as_posix()  # it checks the processor, so it must run on all of them
 KERNELS = Extension(
@@ -44,19 +45,31 @@ class BuildKernels(build_ext):
 
 
 class BuildModules(build_py):
-    """Copy `gyro.py`, `metrics.py` and `localfiles.py` into an editable install, as into any other.
+    """Install the released top-level names as single files, which overwrite nobody's package.
 
-    Python consults an editable install last, so a user's folder of logs called `gyro` would otherwise hide them.
+    An editable install gets copies too. Python consults its sources last, so a folder of logs called `gyro` would
+    otherwise hide them.
     """
 
     def run(self):
         super().run()
-        if self.editable_mode:
-            site_packages = self.get_finalized_command("install").install_lib
-            for module in self.py_modules:
-                self.copy_file(f"{module}.py", site_packages)
+        target = self.get_finalized_command("install").install_lib if self.editable_mode else self.build_lib
+        for file in Path("stabilize/_compat/top_level").glob("*.py"):
+            if file.name != "__init__.py":
+                self.copy_file(str(file), target)
+
+
+def list_packages():
+    """Return the import names of all folders, including those that hold only data."""
+    below = (f"{name}.{sub}" for name, folder in PACKAGE_DIR.items() for sub in find_namespace_packages(folder))
+    return [*PACKAGE_DIR, *below]
 
 
 if __name__ == "__main__":
-    options = {"bdist_wheel": {"py_limited_api": "cp311"}}
-    setup(ext_modules=[KERNELS], cmdclass={"build_ext": BuildKernels, "build_py": BuildModules}, options=options)
+    setup(
+        packages=list_packages(),
+        package_dir=PACKAGE_DIR,
+        ext_modules=[KERNELS],
+        cmdclass={"build_ext": BuildKernels, "build_py": BuildModules},
+        options={"bdist_wheel": {"py_limited_api": "cp311"}},
+    )

@@ -20,8 +20,8 @@ import numpy as np
 from samples import CLIPS as GENERATED
 from samples import write_clip
 from stabilize import analyse, solve
-from stabilize_system.charts import GREY, Chart, Line, Panel, render_svg
-from stabilize_system.writing import write_bytes, write_text
+from stabilize.charts.panels import GREY, Chart, Line, Panel, render_svg
+from stabilize.files.writing import write_bytes, write_text
 
 from .arguments import make_parser
 from .footage import write_phone_clip

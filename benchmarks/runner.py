@@ -29,7 +29,7 @@ from .records import to_json
 from .study import load_study
 
 PACKAGES = (
-    *("stabilize", "gyro", "metrics", "stabilize_system", "stabilize_aliases"),
+    *("stabilize", "gyro", "metrics"),
     *("samples", "benchmarks", "tests/stabilize/nets", "tests/gyro/readers"),
 )
 """The folders whose files can change a result. Some studies use helpers of the tests."""

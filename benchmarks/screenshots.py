@@ -11,7 +11,7 @@ from contextlib import closing
 from pathlib import Path
 from tempfile import TemporaryDirectory
 
-from stabilize_system.writing import write_bytes
+from stabilize.files.writing import write_bytes
 from tests.metrics.chromium import Chromium
 
 from .arguments import make_parser

@@ -11,15 +11,15 @@ import cv2
 import numpy as np
 
 from stabilize import Config, analyse
+from stabilize.charts.panels import Chart, Panel, render_image
 from stabilize.fusion.gyro.match import motion_tracks
+from stabilize.gyro.estimate import match_logs
+from stabilize.gyro.plot import sync_chart
+from stabilize.gyro.readers import Candidate, read_log
 from stabilize.inspection.drawing import BACKGROUND, LINE_PX
 from stabilize.inspection.layout import GAP_PX
 from stabilize.inspection.timeline import run_panels
 from stabilize.pipeline import solve_video
-from stabilize_gyro.estimate import match_logs
-from stabilize_gyro.plot import sync_chart
-from stabilize_gyro.readers import Candidate, read_log
-from stabilize_system.charts import Chart, Panel, render_image
 
 OPTIONS = ("--flow", "dis", "--full-frame", "--show", "tracks,flow,mesh,crop,fill,output", "--at", "2.3")
 PANEL_WIDTH_PX, PLOT_HEIGHT_PX, QUALITY = 344, 130, 88

@@ -17,9 +17,9 @@ from typing import Any
 import cv2
 import numpy as np
 
-from stabilize_metrics.robust.motion import fit, similarity
-from stabilize_metrics.robust.rest import KeyFrames, Speeds, measure_speeds, track_key_step
-from stabilize_metrics.video import GrayFrame
+from stabilize.metrics.robust.motion import fit, similarity
+from stabilize.metrics.robust.rest import KeyFrames, Speeds, measure_speeds, track_key_step
+from stabilize.metrics.video import GrayFrame
 
 from .judge import FORWARD_BACKWARD_PX, LONG_SIDE, MIN_INLIERS, SMOOTH_S, Float, Gray, frames, smooth, spread_corners
 

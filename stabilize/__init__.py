@@ -11,7 +11,7 @@ The package is loaded lazily, when one of these names is first used.
 
 from __future__ import annotations
 
-import stabilize_aliases  # noqa: F401  # installs the finder of `stabilize.gyro.*` and of released import paths
+from stabilize import _compat  # noqa: F401  # installs the finder of submodules and their released names
 
 TYPE_CHECKING = False  # `typing` itself is slow to load, and until the program catches signals every moment counts
 if TYPE_CHECKING:

@@ -1,6 +1,6 @@
 """`python -m stabilize`."""
 
-from stabilize_aliases.packages import leave_current_folder
+from stabilize.runtime.import_path import leave_current_folder
 
 if __name__ == "__main__":
     leave_current_folder()

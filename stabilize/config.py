@@ -22,7 +22,6 @@ from stabilize.settings.presets import PRESETS, Preset, preset_values, with_pres
 from stabilize.settings.reference import PAGE, json_schema, presets_table, schema_text, settings_page, settings_table
 from stabilize.settings.schema import KEY_FRAMES_TEXT, Settings, brief, checked, hints, is_described, requirement
 from stabilize.settings.toml import MAX_LINE_CHARACTERS, parse_toml, parse_value, toml_value
-from stabilize_aliases.old_names import keep_old_names
 
 __all__ = [
     "KEY_FRAMES_TEXT",
@@ -68,8 +67,6 @@ __all__ = [
     "with_preset",
     "with_settings",
 ]
-
-keep_old_names(__name__)
 
 if __name__ == "__main__":
     print(settings_page(), end="")

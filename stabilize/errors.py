@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from functools import partial
 
-from stabilize_system import raise_as
+from stabilize.files import raise_as
 
 
 class StabilizeError(Exception):
@@ -54,4 +54,4 @@ class ClusterError(StabilizeError):
 
 
 file_errors = partial(raise_as, read=InputError, same_file=UsageError, write=OutputError)
-"""Context manager and decorator: errors of `stabilize_system` become errors of this package."""
+"""Context manager and decorator: errors of `stabilize.files` become errors of this package."""

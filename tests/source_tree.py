@@ -2,14 +2,14 @@
 
 from pathlib import Path
 
-from stabilize_aliases.packages import FOLDERS_IN_CLONE
-
 ROOT = Path(__file__).parents[1]
+PACKAGES = ("stabilize", "gyro", "metrics")
+"""The folders of the installed code."""
 
 
 def source_files(*packages):
-    """Return the Python files of top-level packages."""
-    folders = (ROOT / FOLDERS_IN_CLONE.get(package, "") / package for package in packages)
+    """Return the Python files of top-level folders."""
+    folders = (ROOT / package for package in packages)
     files = sorted(file for folder in folders for file in folder.rglob("*.py"))
     assert files, packages
     return files
@@ -18,6 +18,6 @@ def source_files(*packages):
 def module_name(file):
     """Return the dotted name of a source file's module."""
     parts = file.relative_to(ROOT).with_suffix("").parts
-    if parts[0] in FOLDERS_IN_CLONE.values():
-        parts = parts[1:]
+    if parts[0] in ("gyro", "metrics"):
+        parts = ("stabilize", *parts)
     return ".".join(parts).removesuffix(".__init__")

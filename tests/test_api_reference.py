@@ -15,7 +15,7 @@ import stabilize
 from tests.short_clips import CLIPS, write_small
 
 REFERENCE = Path(__file__).parents[1] / "docs" / "api"
-MODULES = ("stabilize", "stabilize_gyro.readers", "stabilize_gyro.estimate", "stabilize_gyro.lens")
+MODULES = ("stabilize", "stabilize.gyro.readers", "stabilize.gyro.estimate", "stabilize.gyro.lens")
 EXPORTS = {
     f"{module.__name__}.{name}": getattr(module, name)
     for module in map(importlib.import_module, MODULES)

@@ -12,12 +12,11 @@ from pathlib import Path
 import pytest
 
 import stabilize
-from stabilize_aliases.packages import PACKAGES
-from tests.source_tree import module_name, source_files
+from tests.source_tree import PACKAGES, module_name, source_files
 
 ROOT = Path(__file__).parents[1]
 LAYERS = [
-    {"errors", "notes", "core", "settings", "runtime", "kernels"},
+    {"errors", "notes", "core", "settings", "runtime", "kernels", "files", "text", "terminal", "charts"},
     {"geometry", "video", "nets"},
     {"motion", "path", "rendering", "fusion"},
     {"storage", "reporting"},
@@ -25,18 +24,26 @@ LAYERS = [
     {"inspection"},
     {"batches", "streaming", "tuning", "handover", "training"},
     {"cli"},
-    {"__main__", "config", "gyro", "metrics"},  # entry points, which our own code does not import
+    {"__main__", "config", "_compat"},  # entry points, which our own code does not import
 ]
 RANK = {name: rank for rank, layer in enumerate(LAYERS) for name in layer}
 STAGES = {"motion", "fusion", "path", "rendering"}
 # The parts of `stabilize` that may import the other packages, as docs/architecture.md lists them.
 IMPORTERS_OF = {
-    "stabilize_gyro": {"gyro", "fusion", "cli", "handover", "batches", "pipeline", "settings", "storage", "tuning"},
-    "stabilize_metrics": {"metrics", "cli"},
+    "stabilize.gyro": {"fusion", "cli", "handover", "batches", "pipeline", "settings", "storage", "tuning"},
+    "stabilize.metrics": {"cli"},
 }
+# The code that `gyro` and `metrics` share with the stabiliser. It imports nothing else of the project.
+SUPPORT = (
+    *(f"stabilize.{package}" for package in ("charts", "files", "terminal", "text")),
+    *(f"stabilize.runtime.{module}" for module in ("callers", "child", "import_path", "log_records")),
+    *(f"stabilize.runtime.{module}" for module in ("memory", "processes", "resources")),
+)
+# The parts of `_compat` that import no algorithm, for the few modules that handle an old name themselves.
+ALIAS_SUPPORT = ("stabilize._compat.old_names", "stabilize._compat.names")
 IMPORTERS = {"import_module", "__import__"}  # functions that import by name
 COMPUTED = "?"  # a module whose name is not written where it is imported
-MAY_COMPUTE = {"__init__", "cli", "old_names", "importing", "generic_names"}  # they import by tables of names
+MAY_COMPUTE = {"__init__", "cli", "_compat", "old_names"}  # they import by tables of names
 Package = tuple[str, ...]
 
 
@@ -107,16 +114,21 @@ def _imports_of(file: Path) -> tuple[tuple[str, bool], ...]:
     return tuple(_imports(file.read_text("utf-8"), tuple(package.split("."))))
 
 
+def _is_within(name: str, *packages: str) -> bool:
+    return any(f"{name}.".startswith(f"{package}.") for package in packages)
+
+
 def _fault(own: str, name: str) -> str | None:
     """What is wrong with a module of `stabilize.<own>` that imports `name`; None where nothing is."""
     if name == COMPUTED:
         return None if own in MAY_COMPUTE else "imports a module that is not named there"
     words = name.split(".")
-    if words[0] in IMPORTERS_OF and own not in IMPORTERS_OF[words[0]]:
-        return f"imports {name}"
-    if words[0] != "stabilize" or own == "__init__" or name == "stabilize.__version__":
+    hooks = (*ALIAS_SUPPORT, "stabilize._compat.solve_rotation") if own == "pipeline" else ALIAS_SUPPORT
+    if words[0] != "stabilize" or own == "__init__" or _is_within(name, "stabilize.__version__", *hooks):
         return None
     target = words[1] if len(words) > 1 else ""
+    if importers := IMPORTERS_OF.get(f"stabilize.{target}"):
+        return None if own in importers else f"imports {name}"
     if target not in RANK:
         return f"imports {name}, which names no module of a layer"
     if RANK[target] > RANK[own]:
@@ -132,10 +144,10 @@ def test_stabilize_depends_downwards_only(file: Path) -> None:
 
 
 @pytest.mark.slow_after_first
-@pytest.mark.parametrize("package", [*PACKAGES, "samples", "pretraining"])
-def test_no_modules_import_each_other_in_a_cycle(package: str) -> None:
+@pytest.mark.parametrize("packages", [PACKAGES, ("samples",), ("pretraining",)], ids=lambda packages: packages[0])
+def test_no_modules_import_each_other_in_a_cycle(packages: Package) -> None:
     """Imports inside functions and for type checkers count too. The error lists the modules of the cycle."""
-    files = {module_name(file): file for file in source_files(package)}
+    files = {module_name(file): file for file in source_files(*packages)}
 
     def module_of(name: str) -> str:
         return name if name in files or not name else module_of(name.rpartition(".")[0])
@@ -162,19 +174,23 @@ def test_no_module_hides_a_public_name(name: str) -> None:
 
 
 @pytest.mark.parametrize(
-    "package, forbidden",
+    "packages, allowed",
     [
-        ("stabilize_gyro", ("stabilize", "stabilize_metrics")),
-        ("stabilize_metrics", ("stabilize", "stabilize_gyro")),
-        ("samples", ("stabilize", "stabilize_metrics")),
-        ("stabilize_system", ("stabilize", "stabilize_metrics", "stabilize_gyro")),
-        ("stabilize_aliases", ("stabilize", "stabilize_metrics", "stabilize_gyro", "stabilize_system")),
+        (("stabilize.gyro",), SUPPORT + ALIAS_SUPPORT),
+        (("stabilize.metrics",), SUPPORT + ALIAS_SUPPORT),
+        (("samples",), (*SUPPORT, "stabilize.gyro")),
+        (SUPPORT, ()),
+        (ALIAS_SUPPORT, SUPPORT),
     ],
+    ids=["gyro", "metrics", "samples", "support", "aliases"],
 )
-def test_packages_stand_alone(package: str, forbidden: tuple[str, ...]) -> None:
-    for file in source_files(package):
+def test_packages_import_only_support_code(packages: tuple[str, ...], allowed: tuple[str, ...]) -> None:
+    files = [file for file in source_files(*PACKAGES, "samples") if _is_within(module_name(file), *packages)]
+    assert files
+    for file in files:
         for name, _ in _imports_of(file):
-            assert name.split(".")[0] not in forbidden, f"{file.relative_to(ROOT)} imports {name}"
+            if _is_within(name, "stabilize"):
+                assert _is_within(name, *packages, *allowed), f"{file.relative_to(ROOT)} imports {name}"
             assert name != COMPUTED or file.stem in MAY_COMPUTE, f"{file.relative_to(ROOT)} hides what it imports"
 
 
@@ -240,8 +256,9 @@ def test_this_test_sees_every_form_of_import(source: str, found: str) -> None:
         ("path", COMPUTED, True),
         ("path", "stabilize.core.Motion", False),
         ("path", "stabilize.path.crop", False),
-        ("path", "stabilize_system", False),
-        ("path", "stabilize_gyro.log", True),
+        ("path", "stabilize.files", False),
+        ("path", "stabilize._compat.legacy", True),
+        ("path", "stabilize.gyro.log", True),
         ("fusion", "stabilize.path.solvers", True),
         ("fusion", "stabilize.motion.stream", False),
         ("cli", COMPUTED, False),

@@ -18,7 +18,7 @@ from benchmarks.peers import ROOT, PeerError
 from benchmarks.quality import comparison
 from benchmarks.records import RESULTS, load_record, save_record, to_json
 from benchmarks.study import STUDIES, load_study
-from stabilize_aliases.packages import FOLDERS_IN_CLONE, PACKAGES
+from tests.source_tree import PACKAGES
 
 FOLDER = ROOT / "benchmarks"
 SCRIPTS = sorted(
@@ -112,7 +112,7 @@ def test_the_code_digest_covers_sources_and_weights_but_not_results(tmp_path):
         return runner.code_digest(tmp_path) != before
 
     assert all(map(changes_digest, ["stabilize/a.py", "stabilize/a.py", "stabilize/b.so", "metrics/c/d.safetensors"]))
-    assert all(changes_digest(f"{FOLDERS_IN_CLONE.get(package, '.')}/{package}/a.py") for package in PACKAGES)
+    assert all(changes_digest(f"{package}/a.py") for package in PACKAGES)
     assert not any(map(changes_digest, ["benchmarks/results/a.json", "benchmarks/work/b", "gyro/__pycache__/c.pyc"]))
 
 

@@ -1,4 +1,4 @@
-"""Only `stabilize_system` writes to a path: it refuses inputs, writes atomically and replaces nothing unasked.
+"""Only `stabilize.files` writes to a path: it refuses inputs, writes atomically and replaces nothing unasked.
 
 Looked for in the source itself, so that a new writer is noticed on the day it is written.
 """
@@ -14,11 +14,19 @@ import pytest
 ROOT = Path(__file__).parents[1]
 PACKAGES = ("stabilize", "gyro", "metrics")
 ALLOWED = {  # (file, what it calls): why that reaches no path of a user
-    ("gyro/stabilize_gyro/readers/archive.py", "archive.open"): "a member of a zip, to be read",
-    ("gyro/stabilize_gyro/readers/archive.py", "target.open"): "the same in a temporary folder",
-    ("metrics/stabilize_metrics/report/media.py", "av.open"): "an MP4 in memory, to be embedded in the page",
+    ("stabilize/runtime/resources.py", "(PROCESS / 'clear_refs').write_text"): "a request to the kernel",
+    ("stabilize/runtime/child.py", "os.fdopen"): "the pipes to the parent",
+    ("stabilize/terminal/streams.py", "open"): "a standard stream",
+    ("stabilize/terminal/streams.py", "os.open"): "the null device",
+    ("stabilize/charts/panels.py", "figure.savefig"): "memory",
+    ("stabilize/_compat/old_names.py", "signature.replace"): "no file",
+    ("stabilize/_compat/old_names.py", "rest.pop(name).replace"): "no file",
+    ("stabilize/_compat/old_names.py", "one.replace"): "no file",
+    ("gyro/readers/archive.py", "archive.open"): "a member of a zip, to be read",
+    ("gyro/readers/archive.py", "target.open"): "the same in a temporary folder",
+    ("metrics/report/media.py", "av.open"): "an MP4 in memory, to be embedded in the page",
     ("stabilize/storage/archive.py", "self._archive.open"): "a member of an archive, to be read",
-    ("stabilize/storage/archive.py", "pending.open"): "the temporary file of stabilize_system.pending_file",
+    ("stabilize/storage/archive.py", "pending.open"): "the temporary file of stabilize.files.pending_file",
     ("stabilize/storage/archive.py", "archive.open"): "the same",
     ("stabilize/inspection/page.py", "pending.open"): "the same",
     ("stabilize/batches/ledger.py", "path.open"): "a batch's ledger, to which lines are only added",
@@ -88,7 +96,7 @@ def _writes(call: ast.Call) -> bool:
         if any(keyword.arg == "tzinfo" for keyword in call.keywords):  # of a datetime
             return False
         return is_method and (_name(call) == "os.replace" or len(call.args) + len(call.keywords) == 1)
-    ours = {"write_text", "write_bytes"}  # as plain names, those of stabilize_system
+    ours = {"write_text", "write_bytes"}  # as plain names, those of stabilize.files
     return last in WRITERS and (is_method or last not in ours)
 
 
@@ -105,10 +113,11 @@ def test_nothing_else_writes_to_a_path(package: str) -> None:
     found = [
         f"{file.relative_to(ROOT)}:{line}: {name}"
         for file in sorted((ROOT / package).rglob("*.py"))
+        if not file.is_relative_to(ROOT / "stabilize" / "files")
         for line, name in writers(file.read_text())
         if (file.relative_to(ROOT).as_posix(), name) not in ALLOWED
     ]
-    assert found == [], "write through stabilize_system.write_text, write_bytes or pending_file"
+    assert found == [], "write through stabilize.files.write_text, write_bytes or pending_file"
 
 
 @pytest.mark.parametrize(
@@ -151,7 +160,7 @@ def test_every_way_to_write_is_noticed(source: str) -> None:
         "p.open('rb')",
         "av.open(p)",
         "write_text(p, t, inputs)",
-        "stabilize_system",
+        "stabilize.files",
         "text.replace('a', 'b')",
         "replace(config, crf=20)",
         "stream.write(t)",

@@ -8,27 +8,27 @@ from pathlib import Path
 import pytest
 
 from stabilize.errors import OutputError, UsageError, file_errors
+from stabilize.files import WriteError
 from stabilize.notes.note import Note
 from stabilize.settings.options.advice import keyword_advice, with_keywords
-from stabilize_system import WriteError
-from stabilize_system.messages import Message, Option, join_messages
+from stabilize.text.messages import Message, Option, join_messages
 
 ROOT = Path(__file__).parents[1]
-PACKAGES = ("stabilize", "stabilize_system", "gyro/stabilize_gyro", "metrics/stabilize_metrics")
+PACKAGES = ("stabilize", "gyro", "metrics")
 EXEMPT = (
     # Only commands show these texts.
     "/cli/",
     "/cli.py",
     "stabilize/training/",
     "stabilize/nets/quantisation.py",
-    "stabilize_metrics/names.py",
-    "stabilize_metrics/tables.py",
+    "metrics/names.py",
+    "metrics/tables.py",
     # These texts are about command lines, our own or those of other programs.
     "stabilize/kernels/status.py",
     "stabilize/nets/weights/checkpoints.py",
     "stabilize/tuning/advice.py",
     "stabilize/tuning/inactive.py",
-    "stabilize_system/installing.py",
+    "stabilize/terminal/installing.py",
 )
 FLAG = re.compile(r"(?:^|\s|(?<!\w)\()--[a-z]")
 SHELL_COMMAND = re.compile(r"`[^`]*`")
@@ -57,7 +57,7 @@ def test_no_message_of_the_library_names_a_flag_as_plain_text():
         name, source = file.relative_to(ROOT).as_posix(), file.read_text(encoding="utf-8")
         if "--" in source and not any(part in name for part in EXEMPT):
             found += [f"{name}:{line}" for line in plain_flags(ast.parse(source))]
-    assert not found, "use Message and Option of stabilize_system.messages in:\n" + "\n".join(found)
+    assert not found, "use Message and Option of stabilize.text.messages in:\n" + "\n".join(found)
 
 
 @pytest.mark.parametrize(

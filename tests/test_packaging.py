@@ -18,6 +18,7 @@ from pathlib import Path
 import pytest
 
 from stabilize import kernels
+from stabilize._compat.packages import PACKAGE_ALIASES
 from stabilize.nets.weights.checkpoints import BUNDLED
 from stabilize.video.probe import probe
 from tests.recordings import NO_TEST_DATA, TEST_DATA
@@ -68,8 +69,9 @@ def test_the_source_archive_is_the_project(built: Built) -> None:
 
 @pytest.mark.slow
 def test_the_wheel_has_every_package_and_nothing_else(built: Built) -> None:
-    files = {name.removeprefix("gyro/").removeprefix("metrics/") for name in committed()}
-    wanted = {name for name in files if name.startswith("stabilize")} | {"gyro.py", "metrics.py", "localfiles.py"}
+    files = {f"stabilize/{name}" if name.startswith(("gyro/", "metrics/")) else name for name in committed()}
+    wanted = {name for name in files if name.startswith("stabilize/")}
+    wanted |= {f"{name}.py" for name in (*PACKAGE_ALIASES, "_stabilize_old_imports")}
     assert wanted == {name for name in built.wheel if ".dist-info/" not in name} - {KERNELS}
     assert KERNELS in built.wheel or not kernels.USED
 

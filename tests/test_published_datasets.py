@@ -10,8 +10,8 @@ import pytest
 
 import stabilize
 from stabilize.batches.worker import JobResult
-from stabilize_metrics.dataset.layout import find_jobs
-from stabilize_metrics.errors import DatasetError
+from stabilize.metrics.dataset.layout import find_jobs
+from stabilize.metrics.errors import DatasetError
 from tests.pasted import ROOT, run_page
 from tests.short_clips import write_small
 
@@ -151,7 +151,7 @@ def stabilise_here(job, **_):
 @pytest.mark.slow
 def test_the_documented_commands_write_a_table_per_category(tmp_path, monkeypatch):
     # Starting a process for each clip would take most of the time.
-    monkeypatch.setattr("stabilize_metrics.dataset.run.process_pool", lambda _: ThreadPoolExecutor(1))
+    monkeypatch.setattr("stabilize.metrics.dataset.run.process_pool", lambda _: ThreadPoolExecutor(1))
     monkeypatch.setattr("stabilize.batches.workers.run_job_in_subprocess", stabilise_here)
     video = write_small("handheld", tmp_path / "clip.mp4", 6, (192, 108))
     for root, names in (("NUS", NUS), ("DeepStab", DEEPSTAB), ("DVS", DVS), ("results/difrint", NUS[::2])):

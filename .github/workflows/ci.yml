@@ -67,7 +67,7 @@ jobs:
       - run: python -m pip install --editable '.[dev]' --constraint constraints.txt
       - run: python -m ruff check .
       # The benchmarks are for Linux, and mypy cannot follow the run-time checks around other POSIX calls.
-      - run: python -m mypy --platform linux
+      - run: python .ci/check_types.py --platform linux
       - name: Check that the kernels were compiled
         run: python -c 'from stabilize import kernels; assert kernels.USED'
       # Many other tests need /proc, resource limits, POSIX signals or Linux's devices.

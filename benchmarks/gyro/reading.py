@@ -19,8 +19,8 @@ from tempfile import TemporaryDirectory
 import numpy as np
 
 import samples
-from stabilize_gyro.readers.cameras.insta360_trailer import SIGNATURE
-from stabilize_gyro.readers.protobuf import Message
+from stabilize.gyro.readers.cameras.insta360_trailer import SIGNATURE
+from stabilize.gyro.readers.protobuf import Message
 from tests.gyro.readers import camera_writers as writers
 
 from ..peers import ROOT
@@ -42,7 +42,7 @@ SAMPLE_TIMES_S = np.arange(PERIOD_S * RATE_HZ) / RATE_HZ
 # Unlike getrusage, VmHWM does not include the memory of the parent process.
 READER = r"""
 import json, os, re, sys, time
-if os.path.isdir("gyro/stabilize_gyro"):
+if not os.path.isfile("localfiles/__init__.py"):
     from stabilize.gyro.readers import read_log
 else:  # an older checkout
     from gyro.readers import read_log

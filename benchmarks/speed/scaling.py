@@ -41,8 +41,8 @@ PY_SPY = shutil.which("py-spy", path=Path(sys.executable).parent) or "py-spy"  #
 # The command line, on a machine with more cores. It announces each phase and waits for an answer.
 PROGRAM = """
 import contextlib, os, sys
-if os.path.isdir("stabilize_system"):
-    import stabilize_system.resources as resources
+if os.path.isfile("stabilize/runtime/resources.py"):
+    import stabilize.runtime.resources as resources
 else:  # an older checkout, in which the new name would import the installed version
     import localfiles.resources as resources
 cores = int(sys.argv.pop(1))

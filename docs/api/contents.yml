@@ -105,15 +105,15 @@ gyro:
     Import the main functions and types from the package itself, as in `from stabilize.gyro import read_log, integrate, synchronize, load_lens`, and the others from the modules below.
   sections:
     Reading logs:
-      - stabilize_gyro.readers
+      - stabilize.gyro.readers
     Logs:
-      - stabilize_gyro.log
+      - stabilize.gyro.log
     Integration and synchronisation:
-      - stabilize_gyro.estimate
+      - stabilize.gyro.estimate
     Lenses:
-      - stabilize_gyro.lens
+      - stabilize.gyro.lens
     Errors:
-      - stabilize_gyro.errors
+      - stabilize.gyro.errors
 
 metrics:
   title: stabilize.metrics
@@ -121,4 +121,4 @@ metrics:
     The package measures video stabilised by any program. [Metrics](../metrics.md) defines the results.
   sections:
     Functions and types:
-      - stabilize_metrics
+      - stabilize.metrics

@@ -9,11 +9,11 @@ from collections.abc import Iterable
 from pathlib import Path
 
 from stabilize.errors import UsageError, file_errors
+from stabilize.files.lists import Row
 from stabilize.settings.config import Config, entries
 from stabilize.settings.overrides import MAX_NAME_CHARACTERS, nested, updated, with_settings
 from stabilize.settings.regions import regions_in
-from stabilize_system.lists import Row
-from stabilize_system.messages import Message, Option
+from stabilize.text.messages import Message, Option
 
 SOURCE, OUTPUT, GYRO = "source", "output", "gyro"  # the columns that name files
 LUT = "render.lut"

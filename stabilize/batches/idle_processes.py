@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import threading
 
-from stabilize_system.processes import ChildProcess
+from stabilize.runtime.processes import ChildProcess
 
 IDLE_S = 2.0  # time that a process waits for its next clip; after that, its memory is worth more than its start-up
 

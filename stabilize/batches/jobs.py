@@ -17,6 +17,10 @@ from stabilize import __version__
 from stabilize.batches.clip_list import GYRO, OUTPUT, SOURCE, ignored_columns, is_summary, row_config
 from stabilize.batches.tuned import output_name, read_tuned, with_values
 from stabilize.errors import InputError, UsageError, file_errors
+from stabilize.files.datasets import recognise_dataset
+from stabilize.files.lists import Row, read_list
+from stabilize.gyro.lens.library import folder_state
+from stabilize.gyro.readers import logs_beside
 from stabilize.notes import files as notes
 from stabilize.notes.note import Note
 from stabilize.settings.config import Config
@@ -26,16 +30,9 @@ from stabilize.settings.options.keywords import Options
 from stabilize.settings.overrides import with_overwrite
 from stabilize.storage.input_files import filter_digests, setting_files
 from stabilize.storage.motion_file import fingerprint
+from stabilize.text.messages import Message
 from stabilize.video.chapters.detection import group_chapters, left_out_among
 from stabilize.video.encode.containers import CONTAINERS, output_suffix
-from stabilize_aliases.old_names import keep_old_names
-from stabilize_gyro.lens.library import folder_state
-from stabilize_gyro.readers import logs_beside
-from stabilize_system.datasets import recognise_dataset
-from stabilize_system.lists import Row, read_list
-from stabilize_system.messages import Message
-
-keep_old_names(__name__)
 
 LEDGER = "stabilize-batch.jsonl"  # in the folder of a batch's results
 VIDEO_SUFFIXES = frozenset({*CONTAINERS, ".mpg", ".mpeg", ".wmv", ".insv"})  # of files that are taken from a folder

@@ -31,16 +31,14 @@ from stabilize.batches.provenance import (
 from stabilize.batches.receipts import matches_receipt, read_receipt, remove_receipt
 from stabilize.batches.tuned import output_name
 from stabilize.errors import OutputError
-from stabilize_aliases.old_names import takes_old_names
-from stabilize_system.errors import DISK_FULL
-from stabilize_system.leftovers import LOCK_SUFFIX
-from stabilize_system.locks import try_lock
+from stabilize.files.errors import DISK_FULL
+from stabilize.files.leftovers import LOCK_SUFFIX
+from stabilize.files.locks import try_lock
 
 STARTED, DONE, FAILED = "started", "done", "failed"
 LOCK = f".batch{LOCK_SUFFIX}"  # beside the ledger while a batch runs; any later write removes that of a killed one
 
 
-@takes_old_names
 class Ledger:
     """An open ledger. Only one process at a time has it."""
 

@@ -8,10 +8,10 @@ from pathlib import Path
 
 from stabilize.batches.clip_list import GYRO, SOURCE
 from stabilize.batches.jobs import Job
+from stabilize.files.lists import relative_name
 from stabilize.fusion.gyro.folder import FoundLog, find_folder_logs
 from stabilize.runtime.progress import FrameProgress
-from stabilize_system.lists import relative_name
-from stabilize_system.text import csv_path
+from stabilize.text.escaping import csv_path
 
 
 def with_logs(jobs: Sequence[Job], logs: Path, progress: FrameProgress | None = None) -> list[Job]:

@@ -10,8 +10,8 @@ from stabilize.batches.jobs import Job
 from stabilize.errors import StabilizeError
 from stabilize.geometry.frame_rate import rate_factor
 from stabilize.motion.sources import CLASSICAL_SOURCES
+from stabilize.runtime.resources import total_memory_bytes
 from stabilize.video.probe import probe
-from stabilize_system.resources import total_memory_bytes
 
 BASE_BYTES = 130 << 20  # includes 30 MB of frames that wait for the choice of the world
 BYTES_PER_PX, BYTES_PER_PX_FILLED = 300, 400

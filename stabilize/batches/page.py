@@ -19,10 +19,10 @@ import cv2
 
 from stabilize.batches.ledger import DONE
 from stabilize.batches.tuned import read_tuned
-from stabilize_system import local_file
-from stabilize_system.errors import LocalFileError
-from stabilize_system.text import clean
-from stabilize_system.videos import open_video
+from stabilize.files import local_file
+from stabilize.files.errors import LocalFileError
+from stabilize.files.videos import open_video
+from stabilize.text.escaping import clean
 
 PICTURE_PX = 320  # width
 QUALITY = 70  # of the JPEG pictures, 0 to 100

@@ -15,7 +15,7 @@ from pathlib import Path
 import msgspec
 
 from stabilize.batches.provenance import output_change, output_state
-from stabilize_system import LocalFileError, read_bytes, write_text
+from stabilize.files import LocalFileError, read_bytes, write_text
 
 RECEIPT_BYTES_MAX = 1024
 

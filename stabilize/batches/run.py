@@ -19,13 +19,13 @@ from stabilize.batches.tuned import TUNED
 from stabilize.batches.worker import JobResult, Progress
 from stabilize.batches.workers import Workers, cluster_workers, local_workers
 from stabilize.errors import ClusterError, OutputError, StabilizeError, file_errors
+from stabilize.files.collisions import File, check_distinct
+from stabilize.files.writing import check_target, write_text
 from stabilize.notes.note import Note, as_notes, merge_notes
 from stabilize.reporting.report import Report
 from stabilize.reporting.summary import verdict
 from stabilize.storage.input_files import clip_files, shared_files
-from stabilize_system.collisions import File, check_distinct
-from stabilize_system.messages import Message, Option
-from stabilize_system.writing import check_target, write_text
+from stabilize.text.messages import Message, Option
 
 PAGE = "stabilize-batch.html"
 ClipProgress = Callable[[Job, str, int, int], None]

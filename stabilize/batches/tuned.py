@@ -9,10 +9,10 @@ from pathlib import Path
 from typing import Any
 
 from stabilize.errors import UsageError, file_errors
+from stabilize.files import read_text, write_text
+from stabilize.files.lists import relative_name
 from stabilize.settings.config import Config
-from stabilize_system import read_text, write_text
-from stabilize_system.lists import relative_name
-from stabilize_system.messages import Message
+from stabilize.text.messages import Message
 
 TUNED = "stabilize-tuned.json"
 BYTES_MAX = 1 << 24

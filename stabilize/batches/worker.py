@@ -19,21 +19,18 @@ from stabilize.batches.idle_processes import IdleProcesses
 from stabilize.batches.jobs import Job, allow_overwrite
 from stabilize.batches.receipts import matches_receipt, write_receipt
 from stabilize.errors import StabilizeError, file_errors
+from stabilize.files import check_target
+from stabilize.files.leftovers import remove_abandoned, remove_own
+from stabilize.files.writing import before_rename
 from stabilize.reporting.report import Report
 from stabilize.runtime import heap, signals
+from stabilize.runtime.child import send_event
+from stabilize.runtime.memory import memory_shortage
 from stabilize.runtime.parallel import prepare_process
+from stabilize.runtime.processes import POLL_S, ChildExitError, ChildProcess
 from stabilize.runtime.progress import RESUME, StageProgress
-from stabilize_aliases.old_names import keep_old_names
-from stabilize_system import check_target
-from stabilize_system.child import send_event
-from stabilize_system.leftovers import remove_abandoned, remove_own
-from stabilize_system.memory import memory_shortage
-from stabilize_system.messages import Message
-from stabilize_system.processes import POLL_S, ChildExitError, ChildProcess
-from stabilize_system.resources import peak_memory_bytes, reset_peak_memory, resident_memory_bytes
-from stabilize_system.writing import before_rename
-
-keep_old_names(__name__)
+from stabilize.runtime.resources import peak_memory_bytes, reset_peak_memory, resident_memory_bytes
+from stabilize.text.messages import Message
 
 PROGRESS_INTERVAL_S = 0.2
 CLEAN_UP_S = 1.0  # time for a stopped process to remove its temporary files; after that, its parent removes them
@@ -129,7 +126,7 @@ def _forget_clip() -> None:
 
 def _run_job(job: Job) -> JobResult:
     """Stabilise a clip, send its progress to the parent, and turn any error into a result."""
-    from stabilize_gyro.errors import GyroError
+    from stabilize.gyro.errors import GyroError
 
     last_sent_s, resumed = 0.0, False
 

@@ -23,13 +23,10 @@ from stabilize.batches.jobs import Job
 from stabilize.batches.worker import JobResult, Progress, run_job_in_subprocess
 from stabilize.errors import ClusterError, StabilizeError
 from stabilize.runtime.parallel import prepare_process, usable_cores
+from stabilize.runtime.processes import ChildExitError, ChildProcess, process_pool
 from stabilize.storage.input_files import with_absolute_files
-from stabilize_aliases.old_names import keep_old_names
-from stabilize_system.installing import install_command
-from stabilize_system.messages import Message, Option
-from stabilize_system.processes import ChildExitError, ChildProcess, process_pool
-
-keep_old_names(__name__)
+from stabilize.terminal.installing import install_command
+from stabilize.text.messages import Message, Option
 
 CORES_PER_CLIP = 2  # cores that one clip keeps busy most of the time
 CLUSTER_CLIPS_MAX = 100_000  # clips that are submitted to a scheduler at once

@@ -23,7 +23,7 @@ def main(arguments: "list[str] | None" = None) -> None:
     except signals.Interrupted as interrupt:
         code = signals.report(interrupt)
         signals.ignore()
-        from stabilize_system.leftovers import remove_own
+        from stabilize.files.leftovers import remove_own
 
         remove_own()
         # A thread that had just started may still be inside FFmpeg and would crash during the interpreter's shutdown.

@@ -14,7 +14,7 @@ import typer
 from stabilize import __version__
 from stabilize.cli.help import HELP_NAMES, Command, Group, examples
 from stabilize.cli.pages import COMMANDS
-from stabilize_system.shell import quote
+from stabilize.terminal.shell import quote
 
 NAMES = {spelling: name for name, page in COMMANDS.items() for spelling in (name, *page.aliases)}
 """Every accepted spelling of a command -> its name in `COMMANDS`."""

@@ -21,8 +21,8 @@ from stabilize.errors import StabilizeError, UsageError
 from stabilize.notes import files as notes
 from stabilize.runtime.progress import RESUME
 from stabilize.runtime.signals import Interrupted
-from stabilize_system.terminal import complain, say, say_json
-from stabilize_system.text import clean
+from stabilize.terminal.printing import complain, say, say_json
+from stabilize.text.escaping import clean
 
 # The library is imported inside the functions, so that --help is fast.
 if TYPE_CHECKING:

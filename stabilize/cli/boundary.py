@@ -11,17 +11,17 @@ from collections.abc import Sequence
 
 import typer
 
+from stabilize._compat import old_names
 from stabilize.errors import InputError, OutputError, StabilizeError, UsageError
-from stabilize.runtime import signals
-from stabilize_aliases import old_names
-from stabilize_system import memory, streams
-from stabilize_system.messages import Message
-from stabilize_system.shell import command_arguments
-from stabilize_system.terminal import complain
+from stabilize.runtime import memory, signals
+from stabilize.terminal import streams
+from stabilize.terminal.printing import complain
+from stabilize.terminal.shell import command_arguments
+from stabilize.text.messages import Message
 
 INTERNAL_ERROR = 70  # EX_SOFTWARE
 PACKAGE_ERROR = 1  # of gyro and metrics, unless the error has its own exit code
-_PACKAGE_ERRORS = (("stabilize_gyro.errors", "GyroError"), ("stabilize_metrics.errors", "MetricsError"))
+_PACKAGE_ERRORS = (("stabilize.gyro.errors", "GyroError"), ("stabilize.metrics.errors", "MetricsError"))
 _BOUNDS = {"greater": "least", "less": "most"}
 # What the option parser says of a wrong value, and how a person would say it.
 _PARSER_TEXTS = (

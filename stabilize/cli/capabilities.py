@@ -6,7 +6,7 @@ from dataclasses import asdict
 from typing import Any
 
 from stabilize.notes import rendering as rendering_notes
-from stabilize_system.terminal import complain
+from stabilize.terminal.printing import complain
 
 
 def capabilities() -> dict[str, Any]:

@@ -16,8 +16,8 @@ from stabilize.cli.progress import progress
 from stabilize.errors import InputError, UsageError
 from stabilize.notes import files as notes
 from stabilize.notes.note import Note
-from stabilize_system.shell import quote
-from stabilize_system.terminal import complain
+from stabilize.terminal.printing import complain
+from stabilize.terminal.shell import quote
 
 Join = Annotated[
     bool,

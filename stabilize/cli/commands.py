@@ -28,8 +28,8 @@ from stabilize.cli.capabilities import suggest_kernels
 from stabilize.cli.inputs import base_name, find_sequence, source_files, video_file
 from stabilize.cli.options import Choices, with_settings_options
 from stabilize.errors import UsageError, file_errors
+from stabilize.files import check_files
 from stabilize.runtime.parallel import prepare_process
-from stabilize_system import check_files
 
 # The library is imported inside the functions, so that --help is fast.
 
@@ -177,8 +177,8 @@ def info(
     source, config = require_video(source), choices.resolve()
     from stabilize.cli.info import as_dict, plan, rows
     from stabilize.cli.text import say_table
+    from stabilize.terminal.printing import say_json
     from stabilize.video.encode.containers import default_output
-    from stabilize_system.terminal import say_json
 
     prepare_process()
     pictures = find_sequence([source])

@@ -13,11 +13,11 @@ from stabilize.cli.arguments import Json, Overwrite, Quiet
 from stabilize.cli.progress import progress
 from stabilize.cli.text import say_table
 from stabilize.errors import UsageError, file_errors
+from stabilize.files.writing import check_files, write_bytes
 from stabilize.nets.devices import require_package, require_torch
 from stabilize.settings.deprecated import DEPRECATED_NETWORKS, deprecation_warnings
 from stabilize.settings.values import CHECKPOINT_SUFFIXES
-from stabilize_system.terminal import complain, say, say_json
-from stabilize_system.writing import check_files, write_bytes
+from stabilize.terminal.printing import complain, say, say_json
 
 if TYPE_CHECKING:
     from stabilize.core import Float32

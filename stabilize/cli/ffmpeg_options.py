@@ -9,7 +9,7 @@ from collections.abc import Container, Mapping, Sequence
 from stabilize.cli.argument_warnings import INPUT
 from stabilize.errors import UsageError
 from stabilize.settings.options.choices import keyword_for_value, keyword_of, option_of
-from stabilize_system.shell import quote
+from stabilize.terminal.shell import quote
 
 _OUTPUT = re.compile(r"-[qvy]*o|--output$")  # also after other short options, as in -qo
 _LOG_LEVELS = ("quiet", "panic", "fatal", "error", "warning", "info", "verbose", "debug", "trace")  # of FFmpeg's -v

@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from stabilize.cli.progress import duration
-from stabilize_system.terminal import complain
+from stabilize.terminal.printing import complain
 
 if TYPE_CHECKING:
     from stabilize.pipeline.plan import RunPlan

@@ -11,9 +11,9 @@ from typing import TYPE_CHECKING, Annotated
 
 import typer
 
-from stabilize_gyro import cli as logs
-from stabilize_gyro.cli import AccelOpt, ColumnsOpt, FormatOpt, LogArg, OverwriteOpt, TimeOpt, UnitOpt
-from stabilize_system.shell import quote
+from stabilize.gyro import cli as logs
+from stabilize.gyro.cli import AccelOpt, ColumnsOpt, FormatOpt, LogArg, OverwriteOpt, TimeOpt, UnitOpt
+from stabilize.terminal.shell import quote
 
 # The library is imported inside the functions, so that --help is fast.
 if TYPE_CHECKING:
@@ -21,11 +21,11 @@ if TYPE_CHECKING:
 
     from stabilize.core import Motion
     from stabilize.fusion.gyro.folder import FoundLog
+    from stabilize.gyro.estimate import Match, Tracks
+    from stabilize.gyro.log import Float, GyroLog
+    from stabilize.gyro.readers import Candidate
     from stabilize.runtime.progress import StageProgress
     from stabilize.video.probe import MediaInfo
-    from stabilize_gyro.estimate import Match, Tracks
-    from stabilize_gyro.log import Float, GyroLog
-    from stabilize_gyro.readers import Candidate
 
 app = typer.Typer(no_args_is_help=True, help="Inspect, synchronise and export gyroscope logs.")
 app.command()(logs.info)
@@ -70,11 +70,11 @@ def sync(  # noqa: PLR0917
     The exit code is 1 if the log does not match the video.
     """
     from stabilize.fusion.gyro.find import with_selected_ois
-    from stabilize_gyro.errors import UsageError
-    from stabilize_gyro.lens.library import folder_profiles
-    from stabilize_gyro.readers import Candidate, find_logs, read_log, side_files
-    from stabilize_gyro.readers.companions import log_files
-    from stabilize_gyro.readers.ois_table import OIS_OFF
+    from stabilize.gyro.errors import UsageError
+    from stabilize.gyro.lens.library import folder_profiles
+    from stabilize.gyro.readers import Candidate, find_logs, read_log, side_files
+    from stabilize.gyro.readers.companions import log_files
+    from stabilize.gyro.readers.ois_table import OIS_OFF
 
     log = _named_log(log, gyro)
     if ois_free is not None and ois == OIS_OFF:
@@ -83,7 +83,7 @@ def sync(  # noqa: PLR0917
     inputs = [video, *([lens] if lens else []), *folder_profiles(lens), *([Path(ois)] if ois else [])]
     inputs += [file for one in (log, *side_files(video)) if one is not None for file in log_files(one)]
     if plot is not None:
-        from stabilize_gyro.plot import check_ending, plot_sync
+        from stabilize.gyro.plot import check_ending, plot_sync
 
         check_ending(plot)
         logs.check_output(plot, inputs, overwrite)
@@ -117,7 +117,7 @@ def sync(  # noqa: PLR0917
 
 def _named_log(argument: Path | None, option: Path | None) -> Path | None:
     """Return the log that was given after the video or with --gyro."""
-    from stabilize_gyro.errors import UsageError
+    from stabilize.gyro.errors import UsageError
 
     if argument is not None and option is not None:
         raise UsageError(f"two logs were given, {argument} and {option}: name only one")
@@ -146,11 +146,11 @@ def export(  # noqa: PLR0917
 
     Orientations are written as CSV or JSON, with the fields t_s, qw, qx, qy and qz.
     """
-    from stabilize_gyro.errors import UsageError
-    from stabilize_gyro.export import write_gcsv, write_path
-    from stabilize_gyro.lens.library import folder_profiles
-    from stabilize_gyro.readers import read_log
-    from stabilize_gyro.readers.companions import log_files
+    from stabilize.gyro.errors import UsageError
+    from stabilize.gyro.export import write_gcsv, write_path
+    from stabilize.gyro.lens.library import folder_profiles
+    from stabilize.gyro.readers import read_log
+    from stabilize.gyro.readers.companions import log_files
 
     if output.suffix.lower() not in (".gcsv", ".csv", ".json"):
         raise UsageError(f"{output}: unsupported output format; use .gcsv, .csv or .json")
@@ -185,10 +185,10 @@ def match(
     from stabilize.batches.jobs import clips
     from stabilize.batches.logs import list_of_logs
     from stabilize.cli.progress import progress
+    from stabilize.files import write_bytes
     from stabilize.fusion.gyro.folder import find_folder_logs, logs_at_risk
+    from stabilize.gyro.errors import file_errors
     from stabilize.settings.config import Config
-    from stabilize_gyro.errors import file_errors
-    from stabilize_system import write_bytes
 
     videos = [job.source for job in clips(sources, Path(), Config())]
     if output is not None:
@@ -216,9 +216,9 @@ def _found(one: FoundLog | None) -> str:
 
 def _video_path(log: GyroLog, video: Path) -> tuple[Float, Rotation]:
     """Times and orientations of the frames of a video. Raises SyncError if the log does not agree with it."""
-    from stabilize_gyro.errors import SyncError
-    from stabilize_gyro.estimate import camera_orientation
-    from stabilize_gyro.readers import Candidate
+    from stabilize.gyro.errors import SyncError
+    from stabilize.gyro.estimate import camera_orientation
+    from stabilize.gyro.readers import Candidate
 
     match, _ = _match_video(video, [Candidate(log)], partial(measure_tracks, _inspect_video(video)))
     if not match.sync.accepted:
@@ -269,8 +269,8 @@ def _match_video(
 
     Raises LogError if there is none, InputError if the video cannot be read.
     """
-    from stabilize_gyro.errors import LogError
-    from stabilize_gyro.estimate import check_priors, match_logs
+    from stabilize.gyro.errors import LogError
+    from stabilize.gyro.estimate import check_priors, match_logs
 
     check_priors(focal_px, lens)
     match, notes = match_logs(candidates, track_features, focal_px, lens)

@@ -14,7 +14,7 @@ from stabilize.cli.arguments import Gyro, Input, Json, MotionInput, Overwrite, P
 from stabilize.cli.options import Choices, with_settings_options
 from stabilize.errors import UsageError
 from stabilize.runtime.parallel import prepare_process
-from stabilize_system.terminal import say, say_json
+from stabilize.terminal.printing import say, say_json
 
 if TYPE_CHECKING:
     from stabilize.handover.formats import ExportResult

@@ -18,8 +18,8 @@ import typer
 
 from stabilize.cli.argument_warnings import argument_warnings, takes_value
 from stabilize.cli.pages import COMMANDS, OPTION_GROUPS
-from stabilize_system.terminal import complain
-from stabilize_system.verbose_commands import VerboseCommand, VerboseGroup
+from stabilize.terminal.printing import complain
+from stabilize.terminal.verbose_commands import VerboseCommand, VerboseGroup
 
 HELP_NAMES = {"help_option_names": ["-h", "--help"]}
 HELP_ALL = "--help-all"

@@ -10,10 +10,10 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from stabilize.errors import file_errors
+from stabilize.files import local_file
+from stabilize.files.collisions import STDIN, File
+from stabilize.files.leftovers import temporary_folder
 from stabilize.notes import input as input_notes
-from stabilize_system import local_file
-from stabilize_system.collisions import STDIN, File
-from stabilize_system.leftovers import temporary_folder
 
 if TYPE_CHECKING:
     from stabilize.settings.config import Config

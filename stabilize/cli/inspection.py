@@ -22,7 +22,7 @@ from stabilize.cli.arguments import (
 from stabilize.cli.inputs import base_name, find_sequence, source_files, video_file
 from stabilize.cli.options import Choices, with_settings_options
 from stabilize.runtime.parallel import prepare_process
-from stabilize_system.terminal import say, say_json
+from stabilize.terminal.printing import say, say_json
 
 Output = Annotated[
     str | None,

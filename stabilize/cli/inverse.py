@@ -13,10 +13,9 @@ from stabilize.notes.note import notes_json
 from stabilize.settings.config import Config
 from stabilize.storage.motion_file import check_origin, fingerprint
 from stabilize.storage.path_file import load_path
+from stabilize.terminal.printing import say, say_json
 from stabilize.video.decode.interlace_detection import with_interlacing
 from stabilize.video.probe import probe
-from stabilize_aliases.old_names import keep_old_names
-from stabilize_system.terminal import say, say_json
 
 
 def run_inverse(
@@ -40,6 +39,3 @@ def run_inverse(
     if not quiet:
         say(f"{target}: restored the original camera motion in {frames} frames")
     show_warnings(warnings)
-
-
-keep_old_names(__name__)

@@ -15,11 +15,11 @@ from stabilize.cli.capabilities import suggest_kernels
 from stabilize.cli.options import Choices, with_settings_options
 from stabilize.cli.summary import show_warnings
 from stabilize.errors import UsageError
+from stabilize.files.collisions import STDIN
 from stabilize.notes.note import notes_json
 from stabilize.runtime.signals import Interrupted, asking
 from stabilize.settings.live import LIVE_SETTINGS
-from stabilize_system.collisions import STDIN
-from stabilize_system.terminal import complain, say_json
+from stabilize.terminal.printing import complain, say_json
 
 if TYPE_CHECKING:
     from stabilize.streaming.relay import Passed

@@ -23,9 +23,6 @@ from stabilize.settings.overrides import with_settings
 from stabilize.settings.presets import PRESETS, preset_values
 from stabilize.settings.reference import schema_text
 from stabilize.settings.schema import PLUGIN_NAME, kinds
-from stabilize_aliases.old_names import keep_old_names
-
-keep_old_names(__name__)
 
 MAX_INLINE_CHOICES = 3
 
@@ -187,7 +184,7 @@ def _parameters(annotations: dict[str, Any]) -> list[inspect.Parameter]:
 
 
 def _print(text: str) -> None:
-    from stabilize_system.terminal import say
+    from stabilize.terminal.printing import say
 
     for line in text.splitlines():
         say(line)

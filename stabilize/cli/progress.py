@@ -10,7 +10,7 @@ from contextlib import contextmanager
 from typing import TYPE_CHECKING
 
 from stabilize.runtime.progress import RESUME
-from stabilize_system.terminal import complain
+from stabilize.terminal.printing import complain
 
 if TYPE_CHECKING:
     from rich.progress import TaskID

@@ -32,12 +32,12 @@ from stabilize.cli.inputs import PIPE, Input, base_name, describe, find_sequence
 from stabilize.cli.options import Choices, with_settings_options
 from stabilize.cli.progress import duration
 from stabilize.errors import InputError, UsageError, file_errors
+from stabilize.files.collisions import File
+from stabilize.files.leftovers import temporary_folder
 from stabilize.runtime.parallel import prepare_process
 from stabilize.settings.parsing import parse_clock
-from stabilize_system.collisions import File
-from stabilize_system.leftovers import temporary_folder
-from stabilize_system.shell import quote
-from stabilize_system.terminal import complain
+from stabilize.terminal.printing import complain
+from stabilize.terminal.shell import quote
 
 if TYPE_CHECKING:
     from concurrent.futures import Executor

@@ -6,7 +6,6 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from stabilize.errors import MotionError, UsageError
-from stabilize_aliases.old_names import keep_old_names
 
 # The library is imported inside the functions, so that --help is fast.
 if TYPE_CHECKING:
@@ -84,6 +83,3 @@ def check_solved(choices: Choices, gyro: Path | None) -> None:
     choices.check_unused("gyro", "fuse", "path", reason=reason)
     if gyro is not None:
         raise UsageError(f"--gyro has no effect here: {reason}")
-
-
-keep_old_names(__name__)

@@ -5,9 +5,9 @@ from __future__ import annotations
 from pathlib import Path
 
 from stabilize.cli.arguments import Scheduler
-from stabilize_metrics.cli import Flat, Mode, Quiet
-from stabilize_metrics.dataset import cli as scoring
-from stabilize_metrics.dataset.cli import Dataset, OverwriteScores, Processes, Results, ScoresFolder, TablesAsJson
+from stabilize.metrics.cli import Flat, Mode, Quiet
+from stabilize.metrics.dataset import cli as scoring
+from stabilize.metrics.dataset.cli import Dataset, OverwriteScores, Processes, Results, ScoresFolder, TablesAsJson
 
 
 def score(
@@ -30,8 +30,8 @@ def score(
     interrupted run resumes where it stopped.
     """
     from stabilize.batches.workers import cluster_executor
+    from stabilize.metrics.dataset.run import processes
     from stabilize.runtime.parallel import usable_cores
-    from stabilize_metrics.dataset.run import processes
 
     count, modes = jobs or usable_cores(), mode or ()
     workers = processes(count) if scheduler is None else lambda _: cluster_executor(scheduler, count)

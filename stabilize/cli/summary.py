@@ -13,7 +13,7 @@ from stabilize.cli.inputs import PIPE
 from stabilize.cli.text import say_table
 from stabilize.notes.note import as_notes, merge_notes, notes_json
 from stabilize.reporting.summary import evidence_rows, frames_text, verdict
-from stabilize_system.terminal import complain, say, say_json
+from stabilize.terminal.printing import complain, say, say_json
 
 if TYPE_CHECKING:
     from stabilize.core import Motion

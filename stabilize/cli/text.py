@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 
-from stabilize_system.terminal import say
+from stabilize.terminal.printing import say
 
 
 def say_table(title: str, rows: Iterable[tuple[str, str]]) -> None:

@@ -20,9 +20,9 @@ from stabilize.nets.devices import launched_as, require_torch
 from stabilize.settings import Device
 from stabilize.settings.deprecated import DEPRECATED_NETWORKS
 from stabilize.settings.values import CHECKPOINT_SUFFIXES
+from stabilize.terminal.printing import complain, say, say_json
+from stabilize.terminal.shell import quote
 from stabilize.training.job import DEFAULT_STEPS, TrainingJob
-from stabilize_system.shell import quote
-from stabilize_system.terminal import complain, say, say_json
 
 if TYPE_CHECKING:
     from stabilize.training.task import Entry, Task

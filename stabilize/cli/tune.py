@@ -15,11 +15,11 @@ import typer
 from stabilize.cli.arguments import Gyro, Input, Output, output_file, require_video
 from stabilize.cli.options import Choices, with_settings_options
 from stabilize.errors import UsageError, file_errors
+from stabilize.files import check_distinct
 from stabilize.runtime.parallel import prepare_process
 from stabilize.runtime.signals import asking
-from stabilize_system import check_distinct
-from stabilize_system.installing import install_command
-from stabilize_system.terminal import complain, say
+from stabilize.terminal.installing import install_command
+from stabilize.terminal.printing import complain, say
 
 if TYPE_CHECKING:
     from stabilize.batches.jobs import Job

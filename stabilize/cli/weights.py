@@ -21,7 +21,7 @@ from stabilize.nets.weights.entries import Bundled, Checkpoint, Package
 from stabilize.nets.weights.importing import import_file
 from stabilize.nets.weights.installing import uninstall
 from stabilize.settings.deprecated import DEPRECATED_NETWORKS, deprecation_warnings
-from stabilize_system.terminal import complain, say, say_json
+from stabilize.terminal.printing import complain, say, say_json
 
 KB = 1000
 Name = Annotated[

@@ -32,6 +32,3 @@ from stabilize.core.subject import Subject as Subject
 from stabilize.core.timeline import Timeline as Timeline
 from stabilize.core.warp_field import WarpField as WarpField
 from stabilize.core.warp_field import field_nodes as field_nodes
-from stabilize_aliases.old_names import keep_old_names
-
-keep_old_names(__name__)  # names from earlier releases remain importable, as deprecated aliases

@@ -21,7 +21,7 @@ from stabilize.geometry.rotation import UnitLens
 from stabilize.geometry.visual_motion import nodes_in_next_frame
 from stabilize.runtime import spool
 from stabilize.settings import GyroConfig
-from stabilize_system.messages import Message, Option
+from stabilize.text.messages import Message, Option
 
 CHUNK_FRAMES = 256  # number of frames whose mesh nodes are converted at once
 NO_LENS = Message(

@@ -22,12 +22,12 @@ from stabilize.geometry.frame_rate import rate_factor
 from stabilize.geometry.rotation import CameraRotation
 from stabilize.geometry.smoothing import gaussian_mean, in_frames
 from stabilize.geometry.visual_rotation import chain_rotations, fit_visual_rotation
+from stabilize.gyro.lens import refocus_lens, resize_lens, simple_lens
+from stabilize.gyro.lens.library import LensChoice, choose_lens, video_mode
 from stabilize.notes import gyro as gyro_notes
 from stabilize.notes.note import Note
 from stabilize.runtime import spool
 from stabilize.settings import FuseConfig, GyroConfig
-from stabilize_gyro.lens import refocus_lens, resize_lens, simple_lens
-from stabilize_gyro.lens.library import LensChoice, choose_lens, video_mode
 
 logger = logging.getLogger(__name__)
 

@@ -8,16 +8,15 @@ from pathlib import Path
 from typing import Literal
 
 from stabilize.errors import UsageError, file_errors
+from stabilize.files import check_distinct, check_target, write_bytes
+from stabilize.gyro.readers.discovery import SIDE_FILES
 from stabilize.handover import mlt, otio, stmap, tables, tracking, trf, tum, vidstab
 from stabilize.handover.footage import Footage
 from stabilize.handover.gyroflow import gyroflow_files
 from stabilize.notes import handover as handover_notes
+from stabilize.text.messages import Message, Option
 from stabilize.video.encode.sequence_writer import stale_image_warnings
 from stabilize.video.image_sequence import PLACEHOLDER, sequence_outputs
-from stabilize_aliases.old_names import keep_old_names, takes_old_keywords
-from stabilize_gyro.readers.discovery import SIDE_FILES
-from stabilize_system import check_distinct, check_target, write_bytes
-from stabilize_system.messages import Message, Option
 
 
 @dataclass(frozen=True, slots=True)
@@ -78,7 +77,6 @@ class ExportResult:
     """RMS distance between the approximation and the exact warp, in input pixels."""
 
 
-@takes_old_keywords
 def check_export(request: ExportRequest, video: Path) -> None:
     """Check an export of `video` before any analysis, so that a mistake costs no time and writes no file.
 
@@ -122,7 +120,6 @@ def whole_frame_targets(targets: Sequence[Path]) -> list[Path]:
     return [target for target in targets if target.suffix.lower() in (".trf", *GYROFLOW)]
 
 
-@takes_old_keywords
 def export_files(footage: Footage, request: ExportRequest) -> list[ExportResult]:
     """Write the requested files, running the analysis and the solver if they are needed.
 
@@ -211,6 +208,3 @@ def _check_writable(names: Iterable[Path], request: ExportRequest) -> None:
 def _write(name: Path, data: bytes, request: ExportRequest) -> None:
     with file_errors():
         write_bytes(name, data, request.inputs, request.overwrite)
-
-
-keep_old_names(__name__)

@@ -11,15 +11,14 @@ from dataclasses import replace
 from pathlib import Path
 
 from stabilize.errors import MotionError, UsageError
+from stabilize.gyro.export import gcsv_text
+from stabilize.gyro.lens import Lens
+from stabilize.gyro.lens.profiles import gyroflow_profile
+from stabilize.gyro.log import GyroLog
 from stabilize.handover.footage import Footage
 from stabilize.handover.image_rates import image_motion_log
 from stabilize.handover.maps import rotated_size
-from stabilize_aliases.old_names import keep_old_names
-from stabilize_gyro.export import gcsv_text
-from stabilize_gyro.lens import Lens
-from stabilize_gyro.lens.profiles import gyroflow_profile
-from stabilize_gyro.log import GyroLog
-from stabilize_system.messages import Message, Option
+from stabilize.text.messages import Message, Option
 
 PROJECT_VERSION = 2
 VQF, GYROSCOPE_ALONE = 2, 3  # Gyroflow's numbers of its integration methods
@@ -97,6 +96,3 @@ def _render_options(footage: Footage, folder: Path) -> dict[str, object]:
         "output_folder": folder.as_uri().removesuffix("/") + "/",
         "output_filename": f"{footage.info.path.stem}_gyroflow.mp4",
     }
-
-
-keep_old_names(__name__)

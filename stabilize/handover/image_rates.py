@@ -18,10 +18,10 @@ from stabilize.fusion.gyro.match import SyncedGyro, synced_gyro
 from stabilize.fusion.rotation_from_motion import estimate_visual_rotation
 from stabilize.geometry.rotation import CameraRotation
 from stabilize.geometry.visual_rotation import fit_visual_rotation
+from stabilize.gyro.estimate import Match
+from stabilize.gyro.lens import Lens, project, unproject
+from stabilize.gyro.log import GyroLog
 from stabilize.handover.footage import Footage
-from stabilize_gyro.estimate import Match
-from stabilize_gyro.lens import Lens, project, unproject
-from stabilize_gyro.log import GyroLog
 
 # Gyroflow integrates the rates sample by sample, which delays them by half a sample, so slow logs are upsampled.
 SAMPLES_PER_FRAME_MIN = 16

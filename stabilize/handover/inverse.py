@@ -12,6 +12,7 @@ import numpy as np
 from stabilize.core import StablePath, WarpField
 from stabilize.core.geometry import NO_BARS, Bars, FrameGeometry, turned_sides
 from stabilize.errors import InputError, MotionError, file_errors
+from stabilize.files import check_distinct
 from stabilize.handover import maps
 from stabilize.notes import handover as handover_notes
 from stabilize.pipeline.plan import plan_run
@@ -25,6 +26,7 @@ from stabilize.rendering.warp.size import DISTORTION_MAX
 from stabilize.runtime.parallel import cores, map_in_order
 from stabilize.runtime.progress import StageProgress
 from stabilize.settings.config import Config
+from stabilize.text.messages import Message, Option
 from stabilize.video.buffers import new_frame, plane_views
 from stabilize.video.decode.active_area import active_part, align_bars
 from stabilize.video.decode.open_input import reopen
@@ -34,15 +36,11 @@ from stabilize.video.frame import Frame
 from stabilize.video.metadata.colour import FULL_RANGE, LIMITED_RANGE
 from stabilize.video.probe import MediaInfo, VideoInfo
 from stabilize.video.span import Span
-from stabilize_aliases.old_names import takes_old_keywords
-from stabilize_system import check_distinct
-from stabilize_system.messages import Message, Option
 
 MATRICES = {1: "ITU709", 5: "ITU601", 6: "ITU601"}  # swscale's names of the common matrices, by AVColorSpace
 FEATHER_PX = 4  # width of the fade from the edit to the original; it hides interpolation artefacts at the edge
 
 
-@takes_old_keywords
 def render_inverse(
     edited: MediaInfo,
     path: StablePath,

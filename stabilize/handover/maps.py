@@ -12,7 +12,6 @@ import numpy as np
 from stabilize.core import Float, Float32, StablePath, WarpField
 from stabilize.geometry.grid import node_positions, sample
 from stabilize.rendering.warp.siting import node_intervals
-from stabilize_aliases.old_names import keep_old_names
 
 Size = tuple[int, int]  # (width, height) in px
 MAP_HALF_EXTENT = (0.5, 0.5)  # half the width and height of an image in map coordinates
@@ -107,6 +106,3 @@ def _rotate_map(nodes: Float, output_deg: int, source_deg: int) -> Float:
     for _ in range(source_deg // 90 % 4):
         nodes = np.stack([1 - nodes[..., 1], nodes[..., 0]], axis=-1)
     return np.rot90(nodes, -output_deg // 90)
-
-
-keep_old_names(__name__)

@@ -13,10 +13,10 @@ from stabilize.errors import UsageError
 from stabilize.handover.footage import Footage
 from stabilize.handover.placement import Placement
 from stabilize.handover.tables import rounded_list
+from stabilize.terminal.installing import install_command
+from stabilize.text.escaping import clean
 from stabilize.video.metadata.recording_time import timecode_frames
 from stabilize.video.probe import MediaInfo
-from stabilize_system.installing import install_command
-from stabilize_system.text import clean
 
 RATE_TOLERANCE = 0.05  # largest relative difference between an average frame rate and its nominal rate
 

@@ -15,13 +15,11 @@ from stabilize.geometry.similarity import Complex, inverse, nearest_similarity
 from stabilize.handover.maps import Size, identity_map, input_size, output_size, warp_map
 from stabilize.motion.fitting.models import homography, transfer
 from stabilize.runtime.progress import StageProgress
-from stabilize_aliases.old_names import keep_old_names, takes_old_names
 
 CORNER_NAMES = ("upper_left", "upper_right", "lower_left", "lower_right")
 CORNERS = np.array([[0.0, 0], [1, 0], [0, 1], [1, 1]])
 
 
-@takes_old_names
 @dataclass(frozen=True, slots=True)
 class Placement:
     """The transform and the corner pin that are nearest to the warp of each of n frames."""
@@ -82,6 +80,3 @@ def fit_placement(path: StablePath, progress: StageProgress | None = None) -> Pl
             progress("fit", frame + 1, frames)
     errors_px = np.sqrt(squared_errors / (frames * len(output_nodes))).tolist()
     return Placement(size_in, size_out, aspect, inverse(crop_pose), corners * size_out, crop * size_in, *errors_px)
-
-
-keep_old_names(__name__)

@@ -11,7 +11,6 @@ from numpy.typing import NDArray
 from stabilize.handover.footage import Footage
 from stabilize.handover.placement import CORNER_NAMES
 from stabilize.reporting.displayed import EDGES, displayed_edge_crop, scene_motion
-from stabilize_aliases.old_names import keep_old_names
 
 VERSION = 1  # of the JSON format
 DIGITS = 6  # decimal places of exported numbers
@@ -59,6 +58,3 @@ def _rows(footage: Footage) -> list[dict[str, float]]:
         columns |= {f"{name}_x_px": x, f"{name}_y_px": y}
     columns |= {f"crop_{edge}": crop for edge, crop in zip(EDGES, displayed_edge_crop(path).T, strict=True)}
     return [dict(zip(columns, row, strict=True)) for row in zip(*map(rounded_list, columns.values()), strict=True)]
-
-
-keep_old_names(__name__)

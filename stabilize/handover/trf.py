@@ -24,13 +24,12 @@ from numpy.lib.recfunctions import structured_to_unstructured
 
 from stabilize.core import Float, Int
 from stabilize.errors import InputError, MotionError, file_errors
+from stabilize.files import local_file, text_encoding
+from stabilize.files.errors import reason
+from stabilize.files.reading import open_regular
 from stabilize.geometry.similarity import Complex
 from stabilize.handover.maps import Size
-from stabilize_aliases.old_names import keep_old_names
-from stabilize_system import local_file, text_encoding
-from stabilize_system.errors import reason
-from stabilize_system.messages import Message, Option
-from stabilize_system.reading import open_regular
+from stabilize.text.messages import Message, Option
 
 BYTES_MAX = 1 << 30
 LINE_CHARACTERS_MAX = 1 << 22  # a line holds all fields of a frame, some 45 characters each
@@ -163,6 +162,3 @@ def _parse_transform(location: str, line: str) -> list[float]:
     if len(values) not in (5, 6) or not all(abs(value) < 1e9 for value in values):
         raise MotionError(f"{location}: is neither `{TEXT_MAGIC}` nor `frame x y alpha zoom 0`; {RERUN_ADVICE}")
     return [*values[1:-1], 0.0][:4]
-
-
-keep_old_names(__name__)

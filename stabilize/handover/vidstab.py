@@ -25,11 +25,10 @@ from stabilize.motion.observation import FrameMotion, unmeasured
 from stabilize.motion.parameters import PARAMETERS
 from stabilize.motion.records import Records
 from stabilize.runtime.progress import StageProgress
+from stabilize.text.messages import Message, Option
 from stabilize.video.decode.reader import read_frames
 from stabilize.video.probe import MediaInfo
 from stabilize.video.span import WHOLE
-from stabilize_aliases.old_names import keep_old_names
-from stabilize_system.messages import Message, Option
 
 FIELD_GRID = (9, 16)  # rows and columns of the exported measurement fields
 FIELD_GRID_FRACTION = 0.85  # fraction of the frame's width and height that the grid spans
@@ -185,6 +184,3 @@ def _T_display_unit(geometry: FrameGeometry) -> Float:
     T[:2, :2] = np.array([[rotation.real, -rotation.imag], [rotation.imag, rotation.real]]) @ T[:2, :2]
     T[:2, 2] = (np.array(_display_size(geometry)) - 1) / 2
     return T
-
-
-keep_old_names(__name__)

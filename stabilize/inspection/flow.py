@@ -17,6 +17,7 @@ import numpy as np
 
 from stabilize.core import Float32, UInt8
 from stabilize.errors import file_errors
+from stabilize.files.writing import write_bytes
 from stabilize.inspection.sphere_tracks import equirect_flow, equirect_tracks
 from stabilize.inspection.store import ArrayStore
 from stabilize.inspection.viewport import upright_image, upright_vectors
@@ -24,7 +25,6 @@ from stabilize.motion.observer import TrackedPoints
 from stabilize.motion.sources import DenseField
 from stabilize.video.decode.trim import frame_number
 from stabilize.video.probe import VideoInfo
-from stabilize_system.writing import write_bytes
 
 # The wheel has 55 hues. These are the positions of red, yellow, green, cyan, blue, magenta, and red again.
 WHEEL_POSITIONS = (0, 15, 21, 25, 36, 49, 55)

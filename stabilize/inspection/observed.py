@@ -22,11 +22,11 @@ from stabilize.runtime import spool
 from stabilize.runtime.progress import StageProgress
 from stabilize.settings import PathConfig
 from stabilize.settings.config import Config
+from stabilize.text.messages import Message, Option
 from stabilize.video.decode.active_area import within
 from stabilize.video.decode.open_input import OpenInput
 from stabilize.video.probe import MediaInfo
 from stabilize.video.span import Span
-from stabilize_system.messages import Message, Option
 
 SAME_MOTION_UNITS = 3e-5  # 0.01 px of 640: above rounding errors, and below the effect of another setting
 

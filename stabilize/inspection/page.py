@@ -18,8 +18,11 @@ import cv2
 import numpy as np
 from numpy.typing import ArrayLike
 
+from stabilize.charts.panels import Chart, Line, Panel, render_svg
 from stabilize.core import Float, Motion, UInt8
 from stabilize.errors import OutputError, UsageError, file_errors
+from stabilize.files.reading import PathLike
+from stabilize.files.writing import pending_file
 from stabilize.geometry.rotation import CameraRotation
 from stabilize.inspection.timeline import Series, events_panel, frame_events, run_panels
 from stabilize.notes.note import as_notes
@@ -27,11 +30,8 @@ from stabilize.path.measure import SolvedPath
 from stabilize.reporting.solution import Solution
 from stabilize.reporting.summary import evidence_rows, verdict
 from stabilize.runtime.progress import StageProgress
-from stabilize_system.charts import Chart, Line, Panel, render_svg
-from stabilize_system.messages import Message, Option
-from stabilize_system.reading import PathLike
-from stabilize_system.text import clean
-from stabilize_system.writing import pending_file
+from stabilize.text.escaping import clean
+from stabilize.text.messages import Message, Option
 
 VIDEO_BYTES_MAX = 200 << 20  # A browser holds the video in memory both as text and decoded.
 CHUNK_BYTES = 3 << 18  # The video is embedded in pieces of this size, which become 1 MiB of Base64 each.

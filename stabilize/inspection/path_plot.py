@@ -8,6 +8,7 @@ from html import escape
 
 import numpy as np
 
+from stabilize.charts import panels as charts
 from stabilize.core import Motion
 from stabilize.errors import UsageError
 from stabilize.geometry.similarity import Complex
@@ -18,9 +19,7 @@ from stabilize.path.measure import SolvedPath, path_steps, shake
 from stabilize.reporting.analysis import unstabilised_solution
 from stabilize.reporting.evidence import Evidence, crop_breathing
 from stabilize.runtime.progress import StageProgress
-from stabilize_aliases.old_names import keep_old_names
-from stabilize_system import charts
-from stabilize_system.text import clean
+from stabilize.text.escaping import clean
 
 PANEL_HEIGHT_PX = 140
 COLUMNS = (
@@ -167,6 +166,3 @@ def _table_rows(series: Series, evidence: Evidence | None, *, has_output: bool) 
 
 def _cells(*values: float) -> str:
     return "".join(f"<td>{value:.3f}" for value in values)
-
-
-keep_old_names(__name__)

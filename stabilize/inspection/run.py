@@ -10,6 +10,7 @@ from typing import Unpack
 
 from stabilize.core import Motion
 from stabilize.errors import OutputError, UsageError
+from stabilize.files.reading import PathLike
 from stabilize.inspection import writers
 from stabilize.inspection.flow import FlowRecorder
 from stabilize.inspection.observed import Recorders, observe_run
@@ -32,9 +33,8 @@ from stabilize.settings.options.keywords import Options
 from stabilize.storage.input_files import run_inputs
 from stabilize.storage.motion_file import check_origin, load_motion
 from stabilize.storage.path_file import load_path
+from stabilize.text.messages import Message, Option
 from stabilize.video.analysed_video import check_video
-from stabilize_system.messages import Message, Option
-from stabilize_system.reading import PathLike
 
 IMAGE_FLOW_S = 10.0  # an image keeps only the flow within this time of its frame; longer than any frame interval
 

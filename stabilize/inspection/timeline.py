@@ -12,6 +12,7 @@ from typing import Any, Literal
 import numpy as np
 from numpy.typing import NDArray
 
+from stabilize.charts.panels import COLOURS, GREY, Band, Events, Line, Mark, Panel, Spans
 from stabilize.core import Float, Motion, PairStatus
 from stabilize.geometry.rotation import CameraRotation
 from stabilize.geometry.smoothing import true_runs
@@ -24,7 +25,6 @@ from stabilize.reporting.displayed import EDGES, displayed_edge_crop
 from stabilize.reporting.holds import Holds
 from stabilize.reporting.solution import Solution
 from stabilize.runtime.progress import StageProgress
-from stabilize_system.charts import COLOURS, GREY, Band, Events, Line, Mark, Panel, Spans
 
 BLUE, RED, GREEN, PINK, ORANGE, _, BROWN, PURPLE = COLOURS
 EDGE_COLOURS = (GREEN, ORANGE, PINK, BROWN)  # none is that of the input or the output

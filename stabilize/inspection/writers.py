@@ -12,6 +12,8 @@ import numpy as np
 
 from stabilize.core import UInt8
 from stabilize.errors import InputError, file_errors
+from stabilize.files.leftovers import temporary_folder
+from stabilize.files.writing import write_bytes
 from stabilize.inspection.sheets import SheetRenderer
 from stabilize.inspection.viewport import Size
 from stabilize.runtime.progress import StageProgress
@@ -23,8 +25,6 @@ from stabilize.video.metadata.colour import LIMITED_RANGE, Colour
 from stabilize.video.metadata.side_data import EMPTY
 from stabilize.video.pixel_formats import LAYOUTS
 from stabilize.video.probe import MediaInfo
-from stabilize_system.leftovers import temporary_folder
-from stabilize_system.writing import write_bytes
 
 LAYOUT = LAYOUTS["yuv420p"]
 COLOUR = Colour(primaries=1, transfer=1, matrix=6, range=LIMITED_RANGE)  # OpenCV converts with the BT.601 matrix

@@ -28,7 +28,6 @@ from stabilize.runtime.parallel import cores, map_in_order, prefetch
 from stabilize.runtime.progress import FrameProgress
 from stabilize.settings import MotionConfig
 from stabilize.video.stereo_packing import Packing
-from stabilize_aliases.old_names import takes_old_keywords
 
 logger = logging.getLogger(__name__)
 
@@ -37,7 +36,6 @@ AHEAD_FRAMES = 16  # tracked before they are needed
 PREPARING_THREADS = 2  # find the corners of the next frames while the tracker works, if there are cores for them
 
 
-@takes_old_keywords
 def estimate_motion(
     pictures: Iterable[Shown],
     geometry: FrameGeometry,

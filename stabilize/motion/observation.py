@@ -9,7 +9,6 @@ from typing import TYPE_CHECKING
 import numpy as np
 
 from stabilize.core import Float, Float16, Float32, MotionModel, PairMotion, PairStatus, UInt8
-from stabilize_aliases.old_names import keep_old_names
 
 if TYPE_CHECKING:
     from stabilize.motion.observer import FitDetail, TrackedPoints
@@ -97,6 +96,3 @@ def unmeasured(status: PairStatus, shape: tuple[int, int]) -> PairMotion:
 def still_motion(shape: tuple[int, int]) -> PairMotion:
     """Return the motion between two copies of a frame."""
     return PairMotion(PairStatus.OK, MotionModel.STILL, np.eye(3), np.zeros((*shape, 2), np.float16), 1.0, 0.0)
-
-
-keep_old_names(__name__)

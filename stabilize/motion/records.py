@@ -19,7 +19,6 @@ from stabilize.motion.log import log_summary
 from stabilize.motion.observation import FrameMotion
 from stabilize.motion.parameters import PARAMETERS, MotionParameters
 from stabilize.runtime import spool
-from stabilize_aliases.old_names import keep_old_names, takes_old_keywords
 
 FOLLOWED = np.dtype(
     [
@@ -133,7 +132,6 @@ FrameCallback = Callable[[Records], None]
 """Called when a frame's motion is final, with the records of all frames so far."""
 
 
-@takes_old_keywords
 def collect(
     frames: Iterable[FrameMotion],
     geometry: FrameGeometry,
@@ -247,6 +245,3 @@ class _Rows:
     def array(self) -> NDArray[Any]:
         """What has been added."""
         return self._rows[: self._count]
-
-
-keep_old_names(__name__)

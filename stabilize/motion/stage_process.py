@@ -15,7 +15,7 @@ from typing import Any, Generic, TypeVar
 
 from stabilize.motion.stage import Stage, push_all
 from stabilize.runtime.parallel import cores, is_own_process, prepare_process
-from stabilize_system.processes import ChildProcess
+from stabilize.runtime.processes import ChildProcess
 
 In = TypeVar("In")
 Out = TypeVar("Out")

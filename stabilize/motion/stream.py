@@ -35,7 +35,6 @@ from stabilize.motion.tracking.view import Shown, View, prepare_view, without_pi
 from stabilize.motion.transitions import TransitionFilter
 from stabilize.nets.person_segmentation import people_net
 from stabilize.settings import MotionConfig
-from stabilize_aliases.old_names import keep_old_names
 
 SPHERE_WIDTH_FACTOR = 1.5  # Width of a 360-degree frame over `long_side`. The atlas has three quarters of that.
 Keep = Callable[[float], bool]  # whether to store the matches of a pair, given its end time in seconds
@@ -235,6 +234,3 @@ class MotionStream:
     def _time_s(self, pts: int) -> float:
         assert self._first_pts is not None
         return (pts - self._first_pts) * float(self._time_base)
-
-
-keep_old_names(__name__)

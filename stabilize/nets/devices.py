@@ -13,7 +13,7 @@ from typing import Any
 
 from stabilize.errors import UsageError
 from stabilize.settings import Device
-from stabilize_system.installing import install_command
+from stabilize.terminal.installing import install_command
 
 WINDOWS_CUDA_ADVICE = (
     "PyPI's PyTorch for Windows has no CUDA: uninstall it, and install a CUDA build with the command from "

@@ -16,6 +16,7 @@ from torch import Tensor, nn
 
 from stabilize.core import Float32
 from stabilize.errors import OutputError
+from stabilize.files.leftovers import temporary_folder
 from stabilize.nets.flow.estimator import FlowNetwork
 from stabilize.nets.frame_network import KINDS, LAYER
 from stabilize.nets.library_warnings import suppress_library_warnings
@@ -23,7 +24,6 @@ from stabilize.nets.onnx_runtime import OnnxModel, padded_side
 from stabilize.nets.quantisation import HEAD_CHANNELS_MAX
 from stabilize.nets.tracing import OPSET, trace
 from stabilize.nets.validation import installed_network
-from stabilize_system.leftovers import temporary_folder
 
 TRACED_PX, TRIED_PX = (128, 192), (192, 320)  # height, width
 ERROR_MAX = 0.01  # px or levels

@@ -7,6 +7,7 @@ from pathlib import Path
 from typing import Any
 
 from stabilize.errors import InputError, file_errors
+from stabilize.files import read_bytes
 from stabilize.nets.validation import build_network, check_content
 from stabilize.nets.weights.checkpoints import CHECKPOINTS
 from stabilize.nets.weights.entries import Checkpoint
@@ -14,7 +15,6 @@ from stabilize.nets.weights.file_format import MAX_BYTES, UnreadableError
 from stabilize.nets.weights.reader import read_content, state_dict_of, trained_name
 from stabilize.nets.weights.state_dict import NonFiniteWeightsError
 from stabilize.settings.deprecated import DEPRECATED_NETWORKS
-from stabilize_system import read_bytes
 
 
 def load_network_file(file: Path, networks: Collection[str]) -> tuple[str, Any]:

@@ -14,10 +14,10 @@ import numpy as np
 
 from stabilize.core import Float32, UInt8
 from stabilize.errors import InputError, file_errors
+from stabilize.files import read_bytes
 from stabilize.nets.devices import require_package
 from stabilize.nets.weights import MAX_BYTES
 from stabilize.runtime.parallel import cores
-from stabilize_system import read_bytes
 
 SIDE_MIN_PX = 128  # smaller frames are edge-padded, so that the coarsest level is not empty
 STATIC_SIDE_MAX_PX = 4096

@@ -13,10 +13,10 @@ import torch
 from torch import Tensor, nn
 
 from stabilize.errors import OutputError, UsageError
+from stabilize.files.leftovers import temporary_folder
 from stabilize.nets.library_warnings import suppress_library_warnings
 from stabilize.nets.onnx_runtime import FATAL_ONLY
-from stabilize_system.leftovers import temporary_folder
-from stabilize_system.messages import Message, Option
+from stabilize.text.messages import Message, Option
 
 OPSET = 20  # the first that samples volumes, and the last that PyTorch's tracer writes
 

@@ -6,7 +6,7 @@ from collections.abc import Sequence
 from pathlib import Path
 
 from stabilize.notes.note import Note
-from stabilize_system.messages import Message, Option
+from stabilize.text.messages import Message, Option
 
 
 def checkpoints_outdated() -> Note:

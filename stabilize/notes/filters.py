@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from stabilize.notes.note import Note
-from stabilize_system.messages import Message, Option
+from stabilize.text.messages import Message, Option
 
 
 def matrix_assumed(matrix: str) -> Note:

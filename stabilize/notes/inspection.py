@@ -5,7 +5,7 @@ from __future__ import annotations
 from pathlib import Path
 
 from stabilize.notes.note import Note, TimeRanges, describe_ranges
-from stabilize_system.messages import Message, Option
+from stabilize.text.messages import Message, Option
 
 
 def motion_missing() -> Note:

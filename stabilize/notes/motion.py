@@ -6,7 +6,7 @@ from collections.abc import Sequence
 from typing import Literal
 
 from stabilize.notes.note import Note, TimeRanges, describe_ranges
-from stabilize_system.messages import Message, Option
+from stabilize.text.messages import Message, Option
 
 Unmeasurable = Literal["short", "fast", "untracked", "interrupted", "texture", "inconsistent", "ambiguous"]
 """Why the shake of a clip is unknown."""

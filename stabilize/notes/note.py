@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Sequence
 from typing import Any, Literal, Self, TypedDict
 
-from stabilize_system.messages import Message
+from stabilize.text.messages import Message
 
 Severity = Literal["warning", "note"]
 TimeRanges = Sequence[tuple[float, float]]

@@ -9,7 +9,7 @@ from collections.abc import Sequence
 from fractions import Fraction
 
 from stabilize.notes.note import Note, Severity, TimeRanges, describe_ranges
-from stabilize_system.messages import Message, Option, join_messages
+from stabilize.text.messages import Message, Option, join_messages
 
 Size = tuple[int, int]  # (width, height) in px
 

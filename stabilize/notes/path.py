@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 
 from stabilize.notes.note import Note, TimeRanges, describe_ranges
-from stabilize_system.messages import Message, Option, join_messages
+from stabilize.text.messages import Message, Option, join_messages
 
 SELECT_SUBJECT = Message("select one with ", Option("--subject", "X,Y@TIME"))
 INSTALL_SEGMENTATION = "install person segmentation with `stabilize weights fetch people`"

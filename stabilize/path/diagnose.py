@@ -28,7 +28,7 @@ from stabilize.path.shake import ROLL_RADIUS_UNITS, output_steps
 from stabilize.path.similarity import SimilarityPath
 from stabilize.settings import AxisStrength, PathConfig
 from stabilize.settings.keyframes import values_at
-from stabilize_system.messages import Message, Option
+from stabilize.text.messages import Message, Option
 
 ADVICE_MAX = 2
 

@@ -17,7 +17,6 @@ from stabilize.path.prepare.parameters import SweepParameters
 from stabilize.path.prepare.sweeps import between_sweeps
 from stabilize.path.residual import Residual
 from stabilize.path.shake import FrameShake, frame_shake, rms
-from stabilize_aliases.old_names import keep_old_names
 
 AT_LIMIT_SHARE = 0.98  # of the crop limit: a crop that is turned by 5 degrees keeps some 0.4 % more of the width
 
@@ -207,6 +206,3 @@ def rms_shake(shakes: list[FrameShake]) -> Shake:
     """Return the RMS over all frames of some parts of a path."""
     shift, roll = (np.concatenate([[], *(getattr(one, name) for one in shakes)]) for name in ("shift", "roll"))
     return Shake(50 * rms(shift), float(np.degrees(rms(roll))))
-
-
-keep_old_names(__name__)

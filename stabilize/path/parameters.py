@@ -34,7 +34,6 @@ from stabilize.path.prepare.parameters import (
 )
 from stabilize.path.rotation.parameters import RotationParameters
 from stabilize.runtime.parameter_class import parameter_class
-from stabilize_aliases.old_names import keep_old_names, takes_old_names
 
 
 @parameter_class
@@ -51,7 +50,6 @@ class RepairParameters:
     """A repair must reduce at least one new jerk to this fraction."""
 
 
-@takes_old_names
 @parameter_class
 class DiagnosisParameters:
     """When a warning or a suggestion is given. Accelerations are per frame squared; above 30 fps, per (1/30 s)²."""
@@ -142,5 +140,3 @@ class PathParameters:
 
 DEFAULT_PARAMETERS = PathParameters()
 """The default argument of the entry points. Inner functions get their parameters from their caller."""
-
-keep_old_names(__name__)

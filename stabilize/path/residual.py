@@ -19,7 +19,6 @@ from stabilize.geometry.visual_motion import apply_homographies, moved_points
 from stabilize.path.parameters import RepairParameters
 from stabilize.path.similarity import SimilarityPath
 from stabilize.runtime import spool
-from stabilize_aliases.added_parameters import released_without_parameters
 
 PROBES = (6, 8)  # rows and columns of the output points that are followed
 PROBES_MIN = 8  # with a measurement, for a frame to be judged
@@ -58,7 +57,6 @@ def residual_motion(motion: Motion, path: StablePath) -> Residual:
     return Residual(*jerks, *steps)
 
 
-@released_without_parameters(RepairParameters)
 def excess_jerk(residual: Residual, interval_s: float, *, parameters: RepairParameters) -> Float:
     """Return by how much (n,) the output's jerk exceeds the input's nearby, in units; 0 unless it clearly does."""
     nearby = 2 * max(round(in_frames(parameters.masking_radius_s, interval_s)), 1) + 1
@@ -66,7 +64,6 @@ def excess_jerk(residual: Residual, interval_s: float, *, parameters: RepairPara
     return np.where(excess > parameters.excess_jerk_min, excess, 0.0)
 
 
-@released_without_parameters(RepairParameters)
 def jerky_stretches(excess: Float, interval_s: float, *, parameters: RepairParameters) -> list[slice]:
     """Return the frames around each excess jerk (n,)."""
     return true_runs(

@@ -27,8 +27,8 @@ from stabilize.runtime.plugins import Registry
 from stabilize.runtime.progress import SolverProgress
 from stabilize.settings import FuseConfig, PathConfig, SolverName
 from stabilize.settings.keyframes import values_at
+from stabilize.text.messages import Message, Option
 from stabilize.video.probe import MediaInfo
-from stabilize_system.messages import Message, Option
 
 if TYPE_CHECKING:
     from stabilize.path.online.horizon import WindowCamera

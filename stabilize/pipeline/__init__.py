@@ -26,6 +26,3 @@ from stabilize.pipeline.stages import solve_motion as solve_motion
 from stabilize.reporting.report import Report as Report
 from stabilize.reporting.solution import Solution as Solution
 from stabilize.runtime.progress import StageProgress as StageProgress
-from stabilize_aliases.old_names import keep_old_names
-
-keep_old_names(__name__)

@@ -37,7 +37,6 @@ from stabilize.video.metadata.stereo import one_eye
 from stabilize.video.probe import MediaInfo
 from stabilize.video.span import WHOLE, Span
 from stabilize.video.stereo_packing import packed_size
-from stabilize_aliases.old_names import takes_old_keywords
 
 logger = logging.getLogger(__name__)
 
@@ -45,7 +44,6 @@ READERS = {"gray": read_luma, "rgb": read_rgb}
 READ_AHEAD_FRAMES = 16  # decoded before the analysis needs them
 
 
-@takes_old_keywords
 def measure(
     source: MediaInfo | OpenInput,
     config: Config,
@@ -138,7 +136,6 @@ class Analyser:
             parameters=self.parameters,
         )
 
-    @takes_old_keywords
     def collect(self, frames: Iterable[FrameMotion], on_frame: FrameCallback | None = None) -> Motion:
         """Return the motion of the estimated frames."""
         causal = motion_look_ahead(self.config) is not None

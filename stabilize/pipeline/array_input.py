@@ -20,7 +20,12 @@ from numpy.typing import ArrayLike
 
 from stabilize.core import Float
 from stabilize.errors import OutputError, UsageError
+from stabilize.files import raise_as, write_text
+from stabilize.files.frame_arrays import FPS_MAX, FPS_MIN, FrameArrays, check_fps, to_numpy, write_video
+from stabilize.files.leftovers import temporary_folder
+from stabilize.files.reading import PathLike
 from stabilize.fusion.gyro.find import with_selected_ois
+from stabilize.gyro.log import GyroLog
 from stabilize.pipeline.clip import Clip
 from stabilize.pipeline.plan import plan_run
 from stabilize.pipeline.request import Request
@@ -31,11 +36,6 @@ from stabilize.settings.options.calls import with_options
 from stabilize.video.image_sequence import exact_rate
 from stabilize.video.probe import MediaInfo, probe
 from stabilize.video.rgb_planes import COLOUR, PIX_FMT, rgb_to_planes
-from stabilize_gyro.log import GyroLog
-from stabilize_system import raise_as, write_text
-from stabilize_system.frame_arrays import FPS_MAX, FPS_MIN, FrameArrays, check_fps, to_numpy, write_video
-from stabilize_system.leftovers import temporary_folder
-from stabilize_system.reading import PathLike
 
 GyroInput: TypeAlias = PathLike | ArrayLike | GyroLog
 
@@ -78,7 +78,7 @@ def open_clip(source: ArrayInput, config: Config, progress: StageProgress | None
         check_components(plan)
         logs = None
         if log is not None and config.gyro.use != "off":
-            from stabilize_gyro.readers import Candidate
+            from stabilize.gyro.readers import Candidate
 
             logs = with_selected_ois([Candidate(log)], config.gyro.ois)
         yield Clip(plan, progress, logs=logs)

@@ -13,6 +13,7 @@ from typing import TYPE_CHECKING, Any, Generic, TypeVar, cast
 
 from stabilize.core import Float32, Motion, StablePath, Timeline
 from stabilize.errors import UsageError
+from stabilize.files.reading import PathLike
 from stabilize.fusion.gyro.find import candidate_logs, switched_off_notes
 from stabilize.geometry.rotation import CameraRotation
 from stabilize.motion.records import FrameCallback
@@ -37,11 +38,10 @@ from stabilize.storage.checkpoints import CheckpointFolder
 from stabilize.video.decode.open_input import OpenInput, reopen
 from stabilize.video.frame import Frame
 from stabilize.video.probe import MediaInfo
-from stabilize_system.reading import PathLike
 
 if TYPE_CHECKING:
     from stabilize.fusion.gyro.match import Comparison
-    from stabilize_gyro.readers import Candidate
+    from stabilize.gyro.readers import Candidate
 
 logger = logging.getLogger(__name__)
 

@@ -9,11 +9,11 @@ from collections.abc import Callable, Sequence
 from concurrent.futures import wait
 from contextlib import ExitStack, suppress
 
+from stabilize.runtime.child import send_event
 from stabilize.runtime.parallel import cores, is_own_process, prepare_process
+from stabilize.runtime.processes import ChildProcess
 from stabilize.runtime.progress import FrameProgress
-from stabilize_system.child import send_event
-from stabilize_system.processes import ChildProcess
-from stabilize_system.resources import total_memory_bytes
+from stabilize.runtime.resources import total_memory_bytes
 
 CORES_PER_HELPER = 3  # that an analysis uses before the interpreter lock limits it
 MEMORY_PER_HELPER_BYTES = 2 << 30  # of the machine: several times what a helper needs at 4K

@@ -20,7 +20,6 @@ from stabilize.settings.config import Config
 from stabilize.storage.motion_file import load_motion, save_motion
 from stabilize.video.decode.open_input import OpenInput
 from stabilize.video.probe import MediaInfo
-from stabilize_aliases.old_names import keep_old_names
 
 logger = logging.getLogger(__name__)
 
@@ -29,8 +28,6 @@ DISABLING_VALUES = ("", "off")  # the shells of Windows cannot set an empty valu
 BYTES_MAX = 1 << 30  # of all files; the least recently used ones are deleted first
 OWN_NAME = re.compile(r"[0-9a-f]{32}\.npz")  # the folder may also hold files of the user
 CACHED_FLOWS = (*CLASSICAL_SOURCES, *NETWORKS, "auto")  # the code of a plug-in may change unnoticed
-
-keep_old_names(__name__)
 
 
 def measure_cached(

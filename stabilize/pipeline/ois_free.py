@@ -10,6 +10,9 @@ from stabilize.errors import UsageError
 from stabilize.fusion.gyro.match import Comparison, estimate_unlogged_ois, synced_gyro
 from stabilize.fusion.gyro.parameters import DEFAULT_LOG_PARAMETERS
 from stabilize.fusion.gyro.rotation import camera_rotation
+from stabilize.gyro.errors import SyncError
+from stabilize.gyro.estimate import Match
+from stabilize.gyro.estimate.ois_calibration import OisNote
 from stabilize.pipeline.clip import Clip
 from stabilize.pipeline.plan import RunPlan, check_outputs, plan_run
 from stabilize.pipeline.request import Request
@@ -18,12 +21,9 @@ from stabilize.rendering.ois_free import OisFreePath
 from stabilize.runtime.progress import StageProgress
 from stabilize.settings import EncodeConfig
 from stabilize.settings.config import Config
+from stabilize.text.messages import Message, Option
 from stabilize.video.decode.open_input import reopen
 from stabilize.video.probe import MediaInfo
-from stabilize_gyro.errors import SyncError
-from stabilize_gyro.estimate import Match
-from stabilize_gyro.estimate.ois_calibration import OisNote
-from stabilize_system.messages import Message, Option
 
 
 def plan_ois_free(info: MediaInfo, target: Path, inputs: Iterable[Path | str], overwrite: bool) -> RunPlan:

@@ -32,7 +32,6 @@ from stabilize.path.online.horizon import RecedingHorizon, SteadyFrame
 from stabilize.settings import FuseConfig
 from stabilize.settings.config import Config
 from stabilize.settings.values import WarpModel
-from stabilize_aliases.old_names import keep_old_names
 
 RotationOf = Callable[[int, int], RotationFields]
 """Returns the gyro log's rotation for a first frame and a number of frames."""
@@ -182,6 +181,3 @@ def _followed(subject: Subject | None, index: int) -> SubjectObservation:
     share, weight = float(subject.share[index]), float(subject.weight[index - 1])
     cover = None if subject.cover is None else np.array(subject.cover[index])
     return SubjectObservation(subject.step[index - 1], subject.centre[index], share, weight, cover)
-
-
-keep_old_names(__name__)

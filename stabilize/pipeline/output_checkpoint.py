@@ -13,6 +13,8 @@ from dataclasses import replace
 import msgspec
 
 from stabilize.errors import InputError, file_errors
+from stabilize.files import read_bytes, write_text
+from stabilize.files.errors import LocalFileError
 from stabilize.notes.note import Note, merge_notes
 from stabilize.pipeline.plan import RunPlan
 from stabilize.pipeline.resume import run_key
@@ -21,8 +23,6 @@ from stabilize.settings.overrides import with_overwrite
 from stabilize.storage.checkpoints import OUTPUT_STAGE, CheckpointFolder, Checkpoints, Defects, resume_folder
 from stabilize.storage.input_files import filter_digests
 from stabilize.storage.keys import file_state
-from stabilize_system import read_bytes, write_text
-from stabilize_system.errors import LocalFileError
 
 REPORT_BYTES_MAX = 1 << 24
 

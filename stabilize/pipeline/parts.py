@@ -24,12 +24,9 @@ from stabilize.storage.motion_file import load_motion, save_motion
 from stabilize.storage.motion_part import load_motion_part, save_motion_part
 from stabilize.video.probe import MediaInfo
 from stabilize.video.span import WHOLE
-from stabilize_aliases.old_names import keep_old_names
 
 # A damaged header can state any duration, and parts beyond the real end would each get an empty checkpoint.
 CHECKPOINTS_MAX, INPUT_BYTES_PER_CHECKPOINT = 1440, 2048
-
-keep_old_names(__name__)
 
 
 def has_parts(info: MediaInfo) -> bool:

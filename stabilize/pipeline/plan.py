@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING
 
 from stabilize.core import StablePath
 from stabilize.errors import UsageError, file_errors
+from stabilize.files import check_files, collisions
 from stabilize.motion.layers.regions import excluded_blocks
 from stabilize.motion.stream import picture_size
 from stabilize.pipeline.preview import is_preview
@@ -23,6 +24,7 @@ from stabilize.settings import Border
 from stabilize.settings.config import Config
 from stabilize.settings.overrides import with_overwrite
 from stabilize.storage.checkpoints import OUTPUT_STAGE, saved_stages
+from stabilize.text.messages import Message, Option
 from stabilize.video.decode.active_area import check_area
 from stabilize.video.decode.trim import part_of
 from stabilize.video.encode.containers import container_of
@@ -32,8 +34,6 @@ from stabilize.video.metadata.projection import check_projection
 from stabilize.video.metadata.stereo import one_eye
 from stabilize.video.probe import MediaInfo
 from stabilize.video.retiming import retimed
-from stabilize_system import check_files, collisions
-from stabilize_system.messages import Message, Option
 
 if TYPE_CHECKING:
     from stabilize.rendering.filters.stage import FilterStage

@@ -11,6 +11,7 @@ import numpy as np
 
 from stabilize.core import Motion
 from stabilize.errors import MotionError, StabilizeError, UsageError
+from stabilize.files.reading import PathLike
 from stabilize.geometry.smoothing import high_pass, in_frames
 from stabilize.motion.estimate import estimate_motion
 from stabilize.motion.layers.overlay_boxes import EXCERPT_FRAMES, Box, overlay_boxes
@@ -22,12 +23,11 @@ from stabilize.settings import MotionConfig, PartConfig
 from stabilize.settings.config import Config
 from stabilize.settings.keyframes import counted_from
 from stabilize.settings.regions import SEPARATOR
+from stabilize.text.messages import Message, Option
 from stabilize.video.decode.trim import sample_frames
 from stabilize.video.encode.containers import container_of
 from stabilize.video.encode.streams import PREVIEW_KEY
 from stabilize.video.probe import MediaInfo, probe
-from stabilize_system.messages import Message, Option
-from stabilize_system.reading import PathLike
 
 PLACES = 20  # where a long video is looked at
 PLACE_FRAMES = 5

@@ -21,12 +21,12 @@ from stabilize.notes.note import Note
 from stabilize.notes.rendering import worker_lost
 from stabilize.pipeline.helper_processes import run_in_helpers
 from stabilize.pipeline.plan import RunPlan
+from stabilize.runtime.processes import ChildExitError
 from stabilize.runtime.progress import RESUME, FrameProgress, StageProgress
 from stabilize.settings.config import Config
 from stabilize.storage.checkpoints import Checkpoints, Defects
 from stabilize.storage.input_files import clip_files, with_absolute_files
 from stabilize.storage.keys import result_key, weights_state
-from stabilize_system.processes import ChildExitError
 
 logger = logging.getLogger(__name__)
 
@@ -58,7 +58,7 @@ class Workers:
 
 def run_key(plan: RunPlan, config: Config, *facts: object) -> str:
     """Return the key of a result that depends on every file that a run reads, on `config`, and on `facts`."""
-    from stabilize_gyro.lens.library import folder_state
+    from stabilize.gyro.lens.library import folder_state
 
     config = with_absolute_files(config)
     files = [os.stat(file) for file in clip_files(plan.info.path, config, plan.request.gyro) if os.path.exists(file)]

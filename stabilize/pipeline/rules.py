@@ -12,7 +12,7 @@ from stabilize.settings.config import Config, entries
 from stabilize.settings.entry import Entry
 from stabilize.settings.live import LIVE_SETTINGS
 from stabilize.settings.schema import brief
-from stabilize_system.messages import Message, Option
+from stabilize.text.messages import Message, Option
 
 INVERSE_SETTINGS = {"render.interpolation", "render.backend", "render.device"}  # of its section, all that it reads
 RUN: tuple[Purpose, ...] = ("run", "tune")

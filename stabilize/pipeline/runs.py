@@ -9,6 +9,7 @@ from __future__ import annotations
 from concurrent.futures import Executor
 from typing import Unpack
 
+from stabilize.files.reading import PathLike
 from stabilize.pipeline.clip import Analysis, Clip, Rendering
 from stabilize.pipeline.plan import plan_run
 from stabilize.pipeline.request import Request
@@ -20,7 +21,6 @@ from stabilize.settings.config import Config
 from stabilize.settings.options.calls import takes_options, with_options
 from stabilize.settings.options.keywords import Options
 from stabilize.video.probe import MediaInfo
-from stabilize_system.reading import PathLike
 
 
 @takes_options(Options)

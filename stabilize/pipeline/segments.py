@@ -19,6 +19,7 @@ import numpy as np
 
 from stabilize.core import Float32, StablePath
 from stabilize.errors import file_errors
+from stabilize.files.leftovers import temporary_folder
 from stabilize.notes.note import Note
 from stabilize.pipeline.plan import RunPlan
 from stabilize.pipeline.resume import Workers, by_checkpoint, complete_stage
@@ -35,7 +36,6 @@ from stabilize.video.encode.output_plan import OutputPlan
 from stabilize.video.encode.plan import plan_output
 from stabilize.video.encode.segments import SegmentFile, SegmentWriter, join_segments
 from stabilize.video.probe import MediaInfo
-from stabilize_system.leftovers import temporary_folder
 
 logger = logging.getLogger(__name__)
 

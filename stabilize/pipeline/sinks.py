@@ -12,6 +12,7 @@ from pathlib import Path
 from typing import Protocol
 
 from stabilize.core.geometry import NO_BARS
+from stabilize.files.reading import PathLike
 from stabilize.nets.weights import require_network
 from stabilize.path.solvers import check_solver
 from stabilize.pipeline.plan import RunPlan, check_outputs
@@ -35,7 +36,6 @@ from stabilize.video.encode.y4m_writer import Y4mOutput
 from stabilize.video.frame import Frame
 from stabilize.video.stereo_packing import packed_size
 from stabilize.video.y4m import Y4mHeader
-from stabilize_system.reading import PathLike
 
 logger = logging.getLogger(__name__)
 

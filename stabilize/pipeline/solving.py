@@ -50,9 +50,9 @@ from stabilize.reporting.tracking import tracking_of
 from stabilize.runtime.progress import StageProgress
 from stabilize.settings.config import Config
 from stabilize.settings.keyframes import values_at
+from stabilize.text.messages import Option
 from stabilize.video.decode.active_area import area_notes
 from stabilize.video.probe import MediaInfo
-from stabilize_system.messages import Option
 
 Refine = Callable[[CameraPath, LensCorrection | None], CameraPath]
 

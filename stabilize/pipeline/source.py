@@ -8,8 +8,10 @@ from dataclasses import replace
 
 from stabilize.core import FrameGeometry, Timeline
 from stabilize.errors import InputError, UsageError
+from stabilize.files.reading import PathLike
 from stabilize.settings import PartConfig
 from stabilize.settings.config import Config
+from stabilize.text.messages import Message, Option
 from stabilize.video.decode.active_area import with_bars
 from stabilize.video.decode.hwaccel import with_hwaccel
 from stabilize.video.decode.interlace_detection import with_interlacing
@@ -20,8 +22,6 @@ from stabilize.video.metadata.projection import with_projection
 from stabilize.video.metadata.stereo import with_stereo
 from stabilize.video.probe import MediaInfo, probe
 from stabilize.video.span import Span
-from stabilize_system.messages import Message, Option
-from stabilize_system.reading import PathLike
 
 Source = PathLike | MediaInfo
 

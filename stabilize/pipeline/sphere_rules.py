@@ -9,7 +9,7 @@ from stabilize.errors import UsageError
 from stabilize.pipeline.request import Request
 from stabilize.settings.config import Config, entries
 from stabilize.settings.presets import PRESETS
-from stabilize_system.messages import Message, Option
+from stabilize.text.messages import Message, Option
 
 NO_CROP = "a sphere has no border to crop or fill"
 NO_LENS = "a stitched sphere has no lens model"

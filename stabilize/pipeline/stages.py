@@ -9,11 +9,13 @@ from __future__ import annotations
 from pathlib import Path
 from typing import Unpack
 
+from stabilize._compat.solve_rotation import takes_rotation
 from stabilize.core import Motion, StablePath
+from stabilize.files.reading import PathLike
 from stabilize.fusion.gyro.find import candidate_logs, switched_off_notes
 from stabilize.fusion.gyro.horizon import horizon_notes
 from stabilize.geometry.rotation import CameraRotation
-from stabilize.motion.display import displayed, takes_rotation
+from stabilize.motion.display import displayed
 from stabilize.notes.note import merge_notes
 from stabilize.path.measure import SolvedPath
 from stabilize.pipeline.analysis import measure
@@ -32,7 +34,6 @@ from stabilize.settings.config import Config
 from stabilize.settings.options.calls import takes_options, with_options
 from stabilize.settings.options.keywords import AnalyseOptions, GyroOptions, RenderOptions, SolveOptions
 from stabilize.video.probe import MediaInfo
-from stabilize_system.reading import PathLike
 
 
 @takes_options(AnalyseOptions)

@@ -42,6 +42,7 @@ from stabilize.runtime.parallel import cores, map_in_order, prefetch
 from stabilize.settings import RenderConfig
 from stabilize.settings.deprecated import deprecation_warnings
 from stabilize.settings.view import parse_view
+from stabilize.text.messages import Message, Option
 from stabilize.video.analysed_video import check_video
 from stabilize.video.buffers import new_frame
 from stabilize.video.decode.active_area import align_bars
@@ -54,7 +55,6 @@ from stabilize.video.probe import MediaInfo
 from stabilize.video.retiming import retimed
 from stabilize.video.span import WHOLE, Span
 from stabilize.video.stereo_packing import packed_size
-from stabilize_system.messages import Message, Option
 
 logger = logging.getLogger(__name__)
 

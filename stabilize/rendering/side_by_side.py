@@ -8,6 +8,7 @@ from dataclasses import replace
 import numpy as np
 
 from stabilize.core.geometry import NO_BARS
+from stabilize.files.reading import PathLike
 from stabilize.rendering.warp.cpu_backend import CpuWarp
 from stabilize.rendering.warp.size import resize_frame, sphere_reading_size
 from stabilize.rendering.warp.sphere_view import view_field
@@ -24,7 +25,6 @@ from stabilize.video.encode.writer import VideoWriter
 from stabilize.video.frame import Frame
 from stabilize.video.metadata.colour import FULL_RANGE
 from stabilize.video.probe import MediaInfo, VideoInfo, probe
-from stabilize_system.reading import PathLike
 
 FRAMES_AHEAD = 4  # frames of each video that are decoded in advance
 INPUT_FIRST = (0, 270)  # display rotations at which the first stored half appears on the left

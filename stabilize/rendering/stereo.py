@@ -31,7 +31,6 @@ from stabilize.rendering.warp.extrapolated_field import sample_grid
 from stabilize.settings import Device
 from stabilize.video.frame import Frame
 from stabilize.video.stereo_packing import Packing
-from stabilize_aliases.old_names import keep_old_names
 
 DISPARITY_PX = 320  # the limit of the long side of the images in which disparity is measured
 CONSISTENCY_PX = 1.0  # a pixel of those images with a larger left-right consistency error is occluded in the other eye
@@ -109,6 +108,3 @@ def with_stereo_restoration(composer: Composer, packing: Packing, device: Device
             add_difference(eye, rgb_to_frame(before, levels, eye), rgb_to_frame(after, levels, eye))
 
     return replace(composer, fill=fill)
-
-
-keep_old_names(__name__)

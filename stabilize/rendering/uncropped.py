@@ -5,7 +5,7 @@ from __future__ import annotations
 from stabilize.core import StablePath
 from stabilize.errors import UsageError
 from stabilize.rendering.compose import with_border
-from stabilize_system.messages import Message, Option
+from stabilize.text.messages import Message, Option
 
 
 def uncropped_path(path: StablePath) -> StablePath:

@@ -5,13 +5,13 @@ from __future__ import annotations
 from dataclasses import asdict, dataclass
 from typing import Any
 
+from stabilize._compat.old_names import positional_fields
 from stabilize.core.geometry import Projection
 from stabilize.core.gyro_sync import GyroSync
 from stabilize.notes.motion import Unmeasurable
 from stabilize.notes.note import Note, notes_json
 from stabilize.path.measure import Shake
 from stabilize.settings import Border
-from stabilize_aliases.old_names import positional_fields
 
 
 @positional_fields(

@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING
 from stabilize.notes.motion import UNMEASURABLE, tracking_unreliable
 from stabilize.notes.path import AT_LIMIT_FRAMES, MAX_CROP_MOST, larger_max_crop
 from stabilize.reporting.report import Report
-from stabilize_system.messages import Message, Option, join_messages
+from stabilize.text.messages import Message, Option, join_messages
 
 if TYPE_CHECKING:
     from stabilize.path.measure import Shake

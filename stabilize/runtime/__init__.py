@@ -1,1 +1,1 @@
-"""Process resources: threads, stop signals, progress, disk-backed arrays, cache folders and the plug-in registry."""
+"""Process resources: threads, child processes, limits, signals, logs, progress, caches and the plug-in registry."""

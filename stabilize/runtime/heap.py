@@ -5,7 +5,7 @@ from __future__ import annotations
 import ctypes
 import sys
 
-from stabilize_system.memory import trim_heap
+from stabilize.runtime.memory import trim_heap
 
 M_TRIM_THRESHOLD, M_MMAP_THRESHOLD, M_ARENA_MAX = -1, -3, -8  # of malloc.h
 BLOCK_BYTES_MAX = 32 << 20  # the most that glibc allows: a frame of 4K and 10 bits fits

@@ -12,8 +12,8 @@ from concurrent.futures import Future, ThreadPoolExecutor
 from contextlib import contextmanager
 from typing import Generic, TypeVar
 
-from stabilize_system.resources import scheduled_cores
-from stabilize_system.resources import usable_cores as usable_cores  # noqa: PLC0414 - a released name of this module
+from stabilize.runtime.resources import scheduled_cores
+from stabilize.runtime.resources import usable_cores as usable_cores  # noqa: PLC0414 - a released name of this module
 
 K = TypeVar("K", bound=Hashable)
 S = TypeVar("S")

@@ -18,9 +18,9 @@ from typing import Any, BinaryIO
 import numpy as np
 from numpy.typing import DTypeLike, NDArray
 
+from stabilize.files.reading import PathLike
 from stabilize.notes.motion import no_temporary_folder
-from stabilize_system.reading import PathLike
-from stabilize_system.resources import MOUNT_TABLE, memory_file_systems
+from stabilize.runtime.resources import MOUNT_TABLE, memory_file_systems
 
 SPOOLED_BYTES_MIN = 1 << 18  # smaller arrays are not worth a file
 CHUNK_FRAMES = 1024  # frames processed before their memory is released

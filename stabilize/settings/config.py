@@ -10,6 +10,7 @@ from collections.abc import Iterator
 from dataclasses import dataclass, field, fields, is_dataclass, replace
 from typing import Any
 
+from stabilize._compat.old_names import positional_fields
 from stabilize.settings import (
     DecodeConfig,
     EncodeConfig,
@@ -22,12 +23,9 @@ from stabilize.settings import (
 )
 from stabilize.settings.entry import Entry
 from stabilize.settings.schema import hints, is_described
-from stabilize_aliases.old_names import positional_fields, takes_old_names
 
 
-# The first two decorators keep the argument order and the field names of earlier releases working.
 @positional_fields("motion gyro fuse path render encode part decode")
-@takes_old_names
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Config:
     """All settings of a run, in one immutable section per stage. The defaults suit a handheld clip.

@@ -7,12 +7,12 @@ from dataclasses import is_dataclass
 from pathlib import Path
 
 from stabilize.errors import UsageError
+from stabilize.files import ReadError, read_text
 from stabilize.settings.config import Config, entries
 from stabilize.settings.entry import Entry
 from stabilize.settings.overrides import updated
 from stabilize.settings.schema import Settings
 from stabilize.settings.toml import parse_toml, toml_value
-from stabilize_system import ReadError, read_text
 
 MAX_TOML_BYTES = 1 << 20  # size limit of a settings file
 

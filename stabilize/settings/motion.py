@@ -7,10 +7,10 @@ from typing import Annotated, Literal
 
 from msgspec import Meta
 
+from stabilize._compat.old_names import positional_fields
 from stabilize.settings.regions import SEPARATOR, parse_regions
 from stabilize.settings.schema import Settings, about
 from stabilize.settings.values import DEVICES, NETWORK_SUFFIXES, Device, FlowName, Point, Text
-from stabilize_aliases.old_names import positional_fields
 
 
 @dataclass(frozen=True, slots=True)

@@ -8,6 +8,7 @@ from typing import Annotated, cast
 
 from msgspec import Meta
 
+from stabilize._compat.old_names import positional_fields
 from stabilize.settings import values
 from stabilize.settings.deprecated import DEPRECATED_NETWORKS
 from stabilize.settings.schema import SettingError, Settings, about, brief
@@ -29,8 +30,7 @@ from stabilize.settings.values import (
     Text,
 )
 from stabilize.settings.view import parse_view
-from stabilize_aliases.old_names import positional_fields
-from stabilize_system.messages import Message, Option
+from stabilize.text.messages import Message, Option
 
 BIT_RATE_MIN, BIT_RATE_MAX = 10_000, 800_000_000  # bit/s; the maximum is that of the highest H.264 and HEVC level
 _BIT_RATE = r"([0-9]{1,12}(?:\.[0-9]{1,6})?) ?([kKmMgG]?)(?:bps|b/s|bit/s)?"

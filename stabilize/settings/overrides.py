@@ -13,12 +13,12 @@ from contextlib import suppress
 from dataclasses import fields, is_dataclass, replace
 from typing import Any
 
+from stabilize._compat.old_names import resolve_alias
 from stabilize.errors import UsageError
 from stabilize.settings.config import Config, entries
 from stabilize.settings.schema import Settings, brief, checked, hints, is_described
 from stabilize.settings.toml import MAX_LINE_CHARACTERS, parse_value
-from stabilize_aliases.old_names import resolve_alias
-from stabilize_system.messages import Message, Option
+from stabilize.text.messages import Message, Option
 
 MAX_NAME_CHARACTERS = 40  # a longer unknown name is not a misspelled setting, so no similar one is searched for
 MAX_DEPTH = 8  # limit on the number of components of a dotted name; the real settings have at most three

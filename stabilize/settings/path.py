@@ -9,6 +9,7 @@ from typing import Annotated, Any, Literal, TypeVar
 
 from msgspec import Meta
 
+from stabilize._compat.old_names import positional_fields
 from stabilize.errors import UsageError
 from stabilize.settings.schema import Settings, about
 from stabilize.settings.strength import AxisStrength
@@ -25,8 +26,7 @@ from stabilize.settings.values import (
     WarpModel,
     Zoom,
 )
-from stabilize_aliases.old_names import positional_fields, takes_old_names
-from stabilize_system.messages import Message, Option
+from stabilize.text.messages import Message, Option
 
 SMOOTHNESS_S = 1.0
 MAX_INVENTED = 0.02
@@ -46,7 +46,6 @@ def _sets_implied(kind: type[Section]) -> type[Section]:
 
 
 @positional_fields("wobble_s wobble_limit unused_doubt")
-@takes_old_names
 @dataclass(frozen=True, slots=True, kw_only=True)
 class FuseConfig(Settings):
     """Settings of the local correction that removes wobble: rolling shutter, parallax jitter and lens shift.
@@ -111,7 +110,6 @@ class FuseConfig(Settings):
     "solver look_ahead smoothness_s max_crop zoom frame border max_fill tripod strength lens_correction horizon_deg",
     "smoothness_s max_crop zoom loss tripod strength horizon_deg",
 )
-@takes_old_names
 @_sets_implied
 @dataclass(frozen=True, slots=True, kw_only=True)
 class PathConfig(Settings):

@@ -5,8 +5,8 @@ from __future__ import annotations
 from pathlib import Path
 
 from stabilize.settings.schema import SettingError, brief
-from stabilize_system.messages import Message, Option
-from stabilize_system.rectangles import Rectangle, parse_rectangle
+from stabilize.text.messages import Message, Option
+from stabilize.text.rectangles import Rectangle, parse_rectangle
 
 SEPARATOR = ";"
 IMAGE_SUFFIXES = (".png", ".jpg", ".jpeg", ".tif", ".tiff")

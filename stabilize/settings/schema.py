@@ -14,7 +14,7 @@ import msgspec
 from msgspec import Meta
 
 from stabilize.errors import UsageError
-from stabilize_system.messages import Message, Option
+from stabilize.text.messages import Message, Option
 
 MAX_KEY_FRAMES = 100_000
 MAX_SHOWN_CHARACTERS = 60  # of a value in a message

@@ -7,9 +7,9 @@ from typing import Annotated, Literal
 
 from msgspec import Meta
 
+from stabilize._compat.old_names import positional_fields
 from stabilize.settings.schema import Settings, about
 from stabilize.settings.values import ActiveArea, HwAccel
-from stabilize_aliases.old_names import positional_fields
 
 
 @dataclass(frozen=True, slots=True)

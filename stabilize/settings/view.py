@@ -6,7 +6,7 @@ import math
 from typing import NamedTuple
 
 from stabilize.settings.schema import SettingError
-from stabilize_system.messages import Message, Option
+from stabilize.text.messages import Message, Option
 
 # A flat view of 180 degrees would be infinitely wide.
 RANGES_DEG = {"yaw": (-360, 360), "pitch": (-90, 90), "field of view": (1, 170)}

@@ -24,8 +24,8 @@ from numpy.typing import NDArray
 
 from stabilize.core.checks import require
 from stabilize.errors import MotionError, OutputError, file_errors
+from stabilize.files import ReadError, local_file, pending_file
 from stabilize.runtime import spool
-from stabilize_system import ReadError, local_file, pending_file
 
 FRAMES_MAX = 1 << 23  # 77 hours at 30 frames/s: 6 GB of meshes, in a temporary file
 HEADER_BYTES_MAX = 1 << 16

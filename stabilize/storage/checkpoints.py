@@ -19,13 +19,13 @@ from pathlib import Path
 import msgspec
 
 from stabilize.errors import ClusterError, OutputError, file_errors
+from stabilize.files import write_bytes
+from stabilize.files.leftovers import remove_abandoned, temporary_folder
+from stabilize.files.locks import Lock, try_lock
+from stabilize.files.reading import PathLike
 from stabilize.notes import files as notes
 from stabilize.notes.note import Note
 from stabilize.video.encode.mux import output_errors
-from stabilize_system import write_bytes
-from stabilize_system.leftovers import remove_abandoned, temporary_folder
-from stabilize_system.locks import Lock, try_lock
-from stabilize_system.reading import PathLike
 
 SUFFIX = ".stabilize-resume"
 LOCK_NAME = "stabilize-resume.txt"

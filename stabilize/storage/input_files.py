@@ -1,4 +1,4 @@
-"""Which files a run reads. These lists feed `stabilize_system.check_files`, which keeps every output away from them."""
+"""Which files a run reads. These lists feed `stabilize.files.check_files`, which keeps every output away from them."""
 
 from __future__ import annotations
 
@@ -10,12 +10,12 @@ from operator import attrgetter
 from pathlib import Path
 
 from stabilize.errors import file_errors
+from stabilize.files.reading import PathLike, local_file
 from stabilize.settings import RenderConfig
 from stabilize.settings.config import Config
 from stabilize.settings.regions import IMAGE_SUFFIXES, SEPARATOR, split_regions
 from stabilize.settings.values import NETWORK_SUFFIXES
 from stabilize.video.chapters.manifest import read_manifest
-from stabilize_system.reading import PathLike, local_file
 
 FILE_SETTINGS: dict[str, str | tuple[str, ...]] = {
     "gyro.lens": "",
@@ -84,8 +84,8 @@ def _is_file(name: str, value: str) -> bool:
 
 def clip_files(video: PathLike | None, config: Config, gyro: PathLike | None = None) -> Iterator[PathLike]:
     """Yield a video, the gyroscope log that is given, the logs beside the video, and the files of the settings."""
-    from stabilize_gyro.readers import logs_beside
-    from stabilize_gyro.readers.companions import log_files
+    from stabilize.gyro.readers import logs_beside
+    from stabilize.gyro.readers.companions import log_files
 
     if video is not None:
         yield video
@@ -103,8 +103,8 @@ def run_inputs(video: PathLike | None, config: Config, gyro: PathLike | None = N
 
 def shared_files(configs: Iterable[Config]) -> list[PathLike]:
     """Return the files that runs with these settings select from: stored weights, and folders of lens profiles."""
+    from stabilize.gyro.lens.library import folder_profiles
     from stabilize.nets.weights import stored_files
-    from stabilize_gyro.lens.library import folder_profiles
 
     lenses = {config.gyro.lens for config in configs}
     return [*stored_files(), *(file for lens in lenses for file in folder_profiles(lens))]

@@ -14,11 +14,11 @@ import numpy as np
 import scipy
 
 from stabilize import __version__, kernels
+from stabilize.files.reading import PathLike
 from stabilize.nets.person_segmentation import people_net
 from stabilize.nets.weights import stored_files
 from stabilize.storage.motion_file import fingerprint
 from stabilize.video.probe import MediaInfo
-from stabilize_system.reading import PathLike
 
 CODE = Path(__file__).parents[1]
 LIBRARIES = (av, cv2, np, scipy)

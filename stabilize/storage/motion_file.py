@@ -21,13 +21,13 @@ from stabilize.core.geometry import NO_BARS, Bars
 from stabilize.core.matches import COORDINATE_UNITS_MAX, Matches
 from stabilize.core.source import SourceVideo
 from stabilize.errors import InputError, MotionError, file_errors
+from stabilize.files import local_file
+from stabilize.files.reading import PathLike
 from stabilize.fusion.gyro.sync_ranges import sync_time_filter
 from stabilize.geometry.grid import node_positions, sample
 from stabilize.motion.fitting.mesh import mesh_shape
 from stabilize.runtime import spool
 from stabilize.storage.archive import Archive, FileKind, Shape, read_archive, write_archive
-from stabilize_system import local_file
-from stabilize_system.reading import PathLike
 
 SAMPLE_BYTES = 1 << 20
 MATCHES_MAX = 1 << 24  # 240 per pair in 200 s at 340 frames/s

@@ -17,11 +17,14 @@ from numpy.typing import ArrayLike
 
 from stabilize.core import Float, FrameGeometry, UInt8
 from stabilize.errors import UsageError
+from stabilize.files.frame_arrays import SIDE_MIN_PX, describe_array, is_tensor
+from stabilize.files.reading import PathLike
 from stabilize.notes import live as live_notes
 from stabilize.pipeline.array_input import ArrayInput, GyroInput, is_in_memory, open_clip
 from stabilize.pipeline.clip import Clip
 from stabilize.pipeline.plan import plan_run
 from stabilize.pipeline.request import Request
+from stabilize.runtime.callers import level_of_caller
 from stabilize.settings.config import Config
 from stabilize.settings.options.calls import takes_options, with_options
 from stabilize.settings.options.keywords import ArrayOptions, LiveOptions
@@ -40,9 +43,6 @@ from stabilize.video.decode.active_area import given_bars, within
 from stabilize.video.frame import Frame, PixelLayout, PlaneLayout
 from stabilize.video.probe import MediaInfo
 from stabilize.video.y4m import Y4mHeader
-from stabilize_aliases.old_names import keep_old_names, level_of_caller, takes_old_keywords
-from stabilize_system.frame_arrays import SIDE_MIN_PX, describe_array, is_tensor
-from stabilize_system.reading import PathLike
 
 LAYOUTS = {channels: PixelLayout(f"array{channels}", 8, (PlaneLayout(0, 0, channels),)) for channels in (1, 3)}
 FORMATS = {"rgb": "rgb24", "bgr": "bgr24", "gray": "gray"}
@@ -67,7 +67,6 @@ class StabilizedFrame(NamedTuple):
         return self.picture
 
 
-@takes_old_keywords
 @takes_options(LiveOptions)
 def live(
     frames: Iterable[UInt8],
@@ -271,6 +270,3 @@ def _gray(frame: Frame, size: tuple[int, int]) -> UInt8:
     picture = frame.planes[0]
     small = cv2.resize(picture, size, interpolation=cv2.INTER_AREA)
     return np.asarray(small if small.ndim == 2 else cv2.cvtColor(small, cv2.COLOR_RGB2GRAY), np.uint8)
-
-
-keep_old_names(__name__)

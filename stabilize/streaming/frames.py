@@ -43,11 +43,11 @@ from stabilize.rendering.warp.size import (
 from stabilize.runtime.parallel import prefetch
 from stabilize.settings.config import Config
 from stabilize.streaming.turns import Turns
+from stabilize.text.messages import Message, Option
 from stabilize.video.decode.active_area import active_part, given_bars
 from stabilize.video.decode.reader import to_gray8
 from stabilize.video.frame import Frame
 from stabilize.video.y4m import plain_frame
-from stabilize_system.messages import Message, Option
 
 PAUSE_S = 1.0  # between two frames, after which the camera may be anywhere
 Gray = Callable[[Frame, tuple[int, int]], UInt8]

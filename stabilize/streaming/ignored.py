@@ -13,8 +13,8 @@ from typing import Any
 from stabilize.notes import live as live_notes
 from stabilize.notes.note import Note
 from stabilize.pipeline.rules import unsupported_live_settings
+from stabilize.runtime.callers import level_of_caller
 from stabilize.settings.config import Config
-from stabilize_aliases.old_names import level_of_caller
 
 # Those that `live` accepted before 0.3.0. It refuses the other unsupported settings, as every release has.
 IGNORED_LIVE = {

@@ -11,17 +11,17 @@ from dataclasses import dataclass, replace
 from pathlib import Path
 
 from stabilize.errors import OutputError, UsageError
+from stabilize.files.reading import PathLike
 from stabilize.pipeline.plan import plan_run
 from stabilize.pipeline.request import PIPE, Request
 from stabilize.pipeline.sinks import open_live_sink
 from stabilize.settings.config import Config
 from stabilize.streaming.feed import Feed
 from stabilize.streaming.frames import planned_frames
+from stabilize.text.messages import Message, Option
 from stabilize.video.decode.active_area import area_notes, with_bars
 from stabilize.video.descriptions import log_input
 from stabilize.video.metadata.side_data import check_flat
-from stabilize_system.messages import Message, Option
-from stabilize_system.reading import PathLike
 
 LAST_BYTES = 32 << 20  # of the disk, which the last frames and the index of a long recording need
 

@@ -12,6 +12,8 @@ from numpy.typing import ArrayLike
 
 from stabilize.core import Float, Motion
 from stabilize.errors import UsageError
+from stabilize.files.frame_arrays import FrameArrays, check_frames, to_numpy
+from stabilize.files.reading import PathLike
 from stabilize.geometry.rotation import CameraRotation
 from stabilize.notes.input import narrow_value_range
 from stabilize.path.measure import SolvedPath
@@ -23,8 +25,6 @@ from stabilize.settings.config import Config
 from stabilize.settings.options.calls import takes_options, with_options
 from stabilize.settings.options.keywords import ArrayOptions
 from stabilize.video.rgb_planes import COLOUR, planes_to_rgb
-from stabilize_system.frame_arrays import FrameArrays, check_frames, to_numpy
-from stabilize_system.reading import PathLike
 
 WHITE_10_BIT = 1023
 Frames = TypeVar("Frames", bound=Collection[Any])

@@ -14,12 +14,14 @@ from typing import Any
 import av
 
 from stabilize.errors import InputError, UsageError, file_errors
+from stabilize.files.videos import DEMUXERS, MAX_PIXELS, METADATA_OPTIONS, open_video
 from stabilize.fusion.gyro.find import unread_data_notes
 from stabilize.notes import live as live_notes
 from stabilize.settings import DecodeConfig
 from stabilize.settings.values import HwAccel
 from stabilize.streaming.newest import SilenceError
 from stabilize.streaming.packets import LivePackets, first_frame
+from stabilize.text.messages import Message, Option
 from stabilize.video.decode.container import pick_video
 from stabilize.video.decode.hwaccel import with_hwaccel
 from stabilize.video.decode.interlace_detection import with_flagged_interlacing, with_interlacing
@@ -30,8 +32,6 @@ from stabilize.video.metadata.colour import Colour
 from stabilize.video.probe import MediaInfo, VideoInfo, describe, probe
 from stabilize.video.tracks import PassedTracks
 from stabilize.video.y4m import MAGIC, Y4mHeader, read_header, read_y4m
-from stabilize_system.messages import Message, Option
-from stabilize_system.videos import DEMUXERS, MAX_PIXELS, METADATA_OPTIONS, open_video
 
 AUDIO_WAIT_PACKETS = 60  # one or two seconds of video; audio that has not begun by then is late
 STDIN = "-"

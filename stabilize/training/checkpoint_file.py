@@ -11,10 +11,10 @@ import msgspec
 import torch
 
 from stabilize.errors import InputError, file_errors
+from stabilize.files import read_bytes, write_bytes
 from stabilize.nets.weights.file_format import MAX_BYTES, UnreadableError
 from stabilize.nets.weights.reader import read_content, state_dict_of, tensors_of
 from stabilize.training.task import Entry, Snapshot
-from stabilize_system import read_bytes, write_bytes
 
 
 class _Training(msgspec.Struct):

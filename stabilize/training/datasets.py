@@ -13,10 +13,9 @@ import numpy as np
 
 from stabilize.core import UInt8
 from stabilize.errors import InputError, file_errors
+from stabilize.files import read_bytes, read_text
+from stabilize.files.videos import MAX_PIXELS
 from stabilize.video.image_sequence import DEMUXERS, PICTURE_BYTES_MAX, SUFFIXES
-from stabilize_aliases.old_names import takes_old_names
-from stabilize_system import read_bytes, read_text
-from stabilize_system.videos import MAX_PIXELS
 
 LIST_BYTES_MAX = 1 << 24
 HELD_OUT_EVERY = 5  # every fifth scene, in a dataset without a test split
@@ -53,7 +52,6 @@ class Scene:
     stereo: bool = False
 
 
-@takes_old_names
 @dataclass(frozen=True, slots=True)
 class ImageDataset:
     """The training and held-out scenes of a dataset."""

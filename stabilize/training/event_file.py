@@ -15,9 +15,9 @@ from pathlib import Path
 from tensorboard.compat.proto.event_pb2 import Event
 from tensorboard.summary.writer.record_writer import RecordWriter
 
+from stabilize.files import ReadError, WriteError, read_bytes, write_bytes
+from stabilize.files.errors import reason
 from stabilize.training.task import Entry, Task
-from stabilize_system import ReadError, WriteError, read_bytes, write_bytes
-from stabilize_system.errors import reason
 
 FILE_BYTES_MAX = 1 << 28
 # The first record has 12 bytes of length and checksum, one byte of field tag, and then `Event.wall_time`.

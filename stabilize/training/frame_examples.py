@@ -14,7 +14,6 @@ from stabilize.errors import InputError
 from stabilize.training.datasets import Scene
 from stabilize.training.degradations import degrade, to_uint8
 from stabilize.training.patches import Example, estimate_motions, random_corner, random_window, sample_patches
-from stabilize_aliases.old_names import keep_old_names
 
 SPEED_FRACTIONS = 0.002, 0.06  # log-uniform range of the added motion per frame, relative to the patch size
 CUT_OUTS_MAX = 2
@@ -123,6 +122,3 @@ def stereo_example(scene: Scene, rng: Generator, side_px: int) -> Example:
     true = sample_patches(eyes, np.stack([random_corner(eyes, rng, side_px)] * 2), side_px)
     small = [cv2.resize(eye, (side_px // STEREO_FACTOR,) * 2, interpolation=cv2.INTER_AREA) for eye in true]
     return Example(np.asarray(small, np.float32), true)
-
-
-keep_old_names(__name__)

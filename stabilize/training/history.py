@@ -6,8 +6,8 @@ import math
 from collections.abc import Sequence
 from html import escape
 
+from stabilize.charts.panels import COLOURS, Chart, Line, Panel, render_svg
 from stabilize.training.task import Entry, Task
-from stabilize_system.charts import COLOURS, Chart, Line, Panel, render_svg
 
 STYLE = """:root { color-scheme: light dark }
 body { font: 16px/1.4 system-ui, sans-serif; max-width: 72rem; margin: 2rem auto; padding: 0 1rem }

@@ -9,13 +9,11 @@ from pathlib import Path
 
 from stabilize.errors import UsageError
 from stabilize.settings import Device
-from stabilize_aliases.old_names import takes_old_names
 
 DEFAULT_STEPS = 1700
 Say = Callable[[str], None]
 
 
-@takes_old_names
 @dataclass(frozen=True, slots=True)
 class TrainingJob:
     """A network, its training data, its output files and its hyperparameters.

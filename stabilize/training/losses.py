@@ -14,7 +14,6 @@ from torch import Tensor
 
 from stabilize.training.cameras import FOCAL
 from stabilize.training.quaternions import conjugate, product, rotate
-from stabilize_aliases.old_names import takes_old_keywords
 
 HALF_HEIGHT = 9 / 16
 CROP = 0.2  # fraction of the width that may be cropped: the default of `stabilize run`
@@ -50,7 +49,6 @@ class Rollout:
 Loss = Callable[[Rollout], Tensor]
 
 
-@takes_old_keywords
 def follow(rollout: Rollout) -> Tensor:
     """Penalise the distance from the current and nearby poses of the real camera."""
     seen = product(rollout.away, rollout.real_turn)[:, :, None]
@@ -59,26 +57,22 @@ def follow(rollout: Rollout) -> Tensor:
     return 10 * (seen - near).square().mean(dim=(0, 1, 3)).sum()
 
 
-@takes_old_keywords
 def angle(rollout: Rollout) -> Tensor:
     """Penalise deviations from the real camera beyond `FREE_DEG`."""
     away = 2 * torch.atan2(rollout.away[..., :3].norm(dim=-1) + 1e-9, rollout.away[..., 3].abs())
     return (away * torch.sigmoid(100 * (away - torch.pi / 180 * FREE_DEG))).mean()
 
 
-@takes_old_keywords
 def smooth(rollout: Rollout) -> Tensor:
     """Penalise angular velocity."""
     return 10 * (rollout.turn - rollout.turn.new_tensor([0, 0, 0, 1])).square().mean()
 
 
-@takes_old_keywords
 def even(rollout: Rollout) -> Tensor:
     """Penalise angular acceleration."""
     return 200 * (rollout.turn - rollout.turn_before).square().mean()
 
 
-@takes_old_keywords
 def visible(rollout: Rollout) -> Tensor:
     """Penalise corners of the real frame that leave the view, now or if the current rotation continues."""
     away, inside = product(rollout.away, rollout.real_turn), 1 - 2 * INSET[1]
@@ -92,7 +86,6 @@ def visible(rollout: Rollout) -> Tensor:
     return 2 * total
 
 
-@takes_old_keywords
 def picture(rollout: Rollout) -> Tensor:
     """Penalise visual motion in the output, including the optical flow that rotation does not explain."""
     points = _grid(rollout.turn)
@@ -101,7 +94,6 @@ def picture(rollout: Rollout) -> Tensor:
     return 0.1 * ((after - before) / 2).square().sum(-1).mean(-1).clamp(max=1).mean()
 
 
-@takes_old_keywords
 def barrier(rollout: Rollout) -> Tensor:
     """Penalise crop windows that approach or cross the edge of the frame."""
     window = corners(conjugate(rollout.away), 1 - CROP)
@@ -110,7 +102,6 @@ def barrier(rollout: Rollout) -> Tensor:
     return (excess.square() / (1 + excess)).sum(dim=(-1, -2)).mean()  # linear far outside
 
 
-@takes_old_keywords
 def differences(rollout: Rollout) -> Tensor:
     """Penalise the L1 norms of angular velocity, acceleration and jerk."""
     first = rollout.turn[..., :3]

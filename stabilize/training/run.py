@@ -11,6 +11,9 @@ from functools import partial
 from pathlib import Path
 
 from stabilize.errors import InputError, OutputError, file_errors
+from stabilize.files import ReadError, check_distinct, check_files, read_text, write_text
+from stabilize.files.errors import reason
+from stabilize.files.reading import PathLike
 from stabilize.fusion.gyro.folder import logs_at_risk
 from stabilize.nets.devices import launched_as, require_package, require_torch
 from stabilize.nets.weights import stored_files, weights_name
@@ -21,9 +24,6 @@ from stabilize.training.history import history_csv, history_html, is_history_of
 from stabilize.training.job import DEFAULT_STEPS, Say, TrainingJob
 from stabilize.training.stored_options import options_of, with_stored_options
 from stabilize.training.task import Entry, Plan, Snapshot, Task
-from stabilize_system import ReadError, check_distinct, check_files, read_text, write_text
-from stabilize_system.errors import reason
-from stabilize_system.reading import PathLike
 
 HISTORY_BYTES_MAX = 1 << 26
 EVENT_FILE = "events.out.tfevents.stabilize"  # TensorBoard reads the files with "tfevents" in their names

@@ -8,13 +8,11 @@ from dataclasses import dataclass
 import numpy as np
 
 from stabilize.core import UInt8
-from stabilize_aliases.old_names import takes_old_names
 
 Shots = Sequence[UInt8]
 """RGB arrays (frames, h, w, 3) of varying size, each without a cut."""
 
 
-@takes_old_names
 @dataclass(frozen=True, slots=True)
 class Footage:
     """Training and held-out shots. They share no frame, and no clip if there are several."""

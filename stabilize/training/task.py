@@ -10,7 +10,6 @@ from typing import TYPE_CHECKING, Any
 import numpy as np
 
 from stabilize.settings import Device
-from stabilize_aliases.old_names import takes_old_keywords, takes_old_names
 
 if TYPE_CHECKING:
     from torch import Tensor, nn
@@ -19,7 +18,6 @@ Batch = tuple["Tensor", ...]
 HELD_OUT_SEED = (0, 0, 0, 1)  # differs from the seed of every training step
 
 
-@takes_old_names
 @dataclass(frozen=True, slots=True)
 class Task:
     """A network with its data and losses. The trainer moves the network and the batches to the device."""
@@ -50,7 +48,6 @@ class Task:
         return 20 * math.log10(self.psnr_peak / val_metric) if self.psnr_peak and val_metric > 0 else None
 
 
-@takes_old_names
 @dataclass(frozen=True, slots=True)
 class Plan:
     """The length and settings of a training run. It ends at the first of two limits, which include a resumed part."""
@@ -70,7 +67,6 @@ class Plan:
         if not self.steps and not self.limit_s:
             raise ValueError("a training schedule needs a number of steps or a time limit")
 
-    @takes_old_keywords
     def fraction_done(self, steps: int, spent_s: float) -> float:
         """Return the completed fraction of the run; 1 or more at the end."""
         return max(steps / (self.steps or np.inf), spent_s / (self.limit_s or np.inf))

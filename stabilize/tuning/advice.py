@@ -6,9 +6,9 @@ from contextlib import suppress
 from functools import cache
 
 from stabilize.settings.config import entries
+from stabilize.text.messages import Message, Option
 from stabilize.tuning.labels import FULL_FRAME, LABELS, PERCENT_SETTINGS
 from stabilize.tuning.text import page_text
-from stabilize_system.messages import Message, Option
 
 # What the page calls the options that do not correspond to exactly one setting's control.
 _PHRASES = {

@@ -13,17 +13,17 @@ from typing import TYPE_CHECKING
 from stabilize.core import Motion
 from stabilize.errors import StabilizeError
 from stabilize.geometry.rotation import CameraRotation
+from stabilize.gyro.errors import GyroError
 from stabilize.motion.records import Records
 from stabilize.pipeline.analysis import measure
 from stabilize.pipeline.clip import Clip
 from stabilize.pipeline.plan import plan_run
 from stabilize.pipeline.request import Request
+from stabilize.runtime.memory import memory_shortage
 from stabilize.settings import RenderConfig
 from stabilize.settings.config import Config
+from stabilize.text.messages import Message
 from stabilize.video.probe import MediaInfo
-from stabilize_gyro.errors import GyroError
-from stabilize_system.memory import memory_shortage
-from stabilize_system.messages import Message
 
 if TYPE_CHECKING:
     from stabilize.tuning.log import Log

@@ -7,6 +7,8 @@ from pathlib import Path
 from typing import Any
 
 from stabilize.errors import UsageError, file_errors
+from stabilize.files import check_target, write_text
+from stabilize.files.reading import PathLike
 from stabilize.settings.config import Config
 from stabilize.settings.config_file import to_toml
 from stabilize.settings.overrides import with_overwrite
@@ -25,8 +27,6 @@ from stabilize.tuning.tracks import TrackOverlay, layer_legend
 from stabilize.tuning.trim import parse_trim
 from stabilize.video.metadata.stereo import one_eye
 from stabilize.video.span import WHOLE, Span
-from stabilize_system import check_target, write_text
-from stabilize_system.reading import PathLike
 
 PutBack = Callable[[Mapping[str, Any]], None]
 """Gives changed settings, by their full names, to the batch that a clip is of."""

@@ -17,12 +17,12 @@ from starlette.responses import Response
 from starlette.routing import Route
 
 from stabilize.errors import OutputError, StabilizeError, UsageError
+from stabilize.files import LocalFileError
+from stabilize.gyro.errors import GyroError
 from stabilize.tuning import shown
 from stabilize.tuning.advice import advice_text
 from stabilize.tuning.answers import ANSWERS, Session
 from stabilize.tuning.still import render_still
-from stabilize_gyro.errors import GyroError
-from stabilize_system import LocalFileError
 
 BODY_BYTES_MAX = 1 << 20
 PTS = re.compile(r"-?[0-9]{1,18}")

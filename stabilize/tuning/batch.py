@@ -18,11 +18,11 @@ from stabilize.batches.ledger import open_ledger
 from stabilize.batches.page import STYLE, page
 from stabilize.batches.tuned import output_name, put_back
 from stabilize.errors import UsageError
+from stabilize.files.reading import PathLike
 from stabilize.pipeline.source import select_video
 from stabilize.tuning.answers import Session
 from stabilize.tuning.app import application, asset, clip_routes
 from stabilize.tuning.clip import Clip
-from stabilize_system.reading import PathLike
 
 OPEN_MAX = 2  # clips, besides those that are being written: each has an analysis, and pictures in memory
 

@@ -20,11 +20,11 @@ from stabilize.settings.reference import json_schema
 from stabilize.settings.regions import IMAGE_SUFFIXES, SEPARATOR, split_regions
 from stabilize.settings.schema import brief
 from stabilize.settings.toml import toml_value
+from stabilize.text.messages import Message, Option
 from stabilize.tuning.advice import advice_text
 from stabilize.tuning.labels import FULL_FRAME, LIMIT_SLIDER_ENDS, PERCENT_SETTINGS, SECTIONS, choices_of
 from stabilize.tuning.text import page_text, shell_command
 from stabilize.video.encode.containers import default_output
-from stabilize_system.messages import Message, Option
 
 # Which frames there are, and files of this machine, are chosen on the command line alone.
 FIXED_SECTIONS = ("part", "decode")

@@ -10,9 +10,9 @@ import numpy as np
 
 from stabilize.fusion.gyro.match import adjust_offset
 from stabilize.fusion.gyro.synchronised import rotation_from_comparison
+from stabilize.gyro.plot import log_rates, video_rates
 from stabilize.pipeline.clip import Clip
 from stabilize.tuning.text import page_text
-from stabilize_gyro.plot import log_rates, video_rates
 
 DIGITS = 2  # after the point, of degrees per second
 

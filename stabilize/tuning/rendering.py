@@ -6,17 +6,17 @@ import threading
 from pathlib import Path
 
 from stabilize.errors import MotionError, StabilizeError
+from stabilize.files import LocalFileError
+from stabilize.gyro.errors import GyroError
 from stabilize.pipeline import stabilize_path
 from stabilize.reporting.summary import summary_message
+from stabilize.runtime.memory import memory_shortage
 from stabilize.settings.config import Config
+from stabilize.text.messages import Message
 from stabilize.tuning.analysis import INTERNAL_ERROR, Stage, Stopped
 from stabilize.tuning.clip import Clip
 from stabilize.tuning.trim import trim_video
 from stabilize.video.span import WHOLE, Span
-from stabilize_gyro.errors import GyroError
-from stabilize_system import LocalFileError
-from stabilize_system.memory import memory_shortage
-from stabilize_system.messages import Message
 
 
 class Rendering:

@@ -11,8 +11,8 @@ from contextlib import closing, contextmanager
 import uvicorn
 
 from stabilize.errors import UsageError
+from stabilize.text.messages import Message, Option
 from stabilize.tuning.guard import App, Guard
-from stabilize_system.messages import Message, Option
 
 End = Callable[[], None]
 HOST = "127.0.0.1"

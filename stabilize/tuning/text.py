@@ -7,7 +7,7 @@ import re
 import sys
 from collections.abc import Iterable
 
-from stabilize_system.shell import quote
+from stabilize.terminal.shell import quote
 
 # Control characters, line separators, direction overrides, and the surrogates that stand for invalid bytes. Unlike on
 # a terminal, everything else stays: names contain no-break spaces, ideographic spaces and joined emoji.

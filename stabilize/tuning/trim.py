@@ -17,11 +17,11 @@ from stabilize.errors import UsageError
 from stabilize.settings import PartConfig
 from stabilize.settings.config import Config
 from stabilize.settings.schema import brief
+from stabilize.text.messages import Message, Option
 from stabilize.tuning.excerpt import shift_keyframes
 from stabilize.video.decode.trim import part_of
 from stabilize.video.probe import MediaInfo
 from stabilize.video.span import WHOLE, Span
-from stabilize_system.messages import Message, Option
 
 PTS_MAX = 1 << 53  # JavaScript's integers are exact up to here
 

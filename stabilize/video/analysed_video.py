@@ -6,8 +6,8 @@ from collections.abc import Iterator
 
 from stabilize.core import Motion, StablePath, Timeline, UInt8
 from stabilize.errors import MotionError
+from stabilize.text.messages import Message, Option
 from stabilize.video.probe import MediaInfo
-from stabilize_system.messages import Message, Option
 
 BEYOND_S = 1.0  # a video whose time range differs from the analysed one by more than this is another video
 

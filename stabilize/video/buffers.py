@@ -11,7 +11,6 @@ from av.video.reformatter import Interpolation
 
 from stabilize.video.frame import Frame, PixelLayout, Plane
 from stabilize.video.pixel_formats import LAYOUTS, native_layout
-from stabilize_aliases.old_names import keep_old_names
 
 BT709 = 1  # AVColorSpace
 # Without these flags, swscale converts subsampled YUV to 8-bit RGB by tables that truncate: up to 3 levels too dark.
@@ -135,6 +134,3 @@ def to_packed(frame: Any, pix_fmt: str, size: tuple[int, int] | None = None) -> 
     rounding = Interpolation.ACCURATE_RND if is_deep else _EXACT_RGB
     kernel = Interpolation.BILINEAR if size is None else Interpolation.AREA
     return frame.reformat(*(size or (None, None)), pix_fmt, interpolation=kernel | rounding).to_ndarray()
-
-
-keep_old_names(__name__)

@@ -18,10 +18,10 @@ from typing import Any
 import av
 
 from stabilize.errors import InputError, UsageError, file_errors
+from stabilize.files.reading import PathLike, read_bytes
+from stabilize.files.videos import MAX_PIXELS
+from stabilize.files.writing import copy_newest_time
 from stabilize.video.encode.mux import output_errors
-from stabilize_system.reading import PathLike, read_bytes
-from stabilize_system.videos import MAX_PIXELS
-from stabilize_system.writing import copy_newest_time
 
 SUFFIXES = frozenset({".png", ".jpg", ".jpeg", ".tif", ".tiff", ".dpx", ".jp2"})
 DEMUXERS = "png_pipe,jpeg_pipe,tiff_pipe,dpx_pipe,j2k_pipe"

@@ -21,6 +21,7 @@ from av.stream import Disposition
 from stabilize.core import FrameGeometry
 from stabilize.core.geometry import Bars, Projection
 from stabilize.errors import InputError
+from stabilize.files.reading import PathLike
 from stabilize.settings import Pitch
 from stabilize.video.audio.ambisonics import Ambisonics, SceneRotation, find_ambisonics
 from stabilize.video.buffers import frame_layout
@@ -45,7 +46,6 @@ from stabilize.video.metadata.side_data import EMPTY, Hdr, SideDataInfo, frame_s
 from stabilize.video.span import WHOLE, Span
 from stabilize.video.speed import NORMAL_SPEED, TimeMap
 from stabilize.video.stereo_packing import Packing
-from stabilize_system.reading import PathLike
 
 _SAMPLE_PACKETS = 240  # enough to tell whether the frame rate varies
 _SAMPLE_BYTES_MAX = 32 << 20

@@ -18,12 +18,12 @@ from av.codec.codec import find_best_pix_fmt_of_list
 
 from stabilize.core import FrameGeometry
 from stabilize.errors import InputError
+from stabilize.files.videos import MAX_PIXELS, MAX_SIDE
+from stabilize.terminal.streams import pipe_errors
 from stabilize.video.frame import Frame, PixelLayout, Plane
 from stabilize.video.metadata.colour import FULL_RANGE, LIMITED_RANGE
 from stabilize.video.pixel_formats import LAYOUTS
 from stabilize.video.probe import VideoInfo
-from stabilize_system.streams import pipe_errors
-from stabilize_system.videos import MAX_PIXELS, MAX_SIDE
 
 MAGIC = b"YUV4MPEG2"
 FRAME = b"FRAME"

@@ -7,7 +7,6 @@ also has the docstrings of fields and the annotations as they were written.
 import importlib
 import inspect
 import pkgutil
-import re
 from functools import cache
 from pathlib import Path
 
@@ -41,16 +40,12 @@ def page_blocks(page):
                 entries.append(entry)
         yield ", ".join(link_to(entry.path) for entry in entries)
         for entry in entries:
-            yield f"### `{public_path(entry.path)}`"
+            yield f"### `{entry.path}`"
             yield from object_blocks(entry)
 
 
-def public_path(path):
-    return re.sub(r"^stabilize_(gyro|metrics)", r"stabilize.\1", path)
-
-
 def link_to(path):
-    anchor = public_path(path).replace(".", "").lower()
+    anchor = path.replace(".", "").lower()
     return f"[`{path.rpartition('.')[2]}`](#{anchor})"
 
 

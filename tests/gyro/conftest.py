@@ -48,5 +48,5 @@ def no_work(monkeypatch: pytest.MonkeyPatch) -> None:
         raise AssertionError("work was done")
 
     monkeypatch.setattr("stabilize.cli.gyroscope._measure_motion", refuse)
-    # By its name: `stabilize_gyro.lens.calibrate` as an attribute is the function.
-    monkeypatch.setattr(importlib.import_module("stabilize_gyro.lens.calibrate"), "_find_corners", refuse)
+    # By its name: `stabilize.gyro.lens.calibrate` as an attribute is the function.
+    monkeypatch.setattr(importlib.import_module("stabilize.gyro.lens.calibrate"), "_find_corners", refuse)

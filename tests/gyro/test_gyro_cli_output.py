@@ -15,16 +15,16 @@ import numpy as np
 import pytest
 from scipy.spatial.transform import Rotation
 
+from stabilize.charts.panels import LEFT_PX, RIGHT_PX
 from stabilize.cli.boundary import run
-from stabilize_gyro.errors import UsageError
-from stabilize_gyro.estimate import Match, SyncResult, SyncSettings, Tracks, prior_settings
-from stabilize_gyro.estimate.evidence import Evidence
-from stabilize_gyro.export import write_gcsv
-from stabilize_gyro.log import GyroLog
-from stabilize_gyro.plot import PANEL_PX, WIDTH_PX, plot_sync
-from stabilize_gyro.readers import read_log
-from stabilize_system.charts import LEFT_PX, RIGHT_PX
-from stabilize_system.terminal import say_json
+from stabilize.gyro.errors import UsageError
+from stabilize.gyro.estimate import Match, SyncResult, SyncSettings, Tracks, prior_settings
+from stabilize.gyro.estimate.evidence import Evidence
+from stabilize.gyro.export import write_gcsv
+from stabilize.gyro.log import GyroLog
+from stabilize.gyro.plot import PANEL_PX, WIDTH_PX, plot_sync
+from stabilize.gyro.readers import read_log
+from stabilize.terminal.printing import say_json
 from tests.gyro.commandline import CLIPS, Command, process, profile
 from tests.gyro.estimate import simulate
 from tests.gyro.estimate.simulate import Scene, changed
@@ -131,7 +131,7 @@ def drifting(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Match:
         own = np.array_equal(log.gyro_rad_s, read.gyro_rad_s)
         return _true(SCENE) if own else replace(_true(SCENE), refusal="contradictory: nothing fits")
 
-    monkeypatch.setattr("stabilize_gyro.estimate.compare.synchronize_with_ois", sync)
+    monkeypatch.setattr("stabilize.gyro.estimate.compare.synchronize_with_ois", sync)
     monkeypatch.setattr("stabilize.cli.gyroscope.measure_tracks", lambda info: tracks)
     return Match(read, tracks, prior_settings(read, (tracks.width, tracks.height)), _true(SCENE))
 
@@ -201,7 +201,7 @@ def test_sync_uses_the_log_of_the_lens(tmp_path: Path, monkeypatch: pytest.Monke
         seen.append(tracks)
         return replace(_true(SCENE), offset_s=0.0, drift=0.0)
 
-    monkeypatch.setattr("stabilize_gyro.estimate.ois.synchronize", sync)
+    monkeypatch.setattr("stabilize.gyro.estimate.ois.synchronize", sync)
     monkeypatch.setattr("stabilize.cli.gyroscope.measure_tracks", lambda info: tracks)
     assert command("gyro", "sync", CLIPS / "walk.mp4", tmp_path / "v_gyro.txt") == (0, "")
     first, held = seen

@@ -12,8 +12,8 @@ import cv2
 import numpy as np
 import pytest
 
-from stabilize_gyro.errors import InputError, LogError
-from stabilize_gyro.readers import ReadOptions, find_logs, read_log
+from stabilize.gyro.errors import InputError, LogError
+from stabilize.gyro.readers import ReadOptions, find_logs, read_log
 from tests.gyro.commandline import CLIPS, LOG_TEXT, Command, process
 
 
@@ -114,7 +114,7 @@ def test_an_impossible_file_name_is_an_input_error(
     tmp_path: Path, log: Path, command: Command, monkeypatch: pytest.MonkeyPatch, name: str
 ) -> None:
     monkeypatch.chdir(tmp_path)
-    monkeypatch.setattr("stabilize_gyro.readers.folders.FOLDERS_MAX", 20)  # below "/" are those of the whole machine
+    monkeypatch.setattr("stabilize.gyro.readers.folders.FOLDERS_MAX", 20)  # below "/" are those of the whole machine
     for words in (
         ("gyro", "info", name),
         ("gyro", "sync", name),
@@ -210,8 +210,8 @@ def test_a_file_that_claims_a_terabyte_is_refused_at_once(tmp_path: Path, reader
 
 
 def test_a_file_of_blank_lines_is_not_a_log(tmp_path: Path, log: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr("stabilize_gyro.readers.table.MAX_LINES", 1000)
-    monkeypatch.setattr("stabilize_gyro.readers.table.CHUNK_BYTES", 1 << 16)
+    monkeypatch.setattr("stabilize.gyro.readers.table.MAX_LINES", 1000)
+    monkeypatch.setattr("stabilize.gyro.readers.table.CHUNK_BYTES", 1 << 16)
     log.write_text(LOG_TEXT + "\n" * 300_000)
     with pytest.raises(LogError, match="too long for a gyroscope log"):
         read_log(log)

@@ -9,11 +9,11 @@ from pathlib import Path
 import numpy as np
 import pytest
 
-from stabilize_gyro.errors import LensError, LogError, SyncError, UsageError
-from stabilize_gyro.estimate import integrate, prior_settings, synchronize
-from stabilize_gyro.lens import Lens, load_lens, unproject
-from stabilize_gyro.log import GyroLog
-from stabilize_gyro.readers import ReadOptions, read_log
+from stabilize.gyro.errors import LensError, LogError, SyncError, UsageError
+from stabilize.gyro.estimate import integrate, prior_settings, synchronize
+from stabilize.gyro.lens import Lens, load_lens, unproject
+from stabilize.gyro.log import GyroLog
+from stabilize.gyro.readers import ReadOptions, read_log
 from tests.gyro.commandline import CLIPS, LOG_TEXT, Command, profile
 from tests.gyro.estimate import simulate
 from tests.gyro.estimate.simulate import Scene

@@ -16,17 +16,17 @@ from stabilize.cli.gyroscope import measure_tracks
 from stabilize.errors import UsageError
 from stabilize.fusion.gyro.find import candidate_logs
 from stabilize.fusion.gyro.match import compare_logs, synced_gyro
+from stabilize.gyro.cli import sync_facts
+from stabilize.gyro.concatenate import concatenate_logs
+from stabilize.gyro.errors import LogError
+from stabilize.gyro.estimate import logged_shift, match_logs
+from stabilize.gyro.log import RawOis
+from stabilize.gyro.readers import Candidate, read_log
+from stabilize.gyro.readers.ois_table import select_ois
 from stabilize.settings import GyroConfig
 from stabilize.settings.config import Config
 from stabilize.storage.input_files import with_absolute_files
 from stabilize.video.probe import probe
-from stabilize_gyro.cli import sync_facts
-from stabilize_gyro.concatenate import concatenate_logs
-from stabilize_gyro.errors import LogError
-from stabilize_gyro.estimate import logged_shift, match_logs
-from stabilize_gyro.log import RawOis
-from stabilize_gyro.readers import Candidate, read_log
-from stabilize_gyro.readers.ois_table import select_ois
 from tests.gyro import dvs_recording as dvs
 from tests.gyro.commandline import CLIPS
 from tests.gyro.dvs_recording import write_table

@@ -5,11 +5,11 @@ from dataclasses import replace
 import numpy as np
 import pytest
 
-from stabilize_gyro.cli import sync_facts
-from stabilize_gyro.estimate import match_logs
-from stabilize_gyro.log import RawOis
-from stabilize_gyro.plot import sync_chart
-from stabilize_gyro.readers import Candidate
+from stabilize.gyro.cli import sync_facts
+from stabilize.gyro.estimate import match_logs
+from stabilize.gyro.log import RawOis
+from stabilize.gyro.plot import sync_chart
+from stabilize.gyro.readers import Candidate
 from tests.gyro.estimate import simulate
 
 pytestmark = pytest.mark.slow

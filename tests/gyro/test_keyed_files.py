@@ -11,9 +11,9 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from stabilize_gyro.errors import GyroError, LogError
-from stabilize_gyro.keyed_files import parse_keys, parse_yaml
-from stabilize_system import read_text
+from stabilize.files import read_text
+from stabilize.gyro.errors import GyroError, LogError
+from stabilize.gyro.keyed_files import parse_keys, parse_yaml
 
 OPENCV_YAML = """%YAML:1.0
 ---

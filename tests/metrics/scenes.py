@@ -10,7 +10,7 @@ import av
 import numpy as np
 from numpy.typing import NDArray
 
-from stabilize_metrics.model import Judgement
+from stabilize.metrics.model import Judgement
 
 SIZE, SMALL = (320, 192), (224, 136)
 Map = NDArray[np.float64]  # (3, 3), frame px to scene px

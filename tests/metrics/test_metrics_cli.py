@@ -15,8 +15,8 @@ import numpy as np
 import pytest
 from typer.testing import CliRunner
 
-from stabilize_metrics.__main__ import app
-from stabilize_metrics.errors import MetricsError
+from stabilize.metrics.__main__ import app
+from stabilize.metrics.errors import MetricsError
 from tests.metrics import scenes
 
 RUNNER = CliRunner()

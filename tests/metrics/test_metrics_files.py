@@ -14,8 +14,8 @@ import av
 import pytest
 from typer.testing import CliRunner
 
-from stabilize_metrics.__main__ import app
-from stabilize_metrics.errors import MetricsError
+from stabilize.metrics.__main__ import app
+from stabilize.metrics.errors import MetricsError
 from tests.short_clips import write_small
 from tests.stabilize.video.disk import full_beyond
 
@@ -61,8 +61,8 @@ def pair(walk_before: Path, tmp_path: Path) -> tuple[Path, Path]:
 @pytest.fixture
 def no_work(monkeypatch: pytest.MonkeyPatch) -> None:
     """The test fails when a frame is judged."""
-    monkeypatch.setattr("stabilize_metrics.judging._judged", lambda *_: pytest.fail("worked"))
-    monkeypatch.setattr("stabilize_metrics.dataset.run.score_dataset", lambda *_: pytest.fail("worked"))
+    monkeypatch.setattr("stabilize.metrics.judging._judged", lambda *_: pytest.fail("worked"))
+    monkeypatch.setattr("stabilize.metrics.dataset.run.score_dataset", lambda *_: pytest.fail("worked"))
 
 
 @pytest.mark.slow_after_first
@@ -221,7 +221,7 @@ def test_a_broken_pipe_is_not_an_error(command: str, pair: tuple[Path, Path], da
 
 
 def test_every_error_has_a_documented_code() -> None:
-    from stabilize_metrics import errors
+    from stabilize.metrics import errors
 
     codes = {
         e.__name__: e.exit_code for e in vars(errors).values() if isinstance(e, type) and issubclass(e, MetricsError)

@@ -7,16 +7,16 @@ import numpy as np
 import pytest
 from typer.testing import CliRunner
 
+from stabilize.files.leftovers import temporary_folder
+from stabilize.metrics.__main__ import app
+from stabilize.metrics.errors import UsageError
+from stabilize.metrics.input_search import input_candidates, recorded_name
+from stabilize.metrics.judging import judge
 from stabilize.rendering.side_by_side import write_side_by_side
 from stabilize.settings import EncodeConfig
 from stabilize.video.encode.containers import default_output
 from stabilize.video.encode.segments import join_segments
 from stabilize.video.probe import probe
-from stabilize_metrics.__main__ import app
-from stabilize_metrics.errors import UsageError
-from stabilize_metrics.input_search import input_candidates, recorded_name
-from stabilize_metrics.judging import judge
-from stabilize_system.leftovers import temporary_folder
 from tests.metrics import scenes
 from tests.stabilize.video import clipmaker
 from tests.stabilize.video.test_video_segments import encode_segments, encode_whole

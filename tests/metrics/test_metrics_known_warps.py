@@ -8,8 +8,8 @@ from pathlib import Path
 import numpy as np
 import pytest
 
-from stabilize_metrics.errors import MismatchError
-from stabilize_metrics.judging import judge
+from stabilize.metrics.errors import MismatchError
+from stabilize.metrics.judging import judge
 from tests.metrics import scenes
 from tests.metrics.scenes import SIZE, about_centre, similarity, walk_cameras
 

@@ -2,8 +2,8 @@
 
 import pytest
 
-from stabilize_metrics.dataset.formats import as_latex
-from stabilize_metrics.tables import NO_VALUE, Table
+from stabilize.metrics.dataset.formats import as_latex
+from stabilize.metrics.tables import NO_VALUE, Table
 
 
 @pytest.mark.parametrize(

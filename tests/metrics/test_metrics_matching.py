@@ -10,16 +10,16 @@ import cv2
 import numpy as np
 import pytest
 
-from stabilize_metrics.errors import MismatchError
-from stabilize_metrics.footage import Footage
-from stabilize_metrics.judging import judge
-from stabilize_metrics.matching import find_timing
-from stabilize_metrics.model import Timing
-from stabilize_metrics.robust.jerk import added_jerks, jerks
-from stabilize_metrics.scene import Bars, find_bars, find_overlays
-from stabilize_metrics.takes import Change, are_unrelated
-from stabilize_metrics.verdict import verdict
-from stabilize_metrics.video import probe, read_gray
+from stabilize.metrics.errors import MismatchError
+from stabilize.metrics.footage import Footage
+from stabilize.metrics.judging import judge
+from stabilize.metrics.matching import find_timing
+from stabilize.metrics.model import Timing
+from stabilize.metrics.robust.jerk import added_jerks, jerks
+from stabilize.metrics.scene import Bars, find_bars, find_overlays
+from stabilize.metrics.takes import Change, are_unrelated
+from stabilize.metrics.verdict import verdict
+from stabilize.metrics.video import probe, read_gray
 from tests.metrics import scenes
 
 W, H, FPS = 160, 120, 10

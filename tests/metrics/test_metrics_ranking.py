@@ -7,7 +7,7 @@ from pathlib import Path
 
 import pytest
 
-from stabilize_metrics.judging import judge
+from stabilize.metrics.judging import judge
 from tests.metrics import scenes
 
 AMPLITUDES_PX = (0.0, 0.25, 0.5, 1.0, 4.0)

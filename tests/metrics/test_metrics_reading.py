@@ -14,9 +14,9 @@ import cv2
 import numpy as np
 import pytest
 
-from stabilize_metrics.errors import MetricsError, VideoReadError
-from stabilize_metrics.judging import judge
-from stabilize_metrics.video import GrayFrame, ReadLog, pair_by_time, probe, read_gray, read_rgb, unchanged
+from stabilize.metrics.errors import MetricsError, VideoReadError
+from stabilize.metrics.judging import judge
+from stabilize.metrics.video import GrayFrame, ReadLog, pair_by_time, probe, read_gray, read_rgb, unchanged
 from tests.metrics import scenes
 
 
@@ -113,7 +113,7 @@ def test_a_damaged_clock_takes_no_memory(name: str, data: Path, tmp_path: Path) 
     """20 to 27 KB that claim centuries, or 10^9 ticks a second: judged, with a page, in less than a gigabyte."""
     if not Path("/proc/self/status").exists():
         pytest.skip("needs /proc")
-    code = "import sys; from stabilize_metrics import judge, report_page; report_page(judge(sys.argv[1], sys.argv[1]));"
+    code = "import sys; from stabilize.metrics import judge, report_page; report_page(judge(sys.argv[1], sys.argv[1]));"
     code += " print(open('/proc/self/status').read().split('VmHWM:')[1].split()[0])"
     command = [sys.executable, "-c", code, str(data / "hostile" / name)]
     done = subprocess.run(command, capture_output=True, text=True, check=False, timeout=120)
@@ -215,8 +215,8 @@ def test_memory_does_not_grow_with_length(clips: Path) -> None:
         pytest.skip("needs /proc")
     # VmHWM, for ru_maxrss of a child starts at its parent's
     # SciPy first: a short clip can pass its peak before the background import has finished.
-    code = "import sys, stabilize_metrics.robust.series; stabilize_metrics.robust.series.load_scipy();"
-    code += " stabilize_metrics.judge(sys.argv[1], sys.argv[1]);"
+    code = "import sys, stabilize.metrics.robust.series; stabilize.metrics.robust.series.load_scipy();"
+    code += " stabilize.metrics.judge(sys.argv[1], sys.argv[1]);"
     code += " print(open('/proc/self/status').read().split('VmHWM:')[1].split()[0])"
     peaks = []
     views = [scenes.view(scenes.similarity(i), (320, 192)) for i in range(7)]

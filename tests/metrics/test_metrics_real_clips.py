@@ -8,7 +8,7 @@ from pathlib import Path
 
 import pytest
 
-from stabilize_metrics.judging import judge
+from stabilize.metrics.judging import judge
 
 FFMPEG = shutil.which("ffmpeg")
 SAME = ("stability", "visible", "empty", "distortion")

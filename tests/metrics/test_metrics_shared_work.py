@@ -16,14 +16,14 @@ import cv2
 import numpy as np
 import pytest
 
-from stabilize_metrics import footage, progress, spool
-from stabilize_metrics.compat import alignment, nndvs, sift
-from stabilize_metrics.dataset import run
-from stabilize_metrics.dataset.frame_counts import FrameCounts, reporter
-from stabilize_metrics.dataset.layout import Job
-from stabilize_metrics.errors import MismatchError, VideoReadError
-from stabilize_metrics.judging import Session, judge
-from stabilize_metrics.video import GrayFrame, probe
+from stabilize.metrics import footage, progress, spool
+from stabilize.metrics.compat import alignment, nndvs, sift
+from stabilize.metrics.dataset import run
+from stabilize.metrics.dataset.frame_counts import FrameCounts, reporter
+from stabilize.metrics.dataset.layout import Job
+from stabilize.metrics.errors import MismatchError, VideoReadError
+from stabilize.metrics.judging import Session, judge
+from stabilize.metrics.video import GrayFrame, probe
 from tests.metrics import scenes
 
 FRAMES, FPS = 36, 10

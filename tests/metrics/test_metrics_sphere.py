@@ -9,9 +9,9 @@ from scipy.ndimage import map_coordinates
 from typer.testing import CliRunner
 
 from stabilize.cli.boundary import run
-from stabilize_metrics import MetricsError, MismatchError, judge, report_page
-from stabilize_metrics.__main__ import app
-from stabilize_metrics.sphere.shake import measure_shake
+from stabilize.metrics import MetricsError, MismatchError, judge, report_page
+from stabilize.metrics.__main__ import app
+from stabilize.metrics.sphere.shake import measure_shake
 from tests.metrics import scenes
 from tests.metrics.spheres import FPS, film, panorama, rotations, shake_degrees, v360
 from tests.stabilize.video.camera_files import ENTRY, add, box

@@ -5,9 +5,9 @@ import json
 import pytest
 from typer.testing import CliRunner
 
-from stabilize_metrics.__main__ import app
-from stabilize_metrics.judging import judge
-from stabilize_metrics.swap import SWAPPED_NOTE
+from stabilize.metrics.__main__ import app
+from stabilize.metrics.judging import judge
+from stabilize.metrics.swap import SWAPPED_NOTE
 from tests.metrics import scenes
 
 pytestmark = pytest.mark.slow

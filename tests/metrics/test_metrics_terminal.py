@@ -12,14 +12,14 @@ import pytest
 from rich.cells import cell_len
 from typer.testing import CliRunner
 
-from stabilize_metrics import progress as progress_module
-from stabilize_metrics.__main__ import app
-from stabilize_metrics.dataset.layout import Job
-from stabilize_metrics.dataset.results import result_texts
-from stabilize_metrics.dataset.run import Outcome
-from stabilize_metrics.dataset.summary import TABLE_SCORES, informative_tables, summary_tables, terminal_table
-from stabilize_metrics.progress import progress
-from stabilize_metrics.tables import Table, print_table
+from stabilize.metrics import progress as progress_module
+from stabilize.metrics.__main__ import app
+from stabilize.metrics.dataset.layout import Job
+from stabilize.metrics.dataset.results import result_texts
+from stabilize.metrics.dataset.run import Outcome
+from stabilize.metrics.dataset.summary import TABLE_SCORES, informative_tables, summary_tables, terminal_table
+from stabilize.metrics.progress import progress
+from stabilize.metrics.tables import Table, print_table
 
 ESCAPES = "\x1b]52;c;cm0=\x07[red]x[/red]\x9b2J\u202e"  # writes the clipboard, rich markup, clears, turns the text
 NAME = ESCAPES.replace("/", "")  # a file's

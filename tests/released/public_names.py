@@ -13,12 +13,11 @@ from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
 
-from stabilize_aliases.packages import PACKAGES, own_name
 from tests.api_reference.contents import Entry, all_entries
-from tests.source_tree import module_name, source_files
+from tests.source_tree import PACKAGES, module_name, source_files
 
 ROOT = Path(__file__).parents[2]
-DOTTED = rf"(?:{'|'.join(PACKAGES)})(?:\.\w+)*"
+DOTTED = r"stabilize(?:\.\w+)*"
 # The first release offered all names of this module, which are now defined in the other.
 WHOLE_MODULES = {"stabilize.config": "stabilize.settings.config"}
 # Examples in the documentation use these members without naming their classes.
@@ -46,7 +45,7 @@ def module_paths() -> set[str]:
 
 def members(kind: Any) -> set[str]:
     """Return the public fields, properties and methods of a class, except those that it has from other libraries."""
-    own = [base for base in getattr(kind, "__mro__", ()) if base.__module__.partition(".")[0] in PACKAGES]
+    own = [base for base in getattr(kind, "__mro__", ()) if base.__module__.partition(".")[0] == "stabilize"]
     return {name for base in own for name in (*vars(base), *inspect.get_annotations(base)) if name[0] != "_"}
 
 
@@ -71,8 +70,8 @@ def _in_pages() -> Found:
     modules = module_paths()
     for path in (paths | set(re.findall(rf"(?<![\w./]){DOTTED}", text))) - modules:
         module, _, name = path.rpartition(".")
-        # Settings (`gyro.use`) and files (`metrics.md`) look like Python names; `hasattr` tells them apart.
-        if own_name(module) in modules and hasattr(importlib.import_module(module), name):
+        # Files (`stabilize.md`) look like Python names; `hasattr` tells them apart.
+        if module in modules and hasattr(importlib.import_module(module), name):
             yield from _of_object(Entry(path)) if path in paths else [(module, name)]
 
 

@@ -31,7 +31,7 @@ Names = dict[str, set[str]]
 
 def record() -> dict[str, Names]:
     """Kind of name -> where -> the names."""
-    from stabilize_aliases.names import OLD_NAMES
+    from stabilize._compat.names import OLD_NAMES
 
     return {
         "options": dict(options()),

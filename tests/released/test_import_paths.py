@@ -8,9 +8,9 @@ import sys
 
 import pytest
 
-from stabilize_aliases.modules import OLD_MODULES, OLD_PACKAGES
-from stabilize_aliases.names import AREAS, OLD_NAMES
-from stabilize_aliases.packages import own_name
+from stabilize._compat.modules import OLD_MODULES, OLD_PACKAGES
+from stabilize._compat.names import AREAS, OLD_NAMES
+from stabilize._compat.packages import own_name
 from tests.released.public_names import module_paths
 from tests.released.records import (
     REMOVED,
@@ -31,9 +31,9 @@ MODULES = {*INTERNAL, *(path for version in VERSIONS for path in recorded(versio
 ALIASES = {
     (owner, name) for version in VERSIONS for owner, names in recorded(version, "aliases").items() for name in names
 }
-SCORES = "stabilize_metrics.model.Judgement.scores"  # a group of keys, not of attributes: test_old_names.py uses them
-REMEDY = "add a row to stabilize_aliases/ if it moved, or to tests/released/removed.toml if its mechanism is gone"
-uses_old_names = pytest.mark.filterwarnings("ignore::stabilize_aliases.old_names.OldNameWarning")
+SCORES = "stabilize.metrics.model.Judgement.scores"  # a group of keys, not of attributes: test_old_names.py uses them
+REMEDY = "add a row to stabilize/_compat/ if it moved, or to tests/released/removed.toml if its mechanism is gone"
+uses_old_names = pytest.mark.filterwarnings("ignore::stabilize._compat.old_names.OldNameWarning")
 
 
 def package_of(path):
@@ -91,9 +91,6 @@ def test_every_alias_leads_to_a_current_name(package):
         for old, today in OLD_NAMES[path].items():
             if inspect.ismodule(owner):
                 home, _, name = today.name.rpartition(":")
-                for moved in (moved for moved, current in OLD_MODULES.items() if current == path):
-                    sys.modules.pop(moved, None)
-                    importlib.import_module(moved)  # a moved module gets its old names when its old path is imported
                 assert getattr(owner, old) is getattr(importlib.import_module(home or path), name), f"{path}.{old}"
             elif today.name:
                 assert hasattr(owner, today.name) or today.name in inspect.signature(owner).parameters, f"{path}.{old}"
@@ -136,7 +133,6 @@ def test_pickles_that_name_an_old_path_load():
 @uses_old_names
 def test_a_module_of_a_moved_package_is_loaded_once():
     from stabilize.nets.training.task import Plan as OldPlan
-
     from stabilize.training.task import Plan
 
     assert OldPlan is Plan

@@ -17,9 +17,9 @@ import stabilize
 from stabilize.cli.boundary import run
 from stabilize.config import Config, to_toml, with_settings
 from stabilize.core import FrameGeometry, Motion, Timeline
+from stabilize.metrics.model import Judgement, Score
+from stabilize.metrics.video import VideoInfo
 from stabilize.settings import AxisStrength, FuseConfig, PathConfig, RenderConfig
-from stabilize_metrics.model import Judgement, Score
-from stabilize_metrics.video import VideoInfo
 
 
 @contextmanager

@@ -7,13 +7,13 @@ from dataclasses import dataclass, replace
 
 import pytest
 
+from stabilize._compat.old_names import OldNameWarning, positional_fields
 from stabilize.config import Config, to_toml
+from stabilize.gyro.estimate import SyncSettings
+from stabilize.gyro.lens import simple_lens
 from stabilize.path.measure import Shake
 from stabilize.reporting.report import Report
 from stabilize.settings import AxisStrength, MotionConfig, PathConfig, RenderConfig
-from stabilize_aliases.old_names import OldNameWarning, positional_fields
-from stabilize_gyro.estimate import SyncSettings
-from stabilize_gyro.lens import simple_lens
 
 HALF = AxisStrength(0.5, 0.5, 0.5)
 LENS = simple_lens(640, 360, 500.0)

@@ -6,13 +6,13 @@ import re
 
 import pytest
 
+from stabilize._compat.names import OLD_NAMES
 from stabilize.config import PRESETS, Config, with_settings
-from stabilize_aliases.names import OLD_NAMES
 from tests.released import record
 from tests.released.public_names import members, public_names
 from tests.released.records import GONE, VERSIONS, Names, recorded
 
-pytestmark = pytest.mark.filterwarnings("ignore::stabilize_aliases.old_names.OldNameWarning")
+pytestmark = pytest.mark.filterwarnings("ignore::stabilize._compat.old_names.OldNameWarning")
 
 
 def lost(kind: str, today: Names, normalise=lambda name: name) -> dict[str, set[str]]:

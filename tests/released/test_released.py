@@ -16,6 +16,7 @@ import numpy as np
 import pytest
 
 import stabilize
+from stabilize._compat.old_names import OldNameWarning
 from stabilize.config import load_config
 from stabilize.core import FrameGeometry
 from stabilize.errors import MotionError
@@ -23,7 +24,6 @@ from stabilize.motion.fitting.mesh import mesh_shape
 from stabilize.storage.archive import Archive, FileKind, read_archive, write_archive
 from stabilize.storage.motion_file import MOTION, load_motion
 from stabilize.storage.path_file import PATH, load_path
-from stabilize_aliases.old_names import OldNameWarning
 from tests.released.records import saved
 from tests.short_clips import SMALL, TWO_SECONDS, write_small
 
@@ -83,7 +83,7 @@ def test_a_path_of_another_shape_or_speed_opens(file: Path) -> None:
 
 
 @pytest.mark.parametrize("file", saved("*/current_settings.toml"))
-@pytest.mark.filterwarnings("ignore::stabilize_aliases.old_names.OldNameWarning")
+@pytest.mark.filterwarnings("ignore::stabilize._compat.old_names.OldNameWarning")
 def test_every_stored_setting_keeps_its_value(file: Path) -> None:
     def check(config: Any, table: dict[str, Any]) -> None:
         for name, value in table.items():

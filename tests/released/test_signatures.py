@@ -7,11 +7,11 @@ from itertools import takewhile
 
 import pytest
 
+from stabilize._compat.names import OLD_NAMES
+from stabilize._compat.old_names import OldNameWarning
 from stabilize.config import Config
+from stabilize.gyro.estimate import SyncSettings, self_calibrated_lens
 from stabilize.settings.schema import Settings
-from stabilize_aliases.names import OLD_NAMES
-from stabilize_aliases.old_names import OldNameWarning
-from stabilize_gyro.estimate import SyncSettings, self_calibrated_lens
 from tests.released.record import parameters
 from tests.released.records import GONE, SAVED, VERSIONS
 
@@ -63,7 +63,7 @@ def breaks(old, today, renamed):
 
 
 @pytest.mark.parametrize("version", VERSIONS)
-@pytest.mark.filterwarnings("ignore::stabilize_aliases.old_names.OldNameWarning")
+@pytest.mark.filterwarnings("ignore::stabilize._compat.old_names.OldNameWarning")
 def test_every_released_signature_still_fits(version):
     found = {}
     for place, old in recorded(version).items():

@@ -12,8 +12,8 @@ from stabilize.batches.ledger import open_ledger
 from stabilize.batches.page import page
 from stabilize.cli.boundary import run
 from stabilize.config import Config
+from stabilize.metrics.dataset import state
 from stabilize.storage.motion_file import load_motion
-from stabilize_metrics.dataset import state
 from tests.released.records import SAVED, saved
 
 WEIGHTS = saved("*/pwc-small.pth")

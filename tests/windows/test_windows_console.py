@@ -13,7 +13,7 @@ from pathlib import Path
 
 import pytest
 
-from stabilize_system.shell import quote_for_windows
+from stabilize.terminal.shell import quote_for_windows
 from tests.windows.wine import NAME, PYTHON, STABILIZE, TIMEOUT_S, VIDEO, names, run, started
 
 pytestmark = pytest.mark.usefixtures("folder")

@@ -15,7 +15,7 @@ def test_the_unit_tests_of_kernels_and_locks_pass() -> None:
         "stabilize/kernels/test_kernels.py",
         "stabilize/kernels/test_fill_kernels.py",
         "stabilize/kernels/test_sphere_kernel.py",
-        "system/test_system_locks.py",
+        "stabilize/files/test_files_locks.py",
     )
     tests = [windows_path(ROOT / "tests" / file) for file in files]
     # With CI set, the tests fail instead of being skipped if the kernels do not load.

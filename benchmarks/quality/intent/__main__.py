@@ -7,9 +7,9 @@ import sys
 from dataclasses import replace
 from pathlib import Path
 
+from stabilize.charts.panels import render_image
 from stabilize.config import Config, with_settings
 from stabilize.errors import StabilizeError
-from stabilize_system.charts import render_image
 
 from .cases import FRAME_RATES, MOVES, RENDERED_CASES, Case, make_shot, standard_cases
 from .paths import solve_shot

@@ -9,7 +9,7 @@ from typing import Any
 
 import numpy as np
 
-from stabilize_system.charts import GREY, INK, Chart, Line, Panel, Spans, colour
+from stabilize.charts.panels import GREY, INK, Chart, Line, Panel, Spans, colour
 
 from .cases import Case, Shot
 from .scores import RADIUS_PX, Scores, find_holds, rates_agree, velocity

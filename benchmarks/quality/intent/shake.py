@@ -9,7 +9,7 @@ import numpy as np
 from scipy.ndimage import uniform_filter1d
 from scipy.signal import butter, sosfiltfilt
 
-from stabilize_gyro import read_log
+from stabilize.gyro import read_log
 from tests.recordings import TEST_DATA
 
 SAMPLE_RATE_HZ = 480

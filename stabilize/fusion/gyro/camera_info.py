@@ -28,8 +28,8 @@ def camera_facts(info: MediaInfo, config: GyroConfig) -> CameraFacts:
 
     Raises GyroError if the lens profile of the settings cannot be read.
     """
-    from stabilize_gyro.describe import lens_text, motion_data_text
-    from stabilize_gyro.readers.cameras.tracks import tagged_camera
+    from stabilize.gyro.describe import lens_text, motion_data_text
+    from stabilize.gyro.readers.cameras.tracks import tagged_camera
 
     log, problem = None, None
     for candidate in candidate_logs(info.path, None, config, info.tracks, preview=True) or ():

@@ -9,12 +9,12 @@ from collections.abc import Iterator
 from dataclasses import replace
 from pathlib import Path
 
+from stabilize.gyro.errors import LogError
+from stabilize.gyro.log import GyroLog
+from stabilize.gyro.readers import Candidate, ReadOptions, embedded_log, find_logs
 from stabilize.notes import gyro as gyro_notes
+from stabilize.text.messages import Message
 from stabilize.video.chapters.manifest import read_manifest
-from stabilize_gyro.errors import LogError
-from stabilize_gyro.log import GyroLog
-from stabilize_gyro.readers import Candidate, ReadOptions, embedded_log, find_logs
-from stabilize_system.messages import Message
 
 # Largest timing error of one chapter's GPMF, GoPro's metadata track. A larger one means a pause between the chapters.
 CLOCK_ERROR_S_MAX = 0.1
@@ -35,7 +35,7 @@ def chapter_logs(video: Path, options: ReadOptions) -> Iterator[Candidate]:
         present = [(log, chapter.start_s) for log, chapter in zip(logs, chapters, strict=True) if log is not None]
         if not present:
             continue
-        from stabilize_gyro.concatenate import concatenate_logs
+        from stabilize.gyro.concatenate import concatenate_logs
 
         try:
             joined = concatenate_logs([log for log, _ in present], [start_s for _, start_s in present])

@@ -14,13 +14,13 @@ from stabilize.errors import UsageError
 from stabilize.notes import gyro as gyro_notes
 from stabilize.notes.note import Note
 from stabilize.settings import GyroConfig
+from stabilize.text.messages import Message, Option
 from stabilize.video.chapters.manifest import read_manifest
 from stabilize.video.probe import Track
-from stabilize_system.messages import Message, Option
 
 if TYPE_CHECKING:
-    from stabilize_gyro.log import GyroLog
-    from stabilize_gyro.readers import Candidate, ReadOptions
+    from stabilize.gyro.log import GyroLog
+    from stabilize.gyro.readers import Candidate, ReadOptions
 
 logger = logging.getLogger(__name__)
 
@@ -49,16 +49,16 @@ def candidate_logs(
         UsageError: The settings name an OIS file, but there is no log.
     """
     from stabilize.fusion.gyro.chapters import chapter_logs
-    from stabilize_gyro.readers import Candidate, ReadOptions, find_logs, parse_columns
-    from stabilize_gyro.readers.folders import select_log
-    from stabilize_gyro.readers.ois_table import OIS_OFF
+    from stabilize.gyro.readers import Candidate, ReadOptions, find_logs, parse_columns
+    from stabilize.gyro.readers.folders import select_log
+    from stabilize.gyro.readers.ois_table import OIS_OFF
 
     if config.use == "off":
         logger.info("no gyro log is searched for: gyro.use is off")
         unused = log or (None if config.ois == OIS_OFF else config.ois)
         return None if unused is None else iter((Candidate(None, gyro_notes.log_switched_off(str(unused))),))
     if config.lens is not None:
-        from stabilize_gyro.lens.library import check_lens
+        from stabilize.gyro.lens.library import check_lens
 
         check_lens(config.lens)  # to fail before any work is done
     options = ReadOptions(
@@ -82,7 +82,7 @@ def candidate_logs(
 
 def with_selected_ois(candidates: Iterable[Candidate], ois: str | None) -> Iterator[Candidate]:
     """Apply `--ois` to each log. The first is handled now, so that a bad file raises GyroError before any work."""
-    from stabilize_gyro.readers.ois_table import select_ois
+    from stabilize.gyro.readers.ois_table import select_ois
 
     selected = (one if one.log is None else replace(one, log=select_ois(one.log, ois)) for one in candidates)
     return chain(list(islice(selected, 1)), selected)
@@ -90,7 +90,7 @@ def with_selected_ois(candidates: Iterable[Candidate], ois: str | None) -> Itera
 
 def read_camera_metadata(video: Path) -> GyroLog | None:
     """Return the camera model, lens and readout time in a video, as a log that may have no samples; or None."""
-    from stabilize_gyro.readers.discovery import stated_by_camera
+    from stabilize.gyro.readers.discovery import stated_by_camera
 
     return stated_by_camera(_original_file(video))
 
@@ -105,7 +105,7 @@ def _original_file(video: Path) -> Path:
 
 def unread_data_notes(video: Path, reason: str) -> tuple[Note, ...]:
     """If the video has embedded motion data, return a note saying that it is ignored because of `reason`."""
-    from stabilize_gyro.readers.discovery import has_camera_metadata
+    from stabilize.gyro.readers.discovery import has_camera_metadata
 
     return (gyro_notes.embedded_data_not_read(reason),) if has_camera_metadata(_original_file(video)) else ()
 
@@ -117,7 +117,7 @@ def switched_off_notes(video: Path, config: GyroConfig) -> tuple[Note, ...]:
 
 def _insert_warnings(candidates: Iterable[Candidate]) -> Iterator[Candidate]:
     """Yield the reader's warnings before each log, so that the user sees them whether or not the log is accepted."""
-    from stabilize_gyro.readers import Candidate
+    from stabilize.gyro.readers import Candidate
 
     for candidate in candidates:
         if (log := candidate.log) is not None:
@@ -131,8 +131,8 @@ def _read_given_log(log: Path, video: Path, options: ReadOptions) -> Candidate:
     An unreadable file raises GyroError. A log from a failed sensor only gives a note, and the run continues with the
     visual motion alone.
     """
-    from stabilize_gyro.errors import NoMotionError
-    from stabilize_gyro.readers import Candidate, read_log
+    from stabilize.gyro.errors import NoMotionError
+    from stabilize.gyro.readers import Candidate, read_log
 
     try:
         return Candidate(replace(read_log(log, options), embedded=os.path.realpath(log) == os.path.realpath(video)))

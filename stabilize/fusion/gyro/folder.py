@@ -15,12 +15,19 @@ from datetime import datetime
 from pathlib import Path
 
 from stabilize.errors import InputError, StabilizeError
+from stabilize.files.collisions import places_of
 from stabilize.fusion.gyro.match import motion_tracks
 from stabilize.fusion.gyro.parameters import (
     DEFAULT_LOG_PARAMETERS,
     LogParameters,
 )
 from stabilize.fusion.uncertainty import DEFAULT_UNCERTAINTY, UncertaintyParameters
+from stabilize.gyro.errors import GyroError
+from stabilize.gyro.estimate import Place, VideoTurns, choose_places, find_places, video_turns
+from stabilize.gyro.log import GyroLog
+from stabilize.gyro.readers import read_log
+from stabilize.gyro.readers.companions import log_files
+from stabilize.gyro.readers.folders import walk
 from stabilize.motion.estimate import estimate_motion
 from stabilize.motion.stream import picture_size
 from stabilize.runtime.progress import FrameProgress
@@ -30,13 +37,6 @@ from stabilize.video.encode.containers import CONTAINERS
 from stabilize.video.metadata.projection import with_projection
 from stabilize.video.probe import MediaInfo, probe
 from stabilize.video.span import Span
-from stabilize_gyro.errors import GyroError
-from stabilize_gyro.estimate import Place, VideoTurns, choose_places, find_places, video_turns
-from stabilize_gyro.log import GyroLog
-from stabilize_gyro.readers import read_log
-from stabilize_gyro.readers.companions import log_files
-from stabilize_gyro.readers.folders import walk
-from stabilize_system.collisions import places_of
 
 logger = logging.getLogger(__name__)
 

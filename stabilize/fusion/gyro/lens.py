@@ -9,8 +9,8 @@ from typing import Any
 import numpy as np
 
 from stabilize.core import Float, FrameGeometry
-from stabilize_gyro.errors import LensError
-from stabilize_gyro.lens import Lens, project, unproject
+from stabilize.gyro.errors import LensError
+from stabilize.gyro.lens import Lens, project, unproject
 
 
 @dataclass(frozen=True, slots=True)

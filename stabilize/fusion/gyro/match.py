@@ -28,12 +28,8 @@ from stabilize.fusion.uncertainty import DEFAULT_UNCERTAINTY, UncertaintyParamet
 from stabilize.geometry.grid import node_positions
 from stabilize.geometry.similarity import nearest_similarity
 from stabilize.geometry.visual_motion import nodes_in_next_frame
-from stabilize.notes import gyro as gyro_notes
-from stabilize.notes.note import Note
-from stabilize.runtime import spool
-from stabilize.settings import GyroConfig
-from stabilize_gyro.errors import SyncError
-from stabilize_gyro.estimate import (
+from stabilize.gyro.errors import SyncError
+from stabilize.gyro.estimate import (
     LensShift,
     Match,
     OrientationTrack,
@@ -45,12 +41,16 @@ from stabilize_gyro.estimate import (
     match_logs,
     self_calibrated_lens,
 )
-from stabilize_gyro.estimate.problem import log_during
-from stabilize_gyro.lens import Lens, refocus_lens
-from stabilize_gyro.log import GyroLog
-from stabilize_gyro.readers import Candidate
-from stabilize_gyro.readers.ois_table import OIS_OFF
-from stabilize_system.messages import Message
+from stabilize.gyro.estimate.problem import log_during
+from stabilize.gyro.lens import Lens, refocus_lens
+from stabilize.gyro.log import GyroLog
+from stabilize.gyro.readers import Candidate
+from stabilize.gyro.readers.ois_table import OIS_OFF
+from stabilize.notes import gyro as gyro_notes
+from stabilize.notes.note import Note
+from stabilize.runtime import spool
+from stabilize.settings import GyroConfig
+from stabilize.text.messages import Message
 
 logger = logging.getLogger(__name__)
 

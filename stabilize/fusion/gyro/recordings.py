@@ -10,10 +10,10 @@ from scipy.spatial.transform import Rotation
 
 from stabilize.core import Float
 from stabilize.errors import InputError
-from stabilize_gyro.errors import GyroError, NoLogError
-from stabilize_gyro.estimate.integrate import integrate
-from stabilize_gyro.readers import read_log
-from stabilize_gyro.readers.folders import folder_log, walk
+from stabilize.gyro.errors import GyroError, NoLogError
+from stabilize.gyro.estimate.integrate import integrate
+from stabilize.gyro.readers import read_log
+from stabilize.gyro.readers.folders import folder_log, walk
 
 # A short log is extended to at most this multiple of its length. Clips of the DVS dataset (Shi et al. 2022) last as
 # little as 10 s.

@@ -15,7 +15,6 @@ from stabilize.geometry.grid import node_positions
 from stabilize.geometry.lens_correction import LensCorrection
 from stabilize.geometry.rotation import CameraRotation, UnitLens
 from stabilize.geometry.smoothing import KERNEL_SIGMAS, gaussian_mean, running_maximum
-from stabilize_aliases.old_names import keep_old_names
 
 # The lens model must still be valid at this multiple of a point's radius, which leaves room for the rotation.
 RADIUS_MARGIN = 1.05
@@ -128,6 +127,3 @@ def _fill_missing_nodes(displacement: Float) -> Float:
     total = np.where(is_valid, displacement, 0).sum(axis=1, keepdims=True)
     mean = np.where(count > 0, total / np.maximum(count, 1), OUT_OF_SIGHT_UNITS)
     return np.where(is_valid, displacement, mean)
-
-
-keep_old_names(__name__)

@@ -15,7 +15,7 @@ from stabilize.core import Motion
 from stabilize.core.matches import Matches
 from stabilize.fusion.gyro.sync_ranges import sync_time_filter
 from stabilize.geometry.grid import node_positions
-from stabilize_gyro.readers import Candidate
+from stabilize.gyro.readers import Candidate
 
 MATCH_GRID = 6, 10  # rows and columns
 MATCH_EXTENT = 0.7  # fraction of the frame that they span, which leaves them room to move

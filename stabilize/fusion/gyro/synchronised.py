@@ -16,13 +16,13 @@ from stabilize.fusion.gyro.parameters import (
 from stabilize.fusion.gyro.rotation import camera_rotation
 from stabilize.fusion.uncertainty import DEFAULT_UNCERTAINTY, UncertaintyParameters
 from stabilize.geometry.rotation import CameraRotation
+from stabilize.gyro.errors import SyncError
+from stabilize.gyro.readers import Candidate
 from stabilize.notes import gyro as gyro_notes
 from stabilize.notes.note import Note
 from stabilize.runtime.progress import StageProgress
 from stabilize.settings import GyroConfig
-from stabilize_gyro.errors import SyncError
-from stabilize_gyro.readers import Candidate
-from stabilize_system.messages import Message
+from stabilize.text.messages import Message
 
 
 def synchronised_rotation(

@@ -18,7 +18,6 @@ from stabilize.motion.fitting.mesh import fit_mesh, mesh_shape
 from stabilize.motion.fitting.models import as_complex, as_points, transfer
 from stabilize.motion.fitting.rows import RowTerm
 from stabilize.motion.parameters import MotionParameters
-from stabilize_aliases.old_names import takes_old_keywords, takes_old_names
 
 
 @dataclass(frozen=True, slots=True)
@@ -40,7 +39,6 @@ class Field:
         return np.concatenate([self.global_fit.H_next_prev - np.eye(3), self.mesh], axis=None)
 
 
-@takes_old_names
 @dataclass(frozen=True, slots=True)
 class FieldFitter:
     """Fits motion fields in frames of one aspect ratio."""
@@ -52,7 +50,6 @@ class FieldFitter:
     has_mesh: bool = True
     """False fits only the homography."""
 
-    @takes_old_keywords
     def fit(
         self,
         matches: WeightedMatches,

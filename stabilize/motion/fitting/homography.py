@@ -22,7 +22,6 @@ from stabilize.core import Float
 from stabilize.geometry.similarity import Complex
 from stabilize.motion.fitting.models import as_points, median
 from stabilize.motion.parameters import PARAMETERS, MotionParameters
-from stabilize_aliases.old_names import takes_old_names
 
 # Combinations of the eight unknowns that are zero for a similarity: stretch, shear and the two perspective entries.
 _DISTORTIONS = np.array([[1, 0, 0, 0, -1, 0, 0, 0], [0, 1, 0, 1, 0, 0, 0, 0], *np.eye(8)[6:]])
@@ -34,7 +33,6 @@ _IDENTITY = np.eye(3)
 _RIDGE = 1e-6  # added to the diagonal of the normal matrix, so that it can always be inverted
 
 
-@takes_old_names
 @dataclass(frozen=True, slots=True)
 class WeightedMatches:
     """The positions of k points in two frames, in units."""

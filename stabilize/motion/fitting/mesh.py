@@ -19,7 +19,6 @@ from stabilize.geometry.grid import node_positions
 from stabilize.motion.fitting.models import packed, robust_weight
 from stabilize.motion.fitting.parameters import MeshParameters
 from stabilize.motion.parameters import PARAMETERS, MotionParameters
-from stabilize_aliases.old_names import takes_old_keywords
 
 Index = NDArray[np.intp]
 Shape = tuple[int, int]
@@ -41,7 +40,6 @@ def flat_mesh(shape: Shape) -> Float16:
     return np.zeros((*shape, 2), np.float16)
 
 
-@takes_old_keywords
 def fit_mesh(  # noqa: PLR0917
     points: Float,
     residual: Float,

@@ -17,7 +17,6 @@ from dataclasses import dataclass
 import numpy as np
 
 from stabilize.core import Float
-from stabilize_aliases.old_names import keep_old_names, takes_old_keywords
 
 HOMOGRAPHY_ENTRIES = 9  # number of entries of an offset that come before those of the mesh
 # Approximate mean squared displacement of a 16:9 frame when one of the first eight entries of H changes by 1.
@@ -51,7 +50,6 @@ class OffsetSmoother:
         """The variance of that offset."""
         self._pairs: deque[_FilteredPair] = deque()
 
-    @takes_old_keywords
     def add(
         self, acceleration: Float | None, acceleration_variance: float, direct_variance: float, elapsed: float = 0.0
     ) -> None:
@@ -92,6 +90,3 @@ class OffsetSmoother:
             correction += pair.update
             correction *= pair.smoother_gain
         return oldest.offset + correction
-
-
-keep_old_names(__name__)

@@ -18,12 +18,10 @@ from numpy.typing import NDArray
 from stabilize.core import Float, Float32, FrameGeometry
 from stabilize.geometry.similarity import Complex
 from stabilize.motion.parameters import MotionParameters
-from stabilize_aliases.old_names import takes_old_names
 
 Index = NDArray[np.intp]
 
 
-@takes_old_names
 @dataclass(frozen=True, slots=True)
 class LayerEvidence:
     """What one pair of frames shows about the layers of k tracks. All values are from 0 to 1."""
@@ -38,7 +36,6 @@ class LayerEvidence:
     """1 if the tracks that agree are spread like a background, and less if they may be a compact object."""
 
 
-@takes_old_names
 class LayerModel:
     """The state of the track in each cell of a `grid` of (rows, cols) cells, during one shot."""
 

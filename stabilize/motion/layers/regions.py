@@ -14,9 +14,9 @@ from stabilize.motion.layers.overlays import Mask
 from stabilize.motion.parameters import PARAMETERS, MotionParameters
 from stabilize.settings import MotionConfig
 from stabilize.settings.regions import parse_regions
+from stabilize.text.messages import Message, Option
+from stabilize.text.rectangles import Rectangle
 from stabilize.video.decode.mask_image import read_mask_image
-from stabilize_system.messages import Message, Option
-from stabilize_system.rectangles import Rectangle
 
 VISIBLE_MIN = 0.02  # fraction of the frame that must be left to track
 ASPECT_TOLERANCE = 0.02  # of a mask image: it may have been scaled

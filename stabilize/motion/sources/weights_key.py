@@ -7,10 +7,10 @@ from contextlib import suppress
 from pathlib import Path
 
 from stabilize.errors import UsageError, file_errors
+from stabilize.files.reading import local_file
 from stabilize.motion.sources import FALLBACK_NETWORK, NETWORKS, is_network_file
 from stabilize.nets.weights import path_of, weights_for
 from stabilize.nets.weights.checkpoints import parts_of
-from stabilize_system.reading import local_file
 
 
 def flow_weights_key(flow: str) -> list[str]:

@@ -31,7 +31,6 @@ from stabilize.motion.sources import (
 from stabilize.motion.tracking.corners import MARGIN_PX, Corners
 from stabilize.motion.tracking.view import View
 from stabilize.settings import Device
-from stabilize_aliases.old_names import takes_old_keywords
 
 
 class Tracker:
@@ -118,7 +117,6 @@ def follow_views(
         yield from tracker.track(batch, restarts)
 
 
-@takes_old_keywords
 def found_fraction(corners: Corners, matches: PointMatches, parameters: MotionParameters = PARAMETERS) -> float:
     """Return the total weight of the plausible matches, divided by the number of corners that are stronger than noise.
 

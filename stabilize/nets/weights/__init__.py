@@ -24,6 +24,3 @@ from stabilize.nets.weights.locations import folder as folder
 from stabilize.nets.weights.locations import make_folder as make_folder
 from stabilize.nets.weights.locations import stored_files as stored_files
 from stabilize.nets.weights.reader import tensors_of as tensors_of
-from stabilize_aliases.old_names import keep_old_names
-
-keep_old_names(__name__)

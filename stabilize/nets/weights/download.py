@@ -17,14 +17,14 @@ from urllib.parse import urlsplit
 from urllib.request import HTTPRedirectHandler, Request, build_opener
 
 from stabilize.errors import InputError, OutputError, UsageError
+from stabilize.files.leftovers import temporary_folder
+from stabilize.files.locks import Lock, wait_for_lock
 from stabilize.nets.weights import MAX_BYTES, has_published_file, make_folder, manual_instructions, store
 from stabilize.nets.weights.entries import Address, Bundled, Checkpoint, Package, Page, Trained
 from stabilize.nets.weights.importing import import_file
 from stabilize.nets.weights.package_index import project_url, wheel_url
-from stabilize_system.leftovers import temporary_folder
-from stabilize_system.locks import Lock, wait_for_lock
-from stabilize_system.messages import Message, Option
-from stabilize_system.processes import ChildExitError, ChildProcess
+from stabilize.runtime.processes import ChildExitError, ChildProcess
+from stabilize.text.messages import Message, Option
 
 ByteProgress = Callable[[int, int], None]
 """progress(done, total): bytes; `total` is 0 if the server does not state it."""

@@ -13,13 +13,13 @@ import zipfile
 from pathlib import Path
 
 from stabilize.errors import InputError, OutputError, UsageError, file_errors
+from stabilize.files import check_files, read_bytes, write_bytes, write_text
 from stabilize.nets.weights.availability import weights_name
 from stabilize.nets.weights.entries import Bundled, Checkpoint
 from stabilize.nets.weights.file_format import MAX_BYTES, ZIP_START
 from stabilize.nets.weights.locations import find, folder, hash_file, make_folder
 from stabilize.nets.weights.reader import ZIP_ERRORS
 from stabilize.nets.weights.safetensors_file import is_safetensors
-from stabilize_system import check_files, read_bytes, write_bytes, write_text
 
 # The first bytes of a PyTorch checkpoint: a zip archive, or a pickle before PyTorch 1.6.
 _CHECKPOINT_STARTS = (ZIP_START, b"\x80")

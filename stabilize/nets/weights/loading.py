@@ -9,13 +9,13 @@ import hashlib
 from typing import TYPE_CHECKING
 
 from stabilize.errors import InputError, UsageError, file_errors
+from stabilize.files import read_bytes, read_text
 from stabilize.nets.weights.availability import installation_advice, path_of
 from stabilize.nets.weights.checkpoints import checkpoint
 from stabilize.nets.weights.entries import Bundled, Checkpoint
 from stabilize.nets.weights.file_format import MAX_BYTES, UnreadableError
 from stabilize.nets.weights.locations import hash_file
 from stabilize.nets.weights.reader import read_content, state_dict_of
-from stabilize_system import read_bytes, read_text
 
 if TYPE_CHECKING:
     from torch import Tensor

@@ -10,7 +10,7 @@ from urllib.parse import unquote, urldefrag, urljoin, urlsplit
 
 from stabilize.errors import UsageError
 from stabilize.nets.weights.checkpoints import Package
-from stabilize_system.installing import install_command
+from stabilize.terminal.installing import install_command
 
 INDEX_VARIABLES = ("UV_DEFAULT_INDEX", "UV_INDEX_URL", "PIP_INDEX_URL")  # the first that is set applies
 DEFAULT_INDEX = "https://pypi.org/simple"

@@ -22,8 +22,6 @@ from stabilize.geometry.smoothing import gaussian_mean, high_pass, in_frames, lo
 from stabilize.path.crop_solver.inputs import SolverInput
 from stabilize.path.crop_solver.parameters import ReweightingParameters
 from stabilize.path.shake import SHAKE_SIGMA_S, FrameShake, frame_shake, local_rms, output_steps
-from stabilize_aliases.added_parameters import released_without_parameters
-from stabilize_aliases.old_names import keep_old_names, takes_old_keywords
 
 RMS_MIN = 1e-6  # lower bound on an RMS value that is used as a divisor
 MEAN_MIN = 1e-12  # added to a local mean that is used as a divisor
@@ -77,8 +75,6 @@ def motion_certainty(data: SolverInput, frames: slice) -> Float:
     return np.maximum(mean_certainty**2, 1 / parameters.view_factor_max)
 
 
-@takes_old_keywords
-@released_without_parameters(ReweightingParameters)
 def upweight_light_shake(
     weights: ObjectiveWeights, poses: Float, interval_s: float, *, parameters: ReweightingParameters
 ) -> ObjectiveWeights:
@@ -95,7 +91,6 @@ def upweight_light_shake(
     return replace(weights, shake=factor.clip(1, parameters.light_shake_factor_max), roll=roll)
 
 
-@takes_old_keywords
 def reweight_objective(weights: ObjectiveWeights, data: SolverInput, frames: slice, pose: Float) -> ObjectiveWeights:
     """Raise the weights of field of view and zoom where the crop poses (n, 4) add shake, achieve little, or breathe."""
     parameters = data.parameters.reweighting
@@ -146,7 +141,6 @@ def _added_shake_response(
     return np.asarray(np.interp(worst_ratio, parameters.added_shake_ratio, (0, 1)))
 
 
-@released_without_parameters(ReweightingParameters)
 def shake_ratios(
     before: FrameShake, after: FrameShake, interval_s: float, *, parameters: ReweightingParameters
 ) -> tuple[Float, Float]:
@@ -204,13 +198,9 @@ def _breathing_response(scale: Float, interval_s: float, parameters: Reweighting
     return np.asarray(np.interp(breathing, parameters.visible_breathing, (0, 1)))
 
 
-@released_without_parameters(ReweightingParameters)
 def spread_response(response: Float, interval_s: float, *, parameters: ReweightingParameters) -> Float:
     """Fade a response (n,) in and out. It is dilated before it is smoothed, so that a short peak keeps its height."""
     sigma_frames = in_frames(parameters.fade_s, interval_s)
     radius = round(2.5 * sigma_frames)  # contains 99 % of the Gaussian
     dilated = running_maximum(response, 2 * radius + 1)
     return np.asarray(gaussian_mean(dilated, sigma_frames).clip(0, 1))
-
-
-keep_old_names(__name__)

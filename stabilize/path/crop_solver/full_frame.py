@@ -12,7 +12,6 @@ from stabilize.geometry.crop import half_size, half_span, output_span
 from stabilize.path.crop_solver.inputs import SolverInput
 from stabilize.path.crop_solver.interior_point import Term
 from stabilize.path.crop_solver.terms import squared_distance_term
-from stabilize_aliases.old_names import keep_old_names
 
 
 def at_full_scale(data: SolverInput, pose: Float) -> Float:
@@ -31,6 +30,3 @@ def full_frame_centring_term(data: SolverInput, frames: slice) -> Term:
     """Return the squares of the output's roll, and of its shift in half widths and half heights."""
     count, weight = frames.stop - frames.start, np.array([0, 1, *half_span(data.camera.geometry) ** -2])
     return squared_distance_term(np.zeros((count, 4)), data.parameters.objective.full_frame_centring * weight)
-
-
-keep_old_names(__name__)

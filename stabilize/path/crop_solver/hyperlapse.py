@@ -30,8 +30,7 @@ from stabilize.path.similarity import SimilarityPath
 from stabilize.runtime import spool
 from stabilize.runtime.progress import SolverProgress
 from stabilize.settings import FuseConfig, PathConfig
-from stabilize_aliases.added_parameters import released_without_parameters
-from stabilize_system.messages import Message, Option
+from stabilize.text.messages import Message, Option
 
 logger = logging.getLogger(__name__)
 
@@ -100,7 +99,6 @@ def _without_slow_roll(camera: CameraPath, parameters: HyperlapseParameters) -> 
     return replace(camera, step=to_real(step))
 
 
-@released_without_parameters(HyperlapseParameters)
 def chosen_frames(camera: CameraPath, shot: slice, times: float, *, parameters: HyperlapseParameters) -> Int:
     """Return the frames of a shot, in order: one for each multiple of `times` (at least 1) among its indices."""
     multiples = np.arange(ceil((shot.start - 0.5) / times), ceil((shot.stop - 0.5) / times)) * times

@@ -22,8 +22,6 @@ from stabilize.path.prepare.subject import with_subject
 from stabilize.path.prepare.sweeps import without_sweeps
 from stabilize.settings import AxisStrength, PathConfig
 from stabilize.settings.keyframes import values_at
-from stabilize_aliases.added_parameters import released_without_parameters
-from stabilize_aliases.old_names import takes_old_names
 
 
 @dataclass(frozen=True, slots=True)
@@ -36,7 +34,6 @@ class Intent:
     """(m, 4) change of the image's log scale, roll, x and y per second. For the scale in holds, see `held_zoom`."""
 
 
-@takes_old_names
 @dataclass(frozen=True, slots=True)
 class SolverInput:
     """Everything that the solver needs for a video of n frames. It is computed once and shared by all shots."""
@@ -101,7 +98,6 @@ class SolverInput:
         return self.framing.presence[frames] > 0
 
 
-@released_without_parameters(PathParameters)
 def solver_input(camera: CameraPath, config: PathConfig, *, parameters: PathParameters) -> SolverInput:
     """Prepare a video for the solver: estimate capture times, blend in the subject, remove sweeps, plan the framing."""
     intervals = capture_intervals(camera, parameters.capture_time)

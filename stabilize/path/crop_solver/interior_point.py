@@ -24,7 +24,7 @@ from stabilize.errors import SolveError
 from stabilize.geometry import banded
 from stabilize.geometry.similarity import to_complex, to_real
 from stabilize.path.crop_solver.differences import Difference
-from stabilize_system.messages import Message, Option
+from stabilize.text.messages import Message, Option
 
 ITERATIONS_MAX = 60
 TOLERANCE = 1e-5  # the default of `solve`

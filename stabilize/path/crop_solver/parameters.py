@@ -8,10 +8,8 @@ for the values under "The path". *Sway* is slow camera motion that returns to wh
 from __future__ import annotations
 
 from stabilize.runtime.parameter_class import parameter_class
-from stabilize_aliases.old_names import takes_old_names
 
 
-@takes_old_names
 @parameter_class
 class ObjectiveParameters:
     """The weights of the objective, per frame, relative to a reward of 1 for retaining the whole width.
@@ -63,7 +61,6 @@ class ObjectiveParameters:
     steady than a cropped one."""
 
 
-@takes_old_names
 @parameter_class
 class ReweightingParameters:
     """How the weights of the objective are adapted to the previous solution, and how often a shot is solved.
@@ -117,7 +114,6 @@ class ReweightingParameters:
     """Factor by which a weight must grow to justify another round."""
 
 
-@takes_old_names
 @parameter_class
 class SmoothnessParameters:
     """The automatic choice of the smoothing time. The values were chosen on real clips and generated pans."""

@@ -21,8 +21,7 @@ from stabilize.path.crop_solver.interior_point import Problem, Term
 from stabilize.path.crop_solver.shrink import LESS_WOBBLE
 from stabilize.path.crop_solver.terms import objective_terms
 from stabilize.path.prepare.framing import framing_terms
-from stabilize_aliases.old_names import keep_old_names, takes_old_keywords
-from stabilize_system.messages import Message
+from stabilize.text.messages import Message
 
 # Space kept free at each side of the frame (0.13 px of 640), because the warp is checked only at sample points.
 SAFETY_UNITS = 4e-4
@@ -34,7 +33,6 @@ SCALE_TOLERANCE = 2e-4
 FEASIBILITY_GAP = 5e-4
 
 
-@takes_old_keywords
 def crop_problem(  # noqa: PLR0917
     data: SolverInput,
     frames: slice,
@@ -101,6 +99,3 @@ def _largest_centred_scale(room: Float, output_half_size: Float) -> Float:
     if largest.min() < SCALE_MIN:
         raise SolveError(Message("the mesh correction leaves less than a third of the frame: ", LESS_WOBBLE))
     return np.asarray(largest)
-
-
-keep_old_names(__name__)

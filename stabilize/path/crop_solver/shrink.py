@@ -13,7 +13,7 @@ from stabilize.errors import SolveError
 from stabilize.geometry.crop import margins
 from stabilize.geometry.frame_rate import rate_factor
 from stabilize.geometry.warp import Margin
-from stabilize_system.messages import Message, Option
+from stabilize.text.messages import Message, Option
 
 logger = logging.getLogger(__name__)
 

@@ -28,7 +28,7 @@ from stabilize.path.similarity import SimilarityPath
 from stabilize.runtime import spool
 from stabilize.runtime.progress import SolverProgress
 from stabilize.settings import PathConfig
-from stabilize_system.messages import Message
+from stabilize.text.messages import Message
 
 logger = logging.getLogger(__name__)
 

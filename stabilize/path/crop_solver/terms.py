@@ -25,7 +25,6 @@ from stabilize.path.crop_solver.differences import Difference, Tap, between_path
 from stabilize.path.crop_solver.inputs import Intent, SolverInput, held_zoom, steps_to_stabilise
 from stabilize.path.crop_solver.interior_point import Term
 from stabilize.settings.keyframes import values_at
-from stabilize_aliases.old_names import keep_old_names, takes_old_keywords
 
 # Longest smoothing time, in frames. Weights grow with its fourth power, which would make the system ill-conditioned.
 SMOOTHING_FRAMES_MAX = 3000
@@ -214,7 +213,6 @@ def _rotated_pose(rotation: Complex, offset: Complex) -> Difference:
     return Difference(rotation[None], offset, (Tap(frames_ahead=0),))
 
 
-@takes_old_keywords
 def squared_distance_term(target: Float, weight: Float) -> Term:
     """Return a penalty on the squared distance of the first m crop poses from target poses (m, 4)."""
     return _squared_term(distance_from(target), weight)
@@ -223,6 +221,3 @@ def squared_distance_term(target: Float, weight: Float) -> Term:
 def _squared_term(difference: Difference, weight: Float) -> Term:
     """Return the penalty weight * difference**2 / 2, summed over frames and components."""
     return Term(difference, weight, squared=True)
-
-
-keep_old_names(__name__)

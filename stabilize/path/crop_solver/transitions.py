@@ -13,7 +13,6 @@ from stabilize.path.crop_solver.parameters import TransitionParameters
 from stabilize.path.parameters import DEFAULT_PARAMETERS, PathParameters
 from stabilize.path.similarity import SimilarityPath
 from stabilize.runtime import spool
-from stabilize_aliases.added_parameters import released_without_parameters
 
 
 def join_transitions(
@@ -66,7 +65,6 @@ def _with_same_zoom(path: SimilarityPath, transition: Float32) -> SimilarityPath
     return replace(path, crop_pose=pose)
 
 
-@released_without_parameters(TransitionParameters)
 def without_fades(
     shot: slice, transition: Float32 | None, interval_s: float, *, parameters: TransitionParameters
 ) -> slice:

@@ -14,7 +14,6 @@ from stabilize.path.crop_solver.differences import differences
 from stabilize.path.crop_solver.inputs import SolverInput, steps_to_stabilise
 from stabilize.path.crop_solver.interior_point import Term
 from stabilize.path.shake import SHAKE_SIGMA_S, output_steps
-from stabilize_aliases.old_names import keep_old_names
 
 CENTRINGS = 12  # each leaves an error of about the roll times the previous one
 LOG_ZOOM_MAX = 3.0  # no crop follows more, and a long shot's product could overflow
@@ -82,6 +81,3 @@ def tripod_speed_term(data: SolverInput, frames: slice, held: Float | None) -> T
     weight = data.parameters.objective.tripod_speed_weight * (first if held is None else len(steps) * held)
     speed = differences(steps, data.intervals[frames.start : frames.stop - 1], orders=1)[0]
     return Term(speed, weight[:, None])
-
-
-keep_old_names(__name__)

@@ -29,7 +29,7 @@ from stabilize.path.rotation.path import RotationPath
 from stabilize.path.rotation.solver import NO_ROTATION, solve_rotation
 from stabilize.runtime.progress import SolverProgress
 from stabilize.settings import PathConfig
-from stabilize_system.messages import Message, Option
+from stabilize.text.messages import Message, Option
 
 FLOW_PX = (480, 270)  # width, height
 NO_PUBLISHED_WEIGHTS = Message(

@@ -19,12 +19,11 @@ from stabilize.path.parameters import DEFAULT_PARAMETERS, PathParameters
 from stabilize.path.similarity import SimilarityPath
 from stabilize.runtime.progress import SolverProgress
 from stabilize.settings import FuseConfig, PathConfig
+from stabilize.text.messages import Message, Option
 from stabilize.video.analysed_video import images_on_timeline
 from stabilize.video.decode.active_area import within
 from stabilize.video.decode.reader import read_luma
 from stabilize.video.probe import MediaInfo
-from stabilize_aliases.old_names import keep_old_names
-from stabilize_system.messages import Message, Option
 
 Predictor = tuple[tuple[int, int], Callable[[Iterator[UInt8]], Iterator[Float]]]
 """The width and height of a network's input, and a function from the gray frames of a shot to their mesh offsets."""
@@ -95,6 +94,3 @@ def _xu2018(half_extent: tuple[float, float]) -> Predictor:
             yield ((corners * stretch) @ warp[:2, :2].numpy().T + warp[:2, 2].numpy()) / stretch - corners
 
     return (width, height), predict
-
-
-keep_old_names(__name__)

@@ -15,7 +15,6 @@ import numpy as np
 from stabilize.core import Float
 from stabilize.geometry.smoothing import in_frames
 from stabilize.path.online.parameters import ForecastParameters
-from stabilize_aliases.added_parameters import released_without_parameters
 
 FIRST_LAG_PRIOR = 0.1  # relative to that of the second lag: a velocity almost always resembles the previous one
 TINY = 1e-30
@@ -31,7 +30,6 @@ class Forecast:
     """(k, m) standard error of the position that these velocities add up to."""
 
 
-@released_without_parameters(ForecastParameters)
 def in_samples(seconds: float, interval_s: float, *, parameters: ForecastParameters) -> int:
     """Return a length of the forecast's parameters in frames; at least those of 2 samples."""
     return max(round(in_frames(seconds, interval_s)), 2 * _frames_per_sample(interval_s, parameters))
@@ -41,7 +39,6 @@ def _frames_per_sample(interval_s: float, parameters: ForecastParameters) -> int
     return max(ceil(in_frames(1 / parameters.rate_max_hz, interval_s)), 1)
 
 
-@released_without_parameters(ForecastParameters)
 def forecast_motion(velocity: Float, interval_s: float, *, parameters: ForecastParameters) -> Forecast:
     """Continue velocities (k, n), per frame, over the horizon. Without any, the camera is expected to rest."""
     stride, (axes, count) = _frames_per_sample(interval_s, parameters), velocity.shape

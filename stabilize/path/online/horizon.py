@@ -27,7 +27,7 @@ from stabilize.runtime import spool
 from stabilize.runtime.progress import SolverProgress
 from stabilize.settings import PathConfig
 from stabilize.settings.keyframes import settings_at
-from stabilize_system.messages import Message, Option
+from stabilize.text.messages import Message, Option
 
 logger = logging.getLogger(__name__)
 

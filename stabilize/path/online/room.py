@@ -10,7 +10,6 @@ from stabilize.geometry.grid import node_positions, sample
 from stabilize.geometry.warp import nodes_for
 from stabilize.path.crop_solver.problem import SAFETY_UNITS
 from stabilize.path.online.parameters import OnlineParameters
-from stabilize_aliases.added_parameters import released_without_parameters
 
 
 def shift_room(frame: Float, output: Float, scale: Float, roll: Float) -> Float:
@@ -30,7 +29,6 @@ def wobble_reach(wobble: Float16) -> Float:
     return np.array([(edges * (-1.0, 1.0)).max(axis=1).clip(min=0).mean() for edges in sides])
 
 
-@released_without_parameters(OnlineParameters)
 def without_reserve(room: Float, reach: Float, *, parameters: OnlineParameters) -> Float:
     """Return the room (n, 2) that is left beside the usual `wobble_reach`."""
     return np.asarray(room - np.minimum(reach, parameters.wobble_reserve_max * room))

@@ -11,7 +11,6 @@ from stabilize.path.online.parameters import ControlParameters
 from stabilize.path.online.window import ROLL, Prediction
 from stabilize.path.prepare.framing import Framing
 from stabilize.settings import PathConfig
-from stabilize_aliases.added_parameters import released_without_parameters
 
 _RELEASED_DEFAULTS = ControlParameters()  # for released callers of AxisTarget; this module passes every value
 
@@ -65,7 +64,6 @@ def tilt_limit(config: PathConfig) -> float:
     return float(np.radians(config.horizon_deg))
 
 
-@released_without_parameters(ControlParameters)
 def roll_target(
     prediction: Prediction, level: Float | None, config: PathConfig, *, parameters: ControlParameters
 ) -> AxisTarget:
@@ -86,7 +84,6 @@ def continued_framing(framing: Framing, prediction: Prediction) -> Framing:
     return Framing(framing.middle[index], framing.slack[index], framing.scale[index], framing.presence[index], centred)
 
 
-@released_without_parameters(ControlParameters)
 def shift_target(
     prediction: Prediction, framing: Framing | None, axis: int, config: PathConfig, *, parameters: ControlParameters
 ) -> AxisTarget:

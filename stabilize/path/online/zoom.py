@@ -15,19 +15,16 @@ from stabilize.path.online.parameters import ZoomParameters
 from stabilize.path.shake import SHAKE_SIGMA_S
 from stabilize.settings.keyframes import values_at
 from stabilize.settings.values import KeyedCrop
-from stabilize_aliases.added_parameters import released_without_parameters
 
 SETTLING_TIMES = 8  # multiples of `ease_s` in which the critically damped zoom covers 90 % of its way
 
 
-@released_without_parameters(ZoomParameters)
 def recent_sway(velocity: Float, interval_s: float, *, parameters: ZoomParameters) -> Float:
     """Return the last of a camera's velocities (3, n) without its pans, for which no crop has room."""
     recent = velocity[:, -round(in_frames(parameters.speed_s, interval_s)) - 1 :]
     return recent - local_mean(recent.T, in_frames(SHAKE_SIGMA_S, interval_s)).T if recent.size else recent
 
 
-@released_without_parameters(ZoomParameters)
 def needed_crop(velocity: Float, reserved: Float, frame: Float, output: Float, *, parameters: ZoomParameters) -> float:
     """Return the crop that leaves room for velocities (3, n) in x, y and roll, per second, beside `reserved` (2,).
 
@@ -42,13 +39,11 @@ def crop_for_travel(travel: Float, reserved: Float, frame: Float, output: Float)
     return max(float((1 - (frame - np.hypot(travel[:2], travel[2] * output[::-1]) - reserved) / output).max()), 0.0)
 
 
-@released_without_parameters(ZoomParameters)
 def first_crop(needed: float, known_s: float, *, parameters: ZoomParameters) -> float:
     """Return the crop at the start of a shot. The less is known of the shot, the more room is reserved."""
     return needed * (1 + parameters.first_s / known_s) if known_s else 1.0
 
 
-@released_without_parameters(ZoomParameters)
 def approached_limit(max_crop: KeyedCrop, time_s: float, *, parameters: ZoomParameters) -> float:
     """Return the crop limit at a time, lowered so that a slow zoom meets the keyframes ahead."""
     keyframes = max_crop if isinstance(max_crop, tuple) else ()
@@ -59,7 +54,6 @@ def approached_limit(max_crop: KeyedCrop, time_s: float, *, parameters: ZoomPara
 class Zoom:
     """The crop of one shot, from its first value on."""
 
-    @released_without_parameters(ZoomParameters)
     def __init__(self, crop: float, *, parameters: ZoomParameters) -> None:
         self._parameters = parameters
         self._crop, self._speed, self._time_s = crop, 0.0, 0.0

@@ -14,13 +14,11 @@ from stabilize.geometry.frame_rate import rate_factor
 from stabilize.geometry.similarity import Complex
 from stabilize.geometry.smoothing import in_frames, running_maximum
 from stabilize.path.prepare.parameters import AccelerationLimitParameters
-from stabilize_aliases.added_parameters import released_without_parameters
 
 ITERATIONS_MAX, TOLERANCE = 80, 1e-4  # of the mean complementarity, in squares of the limit
 CENTRING, STEP_FRACTION = 0.15, 0.95  # fractions of the gap that a step aims at, and of its way to the nearest bound
 
 
-@released_without_parameters(AccelerationLimitParameters)
 def allowed_acceleration(background: Complex, interval_s: float, *, parameters: AccelerationLimitParameters) -> Float:
     """Return the limit (m-1,) in units per frame squared, from the background's shifts (m,) in the input."""
     around = 2 * round(in_frames(parameters.search_radius_s, interval_s)) + 1
@@ -29,7 +27,6 @@ def allowed_acceleration(background: Complex, interval_s: float, *, parameters: 
     return np.asarray(np.maximum(own, parameters.input_fraction * running_maximum(own, around)) + invisible)
 
 
-@released_without_parameters(AccelerationLimitParameters)
 def limit_acceleration(shift: Complex, limit: Float, *, parameters: AccelerationLimitParameters) -> Complex:
     """Return the shifts (m,) nearest to `shift`, in least squares, that change by at most `limit` (m-1,) per pair.
 

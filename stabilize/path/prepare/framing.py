@@ -30,8 +30,7 @@ from stabilize.path.prepare.parameters import FramingParameters
 from stabilize.path.similarity import SimilarityPath
 from stabilize.settings import PathConfig
 from stabilize.settings.keyframes import values_at
-from stabilize_aliases.added_parameters import released_without_parameters
-from stabilize_system.messages import Message, Option
+from stabilize.text.messages import Message, Option
 
 ANYWHERE_UNITS = 2.0  # a half width of the corridor that is too large to restrict the window
 MAX_CROP_ADVISED, MAX_FILL = 0.6, 0.5  # the largest limits that a note suggests
@@ -67,7 +66,6 @@ class _Target:
     """(n, 2) half size of that part."""
 
 
-@released_without_parameters(FramingParameters)
 def framing_of(
     camera: CameraPath, config: PathConfig, window: Margin, *, parameters: FramingParameters
 ) -> Framing | None:
@@ -190,7 +188,6 @@ def _without_jerks(position: Float, step: Float, interval_s: float, parameters: 
     return np.column_stack([at.real, at.imag])
 
 
-@released_without_parameters(FramingParameters)
 def within_reach(
     framing: Framing, shown: Float, step: Float, interval_s: float, *, parameters: FramingParameters
 ) -> Framing:
@@ -213,7 +210,6 @@ def within_reach(
     return replace(framing, middle=framing.middle + way - way.clip(-framing.slack, framing.slack))
 
 
-@released_without_parameters(FramingParameters)
 def framing_terms(
     framing: Framing, frames: slice, geometry: FrameGeometry, view: Float, *, parameters: FramingParameters
 ) -> tuple[Term, ...]:

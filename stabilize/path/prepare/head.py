@@ -11,10 +11,8 @@ import numpy as np
 from stabilize.core import Float, FrameGeometry, Subject, UInt8
 from stabilize.path.prepare.parameters import HeadParameters
 from stabilize.runtime import spool
-from stabilize_aliases.added_parameters import released_without_parameters
 
 
-@released_without_parameters(HeadParameters)
 def head_boxes(
     subject: Subject, geometry: FrameGeometry, shot: slice, *, parameters: HeadParameters
 ) -> tuple[Float, Float]:

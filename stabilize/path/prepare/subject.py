@@ -21,12 +21,10 @@ from stabilize.path.prepare.parameters import SubjectParameters
 from stabilize.path.shake import SHAKE_SIGMA_S
 from stabilize.runtime import spool
 from stabilize.settings import PathConfig
-from stabilize_aliases.added_parameters import released_without_parameters
 
 UNSEEN_UNITS = 1e-6
 
 
-@released_without_parameters(SubjectParameters)
 def with_subject(camera: CameraPath, config: PathConfig, *, parameters: SubjectParameters) -> CameraPath:
     """Return the camera path with the blended steps. A tripod follows a subject only on request."""
     subject = camera.subject

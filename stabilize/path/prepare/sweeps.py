@@ -30,13 +30,11 @@ from stabilize.geometry.smoothing import (
     true_runs,
 )
 from stabilize.path.prepare.parameters import SweepParameters
-from stabilize_aliases.added_parameters import released_without_parameters
 
 # Time before and after a whip pan in which the camera speeds up and slows down. Reports do not count it as shake.
 WHIP_PAN_PADDING_S = 0.2
 
 
-@released_without_parameters(SweepParameters)
 def without_sweeps(camera: CameraPath, intervals: Float, *, parameters: SweepParameters) -> CameraPath:
     """Subtract the sweeps from a camera path. `intervals` (n-1,) are the frame intervals relative to their median."""
     step = camera.step.copy()
@@ -113,7 +111,6 @@ def _run_out_velocity(velocity: Float, interval_s: float, parameters: SweepParam
     return gaussian_mean(run_out, in_frames(parameters.onset_sigma_s, interval_s))
 
 
-@released_without_parameters(SweepParameters)
 def between_sweeps(shift: Complex, shot: slice, timeline: Timeline, *, parameters: SweepParameters) -> list[slice]:
     """Return the frame ranges of a shot that lie outside whip pans so fast that their shake is invisible.
 

@@ -31,7 +31,7 @@ from stabilize.path.shot_names import describe_shot
 from stabilize.runtime.progress import SolverProgress
 from stabilize.settings import AxisStrength, PathConfig
 from stabilize.settings.keyframes import values_at
-from stabilize_system.messages import Message, Option
+from stabilize.text.messages import Message, Option
 
 logger = logging.getLogger(__name__)
 

@@ -12,6 +12,7 @@ import numpy as np
 
 from stabilize.core import Float32, StablePath, UInt8, WarpField
 from stabilize.errors import UsageError
+from stabilize.files.reading import PathLike
 from stabilize.rendering.compose import Composer
 from stabilize.rendering.frames.window import Window
 from stabilize.rendering.retiming.schedule import Slot
@@ -24,8 +25,6 @@ from stabilize.video.frame import Frame
 from stabilize.video.metadata.colour import FULL_RANGE, Colour
 from stabilize.video.pixel_formats import LAYOUTS
 from stabilize.video.probe import MediaInfo
-from stabilize_aliases.old_names import keep_old_names
-from stabilize_system.reading import PathLike
 
 OWN, NEIGHBOURS, SYNTHETIC = 255, 128, 0  # the gray levels of a mask
 WEIGHT_MIN = 0.9  # the least weight of the frame itself, or of all frames; where they fade out, a pixel is synthetic
@@ -72,6 +71,3 @@ def _mask_from_field(field: WarpField, source_size: tuple[int, int], size: tuple
     centre = (np.array(source_size, np.float32) - 1) / 2
     inside = np.abs(nodes_to_pixels(field.source_px, size) - centre) <= centre + ROUNDING_PX
     return np.where(inside.all(axis=2), OWN, SYNTHETIC).astype(np.uint8)
-
-
-keep_old_names(__name__)

@@ -44,7 +44,6 @@ from stabilize.rendering.retiming.schedule import Slot
 from stabilize.rendering.warp.backends import Warp
 from stabilize.rendering.warp.tiles import OPACITY_MIN, corners_px, warp_and_blend
 from stabilize.video.frame import Frame
-from stabilize_aliases.old_names import keep_old_names
 
 LAYERS_MAX = 25  # neighbours per output frame and pass; docs/decisions.md explains these values
 GAIN_MIN = 0.02  # fraction of the missing area that another neighbour must cover
@@ -259,6 +258,3 @@ def inpaint_remainder(out: Frame, known: Float32, share: Float32, warp: Warp) ->
         filled = push_pull(small.reshape(*shape[:2], -1).astype(np.float32), weight.astype(np.float32))
         planes.append(np.rint(filled).astype(plane.dtype).reshape(shape))
     warp_and_blend(Frame(out.pts, out.layout, tuple(planes)), corners_px((cols, rows)), share, out, warp)
-
-
-keep_old_names(__name__)

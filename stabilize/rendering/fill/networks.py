@@ -30,7 +30,6 @@ from stabilize.rendering.warp.backends import Warp
 from stabilize.rendering.warp.tiles import corners_px, warp_and_blend
 from stabilize.settings import Device, FillNet
 from stabilize.video.frame import Frame
-from stabilize_aliases.old_names import keep_old_names
 
 LONG_SIDE_PX = 640  # the limit of the long side of a network's input, about the size of its training frames
 MULTIPLE = 8  # FuSta needs sides that are multiples of this, in px
@@ -210,6 +209,3 @@ NETWORKS: dict[FillNet, Callable[[Device], Inpainter]] = {
     "difrint-small": partial(_load_layer_network, "difrint-small"),
     "fusta-small": partial(_load_layer_network, "fusta-small"),
 }
-
-
-keep_old_names(__name__)

@@ -11,7 +11,7 @@ from pathlib import Path
 import av.filter
 
 from stabilize.rendering.filters.syntax import FilterSpec, chain_error, parse_chain
-from stabilize_system.messages import Message, Option
+from stabilize.text.messages import Message, Option
 
 
 def _names(text: str) -> frozenset[str]:

@@ -15,10 +15,10 @@ import numpy as np
 
 from stabilize.core import Float, Float32
 from stabilize.errors import InputError, file_errors
+from stabilize.files import read_bytes
+from stabilize.files.encoding import text_encoding
+from stabilize.files.reading import PathLike
 from stabilize.settings.schema import brief
-from stabilize_system import read_bytes
-from stabilize_system.encoding import text_encoding
-from stabilize_system.reading import PathLike
 
 LUT_BYTES_MAX = 128 << 20
 CURVE_NODES_MAX = 65536

@@ -17,10 +17,10 @@ from stabilize.rendering.filters.tags import check_lut_output_is_known, stated_c
 from stabilize.rendering.filters.ycbcr import with_assumed_matrix
 from stabilize.runtime.parallel import map_in_order
 from stabilize.settings import RenderConfig
+from stabilize.text.messages import Option
 from stabilize.video.frame import Frame, PixelLayout
 from stabilize.video.metadata.colour import FULL_RANGE, UNSPECIFIED, Colour
 from stabilize.video.probe import MediaInfo
-from stabilize_system.messages import Option
 
 
 class FilterStage:

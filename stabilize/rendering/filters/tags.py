@@ -9,6 +9,7 @@ from stabilize.errors import UsageError
 from stabilize.notes import filters as notes
 from stabilize.notes.note import Note
 from stabilize.settings import RenderConfig
+from stabilize.text.messages import Message, Option
 from stabilize.video.metadata.colour import (
     FULL_RANGE,
     LIMITED_RANGE,
@@ -20,7 +21,6 @@ from stabilize.video.metadata.colour import (
 )
 from stabilize.video.metadata.side_data import Hdr
 from stabilize.video.probe import VideoInfo
-from stabilize_system.messages import Message, Option
 
 # A value of `render.color` -> FFmpeg's names of its primaries, transfer function and matrix.
 COLOUR_SPACES = {

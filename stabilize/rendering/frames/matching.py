@@ -22,7 +22,6 @@ from stabilize.runtime.parallel import Shared
 from stabilize.video.analysed_video import BEYOND_S
 from stabilize.video.decode.downscale import downscale_plane
 from stabilize.video.frame import Frame
-from stabilize_aliases.old_names import keep_old_names
 
 # If more frames than this number plus this fraction have no timestamp on the timeline, the video is another one.
 UNMATCHED_FRAMES, UNMATCHED_FRACTION = 30, 0.1
@@ -114,6 +113,3 @@ class FrameMatcher:
     def warnings(self) -> tuple[Note, ...]:
         """A warning about the unmatched frames so far, if there are any."""
         return (rendering_notes.unmatched_frames(self.strays),) if self.strays else ()
-
-
-keep_old_names(__name__)

@@ -30,7 +30,6 @@ from stabilize.runtime.parallel import Shared
 from stabilize.settings import Between, Device, RenderConfig
 from stabilize.video.buffers import new_frame
 from stabilize.video.frame import Frame
-from stabilize_aliases.old_names import keep_old_names
 
 SNAP_FRACTION = 0.02  # within this fraction of the interval from a source frame, that frame is used alone
 PAUSE_INTERVALS = 4.0  # a gap of more frame intervals is not interpolated: the last frame is held
@@ -179,6 +178,3 @@ def _next_time_s(window: Window, path: StablePath) -> float | None:
 def _replace_field(path: StablePath, window: Window, field: WarpField) -> StablePath:
     """Return the path with another field for the window's centre frame."""
     return with_fields(path, lambda index, time_s: field if index == window.centre.index else path.field(index, time_s))
-
-
-keep_old_names(__name__)

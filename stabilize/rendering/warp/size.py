@@ -15,12 +15,12 @@ from stabilize.errors import UsageError
 from stabilize.geometry.warp import Margin, window_margin
 from stabilize.settings import PathConfig, RenderConfig
 from stabilize.settings.view import parse_view
+from stabilize.text.messages import Message, Option
 from stabilize.video.encode.limits import check_output_size
 from stabilize.video.frame import Frame
 from stabilize.video.metadata.stereo import one_eye
 from stabilize.video.probe import VideoInfo
 from stabilize.video.stereo_packing import packed_size
-from stabilize_system.messages import Message, Option
 
 SIZE_PATTERN = re.compile(r"(\d{1,5})?x(\d{1,5})?")
 EVEN_PX, ROUNDING_PX = 2, 1e-6  # every pixel format and encoder accepts even sizes

@@ -1,6 +1,6 @@
 """Spell the options in an error message as keyword arguments, for callers of the Python functions.
 
-Errors name their options as data (`stabilize_system.messages`). By default they read as on the command line, such as
+Errors name their options as data (`stabilize.text.messages`). By default they read as on the command line, such as
 `--border fill`. When an error leaves a public function, that becomes `border="fill"`.
 """
 
@@ -10,10 +10,10 @@ from collections.abc import Iterable, Iterator
 from contextlib import contextmanager
 
 from stabilize.errors import StabilizeError
+from stabilize.gyro.errors import GyroError
 from stabilize.settings.options.choices import keyword_of
 from stabilize.settings.options.keywords import Options
-from stabilize_gyro.errors import GyroError
-from stabilize_system.messages import Message, Option
+from stabilize.text.messages import Message, Option
 
 # Options that name a file. In Python they are ordinary parameters of the functions, so `Options` does not list them.
 FILE_KEYWORDS = ("gyro", "mask", "video")

@@ -26,7 +26,7 @@ from stabilize.settings.presets import with_preset
 from stabilize.settings.schema import SettingError, checked
 from stabilize.settings.strength import AxisStrength
 from stabilize.settings.values import X26X_PRESETS, EncoderName
-from stabilize_system.messages import Message, Option
+from stabilize.text.messages import Message, Option
 
 # FFmpeg users write `-preset veryfast` and `-codec h264_nvenc`, but here those values belong to other options.
 # Each row maps the keyword that was given to the keyword that is meant, and the values for which that holds.

@@ -7,9 +7,9 @@ plain Python value. None is the same as leaving it out. `docs/settings.md` descr
 from collections.abc import Mapping, Sequence
 from typing import Literal, TypeAlias, TypedDict
 
+from stabilize.files.reading import PathLike
 from stabilize.settings import values
 from stabilize.settings.strength import AxisStrength
-from stabilize_system.reading import PathLike
 
 Number: TypeAlias = float | str
 """A number, or its text as on the command line."""

@@ -7,10 +7,10 @@ from dataclasses import dataclass
 from pathlib import Path
 
 from stabilize.errors import InputError, UsageError
+from stabilize.text.messages import Message, Option
 from stabilize.video.decode.open_input import reopen
 from stabilize.video.encode.containers import CONTAINERS, Container, TrackPlan, check_tracks, is_regenerated, refusal
 from stabilize.video.probe import MediaInfo, Track, probe
-from stabilize_system.messages import Message, Option
 
 _START_CODES = (b"\0\0\1", b"\0\0\0\1")
 _SELF_CONTAINED = ("av1", "vp8", "vp9", "mjpeg", "prores")  # each key frame has all that its decoder needs

@@ -12,6 +12,12 @@ from pathlib import Path
 import av
 
 from stabilize.errors import InputError, OutputError, UsageError, file_errors
+from stabilize.files import local_file
+from stabilize.files.collisions import places_of
+from stabilize.files.errors import DISK_FULL
+from stabilize.files.leftovers import temporary_folder
+from stabilize.files.reading import PathLike
+from stabilize.files.writing import copy_newest_time
 from stabilize.notes import files as notes
 from stabilize.runtime.progress import StageProgress
 from stabilize.video.chapters import compatibility, timeline
@@ -21,12 +27,6 @@ from stabilize.video.chapters.manifest import JoinedChapter, Manifest, write_man
 from stabilize.video.chapters.timeline import Placement
 from stabilize.video.chapters.writer import write_joined
 from stabilize.video.probe import probe
-from stabilize_system import local_file
-from stabilize_system.collisions import places_of
-from stabilize_system.errors import DISK_FULL
-from stabilize_system.leftovers import temporary_folder
-from stabilize_system.reading import PathLike
-from stabilize_system.writing import copy_newest_time
 
 CHAPTERS_MAX = 10_000
 

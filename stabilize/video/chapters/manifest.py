@@ -8,10 +8,10 @@ from dataclasses import asdict, dataclass
 from pathlib import Path
 
 from stabilize.errors import file_errors
+from stabilize.files import read_bytes, write_text
+from stabilize.files.leftovers import FOLDER_SUFFIX
+from stabilize.files.reading import PathLike
 from stabilize.notes.note import Note, as_notes
-from stabilize_system import read_bytes, write_text
-from stabilize_system.leftovers import FOLDER_SUFFIX
-from stabilize_system.reading import PathLike
 
 NAME = "chapters.json"
 BYTES_MAX = 1 << 24

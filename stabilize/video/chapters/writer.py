@@ -9,6 +9,7 @@ from typing import Any
 
 import av
 
+from stabilize.files.videos import METADATA_OPTIONS
 from stabilize.video.audio.transcode import AudioTranscoder
 from stabilize.video.chapters.compatibility import joined_container
 from stabilize.video.chapters.timeline import Placement, decoding_times, place_audio, read_packets
@@ -20,7 +21,6 @@ from stabilize.video.metadata.camera_date import add_avi_date
 from stabilize.video.metadata.matroska import set_pixel_aspect
 from stabilize.video.metadata.recording_time import recording_date
 from stabilize.video.probe import Track
-from stabilize_system.videos import METADATA_OPTIONS
 
 _ENCODABLE = ("aac", "ac3", "eac3", "mp2", "mp3", "opus", "flac", "alac")
 _MILLISECOND = Fraction(1, 1000)

@@ -17,13 +17,13 @@ from stabilize.errors import InputError, UsageError
 from stabilize.notes import input as input_notes
 from stabilize.notes.note import Note
 from stabilize.settings import DecodeConfig, PartConfig
+from stabilize.text.messages import Message, Option
 from stabilize.video.decode.bar_detection import detect_bars
 from stabilize.video.decode.container import open_container, pick_video
 from stabilize.video.decode.reader import read_frames, to_gray8
 from stabilize.video.decode.trim import gray_of, part_of
 from stabilize.video.frame import Frame, PixelLayout
 from stabilize.video.probe import MediaInfo
-from stabilize_system.messages import Message, Option
 
 logger = logging.getLogger(__name__)
 

@@ -1,4 +1,4 @@
-"""`stabilize_system.videos`, with the exceptions of this package."""
+"""`stabilize.files.videos`, with the exceptions of this package."""
 
 from __future__ import annotations
 
@@ -9,9 +9,9 @@ from typing import Any
 import av
 
 from stabilize.errors import file_errors
-from stabilize_system import videos
-from stabilize_system.reading import PathLike
-from stabilize_system.videos import is_cover
+from stabilize.files import videos
+from stabilize.files.reading import PathLike
+from stabilize.files.videos import is_cover
 
 __all__ = ["check_size", "decoder_of", "has_placeholder_length", "is_cover", "open_container", "pick_video"]
 # FFmpeg's native decoders of these ignore the separate packets that hold transparency.

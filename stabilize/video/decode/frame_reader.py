@@ -15,6 +15,8 @@ from typing import Any, Generic, Self, TypeVar
 import av
 
 from stabilize.errors import InputError
+from stabilize.files.reading import PathLike
+from stabilize.runtime.memory import memory_shortage
 from stabilize.runtime.parallel import cores
 from stabilize.video.buffers import convert_decoded, frame_layout
 from stabilize.video.decode.completeness import DecodeRecord, Missing
@@ -30,8 +32,6 @@ from stabilize.video.frame import PixelLayout
 from stabilize.video.probe import MediaInfo, probe
 from stabilize.video.span import WHOLE, EntryPoint, InexactSeekError, Span, can_seek, seek_times
 from stabilize.video.tracks import PassedTracks
-from stabilize_system.memory import memory_shortage
-from stabilize_system.reading import PathLike
 
 T = TypeVar("T")
 _THREADS_MAX = 8  # each has a frame in memory

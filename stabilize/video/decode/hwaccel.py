@@ -17,11 +17,11 @@ from av.video.reformatter import VideoReformatter
 from stabilize.errors import InputError
 from stabilize.notes import input as input_notes
 from stabilize.settings.values import HwAccel
+from stabilize.text.messages import Message, Option
 from stabilize.video.buffers import frame_layout, plane_views
 from stabilize.video.decode.container import open_container
 from stabilize.video.ffmpeg_log import DeviceError, device_errors
 from stabilize.video.probe import HardwareDecoding, MediaInfo, VideoInfo
-from stabilize_system.messages import Message, Option
 
 logger = logging.getLogger(__name__)
 

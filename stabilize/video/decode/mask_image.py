@@ -10,8 +10,8 @@ import numpy as np
 from numpy.typing import NDArray
 
 from stabilize.errors import InputError, file_errors
+from stabilize.files import read_bytes
 from stabilize.video.image_sequence import DECODE_OPTIONS, PICTURE_BYTES_MAX
-from stabilize_system import read_bytes
 
 
 def read_mask_image(file: Path) -> NDArray[np.bool_]:

@@ -16,12 +16,12 @@ from stabilize.core import UInt8
 from stabilize.core.geometry import NO_BARS, Bars
 from stabilize.errors import UsageError
 from stabilize.settings import PartConfig
+from stabilize.text.messages import Message, Option
 from stabilize.video.buffers import convert_decoded, frame_layout, plane_views
 from stabilize.video.decode.container import open_container, pick_video
 from stabilize.video.decode.reader import to_gray8
 from stabilize.video.probe import MediaInfo, VideoInfo
 from stabilize.video.span import Span
-from stabilize_system.messages import Message, Option
 
 SHORT_PIXELS = 300e6  # of all frames of a video that is looked through from beginning to end in a second
 

@@ -11,9 +11,9 @@ from collections.abc import Callable
 from typing import BinaryIO
 
 from stabilize.errors import InputError
+from stabilize.files.reading import PathLike
+from stabilize.files.videos import is_mp4_truncated
 from stabilize.video.y4m import FRAME, LINE_BYTES_MAX, parse_header, plain_frame
-from stabilize_system.reading import PathLike
-from stabilize_system.videos import is_mp4_truncated
 
 _SEGMENT, _CUES = b"\x18\x53\x80\x67", b"\x1c\x53\xbb\x6b"
 _FRAME_ELEMENTS = (b"\x1f\x43\xb6\x75", b"\xa0", b"\xa3")  # Cluster, BlockGroup, SimpleBlock

@@ -12,9 +12,9 @@ import av
 from stabilize.errors import UsageError
 from stabilize.settings import EncodeConfig
 from stabilize.settings.output import BIT_RATE_MAX, BIT_RATE_MIN, parse_bit_rate
+from stabilize.text.messages import Message, Option
 from stabilize.video.decode.container import open_container
 from stabilize.video.probe import MediaInfo
-from stabilize_system.messages import Message, Option
 
 _STEP_MAX_S = 10  # a longer step between packets is a discontinuity of the clock
 

@@ -10,10 +10,10 @@ from fractions import Fraction
 from pathlib import Path
 
 from stabilize.errors import UsageError
+from stabilize.files.reading import PathLike
 from stabilize.notes import output as output_notes
+from stabilize.text.messages import Message, Option
 from stabilize.video.probe import MediaInfo, Track
-from stabilize_system.messages import Message, Option
-from stabilize_system.reading import PathLike
 
 _MP4_AUDIO = frozenset({"aac", "mp3", "mp2", "ac3", "eac3", "alac", "opus", "flac", "dts", "truehd", "vorbis"})
 _MKV_PCM = frozenset(

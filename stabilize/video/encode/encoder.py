@@ -10,6 +10,8 @@ from typing import Any
 import av
 
 from stabilize.errors import OutputError
+from stabilize.runtime.memory import can_allocate
+from stabilize.text.messages import Message, Option
 from stabilize.video.buffers import convert_for_encoder, crop_frame
 from stabilize.video.encode.output_plan import OutputPlan
 from stabilize.video.encode.streams import add_video, output_time_base, tag_colour
@@ -17,8 +19,6 @@ from stabilize.video.ffmpeg_log import DeviceError, device_errors
 from stabilize.video.frame import Frame
 from stabilize.video.metadata.colour import FULL_RANGE
 from stabilize.video.metadata.hdr10 import add_hdr10
-from stabilize_system.memory import can_allocate
-from stabilize_system.messages import Message, Option
 
 # x265 leaves the decoding times of such short clips undefined. Their decoding order is the display order.
 _UNORDERED_FRAMES_MAX = 2

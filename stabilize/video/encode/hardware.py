@@ -9,9 +9,9 @@ from dataclasses import dataclass, replace
 import av
 
 from stabilize.errors import UsageError
+from stabilize.text.messages import Message, Option
 from stabilize.video.encode.codecs import ENCODERS, Encoding, pick_size
 from stabilize.video.pixel_formats import LAYOUTS, can_hold
-from stabilize_system.messages import Message, Option
 
 _GOP_FRAMES = 250  # as x264 and x265; FFmpeg's default for VideoToolbox is 12
 _PEAK_RATE = 2  # times the average bit rate. Without a peak, the drivers choose a constant or a capped rate

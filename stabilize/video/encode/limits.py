@@ -3,9 +3,9 @@
 from __future__ import annotations
 
 from stabilize.errors import UsageError
+from stabilize.files.videos import MAX_PIXELS, MAX_SIDE
+from stabilize.text.messages import Message, Option
 from stabilize.video.probe import MediaInfo
-from stabilize_system.messages import Message, Option
-from stabilize_system.videos import MAX_PIXELS, MAX_SIDE
 
 FRAMES_MAX = 1 << 23  # 77 hours at 30 frames/s
 HOURS_MAX = 100

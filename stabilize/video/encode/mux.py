@@ -15,8 +15,13 @@ from typing import Any, Self
 import av
 
 from stabilize.errors import OutputError, file_errors
+from stabilize.files import check_target, pending_file
+from stabilize.files.errors import DISK_FULL
+from stabilize.files.recording import Recording
+from stabilize.files.videos import SOURCE_KEY
 from stabilize.notes import output as output_notes
 from stabilize.notes.note import Note
+from stabilize.runtime.memory import memory_shortage
 from stabilize.video.audio.ambisonics import SA3D
 from stabilize.video.decode.open_input import OpenInput, reopen
 from stabilize.video.encode.encoder import FrameEncoder, ordinary_scheduling, with_payload
@@ -35,11 +40,6 @@ from stabilize.video.metadata.quicktime import (
 )
 from stabilize.video.probe import MediaInfo
 from stabilize.video.tracks import FileTracks
-from stabilize_system import check_target, pending_file
-from stabilize_system.errors import DISK_FULL
-from stabilize_system.memory import memory_shortage
-from stabilize_system.recording import Recording
-from stabilize_system.videos import SOURCE_KEY
 
 
 class OutputFile:

@@ -5,9 +5,11 @@ from __future__ import annotations
 from dataclasses import replace
 from pathlib import Path
 
+from stabilize.files.reading import PathLike
 from stabilize.notes import output as output_notes
 from stabilize.notes.note import Note, as_notes
 from stabilize.settings import EncodeConfig
+from stabilize.text.messages import Option
 from stabilize.video.encode.bit_rate import target_bit_rate
 from stabilize.video.encode.codecs import choose_encoding
 from stabilize.video.encode.containers import check_tracks, container_of
@@ -17,8 +19,6 @@ from stabilize.video.encode.output_plan import OutputPlan
 from stabilize.video.encode.selection import select_encoder, software_settings
 from stabilize.video.metadata.stereo import add_frame_packing
 from stabilize.video.probe import MediaInfo
-from stabilize_system.messages import Option
-from stabilize_system.reading import PathLike
 
 LATE_S = 1.0  # after the first frame, from which a recording does not wait for audio
 

@@ -23,6 +23,8 @@ from av.packet import PacketSideData, PktSideDataT
 from numpy.typing import NDArray
 
 from stabilize.errors import InputError, UsageError, file_errors
+from stabilize.files import pending_file
+from stabilize.files.reading import PathLike, local_file
 from stabilize.settings import EncodeConfig
 from stabilize.video.encode.encoder import FrameEncoder
 from stabilize.video.encode.mux import OutputFile, output_errors
@@ -31,8 +33,6 @@ from stabilize.video.encode.plan import plan_output
 from stabilize.video.encode.streams import open_output
 from stabilize.video.frame import Frame
 from stabilize.video.probe import MediaInfo
-from stabilize_system import pending_file
-from stabilize_system.reading import PathLike, local_file
 
 _MAGIC = b"stabilize segment 1\n"
 _HEAD_BYTES_MAX = 1 << 20  # more than the extradata of any encoder needs

@@ -14,6 +14,7 @@ from stabilize.errors import OutputError, UsageError
 from stabilize.notes import output as output_notes
 from stabilize.notes.note import Note
 from stabilize.settings import EncodeConfig
+from stabilize.text.messages import Message, Option
 from stabilize.video.buffers import frame_layout, new_frame
 from stabilize.video.encode.codecs import Encoding
 from stabilize.video.encode.encoder import FrameEncoder
@@ -24,7 +25,6 @@ from stabilize.video.ffmpeg_log import DeviceError, device_errors
 from stabilize.video.metadata.colour import FULL_RANGE
 from stabilize.video.metadata.side_data import frame_side_data, parse_hdr
 from stabilize.video.pixel_formats import LAYOUTS, can_hold, planar_format
-from stabilize_system.messages import Message, Option
 
 _TRIAL_FRAMES = 4
 # A run plans its output several times, and `auto` must come to the same result each time. A text: why a trial failed.

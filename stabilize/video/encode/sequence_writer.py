@@ -12,14 +12,14 @@ import cv2
 import numpy as np
 
 from stabilize.errors import OutputError, UsageError, file_errors
+from stabilize.files.writing import write_bytes
 from stabilize.notes import files as notes
 from stabilize.notes.note import Note
+from stabilize.text.messages import Message, Option
 from stabilize.video.buffers import frame_to_ndarray
 from stabilize.video.frame import Frame
 from stabilize.video.image_sequence import expand_pattern, numbered
 from stabilize.video.probe import VideoInfo
-from stabilize_system.messages import Message, Option
-from stabilize_system.writing import write_bytes
 
 DEEP_SUFFIXES = (".png", ".tif", ".tiff", ".jp2")  # formats with up to 16 bits
 FLAT_SUFFIXES = (".jpg", ".jpeg")

@@ -14,6 +14,8 @@ from typing import Any
 import av
 from av.stream import Disposition
 
+from stabilize.files.leftovers import FOLDER_SUFFIX
+from stabilize.files.videos import METADATA_OPTIONS, SOURCE_KEY
 from stabilize.video.encode.codecs import Encoding
 from stabilize.video.encode.containers import Container
 from stabilize.video.metadata.colour import FULL_RANGE, LIMITED_RANGE, Colour
@@ -21,8 +23,6 @@ from stabilize.video.metadata.matroska import PROJECTION_ROOM
 from stabilize.video.metadata.recording_time import recording_date, shift_time_tags
 from stabilize.video.pixel_formats import LAYOUTS
 from stabilize.video.probe import MediaInfo, VideoInfo
-from stabilize_system.leftovers import FOLDER_SUFFIX
-from stabilize_system.videos import METADATA_OPTIONS, SOURCE_KEY
 
 # Prefixes of keys that describe the input's encoding.
 _ENCODING_KEYS = ("BPS", "DURATION", "NUMBER_OF_", "_STATISTICS_", "ENCODER", "encoder", "ALPHA_MODE", "alpha_mode")

@@ -7,6 +7,7 @@ from dataclasses import replace
 from types import TracebackType
 from typing import Self
 
+from stabilize.files.reading import PathLike
 from stabilize.notes.note import Note
 from stabilize.settings import EncodeConfig
 from stabilize.video.decode.open_input import OpenInput
@@ -15,7 +16,6 @@ from stabilize.video.encode.mux import OutputFile, output_errors
 from stabilize.video.encode.plan import as_recording, plan_output
 from stabilize.video.frame import Frame
 from stabilize.video.probe import MediaInfo, probe
-from stabilize_system.reading import PathLike
 
 
 class VideoWriter:

@@ -7,10 +7,10 @@ from dataclasses import replace
 from stabilize.core.geometry import NO_BARS
 from stabilize.errors import InputError
 from stabilize.settings import DecodeConfig
+from stabilize.terminal.shell import quote
+from stabilize.text.messages import Message, Option
 from stabilize.video.metadata.side_data import EQUIRECTANGULAR, SIDE_BY_SIDE, TOP_AND_BOTTOM, V360_INPUTS
 from stabilize.video.probe import MediaInfo
-from stabilize_system.messages import Message, Option
-from stabilize_system.shell import quote
 
 
 def with_projection(info: MediaInfo, config: DecodeConfig, *, flat: bool) -> MediaInfo:

@@ -7,12 +7,12 @@ from fractions import Fraction
 
 from stabilize.errors import UsageError
 from stabilize.settings import DecodeConfig
+from stabilize.text.messages import Message, Option
 from stabilize.video.encode.codecs import Encoding
 from stabilize.video.encode.containers import Container
 from stabilize.video.metadata.side_data import INVERTED, SIDE_BY_SIDE, TOP_AND_BOTTOM
 from stabilize.video.probe import MediaInfo, VideoInfo
 from stabilize.video.stereo_packing import Packing
-from stabilize_system.messages import Message, Option
 
 SHAPES = 1.0, 2.5  # plausible aspect ratios of a view, from square to cinema; others are squeezed
 

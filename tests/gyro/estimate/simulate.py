@@ -12,9 +12,9 @@ import numpy as np
 from scipy.interpolate import CubicSpline
 from scipy.spatial.transform import Rotation
 
-from stabilize_gyro.estimate.tracks import Tracks
-from stabilize_gyro.log import GyroLog
-from stabilize_gyro.readers.clock import common_error, increasing_rows, spread_ties
+from stabilize.gyro.estimate.tracks import Tracks
+from stabilize.gyro.log import GyroLog
+from stabilize.gyro.readers.clock import common_error, increasing_rows, spread_ties
 
 
 @dataclass(frozen=True)

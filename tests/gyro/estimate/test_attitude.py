@@ -4,7 +4,7 @@ import numpy as np
 import pytest
 from scipy.spatial.transform import Rotation
 
-from stabilize_gyro.estimate.attitude import estimate_attitude
+from stabilize.gyro.estimate.attitude import estimate_attitude
 
 INTERVAL_S = 0.02
 UP = np.array([0.0, 0.0, 1.0])

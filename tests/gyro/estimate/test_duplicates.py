@@ -5,7 +5,7 @@ from __future__ import annotations
 import numpy as np
 import pytest
 
-from stabilize_gyro.estimate.duplicates import duplicate_pairs
+from stabilize.gyro.estimate.duplicates import duplicate_pairs
 
 PX = 1 / 640
 

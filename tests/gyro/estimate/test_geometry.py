@@ -6,14 +6,14 @@ import numpy as np
 import pytest
 from scipy.spatial.transform import Rotation
 
-from stabilize_gyro.estimate.axes import align, handedness, nearest_axes, rank_axes, signed_permutations
-from stabilize_gyro.estimate.model import INDEX, PARAMETERS, Camera, Observations, observe
-from stabilize_gyro.estimate.problem import SyncSettings, normalize_points
-from stabilize_gyro.estimate.residuals import MotionModel, evaluate, jacobian
-from stabilize_gyro.estimate.tracks import Pairs
-from stabilize_gyro.estimate.translation import directions
-from stabilize_gyro.estimate.turning import GyroSpline, integrate_to_spline
-from stabilize_gyro.estimate.visual import pair_rotations
+from stabilize.gyro.estimate.axes import align, handedness, nearest_axes, rank_axes, signed_permutations
+from stabilize.gyro.estimate.model import INDEX, PARAMETERS, Camera, Observations, observe
+from stabilize.gyro.estimate.problem import SyncSettings, normalize_points
+from stabilize.gyro.estimate.residuals import MotionModel, evaluate, jacobian
+from stabilize.gyro.estimate.tracks import Pairs
+from stabilize.gyro.estimate.translation import directions
+from stabilize.gyro.estimate.turning import GyroSpline, integrate_to_spline
+from stabilize.gyro.estimate.visual import pair_rotations
 from tests.gyro.estimate import simulate
 
 

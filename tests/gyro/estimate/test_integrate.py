@@ -11,12 +11,12 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 from scipy.spatial.transform import Rotation
 
-from stabilize_gyro.errors import LogError
-from stabilize_gyro.estimate import integrate
-from stabilize_gyro.estimate.integrate import increments
-from stabilize_gyro.estimate.quaternions import accumulate
-from stabilize_gyro.estimate.slow_logs import with_more_samples
-from stabilize_gyro.log import GyroLog
+from stabilize.gyro.errors import LogError
+from stabilize.gyro.estimate import integrate
+from stabilize.gyro.estimate.integrate import increments
+from stabilize.gyro.estimate.quaternions import accumulate
+from stabilize.gyro.estimate.slow_logs import with_more_samples
+from stabilize.gyro.log import GyroLog
 from tests.gyro.estimate import simulate
 
 
@@ -91,8 +91,8 @@ def test_one_sample_is_refused() -> None:
 
 HOUR = """
 import numpy as np
-from stabilize_gyro.log import GyroLog
-from stabilize_gyro.estimate import integrate
+from stabilize.gyro.log import GyroLog
+from stabilize.gyro.estimate import integrate
 n = 1_800_000
 t = np.arange(n) / 500
 rate = np.empty((n, 3)); rate[:, 0] = np.sin(30 * t); rate[:, 1] = 0.5 * np.cos(12 * t); rate[:, 2] = 0.3 * np.sin(t)

@@ -6,8 +6,8 @@ import numpy as np
 import pytest
 
 import samples
-from stabilize_gyro.estimate import estimate_shift, logged_shift, synchronize, synchronize_with_ois
-from stabilize_gyro.log import GyroLog, OisLog
+from stabilize.gyro.estimate import estimate_shift, logged_shift, synchronize, synchronize_with_ois
+from stabilize.gyro.log import GyroLog, OisLog
 from tests.gyro.estimate.test_sync import _far_tracks
 
 pytestmark = pytest.mark.slow

@@ -6,8 +6,8 @@ import numpy as np
 import pytest
 from scipy.spatial.transform import Rotation
 
-from stabilize_gyro.estimate import Place, VideoTurns, choose_places, find_places, video_turns
-from stabilize_gyro.log import GyroLog
+from stabilize.gyro.estimate import Place, VideoTurns, choose_places, find_places, video_turns
+from stabilize.gyro.log import GyroLog
 from tests.gyro.estimate import simulate
 from tests.gyro.estimate.simulate import Scene
 

@@ -13,10 +13,10 @@ from scipy.spatial.transform import Rotation
 from stabilize import analyse
 from stabilize.config import Config, with_settings
 from stabilize.fusion.gyro.match import motion_tracks
-from stabilize_gyro.axis_letters import letters_to_matrix
-from stabilize_gyro.estimate import match_logs
-from stabilize_gyro.readers import Candidate, gopro, read_log
-from stabilize_gyro.readers.gopro_image import image_log
+from stabilize.gyro.axis_letters import letters_to_matrix
+from stabilize.gyro.estimate import match_logs
+from stabilize.gyro.readers import Candidate, gopro, read_log
+from stabilize.gyro.readers.gopro_image import image_log
 from tests.recordings import NO_TEST_DATA, TEST_DATA
 
 HERO8, HERO10 = "real_gyro/gopro/hero8.mp4", "telemetry/gopro_hero10_boost.LRV"

@@ -8,10 +8,10 @@ from dataclasses import replace
 import numpy as np
 import pytest
 
-from stabilize_gyro.estimate import match_logs, synchronize
-from stabilize_gyro.estimate.problem import SyncSettings
-from stabilize_gyro.estimate.scale import in_other_unit
-from stabilize_gyro.readers import Candidate
+from stabilize.gyro.estimate import match_logs, synchronize
+from stabilize.gyro.estimate.problem import SyncSettings
+from stabilize.gyro.estimate.scale import in_other_unit
+from stabilize.gyro.readers import Candidate
 from tests.gyro.estimate import simulate
 from tests.gyro.estimate.simulate import Scene
 

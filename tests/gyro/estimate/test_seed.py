@@ -3,8 +3,8 @@
 import numpy as np
 import pytest
 
-from stabilize_gyro.estimate.seed import find_seeds
-from stabilize_gyro.log import GyroLog
+from stabilize.gyro.estimate.seed import find_seeds
+from stabilize.gyro.log import GyroLog
 
 
 @pytest.mark.parametrize("log_start_s", [50.0, 80.0])

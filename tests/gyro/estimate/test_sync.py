@@ -7,8 +7,8 @@ import pytest
 from scipy.spatial.transform import Rotation
 
 import samples
-from stabilize_gyro.errors import SyncError
-from stabilize_gyro.estimate import (
+from stabilize.gyro.errors import SyncError
+from stabilize.gyro.estimate import (
     LensShift,
     SyncResult,
     SyncSettings,
@@ -20,8 +20,8 @@ from stabilize_gyro.estimate import (
     self_calibrated_lens,
     synchronize,
 )
-from stabilize_gyro.lens import simple_lens, unproject
-from stabilize_gyro.log import GyroLog, OisLog
+from stabilize.gyro.lens import simple_lens, unproject
+from stabilize.gyro.log import GyroLog, OisLog
 from tests.gyro.estimate import simulate
 from tests.gyro.estimate.simulate import Scene, changed
 

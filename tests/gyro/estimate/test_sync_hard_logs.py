@@ -7,11 +7,11 @@ from functools import cache
 import numpy as np
 import pytest
 
-from stabilize_gyro.estimate.compare import compare
-from stabilize_gyro.estimate.problem import SyncSettings, log_during
-from stabilize_gyro.estimate.result import SyncResult
-from stabilize_gyro.estimate.sync import synchronize
-from stabilize_gyro.lens import simple_lens
+from stabilize.gyro.estimate.compare import compare
+from stabilize.gyro.estimate.problem import SyncSettings, log_during
+from stabilize.gyro.estimate.result import SyncResult
+from stabilize.gyro.estimate.sync import synchronize
+from stabilize.gyro.lens import simple_lens
 from tests.gyro.estimate import simulate
 from tests.gyro.estimate.simulate import Scene
 

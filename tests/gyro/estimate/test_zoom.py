@@ -9,13 +9,13 @@ from scipy.spatial.transform import Rotation
 from stabilize import pipeline
 from stabilize.config import Config, with_settings
 from stabilize.fusion.gyro.match import compare_logs
-from stabilize_gyro.estimate.evidence import ZOOM_MIN
-from stabilize_gyro.estimate.model import INDEX, PARAMETERS, Camera, observe
-from stabilize_gyro.estimate.residuals import MotionModel
-from stabilize_gyro.estimate.solve import ROUGH, Prior, solve
-from stabilize_gyro.estimate.turning import integrate_to_spline
-from stabilize_gyro.estimate.zoom import focal_change
-from stabilize_gyro.readers import Candidate, read_log
+from stabilize.gyro.estimate.evidence import ZOOM_MIN
+from stabilize.gyro.estimate.model import INDEX, PARAMETERS, Camera, observe
+from stabilize.gyro.estimate.residuals import MotionModel
+from stabilize.gyro.estimate.solve import ROUGH, Prior, solve
+from stabilize.gyro.estimate.turning import integrate_to_spline
+from stabilize.gyro.estimate.zoom import focal_change
+from stabilize.gyro.readers import Candidate, read_log
 from tests.gyro.estimate import simulate
 from tests.recordings import NO_TEST_DATA, TEST_DATA
 

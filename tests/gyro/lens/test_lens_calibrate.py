@@ -10,8 +10,8 @@ import numpy as np
 import pytest
 from scipy.spatial.transform import Rotation
 
-from stabilize_gyro.errors import InputError, LensError, UsageError
-from stabilize_gyro.lens import calibrate, unproject
+from stabilize.gyro.errors import InputError, LensError, UsageError
+from stabilize.gyro.lens import calibrate, unproject
 from tests.recordings import TEST_DATA
 
 PICTURES = TEST_DATA / "calibration"

@@ -12,11 +12,11 @@ import pytest
 
 from stabilize import stabilize_video
 from stabilize.config import Config, with_settings
-from stabilize_gyro.errors import InputError, LensError
-from stabilize_gyro.estimate import prior_settings
-from stabilize_gyro.lens import Lens, VideoMode, load_lens, project, save_lens, unproject
-from stabilize_gyro.lens.library import check_lens, choose_lens, video_mode
-from stabilize_gyro.readers import read_log
+from stabilize.gyro.errors import InputError, LensError
+from stabilize.gyro.estimate import prior_settings
+from stabilize.gyro.lens import Lens, VideoMode, load_lens, project, save_lens, unproject
+from stabilize.gyro.lens.library import check_lens, choose_lens, video_mode
+from stabilize.gyro.readers import read_log
 from tests.recordings import NO_TEST_DATA, TEST_DATA
 
 PROFILES, HERO10 = TEST_DATA / "telemetry" / "profiles", TEST_DATA / "telemetry" / "gopro_hero10_boost.LRV"

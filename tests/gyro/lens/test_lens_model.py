@@ -8,8 +8,8 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from stabilize_gyro.errors import LensError
-from stabilize_gyro.lens import Lens, distort, distort_jacobian, project, resize_lens, simple_lens, undistort, unproject
+from stabilize.gyro.errors import LensError
+from stabilize.gyro.lens import Lens, distort, distort_jacobian, project, resize_lens, simple_lens, undistort, unproject
 
 K = np.array([[480.0, 0, 310.5], [0, 470.0, 245.0], [0, 0, 1]])
 LENSES = {

@@ -11,8 +11,8 @@ import pytest
 from hypothesis import HealthCheck, given, settings
 from hypothesis import strategies as st
 
-from stabilize_gyro.errors import GyroError, InputError, LensError, OutputError
-from stabilize_gyro.lens import Lens, load_lens, project, save_lens
+from stabilize.gyro.errors import GyroError, InputError, LensError, OutputError
+from stabilize.gyro.lens import Lens, load_lens, project, save_lens
 from tests.recordings import TEST_DATA
 
 FISHEYE: dict[str, object] = {

@@ -8,10 +8,10 @@ import numpy as np
 import pytest
 
 from stabilize.fusion.gyro.find import candidate_logs
+from stabilize.gyro.errors import LogError
+from stabilize.gyro.readers import read_log
+from stabilize.gyro.readers.units import time_unit
 from stabilize.settings import GyroConfig
-from stabilize_gyro.errors import LogError
-from stabilize_gyro.readers import read_log
-from stabilize_gyro.readers.units import time_unit
 
 BOOT_NS = 1_218_994_713_625  # twenty minutes, or August 2008 in milliseconds
 RATES = np.round(np.sin(np.arange(60)[:, None] / 7 + [0, 1, 2]), 6)

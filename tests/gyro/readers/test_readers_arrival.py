@@ -3,8 +3,8 @@
 import numpy as np
 import pytest
 
-from stabilize_gyro.readers import read_log
-from stabilize_gyro.readers.arrival import sample_times
+from stabilize.gyro.readers import read_log
+from stabilize.gyro.readers.arrival import sample_times
 
 PERIOD_S = 0.005
 REGULAR = np.arange(4000) * PERIOD_S

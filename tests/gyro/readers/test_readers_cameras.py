@@ -12,13 +12,13 @@ import pytest
 from scipy.spatial.transform import Rotation
 
 import samples
-from stabilize_gyro import cli
-from stabilize_gyro.errors import LogError, NoLogError
-from stabilize_gyro.estimate import integrate
-from stabilize_gyro.estimate.slow_logs import with_more_samples
-from stabilize_gyro.lens import project
-from stabilize_gyro.readers import find_logs, read_log
-from stabilize_gyro.readers.discovery import stated_by_camera
+from stabilize.gyro import cli
+from stabilize.gyro.errors import LogError, NoLogError
+from stabilize.gyro.estimate import integrate
+from stabilize.gyro.estimate.slow_logs import with_more_samples
+from stabilize.gyro.lens import project
+from stabilize.gyro.readers import find_logs, read_log
+from stabilize.gyro.readers.discovery import stated_by_camera
 from tests import generated
 from tests.gyro.readers import camera_writers as writers
 from tests.gyro.readers.camera_writers import Capture, proto

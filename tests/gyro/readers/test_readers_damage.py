@@ -10,8 +10,8 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from stabilize_gyro.errors import LogError
-from stabilize_gyro.readers import clock, read_log
+from stabilize.gyro.errors import LogError
+from stabilize.gyro.readers import clock, read_log
 
 N = 2000
 HEADER = "t_s,gx_rad_s,gy_rad_s,gz_rad_s"
@@ -166,7 +166,7 @@ def test_an_hour_at_500_hz_loads_in_500_mb(tmp_path):
         values = [",".join(f"{value:.6f}" for value in row) for row in rng.normal(0, 1, (5000, 6))]
         file.writelines(f"{row / 500:.6f},{values[row % 5000]}\n" for row in range(1_800_000))
     code = (
-        "import sys; from stabilize_gyro.readers import read_log\n"
+        "import sys; from stabilize.gyro.readers import read_log\n"
         "log = read_log(sys.argv[1])\n"
         "peak_kb = open('/proc/self/status').read().split('VmHWM:')[1].split()[0]\n"  # ru_maxrss starts at the parent's
         "print(len(log.time_s), int(peak_kb) / 1024)"

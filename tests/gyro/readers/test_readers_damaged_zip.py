@@ -8,8 +8,8 @@ from pathlib import Path
 import numpy as np
 import pytest
 
-from stabilize_gyro.errors import LogError, OutputError
-from stabilize_gyro.readers import ReadOptions, archive, read_log
+from stabilize.gyro.errors import LogError, OutputError
+from stabilize.gyro.readers import ReadOptions, archive, read_log
 
 ROWS = 40
 

@@ -10,8 +10,8 @@ import pytest
 from hypothesis import HealthCheck, given, settings
 from hypothesis import strategies as st
 
-from stabilize_gyro.errors import LogError, UsageError
-from stabilize_gyro.readers import ReadOptions, read_log
+from stabilize.gyro.errors import LogError, UsageError
+from stabilize.gyro.readers import ReadOptions, read_log
 
 NAMES = ["t", "gx", "gy", "gz", "ax", "ay", "az"]
 TIME_UNITS = {"s": 1.0, "ms": 1e-3, "us": 1e-6, "ns": 1e-9}

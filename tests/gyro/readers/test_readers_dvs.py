@@ -8,10 +8,10 @@ from scipy.spatial.transform import Rotation
 
 from stabilize.fusion.gyro.find import candidate_logs
 from stabilize.fusion.gyro.recordings import load_orientations
+from stabilize.gyro.errors import InputError, NoLogError
+from stabilize.gyro.readers import find_log, read_log
+from stabilize.gyro.readers.companions import log_files
 from stabilize.settings import GyroConfig
-from stabilize_gyro.errors import InputError, NoLogError
-from stabilize_gyro.readers import find_log, read_log
-from stabilize_gyro.readers.companions import log_files
 
 
 def write_clip(folder, start_s=1600, ois_id="1_2"):

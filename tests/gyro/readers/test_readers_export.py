@@ -14,16 +14,16 @@ from scipy.spatial.transform import Rotation
 from typer.testing import CliRunner
 
 from stabilize.cli.gyroscope import app
-from stabilize_gyro.axis_letters import letters_to_matrix, matrix_to_letters
-from stabilize_gyro.cli import calibrate
-from stabilize_gyro.errors import LogError, OutputError, UsageError
-from stabilize_gyro.estimate import prior_settings
-from stabilize_gyro.estimate.tracks import Tracks
-from stabilize_gyro.export import write_gcsv, write_path
-from stabilize_gyro.lens import Lens, load_lens, save_lens
-from stabilize_gyro.log import GyroLog
-from stabilize_gyro.plot import video_rates
-from stabilize_gyro.readers import read_log
+from stabilize.gyro.axis_letters import letters_to_matrix, matrix_to_letters
+from stabilize.gyro.cli import calibrate
+from stabilize.gyro.errors import LogError, OutputError, UsageError
+from stabilize.gyro.estimate import prior_settings
+from stabilize.gyro.estimate.tracks import Tracks
+from stabilize.gyro.export import write_gcsv, write_path
+from stabilize.gyro.lens import Lens, load_lens, save_lens
+from stabilize.gyro.log import GyroLog
+from stabilize.gyro.plot import video_rates
+from stabilize.gyro.readers import read_log
 from tests.recordings import TEST_DATA
 
 ROOT = Path(__file__).parents[3]
@@ -206,6 +206,6 @@ def test_calibrate_writes_a_profile(tmp_path, capsys):
 @pytest.mark.slow
 def test_help_is_fast():
     """No heavy library is imported before a command runs."""
-    code = "import stabilize_gyro.cli, sys; print(sorted({'numpy', 'cv2', 'scipy', 'av', 'torch'} & set(sys.modules)))"
+    code = "import stabilize.gyro.cli, sys; print(sorted({'numpy', 'cv2', 'scipy', 'av', 'torch'} & set(sys.modules)))"
     printed = subprocess.run([sys.executable, "-c", code], cwd=ROOT, capture_output=True, text=True, check=True)
     assert printed.stdout.strip() == "[]"

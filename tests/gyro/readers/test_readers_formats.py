@@ -11,10 +11,10 @@ from pathlib import Path
 import numpy as np
 import pytest
 
-from stabilize_gyro.axis_letters import letters_to_matrix
-from stabilize_gyro.errors import InputError, LogError, UsageError
-from stabilize_gyro.readers import ReadOptions, find_logs, gcsv, read_log
-from stabilize_gyro.readers.formats import detect_format
+from stabilize.gyro.axis_letters import letters_to_matrix
+from stabilize.gyro.errors import InputError, LogError, UsageError
+from stabilize.gyro.readers import ReadOptions, find_logs, gcsv, read_log
+from stabilize.gyro.readers.formats import detect_format
 
 GCSV = """GYROFLOW IMU LOG
 version,1.3

@@ -17,9 +17,9 @@ from hypothesis import HealthCheck, given, settings
 from hypothesis import strategies as st
 
 import samples
-from stabilize_gyro.errors import GyroError
-from stabilize_gyro.log import GyroLog
-from stabilize_gyro.readers import READERS, ReadOptions, read_log
+from stabilize.gyro.errors import GyroError
+from stabilize.gyro.log import GyroLog
+from stabilize.gyro.readers import READERS, ReadOptions, read_log
 from tests import generated
 from tests.gyro.readers import camera_writers
 from tests.gyro.readers.test_readers_cameras import SPEC

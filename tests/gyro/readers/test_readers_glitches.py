@@ -6,7 +6,7 @@ from pathlib import Path
 
 import numpy as np
 
-from stabilize_gyro.readers import read_log
+from stabilize.gyro.readers import read_log
 
 TIME_S = np.arange(2000) / 200
 

@@ -7,9 +7,9 @@ import struct
 import numpy as np
 import pytest
 
-from stabilize_gyro.errors import LogError
-from stabilize_gyro.readers import read_log
-from stabilize_gyro.readers.gopro_clock import CONTAINER_WINDOW, sample_times
+from stabilize.gyro.errors import LogError
+from stabilize.gyro.readers import read_log
+from stabilize.gyro.readers.gopro_clock import CONTAINER_WINDOW, sample_times
 from tests.gyro.readers.test_readers_gpmf import element, gyro_stream, payload
 
 

@@ -12,12 +12,12 @@ import av
 import numpy as np
 import pytest
 
-from stabilize_gyro.estimate.priors import prior_settings
-from stabilize_gyro.lens import project
-from stabilize_gyro.readers import read_log
-from stabilize_gyro.readers.discovery import stated_by_camera
-from stabilize_gyro.readers.gopro_header import read_header
-from stabilize_gyro.readers.gopro_payloads import VideoTrack
+from stabilize.gyro.estimate.priors import prior_settings
+from stabilize.gyro.lens import project
+from stabilize.gyro.readers import read_log
+from stabilize.gyro.readers.discovery import stated_by_camera
+from stabilize.gyro.readers.gopro_header import read_header
+from stabilize.gyro.readers.gopro_payloads import VideoTrack
 from tests.gyro.readers.test_readers_gpmf import bursts, element, nest, remux
 
 WIDTH, HEIGHT, READOUT_MS = 5312, 2988, 15.3

@@ -9,9 +9,9 @@ import numpy as np
 import pytest
 from scipy.spatial.transform import Rotation
 
-from stabilize_gyro.concatenate import concatenate_logs
-from stabilize_gyro.estimate import integrate
-from stabilize_gyro.readers import read_log
+from stabilize.gyro.concatenate import concatenate_logs
+from stabilize.gyro.estimate import integrate
+from stabilize.gyro.readers import read_log
 from tests.gyro.readers.test_readers_gpmf import element, gyro_stream, nest, payload
 
 FRAME_S = np.arange(120) / 30

@@ -8,8 +8,8 @@ from pathlib import Path
 import numpy as np
 import pytest
 
-from stabilize_gyro.errors import InputError, LogError
-from stabilize_gyro.readers import find_logs, gopro, gpmf, read_log
+from stabilize.gyro.errors import InputError, LogError
+from stabilize.gyro.readers import find_logs, gopro, gpmf, read_log
 from tests.recordings import TEST_DATA
 
 GYRO_SCALE, RATE_HZ = 939, 200.0

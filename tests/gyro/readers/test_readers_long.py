@@ -6,10 +6,10 @@ import numpy as np
 import pytest
 from scipy.ndimage import gaussian_filter1d
 
-from stabilize_gyro.estimate import seed
-from stabilize_gyro.log import GyroLog
-from stabilize_gyro.readers import read_log, table, units
-from stabilize_gyro.readers.table import TextForm, read_table
+from stabilize.gyro.estimate import seed
+from stabilize.gyro.log import GyroLog
+from stabilize.gyro.readers import read_log, table, units
+from stabilize.gyro.readers.table import TextForm, read_table
 
 
 @pytest.mark.parametrize("delimiter", [",", ";", "\t", " "])

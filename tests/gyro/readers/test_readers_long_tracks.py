@@ -13,15 +13,15 @@ from scipy.spatial.transform import Rotation
 
 import samples
 from stabilize.fusion.gyro.camera_info import camera_facts
+from stabilize.gyro.errors import LogError, LogTooLongError
+from stabilize.gyro.readers import ReadOptions, clock, options, read_log, table, units
+from stabilize.gyro.readers.cameras import blocks, dji, packed, sony
+from stabilize.gyro.readers.cameras.protobuf_batch import MessageBatch
+from stabilize.gyro.readers.cameras.quaternions import rotate_into_body, write_rates
+from stabilize.gyro.readers.cameras.series import Series
+from stabilize.gyro.readers.protobuf import Message
 from stabilize.settings import GyroConfig
 from stabilize.video.probe import probe
-from stabilize_gyro.errors import LogError, LogTooLongError
-from stabilize_gyro.readers import ReadOptions, clock, options, read_log, table, units
-from stabilize_gyro.readers.cameras import blocks, dji, packed, sony
-from stabilize_gyro.readers.cameras.protobuf_batch import MessageBatch
-from stabilize_gyro.readers.cameras.quaternions import rotate_into_body, write_rates
-from stabilize_gyro.readers.cameras.series import Series
-from stabilize_gyro.readers.protobuf import Message
 from tests import generated
 from tests.gyro.readers import camera_writers as writers
 from tests.gyro.readers.test_readers_cameras import SPEC, VARIANTS

@@ -8,12 +8,12 @@ import numpy as np
 import pytest
 from scipy.spatial.transform import Rotation
 
-from stabilize_gyro.errors import NoLogError
-from stabilize_gyro.export import write_path
-from stabilize_gyro.readers import find_logs, read_log
-from stabilize_metrics.cli import _frames_csv
-from stabilize_metrics.dataset.results import result_texts
-from stabilize_metrics.judging import MODES, judge
+from stabilize.gyro.errors import NoLogError
+from stabilize.gyro.export import write_path
+from stabilize.gyro.readers import find_logs, read_log
+from stabilize.metrics.cli import _frames_csv
+from stabilize.metrics.dataset.results import result_texts
+from stabilize.metrics.judging import MODES, judge
 from tests.stabilize.video import clipmaker
 
 LOG = "t_s,gx,gy,gz\n" + "".join(f"{n / 100},{n % 7},{n % 5},{n % 3}\n" for n in range(50))

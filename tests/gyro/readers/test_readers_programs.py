@@ -14,8 +14,8 @@ import pytest
 from numpy.typing import NDArray
 from scipy.spatial.transform import Rotation
 
-from stabilize_gyro.errors import LogError, NoLogError, NoMotionError
-from stabilize_gyro.readers import find_logs, read_log
+from stabilize.gyro.errors import LogError, NoLogError, NoMotionError
+from stabilize.gyro.readers import find_logs, read_log
 from tests.recordings import TEST_DATA
 
 Array = NDArray[np.float64]

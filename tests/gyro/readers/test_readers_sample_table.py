@@ -8,10 +8,10 @@ from dataclasses import replace
 import numpy as np
 import pytest
 
-from stabilize_gyro.errors import GyroError
-from stabilize_gyro.readers import read_log
-from stabilize_gyro.readers.cameras import tracks
-from stabilize_gyro.readers.cameras.sample_table import container_without_index, read_sample_table
+from stabilize.gyro.errors import GyroError
+from stabilize.gyro.readers import read_log
+from stabilize.gyro.readers.cameras import tracks
+from stabilize.gyro.readers.cameras.sample_table import container_without_index, read_sample_table
 from tests import generated
 from tests.gyro.readers import camera_writers as writers
 from tests.gyro.readers.test_readers_cameras import CAPTURE, SPEC, real
@@ -48,7 +48,7 @@ def test_a_long_track_needs_no_index_in_ffmpeg(clip, monkeypatch, name):
     path = real(name) if name else clip
     expected = demuxed(path)
     monkeypatch.setattr(tracks, "MAX_FRAMES", 10)
-    monkeypatch.delattr("stabilize_gyro.video.open_video")
+    monkeypatch.delattr("stabilize.gyro.video.open_video")
     assert expected.packets and content(path) == expected
     with container_without_index(path, sample_table(path)) as container:
         assert not any(packet.size for packet in container.demux(container.streams.data))

@@ -8,8 +8,8 @@ from pathlib import Path
 import numpy as np
 import pytest
 
-from stabilize_gyro.errors import LogError
-from stabilize_gyro.readers import read_log
+from stabilize.gyro.errors import LogError
+from stabilize.gyro.readers import read_log
 
 ROWS = 300
 NAMES = "t_s,gx_dps,gy_dps,gz_dps,ax (m/s²),ay (m/s²),az (m/s²)"

@@ -8,10 +8,10 @@ from types import SimpleNamespace
 import numpy as np
 import pytest
 
-from stabilize_gyro.errors import NoLogError
-from stabilize_gyro.estimate.ois import logged_shift
-from stabilize_gyro.export import gcsv_text
-from stabilize_gyro.readers import find_log, read_log
+from stabilize.gyro.errors import NoLogError
+from stabilize.gyro.estimate.ois import logged_shift
+from stabilize.gyro.export import gcsv_text
+from stabilize.gyro.readers import find_log, read_log
 
 START_NS = 1_500_000_000_000
 

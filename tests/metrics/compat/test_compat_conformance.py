@@ -8,8 +8,8 @@ from pathlib import Path
 
 import pytest
 
-from stabilize_metrics.judging import judge
-from stabilize_metrics.model import Judgement
+from stabilize.metrics.judging import judge
+from stabilize.metrics.model import Judgement
 
 TOLERANCE = 0.005
 NAMES = {

@@ -4,13 +4,13 @@ import numpy as np
 import pytest
 from scipy.spatial.transform import Rotation
 
-from stabilize_metrics.compat.framing import mean_zoom
-from stabilize_metrics.dataset.layout import Job
-from stabilize_metrics.dataset.results import result_texts
-from stabilize_metrics.dataset.run import Outcome
-from stabilize_metrics.judging import judge
-from stabilize_metrics.protocols import violation
-from stabilize_metrics.tables import headline_table
+from stabilize.metrics.compat.framing import mean_zoom
+from stabilize.metrics.dataset.layout import Job
+from stabilize.metrics.dataset.results import result_texts
+from stabilize.metrics.dataset.run import Outcome
+from stabilize.metrics.judging import judge
+from stabilize.metrics.protocols import violation
+from stabilize.metrics.tables import headline_table
 from tests.metrics import scenes
 
 

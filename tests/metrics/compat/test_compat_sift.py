@@ -2,7 +2,7 @@
 
 import cv2
 
-from stabilize_metrics.compat import sift
+from stabilize.metrics.compat import sift
 from tests.metrics.scenes import similarity, view
 
 

@@ -2,8 +2,8 @@
 
 import pytest
 
-from stabilize_metrics.dataset import results
-from stabilize_metrics.errors import OutputError
+from stabilize.metrics.dataset import results
+from stabilize.metrics.errors import OutputError
 
 
 def write(folder, mode="difrint", ending="", overwrite=False):

@@ -16,14 +16,14 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 from typer.testing import CliRunner
 
-from stabilize_metrics.__main__ import app
-from stabilize_metrics.dataset import run, state
-from stabilize_metrics.dataset.formats import as_csv, as_latex, as_markdown
-from stabilize_metrics.dataset.layout import Job, find_jobs
-from stabilize_metrics.dataset.statistics import bootstrap, duel
-from stabilize_metrics.dataset.summary import as_dict, summary_tables
-from stabilize_metrics.errors import DatasetError
-from stabilize_metrics.tables import Table
+from stabilize.metrics.__main__ import app
+from stabilize.metrics.dataset import run, state
+from stabilize.metrics.dataset.formats import as_csv, as_latex, as_markdown
+from stabilize.metrics.dataset.layout import Job, find_jobs
+from stabilize.metrics.dataset.statistics import bootstrap, duel
+from stabilize.metrics.dataset.summary import as_dict, summary_tables
+from stabilize.metrics.errors import DatasetError
+from stabilize.metrics.tables import Table
 from tests.metrics import scenes
 from tests.metrics.crash import judge_or_crash
 
@@ -170,7 +170,7 @@ def test_results_of_the_wrong_form_are_ignored(what: str, tmp_path: Path) -> Non
 
 
 def test_a_manifest_that_is_too_large_is_refused(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr("stabilize_metrics.dataset.layout.MAX_MANIFEST_BYTES", 1000)
+    monkeypatch.setattr("stabilize.metrics.dataset.layout.MAX_MANIFEST_BYTES", 1000)
     (tmp_path / "m.csv").write_text("method,category,clip,input,output\n" + "ours,walk,1,a.mp4,b.mp4\n" * 100)
     with pytest.raises(DatasetError, match="larger than"):
         find_jobs(tmp_path / "m.csv")

@@ -7,13 +7,13 @@ from pathlib import Path
 
 import pytest
 
-from stabilize_metrics.dataset.layout import Job
-from stabilize_metrics.dataset.results import result_texts
-from stabilize_metrics.dataset.run import Outcome
-from stabilize_metrics.dataset.summary import terminal_table
-from stabilize_metrics.judging import MODES, judge
-from stabilize_metrics.model import VERSION
-from stabilize_metrics.protocols import REMEDIES
+from stabilize.metrics.dataset.layout import Job
+from stabilize.metrics.dataset.results import result_texts
+from stabilize.metrics.dataset.run import Outcome
+from stabilize.metrics.dataset.summary import terminal_table
+from stabilize.metrics.judging import MODES, judge
+from stabilize.metrics.model import VERSION
+from stabilize.metrics.protocols import REMEDIES
 
 
 def outcome(method, category, stability, shake, failures=0):

@@ -11,10 +11,10 @@ from pathlib import Path
 import numpy as np
 import pytest
 
-from stabilize_metrics.errors import MetricsError
-from stabilize_metrics.judging import judge
-from stabilize_metrics.model import Judgement
-from stabilize_metrics.report.page import report_page
+from stabilize.metrics.errors import MetricsError
+from stabilize.metrics.judging import judge
+from stabilize.metrics.model import Judgement
+from stabilize.metrics.report.page import report_page
 from tests.metrics import scenes
 from tests.metrics.chromium import EXECUTABLE, Chromium
 

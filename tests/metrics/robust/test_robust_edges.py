@@ -11,8 +11,8 @@ import numpy as np
 import pytest
 from numpy.typing import NDArray
 
-from stabilize_metrics.judging import judge
-from stabilize_metrics.robust.geometry import corners, crop, near_margins
+from stabilize.metrics.judging import judge
+from stabilize.metrics.robust.geometry import corners, crop, near_margins
 from tests.metrics.scenes import figure
 from tests.short_clips import copy_start
 

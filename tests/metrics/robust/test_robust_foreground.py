@@ -12,13 +12,13 @@ from numpy.typing import NDArray
 from scipy.ndimage import gaussian_filter1d
 
 from samples import CLIPS, truth
-from stabilize_metrics.model import Judgement, Score
-from stabilize_metrics.robust.front import in_view
-from stabilize_metrics.robust.groups import Groups, cell_moves, grouped
-from stabilize_metrics.robust.judge import judge_robust
-from stabilize_metrics.tables import comparison_table
-from stabilize_metrics.verdict import verdict
-from stabilize_metrics.video import GrayFrame, VideoInfo
+from stabilize.metrics.model import Judgement, Score
+from stabilize.metrics.robust.front import in_view
+from stabilize.metrics.robust.groups import Groups, cell_moves, grouped
+from stabilize.metrics.robust.judge import judge_robust
+from stabilize.metrics.tables import comparison_table
+from stabilize.metrics.verdict import verdict
+from stabilize.metrics.video import GrayFrame, VideoInfo
 from tests.generated import generated_frames
 
 Float = NDArray[np.float64]

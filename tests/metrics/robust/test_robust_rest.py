@@ -3,10 +3,10 @@
 import numpy as np
 import pytest
 
-from stabilize_metrics import judge
-from stabilize_metrics.report.plots import path_chart
-from stabilize_metrics.robust.path import CUT
-from stabilize_metrics.robust.rest import KeyStep, measure_speeds
+from stabilize.metrics import judge
+from stabilize.metrics.report.plots import path_chart
+from stabilize.metrics.robust.path import CUT
+from stabilize.metrics.robust.rest import KeyStep, measure_speeds
 from tests.metrics.scenes import figure, similarity, view
 
 

@@ -6,11 +6,11 @@ import numpy as np
 import pytest
 from typer.testing import CliRunner
 
-from stabilize_metrics.__main__ import app
-from stabilize_metrics.errors import UsageError
-from stabilize_metrics.robust.layers import competing_ranges, has_competing_layer
-from stabilize_metrics.robust.motion import fit
-from stabilize_metrics.robust.selection import select
+from stabilize.metrics.__main__ import app
+from stabilize.metrics.errors import UsageError
+from stabilize.metrics.robust.layers import competing_ranges, has_competing_layer
+from stabilize.metrics.robust.motion import fit
+from stabilize.metrics.robust.selection import select
 from tests.metrics import scenes
 
 

@@ -3,7 +3,7 @@
 import numpy as np
 import pytest
 
-from stabilize_metrics.robust.series import gaussian, resampled
+from stabilize.metrics.robust.series import gaussian, resampled
 
 
 def test_smoothing_attenuates_a_sine_as_a_gaussian_does():

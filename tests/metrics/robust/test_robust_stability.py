@@ -8,9 +8,9 @@ from pathlib import Path
 import numpy as np
 import pytest
 
-from stabilize_metrics.judging import judge
-from stabilize_metrics.model import Judgement
-from stabilize_metrics.robust.motion import between, detect
+from stabilize.metrics.judging import judge
+from stabilize.metrics.model import Judgement
+from stabilize.metrics.robust.motion import between, detect
 from tests.metrics import scenes
 from tests.metrics.scenes import SHAKE_HZ, SIZE, SMALL, figure, similarity, small_view, view, write
 from tests.short_clips import copy_start

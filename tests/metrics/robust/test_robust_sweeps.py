@@ -6,9 +6,9 @@ import numpy as np
 import pytest
 from scipy.ndimage import gaussian_filter1d
 
-from stabilize_metrics.robust.departure import departure
-from stabilize_metrics.robust.path import integrate
-from stabilize_metrics.robust.sweeps import split_at, sweeps
+from stabilize.metrics.robust.departure import departure
+from stabilize.metrics.robust.path import integrate
+from stabilize.metrics.robust.sweeps import split_at, sweeps
 
 FRAMES, FPS, MOMENT = 180, 30, 15
 T_S = np.arange(FRAMES) / FPS

@@ -8,10 +8,10 @@ from pathlib import Path
 import numpy as np
 import pytest
 
-from stabilize_metrics.judging import judge
-from stabilize_metrics.model import Judgement
-from stabilize_metrics.robust.departure import departure, smoothed
-from stabilize_metrics.robust.path import integrate
+from stabilize.metrics.judging import judge
+from stabilize.metrics.model import Judgement
+from stabilize.metrics.robust.departure import departure, smoothed
+from stabilize.metrics.robust.path import integrate
 from tests.metrics import scenes
 from tests.metrics.scenes import figure, similarity, view, write
 

@@ -22,8 +22,8 @@ from stabilize.batches.watch import arriving
 from stabilize.cli import batch as command
 from stabilize.cli.boundary import run
 from stabilize.errors import InputError, UsageError
+from stabilize.files.videos import open_video
 from stabilize.fusion.gyro.folder import FoundLog
-from stabilize_system.videos import open_video
 from tests.stabilize.video import clipmaker
 
 HOSTILE = "\x1b]0;title\x07[red]x.mp4"

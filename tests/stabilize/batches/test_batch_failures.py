@@ -15,8 +15,8 @@ from stabilize.cli.boundary import run
 from stabilize.config import Config, with_settings
 from stabilize.errors import UsageError
 from stabilize.fusion.gyro.folder import FoundLog
-from stabilize_gyro.export import gcsv_text
-from stabilize_gyro.readers import read_log
+from stabilize.gyro.export import gcsv_text
+from stabilize.gyro.readers import read_log
 from tests.stabilize.cli.result import ROOT
 from tests.stabilize.video import clipmaker
 from tests.stabilize.video.disk import full_beyond

@@ -15,8 +15,8 @@ from stabilize.batches.worker import JobResult, run_job_in_subprocess
 from stabilize.cli.boundary import run
 from stabilize.config import with_overwrite, with_settings
 from stabilize.errors import OutputError
+from stabilize.files import write_bytes
 from stabilize.settings import PartConfig
-from stabilize_system import write_bytes
 from tests.stabilize.video import clipmaker
 
 CLIP, OUT = Path("day1/C0001.MP4"), Path("out")

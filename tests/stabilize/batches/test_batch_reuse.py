@@ -11,7 +11,7 @@ import pytest
 from stabilize import Config, batch, find_jobs
 from stabilize.batches import worker
 from stabilize.batches.idle_processes import IdleProcesses
-from stabilize_system.processes import ChildProcess
+from stabilize.runtime.processes import ChildProcess
 from tests.stabilize.video import clipmaker
 
 pytestmark = pytest.mark.slow

@@ -294,7 +294,7 @@ def test_earlier_outputs_in_a_folder_of_logs_are_no_inputs(home):
     from stabilize.batches.jobs import LEDGER
     from stabilize.batches.run import check_jobs
     from stabilize.fusion.gyro.folder import logs_at_risk
-    from stabilize_gyro.readers.formats import detect_format
+    from stabilize.gyro.readers.formats import detect_format
 
     Path("out", LEDGER).write_text('{"source": "c.mp4", "size": [96, 64, 12, 25, 1, 2]}\n')
     assert detect_format(Path("out", LEDGER))

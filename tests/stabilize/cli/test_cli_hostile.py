@@ -12,7 +12,7 @@ import time
 import av
 import pytest
 
-from stabilize_system.videos import METADATA_OPTIONS
+from stabilize.files.videos import METADATA_OPTIONS
 from tests.stabilize.cli.result import ROOT
 from tests.stabilize.video import clipmaker, hostile
 

@@ -6,9 +6,9 @@ import pytest
 
 from stabilize.cli.app import _load
 from stabilize.config import Config, entries, load_config, with_preset, with_settings
+from stabilize.metrics.judging import parse_modes
 from stabilize.settings import EncodeConfig
 from stabilize.settings.schema import checked, kinds
-from stabilize_metrics.judging import parse_modes
 
 
 def choices_of(entry):

@@ -11,7 +11,7 @@ import pytest
 
 from stabilize.batches import worker
 from stabilize.cli.boundary import INTERNAL_ERROR, describe
-from stabilize_metrics import __main__ as metrics_main
+from stabilize.metrics import __main__ as metrics_main
 from tests.stabilize.cli.result import ROOT
 
 EXIT_CODE = 9
@@ -73,8 +73,8 @@ def test_a_batch_worker_gives_the_same_message(monkeypatch):
 
 
 def test_metrics_alone_has_the_same_exit_code(monkeypatch):
-    monkeypatch.setattr("stabilize_system.streams.guard", lambda: None)
-    monkeypatch.setattr("stabilize_system.streams.lost", lambda _: None)
+    monkeypatch.setattr("stabilize.terminal.streams.guard", lambda: None)
+    monkeypatch.setattr("stabilize.terminal.streams.lost", lambda _: None)
     monkeypatch.setattr(metrics_main, "app", numpy_fails)
     monkeypatch.setattr(sys, "argv", ["metrics"])
     with pytest.raises(SystemExit) as caught:

@@ -8,12 +8,12 @@ from pathlib import Path
 import numpy as np
 import pytest
 
+from stabilize.charts.panels import colour
 from stabilize.cli.boundary import run_process
 from stabilize.path.measure import SolvedPath
 from stabilize.reporting.analysis import summarize_analysis
 from stabilize.storage.motion_file import save_motion
 from stabilize.storage.path_file import load_path, save_path
-from stabilize_system.charts import colour
 from tests.stabilize.inspection.test_inspection_timeline import eventful_motion
 from tests.stabilize.storage.test_storage_path_file import EVIDENCE, rotation_path, similarity_path
 

@@ -209,7 +209,7 @@ finally:
 def test_a_file_that_no_with_block_owns_yet_is_removed(tmp_path):
     code = f"""
 import signal
-from stabilize_system import pending_file
+from stabilize.files import pending_file
 from stabilize.cli import boundary, main
 def run_process(arguments):
     context = pending_file({str(tmp_path / "out.mp4")!r})

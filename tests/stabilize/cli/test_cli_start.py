@@ -16,7 +16,7 @@ from stabilize.cli.boundary import run
 from tests.products import every_value_once
 from tests.stabilize.cli.result import ROOT
 
-HEAVY = {"cv2", "torch", "scipy", "av", "numpy", "stabilize_gyro", "stabilize_metrics", "kornia", "clarabel"}
+HEAVY = {"cv2", "torch", "scipy", "av", "numpy", "stabilize.gyro", "stabilize.metrics", "kornia", "clarabel"}
 SCRIPT = """
 import sys
 from stabilize.cli.boundary import run
@@ -58,8 +58,8 @@ def test_a_plain_run_loads_only_what_it_needs(tmp_path):
     assert not modules & {
         "torch",
         "kornia",
-        "stabilize_gyro.estimate",
-        "stabilize_metrics",
+        "stabilize.gyro.estimate",
+        "stabilize.metrics",
         "scipy.ndimage",
         "scipy.spatial",
         "yaml",
@@ -130,10 +130,9 @@ def test_files_in_the_current_folder_are_never_run(program, word, tmp_path):
 @pytest.mark.parametrize("program", ["stabilize", "metrics"])
 def test_a_clone_runs_its_own_code(program, tmp_path):
     """`python -m` in another clone than the installed one."""
-    shutil.copy(ROOT / "metrics.py", tmp_path)
-    for package in ("stabilize", "gyro", "metrics", "stabilize_system", "stabilize_aliases"):
+    for package in ("stabilize", "gyro", "metrics"):
         shutil.copytree(ROOT / package, tmp_path / package, ignore=shutil.ignore_patterns("__pycache__"))
-    folder = tmp_path / ("metrics/stabilize_metrics" if program == "metrics" else program)
+    folder = tmp_path / program
     shutil.rmtree(folder / "cli", ignore_errors=True)
     (folder / "cli.py").write_text("raise SystemExit('the clone')\n")
     done = subprocess.run([sys.executable, "-m", program], capture_output=True, text=True, check=False, cwd=tmp_path)

@@ -11,7 +11,7 @@ from stabilize.cli.app import command
 from stabilize.cli.boundary import run
 from stabilize.cli.pages import COMMANDS
 from stabilize.cli.progress import bar
-from stabilize_system.log_records import log_to_stderr
+from stabilize.runtime.log_records import log_to_stderr
 
 LOG_LINE = re.compile(r"\[ *\d+\.\d\d s\] \w+: ")
 

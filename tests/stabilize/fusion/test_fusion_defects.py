@@ -21,8 +21,8 @@ from stabilize.fusion.gyro.agreement import weigh_by_agreement
 from stabilize.fusion.gyro.match import compare_logs
 from stabilize.fusion.gyro.rotation_fields import rotation_fields
 from stabilize.fusion.gyro.synchronised import rotation_from_comparison
+from stabilize.gyro.readers import Candidate, read_log
 from stabilize.settings import FuseConfig, GyroConfig
-from stabilize_gyro.readers import Candidate, read_log
 
 GYRO = samples.Gyro(offset_s=0.4, axes="yXZ", noise_deg_s_rthz=0.01, accel=False)
 CLIP = samples.ClipSpec("c", duration_s=6, motion=samples.MOTIONS["handheld"], gyro=GYRO, seed=5)

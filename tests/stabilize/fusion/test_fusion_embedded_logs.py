@@ -19,8 +19,8 @@ from stabilize.cli.boundary import run
 from stabilize.config import Config
 from stabilize.fusion.gyro.match import compare_logs
 from stabilize.fusion.gyro.synchronised import rotation_from_comparison
+from stabilize.gyro.readers import find_logs
 from stabilize.settings import GyroConfig, MotionConfig
-from stabilize_gyro.readers import find_logs
 from tests import generated
 from tests.gyro.readers import camera_writers as writers
 from tests.gyro.readers.camera_writers import Capture

@@ -7,10 +7,10 @@ import pytest
 from scipy.spatial.transform import Rotation
 
 from stabilize.fusion.gyro.horizon import horizon_notes, level_roll, with_horizon_error
+from stabilize.gyro.estimate import integrate
+from stabilize.gyro.log import GyroLog
 from stabilize.path.rotation.solver import solve_rotation
 from stabilize.settings import PathConfig
-from stabilize_gyro.estimate import integrate
-from stabilize_gyro.log import GyroLog
 from tests.stabilize.path.test_path_rotation import FRAMES, Camera, _shots, _sway
 
 LOCK = PathConfig(max_crop=0.4, horizon_deg=0.0)

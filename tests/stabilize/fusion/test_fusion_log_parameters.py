@@ -19,9 +19,9 @@ from stabilize.fusion.gyro.parameters import (
 from stabilize.fusion.gyro.synchronised import rotation_from_comparison, synchronised_rotation
 from stabilize.fusion.parameters import FusionParameters
 from stabilize.fusion.rotation_from_motion import estimate_visual_rotation
+from stabilize.gyro.log import OisLog
+from stabilize.gyro.readers import Candidate
 from stabilize.settings import FuseConfig, GyroConfig, PathConfig
-from stabilize_gyro.log import OisLog
-from stabilize_gyro.readers import Candidate
 from tests.stabilize.fusion.test_fusion_defects import CLIP, GYRO, logged, true_motion
 
 pytestmark = pytest.mark.slow

@@ -15,11 +15,11 @@ from stabilize.core import FrameGeometry, Motion
 from stabilize.core.matches import Matches, no_matches
 from stabilize.fusion.gyro.match import covers_video, motion_tracks
 from stabilize.fusion.gyro.sync_ranges import sync_time_filter
+from stabilize.gyro.estimate import Tracks, synchronize
+from stabilize.gyro.readers import read_log
 from stabilize.pipeline import measure, rotation_of
 from stabilize.settings import MotionConfig
 from stabilize.video.probe import probe
-from stabilize_gyro.estimate import Tracks, synchronize
-from stabilize_gyro.readers import read_log
 
 CLIPS = Path(__file__).parents[3] / "samples" / "clips"
 

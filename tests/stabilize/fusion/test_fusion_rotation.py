@@ -21,10 +21,10 @@ from stabilize.fusion.gyro.match import SyncedGyro
 from stabilize.fusion.gyro.rotation import camera_rotation
 from stabilize.fusion.gyro.rotation_fields import rotation_fields
 from stabilize.geometry.grid import node_positions, sample
+from stabilize.gyro.errors import GyroError, LensError
+from stabilize.gyro.estimate import LensShift, OrientationTrack
+from stabilize.gyro.lens import Lens
 from stabilize.settings import GyroConfig
-from stabilize_gyro.errors import GyroError, LensError
-from stabilize_gyro.estimate import LensShift, OrientationTrack
-from stabilize_gyro.lens import Lens
 from tests import generated
 
 CLIP = Path(__file__).parents[3] / "samples" / "clips" / "handheld.mp4"
@@ -169,7 +169,7 @@ def test_given_files_are_read_before_any_work_and_unused_logs_are_noted(tmp_path
 
 def test_the_lens_log_of_a_recording_is_used(tmp_path: Path) -> None:
     """The three files of a DVS recording, the lens shift with them: as far from the truth as the clock allows."""
-    from stabilize_gyro.readers import read_log
+    from stabilize.gyro.readers import read_log
 
     spec = replace(samples.CLIPS["ois"], duration_s=1.0)
     log = read_log(samples.write_dvs(spec, tmp_path / "v"))

@@ -5,7 +5,7 @@ import pytest
 from scipy import ndimage
 
 from stabilize.geometry.smoothing import running_maximum, running_median, stretch_maximum
-from stabilize_gyro.estimate.smoothing import running_mean
+from stabilize.gyro.estimate.smoothing import running_mean
 
 
 @pytest.mark.parametrize("count", [1, 7, 1100])

@@ -13,8 +13,8 @@ from stabilize.core import FrameGeometry, Motion, MotionModel, PairStatus, Timel
 from stabilize.fusion.gyro.lens import UnitFrameLens
 from stabilize.fusion.self_calibration import FocalEstimate, estimate_focal
 from stabilize.geometry.visual_rotation import fit_visual_rotation
+from stabilize.gyro.lens import Lens
 from stabilize.settings import FuseConfig
-from stabilize_gyro.lens import Lens
 
 GEOMETRY = FrameGeometry(1280, 720)
 FRAMES = 150

@@ -18,11 +18,11 @@ import pytest
 from scipy.integrate import cumulative_trapezoid
 
 from stabilize.errors import UsageError
+from stabilize.gyro.lens import load_lens
+from stabilize.gyro.readers import read_log
 from stabilize.handover.mlt import check_video_name, project_rate
+from stabilize.terminal.installing import install_command
 from stabilize.video.metadata.recording_time import timecode_frames
-from stabilize_gyro.lens import load_lens
-from stabilize_gyro.readers import read_log
-from stabilize_system.installing import install_command
 from tests.short_clips import CLIPS
 from tests.stabilize.handover.conftest import (
     FRAMES,

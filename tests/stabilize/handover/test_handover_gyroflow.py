@@ -9,10 +9,10 @@ from scipy.integrate import cumulative_trapezoid
 from scipy.spatial.transform import Rotation
 
 import samples
-from stabilize_gyro.export import write_gcsv
-from stabilize_gyro.lens import load_lens, project, unproject
-from stabilize_gyro.log import GyroLog
-from stabilize_gyro.readers import read_log
+from stabilize.gyro.export import write_gcsv
+from stabilize.gyro.lens import load_lens, project, unproject
+from stabilize.gyro.log import GyroLog
+from stabilize.gyro.readers import read_log
 from tests.generated import generated_clip
 from tests.gyro.readers.camera_writers import Capture, write_sony
 from tests.stabilize.fusion.test_fusion_embedded_logs import SPEC

@@ -9,6 +9,7 @@ import pytest
 from scipy.spatial.transform import Rotation
 
 import stabilize
+from stabilize.charts.panels import Line
 from stabilize.cli.boundary import run as run_command
 from stabilize.errors import UsageError
 from stabilize.inspection.observed import observe_run
@@ -20,7 +21,6 @@ from stabilize.pipeline.analysis import measure
 from stabilize.pipeline.plan import plan_run
 from stabilize.pipeline.request import Request
 from stabilize.pipeline.source import inspect_video
-from stabilize_system.charts import Line
 from tests.metrics import scenes
 from tests.metrics.spheres import film, panorama, rotations
 

@@ -5,6 +5,7 @@ from dataclasses import replace
 import numpy as np
 import pytest
 
+from stabilize.charts.panels import Line
 from stabilize.config import Config, with_settings
 from stabilize.core import MotionModel, PairStatus
 from stabilize.fusion.gyro.blend import PairFields, blend_sources, log_weight
@@ -14,7 +15,6 @@ from stabilize.inspection.timeline_weights import source_weights
 from stabilize.path.similarity import SimilarityPath
 from stabilize.pipeline import solve_with
 from stabilize.reporting.displayed import displayed_edge_crop
-from stabilize_system.charts import Line
 from tests.stabilize.path.test_path_result_check import FAULT, FRAMES, GEOMETRY, PX, SHIFT, motion_of, wrong_gyro
 
 CUT, DUPLICATE, DARK = 60, 20, 30  # frames

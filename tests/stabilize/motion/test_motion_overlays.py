@@ -11,13 +11,13 @@ from stabilize.batches.clip_list import row_config
 from stabilize.config import Config
 from stabilize.core import FrameGeometry
 from stabilize.errors import InputError, UsageError
+from stabilize.files.lists import Row
 from stabilize.motion.estimate import estimate_motion
 from stabilize.motion.layers.overlay_boxes import overlay_boxes
 from stabilize.motion.layers.regions import excluded_blocks
 from stabilize.motion.stream import MotionStream
 from stabilize.pipeline import solve_with
 from stabilize.settings import MotionConfig
-from stabilize_system.lists import Row
 from tests.stabilize.motion.test_motion_background import textured
 
 WIDTH, HEIGHT, FRAMES = 320, 200, 32

@@ -20,9 +20,9 @@ from stabilize.errors import UsageError
 from stabilize.fusion.gyro.lens import UnitFrameLens
 from stabilize.geometry.lens_correction import LensCorrection
 from stabilize.geometry.rotation import BANDS, CameraRotation
+from stabilize.gyro.lens import Lens
 from stabilize.path.rotation.path import RotationPath
 from stabilize.path.solvers import check_solver
-from stabilize_gyro.lens import Lens
 from tests.recordings import NO_TEST_DATA, TEST_DATA
 
 torch = pytest.importorskip("torch")

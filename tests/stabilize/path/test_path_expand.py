@@ -10,10 +10,10 @@ import pytest
 from stabilize.errors import UsageError
 from stabilize.fusion.gyro.lens import UnitFrameLens
 from stabilize.geometry.lens_correction import correct_lens
+from stabilize.gyro.lens import Lens
 from stabilize.path.similarity import SimilarityPath
 from stabilize.path.solvers import SOLVERS
 from stabilize.settings import PathConfig
-from stabilize_gyro.lens import Lens
 from tests.stabilize.path.shaking_camera import HD, camera_of, field_of_frame, shaky_steps
 
 EXPAND = PathConfig(frame="expand")

@@ -8,13 +8,13 @@ import cv2
 import numpy as np
 import pytest
 
+from stabilize._compat.legacy import next_poses
 from stabilize.core import CameraPath, FrameGeometry, Subject
 from stabilize.geometry.crop import output_span
 from stabilize.path.crop_solver.solve import solve_path
 from stabilize.path.parameters import PathParameters
 from stabilize.path.prepare.framing import center_notes
 from stabilize.path.prepare.head import head_boxes
-from stabilize.pipeline.legacy import next_poses
 from stabilize.settings import PathConfig
 from tests.stabilize.path.shaking_camera import camera_of
 from tests.stabilize.path.test_path_subject import FRAMES, HAND, TIME_S, WALK, background_jerk_px, filmed, steps_of

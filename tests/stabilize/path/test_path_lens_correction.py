@@ -18,9 +18,9 @@ from stabilize.geometry.crop import border_points, half_span
 from stabilize.geometry.grid import node_positions
 from stabilize.geometry.lens_correction import correct_lens
 from stabilize.geometry.visual_motion import nodes_in_next_frame
+from stabilize.gyro.lens import Lens, save_lens
 from stabilize.path.crop_solver.solve import solve_path
 from stabilize.settings import GyroConfig, PathConfig
-from stabilize_gyro.lens import Lens, save_lens
 from tests.stabilize.path.shaking_camera import HD, camera_of, shaky_steps, stays_inside
 
 HALF_PX, MIDDLE = 320.0, np.array([319.5, 179.5])

@@ -11,12 +11,12 @@ import numpy as np
 import pytest
 
 from stabilize import Config, analyse, solve
+from stabilize._compat.legacy import solve_dut, vertex_paths
 from stabilize.config import with_settings
 from stabilize.core import FrameGeometry, Motion, MotionModel, PairStatus, Timeline
 from stabilize.fusion.camera_path import vertex_flow
 from stabilize.path.learned import flow_networks
 from stabilize.path.residual import residual_motion
-from stabilize.pipeline.legacy import solve_dut, vertex_paths
 from stabilize.settings import PathConfig
 from stabilize.video.analysed_video import images_on_timeline
 from stabilize.video.probe import probe

@@ -12,6 +12,7 @@ from scipy.optimize import minimize
 from scipy.signal import lfilter
 
 import stabilize
+from stabilize._compat.legacy import next_poses
 from stabilize.config import Config, with_settings
 from stabilize.core import CameraPath, FrameGeometry, Timeline
 from stabilize.geometry.crop import half_span, margins
@@ -25,7 +26,6 @@ from stabilize.path.online.horizon import solve_causally
 from stabilize.path.online.room import fitting_wobble
 from stabilize.path.parameters import PathParameters
 from stabilize.path.shake import output_steps
-from stabilize.pipeline.legacy import next_poses
 from stabilize.settings import AxisStrength, PathConfig
 from tests.recordings import TEST_DATA
 from tests.short_clips import small_pictures

@@ -7,6 +7,7 @@ from functools import cache
 import numpy as np
 import pytest
 
+from stabilize._compat.old_names import OldNameWarning
 from stabilize.core import Subject, Timeline
 from stabilize.path.crop_solver.hyperlapse import solve_hyperlapse
 from stabilize.path.crop_solver.solve import solve_path
@@ -21,12 +22,11 @@ from stabilize.path.residual import residual_motion
 from stabilize.path.rotation.solver import solve_rotation
 from stabilize.path.similarity import SimilarityPath
 from stabilize.settings import PathConfig
-from stabilize_aliases.old_names import OldNameWarning
 from tests.stabilize.path.shaking_camera import camera_of, shaky_steps
 from tests.stabilize.path.test_path_result_check import FAULT, FRAMES, motion_of, wrong_gyro
 
 # An inner function warns if its caller has not passed the parameters on.
-pytestmark = pytest.mark.filterwarnings("error::stabilize_aliases.old_names.OldNameWarning")
+pytestmark = pytest.mark.filterwarnings("error::stabilize._compat.old_names.OldNameWarning")
 CAMERA = camera_of(shaky_steps(20))
 IDENTITY = np.array([1.0, 0, 0, 0])
 

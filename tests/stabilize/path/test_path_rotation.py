@@ -19,13 +19,13 @@ from stabilize.fusion.camera_path import camera_path
 from stabilize.fusion.gyro.lens import UnitFrameLens
 from stabilize.geometry.lens_correction import correct_lens
 from stabilize.geometry.rotation import BANDS, CameraRotation, rotate_rays
+from stabilize.gyro.lens import Lens
 from stabilize.path.measure import SolvedPath, shake
 from stabilize.path.parameters import PathParameters
 from stabilize.path.rotation import solver as rotation_solver
 from stabilize.path.rotation.solver import solve_rotation
 from stabilize.path.solvers import SOLVERS
 from stabilize.settings import AxisStrength, FuseConfig, PathConfig
-from stabilize_gyro.lens import Lens
 from tests.products import every_pair_once, every_value_once
 
 WIDTH, HEIGHT, F_PX = 640, 360, 520.0

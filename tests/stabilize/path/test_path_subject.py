@@ -8,12 +8,12 @@ from typing import Any
 import numpy as np
 import pytest
 
+from stabilize._compat.legacy import next_poses
 from stabilize.core import CameraPath, Subject
 from stabilize.errors import UsageError
 from stabilize.path.crop_solver.solve import solve_path
 from stabilize.path.prepare.parameters import SubjectParameters
 from stabilize.path.prepare.subject import with_subject
-from stabilize.pipeline.legacy import next_poses
 from stabilize.reporting.evidence import subject_shake
 from stabilize.settings import PathConfig
 from tests.stabilize.path.shaking_camera import camera_of

@@ -24,12 +24,12 @@ from stabilize.config import with_settings
 from stabilize.core import Motion, Timeline
 from stabilize.core.matches import no_matches
 from stabilize.errors import InputError, MotionError, OutputError, UsageError
+from stabilize.gyro.errors import LogError
 from stabilize.path.similarity import SimilarityPath
 from stabilize.pipeline import solving
 from stabilize.runtime import spool
 from stabilize.runtime.parallel import prefetch
 from stabilize.storage.motion_file import load_motion, save_motion
-from stabilize_gyro.errors import LogError
 from tests.recordings import TEST_DATA
 
 CLIP = Path(__file__).parents[3] / "samples" / "clips" / "handheld.mp4"

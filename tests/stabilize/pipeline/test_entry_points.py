@@ -15,9 +15,9 @@ from stabilize.cli.boundary import run
 from stabilize.config import Config, load_config, with_settings
 from stabilize.errors import UsageError
 from stabilize.settings.options.advice import with_keywords
+from stabilize.text.messages import Message
 from stabilize.video.buffers import frame_to_ndarray
 from stabilize.video.decode.reader import read_frames
-from stabilize_system.messages import Message
 from tests.short_clips import small_pictures, write_small
 
 SIZE, FRAMES = (160, 96), 24

@@ -27,7 +27,7 @@ from stabilize.video.decode import frame_reader, reader
 from stabilize.video.decode.open_input import reopen
 from stabilize.video.probe import probe
 from tests.short_clips import small_pictures
-from tests.system.child_tasks import die
+from tests.stabilize.runtime.child_tasks import die
 
 FRAMES = 64
 

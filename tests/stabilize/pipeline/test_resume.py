@@ -16,10 +16,10 @@ from stabilize.cli.boundary import run
 from stabilize.config import with_settings
 from stabilize.errors import OutputError
 from stabilize.pipeline import analyse, render, segments, solve, stabilize_in_parts, stabilize_video
+from stabilize.runtime.processes import process_pool
 from stabilize.storage.checkpoints import Checkpoints, resume_folder
 from stabilize.video.decode.reader import read_frames
 from stabilize.video.probe import probe
-from stabilize_system.processes import process_pool
 from tests.short_clips import small_pictures
 from tests.stabilize.video.devices import OPTIONS, Devices
 

@@ -6,6 +6,7 @@ from fractions import Fraction
 import numpy as np
 import pytest
 
+from stabilize.charts.panels import Spans
 from stabilize.config import Config, with_settings
 from stabilize.core import PairStatus, Timeline
 from stabilize.geometry.smoothing import true_runs
@@ -19,7 +20,6 @@ from stabilize.reporting.analysis import unstabilised_solution
 from stabilize.reporting.holds import output_holds
 from stabilize.reporting.summary import evidence_rows
 from stabilize.storage.path_file import load_path, save_path
-from stabilize_system.charts import Spans
 from tests.stabilize.path.test_path_result_check import FRAMES, PX, SHIFT, motion_of
 from tests.stabilize.reporting.test_measured_summary import PAIRS, evidence_of, fractions, losing
 

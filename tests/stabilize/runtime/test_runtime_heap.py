@@ -9,7 +9,7 @@ import pytest
 SCRIPT = """
 from threading import Thread
 from stabilize.runtime import heap, parallel
-from stabilize_system.resources import resident_memory_bytes
+from stabilize.runtime.resources import resident_memory_bytes
 
 parallel.prepare_process()
 before = resident_memory_bytes()

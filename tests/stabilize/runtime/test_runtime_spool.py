@@ -11,8 +11,7 @@ from typing import Any
 import numpy as np
 import pytest
 
-from stabilize.runtime import spool
-from stabilize_system import resources
+from stabilize.runtime import resources, spool
 
 VALUES = np.random.default_rng(0).normal(size=(5000, 40)).astype(np.float32)
 

@@ -19,7 +19,7 @@ from stabilize.settings.options import keywords
 from stabilize.settings.options.advice import with_keywords
 from stabilize.settings.options.choices import option_of, options
 from stabilize.settings.schema import kinds
-from stabilize_system.messages import Message, Option
+from stabilize.text.messages import Message, Option
 from tests.stabilize.video import clipmaker
 
 NOT_ONE_SETTING = {"preset", "set", "tripod", "full_frame", "duration", "overwrite"}

@@ -10,10 +10,10 @@ from stabilize.batches.jobs import find_jobs
 from stabilize.cli import boundary
 from stabilize.config import Config
 from stabilize.errors import OutputError
+from stabilize.files.leftovers import remove_abandoned
 from stabilize.pipeline.resume import Workers, complete_stage
 from stabilize.runtime import signals
 from stabilize.storage.checkpoints import DISCARDED_NOTE, CheckpointFolder, Checkpoints, Defects, resume_folder
-from stabilize_system.leftovers import remove_abandoned
 
 KEY, OTHER_KEY = "a" * 32, "b" * 32
 

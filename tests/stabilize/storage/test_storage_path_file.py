@@ -18,13 +18,13 @@ from stabilize.errors import MotionError
 from stabilize.fusion.gyro.lens import UnitFrameLens
 from stabilize.geometry.lens_correction import LensCorrection
 from stabilize.geometry.rotation import BANDS, CameraRotation
+from stabilize.gyro.lens import Lens
 from stabilize.path.measure import Shake, SolvedPath
 from stabilize.path.rotation.path import RotationPath
 from stabilize.path.similarity import SimilarityPath
 from stabilize.reporting.evidence import Evidence
 from stabilize.storage.motion_file import Fingerprint, save_motion
 from stabilize.storage.path_file import load_path, save_path
-from stabilize_gyro.lens import Lens
 
 FRAMES = 6
 SOURCE = Fingerprint(12, "ab" * 32)

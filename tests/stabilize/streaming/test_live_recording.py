@@ -12,8 +12,8 @@ import numpy as np
 import pytest
 
 from stabilize.cli.boundary import run
+from stabilize.files import write_text
 from stabilize.video.encode import mux
-from stabilize_system import write_text
 from tests.stabilize.cli.result import ROOT
 from tests.stabilize.video import clipmaker
 from tests.stabilize.video.disk import full_beyond

@@ -12,12 +12,12 @@ import pytest
 import stabilize
 from stabilize import stabilize_array, stabilize_frames
 from stabilize.errors import UsageError
+from stabilize.files.frame_arrays import check_frames
+from stabilize.gyro.errors import GyroError
+from stabilize.gyro.log import GyroLog, RawOis
+from stabilize.gyro.readers import read_log
+from stabilize.metrics import MetricsError, judge
 from stabilize.pipeline.array_input import ArrayInput, open_clip
-from stabilize_gyro.errors import GyroError
-from stabilize_gyro.log import GyroLog, RawOis
-from stabilize_gyro.readers import read_log
-from stabilize_metrics import MetricsError, judge
-from stabilize_system.frame_arrays import check_frames
 from tests.short_clips import small_pictures, write_small
 
 NOISE = np.random.default_rng(0).integers(0, 256, (2, 33, 47, 3), np.uint8)

@@ -11,11 +11,11 @@ import pytest
 from stabilize.config import Config
 from stabilize.errors import UsageError
 from stabilize.notes import path as notes
+from stabilize.text.messages import Message, Option
 from stabilize.tuning import answers, form
 from stabilize.tuning.advice import advice_text
 from stabilize.tuning.clip import Clip
 from stabilize.video.probe import probe
-from stabilize_system.messages import Message, Option
 
 
 @pytest.mark.parametrize(

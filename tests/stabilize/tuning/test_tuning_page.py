@@ -15,11 +15,11 @@ import numpy as np
 import pytest
 
 from stabilize import analyse, solve
+from stabilize.gyro.readers import read_log
 from stabilize.inspection.timeline_path import input_position
 from stabilize.rendering.renderer import FrameRenderer
 from stabilize.settings import RenderConfig
 from stabilize.video.probe import probe
-from stabilize_gyro.readers import read_log
 from tests.metrics.chromium import Chromium
 from tests.short_clips import CLIPS, copy_start
 from tests.stabilize.handover.conftest import program

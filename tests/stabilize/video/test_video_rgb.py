@@ -4,10 +4,10 @@ import cv2
 import numpy as np
 import pytest
 
+from stabilize.metrics import video as metrics_video
 from stabilize.video.decode.reader import read_frames, read_rgb
 from stabilize.video.encode.sequence_writer import ImageSequenceWriter
 from stabilize.video.probe import probe
-from stabilize_metrics import video as metrics_video
 from tests.stabilize.handover.conftest import program
 
 Y, CB, CR = 120, 110, 150

@@ -18,7 +18,7 @@ from stabilize.fusion.depth.structure.tracks import Tracks, track_features
 from stabilize.fusion.depth.structure.trajectory import Trajectory, estimate_trajectory, solve_trajectory
 from stabilize.fusion.gyro.lens import UnitFrameLens
 from stabilize.geometry.rotation import BANDS, CameraRotation
-from stabilize_gyro.lens import Lens as GyroLens
+from stabilize.gyro.lens import Lens as GyroLens
 
 WALK = ClipSpec("walk", duration_s=2, motion=MOTIONS["walk"], shutter=Shutter(0.02), seed=3)
 SIDEWAYS = replace(WALK, motion=replace(WALK.motion, velocity_m_s=(0.8, 0, 0)))

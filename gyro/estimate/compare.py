@@ -1,0 +1,269 @@
+"""Synchronise one log with a video, allowing for wrong timestamps, frame rates and units.
+
+Hypotheses are tried from the most to the least likely, until one is accepted: the logged frame times, the offset that
+the file states, any offset, another frame rate, and a log of only a part of the video. If the video is too poor to
+confirm or contradict a camera's own log, the timing in its metadata is assumed.
+"""
+
+from __future__ import annotations
+
+import logging
+from collections.abc import Callable, Iterator
+from contextlib import suppress
+from dataclasses import dataclass, replace
+from functools import partial
+
+import numpy as np
+
+from stabilize.gyro.errors import SyncError
+from stabilize.gyro.log import Float, GyroLog
+
+from .capture import Alignment, capture_times
+from .duplicates import without_duplicates
+from .frame_rate import fitting_time_scale
+from .ois import synchronize_with_ois
+from .ois_calibration import synchronize_with_raw_ois
+from .problem import PAIRS_MIN, SyncSettings, normalize_points, visual_rates
+from .result import SyncResult
+from .scale import in_other_unit, in_unit_of_video
+from .seed import OVERLAP_FRACTION_MIN
+from .stabilized import image_sync
+from .stated import NOTE, can_assume, stated_offset_s, stated_sync
+from .sync import SEED_SCORE_RATIO_MIN, search_offsets
+from .tracks import Int, Tracks
+
+logger = logging.getLogger("stabilize.gyro.estimate")
+
+STATED_REACH_S = 0.25  # largest error of an offset that a file states
+NOISE_RATIO_MAX = 1.02  # corrected capture times are kept unless they raise the residual noise by more than this factor
+# A clock that was searched for can fit by chance, the more so the shorter the clip: the correlation that it needs falls
+# from 1 to this value over this duration.
+SEARCHED_CORRELATION_MIN, SEARCHED_DURATION_S = 0.75, 10.0
+# The correlation with the whole video is about the square root of the fraction that a log covers. Below this fraction,
+# that alone may cause a refusal.
+SHORT_LOG_FRACTION = 0.6
+SHORT_LOG_MIN_S = 2.0  # a shorter log fits some part of a video by chance
+# A video can overrule its camera's metadata if it has this many matches per pair for this many seconds.
+CLEAR_MATCHES_MIN, CLEAR_S_MIN = 40, 1.0
+
+
+@dataclass(frozen=True, slots=True)
+class Match:
+    """A log together with the result of synchronising it with a video."""
+
+    log: GyroLog
+    """The log, with its unit corrected if the video showed that to be necessary."""
+    tracks: Tracks
+    """Feature matches without duplicate frames, at their capture times. They define the video time of `sync`."""
+    settings: SyncSettings
+    """The priors of the synchronisation."""
+    sync: SyncResult
+    """The synchronisation; `sync.accepted` tells whether the log matches."""
+    image: Int | None = None
+    """(n,) index into `tracks.time_s` for each frame; None if every frame is distinct."""
+    notes: tuple[str, ...] = ()
+    """Messages for the user on defects of the log or the video's clock, and on assumptions."""
+    timestamp_s: Float | None = None
+    """(n,) container timestamp of each frame in seconds, if the log was accepted."""
+    of_image: bool = False
+    """Whether `log` is the `GyroLog.image` of the file's log, and so includes the camera's own stabilisation."""
+
+    @property
+    def capture_s(self) -> Float:
+        """(n,) capture time of each frame, on the video clock of `sync`."""
+        return self.tracks.time_s if self.image is None else self.tracks.time_s[self.image]
+
+
+def compare(frames: Tracks, log: GyroLog, settings: SyncSettings) -> Match:
+    """Return the first accepted synchronisation of a log with the tracks of all frames, or else the first refusal.
+
+    Raises SyncError where there is nothing to compare.
+    """
+    if log.image is not None and (
+        of_image := _match_stabilized_image(frames, replace(log.image, embedded=log.embedded), settings)
+    ):
+        return replace(of_image, of_image=True)
+    tracks, image = without_duplicates(frames)
+    refused: list[Match] = []
+    errors: list[SyncError] = []
+    for attempt in _attempts(tracks, image, log, settings):
+        try:
+            match = attempt()
+        except SyncError as error:
+            logger.debug("the attempt failed: %s", error)
+            errors.append(error)
+            continue
+        if match is not None and match.sync.accepted:
+            return replace(_with_capture_times(match), image=image, timestamp_s=frames.time_s)
+        refused += [] if match is None else [replace(match, image=image)]
+    may_assume = can_assume(frames, log) and not (refused and _contradicts(refused[0]))
+    if may_assume and (sync := stated_sync(tracks, log, settings)):
+        return Match(log, tracks, settings, sync, image, (NOTE,), frames.time_s)
+    reason = _stabilized_reason(log, settings)
+    if not refused:
+        raise SyncError(f"{log.source}: {reason}") if log.camera_stabilization else errors[0]
+    if log.camera_stabilization:
+        return replace(refused[0], sync=replace(refused[0].sync, refusal=f"contradictory: {reason}"))
+    if _is_short(log, tracks):
+        durations = f"the log lasts only {np.ptp(log.time_s):.1f} s and the video {np.ptp(tracks.time_s):.1f} s"
+        refusal = f"{refused[0].sync.refusal}; {durations}, so trim the video to the logged part"
+        return replace(refused[0], sync=replace(refused[0].sync, refusal=refusal))
+    return refused[0]
+
+
+def _stabilized_reason(log: GyroLog, settings: SyncSettings) -> str:
+    """Say why the log of a video that the camera has stabilised is refused."""
+    name = log.camera_stabilization_name
+    if log.image is None:
+        return f"{name} was on, so the video does not show the rotation that the log records"
+    lens = "" if settings.lens is None else "check the lens profile, and "
+    return (
+        f"the video does not show the orientations that {name} recorded; {lens}use the camera's original file, "
+        "not an edited or stabilised one"
+    )
+
+
+def _match_stabilized_image(frames: Tracks, log: GyroLog, settings: SyncSettings) -> Match | None:
+    """Synchronise the orientations that a camera recorded for its stabilised image; return None if they do not fit."""
+    settings, offset_s = replace(settings, readout_s=0.0, readout_std_s=0.0), stated_offset_s(frames, log)
+    if offset_s is not None and can_assume(frames, log):
+        tracks, image = without_duplicates(frames)
+        if sync := image_sync(tracks, log, offset_s, settings):
+            return Match(log, tracks, settings, sync, image, timestamp_s=frames.time_s)
+        log = replace(log, camera_stabilization=True)  # so nothing more is assumed, and only other axes are tried
+    with suppress(SyncError):
+        match = compare(frames, log, settings)
+        return match if match.sync.accepted else None
+    return None
+
+
+def _attempts(tracks: Tracks, image: Int, log: GyroLog, settings: SyncSettings) -> Iterator[Callable[[], Match | None]]:
+    """Yield one function per hypothesis, most likely first. `image` maps each frame to its index without duplicates."""
+    offset_s = stated_offset_s(tracks, log)
+    if offset_s is not None and settings.offset_range_s is None:
+        near = replace(settings, offset_range_s=(offset_s - STATED_REACH_S, offset_s + STATED_REACH_S))
+        logged_s = log.frame_time_s
+        if logged_s is not None and len(logged_s) >= len(image) and tracks.start_s < tracks.interval_s / 2:
+            logger.debug("trying the frame times that the log states")
+            first_frames = np.unique(image, return_index=True)[1]
+            yield partial(
+                _synchronize_in_best_unit, replace(tracks, time_s=logged_s[first_frames] - logged_s[0]), log, near
+            )
+        logger.debug("trying offsets near the stated %.3f s", offset_s)
+        yield partial(_synchronize_in_best_unit, _restrict_to_span(tracks, log.time_s[[0, -1]] - offset_s), log, near)
+        if log.camera_stabilization:  # that explains the refusal: a further search could only find a chance fit
+            return
+    logger.debug("trying all offsets")
+    yield partial(_synchronize_in_best_unit, tracks, log, settings)
+    logger.debug("trying other frame rates and dropped frames")
+    yield partial(_search_frame_rate, tracks, log, settings)
+    if settings.offset_range_s is None and _is_short(log, tracks):
+        logger.debug("trying the log on parts of the video")
+        yield partial(_match_short_log, tracks, log, settings)
+
+
+def _is_short(log: GyroLog, tracks: Tracks) -> bool:
+    """Whether a log is too short to be compared with the whole video."""
+    return bool(np.ptp(log.time_s) < SHORT_LOG_FRACTION * np.ptp(tracks.time_s))
+
+
+def _match_short_log(tracks: Tracks, log: GyroLog, settings: SyncSettings) -> Match | None:
+    """Compare a log only with the frames that it covers at each likely offset. Return None unless exactly one fits."""
+    log_span_s, duration_s = log.time_s[[0, -1]], float(np.ptp(log.time_s))
+    if duration_s < SHORT_LOG_MIN_S or len(np.unique(tracks.pair)) < PAIRS_MIN:
+        return None
+    overlap_s = max(OVERLAP_FRACTION_MIN * duration_s, SHORT_LOG_MIN_S)
+    offset_range_s = log_span_s[0] + overlap_s - tracks.time_s[-1], log_span_s[1] - overlap_s - tracks.time_s[0]
+    anywhere = replace(settings, offset_range_s=offset_range_s, max_drift=0.0)
+    seeds = search_offsets(visual_rates(normalize_points(tracks, settings)), tracks.interval_s, log, anywhere)
+    matches = []
+    for offset_s in {seed.offset_s for seed in seeds if seed.score > SEED_SCORE_RATIO_MIN * seeds[0].score}:
+        near = replace(settings, offset_range_s=(offset_s - STATED_REACH_S, offset_s + STATED_REACH_S))
+        with suppress(SyncError):
+            matches.append(_synchronize_in_best_unit(_restrict_to_span(tracks, log_span_s - offset_s), log, near))
+    fitting = [match for match in matches if match.sync.accepted and not _may_fit_by_chance(match, tracks.interval_s)]
+    if len(fitting) != 1:
+        return None
+    [match] = fitting
+    start_s, end_s = match.sync.video_time(log_span_s).clip(tracks.time_s[0], tracks.time_s[-1])
+    return replace(match, notes=(*match.notes, f"the log covers only {start_s:.1f} to {end_s:.1f} s of the video"))
+
+
+def _may_fit_by_chance(match: Match, interval_s: float) -> bool:
+    """Whether the correlation is too low, for the duration that was compared, to trust the result of a wide search."""
+    length = min(match.sync.evidence.pairs * interval_s / SEARCHED_DURATION_S, 1.0)
+    return match.sync.evidence.correlation < 1 - (1 - SEARCHED_CORRELATION_MIN) * length
+
+
+def _restrict_to_span(tracks: Tracks, span_s: Float) -> Tracks:
+    """Return the tracks without the matches outside a span of video time: they would lower the correlation."""
+    inside = (tracks.time_s[tracks.pair + 1] > span_s[0]) & (tracks.time_s[tracks.pair] < span_s[1])
+    return replace(tracks, pair=tracks.pair[inside], prev_px=tracks.prev_px[inside], next_px=tracks.next_px[inside])
+
+
+def _synchronize_in_best_unit(tracks: Tracks, given: GyroLog, settings: SyncSettings) -> Match:
+    """Synchronise at the frame times of `tracks`, and correct the unit of the angular rates if it is wrong."""
+    log = in_unit_of_video(tracks, given, settings)
+    match = _synchronize_log(tracks, log, settings)
+    if not match.sync.accepted and (other := in_other_unit(tracks, log, settings)):
+        retry = _synchronize_log(tracks, other, settings)
+        match = retry if retry.sync.accepted else match
+    unit_notes = () if match.log.gyro_rad_s is given.gyro_rad_s else match.log.notes[-1:]
+    return replace(match, notes=(*unit_notes, *match.notes))
+
+
+def _synchronize_log(tracks: Tracks, log: GyroLog, settings: SyncSettings) -> Match:
+    """Synchronise a log, and calibrate its OIS samples if they come from a table."""
+    if log.raw_ois is None:
+        return Match(log, tracks, settings, synchronize_with_ois(tracks, log, settings))
+    log, sync, note = synchronize_with_raw_ois(tracks, log, log.raw_ois, settings)
+    return Match(log, tracks, settings, sync, notes=(note,) if sync.accepted else ())
+
+
+def _search_frame_rate(tracks: Tracks, log: GyroLog, settings: SyncSettings) -> Match | None:
+    """Synchronise a video with a wrong frame rate or many dropped frames; return None if neither explains the log."""
+    found = fitting_time_scale(tracks, log, settings)
+    if found is None:
+        return None
+    scale, seed = found
+    scaled = replace(tracks, time_s=tracks.time_s * scale)
+    mount = seed.R_cam_gyro.as_matrix() * (-1 if seed.improper else 1)
+    capture_s = capture_times(scaled, log, Alignment(seed.offset_s - seed.drift * seed.mid_s, seed.drift, mount))
+    if capture_s is None and scale == 1:
+        return None
+    match = _synchronize_in_best_unit(scaled if capture_s is None else replace(scaled, time_s=capture_s), log, settings)
+    if _may_fit_by_chance(match, scaled.interval_s):
+        return None
+    rates = f"{1 / scaled.interval_s:.4g} frames per second, not at the stated {1 / tracks.interval_s:.4g}"
+    note = f"the log shows that the video was captured at {rates}; the output keeps the input's timestamps"
+    return match if scale == 1 else replace(match, notes=(*match.notes, note))
+
+
+def _with_capture_times(match: Match) -> Match:
+    """Synchronise again where the log shows that frames were dropped or stamped unevenly."""
+    sync = match.sync
+    mount = sync.R_cam_gyro.as_matrix() * (-1 if sync.improper else 1)
+    capture_s = capture_times(match.tracks, match.log, Alignment(sync.offset_s, sync.drift, mount))
+    if capture_s is None:
+        return match
+    tracks = replace(match.tracks, time_s=capture_s)
+    ends_s = sync.log_time(match.tracks.time_s[[0, -1]]) - capture_s[[0, -1]]
+    near = replace(match.settings, offset_range_s=(ends_s.min() - STATED_REACH_S, ends_s.max() + STATED_REACH_S))
+    with suppress(SyncError):
+        retry = synchronize_with_ois(tracks, match.log, near)
+        new, old = retry.evidence, sync.evidence
+        # A fit that took the wrong times for a lens shift has absorbed their error, so its noise says nothing.
+        is_quieter = new.noise_px <= NOISE_RATIO_MAX * old.noise_px
+        if retry.accepted and (new.correlation > old.correlation if old.steadied else is_quieter):
+            logger.info("the log shows dropped or unevenly stamped frames; their capture times were corrected")
+            return replace(match, tracks=tracks, sync=retry)
+    return match
+
+
+def _contradicts(refused: Match) -> bool:
+    """Whether the video is measured well enough to show that it does not rotate as the log says."""
+    tracks = refused.tracks
+    clear = np.bincount(tracks.pair, minlength=len(tracks.time_s) - 1) >= CLEAR_MATCHES_MIN
+    if tracks.image_motion_px is not None:
+        clear &= np.isfinite(tracks.image_motion_px[:, 0])
+    return str(refused.sync.refusal).startswith("contradictory") and clear.sum() * tracks.interval_s >= CLEAR_S_MIN

@@ -1,0 +1,46 @@
+"""Values by which a user can check a synchronisation."""
+
+from __future__ import annotations
+
+import numpy as np
+from scipy.spatial.transform import Rotation
+
+from stabilize.gyro.axis_letters import letters_to_matrix
+from stabilize.gyro.errors import SyncError
+
+from .compare import Match
+from .model import normals
+from .ois import logged_shift, remove_lens_shift
+from .ois_from_video import synchronized_model
+from .residuals import residual_px
+from .result import SyncResult
+
+
+def video_start_s(match: Match) -> float:
+    """Return the time from the log's first sample to the first frame; it is negative if the video starts earlier."""
+    return float(match.sync.offset_s - match.log.time_s[0])
+
+
+def misalignment_deg(sync: SyncResult) -> float:
+    """Return the angle between sensor and camera that remains after the axes are swapped as `sync.axes` says."""
+    axis_swap = Rotation.from_matrix(letters_to_matrix(sync.axes) * (-1 if sync.improper else 1))
+    return float(np.degrees((sync.R_cam_gyro * axis_swap.inv()).magnitude()))
+
+
+def median_residual_px(match: Match, *, with_ois: bool) -> float | None:
+    """Return the median distance between a feature's position in the next frame and the one that the log predicts.
+
+    The result is None if the log was refused, covers too few tracked frames, or lacks the requested OIS samples.
+    """
+    tracks, log, sync = match.tracks, match.log, match.sync
+    if not sync.accepted:
+        return None
+    if with_ois:
+        if log.ois is None:
+            return None
+        tracks = remove_lens_shift(tracks, logged_shift(log.ois, sync, tracks.width, tracks.height), sync)
+    try:
+        geometry = normals(*synchronized_model(tracks, log, sync, match.settings))
+    except SyncError:
+        return None
+    return float(np.median(np.hypot(*residual_px(geometry, None))))

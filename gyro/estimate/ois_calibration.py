@@ -1,0 +1,212 @@
+"""Estimate the scale, signs and delay of OIS samples from the video.
+
+The image shift is a 2x2 matrix times the logged position, which covers any unit, sign and sensor orientation. The lens
+moves against the rotation, so a camera that is fitted without OIS explains much of it by a wrong focal length and
+offset. The matrix and the delay are therefore fitted together with the camera.
+"""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, replace
+from pathlib import Path
+
+import numpy as np
+
+from stabilize.gyro.log import OIS_COUNTS_PER_FRAME, Float, GyroLog, OisLog, RawOis
+from stabilize.text.messages import Message
+
+from .model import PARAMETERS, Camera, Observations, normals
+from .ois import LensShift, logged_shift, merge_repeated_samples, remove_lens_shift, synchronize_with_ois
+from .ois_from_video import synchronized_model
+from .problem import SyncSettings
+from .residuals import MotionModel, evaluate, pair_jacobian, residual_px, solve_pairs
+from .result import SyncResult
+from .solve import STD_INFLATION, sandwich_covariance
+from .sync import SAMPLE_MATCHES, SAMPLE_PAIRS, synchronize
+from .tracks import Tracks
+from .translation import loss_weight, noise_px
+from .turning import GyroSpline
+
+# The unknowns are the changes of the camera's parameters, the matrix in pixels per standard deviation of the logged
+# position, and the delay of the angular rates behind the OIS samples in seconds.
+_CAMERA, _MATRIX, _DELAY = slice(0, len(PARAMETERS)), slice(len(PARAMETERS), -1), -1
+TIMING_STD_S = 0.01  # prior of the delay and of the offset's change; a gyro's low-pass filter delays by milliseconds
+SHIFT_STD_FRACTION = 0.03  # prior of the matrix, as a fraction of the frame's long side; about the range of a phone
+NOISE_RATIO_MAX = 0.95  # the samples are used if they reduce the residual noise below this fraction
+COVERED_FRACTION_MIN = 0.5  # of the frames; refused samples that span fewer are reported as being too short
+ITERATIONS_MAX = 15
+CONVERGED_SIGMAS = 1.0  # the fit ends with a step shorter than this many standard errors
+DIFFERENCE_STEP = 1e-4  # step of the finite differences, in prior standard deviations
+
+
+class OisNote(Message):
+    """The outcome of a calibration. It begins with the name of the samples' file, which need not be the gyro log."""
+
+
+@dataclass(frozen=True, slots=True)
+class _JointModel:
+    """The feature matches, the gyro log and the OIS samples, around a first synchronisation."""
+
+    obs: Observations
+    spline: GyroSpline
+    camera: Camera
+    position: LensShift
+    """The logged position over log time, divided by its standard deviation."""
+
+    def corrected(self, unknowns: Float) -> tuple[Observations, GyroSpline, Camera]:
+        """Return the matches without their OIS shift, the integrated log and the camera."""
+        obs, camera = self.obs, self.camera.plus(unknowns[_CAMERA])
+        line_time_s = obs.time_s + np.tensordot(camera.readout_s, obs.line, 1)
+        position = self.position.at(camera.log_time(line_time_s.ravel()) - unknowns[_DELAY])
+        shift_px = (unknowns[_MATRIX].reshape(2, 2) @ position.T).reshape(obs.normalized.shape)
+        return replace(obs, normalized=obs.normalized - shift_px / obs.focal_px), self.spline, camera
+
+
+@dataclass(frozen=True, slots=True)
+class _JointFit:
+    """The result of fitting a `_JointModel`."""
+
+    unknowns: Float
+    std: Float
+    """Standard errors of the unknowns; 0 for those that were fixed."""
+    noise_px: float
+    """Robust standard deviation of one component of a residual."""
+
+
+def synchronize_with_raw_ois(
+    tracks: Tracks, log: GyroLog, raw: RawOis, settings: SyncSettings
+) -> tuple[GyroLog, SyncResult, str]:
+    """Calibrate OIS samples against the video, and synchronise the log with them.
+
+    Returns:
+        The log, which has the samples in `ois` if the video confirms them; its synchronisation; and a note on the
+            outcome for the user.
+
+    Raises:
+        SyncError: There are too few matches, or the log and the video cannot overlap in time.
+    """
+    log, file_name = replace(log, raw_ois=None), Path(raw.source or log.source).name
+    first_sync = synchronize(tracks, log, settings)  # strong OIS may get it refused, but its offset is still a start
+    obs, spline, camera = synchronized_model(tracks, log, first_sync, settings)
+    time_s, position = merge_repeated_samples(raw.time_s, raw.position)
+    if not raw.is_in_pixels:  # the zero of a position sensor need not be the centre
+        position = position - position.mean(axis=0)
+    position_std = float(position.std(axis=0).max()) or 1.0
+    standardised = LensShift(time_s, position / position_std, helps=True, gain=1.0, spread=1.0, rms_px=1.0)
+    model = _JointModel(
+        obs.subsample_pairs(SAMPLE_PAIRS).subsample_matches(SAMPLE_MATCHES), spline, camera, standardised
+    )
+
+    camera_std = _camera_prior_std(first_sync, settings)
+    matrix_std = 0.0 if raw.is_in_pixels else SHIFT_STD_FRACTION * max(tracks.width, tracks.height)
+    prior_std = np.concatenate([camera_std, np.full(4, matrix_std), [TIMING_STD_S]])
+    unknowns: Float = np.zeros(len(prior_std))
+    if raw.is_in_pixels:
+        unknowns[_MATRIX] = position_std * np.eye(2).ravel()
+    counts_per_px = np.array(OIS_COUNTS_PER_FRAME) / (tracks.width, tracks.height)
+    # The translation model can absorb a shift, so it only refines the result where parallax remains.
+    for kind in (MotionModel.ROTATION, MotionModel.TRANSLATION):
+        with_ois = _fit(model, unknowns, prior_std, kind)
+        unknowns = with_ois.unknowns
+        px_per_unit = unknowns[_MATRIX].reshape(2, 2) / position_std
+        ois = OisLog(time_s + unknowns[_DELAY], position @ px_per_unit.T * counts_per_px)
+        timing = _with_timing(first_sync, camera.plus(unknowns[_CAMERA]))
+        shift = logged_shift(ois, timing, tracks.width, tracks.height)
+        sync = synchronize(remove_lens_shift(tracks, shift, timing), replace(log, ois=ois), settings)
+        if sync.kind != MotionModel.TRANSLATION:
+            break
+    without_ois = _fit(model, np.zeros(len(prior_std)), np.append(camera_std, np.zeros(5)), kind)
+    if not (sync.accepted and with_ois.noise_px < NOISE_RATIO_MAX * without_ois.noise_px):
+        return log, first_sync, OisNote(file_name, ": ", _refusal_note(raw, log, first_sync.log_time(tracks.time_s)))
+    if log.frame_time_s is not None:  # frame times give the delay directly, and it must not be added twice
+        ois = replace(ois, time_s=time_s)
+        sync = synchronize_with_ois(tracks, replace(log, ois=ois), settings)
+    note = OisNote(file_name, ": ", _calibration_note(raw, px_per_unit, with_ois))
+    return replace(log, ois=ois), sync, note
+
+
+def _camera_prior_std(sync: SyncResult, settings: SyncSettings) -> Float:
+    """Return how far each camera parameter may move from the first synchronisation; 0 fixes it."""
+    std = {
+        "offset_s": TIMING_STD_S,
+        "drift": settings.max_drift,
+        "log_focal": settings.focal_rel_std,
+        "k1": settings.k1_std,
+        "blur": sync.std.get("blur", 0.0),
+        f"readout_{sync.readout_axis}_s": settings.readout_std_s,
+    }
+    for axis in "xyz":
+        std |= {f"rotation_{axis}": settings.stated_rotation_std_rad, f"bias_{axis}": settings.bias_std_rad_s}
+    return np.array([std.get(name, 0.0) for name in PARAMETERS])
+
+
+def _fit(model: _JointModel, start: Float, prior_std: Float, kind: MotionModel) -> _JointFit:
+    """Fit the unknowns by reweighted Gauss-Newton steps.
+
+    Steps are in units of `prior_std`, so the zero-mean prior adds the identity to the Hessian.
+    """
+    is_free = prior_std > 0
+    basis = np.diag(prior_std)[is_free]
+    prior_information = np.eye(len(basis))
+    unknowns = start
+    residuals = evaluate(*model.corrected(unknowns), kind)
+    for _ in range(ITERATIONS_MAX):
+        error_px, sigma_px = residuals.error_px, noise_px(residuals.error_px)
+        sqrt_weight = np.sqrt(loss_weight(np.sum(error_px**2, axis=0), sigma_px)) / sigma_px
+        perturbed = [normals(*model.corrected(unknowns + DIFFERENCE_STEP * direction)) for direction in basis]
+        change_px = np.stack([residual_px(geometry, residuals.direction) - error_px for geometry in perturbed])
+        J = change_px * sqrt_weight / DIFFERENCE_STEP
+        if (J_pair := pair_jacobian(model.obs, residuals)) is not None:
+            J = _project_out(model.obs, J, J_pair * sqrt_weight)
+        pair_gradient = model.obs.pairs.sum(np.einsum("prk,rk->pk", J, error_px * sqrt_weight))
+        data_hessian = np.tensordot(J, J, ((1, 2), (1, 2)))
+        hessian = data_hessian + prior_information
+        gradient = pair_gradient.sum(axis=1) + unknowns[is_free] / prior_std[is_free]
+        step = -np.linalg.solve(hessian, gradient)
+        unknowns = unknowns + step @ basis / max(float(np.abs(step).max()), 1.0)  # a trust region of one prior sigma
+        residuals = evaluate(*model.corrected(unknowns), kind)
+        if step @ hessian @ step < CONVERGED_SIGMAS**2:
+            break
+    variance = np.diag(sandwich_covariance(data_hessian, pair_gradient, prior_information))
+    return _JointFit(unknowns, STD_INFLATION[kind] * np.sqrt(variance) @ basis, noise_px(residuals.error_px))
+
+
+def _project_out(obs: Observations, J: Float, J_pair: Float) -> Float:
+    """Remove from a Jacobian (p, r, k) what each pair's direction of translation, with Jacobian (2, r, k), explains."""
+    pair_hessian = obs.pairs.sum(np.einsum("srk,trk->stk", J_pair, J_pair))
+    coupling = obs.pairs.sum(np.einsum("trk,prk->tpk", J_pair, J))
+    slope = obs.pairs.spread(solve_pairs(pair_hessian, coupling, 1e-9))
+    return np.asarray(J - np.einsum("tpk,trk->prk", slope, J_pair))
+
+
+def _with_timing(sync: SyncResult, camera: Camera) -> SyncResult:
+    """Return the synchronisation with the offset, drift and readout time of a camera."""
+    first_frame_s = camera.offset_s - camera.drift * camera.mid_s
+    return replace(sync, offset_s=first_frame_s, drift=camera.drift, readout_s=float(camera.readout_s.sum()))
+
+
+def _calibration_note(raw: RawOis, px_per_unit: Float, fit: _JointFit) -> str:
+    delay = f"the gyro lags the OIS samples by {1000 * fit.unknowns[_DELAY]:.1f} +- {1000 * fit.std[_DELAY]:.1f} ms"
+    if raw.is_in_pixels:
+        return f"the video confirms the OIS shift; {delay}"
+    right, down = (f"{per_x:.3g} ois_x {per_y:+.3g} ois_y" for per_x, per_y in px_per_unit)
+    return f"the OIS shift in px was estimated as right = {right}, down = {down}; {delay}"
+
+
+def _refusal_note(raw: RawOis, log: GyroLog, frame_time_s: Float) -> str:
+    """Say why samples were not used, given the times (n,) of the frames on the log's clock."""
+    is_covered = (frame_time_s >= raw.time_s[0]) & (frame_time_s <= raw.time_s[-1])
+    if is_covered.mean() < COVERED_FRACTION_MIN:
+        ois_span, video_span = (
+            f"{time_s[0] - log.time_s[0]:.2f} to {time_s[-1] - log.time_s[0]:.2f} s"
+            for time_s in (raw.time_s, frame_time_s)
+        )
+        return (
+            f"the OIS samples were not used, because they cover {ois_span} of the gyro log and the video covers "
+            f"{video_span}; give the samples that were recorded with this video"
+        )
+    unit_advice = ", or remove px from the column names to have scale and sign estimated" if raw.is_in_pixels else ""
+    return (
+        "the OIS samples were not used, because they do not explain the image motion; check that they belong to this "
+        f"video and share the gyro's clock{unit_advice}"
+    )

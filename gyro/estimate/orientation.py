@@ -1,0 +1,33 @@
+"""The camera's orientation on the video's clock, for rendering."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+
+from stabilize.gyro.log import GyroLog
+
+from .integrate import OrientationTrack, integrate
+from .result import SyncResult
+from .slow_logs import with_more_samples
+from .turning import blurred_rates
+
+
+def camera_orientation(log: GyroLog, sync: SyncResult, use_accel: bool = True) -> OrientationTrack:
+    """Integrate a synchronised log in camera axes, on the video's clock.
+
+    The orientation is averaged over the exposure time, as a frame shows it.
+
+    Args:
+        log: The gyroscope log.
+        sync: Its synchronisation, which supplies the offset, drift, bias and axes.
+        use_accel: Whether to align the world's z axis with gravity if the log has an accelerometer.
+
+    Returns:
+        A track whose `evaluate(t_video_s)` gives `R_world_cam`.
+    """
+    sign, log = -1 if sync.improper else 1, with_more_samples(log)
+    rate = sync.R_cam_gyro.apply(sign * (log.gyro_rad_s - sync.bias_rad_s))
+    accel = None if log.accel_m_s2 is None else sync.R_cam_gyro.apply(sign * log.accel_m_s2)
+    rate = blurred_rates(log.time_s, rate, sync.blur_s2)
+    time_s, gaps_s = sync.video_time(log.time_s), sync.video_time(log.gaps_s)
+    return integrate(replace(log, time_s=time_s, gyro_rad_s=rate, accel_m_s2=accel, gaps_s=gaps_s), use_accel=use_accel)

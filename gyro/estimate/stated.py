@@ -1,0 +1,126 @@
+"""Synchronisation by what the camera states, for a clip that is too dark, too short or too calm to correlate.
+
+A log inside a video is nearly synchronised, and its axes are known. Whatever matches there are refine that.
+"""
+
+from __future__ import annotations
+
+from dataclasses import replace
+
+import numpy as np
+from scipy.spatial.transform import Rotation
+
+from stabilize.gyro.errors import SyncError
+from stabilize.gyro.log import GyroLog
+
+from .axes import nearest_axes
+from .evidence import Evidence, measure_evidence
+from .model import INDEX
+from .problem import SyncSettings, make_problems, normalize_points
+from .residuals import MotionModel
+from .result import SyncResult, make_result
+from .seed import Seed
+from .solve import solve
+from .tracks import Tracks
+
+# Synchronised recordings of HERO5 to HERO7 show their frames 8 to 13 ms before the timestamp.
+LEAD_S, OFFSET_STD_S = 0.01, 0.01
+# The wide lens of an action camera. Most other modes are longer, so their shake is undercorrected, not amplified.
+FOCAL_LONG_SIDES, K1 = 0.46, -0.3
+FOCAL_REL_STD, K1_STD, READOUT_STD_S, BIAS_STD_RAD_S = 0.15, 0.03, 0.005, 0.005
+PAIRS_MIN = 4
+EXPLAINED_MIN = 0.8  # fraction of the rotation and of the shake in the matches
+NOTE = "the video shows too little motion to synchronise the log, so the timing that the camera states is used"
+
+
+def stated_offset_s(tracks: Tracks, log: GyroLog) -> float | None:
+    """Return the log time of the first frame of the tracks, if the log states that of the video's first frame."""
+    if log.first_frame_s is None:
+        return None
+    on_container_clock = log.frame_time_s is None
+    return max(log.first_frame_s, tracks.start_s) if on_container_clock else log.first_frame_s + tracks.start_s
+
+
+def can_assume(frames: Tracks, log: GyroLog) -> bool:
+    """Whether the log is this video's, states its timing and axes, and does not say that the video was stabilised.
+
+    A log from another file must be of exactly as many frames: nothing else would reveal a wrong one.
+    """
+    count = log.video_frames if log.frame_time_s is None else len(log.frame_time_s)
+    is_own = log.embedded or count == len(frames.time_s)
+    return is_own and log.first_frame_s is not None and log.R_cam_gyro is not None and not log.camera_stabilization
+
+
+def stated_sync(tracks: Tracks, log: GyroLog, settings: SyncSettings) -> SyncResult | None:
+    """Return an accepted synchronisation of a log for which `can_assume` holds.
+
+    The few matches must confirm it, or else the result is None, unless the camera says that its stabilisation was off
+    and the conventions of its format are certain.
+    """
+    offset_s = stated_offset_s(tracks, log)
+    assert offset_s is not None and log.R_cam_gyro is not None
+    improper = bool(np.linalg.det(log.R_cam_gyro) < 0)
+    mount = Rotation.from_matrix(-log.R_cam_gyro if improper else log.R_cam_gyro)
+    seed = Seed(offset_s - LEAD_S, 0.0, 0.0, mount, improper, log.R_cam_gyro, 0.0)
+    readout_std_s = min(settings.readout_std_s, READOUT_STD_S)
+    settings = with_wide_lens(settings, tracks)
+    settings = replace(settings, R_cam_gyro=mount, readout_std_s=readout_std_s, bias_std_rad_s=BIAS_STD_RAD_S)
+    try:
+        result = _refined(tracks, log, seed, settings)
+    except SyncError:
+        result = assumed_sync(tracks, seed, settings)
+    is_shown = min(result.evidence.explained, result.evidence.explained_shake) >= EXPLAINED_MIN
+    is_certain = log.camera_stabilization is False and not log.needs_confirmation
+    return replace(result, refusal=None, notes=()) if is_certain or is_shown else None
+
+
+def with_wide_lens(settings: SyncSettings, tracks: Tracks) -> SyncSettings:
+    """Return the settings with the lens of an action camera as the prior of whatever is not known of the lens."""
+    if settings.lens is not None:
+        return settings
+    settings = replace(settings, k1=K1, k1_std=K1_STD)
+    if settings.focal_px is not None:
+        return settings
+    return replace(settings, focal_px=FOCAL_LONG_SIDES * max(tracks.width, tracks.height), focal_rel_std=FOCAL_REL_STD)
+
+
+def _refined(tracks: Tracks, log: GyroLog, seed: Seed, settings: SyncSettings) -> SyncResult:
+    problem = make_problems(normalize_points(tracks, settings), log, seed, settings, PAIRS_MIN)[0]
+    std = problem.prior.fixed("drift", "readout_columns_s", "blur").std
+    std[INDEX["offset_s"]] = OFFSET_STD_S
+    problem = replace(problem, prior=replace(problem.prior, std=std))
+    fit = solve(problem.obs, problem.log, problem.prior.mean, problem.prior, kind=MotionModel.TRANSLATION)
+    return make_result(problem, fit, measure_evidence(problem.obs, problem.log, fit, tracks.interval_s, 0.0), 0.0)
+
+
+def assumed_sync(tracks: Tracks, seed: Seed, settings: SyncSettings) -> SyncResult:
+    """Return the priors as an accepted synchronisation, for a video without matches."""
+    focal_px = settings.prior_focal_px(tracks)
+    std = {
+        "offset_s": OFFSET_STD_S,
+        "drift": 0.0,
+        "focal_px": focal_px * settings.focal_rel_std,
+        "readout_s": settings.readout_std_s,
+        "k1": settings.k1_std,
+        **{f"rotation_{axis}": settings.stated_rotation_std_rad for axis in "xyz"},
+        **{f"bias_{axis}": settings.bias_std_rad_s for axis in "xyz"},
+    }
+    return SyncResult(
+        offset_s=seed.offset_s,
+        drift=0.0,
+        R_cam_gyro=seed.R_cam_gyro,
+        improper=seed.improper,
+        axes=nearest_axes(seed.R_cam_gyro, seed.improper),
+        bias_rad_s=np.zeros(3),
+        focal_px=focal_px,
+        k1=settings.k1,
+        readout_s=settings.readout_s,
+        readout_axis="rows",
+        std=std,
+        unobservable=tuple(std),
+        evidence=Evidence(0.0, 0.0, 0.0, 0.0, (0.0, 0.0, 0.0), 0.0, 0.0, 0.0, 0.0, 0.0, 0.0, False, 1.0, 0, 0),
+        kind="turns",
+        mid_s=float(tracks.time_s[-1]) / 2,
+        mid_offset_std_s=OFFSET_STD_S,
+        refusal=None,
+    )

@@ -1,0 +1,277 @@
+"""Synchronise a gyro log with a video, and calibrate the camera from both.
+
+1. Cross-correlation of the angular rates gives seeds, which are candidate time offsets.
+2. A coarse fit from each strong seed and each plausible mount (the sensor-to-camera rotation) selects the best start.
+3. The full fit selects the motion model and the readout direction, and estimates all parameters.
+4. The evidence for that fit decides whether the log is accepted. A rival, which is another offset that fits about as
+   well, makes it ambiguous.
+
+"Noise" is the robust standard deviation of a fit's residuals. See "Synchronisation and self-calibration" in
+docs/method.md.
+"""
+
+from __future__ import annotations
+
+import logging
+from dataclasses import replace
+from functools import partial
+
+import numpy as np
+
+from stabilize.gyro.errors import SyncError
+from stabilize.gyro.log import Float, GyroLog
+
+from .evidence import (
+    CORRELATION_MIN,
+    EXPLAINED_SHARE_MIN,
+    RIVAL_CORRELATION_MAX,
+    Evidence,
+    is_clearly_stabilized,
+    measure_evidence,
+)
+from .model import INDEX, Observations
+from .outliers import winsorised
+from .problem import (
+    MATCHES_PER_PAIR_MIN,
+    PAIRS_MIN,
+    Problem,
+    SyncSettings,
+    make_problems,
+    normalize_points,
+    visual_rates,
+)
+from .residuals import MotionModel
+from .result import SyncResult, make_result
+from .seed import Seed, find_seeds
+from .solve import ROUGH, Fit, solve
+from .tracks import Tracks
+
+logger = logging.getLogger("stabilize.gyro.estimate")
+
+# Prior of the focal length's logarithm in the coarse fit. A wider one would explain parallax by a very wide lens.
+COARSE_LOG_FOCAL_STD = 0.15
+SAMPLE_PAIRS = 150  # number of frame pairs on which seeds and motion models are compared
+COARSE_MATCHES = 10  # matches per pair for comparing seeds
+SAMPLE_MATCHES = 40  # matches per pair for comparing motion models
+
+# The following thresholds were set on simulated recordings.
+CLEAN_CORRELATION_MIN = 0.8  # below this correlation, the search is repeated with outliers clipped
+SEED_SCORE_RATIO_MIN = 0.8  # a seed is fitted if it reaches this fraction of the best correlation
+PARALLAX_NOISE_RATIO_MIN = 1.06  # factor, beyond overfitting, by which the translation model must reduce the noise
+# Factor by which the lens-shift model must reduce the noise. It is high because the parallax of a flat scene also
+# resembles a shift.
+LENS_SHIFT_NOISE_RATIO_MIN = 2.0
+# For video stabilised in the camera, the lens-shift model is preferred up to this multiple of the translation's noise.
+SHIFT_NOISE_RATIO_MAX = 1.5
+COLUMN_READOUT_SIGMAS_MIN = 5.0  # column readout is tried if its estimate reaches this many standard errors
+COLUMN_NOISE_RATIO_MAX = 0.93  # it is selected if its noise is below this fraction of that with row readout
+RIVAL_NOISE_RATIO_MIN = 2.0  # an offset whose noise exceeds the best fit's by this factor is not a rival
+MIRRORED_NOISE_RATIO = 1.03  # factor by which mirrored ("improper") axes must fit better than right-handed ones
+
+# The parameters whose estimates in-camera stabilisation would bias. They stay at their priors for such a video.
+LENS_PARAMETERS = ("log_focal", "readout_rows_s", "readout_columns_s", "k1", "blur")
+READOUTS = ("readout_rows_s", "readout_columns_s")
+
+
+def synchronize(tracks: Tracks, log: GyroLog, settings: SyncSettings | None = None) -> SyncResult:
+    """Estimate the time offset, clock drift, axes, bias, focal length and readout time of a log and its video.
+
+    Cross-correlation gives candidate offsets. The best are refined by a robust least-squares fit of all parameters,
+    with and without camera translation.
+
+    Args:
+        tracks: Feature matches of the video.
+        log: The gyroscope log.
+        settings: Prior knowledge of the parameters; None for the defaults.
+
+    Returns:
+        The estimates and their standard errors. `accepted` is false if the log does not match the video, or there is
+            too little rotation to tell.
+
+    Raises:
+        SyncError: There are too few matches, or the log and the video cannot overlap in time.
+    """
+    settings = settings or SyncSettings()
+    matched_pairs = len(np.unique(tracks.pair))
+    if matched_pairs < PAIRS_MIN:
+        raise SyncError(f"only {matched_pairs} frame pairs have matches; {PAIRS_MIN} are needed to synchronise")
+    points = normalize_points(tracks, settings)
+    seeds = search_offsets(visual_rates(points), tracks.interval_s, log, settings)
+    for seed in seeds:
+        logger.debug(
+            "candidate offset %.3f s: drift %.0f ppm, correlation %.3f, %s axes",
+            seed.offset_s,
+            seed.drift * 1e6,
+            seed.score,
+            "mirrored" if seed.improper else "right-handed",
+        )
+    strong_seeds = [seed for seed in seeds if seed.score > SEED_SCORE_RATIO_MIN * seeds[0].score]
+    problems = [problem for seed in strong_seeds for problem in make_problems(points, log, seed, settings)]
+    problems = [problem for problem in problems if problem.stated] or problems  # prefer a known mount
+    coarse = [_fit_coarse(problem) for problem in problems]
+    best = int(np.argmin([_start_cost(*one) for one in zip(problems, coarse, strict=True)]))
+    chosen = problems[best]
+    uncorrelated = chosen.seed.score < CORRELATION_MIN
+    if uncorrelated:
+        fit, parallax = _fit_one_step(chosen, coarse[best]), 0.0
+    else:
+        fit, parallax = _fit_full(chosen, coarse[best])
+    evidence = measure_evidence(chosen.obs, chosen.log, fit, tracks.interval_s, chosen.seed.score)
+    if log.ois is not None:  # `steadied` means unlogged stabilisation; `synchronize_with_ois` removes logged OIS
+        evidence = replace(evidence, steadied=False)
+    elif evidence.steadied and not uncorrelated:
+        chosen, fit, evidence = _refit_stabilized_video(chosen, fit, evidence, parallax)
+    elif not uncorrelated and evidence.explained < EXPLAINED_SHARE_MIN:
+        # Stabilisation that is just too weak to be detected still leads self-calibration to a wrong lens.
+        retry = _refit_stabilized_video(chosen, fit, evidence, parallax)
+        if make_result(*retry, parallax).accepted:
+            chosen, fit, evidence = retry
+    result = make_result(chosen, fit, evidence, parallax)
+    if result.accepted:  # rivals cost time, so they are fitted only if nothing else refuses the log
+        evidence = replace(evidence, rival=_rival_correlation(problems, coarse, best, fit))
+        result = make_result(chosen, fit, evidence, parallax)
+    logger.debug("offset %.4f s: %s", result.offset_s, result.refusal or "accepted")
+    return result
+
+
+def _refit_stabilized_video(
+    problem: Problem, fit: Fit, evidence: Evidence, parallax: float
+) -> tuple[Problem, Fit, Evidence]:
+    """Repeat the fit without self-calibration, for a video that appears to be stabilised in the camera.
+
+    The first fit is kept if the stabilisation is in doubt and only that fit would be accepted.
+    """
+    interval_s = problem.obs.interval_s
+    prior_lens_problem, prior_lens_fit = _refit_with_prior_lens(problem, fit)
+    prior_lens_evidence = measure_evidence(problem.obs, problem.log, prior_lens_fit, interval_s, problem.seed.score)
+    stabilized = prior_lens_problem, prior_lens_fit, replace(prior_lens_evidence, steadied=True)
+    if is_clearly_stabilized(problem.obs, fit, interval_s) or make_result(*stabilized, parallax).accepted:
+        return stabilized
+    unstabilized = problem, fit, replace(evidence, steadied=False)
+    return unstabilized if make_result(*unstabilized, parallax).accepted else stabilized
+
+
+def search_offsets(rates: tuple[Float, Float], step_s: float, log: GyroLog, settings: SyncSettings) -> list[Seed]:
+    """Find candidate time offsets by cross-correlation, best first.
+
+    `rates` holds the visual angular rates (k, 3) and their times (k,), and `step_s` is the frame interval. If the
+    correlation is low, the search is repeated with the outliers of both signals clipped, and the better result is used.
+    """
+    rate_cam, time_s = rates
+    search = partial(find_seeds, step_s=step_s, max_drift=settings.max_drift, offset_range_s=settings.offset_range_s)
+    seeds = search(rate_cam, time_s, log)
+    if seeds[0].score >= CLEAN_CORRELATION_MIN:
+        return seeds
+    clipped_cam, clipped_log = winsorised(rate_cam, step_s), winsorised(log.gyro_rad_s, 1 / log.rate_hz)
+    if clipped_cam is rate_cam and clipped_log is log.gyro_rad_s:
+        return seeds
+    return max(seeds, search(clipped_cam, time_s, replace(log, gyro_rad_s=clipped_log)), key=lambda one: one[0].score)
+
+
+def _fit_coarse(problem: Problem) -> Fit:
+    """Fit the rotation model to a small sample of the matches, so that seeds can be compared by their noise."""
+    prior = problem.prior.fixed("readout_columns_s", "k1", "blur")
+    std = prior.std.copy()
+    std[INDEX["log_focal"]] = min(std[INDEX["log_focal"]], COARSE_LOG_FOCAL_STD)
+    prior = replace(prior, std=std)
+    sample = problem.obs.subsample_pairs(SAMPLE_PAIRS).subsample_matches(COARSE_MATCHES)
+    return solve(sample, problem.log, problem.prior.mean, prior, kind=MotionModel.ROTATION, accuracy=ROUGH)
+
+
+def _start_cost(problem: Problem, fit: Fit) -> float:
+    """Score a starting point by its noise divided by its correlation, with a penalty if mirrored; lower is better."""
+    return fit.sigma_px / problem.seed.score * (MIRRORED_NOISE_RATIO if problem.seed.improper else 1.0)
+
+
+def _rival_correlation(problems: list[Problem], coarse: list[Fit], best: int, fit: Fit) -> float:
+    """Return the highest correlation at another offset that cannot be ruled out, or 0.
+
+    A periodic shake correlates at many offsets, but the rest of the motion fits at only one. An offset whose
+    correlation is close enough to make the log ambiguous is therefore ruled out if its fit is much noisier.
+    """
+    best_seed = problems[best].seed
+    highest = 0.0
+    for problem, coarse_fit in zip(problems, coarse, strict=True):
+        score = problem.seed.score
+        if problem.seed.offset_s == best_seed.offset_s or score <= highest:
+            continue
+        if score > RIVAL_CORRELATION_MAX * best_seed.score:
+            if coarse_fit.sigma_px > RIVAL_NOISE_RATIO_MIN * coarse[best].sigma_px:
+                continue
+            rival_fit, _ = _fit_full(problem, coarse_fit)
+            if rival_fit.sigma_px > RIVAL_NOISE_RATIO_MIN * fit.sigma_px:
+                continue
+        highest = score
+    return highest
+
+
+def _refit_with_prior_lens(problem: Problem, fit: Fit) -> tuple[Problem, Fit]:
+    """Fix focal length, distortion, readout time and blur at their priors, and return the new problem and its fit.
+
+    In-camera stabilisation attenuates fast motion, which a free fit would explain by a wrong lens.
+    """
+    prior, assumed = problem.prior.fixed(*LENS_PARAMETERS), problem.prior.mean
+    camera = replace(fit.camera, log_focal=assumed.log_focal, readout_s=assumed.readout_s, k1=assumed.k1, blur=0.0)
+    translation_fit = solve(problem.obs, problem.log, camera, prior, kind=MotionModel.TRANSLATION)
+    shift_fit = solve(problem.obs, problem.log, camera, prior, kind=MotionModel.LENS_SHIFT)
+    is_shift = shift_fit.sigma_px < SHIFT_NOISE_RATIO_MAX * translation_fit.sigma_px
+    return replace(problem, prior=prior), shift_fit if is_shift else translation_fit
+
+
+def _fit_one_step(problem: Problem, start: Fit) -> Fit:
+    """Run one iteration for a log whose correlation is too low, only to have numbers to report with the refusal."""
+    return solve(problem.obs, problem.log, start.camera, problem.prior, kind=MotionModel.ROTATION, iterations=1)
+
+
+def _fit_full(problem: Problem, start: Fit) -> tuple[Fit, float]:
+    """Select the motion model on a sample of the matches, then fit it to all of them.
+
+    The lens-shift model wins a tie with the translation model, because it has no free depth per match.
+
+    Returns:
+        The fit, and the strength of the parallax: the variance that translation explains, divided by that of the noise.
+    """
+    sample = problem.obs.subsample_pairs(SAMPLE_PAIRS).subsample_matches(SAMPLE_MATCHES)
+    log, prior = problem.log, problem.prior
+    rotation_fit = solve(sample, log, start.camera, prior, kind=MotionModel.ROTATION, accuracy=ROUGH)
+    translation_fit = solve(sample, log, rotation_fit.camera, prior, kind=MotionModel.TRANSLATION, accuracy=ROUGH)
+    overfit_ratio = _overfit_noise_ratio(sample)
+    noise_reduction = rotation_fit.sigma_px / (overfit_ratio * translation_fit.sigma_px)
+    fit = translation_fit if noise_reduction > PARALLAX_NOISE_RATIO_MIN else rotation_fit
+    # A translation also explains much of a lens shift. Where it explains nothing, that model need not be fitted.
+    if fit is translation_fit:
+        shift_fit = solve(sample, log, prior.mean, prior, kind=MotionModel.LENS_SHIFT, accuracy=ROUGH)
+        beats_rotation = shift_fit.sigma_px < rotation_fit.sigma_px / LENS_SHIFT_NOISE_RATIO_MIN
+        equals_translation = shift_fit.sigma_px < PARALLAX_NOISE_RATIO_MIN * overfit_ratio * translation_fit.sigma_px
+        if beats_rotation and equals_translation:
+            fit = shift_fit
+    return _select_readout_axis(problem, fit), noise_reduction**2 - 1
+
+
+def _select_readout_axis(problem: Problem, fit: Fit) -> Fit:
+    """Return the final fit with row readout, or with column readout if that has clearly less noise.
+
+    Rows are preferred because column readout is rare, and errors of the model can resemble a little of it.
+    """
+    rows = _fit_with_readout_axis(problem, fit, 0)
+    std = float(np.sqrt(fit.covariance[INDEX[READOUTS[1]], INDEX[READOUTS[1]]]))
+    if abs(fit.camera.readout_s[1]) < COLUMN_READOUT_SIGMAS_MIN * std:
+        return rows
+    columns = _fit_with_readout_axis(problem, fit, 1)
+    return columns if columns.sigma_px < COLUMN_NOISE_RATIO_MAX * rows.sigma_px else rows
+
+
+def _fit_with_readout_axis(problem: Problem, fit: Fit, axis: int) -> Fit:
+    """Fit all matches with a shutter that reads out only rows (`axis` 0) or only columns (1)."""
+    prior = problem.prior.fixed(READOUTS[1 - axis])
+    camera = replace(fit.camera, readout_s=fit.camera.readout_s * np.eye(2)[axis])
+    return solve(problem.obs, problem.log, camera, prior, kind=fit.kind)
+
+
+def _overfit_noise_ratio(obs: Observations) -> float:
+    """Return the factor by which the translation model reduces the noise through overfitting alone.
+
+    In simulations without translation, the best direction for k matches removes the fraction 1.65 / sqrt(k) of it.
+    """
+    per_pair = max(float(obs.pairs.matches.mean()), MATCHES_PER_PAIR_MIN)
+    return float(1 / (1 - 1.65 / np.sqrt(per_pair)))

@@ -1,0 +1,37 @@
+"""Products of very many small vectors and matrices. The components come first, so that each is one long row: that is
+ten times faster than one short row for each vector."""
+
+from __future__ import annotations
+
+import numpy as np
+
+from stabilize.gyro.log import Float
+
+
+def dot(a: Float, b: Float) -> Float:
+    """Return the scalar products (...) of vectors (3, ...)."""
+    return np.asarray(np.einsum("i...,i...->...", a, b))
+
+
+def cross(a: Float, b: Float) -> Float:
+    """Return the cross products (3, ...)."""
+    out = np.empty(np.broadcast_shapes(a.shape, b.shape))
+    for i, (j, k) in enumerate(((1, 2), (2, 0), (0, 1))):
+        np.multiply(a[j], b[k], out=out[i])
+        out[i] -= a[k] * b[j]
+    return out
+
+
+def unit(a: Float) -> Float:
+    """Return vectors (3, ...) at length 1."""
+    return np.asarray(a / np.sqrt(dot(a, a)))
+
+
+def rotate(R: Float, x: Float) -> Float:
+    """Return R x of matrices (3, 3, ...) and vectors (3, ...)."""
+    return np.asarray(np.einsum("ij...,j...->i...", R, x))
+
+
+def rotate_back(R: Float, x: Float) -> Float:
+    """Return R' x of matrices (3, 3, ...) and vectors (3, ...)."""
+    return np.asarray(np.einsum("ij...,i...->j...", R, x))

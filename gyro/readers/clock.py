@@ -1,0 +1,229 @@
+"""Clock of a log: rows with increasing times, gaps, and damage."""
+
+from __future__ import annotations
+
+from bisect import bisect_left
+from collections.abc import Iterator
+
+import numpy as np
+from numpy.typing import NDArray
+
+from stabilize.gyro.errors import LogError
+from stabilize.gyro.log import Damage, Float
+from stabilize.text.messages import Message, Option
+
+Index = NDArray[np.intp]
+Lines = NDArray[np.int32]
+"""Line numbers of rows, starting at 1."""
+Rows = Index | slice
+"""Some rows in their order; a slice stands for all of them, and selects them without a copy."""
+# Length of a gap in median steps: a regular clock shows one lost sample; phones jitter by a factor of 2 or 3.
+GAP_MIN_STEPS = 1.6
+GAP_MAX_STEPS = 4.0
+EQUAL_TIMES_MIN_SHARE = 0.1  # of equal neighbours, above which the clock is coarse; below, rows are duplicates
+CLOCK_STEPS_MAX = 8  # different lengths of step that a coarse clock shows
+COARSE_SAMPLES = 200_000  # in which they are counted
+MAX_DAMAGE = 1000
+RATE_MIN_HZ = 2.0  # of a gyroscope that can show a camera's motion
+RATE_MAX_HZ = 1e6
+# Resampling needs memory in proportion to the span, so a log may span SPAN_RATIO_MAX times what its samples fill, and
+# SPAN_ALLOWANCE_S for breaks. Of a clock that jumps further the larger part is used.
+SPAN_RATIO_MAX = 20.0
+SPAN_ALLOWANCE_S = 3600.0
+CLOCK_JUMP_MIN_S = 600.0
+CHUNK_ROWS = 1 << 13  # rows that are processed at once, so that a long log needs no temporary arrays of its length
+STEP_WINDOWS, WINDOW_STEPS = 400, 500  # evenly spaced runs of steps that represent the clock of a long log
+
+
+def row_chunks(count: int, overlap: int = 0) -> Iterator[slice]:
+    """Yield slices that cover `count` rows. Each also has the first `overlap` rows of the next one."""
+    for start in range(0, count - overlap, CHUNK_ROWS):
+        yield slice(start, min(start + CHUNK_ROWS + overlap, count))
+
+
+def typical_steps(time: Float) -> Float:
+    """Return the steps between times (n,) for statistics: all of them, or evenly spaced runs of a long log."""
+    if len(time) <= STEP_WINDOWS * WINDOW_STEPS:
+        return np.diff(time)
+    starts = np.linspace(0, len(time) - WINDOW_STEPS - 1, STEP_WINDOWS).astype(int)
+    return np.concatenate([np.diff(time[start : start + WINDOW_STEPS + 1]) for start in starts])
+
+
+def is_increasing(time: Float) -> bool:
+    """Return whether times (n,) increase strictly."""
+    return all(np.all(time[rows][1:] > time[rows][:-1]) for rows in row_chunks(len(time), overlap=1))
+
+
+def spread_ties(time: Float) -> Float:
+    """Spread runs of equal times, of a clock coarser than the sample rate, evenly up to the next time.
+
+    A clock shows the time of its last step, so the first row of a run is half a row later than that in the mean.
+
+    Times (n,) in any unit are returned unchanged where less than a tenth of the neighbours are equal.
+    """
+    if is_increasing(time):
+        return time
+    is_tie = time[1:] == time[:-1]
+    if np.count_nonzero(is_tie) <= EQUAL_TIMES_MIN_SHARE * len(is_tie):
+        return time
+    first = np.flatnonzero(np.concatenate([[True], ~is_tie]))
+    if len(first) < 2:
+        return time
+    # The last run has no next time: it continues with the step of the run before.
+    per_row = (time[first[-1]] - time[first[-2]]) / (first[-1] - first[-2])
+    knots = np.append(first, len(time))
+    values = np.append(time[first], time[first[-1]] + per_row * (len(time) - first[-1]))
+    return np.asarray(np.interp(np.arange(len(time)), knots, values) + per_row / 2)
+
+
+def common_error(time: Float) -> float:
+    """Return the standard error that all times (n,) of a coarse clock share, in their unit: of equal ones once they are
+    spread, half a row to either side; of others, a step late at most.
+    """
+    step = np.diff(time[:COARSE_SAMPLES])
+    lengths = np.unique(step[step > 0])
+    if len(lengths) == 0 or len(lengths) > CLOCK_STEPS_MAX:
+        return 0.0
+    equal = float(np.mean(step == 0))
+    if equal > EQUAL_TIMES_MIN_SHARE:
+        return float(np.mean(step) / np.sqrt(12))
+    return float(np.diff(lengths).min(initial=lengths[-1]) / np.sqrt(3)) if len(lengths) > 1 else 0.0
+
+
+def increasing_rows(time: Float) -> Index:
+    """Return the largest set of rows whose times increase strictly, so that one wrong time costs one row only."""
+    if is_increasing(time):
+        return np.arange(len(time))
+    # Rows above all earlier and below all later ones belong to every longest sequence; only the others are searched.
+    is_kept = np.ones(len(time), bool)
+    is_kept[1:] &= time[1:] > np.maximum.accumulate(time)[:-1]
+    is_kept[:-1] &= time[:-1] < np.minimum.accumulate(time[::-1])[::-1][1:]
+    disputed = np.flatnonzero(~is_kept)
+    chosen = disputed[_longest_increasing(time[disputed].tolist())]
+    is_kept[chosen] = True
+    return np.flatnonzero(is_kept)
+
+
+def _longest_increasing(values: list[float]) -> list[int]:
+    """Return the indices of a longest strictly increasing subsequence (patience sorting, Fredman 1975)."""
+    tails: list[float] = []
+    tail_index: list[int] = []
+    previous = [-1] * len(values)
+    for i, value in enumerate(values):
+        place = bisect_left(tails, value)
+        previous[i] = tail_index[place - 1] if place else -1
+        if place == len(tails):
+            tails.append(value)
+            tail_index.append(i)
+        else:
+            tails[place], tail_index[place] = value, i
+    chain = []
+    i = tail_index[-1] if tail_index else -1
+    while i >= 0:
+        chain.append(i)
+        i = previous[i]
+    return chain[::-1]
+
+
+def plausible_rows(time_s: Float) -> slice:
+    """Return the rows of times (n,) whose span is plausible: all, or the longest part between two jumps.
+
+    With a stray time at either end, or a clock set after the first samples, the log would span decades.
+    """
+    if _is_plausible_span(time_s):
+        return slice(0, len(time_s))
+    cuts = np.flatnonzero(np.diff(time_s) > CLOCK_JUMP_MIN_S) + 1
+    ends = np.concatenate([[0], cuts, [len(time_s)]])
+    longest = int(np.argmax(np.diff(ends)))
+    return slice(int(ends[longest]), int(ends[longest + 1]))
+
+
+def check_clock(time_s: Float, name: str, *, is_unit_known: bool = False) -> None:
+    """Raise LogError where times (n,) cannot be those of a gyroscope: too slow, too fast, or too sparse.
+
+    `is_unit_known` says that the format fixes the unit of time, so that the user cannot correct it.
+    """
+    rate_hz = 1 / max(_median_step(time_s), 1e-300)
+    if not RATE_MIN_HZ <= rate_hz <= RATE_MAX_HZ:
+        advice = (
+            "the log cannot be used"
+            if is_unit_known
+            else Message("set the unit of the timestamps with ", Option("--time-unit"))
+        )
+        raise LogError(
+            Message(
+                f"{name}: the sample rate would be {rate_hz:.7g} samples per second, outside {RATE_MIN_HZ:g} to "
+                f"{RATE_MAX_HZ:g}; ",
+                advice,
+            )
+        )
+    if not _is_plausible_span(time_s):
+        span_s = float(time_s[-1] - time_s[0])
+        raise LogError(f"{name}: {len(time_s)} samples over {span_s:.3g} s; cut the log to the length of the video")
+
+
+def _is_plausible_span(time_s: Float) -> bool:
+    span_s = time_s[-1] - time_s[0]
+    return bool(span_s <= SPAN_RATIO_MAX * _median_step(time_s) * len(time_s) + SPAN_ALLOWANCE_S)
+
+
+def _median_step(time_s: Float) -> float:
+    return float(np.median(typical_steps(time_s), overwrite_input=True)) if len(time_s) > 1 else 0.0
+
+
+def dropped_rows(time: Float, rows: Rows) -> tuple[Index, NDArray[np.bool_]]:
+    """Return the rows that were dropped, and which of them repeat the time of the row beside them."""
+    if isinstance(rows, slice):
+        return np.zeros(0, np.intp), np.zeros(0, bool)
+    is_dropped = np.ones(len(time), bool)
+    is_dropped[rows] = False
+    dropped = np.flatnonzero(is_dropped)
+    place = np.searchsorted(rows, dropped)
+    earlier = rows[np.maximum(place - 1, 0)]
+    later = rows[np.minimum(place, len(rows) - 1)]
+    return dropped, (time[dropped] == time[earlier]) | (time[dropped] == time[later])
+
+
+def ordering_damage(time_s: Float, line: Lines, rows: Rows) -> list[Damage]:
+    """Return one entry with the first line of each run of rows that is not in `rows`."""
+    if isinstance(rows, slice):
+        return []
+    dropped, repeats = dropped_rows(time_s, rows)
+    damage = []
+    starts = np.flatnonzero(np.diff(dropped, prepend=-2) > 1)
+    for start, end in zip(starts[:MAX_DAMAGE], [*starts[1:], len(dropped)], strict=False):
+        row = dropped[start]
+        what = "duplicate time" if np.all(repeats[start:end]) else "time does not increase"
+        if (row < rows[0] and time_s[row] < time_s[rows[0]]) or (row > rows[-1] and time_s[row] > time_s[rows[-1]]):
+            what = "time jumps"
+        damage.append(Damage(int(line[row]), float(time_s[row]), f"{what} ({end - start} rows dropped)"))
+    return damage
+
+
+def gap_limit_s(step_s: Float) -> float:
+    """Return the length above which a step is a gap, from the variation of the steps (n,)."""
+    median, high = np.percentile(step_s, [50, 99])
+    return float(median * np.clip(1 + 3 * (high / median - 1), GAP_MIN_STEPS, GAP_MAX_STEPS))
+
+
+def lost_spans(time_s: Float, line: Lines, lost_line: Lines) -> tuple[Float, list[Damage]]:
+    """Return the merged spans (k, 2) with lost lines or too long a step, and the damage entries of the long steps.
+
+    `time_s` (n,) and `line` (n,) are of the remaining rows; `lost_line` are the numbers of lines without a row.
+    """
+    if len(time_s) < 2:
+        return np.zeros((0, 2)), []
+    limit_s = gap_limit_s(typical_steps(time_s))
+    long_steps = np.concatenate(
+        [rows.start + np.flatnonzero(np.diff(time_s[rows]) > limit_s) for rows in row_chunks(len(time_s), overlap=1)]
+    )
+    after = np.searchsorted(line, lost_line)
+    explained = after[(after > 0) & (after < len(line))] - 1
+    damage = [
+        Damage(int(line[i]), float(time_s[i]), f"no data for {time_s[i + 1] - time_s[i]:.3g} s")
+        for i in np.setdiff1d(long_steps, explained)[:MAX_DAMAGE]
+    ]
+    gaps = np.union1d(long_steps, explained)
+    starts = gaps[np.diff(gaps, prepend=-2) > 1]
+    ends = gaps[np.diff(gaps, append=len(time_s)) > 1] + 1
+    return np.stack([time_s[starts], time_s[ends]], axis=1), damage

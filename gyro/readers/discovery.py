@@ -1,0 +1,218 @@
+"""Find the gyroscope logs of a video: sidecar files in its folder, and motion data embedded in the video itself."""
+
+from __future__ import annotations
+
+import logging
+import re
+from collections.abc import Iterator
+from dataclasses import dataclass, replace
+from pathlib import Path
+
+from stabilize.gyro.errors import GyroError, InputError, LogError, NoLogError
+from stabilize.gyro.log import GyroLog, TooFewSamplesError
+from stabilize.gyro.readers import (
+    dvs,
+    gopro,
+    telemetry,
+    videoimu,
+)
+from stabilize.gyro.readers.assemble import file_beside
+from stabilize.gyro.readers.formats import READERS, detect_format, read_head, read_log, read_with_telemetry_parser
+from stabilize.gyro.readers.mp4_boxes import track_ids
+from stabilize.gyro.readers.options import ReadOptions
+from stabilize.text.messages import Message
+
+logger = logging.getLogger("stabilize.gyro.readers")
+
+IN_TRAILER = ("insta360",)  # embedded formats that are appended to the end of the video file
+IN_TRACK = ("djmd", "rtmd", "camm", "gpmf")  # embedded formats that are a data track of the container
+
+# A sidecar log is named like the video's stem plus one of these endings. They are listed in order of preference.
+SIDE_FILES = (
+    ".gcsv", ".csv", ".tsv", ".txt", ".raw", "_gyro.txt", "_gyro.csv", "gyro.csv", ".bin", ".bbl", ".pb3", ".jsonl",
+    ".bfl", ".bfl.csv", ".bbl.csv",
+)  # fmt: skip
+BLACKBOX_SUFFIXES = (".bfl", ".bbl")  # binary logs of Betaflight's flight recorder, the "blackbox"
+# Cameras that number their logs like their videos: RunCam 5 (RC_0030_210719221659.MP4) and iFlight GOCam
+_NUMBERED_VIDEO = re.compile(r"(?:RC|IF-RC\d*)_(\d{4})(?:_.*)?", re.ASCII)
+_NUMBERED_LOGS = ("RC_GyroData{}.csv", "gyroDate{}.csv", "gyroData{}.csv")
+
+
+@dataclass(frozen=True, slots=True)
+class Candidate:
+    """A log that may belong to a video."""
+
+    log: GyroLog | None
+    """The log, or None if it could not be read."""
+    problem: str = ""
+    """Why the log cannot be used, if `log` is None."""
+
+
+def find_logs(
+    video: Path | str, options: ReadOptions | None = None, has_data_track: bool = True
+) -> Iterator[Candidate]:
+    """Read the logs that may belong to a video: those beside it, then the embedded one.
+
+    Args:
+        video: Path of the video.
+        options: Overrides for reading the logs beside the video. Only `preview` applies to the embedded one.
+        has_data_track: False if the video is known to have no data track, which skips the search for one.
+
+    Yields:
+        A candidate for each log, in order of preference. Files that contain no log are skipped.
+
+    Raises:
+        InputError: The video cannot be opened.
+    """
+    video = Path(video)
+    for beside in side_files(video):
+        # A blackbox file is certainly a log, so the user is told why it cannot be read.
+        if beside.suffix.lower() in BLACKBOX_SUFFIXES or _has_reader(beside):
+            logger.info("found %s beside the video", beside.name)
+            yield _read_candidate(beside, options)
+        else:
+            logger.debug("skipped %s: it has no known log format", beside.name)
+    yield from _embedded_candidates(video, has_data_track, preview=options is not None and options.preview)
+
+
+def logs_beside(video: Path | str) -> Iterator[Path]:
+    """Find the files beside a video that have a known log format.
+
+    Args:
+        video: Path of the video.
+
+    Yields:
+        The paths of the logs, in order of preference.
+    """
+    yield from filter(_has_reader, side_files(video))
+
+
+def find_log(video: Path | str) -> Path | None:
+    """Find the preferred log file beside a video.
+
+    Args:
+        video: Path of the video.
+
+    Returns:
+        The first path of `logs_beside`, or None.
+    """
+    return next(logs_beside(video), None)
+
+
+def embedded_log(video: Path | str) -> GyroLog | None:
+    """Read the gyroscope log embedded in a video, such as GoPro's GPMF track or Insta360's trailer.
+
+    Args:
+        video: Path of the video.
+
+    Returns:
+        The log, or None if the video has no readable log.
+
+    Raises:
+        InputError: The video cannot be opened.
+    """
+    return next((candidate.log for candidate in _embedded_candidates(Path(video), has_data_track=True)), None)
+
+
+def stated_by_camera(video: Path) -> GyroLog | None:
+    """Read the camera's metadata from a video, such as its model, lens and readout time.
+
+    The result is a log with only its first samples, or with none. It is None if the video has no readable metadata.
+    """
+    try:
+        return None if _embedded_format(video) is None else read_log(video, ReadOptions(preview=True))
+    except TooFewSamplesError as error:
+        return error.stated  # the metadata that was read
+    except GyroError:
+        return None
+
+
+def has_camera_metadata(video: Path) -> bool:
+    """Whether a video has a track or trailer of a kind that holds motion data. Its content is not read."""
+    try:
+        name = _embedded_format(video)
+        # Any MP4 file is detected as `gpmf`, so look for the codec tag of GoPro's metadata track.
+        return bool(track_ids(video, b"gpmd")) if name == "gpmf" else name is not None
+    except InputError:
+        return False
+
+
+def _embedded_format(video: Path, has_data_track: bool = True) -> str | None:
+    """Return the format in which a video may have motion data, without reading that. Raises InputError."""
+    head = read_head(video)
+    names = (*IN_TRAILER, *IN_TRACK) if has_data_track else IN_TRAILER
+    return next((name for name in names if READERS[name].sniff(head, video)), None)
+
+
+def video_log(video: Path | str, log: Path | str | None = None, options: ReadOptions | None = None) -> GyroLog | None:
+    """Read one log for a video: the given one, else the one beside it, else the embedded one.
+
+    Args:
+        video: Path of the video.
+        log: Path of the log, or None to search for it.
+        options: Overrides for reading a separate log file.
+
+    Returns:
+        The log, or None if none was found.
+
+    Raises:
+        GyroError: The video cannot be opened, or `read_log` fails on a separate log file.
+    """
+    file = log or find_log(video)
+    return embedded_log(video) if file is None else read_log(file, options)
+
+
+def side_files(video: Path | str) -> Iterator[Path]:
+    """Find the files beside a video whose names suggest a log, without checking their format.
+
+    Args:
+        video: Path of the video.
+
+    Yields:
+        The files with the video's stem, then those with its number, such as `RC_GyroData0030.csv`, or with a fixed
+            name, such as `video_meta.pb3`.
+    """
+    video = Path(video)
+    for ending in SIDE_FILES:
+        beside = file_beside(video, video.stem + ending) or file_beside(video, video.stem + ending.upper())
+        if beside is not None and beside != video:
+            yield beside
+    if numbered := _NUMBERED_VIDEO.fullmatch(video.stem):
+        yield from filter(None, (file_beside(video, name.format(numbered[1])) for name in _NUMBERED_LOGS))
+    # The Android app VideoIMUCapture and the DVS dataset (Shi et al. 2022) keep one recording in each folder.
+    app_log = file_beside(video, videoimu.LOG_NAME) if video.stem == videoimu.VIDEO_STEM else None
+    yield from filter(None, [app_log, dvs.clip_log(video.parent)])
+
+
+def _has_reader(path: Path) -> bool:
+    """Return whether a file is readable and has a known log format."""
+    try:
+        detect_format(path)
+    except GyroError:
+        return False
+    return True
+
+
+def _read_candidate(path: Path, options: ReadOptions | None) -> Candidate:
+    """Read a sidecar log. An error becomes the candidate's `problem`, so that the next log can be tried."""
+    try:
+        return Candidate(read_log(path, options))
+    except GyroError as error:
+        return Candidate(None, Message(f"{path.name}, which was found for this video, was not used: ", error))
+
+
+def _embedded_candidates(video: Path, has_data_track: bool, *, preview: bool = False) -> Iterator[Candidate]:
+    """Yield the embedded log, or why the motion data that the video has cannot be used."""
+    if _embedded_format(video, has_data_track) is None:
+        # The optional telemetry-parser package also reads MP4 files whose log is not in a data track. The first test
+        # is whether that package is installed, and the second whether the file is an MP4.
+        can_try_parser = telemetry.sniff(b"\0", video) and gopro.sniff(read_head(video), video)
+        log = read_with_telemetry_parser(video, ReadOptions()) if can_try_parser else None
+        yield from (Candidate(log),) if log is not None else ()
+        return
+    try:
+        yield Candidate(replace(read_log(video, ReadOptions(preview=preview)), embedded=True))
+    except LogError as error:
+        has_samples = isinstance(error, TooFewSamplesError) and error.stated and len(error.stated.time_s)
+        if has_samples or not isinstance(error, NoLogError):
+            yield Candidate(None, Message("the gyroscope log inside the video was not used: ", error))

@@ -1,0 +1,28 @@
+"""Files that are not logs, or need another program first: what they are, and how to export them."""
+
+from __future__ import annotations
+
+import os
+from pathlib import Path
+
+from stabilize.gyro.readers.text import HEAD_BYTES, open_log
+
+_OTHERS = (
+    (b"H Product:", "this is a binary Betaflight log; export as CSV with the Blackbox Explorer or blackbox_decode"),
+    (b"\xa3\x95\x80\x80", "this is a binary ArduPilot log; save it as text (.log) with Mission Planner"),
+    (b"\xd0\xcf\x11\xe0", "this is a spreadsheet; export as CSV"),
+    (b"SQLite format 3", "this is a database; export as CSV"),
+)
+
+
+def advice(head: bytes) -> str | None:
+    """Return what a file is and what to do with it, from its first bytes; None where they are unknown."""
+    return next((text for signature, text in _OTHERS if head.startswith(signature)), None)
+
+
+def is_lens_profile(path: Path) -> bool:
+    """Whether a file is one of Gyroflow's lens profiles. Raises InputError where it cannot be read."""
+    if path.suffix.lower() != ".json" or not os.path.isfile(path):
+        return False
+    with open_log(path) as file:
+        return b'"fisheye_params"' in file.read(HEAD_BYTES)

@@ -1,0 +1,166 @@
+"""Reader of `video_meta.pb3`, which the Android app VideoIMUCapture writes beside `video_recording.mp4`.
+
+Field numbers are those of the app's recording.proto. Times are nanoseconds since boot. The app stores its frames
+upright in the phone's natural orientation, so the lines of the sensor are usually the columns of the video.
+"""
+
+from __future__ import annotations
+
+import math
+import re
+from array import array
+from dataclasses import dataclass, field, replace
+from pathlib import Path
+
+import numpy as np
+
+from stabilize.files import read_bytes
+from stabilize.gyro.errors import LensError, LogError, NoLogError, file_errors
+from stabilize.gyro.lens.model import Lens, simple_lens
+from stabilize.gyro.log import OIS_COUNTS_PER_FRAME, Float, GyroLog, OisLog
+from stabilize.gyro.readers import clock
+from stabilize.gyro.readers.assemble import build_log
+from stabilize.gyro.readers.columns import Columns
+from stabilize.gyro.readers.options import ReadOptions
+from stabilize.gyro.readers.protobuf import Message, fields
+from stabilize.gyro.readers.table import table_of
+from stabilize.gyro.readers.units import plausible_readout
+
+LOG_NAME, VIDEO_STEM = "video_meta.pb3", "video_recording"
+MAX_BYTES = 1 << 27  # four hours at the app's 100 Hz
+MESSAGE_BYTES_MIN = 16  # in the mean: a sample with a time and three rates has more
+SHIFT_MAX = 0.1  # of the frame's long side, a few times what a lens can do
+_CAMERA, _IMU, _FRAME = 2, 4, 5
+_START = re.compile(rb'\n[\x06-\x0c]\x08.{0,1000}\{Sensor name="', re.DOTALL)  # the date, then the sensors' names
+# Android's axes are x right, y up and z out of the screen; the back camera looks along -z.
+_R_CAM_PHONE = np.diag([1.0, -1, -1])
+_BACK_CAMERA_DEG = 90  # its sensor orientation
+
+
+@dataclass(slots=True)
+class _Capture:
+    """The content of a file, row after row."""
+
+    camera: Message = field(default_factory=lambda: Message({}, {}))
+    imu: array[float] = field(default_factory=lambda: array("d"))
+    """Time, rates, their bias, acceleration, its bias."""
+    frames: array[float] = field(default_factory=lambda: array("d"))
+    """Time, exposure, readout, focal length in pixels."""
+    ois: array[float] = field(default_factory=lambda: array("d"))
+    """Time, x and y in pixels of the video."""
+    damage: str = ""
+    """Why the file was not read to its end."""
+
+
+def sniff(head: bytes, path: Path) -> bool:
+    return path.suffix.lower() == ".pb3" or _START.match(head) is not None
+
+
+def read(path: Path, options: ReadOptions) -> GyroLog:
+    """Read the samples, frame times, readout time, lens shift and lens. Of a damaged file, the part before the damage
+    is used, with a warning. Raises NoLogError where that has no samples."""
+    with file_errors():
+        capture = _parse(read_bytes(path, MAX_BYTES, "VideoIMUCapture log"))
+    imu = _rows(capture.imu, 13)
+    if len(imu) < 2:
+        raise NoLogError(f"{path.name}: contains no gyroscope samples in VideoIMUCapture's format{capture.damage}")
+    with np.errstate(invalid="ignore"):
+        values = np.column_stack([imu[:, 0], imu[:, 1:4] - imu[:, 4:7], imu[:, 7:10] - imu[:, 10:]])
+    columns = Columns(0, (1, 2, 3), (4, 5, 6), 1e-9, 1.0, 1.0, "VideoIMUCapture: the phone's bias estimates removed")
+    log = build_log(path, "videoimu", table_of(values, 4, path), columns, options)
+    if capture.damage:
+        warning = f"only its first {len(imu)} samples were read{capture.damage}"
+        log = replace(log, notes=(*log.notes, warning), warnings=(*log.warnings, warning))
+    frames = _rows(capture.frames, 4)
+    log = _with_frames(log, frames, capture.camera)
+    return _with_camera(log, capture, frames[:, 3]) if capture.camera.parts else log
+
+
+def _parse(data: bytes) -> _Capture:
+    capture = _Capture()
+    try:
+        for count, (number, value) in enumerate(fields(data)):
+            if count > len(data) // MESSAGE_BYTES_MIN:
+                raise LogError("it has too many empty fields")
+            if number in (_CAMERA, _IMU, _FRAME) and isinstance(value, bytes):
+                _collect(capture, number, Message.parse(value))
+    except LogError as error:
+        capture.damage = f" ({error})"
+    return capture
+
+
+def _collect(capture: _Capture, number: int, one: Message) -> None:
+    if number == _IMU:
+        rates, accel = one.floats(2, 3, math.nan), one.floats(4, 3, math.nan)
+        capture.imu.extend((one.integer(1), *rates, *one.floats(3, 3), *accel, *one.floats(5, 3)))
+    elif number == _FRAME:
+        capture.frames.extend((one.integer(1), one.integer(3), one.integer(5), *one.floats(8, 1)))
+        for sample in one.messages(10):
+            capture.ois.extend((sample.integer(1), *sample.floats(2, 1), *sample.floats(3, 1)))
+    else:
+        _size(one, 11), _size(one, 12)  # damage in them shows here
+        capture.camera = one
+
+
+def _rows(values: array[float], width: int) -> Float:
+    return np.array(values).reshape(-1, width)
+
+
+def _size(camera: Message, number: int) -> tuple[int, int]:
+    """Return the width and height of the video (field 11) or of the sensor (12); zeros where they are not stated."""
+    return next(((size.integer(1), size.integer(2)) for size in camera.messages(number)), (0, 0))
+
+
+def _with_frames(log: GyroLog, frames: Float, camera: Message) -> GyroLog:
+    """Add readout and frame times. Android's timestamp is the start of the exposure of the sensor's first line, and its
+    readout time that of the whole sensor, of which a wider video leaves out some lines."""
+    if not len(frames):
+        return log
+    sensor_s, notes = plausible_readout(float(np.median(frames[:, 2])) * 1e-9)
+    log = replace(log, notes=(*log.notes, *notes))
+    if sensor_s:
+        video, sensor = sorted(_size(camera, 11)), sorted(_size(camera, 12))
+        used = min(video[0] * sensor[1] / (video[1] * sensor[0]), 1) if video[0] and sensor[0] else 1
+        rotation_deg = camera.integer(14)  # clockwise, from the sensor's image to the video
+        readout_s = sensor_s * used * (-1 if rotation_deg in (90, 180) else 1)
+        log = replace(log, column_readout_s=readout_s) if rotation_deg % 180 else replace(log, readout_s=readout_s)
+    time_s = (frames[:, 0] + frames[:, 1] / 2) * 1e-9 + (sensor_s or 0) / 2 - log.origin_s
+    time_s = time_s[clock.increasing_rows(time_s)]
+    if time_s[0] > log.time_s[-1] or time_s[-1] < log.time_s[0]:
+        return replace(log, notes=(*log.notes, "the frame times are not on the gyroscope's clock: not used"))
+    return replace(log, frame_time_s=time_s, first_frame_s=float(time_s[0]))
+
+
+def _with_camera(log: GyroLog, capture: _Capture, focal_px: Float) -> GyroLog:
+    camera = capture.camera
+    return replace(
+        log,
+        axes="Android's sensor axes",
+        R_cam_gyro=_R_CAM_PHONE.copy() if camera.integer(14) == _BACK_CAMERA_DEG else None,
+        camera_stabilization=bool(camera.integer(4)),
+        camera_stabilization_name="video stabilisation",
+        camera_lens=_lens(camera, focal_px),
+        # Lens positions are on the camera's clock, as the frames are.
+        ois=None if log.frame_time_s is None else _ois(_rows(capture.ois, 3), _size(camera, 11), log.origin_s),
+    )
+
+
+def _lens(camera: Message, focal_px: Float) -> Lens | None:
+    """Return the lens by the app's estimate for each frame, which includes zoom and focus, else by the calibration."""
+    estimates = focal_px[np.isfinite(focal_px) & (focal_px > 0)]
+    k1, k2, k3 = (0.0, 0.0, 0.0) if camera.integer(10) else camera.floats(2, 3)  # 10: the camera has corrected it
+    try:
+        lens = simple_lens(
+            *_size(camera, 11), float(np.median(estimates)) if len(estimates) else camera.floats(1, 1)[0]
+        )
+        return replace(lens, model="polynomial", coefficients=(k1, k2, 0.0, 0.0, k3)) if k1 else lens
+    except LensError:
+        return None
+
+
+def _ois(samples: Float, size: tuple[int, int], origin_s: float) -> OisLog | None:
+    samples = samples[np.all(np.abs(samples[:, 1:]) < SHIFT_MAX * max(size), axis=1)]
+    time_s, rows = np.unique(samples[:, 0] * 1e-9 - origin_s, return_index=True)
+    if len(rows) < 2 or not min(size) or not samples[:, 1:].any():
+        return None
+    return OisLog(time_s, samples[rows, 1:] * OIS_COUNTS_PER_FRAME / np.array(size, float))

@@ -1,0 +1,34 @@
+"""Opening a video by `stabilize.files.videos`, with the errors of this package."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from contextlib import contextmanager
+from pathlib import Path
+from typing import Any
+
+import av
+
+from stabilize.files.videos import open_video, pick_video
+from stabilize.gyro.errors import InputError, file_errors
+
+
+@contextmanager
+def video_container(path: Path | str, options: dict[str, str] | None = None) -> Iterator[Any]:
+    """Open the container of a local video and close it at the end. Raises InputError where it cannot be opened, and for
+    FFmpeg's errors inside the block."""
+    with file_errors():
+        container = open_video(path, options)
+    try:
+        with container:
+            yield container
+    except (av.FFmpegError, UnicodeDecodeError) as error:
+        raise InputError(f"{path}: cannot be decoded ({error})") from error
+
+
+@file_errors()
+def video_stream(container: Any, path: Path | str) -> Any:
+    """Return the video stream, without frame threads: they can deadlock where decoding stops early."""
+    stream = pick_video(container, path)
+    stream.codec_context.thread_type = "SLICE"
+    return stream

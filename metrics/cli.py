@@ -1,0 +1,217 @@
+"""The command `metrics`: a plain function, to be mounted in any Typer app.
+
+The caller prints a `MetricsError` and exits with its `exit_code`.
+"""
+
+from __future__ import annotations
+
+import math
+from collections.abc import Mapping
+from contextlib import closing
+from dataclasses import asdict
+from itertools import product
+from pathlib import Path
+from typing import TYPE_CHECKING, Annotated, Any
+
+import typer
+
+from stabilize._compat.names import OLD_NAMES
+from stabilize.files import check_files, write_text
+from stabilize.metrics.errors import UsageError, file_errors
+from stabilize.metrics.protocols import violation, violation_warning
+from stabilize.terminal.printing import complain, say, say_json
+
+if TYPE_CHECKING:
+    from stabilize.metrics.model import Judgement
+
+MODE_HELP = (
+    "Metric definitions: robust (the default), or those of a paper's script: dvs, difrint (which FuSta modifies), "
+    "difrint-v0 or nndvs. Separate several with commas."
+)
+Mode = Annotated[list[str] | None, typer.Option("--mode", metavar="MODE", help=MODE_HELP, show_default=False)]
+Quiet = Annotated[bool, typer.Option("--quiet", "-q", help="Do not show progress.")]
+Outputs = Annotated[
+    list[Path], typer.Argument(metavar="OUT...", help="The stabilised video, or several that were made from one input.")
+]
+Reference = Annotated[
+    Path | None,
+    typer.Option(
+        "--ref",
+        help="The input video, before stabilisation. Needed for distortion and cropping ratio. "
+        "The default is the file that the output's metadata names, or the video NAME beside NAME_stabilized.EXT, "
+        "if their content matches.",
+    ),
+]
+TRACK_REGION_HELP = "Measure motion only in this rectangle: X,Y,WIDTH,HEIGHT in pixels or percent. It can be repeated."
+IGNORE_HELP = "Do not measure motion in this rectangle, written as for --track-region."
+TrackRegion = Annotated[list[str] | None, typer.Option("--track-region", metavar="REGION", help=TRACK_REGION_HELP)]
+Ignore = Annotated[list[str] | None, typer.Option("--ignore", metavar="REGION", help=IGNORE_HELP)]
+PROJECTION_HELP = "equirect measures the rotational shake of 360-degree video; auto does if a video has that metadata."
+Projection = Annotated[str, typer.Option("--projection", metavar="auto|equirect", help=PROJECTION_HELP)]
+Flat = Annotated[bool, typer.Option("--flat", help="Measure 360-degree video as if it were flat.")]
+
+
+def metrics_command(
+    outs: Outputs,
+    *,
+    ref: Reference = None,
+    no_ref: Annotated[bool, typer.Option("--no-ref", help="Do not look for the input; measure only motion.")] = False,
+    mode: Mode = None,
+    track_region: TrackRegion = None,
+    ignore: Ignore = None,
+    projection: Projection = "auto",
+    flat: Flat = False,
+    show_all: Annotated[bool, typer.Option("--all", help="Print all metrics, not only the main ones.")] = False,
+    as_json: Annotated[bool, typer.Option("--json", help="Print all metrics as JSON.")] = False,
+    csv: Annotated[Path | None, typer.Option("--csv", help="Write per-frame measurements to this CSV file.")] = None,
+    report: Annotated[
+        Path | None, typer.Option("--report", help="Write an HTML report with video players and plots to this file.")
+    ] = None,
+    overwrite: Annotated[bool, typer.Option("--overwrite", "-y", help="Replace an existing CSV or HTML file.")] = False,
+    quiet: Quiet = False,
+) -> None:
+    """Measure the stability, distortion, cropping ratio, residual shake and worst jerk of a stabilised video.
+
+    The video may come from any stabiliser. Several outputs are compared side by side. For a trimmed output, the
+    matching part of the input is found automatically. 360-degree video gets its rotational shake in degrees instead.
+    """
+    from stabilize.metrics.input_search import choose_input, input_candidates
+    from stabilize.metrics.judging import Session, parse_modes
+    from stabilize.metrics.parallel import prepare_process
+    from stabilize.metrics.progress import progress
+    from stabilize.metrics.robust.selection import select
+    from stabilize.metrics.sphere.projection import choose_sphere, flat_only
+    from stabilize.metrics.video import expected_frames, probe, unchanged
+
+    modes = parse_modes(mode or ())
+    prepare_process()
+    _check_file_options(outs, modes, csv, report)
+    has_regions = bool(track_region or ignore)
+    if has_regions and modes != ("robust",):
+        raise UsageError("the papers' scripts measure whole frames: use --track-region and --ignore with --mode robust")
+    if no_ref and ref is not None:
+        raise UsageError("--ref and --no-ref contradict each other: give only one")
+    candidates = [] if no_ref or ref else input_candidates(outs)
+    inputs = [*outs, *(candidates if ref is None else [ref])]
+    with file_errors():
+        check_files(inputs, [csv, report], overwrite)
+    if ref is None and not no_ref:
+        ref = choose_input(outs, candidates, complain, projection, flat=flat)
+    is_sphere = choose_sphere([*outs, ref], projection, flat=flat)
+    if is_sphere and (report or has_regions):
+        raise flat_only("--report" if report else "--ignore" if ignore else "--track-region")
+    if csv is not None and ref is None and modes != ("robust",):
+        raise UsageError(f"--csv has no values per frame in mode {modes[0]} without the input: pass it with --ref")
+    selection = select(track_region or (), ignore or (), probe(ref or outs[0]).size) if has_regions else None
+    show_progress = not (quiet or as_json)
+    texts: dict[Path, str] = {}
+    by_mode: dict[str, list[Judgement]] = {name: [] for name in modes}
+    session = Session(ref, modes, len(outs), selection=selection, is_sphere=is_sphere)
+    with unchanged(*outs, ref), closing(session):
+        for out, name in product(outs, modes):
+            label = f"measuring {out.name}" + f" ({name})" * (len(modes) > 1)
+            with progress(label, expected_frames(probe(out)), show_progress) as tick:
+                by_mode[name].append(session.judge(out, tick, name))
+        if csv is not None:
+            texts[csv] = _frames_csv(by_mode[modes[0]][0])
+        if report is not None:
+            from stabilize.metrics.report.page import report_page
+
+            with progress(f"writing {report.name}", None, show_progress):
+                texts[report] = report_page(*by_mode["robust"])
+    try:
+        for path, text in texts.items():
+            with file_errors():
+                write_text(path, text, inputs, overwrite)
+    finally:  # print the scores even if the files cannot be written
+        _print_results(by_mode, as_json, show_all)
+
+
+def _print_results(by_mode: dict[str, list[Judgement]], as_json: bool, show_all: bool) -> None:
+    everything = [judgement for judgements in by_mode.values() for judgement in judgements]
+    if as_json:
+        _print_json(everything)
+    else:
+        for judgements in by_mode.values():
+            _print_tables(judgements, show_all)
+    _ask_if_swapped(everything)
+    _warn_of_violations(everything)
+    _warn_of_layers(everything)
+
+
+def _check_file_options(outs: list[Path], modes: tuple[str, ...], csv: Path | None, report: Path | None) -> None:
+    if report is not None and "robust" not in modes:
+        raise UsageError(f"--report needs the mode robust: use --mode robust,{','.join(modes)}")
+    if csv is not None and len(modes) > 1:
+        raise UsageError(f"--csv writes the frames of one mode, but {len(modes)} were given: give only one")
+    if csv is not None and len(outs) > 1:
+        raise UsageError(f"--csv writes the frames of one video, but {len(outs)} were given: give only one")
+
+
+def _warn_of_violations(judgements: list[Judgement]) -> None:
+    for judgement in judgements:
+        if note := violation(judgement.notes):
+            complain(violation_warning(str(judgement.out.path), judgement.mode, note))
+
+
+def _warn_of_layers(judgements: list[Judgement]) -> None:
+    from stabilize.metrics.robust.layers import find_layer_note
+
+    for judgement in judgements:
+        if note := find_layer_note(judgement.notes):
+            remedy = "Select the scene with --track-region, or exclude the object with --ignore"
+            complain(f"warning: {judgement.out.path}: {note}. {remedy}")
+
+
+def _ask_if_swapped(judgements: list[Judgement]) -> None:
+    from stabilize.metrics.swap import SWAPPED_NOTE
+
+    pairs = ((one.out.path, one.ref.path) for one in judgements if one.ref and SWAPPED_NOTE in one.notes)
+    for out, ref in dict.fromkeys(pairs):
+        complain(
+            f"warning: are the arguments swapped? {out} shakes more than {ref} and shows a wider view. "
+            "The stabilised video comes first, and --ref takes its input"
+        )
+
+
+def _print_json(judgements: list[Judgement]) -> None:
+    from stabilize.metrics.verdict import verdict
+
+    facts: list[dict[str, Any]] = [
+        {"verdict": verdict(one), "timing": asdict(one.timing), "projection": one.projection} | one.as_dict()
+        for one in judgements
+    ]
+    for judged in facts:
+        judged["scores"] |= _by_old_names(judged["scores"])
+    say_json(facts[0] if len(facts) == 1 else facts)
+
+
+def _print_tables(judgements: list[Judgement], show_all: bool) -> None:
+    from stabilize.metrics.names import output_names
+    from stabilize.metrics.tables import comparison_table, headline_table, print_table, scores_table
+    from stabilize.metrics.verdict import verdict
+
+    if judgements[0].mode == "robust":
+        for name, judgement in zip(output_names(judgements), judgements, strict=True):
+            say(f"{name}: {verdict(judgement)}")
+        say("")
+    if show_all:
+        print_table(scores_table(judgements[0]) if len(judgements) == 1 else comparison_table(judgements))
+    else:
+        print_table(headline_table(judgements))
+
+
+def _by_old_names(scores: Mapping[str, Any]) -> dict[str, Any]:
+    """Return the scores that earlier versions had under other keys, by those keys."""
+    from stabilize.metrics.model import SCORES
+
+    return {old: scores[today.name] for old, today in OLD_NAMES[SCORES].items() if today.name in scores}
+
+
+def _frames_csv(judgement: Judgement) -> str:
+    """Return one row per frame; values that could not be measured are empty cells."""
+    names = list(judgement.frames)
+    lines = [",".join(names)]
+    for row in zip(*judgement.frames.values(), strict=True):
+        lines.append(",".join(f"{value:.6g}" if math.isfinite(value) else "" for value in row))
+    return "\n".join(lines) + "\n"

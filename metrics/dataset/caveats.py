@@ -1,0 +1,56 @@
+"""Notes on what the means of a summary table do not show."""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Sequence
+from statistics import fmean
+
+from stabilize.metrics.dataset.run import Outcome
+from stabilize.metrics.dataset.statistics import MIN_CLIPS, duel
+from stabilize.metrics.names import label
+
+FAILED_FRACTION_MAX = 0.1  # of a clip's frames; a cut or a few blurred frames stay below it
+
+
+def partial_measurement_notes(outcomes: Sequence[Outcome], names: Sequence[str], mode: str) -> list[str]:
+    """Count each method's clips in which one of these scores has a value, but leaves out many frames."""
+
+    def is_partial(outcome: Outcome) -> bool:
+        scores = (outcome.score(name) for name in names if outcome.value(name) is not None)
+        return any(score["failures"] > FAILED_FRACTION_MAX * score["total"] > 0 for score in scores)
+
+    clips = Counter(outcome.job.method for outcome in outcomes)
+    partial = Counter(outcome.job.method for outcome in outcomes if is_partial(outcome))
+    if not partial:
+        return []
+    counts = ", ".join(f"{method} {count}/{clips[method]}" for method, count in partial.items())
+    return [
+        f"Clips with over {100 * FAILED_FRACTION_MAX:.0f} % of their frames not measured: {counts}. "
+        f"The column 'failures' of {mode}.md names them."
+    ]
+
+
+def ranking_notes(outcomes: Sequence[Outcome], names: Sequence[str], mode: str) -> list[str]:
+    """Say where the method with the best mean loses on most clips, so that a few clips decide the ranking."""
+    notes = []
+    for name in names:
+        measured = [outcome for outcome in outcomes if outcome.value(name) is not None]
+        by_method: dict[str, dict[tuple[str, str], float]] = {}
+        for outcome in measured:
+            clip = outcome.job.category, outcome.job.clip
+            by_method.setdefault(outcome.job.method, {})[clip] = outcome.score(name)["value"]
+        if len(by_method) < 2:
+            continue
+        better = measured[0].score(name)["better"]
+        means = {method: fmean(values.values()) for method, values in by_method.items()}
+        leader = (min if better == "lower" else max)(means, key=means.__getitem__)
+        for rival, values in by_method.items():
+            pairs = [(values[clip], by_method[leader][clip]) for clip in values.keys() & by_method[leader].keys()]
+            wins = duel(rival, leader, pairs, better).wins
+            if len(pairs) >= MIN_CLIPS and wins > len(pairs) / 2:
+                notes.append(
+                    f"In {label(name, mode)}, {leader} has the best mean, "
+                    f"but {rival} is better on {wins} of {len(pairs)} clips."
+                )
+    return notes

@@ -1,0 +1,170 @@
+"""The command `score`: a plain function, to be mounted in any Typer app.
+
+The caller prints a `MetricsError` and exits with its `exit_code`. The command also exits with 3 if it has finished but
+some clips could not be scored.
+"""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Sequence
+from dataclasses import replace
+from pathlib import Path
+from typing import TYPE_CHECKING, Annotated
+
+import typer
+
+from stabilize.metrics.cli import Flat, Mode, Quiet
+from stabilize.metrics.protocols import violation, violation_warning
+from stabilize.runtime.resources import usable_cores
+from stabilize.terminal.printing import complain, say
+
+if TYPE_CHECKING:
+    from stabilize.metrics.dataset.run import Outcome, Workers
+
+SOME_CLIPS_FAILED = 3  # exit code
+Dataset = Annotated[
+    Path,
+    typer.Argument(
+        metavar="DATASET",
+        help="The NUS, DeepStab or DVS dataset as downloaded, another folder of videos, or a CSV manifest.",
+    ),
+]
+Results = Annotated[
+    list[Path] | None,
+    typer.Argument(
+        metavar="RESULTS...",
+        help="Folders of stabilised videos, one per method, with the dataset's file names.",
+        show_default=False,
+    ),
+]
+ScoresFolder = Annotated[
+    Path, typer.Option("--out", "-o", metavar="FOLDER", help="Folder for the tables and the cached scores.")
+]
+Processes = Annotated[
+    int, typer.Option("--jobs", "-j", metavar="N", min=0, help="Number of cores to use; 0 is all of them.")
+]
+TablesAsJson = Annotated[bool, typer.Option("--json", help="Print JSON instead of tables.")]
+OverwriteScores = Annotated[
+    bool, typer.Option("--overwrite", "-y", help="Also overwrite edited tables, and files of other programs.")
+]
+
+
+def score_command(
+    dataset: Dataset,
+    results: Results = None,
+    *,
+    mode: Mode = None,
+    flat: Flat = False,
+    to: ScoresFolder = Path("scores"),
+    jobs: Processes = 0,
+    as_json: TablesAsJson = False,
+    overwrite: OverwriteScores = False,
+    quiet: Quiet = False,
+) -> None:
+    """Compare stabilisation methods on a dataset such as NUS, and write tables as Markdown, LaTeX and CSV."""
+    from stabilize.metrics.dataset.run import processes
+
+    workers, modes, folders = processes(jobs or usable_cores()), mode or (), results or ()
+    score(dataset, modes, to, workers, as_json=as_json, overwrite=overwrite, quiet=quiet, results=folders, flat=flat)
+
+
+def score(
+    dataset: Path,
+    mode: str | Sequence[str],
+    to: Path,
+    workers: Workers,
+    *,
+    as_json: bool,
+    overwrite: bool,
+    quiet: bool,
+    results: Sequence[Path] = (),
+    flat: bool = False,
+) -> None:
+    """Run the command `score` on workers of any kind."""
+    from stabilize.metrics.dataset.layout import find_jobs
+    from stabilize.metrics.dataset.results import prepare, result_texts, write_results
+    from stabilize.metrics.dataset.run import score_dataset
+    from stabilize.metrics.dataset.summary import terminal_table
+    from stabilize.metrics.judging import parse_modes
+    from stabilize.metrics.names import PAPER_MODES_HINT
+    from stabilize.metrics.progress import progress
+    from stabilize.metrics.tables import print_table
+
+    modes = parse_modes([mode] if isinstance(mode, str) else mode)
+    pairs = [replace(job, flat=flat) for job in find_jobs(dataset, results)]
+    inputs = [dataset, *(path for job in pairs for path in (job.ref, job.out, job.uncropped) if path)]
+    for name in modes:
+        prepare(to, name, inputs, overwrite)
+    with progress(f"scoring {dataset.name}", None, not (quiet or as_json)) as on_frames:
+        outcomes = score_dataset(pairs, modes, to / "finished", workers, on_frames=on_frames)
+    documents = []
+    for name in modes:
+        of_mode = [o for o in outcomes if o.job.mode == name]
+        texts = result_texts(of_mode, name)
+        write_results(to, texts, inputs, overwrite)
+        documents.append(json.loads(texts[f"{name}.json"]))
+        if not as_json:
+            if name != modes[0]:
+                say("")
+            print_table(terminal_table(of_mode, name))
+            say(f"Summary: {to / name}_summary.md, .tex and .csv")
+            say(f"Clips, intervals and win rates: {to / name}.md, .tex and .json")
+    if as_json:
+        for line in json.dumps(documents if len(modes) > 1 else documents[0], indent=1).splitlines():
+            say(line)
+    elif modes == ("robust",):
+        say(PAPER_MODES_HINT)
+    _ask_if_swapped(outcomes)
+    _warn_of_violations(outcomes)
+    _warn_of_layers(outcomes)
+    _report_failures(outcomes)
+
+
+def _warn_of_violations(outcomes: tuple[Outcome, ...]) -> None:
+    for method, mode in dict.fromkeys((o.job.method, o.job.mode) for o in outcomes):
+        scored = [o for o in outcomes if (o.job.method, o.job.mode) == (method, mode) and o.judgement]
+        if violating := [o for o in scored if violation(o.notes)]:
+            output = f"{method} ({len(violating)} of {len(scored)} clips, such as {violating[0].job.out})"
+            complain(violation_warning(output, mode, violation(violating[0].notes)))
+
+
+def _warn_of_layers(outcomes: tuple[Outcome, ...]) -> None:
+    from stabilize.metrics.robust.layers import find_layer_note
+
+    notes = {o.job.out: note for o in outcomes if (note := find_layer_note(o.notes))}
+    if notes:
+        out, note = next(iter(notes.items()))
+        others = f" (and {len(notes) - 1} more, see robust.json)" if len(notes) > 1 else ""
+        remedy = "Measure such a clip with `stabilize metrics` and --track-region or --ignore"
+        complain(f"warning: {out}{others}: {note}. {remedy}")
+
+
+def _ask_if_swapped(outcomes: tuple[Outcome, ...]) -> None:
+    from stabilize.metrics.swap import SWAPPED_NOTE
+
+    for method in dict.fromkeys(o.job.method for o in outcomes):
+        scored = [o for o in outcomes if o.job.method == method and o.judgement]
+        if swapped := {o.job.out: o.job.ref for o in scored if SWAPPED_NOTE in o.notes}:
+            out, ref = next(iter(swapped.items()))
+            complain(
+                f"warning: are inputs and results swapped? On {len(swapped)} of {len({o.job.out for o in scored})} "
+                f"clips, {method} shakes more than the input and shows a wider view, such as {out} against {ref}. "
+                "The dataset comes first, then the results"
+            )
+
+
+def _report_failures(outcomes: tuple[Outcome, ...]) -> None:
+    from stabilize.metrics.model import SKIPPED
+
+    lines = []
+    for o in outcomes:
+        name = "/".join(filter(None, (o.job.method, o.job.category, o.job.clip)))
+        if o.judgement is None:
+            lines.append(f"not scored: {name}: {o.error}")
+        elif skipped := [note for note in o.notes if note.endswith(SKIPPED)]:
+            lines.append(f"scored only in part: {name}: {'; '.join(skipped)}")
+    for line in dict.fromkeys(lines):  # once for all modes
+        complain(line)
+    if any(o.judgement is None for o in outcomes):
+        raise typer.Exit(SOME_CLIPS_FAILED)

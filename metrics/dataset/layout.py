@@ -1,0 +1,221 @@
+"""Dataset layouts: which output belongs to which input, by folders, file names, or a manifest."""
+
+from __future__ import annotations
+
+import os
+from collections.abc import Iterator, Sequence
+from dataclasses import dataclass, replace
+from pathlib import Path
+
+from stabilize.files.datasets import Clip, Results, match_results, recognise_dataset
+from stabilize.files.errors import reason
+from stabilize.files.lists import read_list
+from stabilize.metrics.errors import DatasetError, file_errors
+from stabilize.metrics.protocols import UNCROPPED_MODES
+
+SUFFIXES = frozenset({".mp4", ".m4v", ".mov", ".avi", ".mkv", ".webm", ".mpg", ".mpeg", ".ts", ".mts", ".3gp", ".wmv"})
+INPUT_FOLDERS = ("input", "inputs", "original", "originals", "unstable", "source")
+UNCROPPED_ENDINGS = {"_stab_crop": "_stab", "_cut": ""}  # DVS and StabNet write both versions of a result
+MANIFEST = ("method", "category", "clip", "input", "output")
+MAX_MANIFEST_BYTES = 16 << 20  # some hundred thousand clips
+MAX_DEPTH = 4  # of folders that are searched, as in <method>/<split>/<category>/<clip>/
+EXPECTED = (
+    "Expected the NUS, DeepStab or DVS dataset; <category>/<clip> beside <method>/<category>/<clip>; <clip>.mp4 beside "
+    f"<clip>_<method>.mp4; or a CSV with the columns {', '.join(MANIFEST)}. Give folders of results that are "
+    "elsewhere after the dataset"
+)
+Videos = dict[tuple[str, str], Path]  # by (category, clip)
+
+
+@dataclass(frozen=True)
+class Job:
+    """One output to score against its input. `out` may be missing: the clip is then reported as failed, not skipped."""
+
+    method: str
+    category: str
+    clip: str
+    ref: Path
+    out: Path
+    mode: str = "robust"
+    uncropped: Path | None = None
+    """The same result before it was cropped, if the method wrote both."""
+    flat: bool = False
+    """Whether 360-degree video is measured as flat video, instead of being refused."""
+
+    def in_mode(self, mode: str) -> Job:
+        """Return the job for a mode, with the version of the result that the mode expects."""
+        out = self.uncropped if self.uncropped and mode in UNCROPPED_MODES else self.out
+        return replace(self, mode=mode, out=out)
+
+
+def find_jobs(dataset: Path, results: Sequence[Path] = ()) -> tuple[Job, ...]:
+    """Find all pairs of input and output, sorted. docs/datasets.md lists the layouts.
+
+    Args:
+        dataset: A folder or a CSV manifest.
+        results: Further folders of outputs. Each is one method, named after the folder.
+
+    Raises:
+        DatasetError: No layout fits, or a folder of `results` has no output for any clip.
+    """
+    try:
+        if dataset.is_dir():
+            jobs = _from_dataset(dataset, results)
+        elif results:
+            raise DatasetError(f"{dataset}: is not a folder; with a manifest, add other methods' results as rows")
+        else:
+            jobs = _from_manifest(dataset)
+    except OSError as error:  # while listing a folder
+        raise DatasetError(f"{error.filename}: the folder cannot be listed ({reason(error)})") from error
+    if not jobs:
+        raise DatasetError(f"{dataset}: no pair of input and output videos was found. {EXPECTED}")
+    return tuple(sorted(jobs, key=lambda job: (job.method, job.category, job.clip)))
+
+
+def _from_dataset(root: Path, results: Sequence[Path]) -> list[Job]:
+    if published := recognise_dataset(root, list(_videos_below(root))):
+        clips = published.clips
+        jobs = [job for name, found in published.methods.items() for job in _jobs(name, clips, found, root / name)]
+    elif jobs := _from_folders(root):
+        clips = tuple(dict.fromkeys(Clip(job.category, job.clip, job.ref) for job in jobs))
+    else:
+        jobs, clips = _beside_results(root, results)
+    for folder in results if clips else ():
+        method, found = Path(os.path.abspath(folder)).name, _results_in(folder, clips, root)
+        namesakes = {job.out.resolve() for job in jobs if job.method == method}
+        if not namesakes:
+            jobs += _jobs(method, clips, found, folder)
+        elif not namesakes >= {file.resolve() for file in found.values()}:  # else it was found in the dataset already
+            raise DatasetError(f"{folder}: another method is also called {method}; rename the folder")
+    return jobs
+
+
+def _beside_results(root: Path, results: Sequence[Path]) -> tuple[list[Job], tuple[Clip, ...]]:
+    """Return the pairs that file names give, and all inputs. `walk_2.mp4` is an input if it has a result of its own."""
+    videos = [Clip(*key, file) for key, file in _by_category(_input_folder(root) or root).items()]
+    matched = (match_results(videos, root, folder, list(_videos_below(folder))) for folder in results)
+    inputs = {clip.file for found in matched for clip in found}
+    jobs = [job for job in _from_names(root) if job.out not in inputs]
+    outputs = {job.out for job in jobs}
+    return jobs, tuple(clip for clip in videos if clip.file not in outputs)
+
+
+def _results_in(folder: Path, clips: Sequence[Clip], root: Path) -> Results:
+    if found := match_results(clips, root, folder, list(_videos_below(folder))):
+        return found
+    example = folder / clips[0].category / (clips[0].name + clips[0].file.suffix)
+    raise DatasetError(f"{folder}: has no result for any clip of {root}; expected files such as {example}")
+
+
+def _jobs(method: str, clips: Sequence[Clip], found: Results, folder: Path) -> list[Job]:
+    """Return a job for every clip. A missing result gets its expected path, which the error message then shows."""
+    known, example = next(iter(found.items()))
+    if example.parent == known.file.parent:  # beside the input, as 0stb.avi is
+        expected = {clip: clip.file.with_name(clip.name + example.name.removeprefix(known.name)) for clip in clips}
+    elif folder not in example.parents:  # in a folder beside the input's, as <category>/stable is
+        expected = {c: c.file.parent.parent / example.parent.name / (c.name + example.suffix) for c in clips}
+    else:
+        expected = {clip: folder / clip.category / (clip.name + example.suffix) for clip in clips}
+    return [
+        Job(method, clip.category, clip.name, clip.file, out, uncropped=_uncropped(out, clip))
+        for clip, out in (expected | found).items()
+    ]
+
+
+def _uncropped(result: Path, clip: Clip) -> Path | None:
+    """Return the uncropped version beside a cropped result, if there is one."""
+    if result.stem in (clip.name, clip.file.stem):  # any ending is part of the clip's own name
+        return None
+    for cropped, uncropped in UNCROPPED_ENDINGS.items():
+        if result.stem.endswith(cropped) and result.is_file():
+            return _videos(result.parent).get(result.stem.removesuffix(cropped) + uncropped)
+    return None
+
+
+def _from_manifest(path: Path) -> list[Job]:
+    jobs = []
+    with file_errors(read=DatasetError):
+        for row in read_list(path, MAX_MANIFEST_BYTES, "dataset manifest", ["input", "output"]) or ():
+            if not row.cells.keys() >= {"input", "output"}:
+                raise DatasetError(f"{path}, line {row.line}: the input and output columns must not be empty")
+            ref, out = row.file("input"), row.file("output")
+            clip = row.cells.get("clip", ref.stem)
+            jobs.append(Job(row.cells.get("method", "output"), row.cells.get("category", ""), clip, ref, out))
+    return jobs
+
+
+def _videos(folder: Path) -> dict[str, Path]:
+    """Return the videos directly in a folder, by stem."""
+    named = (p for p in sorted(folder.iterdir()) if p.suffix.lower() in SUFFIXES and not p.name.startswith("."))
+    return {p.stem: p for p in named if p.is_file()}
+
+
+def _folders(folder: Path) -> list[Path]:
+    return [p for p in sorted(folder.iterdir()) if p.is_dir() and not p.name.startswith(".")]
+
+
+def _videos_below(folder: Path, depth: int = MAX_DEPTH) -> Iterator[Path]:
+    yield from _videos(folder).values()
+    for below in _folders(folder) if depth else ():
+        if os.access(below, os.R_OK | os.X_OK):
+            yield from _videos_below(below, depth - 1)
+
+
+def _input_folder(root: Path) -> Path | None:
+    return next((root / name for name in INPUT_FOLDERS if (root / name).is_dir()), None)
+
+
+def _by_category(folder: Path) -> Videos:
+    """Return the videos of `<category>/<clip>` and of `<clip>`, by (category, clip)."""
+    videos = {("", stem): path for stem, path in _videos(folder).items()}
+    for category in _folders(folder):
+        videos |= {(category.name, stem): path for stem, path in _videos(category).items()}
+    return videos
+
+
+def _from_folders(root: Path) -> list[Job]:
+    input_folder = _input_folder(root)
+    if input_folder is not None:
+        inputs = _by_category(input_folder)
+        methods = {p.name: _by_category(p) for p in _folders(root) if p != input_folder}
+    else:
+        inputs, methods = _inputs_beside_methods(root)
+    return [
+        Job(method, category, clip, ref, outputs.get((category, clip), _missing(root, method, category, ref)))
+        for method, outputs in methods.items()
+        for (category, clip), ref in inputs.items()
+        if outputs.keys() & inputs.keys()
+    ]
+
+
+def _missing(root: Path, method: str, category: str, ref: Path) -> Path:
+    """Return the expected path of a missing output, so that scoring it fails with this path in the message."""
+    return root / method / category / ref.name
+
+
+def _inputs_beside_methods(root: Path) -> tuple[Videos, dict[str, Videos]]:
+    """Return inputs and outputs per method for folders beside each other.
+
+    Folders with subfolders of videos are methods, and folders of videos are categories of inputs. If there are only
+    folders of videos, they are methods, and the inputs are in the root.
+    """
+    nested = [p for p in _folders(root) if any(_videos(q) for q in _folders(p))]
+    flat = [p for p in _folders(root) if p not in nested and _videos(p)]
+    root_videos = {("", stem): path for stem, path in _videos(root).items()}
+    if nested:
+        inputs = {(p.name, stem): path for p in flat for stem, path in _videos(p).items()} | root_videos
+        return inputs, {p.name: _by_category(p) for p in nested}
+    return root_videos, {p.name: _by_category(p) for p in flat}
+
+
+def _from_names(root: Path) -> list[Job]:
+    """`<clip>.mp4` beside `<clip>_<method>.mp4`, in the folder itself and in its folders (categories)."""
+    jobs = []
+    for folder in [root, *_folders(root)]:
+        videos = _videos(folder)
+        category = "" if folder == root else folder.name
+        for stem, out in videos.items():
+            clip = max((s for s in videos if stem.startswith(f"{s}_")), key=len, default=None)
+            if clip is not None:
+                jobs.append(Job(stem[len(clip) + 1 :], category, clip, videos[clip], out))
+    return jobs

@@ -1,0 +1,347 @@
+"""`judge`: measure a stabilised video, with or without its input. `Session` measures several of one input."""
+
+from __future__ import annotations
+
+import logging
+from collections.abc import Collection, Iterable, Iterator, Sequence
+from contextlib import closing
+from dataclasses import astuple, dataclass, replace
+from pathlib import Path
+from typing import Any
+
+import numpy as np
+
+from stabilize.metrics.arrays import video_files
+from stabilize.metrics.compat.sift import BYTES_PER_PIXEL
+from stabilize.metrics.errors import UsageError
+from stabilize.metrics.footage import Footage
+from stabilize.metrics.matching import find_timing
+from stabilize.metrics.model import SKIPPED, Judgement, Timing
+from stabilize.metrics.names import distinct_names
+from stabilize.metrics.pairing import CommonFrames
+from stabilize.metrics.parallel import Work, working
+from stabilize.metrics.progress import Tick
+from stabilize.metrics.robust.regions import Region, output_region, own_region
+from stabilize.metrics.robust.selection import Selection
+from stabilize.metrics.robust.series import load_scipy
+from stabilize.metrics.scene import Bars, Mask
+from stabilize.metrics.sphere.footage import SphereFootage
+from stabilize.metrics.sphere.projection import AS_FLAT, check_seam, choose_sphere, flat_only, sphere_hint
+from stabilize.metrics.spool import Spool
+from stabilize.metrics.video import (
+    FramePair,
+    FramePairs,
+    GrayFrame,
+    VideoInfo,
+    mismatches,
+    probe,
+    unchanged,
+    with_frame_count,
+)
+from stabilize.runtime.resources import total_memory_bytes, usable_cores
+from stabilize.text.messages import Message
+
+logger = logging.getLogger("stabilize.metrics")
+
+MODES = ("robust", "dvs", "difrint", "difrint-v0", "nndvs")
+"""The metric definitions: `robust` (the default), and reproductions of the evaluation scripts of published papers."""
+FULL_SIZE_MODES = frozenset({"difrint", "difrint-v0", "nndvs"})  # they detect the same SIFT features, at full size
+MEMORY_FRACTION_MAX = 0.5  # of the machine's, for the SIFT pyramids of all threads
+
+
+def judge(
+    out: str | Path | Collection[Any],
+    ref: str | Path | Collection[Any] | None = None,
+    mode: str = "robust",
+    tick: Tick | None = None,
+    *,
+    fps: float | None = None,
+    projection: str = "auto",
+    flat: bool = False,
+) -> Judgement:
+    """Measure the quality of a stabilised video.
+
+    Frames are paired by timestamp. If the output was trimmed, or plays at another constant speed, the matching part of
+    the input is found first. Only the time span that both videos cover is measured. The mode `robust` excludes black
+    bars and static overlays.
+
+    Args:
+        out: Path of the stabilised video, or its frames as a list, NumPy array or PyTorch tensor. Each frame is (h, w),
+            (h, w, c) or (c, h, w), gray or RGB, of uint8, uint16, or floats from 0 to 1.
+        ref: The video that it was made from, in either form. Without it, only the metrics of motion are measured.
+        mode: The metric definitions, one of `MODES`. Without `ref`, those of papers give only stability.
+        tick: Called after each frame with the number of frames measured so far.
+        fps: Frame rate of frames in memory. None means that of the other video if it is a file, and otherwise 30.
+        projection: "equirect" measures both videos as 360-degree spheres. "auto" does so if either has that metadata.
+        flat: Measure the frames as flat video, whatever their metadata says.
+
+    Returns:
+        All metrics by key. The main keys of `robust` are "stability", "distortion", "visible" (the cropping ratio),
+        "shake" (the residual shake) and "worst_jerk". Spheres have "rotational_shake", "yaw_shake", "pitch_shake",
+        "roll_shake" and "rotational_jerk" instead, in degrees.
+
+    Raises:
+        VideoReadError: A video or an array cannot be read, or a file changed during the measurement.
+        MismatchError: `out` was not made from `ref`.
+        MetricsError: The mode is unknown, or needs flat video. This is also the base class of the other errors.
+
+    Example:
+        ```python
+        from stabilize import metrics
+
+        result = metrics.judge("walk_stabilized.mp4", "walk.mp4")
+        print(result["stability"].value, result["stability"].input)
+        ```
+    """
+    check_mode(mode)
+    with video_files(out, ref, fps) as (out_file, ref_file):
+        is_sphere = choose_sphere((out_file, ref_file), projection, flat=flat)
+        with closing(Session(ref_file, mode, is_sphere=is_sphere)) as session:
+            return session.judge(out_file, tick)
+
+
+class Session:
+    """Measures outputs of one input in turn, in one mode or several, with the results of `judge`. Close it after use.
+
+    Frames and features are kept where another of the `outputs` or modes needs them. Those of an output are kept until
+    the next output, so measure each one in all its modes first. The results do not depend on `threads`, which defaults
+    to one per core. `selection` limits where the mode `robust` tracks motion. `is_sphere` is the result of
+    `choose_sphere`; without it, videos with spherical metadata are refused.
+    """
+
+    def __init__(
+        self,
+        ref: Path | None,
+        mode: str | Sequence[str],
+        outputs: int = 1,
+        threads: int | None = None,
+        *,
+        selection: Selection | None = None,
+        is_sphere: bool | None = None,
+    ) -> None:
+        self.selection, self.is_sphere = selection, is_sphere
+        self.modes = (mode,) if isinstance(mode, str) else tuple(mode)
+        for name in self.modes:
+            check_mode(name)
+            if is_sphere and name != "robust":
+                raise flat_only(f"the mode {name}")
+        self.ref, self.threads, self.is_shared = ref, threads or usable_cores(), outputs > 1
+        self._shares_features = len(FULL_SIZE_MODES.intersection(self.modes)) > 1
+        self.of_input = Spool(enabled=self.is_shared or self._shares_features)
+        self._source: Footage | None = None
+        self._output: _Output | None = None
+
+    def judge(self, out: Path, tick: Tick | None = None, mode: str | None = None) -> Judgement:
+        """Measure one output in one of the session's modes, by default the first. An error affects no other call."""
+        with unchanged(out, self.ref):
+            return _judged(out, self, mode or self.modes[0], tick)
+
+    @property
+    def source(self) -> Footage | None:
+        """The input, opened on first use."""
+        if self._source is None and self.ref is not None:
+            self._source = self._open(self.ref)
+        return self._source
+
+    def output(self, path: Path) -> _Output:
+        """Return an output, and close the previous one if it was another."""
+        if self._output is None or self._output.video.info.path != path:
+            self._close_output()
+            self._output = _Output(self._open(path), Spool(enabled=self._shares_features))
+        return self._output
+
+    def frames(self, video: Footage, mode: str, *, keep: bool = False) -> Iterator[GrayFrame]:
+        """Return the frames at the mode's size. They are kept if asked, or if another mode reads the same ones."""
+        readers = sum(_sized(video, other) is _sized(video, mode) for other in self.modes)
+        return _sized(video, mode).frames(keep=keep or readers > 1)
+
+    def close(self) -> None:
+        """Delete what was kept of the videos."""
+        self._close_output()
+        self.of_input.close()
+        if self._source is not None:
+            self._source.close()
+
+    def _open(self, path: Path) -> Footage:
+        info = probe(path)
+        if info.projection and self.is_sphere is None:
+            fault = f"{path}: is 360-degree video, which has other metrics"
+            raise UsageError(Message(f"{fault}; use `stabilize metrics`, or ", AS_FLAT))
+        return SphereFootage(info) if self.is_sphere else Footage(info, full_size=self.modes != ("robust",))
+
+    def _close_output(self) -> None:
+        if self._output is not None:
+            self._output.video.close()
+            self._output.features.close()
+        self._output = None
+
+
+@dataclass
+class _Output:
+    """An output, with what its modes share."""
+
+    video: Footage
+    features: Spool
+    timing: Timing | None = None
+
+
+def parse_modes(names: Iterable[str]) -> tuple[str, ...]:
+    """Return the modes of all `--mode` options, which may be lists with commas. Raises like `check_mode`."""
+    modes = tuple(dict.fromkeys(mode.strip().lower() for name in names for mode in name.split(","))) or ("robust",)
+    for mode in modes:
+        check_mode(mode)
+    return modes
+
+
+def check_mode(mode: str) -> None:
+    """Raise `UsageError` for an unknown mode."""
+    if mode not in MODES:
+        raise UsageError(f"unknown mode {mode!r}; choose from {', '.join(MODES)}")
+
+
+def _sized(video: Footage, mode: str) -> Footage:
+    return video.small if mode == "robust" else video
+
+
+def _judged(out: Path, session: Session, mode: str, tick: Tick | None) -> Judgement:
+    output, source = session.output(out), session.source
+    logger.info("measuring %s in mode %s; input for comparison: %s", out, mode, session.ref or "none")
+    with working(_threads(session, mode, output.video), session.of_input, output.features) as work:
+        if mode == "robust":
+            work.start(load_scipy)  # while the first frames are being decoded
+        if source is None and session.is_sphere:
+            check_seam(output.video)
+            alone = ((frame, None) for frame in output.video.frames(keep=False))
+            found = _sphere(_counted(alone, tick), output.video.info, None, work)
+        elif source is None and mode == "robust":
+            found = _robust_alone(output.video.small, work, tick, session.selection)
+        elif source is None:
+            found = _published_alone(mode, session.frames(output.video, mode), output.video.info, work, tick)
+        else:
+            found = _compared(output, session, mode, work, tick)
+    notes = found.notes + _damage(_sized(output.video, mode), "output")
+    if mode == "robust" and not session.is_sphere:
+        notes += sphere_hint(output.video.small, source and source.small)
+    if session.selection and mode == "robust":
+        notes += (session.selection.note,)
+    return replace(found, out=with_frame_count(output.video.info), notes=notes)
+
+
+def _threads(session: Session, mode: str, output: Footage) -> int:
+    """Limit the threads of the modes that detect SIFT features at full size: each needs 0.5 GB at 1080p."""
+    if mode not in FULL_SIZE_MODES:
+        return session.threads
+    pixels = max(video.info.size[0] * video.info.size[1] for video in (output, session.source or output))
+    return max(1, min(session.threads, int(MEMORY_FRACTION_MAX * total_memory_bytes() / (BYTES_PER_PIXEL * pixels))))
+
+
+def _robust_alone(output: Footage, work: Work, tick: Tick | None, selection: Selection | None) -> Judgement:
+    from stabilize.metrics.robust.judge import judge_robust
+
+    region = own_region(output)
+    alone = ((_active_area(frame, region.bars), None) for frame in output.frames(keep=False))
+    untracked = _untracked(selection, output, region), None
+    found = judge_robust(
+        _counted(alone, tick), _inside(output, region.bars), None, (region.overlays, None), work, untracked=untracked
+    )
+    return replace(found, notes=found.notes + region.notes("output"))
+
+
+def _published_alone(
+    mode: str, frames: Iterable[GrayFrame], out: VideoInfo, work: Work, tick: Tick | None
+) -> Judgement:
+    """Return a paper's stability scores, which are the only ones that need no input frames."""
+    found = _published(mode, _counted(((frame, None) for frame in frames), tick), out, out, work)
+    scores = tuple(replace(score, input=None) for score in found.scores if score.name.startswith("stability"))
+    return Judgement(mode, out, None, scores, found.notes)
+
+
+def _compared(output: _Output, session: Session, mode: str, work: Work, tick: Tick | None) -> Judgement:
+    source = session.source
+    assert source is not None
+    video, out, ref = output.video, output.video.info, source.info
+    timing = output.timing = output.timing or find_timing(video.small, source.small, work)
+    pairing = "; ".join(_timing_notes(timing, out, ref)) or "no time offset or change of speed was found"
+    logger.info("pairing output and input frames: %s", pairing)
+    common = CommonFrames(
+        session.frames(video, mode), session.frames(source, mode, keep=session.is_shared), ref, timing
+    )
+    if session.is_sphere:
+        found = _sphere(_counted(common, tick), out, ref, work)
+    elif mode == "robust":
+        found = _robust(_counted(common, tick), video.small, source.small, timing, work, selection=session.selection)
+    else:
+        found = _published(mode, _counted(common, tick), out, ref, work)
+    notes = _timing_notes(timing, out, ref) + common.notes + found.notes
+    notes += mismatches(out, ref, compare_lengths=timing == Timing()) + _damage(_sized(source, mode), "input")
+    return replace(found, ref=with_frame_count(ref), notes=notes, timing=timing)
+
+
+def _robust(
+    pairs: FramePairs, output: Footage, source: Footage, timing: Timing, work: Work, *, selection: Selection | None
+) -> Judgement:
+    from stabilize.metrics.robust.judge import judge_robust
+
+    after, before = output_region(output, source, timing), own_region(source)
+    pairs = ((_active_area(out, after.bars), ref and _active_area(ref, before.bars)) for out, ref in pairs)
+    overlays = after.overlays, before.overlays
+    untracked = _untracked(selection, output, after), _untracked(selection, source, before)
+    found = judge_robust(
+        pairs, _inside(output, after.bars), _inside(source, before.bars), overlays, work, untracked=untracked
+    )
+    bars = {"bars_out": np.array(astuple(after.bars)), "bars_in": np.array(astuple(before.bars))}
+    return replace(found, notes=found.notes + before.notes("input") + after.notes("output"), extra=found.extra | bars)
+
+
+def _sphere(pairs: FramePairs, out: VideoInfo, ref: VideoInfo | None, work: Work) -> Judgement:
+    from stabilize.metrics.sphere.scores import judge_sphere
+
+    return judge_sphere(pairs, out, ref, work)
+
+
+def _published(mode: str, pairs: FramePairs, out: VideoInfo, ref: VideoInfo, work: Work) -> Judgement:
+    if mode == "nndvs":
+        from stabilize.metrics.compat.nndvs import judge_nndvs
+
+        return judge_nndvs(pairs, out, ref, work)
+    from stabilize.metrics.compat.programs import judge_program
+
+    return judge_program(mode, pairs, out, ref, work)
+
+
+def _untracked(selection: Selection | None, video: Footage, region: Region) -> Mask | None:
+    return None if selection is None else selection.untracked(video.info.size, region)
+
+
+def _active_area(frame: GrayFrame, bars: Bars) -> GrayFrame:
+    return replace(frame, gray=bars.remove(frame.gray))
+
+
+def _inside(video: Footage, bars: Bars) -> VideoInfo:
+    return replace(video.info, size=bars.inner_size(video.info.size))
+
+
+def _damage(video: Footage, name: str) -> tuple[str, ...]:
+    notes = []
+    if video.log.damaged:
+        notes.append(f"{name}: damaged packets ({video.log.damaged}) {SKIPPED}")
+    if video.log.untimed:
+        notes.append(f"{name}: frames with missing or invalid timestamps ({video.log.untimed}) {SKIPPED}")
+    return tuple(notes)
+
+
+def _timing_notes(timing: Timing, out: VideoInfo, ref: VideoInfo) -> tuple[str, ...]:
+    names = distinct_names({out.path, ref.path})
+    if timing.speed != 1:
+        return (f"{names[out.path]} plays at {timing.speed:.3g}x speed; the input was measured at that speed too",)
+    if timing.offset_s <= 0:  # `CommonFrames` describes an input that is the trimmed one
+        return ()
+    times = f"{timing.offset_s:.2f} to {timing.offset_s + out.duration_s:.2f} s"
+    return (f"{names[out.path]} shows {times} of {names[ref.path]}; only that part was compared",)
+
+
+def _counted(pairs: FramePairs, tick: Tick | None) -> Iterator[FramePair]:
+    for number, pair in enumerate(pairs, 1):
+        yield pair
+        if tick is not None:
+            tick(number)

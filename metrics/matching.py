@@ -1,0 +1,217 @@
+"""Check that an output shows its input's footage, and find the time in the input of each output frame.
+
+A few sample frames of the shorter video are compared with the other one. A frame is more similar to its own source
+frame than to any other, even in a static scene, because both share their noise, blur and moving objects.
+"""
+
+from __future__ import annotations
+
+import math
+from collections import defaultdict
+from collections.abc import Iterator, Sequence
+from dataclasses import dataclass, replace
+
+import numpy as np
+
+from stabilize.metrics.compat.sift import Features
+from stabilize.metrics.errors import MismatchError
+from stabilize.metrics.footage import Footage
+from stabilize.metrics.model import Series, Timing
+from stabilize.metrics.parallel import Work
+from stabilize.metrics.scene import Bars
+from stabilize.metrics.sphere.footage import SphereFootage
+from stabilize.metrics.sphere.projection import check_seam
+from stabilize.metrics.takes import Moment, are_unrelated, changes, is_degraded
+from stabilize.metrics.video import GrayFrame, VideoInfo, pairing_tolerance_s
+
+QUICK, THOROUGH = (4, 224), (8, 448)  # number of probe frames, and the long side in px at which they are compared
+FEATURES_MIN = 30  # with fewer, a frame that finds no match proves nothing
+COARSE_STEP_S = 0.25  # between the frames of a long search range that are tried first
+TIMING_GAIN_MIN = 1.1  # by which an offset or a speed must increase the similarity
+OTHER_MOMENT_S = 0.4  # closer frames may be the same moment, if a tool has resampled the timestamps
+OWN_MOMENT_MIN = 0.85  # similarity to the paired frames, over that to the best frames of other moments
+SPHERE_OWN_MOMENT_MIN = 0.5  # the same for spheres, whose similarity also depends on their orientations
+OTHER_SCENE = "the videos show different footage"
+OTHER_TAKE = "the videos show the same scene, but not the same moments (another take or part, or a speed ramp)"
+NEARBY_S = (-1.2, -0.8, -0.4, -0.2, 0.2, 0.4, 0.8, 1.2)  # where better matches reveal a varying speed
+
+
+def find_timing(out: Footage, ref: Footage, work: Work | None = None) -> Timing:
+    """Return how the output's time maps to the input's. Raises `MismatchError` if they show different footage."""
+    work = work or Work()
+    # Both videos are decoded at the same time.
+    if out.info.path == ref.info.path or not all(list(work.map(lambda video: video.scene.samples, (out, ref)))):
+        return Timing()
+    is_sphere = isinstance(out, SphereFootage)
+    if is_sphere:
+        check_seam(out)
+        check_seam(ref)
+    is_longer = out.info.duration_s > ref.info.duration_s > 0
+    short, long = (ref, out) if is_longer else (out, ref)
+    for count, long_side in (QUICK, THOROUGH):
+        best = _search(short, long, count, long_side, work).best_timing(short.info)
+        if best.similarity > best.elsewhere:
+            break
+    if reason := _sphere_mismatch(best) if is_sphere else _flat_mismatch(short, long, best, work):
+        raise MismatchError(
+            f"{out.info.path} does not match {ref.info.path}: {reason}. "
+            "Use the video that it was made from as the reference, or measure it without a reference"
+        )
+    return best.timing.inverse() if is_longer else best.timing
+
+
+def _flat_mismatch(short: Footage, long: Footage, best: _Trial, work: Work) -> str:
+    """Return why two flat videos do not match at their best timing; empty if they do."""
+    if best.is_textured and _is_worse(best.similarity, best.elsewhere) and not is_degraded(changes(best.moments)):
+        return OTHER_TAKE if best.elsewhere else OTHER_SCENE
+    if _is_other_take(short, long, best, work):
+        return OTHER_TAKE
+    is_retimed = long.info.duration_s - short.info.duration_s > OTHER_MOMENT_S
+    return OTHER_TAKE if is_retimed and _closer_look(short, long, work).drifts(best.timing) else ""
+
+
+def _sphere_mismatch(best: _Trial) -> str:
+    """Return why two spheres do not match at their best timing; empty if they do."""
+    if not best.is_textured or best.similarity > SPHERE_OWN_MOMENT_MIN * best.elsewhere:
+        return ""
+    return OTHER_TAKE if best.elsewhere else f"{OTHER_SCENE}, or only one of them is a whole sphere"
+
+
+def _search(short: Footage, long: Footage, count: int, long_side: int, work: Work) -> _Search:
+    scene = short.scene
+    probes = [scene.samples[i] for i in np.unique(np.linspace(0, len(scene.samples) - 1, count).round().astype(int))]
+    features = dict(work.map(lambda frame: (frame.index, scene.features(frame, long_side)), probes))
+    return _Search(long, probes, features, long_side, scene.bars, work)
+
+
+def _closer_look(short: Footage, long: Footage, work: Work) -> _Search:
+    return _search(short, long, THOROUGH[0], QUICK[1], work)
+
+
+def _is_other_take(short: Footage, long: Footage, best: _Trial, work: Work) -> bool:
+    """One rough comparison clears most outputs, so the others are made only if it does not."""
+    first = next(changes(best.moments, is_rough=True), None)
+    if first is None or not first.is_suspect:
+        return False
+    return are_unrelated(changes(_closer_look(short, long, work).moments(best.timing)[1]))
+
+
+def _is_worse(similarity: float, other: float) -> bool:
+    """A similarity is a count of matches, so it is uncertain by its square root."""
+    return similarity + math.sqrt(similarity) <= OWN_MOMENT_MIN * other
+
+
+@dataclass(frozen=True)
+class _Trial:
+    timing: Timing
+    similarity: float
+    """Total similarity of the probes to the frames that this timing pairs them with."""
+    elsewhere: float
+    """Total similarity of the probes to their best frames at other moments."""
+    is_textured: bool
+    """Whether most frames have enough features for a failed match to prove something."""
+    moments: list[Moment]
+    """The paired frames."""
+
+
+@dataclass(frozen=True)
+class _Search:
+    """The probe frames of the shorter video, and the longer video in which they are looked for."""
+
+    video: Footage
+    probes: list[GrayFrame]
+    features: dict[int, Features]
+    """Of the probes, by frame index."""
+    long_side: int
+    probe_bars: Bars
+    work: Work
+
+    def best_timing(self, short: VideoInfo) -> _Trial:
+        """Try equal timestamps and, if the lengths differ, a trim and a constant change of speed."""
+        plain = self._trial(Timing())
+        slack_s = self.video.info.duration_s - short.duration_s
+        if short.duration_s <= 0 or slack_s < pairing_tolerance_s(self.video.info):
+            return plain
+        timings = {Timing(self._offset(slack_s)), Timing(speed=self.video.info.duration_s / short.duration_s)}
+        others = sorted(timings - {Timing()}, key=lambda timing: timing.speed)
+        best = max(map(self._trial, others), key=lambda trial: trial.similarity)
+        return best if best.similarity > TIMING_GAIN_MIN * plain.similarity else plain
+
+    def drifts(self, timing: Timing) -> bool:
+        """Return whether several probes match a nearby frame better than the one that they are paired with."""
+        own = self._best_similarities(timing, (0.0,))
+        best = self._best_similarities(timing, NEARBY_S)
+        counts = [(own[index], best[index]) for index in own if best.get(index)]
+        slightly_worse = sum(mine + math.sqrt(mine) < other for mine, other in counts)
+        return sum(_is_worse(*pair) for pair in counts) > 1 or slightly_worse >= THOROUGH[0] / 2
+
+    def moments(self, timing: Timing) -> tuple[Series, list[Moment]]:
+        """Return the times of the probes that this timing pairs with a frame, and those pairs."""
+        pairs = self.video.frames_at(self.probes, timing)
+        return np.array([probe.t_s for probe, _ in pairs]), list(self.work.map(self._moment, pairs))
+
+    def _features(self, frame: GrayFrame) -> Features:
+        return self.video.scene.features(frame, self.long_side)
+
+    def _moment(self, pair: tuple[GrayFrame, GrayFrame]) -> Moment:
+        probe, frame = pair
+        grays = self.probe_bars.remove(probe.gray), self.video.scene.bars.remove(frame.gray)
+        return Moment(grays, (self.features[probe.index], self._features(frame)))
+
+    def _best_similarities(self, timing: Timing, steps_s: Sequence[float]) -> dict[int, float]:
+        """Return each probe's highest similarity to the frames that lie `steps_s` from its paired frame."""
+        moved = (replace(probe, t_s=probe.t_s + step_s / timing.speed) for probe in self.probes for step_s in steps_s)
+        best: dict[int, float] = {}
+        pairs = self.video.frames_at(sorted(moved, key=lambda probe: probe.t_s), timing)
+        for ((index, _, similarity),) in self.work.map(self._compare, ((frame, [probe]) for probe, frame in pairs)):
+            best[index] = max(best.get(index, 0.0), similarity)
+        return best
+
+    def _trial(self, timing: Timing) -> _Trial:
+        t_s, moments = self.moments(timing)
+        own, found = ([moment.features[side] for moment in moments] for side in (0, 1))
+        similarity = self.video.scene.similarity
+        paired = sum(map(similarity, own, found))
+        elsewhere = sum(
+            max((similarity(one, found[j]) for j in np.flatnonzero(abs(t_s - t) >= OTHER_MOMENT_S)), default=0.0)
+            for one, t in zip(own, t_s, strict=True)
+        )
+        textured = sum(min(len(a.points), len(b.points)) >= FEATURES_MIN for a, b in zip(own, found, strict=True))
+        return _Trial(timing, paired, elsewhere, textured > len(self.probes) / 2, moments)
+
+    def _offset(self, slack_s: float) -> float:
+        margin_s = 2 * pairing_tolerance_s(self.video.info)
+        low_s, high_s = 0.0, slack_s + margin_s
+        if slack_s > 4 * COARSE_STEP_S:
+            coarse_s = self._best_offset(low_s, high_s, COARSE_STEP_S)
+            low_s, high_s = max(coarse_s - COARSE_STEP_S, 0), coarse_s + COARSE_STEP_S
+        return self._best_offset(low_s, high_s, 0.0)
+
+    def _best_offset(self, low_s: float, high_s: float, step_s: float) -> float:
+        """Return the offset in the range with the highest total similarity, from frames at least `step_s` apart."""
+        curves: defaultdict[int, list[tuple[float, float]]] = defaultdict(list)  # (offset, similarity) of each probe
+        for points in self.work.map(self._compare, self._candidates(low_s, high_s, step_s)):
+            for index, offset_s, similarity in points:
+                curves[index].append((offset_s, similarity))
+        if not curves:
+            return 0.0
+        offsets_s = np.array([offset_s for offset_s, _ in curves[min(curves)]])
+        total = np.sum([np.interp(offsets_s, *np.transpose(curve)) for curve in curves.values()], axis=0)
+        return float(offsets_s[np.argmax(total)])
+
+    def _candidates(self, low_s: float, high_s: float, step_s: float) -> Iterator[tuple[GrayFrame, list[GrayFrame]]]:
+        """Yield frames at least `step_s` apart, each with the probes that an offset in the range pairs it with."""
+        last_s, reach_s = -math.inf, step_s + pairing_tolerance_s(self.video.info)
+        for frame in self.video.frames():
+            if frame.t_s > self.probes[-1].t_s + high_s + reach_s:
+                return
+            near = [probe for probe in self.probes if low_s - reach_s <= frame.t_s - probe.t_s <= high_s + reach_s]
+            if near and frame.t_s - last_s >= step_s:
+                last_s = frame.t_s
+                yield frame, near
+
+    def _compare(self, candidate: tuple[GrayFrame, list[GrayFrame]]) -> list[tuple[int, float, float]]:
+        """Return the index, offset and similarity of each probe."""
+        frame, probes = candidate
+        found, similarity = self._features(frame), self.video.scene.similarity
+        return [(one.index, frame.t_s - one.t_s, similarity(self.features[one.index], found)) for one in probes]

@@ -1,0 +1,149 @@
+"""The results of `judge`: scores, each with its failure count and the same score of the input."""
+
+from __future__ import annotations
+
+import math
+from dataclasses import dataclass, field
+from typing import Any, Literal
+
+import numpy as np
+from numpy.typing import NDArray
+
+from stabilize._compat.old_names import resolve_alias
+from stabilize.metrics.video import VideoInfo
+
+SCORES = "stabilize.metrics.model.Judgement.scores"  # the group of their old names
+SCHEMA = 1
+# Increase this whenever a score of any mode changes: stored scores of another version are not reused.
+VERSION = "10"
+SKIPPED = "were skipped"  # ends each note about frames that were not measured, also in stored scores
+
+Better = Literal["higher", "lower", "neither"]
+Series = NDArray[np.float64]
+
+
+@dataclass(frozen=True)
+class Score:
+    """One metric of a video. Its value is never NaN: if it could not be measured, it is None and has a note."""
+
+    name: str
+    """Key of the metric, for example "stability" or "visible" (the cropping ratio)."""
+    value: float | None
+    """Value for the output, or None if it could not be measured; `note` then gives the reason."""
+    unit: str
+    """Unit of the value; "share" is a ratio from 0 to 1."""
+    better: Better
+    """Which direction is an improvement: "higher", "lower" or "neither"."""
+    input: float | None = None
+    """The same metric for the input video, or None if no input was given or it could not be measured."""
+    failures: int = 0
+    """Number of measurements that failed."""
+    total: int = 0
+    """Number of measurements attempted (frames or frame pairs)."""
+    note: str = ""
+    """Why the value is missing, or a remark on it."""
+
+    def __post_init__(self) -> None:
+        for value in (self.value, self.input):
+            if value is not None and not math.isfinite(value):
+                raise ValueError(f"score {self.name} is {value}: a score must be a finite number, or None with a note")
+        if self.value is None and not self.note:
+            raise ValueError(f"score {self.name} is None without a note that gives the reason")
+
+
+def finite(value: float | None) -> float | None:
+    """Return `value`, or None for NaN and infinities, which are not allowed in scores."""
+    return float(value) if value is not None and math.isfinite(value) else None
+
+
+@dataclass(frozen=True)
+class Timing:
+    """How the output's time maps to the input's: input time = `offset_s` + `speed` * output time."""
+
+    offset_s: float = 0.0
+    """Time in the input of the output's first frame; negative if the output starts earlier."""
+    speed: float = 1.0
+    """Seconds of input per second of output."""
+
+    def output_time(self, input_s: float) -> float:
+        """Return the time at which the output shows a moment of the input."""
+        return (input_s - self.offset_s) / self.speed
+
+    def inverse(self) -> Timing:
+        """Return the timing with the roles of the two videos exchanged."""
+        return Timing(self.output_time(0.0), 1 / self.speed)
+
+
+@dataclass(frozen=True)
+class Judgement:
+    """All metrics of one output video, as returned by `judge`. Index it by key to get a `Score`.
+
+    Example:
+        ```python
+        result = metrics.judge("walk_stabilized.mp4", "walk.mp4")
+        print(result["visible"].value)
+        if "subject_shake" in result:  # only where there is a foreground subject
+            print(result["subject_shake"].value)
+        ```
+    """
+
+    mode: str
+    """The metric definitions that were used; one of `MODES`."""
+    out: VideoInfo
+    """The stabilised video."""
+    ref: VideoInfo | None
+    """Its unstabilised input, or None if it was measured alone."""
+    scores: tuple[Score, ...]
+    """All metrics."""
+    notes: tuple[str, ...] = ()
+    """Remarks for the user: properties of the mode, differences between the videos, excluded regions and damage."""
+    frames: dict[str, Series] = field(default_factory=dict)
+    """Per-frame columns of equal length, starting with `t_s`; NaN where a frame has no value."""
+    extra: dict[str, Series] = field(default_factory=dict)
+    """Data for the HTML report and the summary: spectra, wobble maps and black bars."""
+    timing: Timing = field(default_factory=Timing)
+    """Which part of the input the output shows."""
+    projection: Literal["flat", "equirect"] = "flat"
+    """How the frames were measured. A sphere has only the rotational metrics, such as "rotational_shake"."""
+
+    def __getitem__(self, name: str) -> Score:
+        scores = {score.name: score for score in self.scores}
+        return scores[name if name in scores else resolve_alias(SCORES, name) or name]
+
+    def __contains__(self, name: str) -> bool:
+        return any(score.name == name for score in self.scores)
+
+    def as_dict(self) -> dict[str, Any]:
+        """Return the scores, notes and video properties as plain values for JSON, without NaN."""
+        return {
+            "schema": SCHEMA,
+            "version": VERSION,
+            "mode": self.mode,
+            "out": _video_dict(self.out),
+            "ref": _video_dict(self.ref) if self.ref else None,
+            "scores": {score.name: _score_dict(score) for score in self.scores},
+            "says": list(self.notes),
+        }
+
+
+def _score_dict(score: Score) -> dict[str, Any]:
+    return {
+        "value": score.value,
+        "input": score.input,
+        "unit": score.unit,
+        "better": score.better,
+        "failures": score.failures,
+        "total": score.total,
+        "note": score.note,
+    }
+
+
+def _video_dict(info: VideoInfo) -> dict[str, Any]:
+    return {
+        "path": str(info.path),
+        "width": info.size[0],
+        "height": info.size[1],
+        "fps": info.fps,
+        "frames": info.frames,
+        "duration_s": info.duration_s,
+    }

@@ -1,0 +1,54 @@
+"""The frames of an output with those of its input, over the time span that both videos cover."""
+
+from __future__ import annotations
+
+import math
+from collections.abc import Iterator
+
+from stabilize.metrics.footage import retimed
+from stabilize.metrics.model import SKIPPED, Timing
+from stabilize.metrics.video import FramePair, GrayFrame, VideoInfo, pair_by_time, pairing_tolerance_s
+
+OVERHANG_MAX_S = 0.1  # an output that outlasts its input by no more than this is measured whole
+
+
+class CommonFrames:
+    """Yields the pairs of frames once, on the output's clock.
+
+    The input ends where its frames do: the header of a truncated file still states the whole duration.
+    """
+
+    def __init__(self, out: Iterator[GrayFrame], ref: Iterator[GrayFrame], info: VideoInfo, timing: Timing) -> None:
+        """Take the frames of both videos, the properties of the input, and how their clocks are related."""
+        self._out, self._ref = out, retimed(ref, timing)
+        self._tolerance_s = pairing_tolerance_s(info) / timing.speed
+        self._start_s, self._end_s = max(0.0, timing.output_time(0.0)), math.inf  # of the input
+        self._ends_early = False
+
+    def __iter__(self) -> Iterator[FramePair]:
+        frames = (frame for frame in self._out if frame.t_s >= self._start_s - self._tolerance_s)
+        overhang: list[FramePair] = []
+        for frame, source in pair_by_time(frames, self._input(), self._tolerance_s):
+            if source is not None or frame.t_s < self._end_s:
+                yield frame, source
+            elif self._start_s or frame.t_s > self._end_s + OVERHANG_MAX_S:
+                self._ends_early = True
+                return
+            else:
+                overhang.append((frame, None))
+        yield from overhang
+
+    @property
+    def notes(self) -> tuple[str, ...]:
+        """Say which part of the output was measured, if not all of it. Valid after the last pair."""
+        if not (self._start_s or self._ends_early):
+            return ()
+        end = f"{self._end_s:.2f} s" if self._ends_early else "the end"
+        return (f"input: it covers the output only from {self._start_s:.2f} s to {end}; the other frames {SKIPPED}",)
+
+    def _input(self) -> Iterator[GrayFrame]:
+        last_s = self._start_s
+        for frame in self._ref:
+            last_s = frame.t_s
+            yield frame
+        self._end_s = last_s

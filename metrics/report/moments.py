@@ -1,0 +1,70 @@
+"""The worst moments of a video, where a viewer should look first."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+
+import numpy as np
+
+from stabilize.metrics.model import Judgement, Series
+from stabilize.metrics.names import label
+from stabilize.metrics.robust.departure import SMOOTH_S, smoothed
+
+MIN_SEPARATION_S = 1.0  # between two shake moments
+MAX_SHAKE_MOMENTS = 4
+MIN_SHAKE_PX = 1.0  # at 1920
+PX_PER_PERCENT = 19.2  # of the long side
+MIN_EMPTY_SHARE = 0.005
+
+
+@dataclass(frozen=True)
+class Moment:
+    """A time at which something is wrong."""
+
+    t_s: float
+    """Seconds since the first frame."""
+    what: str
+    """What is wrong, in words."""
+
+
+def worst_moments(judgement: Judgement) -> tuple[Moment, ...]:
+    """Return the strongest shakes, the worst jerks, the tightest crop and the largest border, in order of time."""
+    frames = judgement.frames
+    t_s = frames["t_s"]
+    if len(t_s) < 5:
+        return ()
+    shake = _shake(t_s, frames["x_out_px"], frames["y_out_px"])
+    moments = [
+        Moment(float(t_s[i]), f"shake of {shake[i] / PX_PER_PERCENT:.2f} % of the long side")
+        for i in _peaks(t_s, shake, MAX_SHAKE_MOMENTS)
+        if shake[i] > MIN_SHAKE_PX
+    ]
+    jerks = {
+        judgement[f"{key}_time"].value: f"{label(key)}, {judgement[key].value or 0:.2f} % of the long side"
+        for key in ("worst_jerk", "added_jerk")
+        if f"{key}_time" in judgement
+    }
+    moments += [Moment(at_s, what) for at_s, what in jerks.items() if at_s is not None]
+    if "visible" in frames and np.isfinite(frames["visible"]).any():
+        i = int(np.nanargmin(frames["visible"]))
+        moments.append(Moment(float(t_s[i]), f"minimum cropping ratio, {frames['visible'][i]:.2f}"))
+        j = int(np.nanargmax(frames["empty"]))
+        if frames["empty"][j] > MIN_EMPTY_SHARE:
+            moments.append(Moment(float(t_s[j]), f"border on {100 * frames['empty'][j]:.1f} % of the frame"))
+    return tuple(sorted(moments, key=lambda m: m.t_s))
+
+
+def _shake(t_s: Series, x: Series, y: Series) -> Series:
+    """Return the distance (N,) of the path from its own smooth, px: what `shake` is the RMS of."""
+    path = np.stack([x, y], axis=1)
+    return np.asarray(np.linalg.norm(path - smoothed(t_s, path, SMOOTH_S), axis=1))
+
+
+def _peaks(t_s: Series, values: Series, count: int) -> list[int]:
+    chosen: list[int] = []
+    for i in np.argsort(values, kind="stable")[::-1]:
+        if all(abs(t_s[i] - t_s[j]) >= MIN_SEPARATION_S for j in chosen):
+            chosen.append(int(i))
+        if len(chosen) == count:
+            break
+    return chosen

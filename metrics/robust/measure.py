@@ -1,0 +1,327 @@
+"""One pass over the frames that measures everything `robust` scores; stores a few hundred bytes per frame.
+
+Tracking and comparing run in parallel across frames. Only the alignment between them is sequential, because each
+frame's is predicted from the last one's.
+"""
+
+from __future__ import annotations
+
+from collections import deque
+from collections.abc import Iterable, Iterator
+from dataclasses import dataclass, field, replace
+from functools import partial
+from itertools import chain, islice
+
+import numpy as np
+from numpy.typing import NDArray
+
+from stabilize.metrics.parallel import Work, with_previous
+from stabilize.metrics.robust.align import Aligner, Alignment, search, warp
+from stabilize.metrics.robust.fidelity import aligned_itf_db, blacked_out, frame_mask, itf_db, sharpness
+from stabilize.metrics.robust.geometry import Crop, anisotropy, crop, near_margins, project, to_native
+from stabilize.metrics.robust.groups import cell_moves
+from stabilize.metrics.robust.layers import enclosure, has_competing_layer, second_layer, tighten
+from stabilize.metrics.robust.motion import Mask, Matrix, PairMotion, Points, detect, fit, is_cut, similarity, track
+from stabilize.metrics.robust.path import CUT
+from stabilize.metrics.robust.rest import KeyFrames, KeyStep, track_key_step
+from stabilize.metrics.robust.wobble import COLUMNS, ROWS, residuals
+from stabilize.metrics.video import FramePairs, Gray, GrayFrame, Size, VideoInfo
+
+FAILED_MARGINS = np.full(4, np.nan)
+UNKNOWN_STEPS = np.full((2, 4), np.nan)
+ENCLOSURE_MIN = -0.5  # a second layer further inside the first is an object, and is not measured
+Overlays = tuple[Mask | None, Mask | None]  # of the output and of the input
+
+
+@dataclass(frozen=True)
+class Alternative:
+    """The measurements of a frame pair if its second layer is the scene; `Track` has the units."""
+
+    step: NDArray[np.float64]
+    grid: NDArray[np.float32]
+    enclosure: float
+    """How far that layer surrounds the one with the most tracks, from -1 to 1."""
+    is_above: bool
+    """Whether it lies higher in the frame than that one."""
+
+
+@dataclass(frozen=True)
+class Step:
+    """Measurements between two consecutive frames of one video; `Track` has the units."""
+
+    motion: PairMotion | None
+    step: NDArray[np.float64]
+    grid: NDArray[np.float32]
+    cells: NDArray[np.float16]
+    itf_db: float
+    aligned_itf_db: float
+    competes: bool = False
+    alternative: Alternative | None = None
+
+
+def measure_step(prev: Gray, gray: Gray, points: Points) -> Step:
+    """Track the corners `points` of `prev` into the next frame."""
+    size = (gray.shape[1], gray.shape[0])
+    tracks = track(prev, gray, points)
+    cells, motion, plain = cell_moves(*tracks, size), fit(*tracks), itf_db(prev, gray)
+    if motion is None:
+        missing = CUT if is_cut(prev, gray) else np.nan
+        return Step(None, np.full(4, missing), np.full((ROWS * COLUMNS, 2), missing, np.float32), cells, plain, np.nan)
+    step = similarity(motion, size)
+    step[:2] /= max(size)
+    aligned = aligned_itf_db(prev, gray, motion.H_next_prev)
+    aligned_db = np.nan if aligned is None else aligned
+    competes, alternative = has_competing_layer(motion), _measure_alternative(motion, size)
+    return Step(motion, step, residuals(motion, size), cells, plain, aligned_db, competes, alternative)
+
+
+def _measure_alternative(motion: PairMotion, size: Size) -> Alternative | None:
+    layer = second_layer(motion)
+    if layer is None or (surrounds := enclosure(layer, motion)) < ENCLOSURE_MIN:
+        return None
+    step = similarity(tighten(layer), size) / (max(size), max(size), 1, 1)
+    own = layer.inlier  # the passing object's tracks are not wobble
+    grid = residuals(PairMotion(layer.H_next_prev, layer.prev[own], layer.following[own], own[own]), size)
+    is_above = np.median(layer.prev[own & ~motion.inlier, 1]) < np.percentile(motion.prev[motion.inlier, 1], 25)
+    return Alternative(step, grid, surrounds, bool(is_above))
+
+
+@dataclass
+class Track:
+    """Measurements of one video. Lists have one entry per frame pair, except `t_s`: one per frame."""
+
+    t_s: list[float] = field(default_factory=list)
+    step: list[NDArray[np.float64]] = field(default_factory=list)  # (dx, dy, roll, log scale), shares of the long side
+    grid: list[NDArray[np.float32]] = field(default_factory=list)
+    cells: list[NDArray[np.float16]] = field(default_factory=list)
+    itf_db: list[float] = field(default_factory=list)
+    aligned_itf_db: list[float] = field(default_factory=list)
+    competes: list[bool] = field(default_factory=list)  # whether a second layer could be the scene
+    key_steps: list[KeyStep] = field(default_factory=list)  # one per tracked pair of key frames
+    alternatives: list[Alternative | None] = field(default_factory=list)
+
+    def add(self, t_s: float, step: Step | None, key_step: KeyStep | None = None) -> None:
+        """Add a frame with the step that leads to it, which the first frame lacks."""
+        self.t_s.append(t_s)
+        if key_step is not None:
+            self.key_steps.append(key_step)
+        if step is not None:
+            self.step.append(step.step)
+            self.grid.append(step.grid)
+            self.cells.append(step.cells)
+            self.itf_db.append(step.itf_db)
+            self.aligned_itf_db.append(step.aligned_itf_db)
+            self.competes.append(step.competes)
+            self.alternatives.append(step.alternative)
+
+    @property
+    def failures(self) -> int:
+        """Number of pairs whose motion could not be measured."""
+        return sum(1 for step in self.step if not np.isfinite(step).all())
+
+
+@dataclass(frozen=True)
+class Comparison:
+    """One output frame relative to its input frame; NaN if they could not be aligned."""
+
+    visible: float = np.nan
+    empty: float = np.nan
+    margins: NDArray[np.float64] = field(default_factory=lambda: FAILED_MARGINS)
+    distortion: float = np.nan
+    sharpness: float = np.nan
+
+
+@dataclass
+class Overlap:
+    """Output relative to input, one entry per output frame; NaN if they could not be aligned."""
+
+    visible: list[float] = field(default_factory=list)
+    empty: list[float] = field(default_factory=list)
+    margins: list[NDArray[np.float64]] = field(default_factory=list)
+    distortion: list[float] = field(default_factory=list)
+    sharpness: list[float] = field(default_factory=list)
+    steps: list[NDArray[np.float64]] = field(default_factory=list)  # see `_steps_in_output`
+    unmatched: int = 0  # output frames without an input frame near in time
+
+    def add(self, found: Comparison, steps: NDArray[np.float64]) -> None:
+        """Add an output frame."""
+        self.visible.append(found.visible)
+        self.empty.append(found.empty)
+        self.margins.append(found.margins)
+        self.distortion.append(found.distortion)
+        self.sharpness.append(found.sharpness)
+        self.steps.append(steps)
+
+    @property
+    def failures(self) -> int:
+        """Number of frames without measurements."""
+        return int(np.isnan(self.visible).sum())
+
+
+@dataclass(frozen=True)
+class Measured:
+    """Result of one pass: tracks of output and input, and their overlap; the latter two are empty without input."""
+
+    out: Track
+    ref: Track
+    overlap: Overlap
+
+
+@dataclass(frozen=True)
+class _Pair:
+    """An output frame and its input frame, with what the stages have found so far."""
+
+    out: GrayFrame
+    ref: GrayFrame | None
+    ref_is_new: bool = False
+    """False if the input frame is missing, or was paired before."""
+    out_key: GrayFrame | None = None
+    """The previous key frame, if the output frame is one."""
+    ref_key: GrayFrame | None = None
+    out_key_step: KeyStep | None = None
+    ref_key_step: KeyStep | None = None
+    ref_step: Step | None = None
+    points: Points = field(default_factory=lambda: np.empty((0, 2), np.float32))
+    """Corners of the output frame."""
+    out_step: Step | None = None
+    alignment: Alignment | None = None
+
+
+def measure(
+    pairs: FramePairs,
+    out: VideoInfo,
+    ref: VideoInfo | None,
+    overlays: Overlays = (None, None),
+    work: Work | None = None,
+    *,
+    untracked: Overlays = (None, None),
+) -> Measured:
+    """Measure all frames in one streaming pass. `pairs` are at analysis size; `out` and `ref` have the native sizes.
+
+    A mask in `untracked` replaces that in `overlays` for tracking motion, but not for aligning the two videos.
+    """
+    work, result = work or Work(), Measured(Track(), Track(), Overlap())
+    of_input = overlays[1] if untracked[1] is None else untracked[1]
+    aligner, pairs = _start_alignment(pairs)
+    detected = work.map(partial(_detect_and_track_input, (overlays[0], of_input), work), _with_last_input(pairs))
+    tracked = _recorded(work.map(partial(_track_output, overlays[0], untracked[0]), with_previous(detected)), result)
+    if ref is None:
+        deque(tracked, maxlen=0)
+        return result
+    is_known = False  # whether the previous frame's alignment gave a valid crop
+    aligned = with_previous(_aligned(tracked, aligner, result.overlap))
+    for found, steps in work.map(partial(_overlap, (ref.size, out.size)), aligned):
+        result.overlap.add(found, steps if is_known else UNKNOWN_STEPS)
+        is_known = bool(np.isfinite(found.visible))
+    return result
+
+
+def _start_alignment(pairs: FramePairs) -> tuple[Aligner, FramePairs]:
+    """Return an aligner that has searched the first pair, and all pairs.
+
+    That search sets the peak memory, so it runs before the tracking threads add their buffers.
+    """
+    remaining = iter(pairs)
+    first = list(islice(remaining, 1))
+    B_out_in = next((search(out.gray, ref.gray) for out, ref in first if ref is not None), None)
+    return Aligner(B_out_in), chain(first, remaining)
+
+
+def _with_last_input(pairs: FramePairs) -> Iterator[tuple[_Pair, GrayFrame | None]]:
+    """Yield each pair with the last input frame before it."""
+    last, out_keys, ref_keys = None, KeyFrames(), KeyFrames()
+    for out, ref in pairs:
+        is_new = ref is not None and (last is None or ref.index != last.index)
+        yield _Pair(out, ref, is_new, out_keys.advance(out), ref_keys.advance(ref) if ref and is_new else None), last
+        last = ref or last
+
+
+def _detect_and_track_input(overlays: Overlays, work: Work, item: tuple[_Pair, GrayFrame | None]) -> _Pair:
+    (pair, last), step = item, None
+    if pair.ref_is_new and pair.ref and last:
+        prev, gray = last.gray, pair.ref.gray
+        key = "step", last.index, pair.ref.index
+        step = work.of_input.cached(key, lambda: measure_step(prev, gray, detect(prev, overlays[1])))
+    if pair.ref and pair.ref_key:
+        pair = replace(pair, ref_key_step=track_key_step(pair.ref_key, pair.ref, overlays[1]))
+    return replace(pair, ref_step=step, points=detect(pair.out.gray, overlays[0]))
+
+
+def _track_output(overlay: Mask | None, untracked: Mask | None, item: tuple[_Pair | None, _Pair]) -> _Pair:
+    prev, pair = item
+    if prev is None:
+        return pair
+    if pair.out_key:
+        excluded = overlay if untracked is None else untracked
+        pair = replace(pair, out_key_step=track_key_step(pair.out_key, pair.out, excluded))
+    points = prev.points if untracked is None else detect(prev.out.gray, untracked)
+    return replace(pair, out_step=measure_step(prev.out.gray, pair.out.gray, points))
+
+
+def _recorded(pairs: Iterable[_Pair], result: Measured) -> Iterator[_Pair]:
+    for pair in pairs:
+        result.out.add(pair.out.t_s, pair.out_step, pair.out_key_step)
+        if pair.ref and pair.ref_is_new:
+            result.ref.add(pair.ref.t_s, pair.ref_step, pair.ref_key_step)
+        yield pair
+
+
+def _aligned(pairs: Iterable[_Pair], aligner: Aligner, overlap: Overlap) -> Iterator[_Pair]:
+    for pair in pairs:
+        overlap.unmatched += pair.ref is None
+        motions = _motion(pair.out_step), _motion(pair.ref_step)
+        alignment = aligner.step(pair.out.gray, pair.ref.gray, pair.points, motions) if pair.ref else None
+        yield replace(pair, alignment=alignment)
+
+
+def _motion(step: Step | None) -> PairMotion | None:
+    return step.motion if step else None
+
+
+def _overlap(native: tuple[Size, Size], item: tuple[_Pair | None, _Pair]) -> tuple[Comparison, NDArray[np.float64]]:
+    prev, pair = item
+    if pair.ref is None or pair.alignment is None:
+        return Comparison(), UNKNOWN_STEPS
+    out, ref_motion, steps = pair.out.gray, _motion(pair.ref_step), UNKNOWN_STEPS
+    if prev and prev.alignment and ref_motion:
+        steps = _steps_in_output(prev.alignment.B_out_in, pair.alignment, ref_motion, (out.shape[1], out.shape[0]))
+    return _compare(out, pair.ref.gray, pair.alignment, native), steps
+
+
+def _steps_in_output(B_prev: Matrix, alignment: Alignment, ref_motion: PairMotion, size: Size) -> NDArray[np.float64]:
+    """Return two steps (2, 4) in the output's scale: the input's, and the output's as the alignment implies it."""
+    in_px, out_px = alignment.tracks
+    prev = project(B_prev @ np.linalg.inv(ref_motion.H_next_prev), in_px)
+    unstabilised = project(B_prev, in_px)
+    if prev is None or unstabilised is None:
+        return UNKNOWN_STEPS
+    start, everywhere = prev.astype(np.float32), np.ones(len(prev), bool)
+    ends = (PairMotion(np.eye(3), start, end.astype(np.float32), everywhere) for end in (unstabilised, out_px))
+    return np.array([similarity(motion, size) for motion in ends]) / (max(size), max(size), 1, 1)
+
+
+def _compare(out: Gray, ref: Gray, alignment: Alignment, native: tuple[Size, Size]) -> Comparison:
+    (in_size, out_size), B = native, alignment.B_out_in
+    B_native = to_native(B, _scale(ref, in_size), _scale(out, out_size))
+    cropped = crop(B_native, in_size, out_size)
+    if cropped is None:
+        return Comparison()
+    margins = _confirmed_margins(cropped, alignment, ref, out)
+    empty = cropped.empty if (margins < 0).any() else 0.0
+    warped = warp(ref, B, out.shape) if alignment.warped_in is None else alignment.warped_in
+    black = blacked_out(out, warped, frame_mask(ref.shape, B, out.shape, margin_px=0))
+    sharp = sharpness(out, warped, frame_mask(ref.shape, B, out.shape))
+    visible, empty = cropped.visible * (1 - black), empty + (1 - empty) * black
+    return Comparison(visible, empty, margins, anisotropy(B_native, in_size), np.nan if sharp is None else sharp)
+
+
+def _confirmed_margins(cropped: Crop, alignment: Alignment, ref: Gray, out: Gray) -> NDArray[np.float64]:
+    """Return the margins; a negative one only as far as the tracks near its corners confirm it."""
+    if (cropped.margins >= 0).all():
+        return cropped.margins
+    near = near_margins(alignment.tracks, ref.shape[::-1], out.shape[::-1])
+    return np.where(cropped.margins < 0, np.clip(near, cropped.margins, 0), cropped.margins)
+
+
+def _scale(gray: Gray, native: Size) -> tuple[float, float]:
+    return gray.shape[1] / native[0], gray.shape[0] / native[1]

@@ -1,0 +1,66 @@
+"""How well two frames match, whatever the crop, size and brightness of either: by SIFT matches."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+
+import numpy as np
+from numpy.typing import NDArray
+
+from stabilize.metrics.compat.sift import RANSAC_PX, Features, detect, ratio_matches
+from stabilize.metrics.opencv import cv2
+from stabilize.metrics.robust.motion import Matrix
+from stabilize.metrics.scene import Mask
+from stabilize.metrics.video import Gray, working_size
+
+CONTRAST, GAIN_MAX = 60.0, 12.0  # standard deviation to which frames are normalised; more gain would only raise noise
+FEATURES_MAX = 800
+INLIERS_MIN = 8  # at distinct positions
+AREA_RATIO_MAX = 100.0  # a homography that scales areas by more has collapsed onto a few points
+DESCRIPTOR_SIGMA = 100.0  # SIFT descriptors have a norm of 512
+
+
+@dataclass(frozen=True)
+class Match:
+    """Two frames that show the same scene."""
+
+    H_second_first: Matrix
+    """Homography (3, 3), in px of the frames."""
+    similarity: float
+    """Number of matches, weighted by how alike they look. It peaks where both frames show the same moment."""
+
+
+def describe(gray: Gray, overlays: Mask, long_side: int) -> Features:
+    """Return the features outside `overlays`, detected at a reduced size, with positions in px of `gray`."""
+    height, width = gray.shape
+    small = cv2.resize(gray, working_size((width, height), long_side), interpolation=cv2.INTER_AREA)
+    gain = min(CONTRAST / max(float(small.std()), 1.0), GAIN_MAX)
+    normalised = np.clip((small - small.mean()) * gain + 128, 0, 255).astype(np.uint8)
+    found = detect(normalised, cv2.SIFT_create(FEATURES_MAX))
+    points = ((found.points + 0.5) * (width / small.shape[1], height / small.shape[0]) - 0.5).astype(np.float32)
+    x, y = np.clip(points.round().astype(np.intp), 0, (width - 1, height - 1)).T
+    return Features(points[~overlays[y, x]], found.descriptors[~overlays[y, x]])
+
+
+def match(first: Features, second: Features) -> Match | None:
+    """Match two frames; None if they have no consistent matches."""
+    if min(len(first.points), len(second.points)) < INLIERS_MIN:
+        return None
+    nearest, good = ratio_matches(first.descriptors, second.descriptors)
+    if good.sum() < INLIERS_MIN:
+        return None
+    source, target = np.flatnonzero(good), nearest[good]
+    H, mask = cv2.findHomography(first.points[source], second.points[target], cv2.RANSAC, RANSAC_PX, maxIters=300)
+    if H is None or not 1 / AREA_RATIO_MAX < np.linalg.det(H[:2, :2]) < AREA_RATIO_MAX:
+        return None
+    if len(np.unique(second.points[target[mask.ravel() > 0]].round(), axis=0)) < INLIERS_MIN:
+        return None
+    # All matches count, not only the inliers: a mesh warp or parallax correction is not a homography.
+    similarity = descriptor_similarity(first.descriptors[source], second.descriptors[target])
+    return Match(np.asarray(H, np.float64), similarity)
+
+
+def descriptor_similarity(first: NDArray[np.float32], second: NDArray[np.float32]) -> float:
+    """Return the number of matched descriptors (N, 128), weighted by how alike they are."""
+    distance = np.linalg.norm(first - second, axis=1)
+    return float(np.exp(-0.5 * (distance / DESCRIPTOR_SIGMA) ** 2).sum())

@@ -1,0 +1,219 @@
+"""Tables of text cells, and how they are printed on a terminal."""
+
+from __future__ import annotations
+
+import io
+import re
+import sys
+from collections.abc import Iterable, Iterator, Sequence
+from dataclasses import dataclass, replace
+from typing import Any
+
+from stabilize.metrics.model import Judgement, Score
+from stabilize.metrics.names import (
+    AREA_NOTE,
+    PAPER_MODES_HINT,
+    definitions,
+    label,
+    main_keys,
+    meaning,
+    output_names,
+    unit_label,
+    video_names,
+)
+from stabilize.metrics.protocols import REMEDIES, violation
+from stabilize.metrics.robust.layers import find_layer_note
+from stabilize.metrics.swap import SWAPPED_NOTE
+from stabilize.text.escaping import clean
+
+NO_VALUE = "–"
+ARROWS = {"higher": "↑", "lower": "↓", "neither": ""}
+NUMERIC_CELL = re.compile(r"-?\d+(\.\d+)?( %| \[-?\d+(\.\d+)?, -?\d+(\.\d+)?\])?")  # a number, a share, an interval
+COLUMN_GAP = 3  # characters between two columns on a terminal
+MAX_COLUMN_WIDTH = 40  # characters on a terminal; longer cells wrap
+BEST_MARK = "*"  # on a terminal
+
+Cell = tuple[int, int]  # row and column
+
+
+@dataclass(frozen=True)
+class Table:
+    """Rows of text cells under a header."""
+
+    title: str
+    header: tuple[str, ...]
+    rows: tuple[tuple[str, ...], ...]
+    notes: tuple[str, ...] = ()
+    """Lines below the table."""
+    keys: int = 1
+    """How many of the first columns identify a row."""
+    caption: str = ""
+    """Sentences that must stay with the table wherever it is copied."""
+    label: str = ""
+    """Its name for cross-references in LaTeX: letters, digits, colons and hyphens."""
+    best: frozenset[Cell] = frozenset()
+    """The cells with the best values."""
+
+
+def best_cells(rows: Sequence[Sequence[str]], contests: Iterable[tuple[str, Iterable[Cell]]]) -> frozenset[Cell]:
+    """Return the winners of each group of cells, given with its direction ("higher" or "lower").
+
+    Values that are printed alike tie, and all of them win. A group with fewer than two values has no winner.
+    """
+    best: set[Cell] = set()
+    for better, cells in contests:
+        values = {(r, c): float(rows[r][c].split()[0]) for r, c in cells if rows[r][c] != NO_VALUE}
+        if len(values) > 1 and better in ("higher", "lower"):
+            top = (max if better == "higher" else min)(values.values())
+            best.update(cell for cell, value in values.items() if value == top)
+    return frozenset(best)
+
+
+def number(value: float | None, unit: str = "share", decimals: int = 2) -> str:
+    """Format a value with the precision of its unit; a dash for None."""
+    if value is None:
+        return NO_VALUE
+    if unit == "share":
+        return f"{value:z.4f}"
+    return f"{value:z.{decimals}f}" if abs(value) < 100 else f"{value:.0f}"
+
+
+def scores_table(judgement: Judgement) -> Table:
+    """Return all scores of one output, with their failure counts."""
+    keys = _all_keys([judgement])
+    scores = (judgement[key] for key in keys)
+    rows = tuple((*_row([score], judgement), f"{score.failures}/{score.total}") for score in scores)
+    header = ("metric", "output", *_input_column(judgement), "unit", "failed")
+    caption = definitions(judgement.mode, violation(judgement.notes), has_input=judgement.ref is not None)
+    return Table(_title([judgement]), header, rows, _notes([judgement], keys), caption=caption)
+
+
+def comparison_table(judgements: list[Judgement]) -> Table:
+    """Return all scores that several outputs of one input have in common, side by side."""
+    return _side_by_side(judgements, _all_keys(judgements))
+
+
+def _all_keys(judgements: list[Judgement]) -> list[str]:
+    """Return the keys that all results have, starting with the main ones."""
+    keys = dict.fromkeys((*main_keys(judgements[0].mode), *(score.name for score in judgements[0].scores)))
+    return [key for key in keys if all(key in judgement for judgement in judgements)]
+
+
+def headline_table(judgements: list[Judgement]) -> Table:
+    """Return the main scores of one or more outputs, with their meanings and how to get the others."""
+    first = judgements[0]
+    is_flat = first.projection == "flat"
+    keys = [key for key in main_keys(first.mode) if key in first] if is_flat else _all_keys(judgements)
+    table, legend, hints = _side_by_side(judgements, keys), [], ["Use --all for all metrics."]
+    if first.mode == "robust":
+        legend = [f"{label(key)}: {meaning(key)}" for key in keys if first[key].better != "neither"]
+        hints.append(PAPER_MODES_HINT if first.ref else "Add --ref INPUT to measure distortion and cropping ratio.")
+    elif first.ref:
+        legend = [AREA_NOTE]
+    else:
+        hints.append("Add --ref INPUT for the other metrics.")
+    if not is_flat:
+        hints = ["Measured as 360-degree video, which has no cropping ratio or distortion."]
+    notes = [line for block in (legend, table.notes, hints) if block for line in ("", *block)]
+    return replace(table, notes=tuple(notes))
+
+
+def _side_by_side(judgements: list[Judgement], keys: list[str]) -> Table:
+    first = judgements[0]
+    names = output_names(judgements) if len(judgements) > 1 else ["output"]
+    rows = tuple(_row([one[key] for one in judgements], first) for key in keys)
+    contests = ((first[key].better, [(row, 1 + n) for n in range(len(names))]) for row, key in enumerate(keys))
+    header = ("metric", *names, *_input_column(first), "unit")
+    violated = violation(note for one in judgements for note in one.notes)
+    caption = definitions(first.mode, violated, has_input=first.ref is not None)
+    best = best_cells(rows, () if violated else contests)
+    return Table(_title(judgements), header, rows, _notes(judgements, keys), caption=caption, best=best)
+
+
+def _input_column(judgement: Judgement) -> tuple[str, ...]:
+    return ("input",) if judgement.ref else ()
+
+
+def _title(judgements: list[Judgement]) -> str:
+    first, names = judgements[0], video_names(judgements)
+    name = names[first.out.path] if len(judgements) == 1 else f"{len(judgements)} outputs"
+    return f"{name}{f' against {names[first.ref.path]}' if first.ref else ''} (mode {first.mode})"
+
+
+def _row(scores: list[Score], judgement: Judgement) -> tuple[str, ...]:
+    first = scores[0]
+    values = [score.value for score in scores] + ([first.input] if judgement.ref else [])
+    name = f"{label(first.name, judgement.mode)} {ARROWS[first.better]}".rstrip()
+    decimals = 2 if judgement.projection == "flat" else 3
+    return name, *(number(value, first.unit, decimals) for value in values), unit_label(first.unit)
+
+
+def _notes(judgements: list[Judgement], keys: list[str]) -> tuple[str, ...]:
+    notes = [f"{label(key, one.mode)}: {one[key].note}" for one in judgements for key in keys if one[key].note]
+    warnings = {SWAPPED_NOTE, *REMEDIES}  # the commands print these separately
+    notes += (note for one in judgements for note in one.notes if note not in warnings and not find_layer_note([note]))
+    return tuple(f"note: {note}" for note in dict.fromkeys(notes))
+
+
+def print_table(table: Table) -> None:
+    """Print a table at the terminal's width. Columns that do not fit continue below, with the key columns repeated."""
+    from rich.text import Text
+
+    console = _console()
+    with console.capture() as captured:
+        console.print(Text(clean(table.title)))
+        for columns in _blocks(table, console.width):
+            if columns[table.keys] > table.keys:  # not the first block
+                console.print()
+            console.print(_rich(table, columns))
+        legend = ["", table.caption] * bool(table.caption) + [f"{BEST_MARK} marks the best value."] * bool(table.best)
+        for note in (*legend, *table.notes):
+            console.print(Text(clean(note)))
+    print("\n".join(line.rstrip() for line in captured.get().splitlines()) + "\n", flush=True)
+
+
+def _console() -> Any:
+    """Return a console with the terminal's width and encoding that captures its output instead of writing it."""
+    from rich.console import Console
+
+    encoding = getattr(sys.stdout, "encoding", None) or "utf-8"
+    return Console(file=io.TextIOWrapper(io.BytesIO(), encoding), width=Console().width)
+
+
+def _blocks(table: Table, width: int) -> Iterator[tuple[int, ...]]:
+    """Yield the column numbers of each block: the key columns, and as many of the others as fit."""
+    keys = tuple(range(table.keys))
+    available = width - sum(_width(table, column) + COLUMN_GAP for column in keys)
+    block: list[int] = []
+    for column in range(table.keys, len(table.header)):
+        needed = sum(_width(table, other) + COLUMN_GAP for other in [*block, column]) - COLUMN_GAP
+        if block and needed > available:
+            yield *keys, *block
+            block = []
+        block.append(column)
+    yield *keys, *block
+
+
+def _width(table: Table, column: int) -> int:
+    from rich.cells import cell_len
+
+    return min(MAX_COLUMN_WIDTH, max(map(cell_len, (clean(table.header[column]), *_shown(table, column)))))
+
+
+def _shown(table: Table, column: int) -> list[str]:
+    """Return the cells of a column. The mark of a best value comes first, so that the digits stay aligned."""
+    return [BEST_MARK * ((number, column) in table.best) + clean(row[column]) for number, row in enumerate(table.rows)]
+
+
+def _rich(table: Table, columns: tuple[int, ...]) -> Any:
+    from rich import box
+    from rich.table import Table as Rich
+    from rich.text import Text
+
+    rich = Rich(box=box.SIMPLE_HEAD, show_edge=False, pad_edge=False)
+    for column in columns:
+        numeric = all(NUMERIC_CELL.fullmatch(row[column]) or row[column] == NO_VALUE for row in table.rows)
+        rich.add_column(Text(clean(table.header[column])), justify="right" if numeric else "left", overflow="fold")
+    for row in zip(*(_shown(table, column) for column in columns), strict=True):
+        rich.add_row(*map(Text, row))
+    return rich

@@ -1,0 +1,63 @@
+"""The classes and functions that are wrapped when their module is imported, so that released calls still fit.
+
+Each list maps a module to space-separated names in it. Unlike the tables of old names, these lists are always loaded.
+"""
+
+WITH_OLD_NAMES = {
+    "stabilize.batches.ledger": "Ledger",
+    "stabilize.gyro.estimate.integrate": "OrientationTrack",
+    "stabilize.gyro.estimate.model": "Observations observe undistort Normals MatchRotations normals_from_rotations",
+    "stabilize.gyro.estimate.problem": "NormalizedMatches",
+    "stabilize.gyro.estimate.residuals": "Residuals update_direction_offsets residual_px jacobian pair_jacobian",
+    "stabilize.gyro.estimate.result": "SyncResult self_calibrated_lens",
+    "stabilize.gyro.estimate.solve": "Fit",
+    "stabilize.gyro.estimate.turning": "SplinePosition GyroSpline",
+    "stabilize.gyro.estimate.visual": "camera_rates",
+    "stabilize.gyro.lens.calibrate": "Calibration",
+    "stabilize.handover.formats": "check_export export_files",
+    "stabilize.handover.inverse": "render_inverse",
+    "stabilize.handover.placement": "Placement",
+    "stabilize.metrics.model": "Judgement",
+    "stabilize.motion.estimate": "estimate_motion",
+    "stabilize.motion.fitting.field": "FieldFitter FieldFitter.fit",
+    "stabilize.motion.fitting.homography": "WeightedMatches",
+    "stabilize.motion.fitting.mesh": "fit_mesh",
+    "stabilize.motion.fitting.smoother": "OffsetSmoother.add",
+    "stabilize.motion.layers.model": "LayerEvidence LayerModel",
+    "stabilize.motion.records": "collect",
+    "stabilize.motion.tracking.tracks": "found_fraction",
+    "stabilize.path.crop_solver.balance": "upweight_light_shake reweight_objective",
+    "stabilize.path.crop_solver.inputs": "SolverInput",
+    "stabilize.path.crop_solver.parameters": "ObjectiveParameters ReweightingParameters SmoothnessParameters",
+    "stabilize.path.crop_solver.problem": "crop_problem",
+    "stabilize.path.crop_solver.terms": "squared_distance_term",
+    "stabilize.path.parameters": "DiagnosisParameters",
+    "stabilize.pipeline.analysis": "measure Analyser.collect",
+    "stabilize.settings.config": "Config",
+    "stabilize.settings.path": "FuseConfig PathConfig",
+    "stabilize.streaming.arrays": "live",
+    "stabilize.training.datasets": "ImageDataset",
+    "stabilize.training.job": "TrainingJob",
+    "stabilize.training.losses": "follow angle smooth even visible picture barrier differences",
+    "stabilize.training.shots": "Footage",
+    "stabilize.training.task": "Task Plan Plan.fraction_done",
+}
+"""Classes with a renamed member, and functions with a renamed keyword. The old names are in `names/`."""
+
+WITH_ADDED_PARAMETERS = {
+    "stabilize.path.crop_solver.balance": "upweight_light_shake shake_ratios spread_response",
+    "stabilize.path.crop_solver.hyperlapse": "chosen_frames",
+    "stabilize.path.crop_solver.inputs": "solver_input",
+    "stabilize.path.crop_solver.transitions": "without_fades",
+    "stabilize.path.online.forecast": "in_samples forecast_motion",
+    "stabilize.path.online.room": "without_reserve",
+    "stabilize.path.online.targets": "roll_target shift_target",
+    "stabilize.path.online.zoom": "recent_sway needed_crop first_crop approached_limit Zoom.__init__",
+    "stabilize.path.prepare.acceleration_limit": "allowed_acceleration limit_acceleration",
+    "stabilize.path.prepare.framing": "framing_of within_reach framing_terms",
+    "stabilize.path.prepare.head": "head_boxes",
+    "stabilize.path.prepare.subject": "with_subject",
+    "stabilize.path.prepare.sweeps": "without_sweeps between_sweeps",
+    "stabilize.path.residual": "excess_jerk jerky_stretches",
+}
+"""Functions that were released without their keyword `parameters`."""

@@ -1,0 +1,153 @@
+"""Released functions that the package no longer calls, expressed through today's pipeline.
+
+Only the alias table (`stabilize._compat.names`) refers to this module.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator
+from contextlib import closing
+from dataclasses import replace
+from functools import partial
+
+import numpy as np
+
+from stabilize.core import CameraPath, Float, Float32, Motion, StablePath
+from stabilize.files import collisions
+from stabilize.files.reading import PathLike
+from stabilize.fusion.camera_path import camera_path
+from stabilize.fusion.gyro.rotation_fields import RotationFields
+from stabilize.geometry.similarity import to_complex
+from stabilize.geometry.warp import window_margin
+from stabilize.path.crop_solver.shrink import shrink_into_frame
+from stabilize.path.learned.flow_networks import solve_by_flow
+from stabilize.path.measure import SolvedPath
+from stabilize.path.online.horizon import solve_causally
+from stabilize.path.online.planner import Planner
+from stabilize.path.online.window import Window
+from stabilize.path.similarity import SimilarityPath
+from stabilize.pipeline import render, solve_video
+from stabilize.pipeline.online import window_camera
+from stabilize.pipeline.plan import check_outputs, plan_run
+from stabilize.pipeline.request import Request
+from stabilize.pipeline.rules import check_rules
+from stabilize.pipeline.sinks import check_sinks, require_networks
+from stabilize.rendering.fill.mask import mask_writer
+from stabilize.rendering.renderer import FrameRenderer
+from stabilize.runtime.progress import FrameProgress, SolverProgress
+from stabilize.settings import Border, EncodeConfig, PathConfig, RenderConfig
+from stabilize.settings.config import Config
+from stabilize.settings.keyframes import settings_at
+from stabilize.video.decode.open_input import OpenInput
+from stabilize.video.encode.output_plan import OutputPlan
+from stabilize.video.encode.segments import SegmentWriter
+from stabilize.video.frame import Frame
+from stabilize.video.probe import MediaInfo, VideoInfo
+
+
+def render_video(
+    info: MediaInfo,
+    path: StablePath,
+    target: PathLike,
+    config: RenderConfig,
+    encode: EncodeConfig,
+    *,
+    mask: PathLike | None = None,
+    progress: FrameProgress | None = None,
+) -> tuple[str, ...]:
+    step = None if progress is None else lambda stage, done, total: progress(done)
+    return render(info, path, target, _config_of(info, render=config, encode=encode), step, mask=mask)
+
+
+def render_part(
+    path: StablePath, part: slice, segment: PathLike, plan: OutputPlan, config: RenderConfig
+) -> tuple[str, ...]:
+    renderer = FrameRenderer(plan.info, path, config)
+    with SegmentWriter(segment, plan) as writer, closing(renderer.frames(part)) as frames:
+        for frame in frames:
+            writer.write(frame)
+    return renderer.warnings
+
+
+def steady_frames(info: MediaInfo, path: StablePath, config: RenderConfig) -> Iterator[Frame]:
+    return FrameRenderer(info, path, config).frames()
+
+
+def output_size(info: MediaInfo, path: StablePath, config: RenderConfig) -> tuple[int, int]:
+    return FrameRenderer(info, path, config).size
+
+
+def solved(info: MediaInfo, config: Config, gyro: PathLike | None) -> tuple[MediaInfo, SolvedPath]:
+    used, solution = solve_video(info, config, gyro=gyro)
+    return used, solution.path
+
+
+def check_output(video: OpenInput, target: PathLike, config: Config, mask: PathLike | None, border: Border) -> None:
+    check_rules(config, Request(target, mask=mask), border=border)
+    check_sinks(plan_run(video.info, config, Request(target, "render", mask=mask)), video)
+
+
+def check_sink(target: PathLike, inputs: Iterable[collisions.File], overwrite: bool) -> None:
+    check_outputs(inputs, Request(target), overwrite)
+
+
+def check_mask(info: MediaInfo, mask: PathLike, border: Border, overwrite: bool) -> None:
+    check_rules(Config(), Request(mask=mask), border=border)
+    mask_writer(info, mask, (info.video.width, info.video.height), overwrite).dry_run()
+
+
+def check_networks(config: RenderConfig, border: Border | None = None, video: VideoInfo | None = None) -> None:
+    stereo = None if video is None else video.stereo is not None
+    check_rules(Config(render=config), Request(), border=border, stereo=stereo)
+    require_networks(config)
+
+
+def check_eyes(config: RenderConfig, video: VideoInfo) -> None:
+    check_rules(Config(render=config), Request(purpose="render"), stereo=video.stereo is not None)
+
+
+def _config_of(info: MediaInfo, **sections: RenderConfig | EncodeConfig) -> Config:
+    """Return settings that keep the stereo layout that `info` has."""
+    packing = info.video.stereo
+    stereo = "off" if packing is None else "sbs" if packing.side_by_side else "tab"
+    eyes = "half" if packing is not None and packing.squeezed else "full"
+    config = replace(Config(), **sections)  # type: ignore[arg-type]
+    return replace(config, decode=replace(config.decode, stereo=stereo, eyes=eyes))  # type: ignore[arg-type]
+
+
+def solve_dut(camera: CameraPath, config: PathConfig, progress: SolverProgress | None = None) -> SimilarityPath:
+    return solve_by_flow(camera, replace(config, solver="dut"), progress)
+
+
+def solve_yu2020(camera: CameraPath, config: PathConfig, progress: SolverProgress | None = None) -> SimilarityPath:
+    return solve_by_flow(camera, replace(config, solver="yu2020"), progress)
+
+
+def vertex_paths(camera: CameraPath, frames: slice, nodes: Float) -> Float32:
+    """Return DUT's trajectories (2, n, rows, cols) of nodes (rows, cols, 2) under the camera's steps alone."""
+    turn, shift = to_complex(camera.step[frames.start : frames.stop - 1]).T[..., None, None]
+    back = np.pad(np.cumsum((1 - turn) * (nodes @ (1, 1j)) - shift, axis=0), ((1, 0), (0, 0), (0, 0)))
+    return np.asarray(np.stack([back.real, back.imag]), np.float32)
+
+
+def solve_online(
+    motion: Motion, config: Config, rotation: RotationFields | None = None, progress: SolverProgress | None = None
+) -> SimilarityPath:
+    model = config.path.model
+    camera_of = partial(window_camera, motion, config.fuse, rotation, model=model)
+    camera = camera_path(motion, config.fuse, rotation, model=model)
+    return solve_causally(camera, camera_of, config.held_path, progress)
+
+
+def next_poses(camera: CameraPath, shown: Float, count: int, config: PathConfig, expected: Float) -> Float:
+    """Return the crop poses of all frames of one shot, twice (m, 2, 4). They continue from those `shown` (k, 4)."""
+    config = settings_at(config, float(camera.timeline.time_s[min(len(shown), len(camera.timeline) - 1)]))
+    planner, poses, known = Planner(), list(shown), Window.of(camera, config)
+    if len(shown):
+        planner.resume(known, shown)
+    while len(poses) < len(camera.timeline):
+        poses.append(planner.decide(known, np.array(poses).reshape(-1, 4))[0])
+    crop, soon = np.array(poses), slice(len(shown), len(shown) + count)
+    window = window_margin(camera.geometry, config.width_over_height)
+    crop[soon] = shrink_into_frame(camera, soon, crop[soon], window=window)  # the caller applies all of the wobble
+    return np.stack([crop, crop], axis=1)

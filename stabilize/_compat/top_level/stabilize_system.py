@@ -1,0 +1,8 @@
+"""A released name of the support code in `stabilize`. A user's own module of this name takes precedence."""
+
+from _stabilize_old_imports import replace_module, run_as_program
+
+if __name__ == "__main__":
+    run_as_program("stabilize_system")
+else:
+    replace_module(__name__)

@@ -1,1 +1,0 @@
-from stabilize_gyro.errors import *  # noqa: F403

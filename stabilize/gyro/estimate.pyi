@@ -1,1 +1,0 @@
-from stabilize_gyro.estimate import *  # noqa: F403

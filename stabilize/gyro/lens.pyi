@@ -1,1 +1,0 @@
-from stabilize_gyro.lens import *  # noqa: F403

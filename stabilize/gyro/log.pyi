@@ -1,1 +1,0 @@
-from stabilize_gyro.log import *  # noqa: F403

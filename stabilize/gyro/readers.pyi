@@ -1,1 +1,0 @@
-from stabilize_gyro.readers import *  # noqa: F403

@@ -1,1 +1,0 @@
-from stabilize_metrics.errors import *  # noqa: F403

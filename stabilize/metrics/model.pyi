@@ -1,1 +1,0 @@
-from stabilize_metrics.model import *  # noqa: F403

@@ -1,0 +1,20 @@
+"""Where this project is imported from. This module runs before the current folder has left the search path."""
+
+import os
+import sys
+
+ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
+"""The folder that holds `stabilize/`: `site-packages`, or a clone of the repository."""
+
+ROOT_PACKAGES = ("stabilize.gyro", "stabilize.metrics")
+"""The sub-packages that a clone keeps in its root. An installation has them inside `stabilize/`."""
+
+
+def leave_current_folder() -> None:
+    """Remove the current folder from the module search path, where `python -m` puts it first.
+
+    A `numpy.py` in a folder of videos would be imported in place of the real package. The folder stays if it is the
+    clone that this project was imported from.
+    """
+    if not sys.flags.safe_path and os.path.realpath(sys.path[0]) != os.path.realpath(ROOT):
+        del sys.path[0]

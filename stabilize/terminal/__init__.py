@@ -1,0 +1,1 @@
+"""What all commands share: standard streams, printing, the conventions of shells, and the option `-v`."""

@@ -1,0 +1,1 @@
+"""Text to and from users: messages that name options, escaping, and the syntax of rectangles."""
