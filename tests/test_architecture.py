@@ -40,7 +40,9 @@ SUPPORT = (
     *(f"stabilize.runtime.{module}" for module in ("memory", "processes", "resources")),
 )
 # The parts of `_compat` that import no algorithm, for the few modules that handle an old name themselves.
-ALIAS_SUPPORT = ("stabilize._compat.old_names", "stabilize._compat.names")
+ALIAS_SUPPORT = tuple(
+    f"stabilize._compat.{module}" for module in ("old_names", "names", "modules", "retiring", "retired_parameters")
+)
 IMPORTERS = {"import_module", "__import__"}  # functions that import by name
 COMPUTED = "?"  # a module whose name is not written where it is imported
 MAY_COMPUTE = {"__init__", "cli", "_compat", "old_names"}  # they import by tables of names

@@ -68,7 +68,14 @@ def keep_old_names(module: str) -> None:
             raise AttributeError(f"module {module!r} has no attribute {name!r}")
         from stabilize._compat.old_names import old_attribute
 
-        return old_attribute(module, name)
+        try:
+            return old_attribute(module, name)
+        except AttributeError:
+            if not name.endswith("Parameters"):
+                raise
+        from stabilize._compat.retiring import retired_class
+
+        return retired_class(module, name)
 
     namespace.setdefault("__getattr__", get)
 

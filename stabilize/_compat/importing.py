@@ -5,14 +5,17 @@ from __future__ import annotations
 import sys
 import warnings
 from dataclasses import dataclass
+from functools import partial
 from importlib import import_module
 from importlib.machinery import ModuleSpec
 from importlib.util import find_spec
 from types import ModuleType
+from typing import Any
 
 from stabilize._compat.modules import OLD_MODULES, OLD_PACKAGES
 from stabilize._compat.old_names import OldNameWarning
 from stabilize._compat.packages import own_name, substitute_module
+from stabilize._compat.retiring import held_retired_class, retired_class
 from stabilize.runtime.callers import level_of_caller
 
 
@@ -22,12 +25,23 @@ def alias_spec(name: str) -> ModuleSpec | None:
         return ModuleSpec(name, None, is_package=True)  # an empty package
     current = OLD_MODULES.get(name) or own_name(name)
     if current == name:
-        return None
+        loader: Any = _RetiredModuleLoader()
+        return ModuleSpec(name, loader, is_package=True) if held_retired_class(name) else None
     try:
         spec = find_spec(current)
     except ModuleNotFoundError:  # its package does not exist either
         return None
     return spec and ModuleSpec(name, _AliasLoader(current), origin=spec.origin)  # type: ignore[arg-type]
+
+
+class _RetiredModuleLoader:
+    """Load a deleted module as one that has only its retired parameter classes."""
+
+    def create_module(self, spec: ModuleSpec) -> None:
+        return None
+
+    def exec_module(self, module: ModuleType) -> None:
+        vars(module)["__getattr__"] = partial(retired_class, module.__name__)
 
 
 @dataclass(frozen=True, slots=True)

@@ -2,6 +2,7 @@
 
 `dataclass` compiles a constructor, a comparison, a hash and a representation for each class. For the dozens of
 parameter classes, that would noticeably delay the start of every run, so they share one implementation of each.
+They also accept the renamed and retired fields of released versions.
 """
 
 from __future__ import annotations
@@ -15,23 +16,36 @@ T = TypeVar("T")
 @dataclass_transform(frozen_default=True, field_specifiers=(field,))
 def parameter_class(kind: type[T]) -> type[T]:
     """Decorate a class whose fields all have defaults, like `dataclass(frozen=True)`."""
-    for name, method in (("__init__", _init), ("__eq__", _eq), ("__hash__", _hash), ("__repr__", _repr)):
+    methods = {"__init__": _init, "__eq__": _eq, "__hash__": _hash, "__repr__": _repr}
+    for name, method in (methods | {"__getattr__": _getattr, "__setstate__": _setstate}).items():
         setattr(kind, name, method)
     return dataclass(frozen=True, init=False, eq=False, repr=False)(kind)
 
 
 def _init(self: Any, *values: object, **named: object) -> None:
-    positional = list(values)
+    if values or not named.keys() <= self.__dataclass_fields__.keys():
+        from stabilize._compat.retiring import current_arguments
+
+        named = current_arguments(type(self), values, named)
     for entry in fields(self):
-        if positional:
-            value = positional.pop(0)
-        elif entry.name in named:
-            value = named.pop(entry.name)
+        if entry.name in named:
+            value = named[entry.name]
         else:
             value = entry.default if entry.default_factory is MISSING else entry.default_factory()
         object.__setattr__(self, entry.name, value)
-    if unused := [*positional, *named]:
-        raise TypeError(f"{type(self).__name__}() got an unexpected argument {unused[0]!r}")
+
+
+def _getattr(self: Any, name: str) -> object:
+    if name.startswith("_"):
+        raise AttributeError(name)
+    from stabilize._compat.retiring import old_field
+
+    return old_field(self, name)
+
+
+def _setstate(self: Any, state: dict[str, object]) -> None:
+    """Restore a pickle, which may be of a release with other fields."""
+    _init(self, **state)
 
 
 def _eq(self: Any, other: Any) -> bool:

@@ -21,7 +21,7 @@ from pathlib import Path
 from typing import Any
 
 from tests.released.clip import write_clip
-from tests.released.public_names import ROOT, module_paths, public_names
+from tests.released.public_names import ROOT, public_names
 
 CLIPS = ROOT / "samples" / "clips"
 # The keys within these are names, values and schemas of settings, which have their own record.
@@ -42,7 +42,6 @@ def record() -> dict[str, Names]:
         "routes": routes(),
         "answers": answer_keys(),
         "aliases": {owner: set(names) for owner, names in OLD_NAMES.items()},
-        "modules": {"": module_paths()},
     }
 
 

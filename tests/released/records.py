@@ -24,7 +24,7 @@ def recorded(version: str, kind: str) -> Names:
 
 
 def released_definitions() -> Names:
-    """Return the functions and classes that each module has had in any release, including internal ones."""
+    """Return the functions and classes that each module has had up to 0.5.0, including internal ones."""
     definitions: Names = {}
     for file in (SAVED / "0b6750e" / "modules.json", *SAVED.glob("*/definitions.json")):
         for module, names in json.loads(file.read_text()).items():

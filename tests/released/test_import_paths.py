@@ -1,4 +1,4 @@
-"""Released modules and names, internal ones too, are in place, have an alias, or are listed in `removed.toml`."""
+"""The modules and names of versions up to 0.5.0, internal ones too, exist, have an alias, or are in `removed.toml`."""
 
 import importlib
 import inspect
@@ -8,13 +8,14 @@ import sys
 
 import pytest
 
+from stabilize._compat.adapted import WITH_ADDED_PARAMETERS, WITH_OLD_NAMES
 from stabilize._compat.modules import OLD_MODULES, OLD_PACKAGES
 from stabilize._compat.names import AREAS, OLD_NAMES
 from stabilize._compat.packages import own_name
+from stabilize._compat.retiring import held_retired_class
 from tests.released.public_names import module_paths
 from tests.released.records import (
     REMOVED,
-    SAVED,
     VERSIONS,
     exists,
     is_removed,
@@ -28,6 +29,7 @@ from tests.released.records import (
 LOST = lost_before_0_3()
 INTERNAL = {module: names for module, names in released_definitions().items() if module not in LOST}
 MODULES = {*INTERNAL, *(path for version in VERSIONS for path in recorded(version, "modules").get("", ()))}
+PUBLIC_MODULES = {module for version in VERSIONS for module in recorded(version, "names")}
 ALIASES = {
     (owner, name) for version in VERSIONS for owner, names in recorded(version, "aliases").items() for name in names
 }
@@ -48,6 +50,7 @@ def current_path(path):
 
 def test_every_released_module_is_accounted_for():
     current, without_row = module_paths(), MODULES - set(OLD_MODULES) - OLD_PACKAGES
+    without_row -= set(filter(held_retired_class, without_row))
     assert {path for path in without_row if own_name(path) not in current and not is_removed(path)} == set(), REMEDY
 
 
@@ -63,8 +66,11 @@ def test_no_table_of_names_replaces_the_rows_of_another():
     assert sum(len(area.NAMES) for area in AREAS) == len(OLD_NAMES)
 
 
-def test_every_release_lists_its_definitions():
-    assert [version for version in VERSIONS if not (SAVED / version / "definitions.json").exists()] == []
+def test_the_adapted_definitions_are_those_with_old_members_or_keywords():
+    owners = {owner for owner in set(OLD_NAMES) - module_paths() if not owner.endswith("Parameters")}
+    adapted = {f"{module}.{name}" for module, names in WITH_OLD_NAMES.items() for name in names.split()}
+    assert adapted == owners - {SCORES, "stabilize.pipeline.stages.solve"}  # these two look up their own rows
+    assert {*WITH_OLD_NAMES, *WITH_ADDED_PARAMETERS} <= module_paths()
 
 
 @uses_old_names
@@ -75,11 +81,11 @@ def test_only_internal_code_that_is_gone_is_listed_as_removed():
         assert reason.strip(), path
         assert any(is_within(path, module) for module in MODULES if "." in module), f"{path} was not released"
         assert [name for name in public if is_within(name, path)] == [], f"{path} is public"
-        assert not exists(path), f"{path} still exists"
+        assert not exists(path) or (held_retired_class(path) and path not in module_paths()), f"{path} still exists"
 
 
 def test_the_table_leads_from_released_modules_that_have_moved_to_current_ones():
-    assert {*OLD_MODULES, *OLD_PACKAGES} <= MODULES - module_paths()
+    assert {*OLD_MODULES, *OLD_PACKAGES} <= (MODULES | PUBLIC_MODULES) - module_paths()
     assert set(OLD_MODULES.values()) <= module_paths()
 
 
@@ -92,6 +98,8 @@ def test_every_alias_leads_to_a_current_name(package):
             if inspect.ismodule(owner):
                 home, _, name = today.name.rpartition(":")
                 assert getattr(owner, old) is getattr(importlib.import_module(home or path), name), f"{path}.{old}"
+            elif path.endswith("Parameters"):
+                assert getattr(owner(), old) == getattr(owner(), today.name), f"{path}.{old}"
             elif today.name:
                 assert hasattr(owner, today.name) or today.name in inspect.signature(owner).parameters, f"{path}.{old}"
 

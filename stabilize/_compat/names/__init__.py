@@ -1,6 +1,7 @@
 """Names of released versions and what replaces them, in one table for each area.
 
-`old_names` applies them. A class or function with rows of its own must also be listed in `adapted.WITH_OLD_NAMES`.
+`old_names` applies them. A class or function with rows of its own must also be listed in `adapted.WITH_OLD_NAMES`,
+unless it is a parameter class.
 """
 
 from stabilize._compat.names import (
