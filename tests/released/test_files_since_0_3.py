@@ -20,7 +20,9 @@ from stabilize.video.decode.reader import read_frames
 from tests.released.record import CLIPS, keys
 from tests.released.records import SAVED, saved
 
-RELEASES = ("5eb91fd", "ec619e2", "50b9f34")
+RELEASES = ("5eb91fd", "ec619e2", "50b9f34", "0eb8903")
+TUNED = RELEASES[:3]  # these also have tuned settings, and a path of walk.mp4
+VIDEOS = {"bars_path": "bars.mp4", "sphere_path": "sphere.mp4", "ois_path": "phone.mp4"}
 PATHS = [file for release in RELEASES for file in saved(f"{release}/*_path.npz")]
 FIRST = SAVED / RELEASES[0]  # only this one has trained weights
 
@@ -50,7 +52,7 @@ def loaded_array(path, evidence, name):
 
 
 @pytest.mark.slow_after_first
-@pytest.mark.parametrize("file", [*PATHS, *(file for release in RELEASES for file in saved(f"{release}/path_*.npz"))])
+@pytest.mark.parametrize("file", [*PATHS, *(file for one in TUNED for file in saved(f"{one}/path_*.npz"))])
 def test_a_path_keeps_every_stored_value(file):
     path, evidence, source = load_path(file)
     header = header_of(file)
@@ -80,7 +82,7 @@ def test_a_path_keeps_every_stored_value(file):
 @pytest.mark.slow_after_first
 @pytest.mark.parametrize("file", PATHS)
 def test_a_path_renders_its_video(file, tmp_path):
-    video = file.parent / {"bars_path": "bars.mp4", "sphere_path": "sphere.mp4"}.get(file.stem, "small.mp4")
+    video = file.parent / VIDEOS.get(file.stem, "small.mp4")
     timing = {"high_path": ["--end", "0.3"], "hyperlapse_path": ["--hyperlapse", "2"]}.get(file.stem, [])
     assert run(["render", str(video), "--path", str(file), "-o", str(tmp_path / "out.mp4"), *timing, "-q"]) == 0
     with np.load(file) as stored:
@@ -102,7 +104,8 @@ def test_a_motion_with_bars_is_solved_and_rendered_inside_them(folder, tmp_path)
 @pytest.mark.parametrize("file", saved("*/sphere_analysis.npz"))
 def test_the_motion_of_a_sphere_is_solved_as_a_sphere(file):
     before, after = stabilize.shake(stabilize.solve(load_motion(file)[0]))
-    assert before.sphere_deg == pytest.approx(2, rel=0.1) and after.sphere_deg < 0.1 * before.sphere_deg
+    shake_deg = {"50b9f34": 2.0, "0eb8903": 2.4}[file.parent.name]
+    assert before.sphere_deg == pytest.approx(shake_deg, rel=0.1) and after.sphere_deg < 0.1 * before.sphere_deg
 
 
 @pytest.mark.slow
@@ -135,6 +138,7 @@ def test_a_ledger_keeps_the_last_record_of_every_clip(batch):
     assert stored["a.mp4"]["verdict"] in shown and stored["broken.mp4"]["error"] in shown
 
 
+@pytest.mark.parametrize("folder", TUNED, indirect=True)
 def test_tuned_settings_apply_to_their_clip_alone(batch):
     tuned = ["path.max_crop=0.1", "path.smoothness_s=[[0, 0.5], [0.5, 2]]", "motion.ignore=0,0,20%,10%"]
     assert [job.config for job in batch] == [with_settings(Config(), tuned), Config()]
@@ -142,6 +146,7 @@ def test_tuned_settings_apply_to_their_clip_alone(batch):
 
 @pytest.mark.slow
 @pytest.mark.usefixtures("batch")
+@pytest.mark.parametrize("folder", TUNED, indirect=True)
 def test_a_batch_continues_with_its_tuned_settings_without_overwrite():
     assert run(["batch", "a.mp4", "-o", "out", "-q"]) == 0
     with open_ledger(Path("out")) as ledger:
@@ -174,7 +179,8 @@ def test_scoring_continues_and_its_tables_keep_their_columns_and_keys():
 @pytest.mark.slow_after_first
 def test_the_json_for_editors_keeps_its_keys_and_conventions(folder, tmp_path):
     target = ["-o", str(tmp_path / "handover.json")]
-    assert run(["handover", str(folder / "small.mp4"), "--end", "0.2", *target, "-q"]) == 0
+    part = [] if folder.name == "0eb8903" else ["--end", "0.2"]
+    assert run(["handover", str(folder / "small.mp4"), *part, *target, "-q"]) == 0
     stored, today = (json.loads((one / "handover.json").read_text()) for one in (folder, tmp_path))
     assert {*keys(today)} >= {*keys(stored)}
     rows = zip(stored.pop("frames"), today["frames"], strict=True)
