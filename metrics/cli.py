@@ -15,7 +15,6 @@ from typing import TYPE_CHECKING, Annotated, Any
 
 import typer
 
-from stabilize._compat.names import OLD_NAMES
 from stabilize.files import check_files, write_text
 from stabilize.metrics.errors import UsageError, file_errors
 from stabilize.metrics.protocols import violation, violation_warning
@@ -73,14 +72,14 @@ def metrics_command(
     """Measure the stability, distortion, cropping ratio, residual shake and worst jerk of a stabilised video.
 
     The video may come from any stabiliser. Several outputs are compared side by side. For a trimmed output, the
-    matching part of the input is found automatically. 360-degree video gets its rotational shake in degrees instead.
+    matching part of the input is found automatically. 360-degree video gets its rotational shake in degrees.
     """
     from stabilize.metrics.input_search import choose_input, input_candidates
-    from stabilize.metrics.judging import Session, parse_modes
+    from stabilize.metrics.judging import open_session, parse_modes
     from stabilize.metrics.parallel import prepare_process
     from stabilize.metrics.progress import progress
     from stabilize.metrics.robust.selection import select
-    from stabilize.metrics.sphere.projection import choose_sphere, flat_only
+    from stabilize.metrics.sphere.projection import flat_only
     from stabilize.metrics.video import expected_frames, probe, unchanged
 
     modes = parse_modes(mode or ())
@@ -97,8 +96,7 @@ def metrics_command(
         check_files(inputs, [csv, report], overwrite)
     if ref is None and not no_ref:
         ref = choose_input(outs, candidates, complain, projection, flat=flat)
-    is_sphere = choose_sphere([*outs, ref], projection, flat=flat)
-    if is_sphere and (report or has_regions):
+    if projection == "equirect" and (report or has_regions):
         raise flat_only("--report" if report else "--ignore" if ignore else "--track-region")
     if csv is not None and ref is None and modes != ("robust",):
         raise UsageError(f"--csv has no values per frame in mode {modes[0]} without the input: pass it with --ref")
@@ -106,7 +104,7 @@ def metrics_command(
     show_progress = not (quiet or as_json)
     texts: dict[Path, str] = {}
     by_mode: dict[str, list[Judgement]] = {name: [] for name in modes}
-    session = Session(ref, modes, len(outs), selection=selection, is_sphere=is_sphere)
+    session = open_session(outs, ref, modes, projection, flat=flat, selection=selection)
     with unchanged(*outs, ref), closing(session):
         for out, name in product(outs, modes):
             label = f"measuring {out.name}" + f" ({name})" * (len(modes) > 1)
@@ -203,6 +201,7 @@ def _print_tables(judgements: list[Judgement], show_all: bool) -> None:
 
 def _by_old_names(scores: Mapping[str, Any]) -> dict[str, Any]:
     """Return the scores that earlier versions had under other keys, by those keys."""
+    from stabilize._compat.names import OLD_NAMES
     from stabilize.metrics.model import SCORES
 
     return {old: scores[today.name] for old, today in OLD_NAMES[SCORES].items() if today.name in scores}

@@ -6,6 +6,7 @@ import logging
 from collections.abc import Collection, Iterable, Iterator, Sequence
 from contextlib import closing
 from dataclasses import astuple, dataclass, replace
+from functools import partial
 from pathlib import Path
 from typing import Any
 
@@ -17,7 +18,7 @@ from stabilize.metrics.errors import UsageError
 from stabilize.metrics.footage import Footage
 from stabilize.metrics.matching import find_timing
 from stabilize.metrics.model import SKIPPED, Judgement, Timing
-from stabilize.metrics.names import distinct_names
+from stabilize.metrics.names import FLAT_SPHERE_NOTE, distinct_names
 from stabilize.metrics.pairing import CommonFrames
 from stabilize.metrics.parallel import Work, working
 from stabilize.metrics.progress import Tick
@@ -25,8 +26,9 @@ from stabilize.metrics.robust.regions import Region, output_region, own_region
 from stabilize.metrics.robust.selection import Selection
 from stabilize.metrics.robust.series import load_scipy
 from stabilize.metrics.scene import Bars, Mask
+from stabilize.metrics.sphere.combine import measure_both_ways
 from stabilize.metrics.sphere.footage import SphereFootage
-from stabilize.metrics.sphere.projection import AS_FLAT, check_seam, choose_sphere, flat_only, sphere_hint
+from stabilize.metrics.sphere.projection import check_seam, choose_sphere, flat_only, sphere_hint
 from stabilize.metrics.spool import Spool
 from stabilize.metrics.video import (
     FramePair,
@@ -39,7 +41,6 @@ from stabilize.metrics.video import (
     with_frame_count,
 )
 from stabilize.runtime.resources import total_memory_bytes, usable_cores
-from stabilize.text.messages import Message
 
 logger = logging.getLogger("stabilize.metrics")
 
@@ -72,13 +73,14 @@ def judge(
         mode: The metric definitions, one of `MODES`. Without `ref`, those of papers give only stability.
         tick: Called after each frame with the number of frames measured so far.
         fps: Frame rate of frames in memory. None means that of the other video if it is a file, and otherwise 30.
-        projection: "equirect" measures both videos as 360-degree spheres. "auto" does so if either has that metadata.
+        projection: "equirect" measures both videos as 360-degree spheres only. With "auto", the mode `robust` adds
+            that measurement to the flat one if either video has spherical metadata.
         flat: Measure the frames as flat video, whatever their metadata says.
 
     Returns:
         All metrics by key. The main keys of `robust` are "stability", "distortion", "visible" (the cropping ratio),
         "shake" (the residual shake) and "worst_jerk". Spheres have "rotational_shake", "yaw_shake", "pitch_shake",
-        "roll_shake" and "rotational_jerk" instead, in degrees.
+        "roll_shake" and "rotational_jerk", in degrees.
 
     Raises:
         VideoReadError: A video or an array cannot be read, or a file changed during the measurement.
@@ -95,9 +97,25 @@ def judge(
     """
     check_mode(mode)
     with video_files(out, ref, fps) as (out_file, ref_file):
-        is_sphere = choose_sphere((out_file, ref_file), projection, flat=flat)
-        with closing(Session(ref_file, mode, is_sphere=is_sphere)) as session:
+        session = open_session([out_file], ref_file, mode, projection, flat=flat)
+        with closing(session):
             return session.judge(out_file, tick)
+
+
+def open_session(
+    outs: Sequence[Path],
+    ref: Path | None,
+    mode: str | Sequence[str],
+    projection: str,
+    *,
+    flat: bool,
+    selection: Selection | None = None,
+) -> Session:
+    """Return the session for these videos. `projection` and `flat` are the arguments of `judge`."""
+    is_sphere = choose_sphere([*outs, ref], projection, flat=flat)
+    if flat or projection != "auto":
+        return Session(ref, mode, len(outs), selection=selection, is_sphere=is_sphere)
+    return Session(ref, mode, len(outs), selection=selection, adds_rotation=is_sphere and selection is None)
 
 
 class Session:
@@ -105,8 +123,9 @@ class Session:
 
     Frames and features are kept where another of the `outputs` or modes needs them. Those of an output are kept until
     the next output, so measure each one in all its modes first. The results do not depend on `threads`, which defaults
-    to one per core. `selection` limits where the mode `robust` tracks motion. `is_sphere` is the result of
-    `choose_sphere`; without it, videos with spherical metadata are refused.
+    to one per core. `selection` limits where the mode `robust` tracks motion. `is_sphere` is the user's explicit
+    choice. Without one, frames are measured as flat, with a note if they have spherical metadata, and `adds_rotation`
+    adds the metrics of a sphere to the mode `robust`.
     """
 
     def __init__(
@@ -118,6 +137,7 @@ class Session:
         *,
         selection: Selection | None = None,
         is_sphere: bool | None = None,
+        adds_rotation: bool = False,
     ) -> None:
         self.selection, self.is_sphere = selection, is_sphere
         self.modes = (mode,) if isinstance(mode, str) else tuple(mode)
@@ -130,11 +150,15 @@ class Session:
         self.of_input = Spool(enabled=self.is_shared or self._shares_features)
         self._source: Footage | None = None
         self._output: _Output | None = None
+        self._sphere = Session(ref, "robust", outputs, threads, is_sphere=True) if adds_rotation else None
 
     def judge(self, out: Path, tick: Tick | None = None, mode: str | None = None) -> Judgement:
         """Measure one output in one of the session's modes, by default the first. An error affects no other call."""
+        mode = mode or self.modes[0]
         with unchanged(out, self.ref):
-            return _judged(out, self, mode or self.modes[0], tick)
+            if self._sphere is None or mode != "robust":
+                return _judged(out, self, mode, tick)
+            return measure_both_ways(partial(_judged, out, self, mode), partial(self._sphere.judge, out), tick)
 
     @property
     def source(self) -> Footage | None:
@@ -161,12 +185,11 @@ class Session:
         self.of_input.close()
         if self._source is not None:
             self._source.close()
+        if self._sphere is not None:
+            self._sphere.close()
 
     def _open(self, path: Path) -> Footage:
         info = probe(path)
-        if info.projection and self.is_sphere is None:
-            fault = f"{path}: is 360-degree video, which has other metrics"
-            raise UsageError(Message(f"{fault}; use `stabilize metrics`, or ", AS_FLAT))
         return SphereFootage(info) if self.is_sphere else Footage(info, full_size=self.modes != ("robust",))
 
     def _close_output(self) -> None:
@@ -220,7 +243,9 @@ def _judged(out: Path, session: Session, mode: str, tick: Tick | None) -> Judgem
         else:
             found = _compared(output, session, mode, work, tick)
     notes = found.notes + _damage(_sized(output.video, mode), "output")
-    if mode == "robust" and not session.is_sphere:
+    if session.is_sphere is None and any(video.info.projection for video in (output.video, source) if video):
+        notes += (FLAT_SPHERE_NOTE,)
+    elif mode == "robust" and not session.is_sphere:
         notes += sphere_hint(output.video.small, source and source.small)
     if session.selection and mode == "robust":
         notes += (session.selection.note,)

@@ -104,7 +104,7 @@ class Judgement:
     timing: Timing = field(default_factory=Timing)
     """Which part of the input the output shows."""
     projection: Literal["flat", "equirect"] = "flat"
-    """How the frames were measured. A sphere has only the rotational metrics, such as "rotational_shake"."""
+    """How the frames were measured. "equirect" means that there are rotational metrics, such as "yaw_shake"."""
 
     def __getitem__(self, name: str) -> Score:
         scores = {score.name: score for score in self.scores}

@@ -10,6 +10,10 @@ from stabilize.metrics.protocols import UNCROPPED_MODES
 
 HEADLINE = ("stability", "distortion", "visible", "shake", "worst_jerk")
 """Keys of the five main results of the mode `robust`."""
+FLAT_SPHERE_NOTE = (
+    "360-degree video: metrics such as stability, distortion and cropping ratio treat its frames as flat, "
+    "and do not describe what a viewer sees"
+)
 SPHERE_KEYS = ("rotational_shake", "yaw_shake", "pitch_shake", "roll_shake", "rotational_jerk", "rotational_jerk_time")
 """Keys of all results for 360-degree video."""
 

@@ -13,6 +13,7 @@ from stabilize.metrics.model import Judgement, Score
 from stabilize.metrics.names import (
     AREA_NOTE,
     PAPER_MODES_HINT,
+    SPHERE_KEYS,
     definitions,
     label,
     main_keys,
@@ -102,8 +103,8 @@ def _all_keys(judgements: list[Judgement]) -> list[str]:
 def headline_table(judgements: list[Judgement]) -> Table:
     """Return the main scores of one or more outputs, with their meanings and how to get the others."""
     first = judgements[0]
-    is_flat = first.projection == "flat"
-    keys = [key for key in main_keys(first.mode) if key in first] if is_flat else _all_keys(judgements)
+    is_flat = any(one.projection == "flat" for one in judgements)
+    keys = [key for key in _all_keys(judgements) if key in (main_keys(first.mode) if is_flat else SPHERE_KEYS)]
     table, legend, hints = _side_by_side(judgements, keys), [], ["Use --all for all metrics."]
     if first.mode == "robust":
         legend = [f"{label(key)}: {meaning(key)}" for key in keys if first[key].better != "neither"]
@@ -113,7 +114,7 @@ def headline_table(judgements: list[Judgement]) -> Table:
     else:
         hints.append("Add --ref INPUT for the other metrics.")
     if not is_flat:
-        hints = ["Measured as 360-degree video, which has no cropping ratio or distortion."]
+        hints = ["Measured as 360-degree video." + " Use --all for the flat metrics." * ("stability" in first)]
     notes = [line for block in (legend, table.notes, hints) if block for line in ("", *block)]
     return replace(table, notes=tuple(notes))
 

@@ -156,6 +156,7 @@ def _ask_if_swapped(outcomes: tuple[Outcome, ...]) -> None:
 
 def _report_failures(outcomes: tuple[Outcome, ...]) -> None:
     from stabilize.metrics.model import SKIPPED
+    from stabilize.metrics.names import FLAT_SPHERE_NOTE
 
     lines = []
     for o in outcomes:
@@ -164,6 +165,8 @@ def _report_failures(outcomes: tuple[Outcome, ...]) -> None:
             lines.append(f"not scored: {name}: {o.error}")
         elif skipped := [note for note in o.notes if note.endswith(SKIPPED)]:
             lines.append(f"scored only in part: {name}: {'; '.join(skipped)}")
+        if FLAT_SPHERE_NOTE in o.notes:
+            lines.append(f"note: {name}: {FLAT_SPHERE_NOTE}")
     for line in dict.fromkeys(lines):  # once for all modes
         complain(line)
     if any(o.judgement is None for o in outcomes):

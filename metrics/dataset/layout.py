@@ -40,7 +40,7 @@ class Job:
     uncropped: Path | None = None
     """The same result before it was cropped, if the method wrote both."""
     flat: bool = False
-    """Whether 360-degree video is measured as flat video, instead of being refused."""
+    """Whether 360-degree video is measured as flat video on request, and thus without a note."""
 
     def in_mode(self, mode: str) -> Job:
         """Return the job for a mode, with the version of the result that the mode expects."""

@@ -86,7 +86,7 @@ def _check(judgements: tuple[Judgement, ...]) -> None:
     modes = {judgement.mode for judgement in judgements}
     if modes != {"robust"}:
         raise UsageError(f"a report is only available for the mode robust, not {', '.join(modes)}")
-    if any(judgement.projection != "flat" for judgement in judgements):
+    if any(judgement.projection != "flat" and "stability" not in judgement for judgement in judgements):
         raise flat_only("the HTML report")
     if len(judgements) > OUTPUTS_MAX:
         raise UsageError(f"a report shows up to {OUTPUTS_MAX} videos, not {len(judgements)}")

@@ -25,11 +25,11 @@ def choose_sphere(paths: Iterable[Path | None], projection: str = "auto", *, fla
     if flat and projection == EQUIRECT:
         raise UsageError(Message(Option("--flat", True), " contradicts ", AS_SPHERE, ": remove one of them"))
     tagged = [] if flat else [info for info in map(probe, filter(None, paths)) if info.projection]
-    for info in tagged:
-        if info.projection != EQUIRECT:
-            fault = f"{info.path}: is not one whole equirectangular sphere (its metadata says {info.projection})"
-            raise VideoReadError(Message(f"{fault}; convert it with FFmpeg's v360 filter, or ", AS_FLAT))
-    return projection == EQUIRECT or bool(tagged)
+    other = next((info for info in tagged if info.projection != EQUIRECT), None)
+    if other and projection == EQUIRECT:
+        fault = f"{other.path}: is not one whole equirectangular sphere (its metadata says {other.projection})"
+        raise VideoReadError(Message(f"{fault}; convert it with FFmpeg's v360 filter, or ", AS_FLAT))
+    return projection == EQUIRECT or (bool(tagged) and not other)
 
 
 def flat_only(feature: str) -> UsageError:

@@ -11,6 +11,7 @@ from typer.testing import CliRunner
 from stabilize.cli.boundary import run
 from stabilize.metrics import MetricsError, MismatchError, judge, report_page
 from stabilize.metrics.__main__ import app
+from stabilize.metrics.names import FLAT_SPHERE_NOTE
 from stabilize.metrics.sphere.shake import measure_shake
 from tests.metrics import scenes
 from tests.metrics.spheres import FPS, film, panorama, rotations, shake_degrees, v360
@@ -113,11 +114,11 @@ def test_a_cut_is_no_shake_and_darkness_is_no_result():
 
 
 @pytest.mark.slow
-def test_the_metadata_of_either_video_gives_only_rotational_metrics(pair):
+def test_the_metadata_of_either_video_gives_rotational_metrics(pair):
     out, ref = pair
     facts, expected = json.loads(metrics(out, "--json").stdout), rms(shake_degrees(T_S))
     assert facts["projection"] == "equirect" and facts["ref"]["path"] == str(ref)
-    assert {score["unit"] for score in facts["scores"].values()} == {"deg", "s"}
+    assert {score.unit for score in judge(out, ref, projection="equirect").scores} == {"deg", "s"}
     shake = facts["scores"]["rotational_shake"]
     assert (shake["input"], shake["value"]) == pytest.approx((expected, expected / 10), abs=0.01)
     text = metrics(ref, "--ref", out).stdout
@@ -137,7 +138,9 @@ def test_a_flat_view_and_other_footage_are_not_compared_with_a_sphere(pair, tmp_
     ref = shutil.copy(pair[1], tmp_path / "a.mp4")
     view = write(tmp_path / "a_stabilized.mp4", [v360(panorama(), "e:flat:h_fov=100:v_fov=60")] * len(T_S))
     with pytest.raises(MismatchError, match="A flat view cannot be compared with a sphere"):
-        judge(view, ref)
+        judge(view, ref, projection="equirect")
+    as_flat = judge(view, ref)
+    assert "rotational_shake" not in as_flat and FLAT_SPHERE_NOTE in as_flat.notes
     with pytest.raises(MismatchError, match="edges do not meet"):
         judge(view, projection="equirect")
     with pytest.raises(MismatchError, match="different footage"):
@@ -153,9 +156,9 @@ def test_what_needs_flat_frames_is_refused(pair, tmp_path):
     ref = pair[1]
     for options in (("--mode", "dvs"), ("--report", tmp_path / "a.html"), ("--ignore", "0,0,9,9")):
         with pytest.raises(MetricsError, match="not available for 360-degree video"):
-            metrics(ref, *options)
+            metrics(ref, "--projection", "equirect", *options)
     with pytest.raises(MetricsError, match="not available for 360-degree video"):
-        report_page(judge(ref))
+        report_page(judge(ref, projection="equirect"))
     with pytest.raises(MetricsError, match="contradicts"):
         metrics(ref, "--flat", "--projection", "equirect")
     with pytest.raises(MetricsError, match="unknown projection"):
@@ -163,17 +166,20 @@ def test_what_needs_flat_frames_is_refused(pair, tmp_path):
 
 
 @pytest.mark.slow
-def test_score_measures_a_sphere_only_as_flat_video_and_on_request(pair, tmp_path, capsys):
+def test_score_measures_a_sphere_only_as_flat_video(pair, tmp_path, capsys):
     manifest, ref = tmp_path / "clips.csv", pair[1]
     manifest.write_text(f"input,output\n{ref},{ref}\n")
     words = ["score", str(manifest), "-o", str(tmp_path / "scores"), "--json"]
-    assert run(words) == 3 and "--flat" in capsys.readouterr().err
+    assert run(words) == 0 and FLAT_SPHERE_NOTE in capsys.readouterr().err
     assert run([*words, "--flat"]) == 0
     (stored,) = (tmp_path / "scores" / "finished").iterdir()
     assert json.loads(stored.read_text())["scores"]["shake"]["value"] == judge(ref, ref, flat=True)["shake"].value
 
 
 @pytest.mark.parametrize(("layout", "name"), [({"stereo": 1}, "stereo"), ({"projection": b"cbmp"}, "cube map")])
-def test_other_layouts_are_refused(tmp_path, layout, name):
+def test_other_layouts_are_measured_only_as_flat_video(tmp_path, layout, name):
+    video = tag(write(tmp_path / "a.mp4", np.zeros((2, 32, 64), np.uint8)), **layout)
     with pytest.raises(MetricsError, match=name):
-        judge(tag(write(tmp_path / "a.mp4", np.zeros((2, 32, 64), np.uint8)), **layout))
+        judge(video, projection="equirect")
+    result = judge(video)
+    assert result.projection == "flat" and FLAT_SPHERE_NOTE in result.notes
