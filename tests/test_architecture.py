@@ -43,6 +43,7 @@ SUPPORT = (
 ALIAS_SUPPORT = tuple(
     f"stabilize._compat.{module}" for module in ("old_names", "names", "modules", "retiring", "retired_parameters")
 )
+OTHER_HOOKS = {"pipeline": ["stabilize._compat.solve_rotation"], "batches": ["stabilize._compat.job_keys"]}
 IMPORTERS = {"import_module", "__import__"}  # functions that import by name
 COMPUTED = "?"  # a module whose name is not written where it is imported
 MAY_COMPUTE = {"__init__", "cli", "_compat", "old_names"}  # they import by tables of names
@@ -125,7 +126,7 @@ def _fault(own: str, name: str) -> str | None:
     if name == COMPUTED:
         return None if own in MAY_COMPUTE else "imports a module that is not named there"
     words = name.split(".")
-    hooks = (*ALIAS_SUPPORT, "stabilize._compat.solve_rotation") if own == "pipeline" else ALIAS_SUPPORT
+    hooks = (*ALIAS_SUPPORT, *OTHER_HOOKS.get(own, ()))
     if words[0] != "stabilize" or own == "__init__" or _is_within(name, "stabilize.__version__", *hooks):
         return None
     target = words[1] if len(words) > 1 else ""

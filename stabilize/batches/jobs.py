@@ -82,6 +82,9 @@ class Job:
         Raises:
             InputError: A file cannot be read.
         """
+        return self._key(lambda settings: [__version__, settings])
+
+    def _key(self, describe_settings: Callable[[dict[str, Any]], list[object]]) -> str:
         from stabilize.pipeline.networks import weight_files  # imported late: it loads the solvers
 
         named = filter(os.path.isfile, setting_files(self.config))  # a missing one may not be needed
@@ -90,7 +93,8 @@ class Job:
         render = replace(self.config.render, lut=None)  # a LUT counts by its content, not by its name
         config = replace(self.config, render=render, encode=encode)
         settings = tomllib.loads(to_toml(config))  # without the comments' wording
-        facts = [__version__, settings, *files, *folder_state(config.gyro.lens), *filter_digests(self.config.render)]
+        facts = [*describe_settings(settings), *files, *folder_state(config.gyro.lens)]
+        facts += filter_digests(self.config.render)
         return hashlib.sha256(json.dumps(facts).encode()).hexdigest()
 
     def logs(self) -> list[Path]:
@@ -98,6 +102,13 @@ class Job:
         if self.gyro is not None:
             return [self.gyro]
         return [] if self.config.gyro.use == "off" else [log for video in self.videos for log in logs_beside(video)]
+
+
+def key_in_version_0_4(job: Job) -> str:
+    """Return the key that version 0.4 gave to the same job. Raises InputError."""
+    from stabilize._compat.job_keys import key_facts_of_0_4
+
+    return job._key(key_facts_of_0_4)
 
 
 def allow_overwrite(job: Job) -> Job:

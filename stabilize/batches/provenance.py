@@ -12,7 +12,7 @@ from contextlib import suppress
 from pathlib import Path
 from typing import Any
 
-from stabilize.batches.jobs import Job
+from stabilize.batches.jobs import Job, key_in_version_0_4
 from stabilize.errors import InputError
 from stabilize.storage.checkpoints import checksum
 from stabilize.storage.motion_file import fingerprint
@@ -88,8 +88,10 @@ def describe_lost_range(job: Job, record: Record) -> str | None:
 
     Raises InputError.
     """
+    if "range_s" not in record and record["key"] == key_in_version_0_4(job):
+        return None  # 0.4 saved no range, but equal keys mean equal settings, which include it
     start_s, end_s = time_range_of(job)
-    old_start_s, old_end_s = record.get("range_s", (0.0, None))  # 0.4 saved none, so assume the whole clip
+    old_start_s, old_end_s = record.get("range_s", (0.0, None))  # an unknown range may be the whole clip
     if start_s <= old_start_s:
         if end_s is None or end_s >= (math.inf if old_end_s is None else old_end_s):
             return None
