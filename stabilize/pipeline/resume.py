@@ -21,6 +21,7 @@ from stabilize.notes.note import Note
 from stabilize.notes.rendering import worker_lost
 from stabilize.pipeline.helper_processes import run_in_helpers
 from stabilize.pipeline.plan import RunPlan
+from stabilize.runtime.plugins import MissingPluginError
 from stabilize.runtime.processes import ChildExitError
 from stabilize.runtime.progress import RESUME, FrameProgress, StageProgress
 from stabilize.settings.config import Config
@@ -189,7 +190,8 @@ def _run_on_workers(  # noqa: PLR0917
 ) -> tuple[list[str], tuple[Note, ...]]:
     """Run a task for each range and return their warnings, and a note if a process was killed.
 
-    The checkpoints of such a process stay missing. Once a task has raised an error, no other is started.
+    The checkpoints of such a process stay missing, and so do those of a worker that lacks a plug-in which the caller's
+    script has registered. Once a task has raised any other error, no further one is started.
     """
     futures = [executor.submit(task, numbers, True, None) for numbers in ranges]
     try:
@@ -197,12 +199,14 @@ def _run_on_workers(  # noqa: PLR0917
         while running:
             ended, running = wait(running, POLL_S, FIRST_EXCEPTION)
             for future in ended:
-                with suppress(ChildExitError):
+                with suppress(ChildExitError, MissingPluginError):
                     future.result()
             if progress:
                 progress(frames * len(checkpoints.finished()) // checkpoints.count)
         warnings = [warning for future in futures if future.exception() is None for warning in future.result()]
-        deaths = [error for future in futures if (error := future.exception())]
+        if any(isinstance(future.exception(), MissingPluginError) for future in futures):
+            logger.info("the workers lack a plug-in, so this process computes their parts")
+        deaths = [error for future in futures if isinstance(error := future.exception(), ChildExitError)]
         return warnings, (worker_lost(str(deaths[0])),) if deaths else ()
     finally:
         for future in futures:

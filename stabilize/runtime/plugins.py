@@ -17,6 +17,10 @@ from stabilize.errors import UsageError
 T = TypeVar("T")
 
 
+class MissingPluginError(UsageError):
+    """A plug-in is neither registered in this process nor installed."""
+
+
 class Registry(dict[str, T]):
     """A dictionary of implementations by name. Entry points of other packages are loaded on first use."""
 
@@ -29,7 +33,8 @@ class Registry(dict[str, T]):
 
         found = entry_points(group=self.group, name=name)
         if not found:
-            raise UsageError(f"no plug-in called {name!r} is installed; available in {self.group}: {', '.join(self)}")
+            available = f"available in {self.group}: {', '.join(self)}"
+            raise MissingPluginError(f"no plug-in called {name!r} is installed; {available}")
         try:
             self[name] = next(iter(found)).load()
         except Exception as error:  # whatever another package does when it is imported
