@@ -206,7 +206,15 @@ def _solve_distinct_frames(task: SolverTask, rendered: Timeline | None = None) -
         )
         same_zoom = config.zoom == "static" and not np.ptp(values_at(config.max_crop, path.timeline.time_s))
         path = join_transitions(path, task.transition, task.error, same_zoom=same_zoom, parameters=parameters)
-    return finished(path, task.correction, config)
+    return finished(_identity_without_room(path, config), task.correction, config)
+
+
+def _identity_without_room(path: SimilarityPath, config: PathConfig) -> SimilarityPath:
+    """Return the identity if the crop limit allows nothing else. The solver's safety margin would resample frames."""
+    if config.output_border != "crop" or any(path.margin) or values_at(config.max_crop, path.timeline.time_s).any():
+        return path
+    camera = replace(path.camera, wobble=spool.zeros(path.camera.wobble.shape, path.camera.wobble.dtype))
+    return replace(path, camera=camera, crop_pose=np.tile([1.0, 0, 0, 0], (len(path.timeline), 1)))
 
 
 # The other solvers are imported on demand, because they take time to load.
