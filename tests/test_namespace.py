@@ -98,7 +98,9 @@ assert gyro.log is stabilize.gyro.log
 assert callable(calibrate) and calibrate is stabilize.gyro.lens.calibrate
 assert localfiles.errors.ReadError is stabilize_system.ReadError
 assert pickle.loads(b"cgyro.log\nGyroLog\n.") is stabilize.gyro.GyroLog
-modules = {module for module in sys.modules.values() if "stabilize_" in str(getattr(module, "__file__", ""))}
+folders = (*stabilize.__path__, *stabilize.gyro.__path__, *stabilize.metrics.__path__)
+modules = {module for module in sys.modules.values() if str(getattr(module, "__file__", "")).startswith(folders)}
+assert gyro.log in modules
 assert len(modules) == len({module.__file__ for module in modules}), "a file was loaded twice"
 """
     run_script(tmp_path, dict.fromkeys(files, ""), script, installed_in=installed_in)
@@ -106,6 +108,55 @@ assert len(modules) == len({module.__file__ for module in modules}), "a file was
 
 def test_a_released_import_works_beside_a_script_called_stabilize(tmp_path):
     run_script(tmp_path, {"stabilize.py": "raise SystemExit('imported')"}, "from gyro.errors import GyroError")
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("installed_in", [ROOT, ""], ids=["search path", "editable"])
+def test_a_script_called_stabilize_can_start_child_processes(tmp_path, installed_in):
+    script = """
+assert __name__ == "__main__"
+from localfiles.processes import process_pool
+with process_pool(1) as pool:
+    print(pool.submit(abs, -3).result())
+"""
+    files = {"stabilize.py": script}
+    assert run_script(tmp_path, files, "", installed_in=installed_in, arguments=files) == "3\n"
+
+
+def check_spellings_of_0_5(folder, installed_in):
+    """Load pickles before anything is imported, and then compare them with the imports."""
+    script = r"""
+import pickle
+names = b"stabilize_gyro.log\nGyroLog", b"stabilize_metrics.model\nScore", b"stabilize_system.messages\nMessage"
+loaded = [pickle.loads(b"c" + name + b"\n.") for name in names]
+import stabilize.text.messages, stabilize.terminal.printing, stabilize_gyro, stabilize_metrics
+from stabilize_aliases.old_names import OldNameWarning
+from stabilize_system import read_text, terminal
+
+assert loaded == [stabilize.gyro.GyroLog, stabilize.metrics.Score, stabilize.text.messages.Message]
+assert (stabilize_gyro, stabilize_metrics) == (stabilize.gyro, stabilize.metrics)
+assert (read_text, terminal) == (stabilize.files.read_text, stabilize.terminal.printing)
+"""
+    run_script(folder, {}, script, installed_in=installed_in)
+    assert "judge" in run_script(folder, {}, "", installed_in=installed_in, arguments=["-mstabilize_metrics", "--help"])
+
+
+@pytest.mark.slow
+def test_the_spellings_of_0_5_work_in_imports_and_pickles(tmp_path):
+    check_spellings_of_0_5(tmp_path, installed_in="")
+
+
+@pytest.mark.slow
+def test_current_names_load_no_table_of_old_ones(tmp_path):
+    script = f"""
+import sys, stabilize
+from stabilize.cli.boundary import run
+assert run(["run", {str(SAMPLE)!r}, "--gyro", {str(SAMPLE.with_suffix(".csv"))!r}, "--end", "2", "-o", "a.mp4"]) == 0
+assert run(["metrics", "a.mp4", "--no-ref"]) == 0
+tables = {{"stabilize._compat." + name for name in ("names", "modules", "packages", "retired_parameters")}}
+assert not tables & set(sys.modules), tables & set(sys.modules)
+"""
+    run_script(tmp_path, {}, script)
 
 
 def test_a_users_folder_without_init_runs_as_a_program(tmp_path):

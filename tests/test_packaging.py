@@ -23,7 +23,7 @@ from stabilize.nets.weights.checkpoints import BUNDLED
 from stabilize.video.probe import probe
 from tests.recordings import NO_TEST_DATA, TEST_DATA
 from tests.short_clips import write_small
-from tests.test_namespace import check_beside_users_modules
+from tests.test_namespace import check_beside_users_modules, check_spellings_of_0_5
 
 ROOT = Path(__file__).parents[1]
 KERNELS = "stabilize/kernels/_compiled.abi3.so"
@@ -93,6 +93,7 @@ def test_the_wheel_works_beside_a_users_modules(built: Built, tmp_path: Path) ->
     with zipfile.ZipFile(next(built.folder.glob("*.whl"))) as wheel:
         wheel.extractall(tmp_path / "site")
     check_beside_users_modules(tmp_path, installed_in=tmp_path / "site")
+    check_spellings_of_0_5(tmp_path, installed_in=tmp_path / "site")
 
 
 BUNDLED_RUNS = (
