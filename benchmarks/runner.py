@@ -29,8 +29,8 @@ from .records import to_json
 from .study import load_study
 
 PACKAGES = (
-    *("stabilize", "gyro", "metrics"),
-    *("samples", "benchmarks", "tests/stabilize/nets", "tests/gyro/readers"),
+    *("stabilize", "gyro", "metrics", "samples", "benchmarks"),
+    *("tests/stabilize/nets", "tests/gyro/readers"),
 )
 """The folders whose files can change a result. Some studies use helpers of the tests."""
 WORKER = "import sys; from benchmarks.runner import measure_case; measure_case(*sys.argv[1:])"
