@@ -123,6 +123,15 @@ with process_pool(1) as pool:
     assert run_script(tmp_path, files, "", installed_in=installed_in, arguments=files) == "3\n"
 
 
+def test_a_clone_that_is_not_installed_has_the_released_names(tmp_path):
+    script = r"""
+import pickle, stabilize, localfiles, stabilize_system
+assert localfiles.ReadError is stabilize_system.ReadError is stabilize.files.ReadError
+assert pickle.loads(b"cstabilize_gyro.errors\nGyroError\n.") is stabilize.gyro.GyroError
+"""
+    run_script(tmp_path, {}, script, arguments=["-S", "script.py"])  # without site-packages
+
+
 def check_spellings_of_0_5(folder, installed_in):
     """Load pickles before anything is imported, and then compare them with the imports."""
     script = r"""

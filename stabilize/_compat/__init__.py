@@ -7,6 +7,7 @@ the search path and before it handles signals, so it imports next to nothing.
 
 from __future__ import annotations
 
+import os
 import sys
 from importlib.machinery import ModuleSpec, PathFinder
 
@@ -37,6 +38,16 @@ class _Finder:
             return alias_spec(name)
         spec.loader = _AdaptingLoader(spec, spec.loader)  # type: ignore[assignment]
         return spec
+
+
+class _TopLevelFinder:
+    """The last entry of `sys.meta_path`. It finds the released top-level modules in a clone that is not installed."""
+
+    @staticmethod
+    def find_spec(name: str, path: Sequence[str] | None = None, target: object = None) -> ModuleSpec | None:
+        if path is not None or name.startswith("__"):
+            return None
+        return PathFinder.find_spec(name, [os.path.join(__path__[0], "top_level")])
 
 
 class _AdaptingLoader:
@@ -81,3 +92,4 @@ def keep_old_names(module: str) -> None:
 
 
 sys.meta_path.insert(0, _Finder())
+sys.meta_path.append(_TopLevelFinder())
