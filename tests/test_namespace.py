@@ -123,6 +123,24 @@ with process_pool(1) as pool:
     assert run_script(tmp_path, files, "", installed_in=installed_in, arguments=files) == "3\n"
 
 
+@pytest.mark.slow
+@pytest.mark.parametrize("file, installed_in", [("stabilize.py", ROOT), ("stabilize/__init__.py", "")])
+def test_a_users_module_called_stabilize_can_use_the_released_names(tmp_path, file, installed_in):
+    write_small(SAMPLE, tmp_path / "in.mp4", 10, (160, 90))
+    module = "files = 'user'\nfrom metrics import judge\nfrom gyro.readers import read_log\n"
+    script = f"""
+from stabilize import judge, read_log
+from localfiles.processes import process_pool
+import gyro.plot, stabilize
+
+assert judge("in.mp4", "in.mp4").as_dict()["scores"]["distortion"]["value"] > 0.99
+with process_pool(1) as pool:
+    assert isinstance(pool.submit(read_log, {str(SAMPLE.with_suffix(".csv"))!r}).result(), gyro.GyroLog)
+assert stabilize.files == "user"
+"""
+    run_script(tmp_path, {file: module}, script, installed_in=installed_in)
+
+
 def test_a_clone_that_is_not_installed_has_the_released_names(tmp_path):
     script = r"""
 import pickle, stabilize, localfiles, stabilize_system

@@ -18,6 +18,8 @@ from itertools import islice
 from types import ModuleType
 
 SEARCHED_FOLDERS_MAX = 100
+LIBRARY_PACKAGES = ("gyro", "metrics", "charts", "files", "runtime", "terminal", "text", "_compat.system")
+"""The packages within `stabilize` that the released top-level names need."""
 _imported_names: set[str] = set()  # the released top-level names that this process has imported
 _loading_project = threading.RLock()
 
@@ -110,15 +112,25 @@ def find_users_submodule(name: str) -> ModuleSpec | None:
 
 
 def _load_project() -> None:
-    """Import our package `stabilize`, even if the user's script is called `stabilize.py`."""
+    """Import our package `stabilize`, even if the user has a script or module called `stabilize.py`.
+
+    A module that the user has already imported keeps that name. Python needs only the direct parent to import a
+    submodule, so our code works without the name once `LIBRARY_PACKAGES` are loaded.
+    """
     with _loading_project:
-        if "stabilize" in sys.modules:
+        if "stabilize._compat" in sys.modules:
             return
         our_folders = [entry for entry in sys.path if isinstance(entry, str) and _holds_project(entry)]
         spec = next(filter(_is_ours, _find_specs("stabilize", our_folders)), None)
-        if spec and spec.loader and spec.origin != getattr(find_spec("stabilize"), "origin", None):
+        users_module = sys.modules.get("stabilize")
+        visible_spec = users_module.__spec__ if users_module else find_spec("stabilize")
+        if spec and spec.loader and spec.origin != getattr(visible_spec, "origin", None):
             sys.modules["stabilize"] = module_from_spec(spec)
             spec.loader.exec_module(sys.modules["stabilize"])
+            if users_module:
+                for package in LIBRARY_PACKAGES:
+                    import_module(f"stabilize.{package}")
+                sys.modules["stabilize"] = users_module
 
 
 def _own_name(name: str) -> str:
