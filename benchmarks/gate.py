@@ -1,11 +1,9 @@
-"""`python -m benchmarks.gate [--cases NAME...] [--update [--noise]]`: the quality gate of CI.
+"""`python -m benchmarks.gate [--cases NAME...] [--update]`: the quality gate of CI.
 
-It runs `stabilize run` on short cuts of clips, measures the output pixels, and fails if a result is worse than
-gate_baseline.json by more than its tolerance. Without `--cases`, a few cases of the robustness benchmark must pass too.
+It compares two groups with gate_baseline.json: the corpus of real clips, whose tracks are carried through the warp
+fields, and short runs with other options and inputs, which are measured on their rendered pixels. The limits are tight
+for the means of a group, and wide for single clips. A few cases of the robustness benchmark must pass too.
 Without the test data, it runs only the cases on generated clips, and lists the others at the end.
-
-Rounding differs between processors, and can change a result as much as encoding the input again does. So a baseline
-is the median over several encodings of the input, and a case fails only if that median is worse.
 """
 
 from __future__ import annotations
@@ -16,7 +14,7 @@ import json
 import os
 import sys
 import tempfile
-from collections.abc import Iterator, Sequence
+from collections.abc import Sequence
 from concurrent.futures import ProcessPoolExecutor
 from contextlib import redirect_stderr
 from multiprocessing import get_context
@@ -32,34 +30,16 @@ from . import judge
 from .gate_cases import CASES, DISTURBED, GENERATED_CASES, GENERATED_DISTURBED
 from .peers import Encoder, PeerError, ours, run_arguments
 from .quality import robustness
+from .quality.corpus.clips import RESERVED, TUNING
+from .quality.corpus.comparing import METRICS, Results, comparison_table, regressions
+from .quality.corpus.measuring import Version, measure_clips
+from .quality.corpus.scores import Scores
 from .tracks import acceleration_of, region_frames, speeds_of, three_frame_tracks
-
-Results = dict[str, float]
-"""By metric."""
-CaseBaseline = dict[str, list[float]]
-"""By metric: the median over the encodings, its tolerance, and the result of the first encoding."""
-Baseline = dict[str, CaseBaseline]
 
 BASELINE = Path(__file__).with_name("gate_baseline.json")
 ENCODER = Encoder("ultrafast", 0)  # lossless, so that the same code always gives the same result
-INPUT_CRFS = (16, 14, 15, 17, 18)  # an odd number of encodings, so that there is always a majority
-SENSITIVE_CRFS = (*INPUT_CRFS, 14.5, 15.5, 16.5, 17.5)
-# A tolerance is this multiple of the median absolute deviation: two standard deviations of normal noise. Unlike the
-# range, that measure ignores the encodings on which the stabiliser goes wrong.
-NOISE_FACTOR = 3.0
 VIEW_EVERY = 15  # frames
-HIGHER_IS_BETTER = {"view", "tracked", "rest"}
-# A few encodings can agree by chance, so a tolerance is at least (fraction of the value, absolute value).
-TOLERANCES_MIN = {
-    "acceleration": (0.05, 0.02),
-    "worst_jerk": (0.10, 0.3),
-    "jitter": (0.05, 0.1),
-    "view": (0.0, 0.01),
-    "tracked": (0.0, 0.05),
-    "rest": (0.0, 0.15),  # One disturbed frame ends the rest for a ninth of a cut of 3 s.
-    "travel": (0.05, 0.5),  # px/s; a third of the speed at which rest ends
-    "zoom_speed": (0.10, 0.15),  # the mean, in %/s; likewise about a third
-}
+CORPUS = (*TUNING, *RESERVED)
 
 
 def _stabilise(source: Path, output: Path, options: Sequence[str]) -> None:
@@ -73,7 +53,7 @@ def _stabilise(source: Path, output: Path, options: Sequence[str]) -> None:
         raise PeerError(f"stabilize run ended with {code}: {messages.getvalue()}")
 
 
-def measure(name: str, crf: float) -> Results:
+def measure(name: str, crf: float = 16) -> Scores:
     """Build the input of a case, stabilise it and measure the output."""
     case = CASES[name]
     with tempfile.TemporaryDirectory() as folder:
@@ -84,13 +64,13 @@ def measure(name: str, crf: float) -> Results:
         tracks = acceleration_of(positions)
         views = [judge.visible_share(H) for H in judge.placements(source, output, VIEW_EVERY)]
         if not tracks.tracked or not views:
-            return dict.fromkeys(TOLERANCES_MIN, np.nan)
+            return dict.fromkeys(METRICS, np.nan)
         speeds = speeds_of(images, positions, fps)
         return {
             "acceleration": tracks.mean_px,
             "worst_jerk": tracks.worst_px,
-            "jitter": tracks.jitter_px(fps),
-            "view": float(np.median(views)),
+            "shake": tracks.jitter_px(fps),
+            "cropping_ratio": float(np.median(views)),
             "tracked": tracks.tracked,
             "rest": float(np.nanmean(speeds.rest)),
             "travel": judge.LONG_SIDE * float(np.nanmean(speeds.travel)),
@@ -98,85 +78,20 @@ def measure(name: str, crf: float) -> Results:
         }
 
 
-def _is_worse(metric: str, result: float, value: float, tolerance: float) -> bool:
-    """Return whether a result is beyond the tolerance of a baseline value, or is NaN."""
-    loss = value - result if metric in HIGHER_IS_BETTER else result - value
-    return not loss <= tolerance
+def _measure_rendered(names: Sequence[str], jobs: int) -> Results:
+    # Not forked: the scenes have started OpenCV's threads, and a forked child may wait for them forever.
+    with ProcessPoolExecutor(jobs, get_context("spawn"), prepare_process) as pool:
+        return dict(zip(names, pool.map(measure, names), strict=True))
 
 
-def regressions(results: Results, baseline: CaseBaseline) -> Iterator[str]:
-    """A line for each metric that is worse than its baseline allows, or could not be measured."""
-    for metric, (value, tolerance, _) in baseline.items():
-        if _is_worse(metric, results[metric], value, tolerance):
-            yield f"{metric} is {results[metric]:.3f}; the baseline is {value:.3f} with a tolerance of {tolerance:.3f}"
-
-
-def measure_encodings(name: str, baseline: CaseBaseline | None) -> list[Results]:
-    """Measure encodings of a case until a majority of all agree on its verdict; without a baseline, measure all.
-
-    To save time, a case that is not sensitive stops after its first encoding if that is within the tolerance of its
-    own recorded result.
-    """
-    is_sensitive = CASES[name].is_sensitive
-    crfs = SENSITIVE_CRFS if is_sensitive else INPUT_CRFS
-    majority = len(crfs) // 2 + 1
-    encodings: list[Results] = []
-    for crf in crfs:
-        encodings.append(measure(name, crf))
-        if baseline is None:
-            continue
-        failures = max(
-            sum(_is_worse(metric, results[metric], value, tolerance) for results in encodings)
-            for metric, (value, tolerance, _) in baseline.items()
-        )
-        passes = len(encodings) - failures
-        is_first_worse = any(
-            _is_worse(metric, encodings[0][metric], first, tolerance)
-            for metric, (_, tolerance, first) in baseline.items()
-        )
-        is_in_doubt = is_sensitive or is_first_worse
-        if max(passes, failures) >= majority or not is_in_doubt:
-            break
-    return encodings
-
-
-def case_regressions(encodings: Sequence[Results], baseline: CaseBaseline) -> list[str]:
-    """Return the `regressions` of the result of `measure_encodings`, which is a single encoding only if that passed."""
-    return list(regressions(medians(encodings), baseline)) if len(encodings) > 1 else []
-
-
-def medians(encodings: Sequence[Results]) -> Results:
-    """Return the median of each metric. A result that could not be measured counts as infinitely bad."""
-    found = {}
-    for metric in encodings[0]:
-        values = np.array([results[metric] for results in encodings])
-        worst = -np.inf if metric in HIGHER_IS_BETTER else np.inf
-        found[metric] = float(np.median(np.where(np.isnan(values), worst, values)))
-    return found
-
-
-def tolerances(encodings: Sequence[Results]) -> Results:
-    """Derive the tolerance of each metric from its spread over the encodings."""
-    allowed = {}
-    for metric, median in medians(encodings).items():
-        noise = np.nanmedian([abs(results[metric] - median) for results in encodings])
-        fraction, least = TOLERANCES_MIN[metric]
-        allowed[metric] = max(NOISE_FACTOR * float(noise), fraction * median, least)
-    return allowed
-
-
-def _new_baseline(encodings: Sequence[Results], old: CaseBaseline | None) -> CaseBaseline:
-    """Return the baseline of a case, with the `old` tolerances of the metrics that have one."""
-    allowed = tolerances(encodings) | {metric: entry[1] for metric, entry in (old or {}).items()}
-    return {
-        metric: [round(value, 3) for value in (median, allowed[metric], encodings[0][metric])]
-        for metric, median in medians(encodings).items()
-    }
-
-
-def _save(baseline: Baseline) -> None:
-    names = (name for name in CASES if name in baseline)
-    lines = (f" {json.dumps(name)}: {json.dumps(baseline[name], allow_nan=False)}" for name in names)
+def _save(baseline: Results) -> None:
+    """Write the measured scores of today's cases, except for their time, which depends on the machine."""
+    lines = []
+    for name in filter(baseline.__contains__, (*CORPUS, *CASES)):
+        scores = {
+            key: round(value, 3) for key, value in baseline[name].items() if key != "cpu_s" and np.isfinite(value)
+        }
+        lines.append(f" {json.dumps(name)}: {json.dumps(scores)}")
     BASELINE.write_text("{\n" + ",\n".join(lines) + "\n}\n")
 
 
@@ -188,32 +103,25 @@ def _passes_disturbed(cases: Sequence[robustness.Case], jobs: int) -> bool:
 
 def _parser() -> argparse.ArgumentParser:
     parser = argparse.ArgumentParser(prog="python -m benchmarks.gate", description=__doc__)
-    parser.add_argument("--cases", nargs="+", choices=CASES, metavar="NAME", help="default: all")
+    parser.add_argument("--cases", nargs="+", choices=[*CORPUS, *CASES], metavar="NAME", help="default: all")
     parser.add_argument("--update", action="store_true", help="write the results to the baseline")
-    parser.add_argument("--noise", action="store_true", help="with --update: measure the tolerances again")
     parser.add_argument("--jobs", type=int, default=os.cpu_count(), help="cases at a time (default: %(default)s)")
     return parser
 
 
-def _passes_baseline(names: Sequence[str], jobs: int, *, update: bool, noise: bool) -> bool:
-    """Measure and print some cases, and return whether none is worse than its baseline.
-
-    With `update`, the results become the baseline and so pass. With `noise` as well, their tolerances are replaced.
-    """
-    baseline: Baseline = json.loads(BASELINE.read_text())
-    failed: list[str] = []
-    expected = [None if update else baseline.get(name) for name in names]
-    print(f"{'case':22}" + "".join(f"{metric:>13}" for metric in (*TOLERANCES_MIN, "encodings")))
-    # Not forked: the scenes have started OpenCV's threads, and a forked child may wait for them forever.
-    with ProcessPoolExecutor(jobs, get_context("spawn"), prepare_process) as pool:
-        for name, encodings in zip(names, pool.map(measure_encodings, names, expected), strict=True):
-            results = medians(encodings)
-            columns = "".join(f"{value:13.3f}" for value in results.values())
-            print(f"{name:22}{columns}{len(encodings):13}", flush=True)
-            worse = case_regressions(encodings, baseline[name]) if name in baseline else ["has no baseline"]
-            failed += [f"{name}: {line}" for line in worse]
-            if update:
-                baseline[name] = _new_baseline(encodings, None if noise else baseline.get(name))
+def _passes_baseline(names: Sequence[str], jobs: int, *, update: bool) -> bool:
+    """Measure some cases, print their changes, and return whether they keep the limits or become the new baseline."""
+    baseline = json.loads(BASELINE.read_text())
+    failed = [f"{name} has no baseline" for name in names if name not in baseline]
+    groups = {
+        "corpus": measure_clips(Version(), [name for name in names if name in CORPUS], jobs),
+        "rendered": _measure_rendered([name for name in names if name in CASES], jobs),
+    }
+    for group, results in groups.items():
+        if known := {name: scores for name, scores in results.items() if name in baseline}:
+            print(f"{group}\n{comparison_table(baseline, known)}\n", flush=True)
+            failed += [f"{group}, {line}" for line in regressions(baseline, known)]
+        baseline |= results
     if update:
         _save(baseline)
     if failed:
@@ -224,7 +132,7 @@ def _passes_baseline(names: Sequence[str], jobs: int, *, update: bool, noise: bo
 
 
 def _print_left_out() -> None:
-    names = [name for name in CASES if name not in GENERATED_CASES]
+    names = [name for name in (*CORPUS, *CASES) if name not in GENERATED_CASES]
     disturbed = len(DISTURBED) - len(GENERATED_DISTURBED)
     print(f"\nOnly generated clips were checked. Left out for lack of the test data: {disturbed} disturbed clips, and")
     print(f"{len(names)} cases with a baseline ({', '.join(names)}).")
@@ -239,12 +147,12 @@ def main(arguments: Sequence[str]) -> int:
     except IncompleteDataError as error:
         print(error, file=sys.stderr)
         return 2
-    available = CASES if has_data else GENERATED_CASES
-    names = args.cases or list(available)
+    available = [*CORPUS, *CASES] if has_data else list(GENERATED_CASES)
+    names = args.cases or available
     if unavailable := [name for name in names if name not in available]:
         print(f"The test data is needed for {', '.join(unavailable)}: {HOW_TO_GET}.", file=sys.stderr)
         return 2
-    passed = _passes_baseline(names, args.jobs, update=args.update, noise=args.noise)
+    passed = _passes_baseline(names, args.jobs, update=args.update)
     if not args.cases:
         passed &= _passes_disturbed(DISTURBED if has_data else GENERATED_DISTURBED, args.jobs)
         if not has_data:

@@ -1,4 +1,4 @@
-"""The cases of the quality gate. After adding one, run `python -m benchmarks.gate --update --cases NAME`."""
+"""The gate's rendered cases. After adding one, run `python -m benchmarks.gate --update --cases NAME`."""
 
 from __future__ import annotations
 
@@ -24,8 +24,6 @@ class Case:
     """The part of the output that is measured: where it shows the scene."""
     measured_from: int = 0
     """The first frame that is measured."""
-    is_sensitive: bool = False
-    """Whether the results vary so much between encodings of the input that a single one proves little."""
 
 
 def _shrink(image: Image, _: int) -> Image:
@@ -47,17 +45,12 @@ GENERATED_CASES = {
 }
 GENERATED_DISTURBED = (robustness.Case(HANDHELD, False, ("occluder", "exposure_steps"), WALK, 1),)
 
-# Clean plaza and hippo give the same results as their cases with an overlay.
-CLEAN = "citywalk corridor courtyard cup dog dusk fpv plain_wall rover selfie snowboard"
-SENSITIVE = {"cup", "fpv"}
 CASES: dict[str, Case] = {
     **GENERATED_CASES,
-    **{clip: Case(Scene(clip), is_sensitive=clip in SENSITIVE) for clip in CLEAN.split()},
-    "static_box": Case(Scene("static_box", 30)),
-    # Two standing shots that should be held, and a forward move with duplicate frames.
-    "lawn": Case(Scene("viewing/lawn.mp4", frames=75, edit=_shrink)),
-    "belfry": Case(Scene("viewing/belfry.mp4", 60, 90, _shrink)),
-    "pothole": Case(Scene("viewing/pothole.mp4", frames=60), region=(0, 0.15, 1, 0.85)),
+    "plain_wall": Case(Scene("plain_wall")),
+    "held_lawn": Case(Scene("viewing/lawn.mp4", frames=75, edit=_shrink)),
+    "duplicates": Case(Scene("viewing/pothole.mp4", frames=60), region=(0, 0.15, 1, 0.85)),
+    "large_frames": Case(Scene("snowboard")),
     "timestamp": Case(Scene("plaza", edit=OVERLAYS["timestamp"])),
     "subtitles": Case(Scene("hippo", edit=OVERLAYS["subtitles"])),
     "watermark": Case(Scene("citywalk", edit=OVERLAYS["watermark"])),
@@ -68,8 +61,7 @@ CASES: dict[str, Case] = {
     "timelapse": Case(Scene("plaza", frames=75, edit=timelapse()), ("--tripod",), (0, 0.7, 1, 1)),
     "selfie_vertical": Case(Scene("selfie"), ("--aspect", "9:16")),
     "courtyard_vertical": Case(Scene("courtyard", 30), ("--aspect", "9:16")),
-    # With a fixed time, any loss of view is the sweep's.
-    "lowered": Case(Scene("hippo", 60, 150, lowered(134, 0.07)), ("--smoothness", "1")),
+    "lowered": Case(Scene("hippo", 60, 150, lowered(134, 0.07))),
     "courtyard_subject": Case(Scene("courtyard", 30), ("--subject", "319,180@2.002")),
     "online_0": Case(Scene("plaza"), ("--solver", "online", "--look-ahead", "0")),
     "online_10": Case(Scene("corridor"), ("--solver", "online", "--look-ahead", "10")),

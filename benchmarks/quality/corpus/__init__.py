@@ -1,0 +1,1 @@
+"""Compare versions or settings of the stabiliser on all real clips, without rendering."""

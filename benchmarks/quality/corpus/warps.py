@@ -1,0 +1,74 @@
+"""Write the warp fields of some clips. This script runs on any version since 0.5, so it imports no other benchmark.
+
+Its argument is a job of `measuring.py`, as JSON.
+"""
+
+from __future__ import annotations
+
+import hashlib
+import json
+import sys
+import time
+import warnings
+from ast import literal_eval
+from dataclasses import replace
+from pathlib import Path
+from typing import Any
+
+import numpy as np
+
+import stabilize
+from stabilize.core import Motion
+from stabilize.path.whole_frame import ActiveAreaWarning
+from stabilize.storage.motion_file import load_motion, save_motion
+
+ANALYSIS_SOURCES = ("core", "geometry", "kernels", "motion", "video/decode", "pipeline/analysis.py")
+
+
+def with_value(parameters: Any, dotted_name: str, value: object) -> Any:
+    """Return a copy of nested dataclasses in which one field is replaced."""
+    name, _, rest = dotted_name.partition(".")
+    return replace(parameters, **{name: with_value(getattr(parameters, name), rest, value) if rest else value})
+
+
+def analysis_key(config: stabilize.Config, parameters: stabilize.Parameters) -> str:
+    """Return a digest of the code and the settings on which the motion depends."""
+    package = Path(stabilize.__file__).parent
+    digest = hashlib.sha256(repr((config.decode, config.motion, parameters.motion)).encode())
+    for file in sorted(package.rglob("*")):
+        is_source = file.suffix in {".py", ".c", ".h", ".json"}
+        if is_source and file.relative_to(package).as_posix().startswith(ANALYSIS_SOURCES):
+            digest.update(file.read_bytes())
+    return digest.hexdigest()[:12]
+
+
+def cached_motion(clip: Path, key: str, config: stabilize.Config, parameters: stabilize.Parameters) -> Motion:
+    """Analyse a clip, unless the result for this key is stored beside it."""
+    file = clip.with_suffix(f".{key}.npz")
+    if not file.exists():
+        analysis_config = stabilize.Config(decode=config.decode, motion=config.motion)
+        save_motion(stabilize.analyse(clip, analysis_config, parameters=parameters), file)
+    return load_motion(file)[0]
+
+
+def main(job: dict[str, Any]) -> None:
+    """Solve each clip, write its result into the job's folder, and print the name of that file."""
+    config, parameters = stabilize.with_options(preset=job["preset"], set=job["settings"]), stabilize.Parameters()
+    for name, text in job["parameters"].items():
+        parameters = with_value(parameters, name, literal_eval(text))
+    key = analysis_key(config, parameters)
+    for clip in map(Path, job["clips"]):
+        motion = cached_motion(clip, key, config, parameters)
+        start_s = time.process_time()
+        path = stabilize.solve(motion, config, parameters=parameters)
+        cpu_s = time.process_time() - start_s
+        with warnings.catch_warnings(action="ignore", category=ActiveAreaWarning):
+            fields = np.array([path.field(index, t_s).source_px for index, t_s in enumerate(path.timeline.time_s)])
+        geometry, file = path.geometry, Path(job["folder"], f"{clip.stem}.npz")
+        size = np.add((geometry.width, geometry.height), 2 * np.array(path.margin))
+        np.savez(file, source_px=fields + np.array(geometry.bars.sides[:2], np.float32), size=size, cpu_s=cpu_s)
+        print(file, flush=True)
+
+
+if __name__ == "__main__":
+    main(json.loads(sys.argv[1]))
