@@ -26,10 +26,7 @@ WITH_OLD_NAMES = {
     "stabilize.motion.layers.model": "LayerEvidence LayerModel",
     "stabilize.motion.records": "collect",
     "stabilize.motion.tracking.tracks": "found_fraction",
-    "stabilize.path.crop_solver.balance": "upweight_light_shake reweight_objective",
     "stabilize.path.crop_solver.inputs": "SolverInput",
-    "stabilize.path.crop_solver.problem": "crop_problem",
-    "stabilize.path.crop_solver.terms": "squared_distance_term",
     "stabilize.pipeline.analysis": "measure Analyser.collect",
     "stabilize.settings.config": "Config",
     "stabilize.settings.path": "FuseConfig PathConfig",
@@ -43,7 +40,6 @@ WITH_OLD_NAMES = {
 """Classes with a renamed member, and functions with a renamed keyword. The old names are in `names/`."""
 
 WITH_ADDED_PARAMETERS = {
-    "stabilize.path.crop_solver.balance": "upweight_light_shake shake_ratios spread_response",
     "stabilize.path.crop_solver.hyperlapse": "chosen_frames",
     "stabilize.path.crop_solver.inputs": "solver_input",
     "stabilize.path.crop_solver.transitions": "without_fades",
@@ -52,10 +48,8 @@ WITH_ADDED_PARAMETERS = {
     "stabilize.path.online.targets": "roll_target shift_target",
     "stabilize.path.online.zoom": "recent_sway needed_crop first_crop approached_limit Zoom.__init__",
     "stabilize.path.prepare.acceleration_limit": "allowed_acceleration limit_acceleration",
-    "stabilize.path.prepare.framing": "framing_of within_reach framing_terms",
+    "stabilize.path.prepare.framing": "framing_of within_reach",
     "stabilize.path.prepare.head": "head_boxes",
     "stabilize.path.prepare.subject": "with_subject",
-    "stabilize.path.prepare.sweeps": "without_sweeps between_sweeps",
-    "stabilize.path.residual": "excess_jerk jerky_stretches",
 }
 """Functions that were released without their keyword `parameters`."""

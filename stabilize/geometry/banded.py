@@ -47,10 +47,3 @@ def solve(factor: Float, right: Float) -> Float:
     from scipy.linalg import cho_solve_banded
 
     return np.asarray(cho_solve_banded((factor, True), right.T, check_finite=False).T)
-
-
-def multiply(band: Float, vector: Float) -> Float:
-    """Return the product of a banded matrix and a vector (n,)."""
-    from scipy.linalg.blas import dsbmv
-
-    return np.asarray(dsbmv(len(band) - 1, 1.0, band, vector, lower=1))

@@ -19,6 +19,11 @@ def to_complex(poses: Float) -> Complex:
     return np.ascontiguousarray(poses, dtype=np.float64).view(np.complex128)
 
 
+def complex_points(points: Float) -> Complex:
+    """Convert points (..., 2) to complex numbers x + iy (...), usually as a view."""
+    return to_complex(points)[..., 0]
+
+
 def to_real(poses: Complex) -> Float:
     """Convert complex similarities (z, w) of shape (n, 2) to real (a, b, x, y) of shape (n, 4), usually as a view."""
     return np.ascontiguousarray(poses).view(np.float64)

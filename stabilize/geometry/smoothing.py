@@ -42,6 +42,14 @@ def gaussian_mean(signal: Float, sigma: float) -> Float:
     return np.asarray(mean, np.float64).reshape(signal.shape)
 
 
+def mirrored_mean(signal: Float, sigma: float) -> Float:
+    """Smooth `signal` (n,) with a Gaussian of `sigma` samples, mirroring both ends. This filter is its own adjoint."""
+    if not signal.size:
+        return signal
+    size = 2 * round(KERNEL_SIGMAS * sigma) + 1, 1
+    return np.asarray(cv2.GaussianBlur(signal[None], size, sigma, borderType=cv2.BORDER_REFLECT)[0], np.float64)
+
+
 def local_mean(signal: Float, sigma: float, known: NDArray[np.bool_] | None = None) -> Float:
     """Smooth the `known` samples of `signal` (n, k) with a Gaussian of `sigma` samples, ignoring all others.
 
@@ -93,16 +101,11 @@ def running_maximum(signal: Float, length: int, before: int | None = None) -> Fl
 
 def running_median(signal: Float, length: int, ends: Padding) -> Float:
     """Return the median of `signal` (n,) in a centred window of odd `length`. `ends` is the mode of `numpy.pad`."""
-    return running_quantile(signal, length, ends, 0.5)
-
-
-def running_quantile(signal: Float, length: int, ends: Padding, fraction: float) -> Float:
-    """Return the value below which `fraction` of each window lies. The rest is as in `running_median`."""
-    rank = round(fraction * (length - 1))
-    windows, quantile = sliding_window_view(np.pad(signal, length // 2, ends), length), np.empty(len(signal))
+    middle = length // 2
+    windows, median = sliding_window_view(np.pad(signal, middle, ends), length), np.empty(len(signal))
     for part in spool.chunks(len(signal)):
-        quantile[part] = np.partition(windows[part], rank)[:, rank]
-    return quantile
+        median[part] = np.partition(windows[part], middle)[:, middle]
+    return median
 
 
 def stretch_maximum(signal: Float, within: NDArray[np.bool_]) -> Float:

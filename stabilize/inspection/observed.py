@@ -5,7 +5,6 @@ from __future__ import annotations
 from dataclasses import dataclass, replace
 
 import numpy as np
-from numpy.typing import NDArray
 
 from stabilize.core import Motion
 from stabilize.errors import MotionError
@@ -13,7 +12,7 @@ from stabilize.geometry.rotation import CameraRotation
 from stabilize.inspection.flow import FlowRecorder
 from stabilize.inspection.tracks import TrackRecorder
 from stabilize.notes.inspection import motion_missing, motion_not_reproduced
-from stabilize.notes.note import Note, as_notes
+from stabilize.notes.note import Note
 from stabilize.pipeline.analysis import measure
 from stabilize.pipeline.clip import Clip
 from stabilize.pipeline.plan import RunPlan
@@ -82,20 +81,7 @@ def observe_run(
     if solution is not None:
         return ObservedRun(plan, solution, motion, None, recorders, unavailable, has_saved_path=True)
     clip = Clip(plan, progress, motion=motion, analysis=None if recorders is None else recorders.measure)
-    is_repaired, rotation = repaired_frames(clip.solution), clip.rotation
-    if rotation is not None and is_repaired.any():
-        rotation = replace(rotation, agreement=rotation.weight * ~is_repaired)
-    return ObservedRun(plan, clip.solution, clip.motion, rotation, recorders, unavailable, has_saved_path=False)
-
-
-def repaired_frames(solution: Solution) -> NDArray[np.bool_]:
-    """Return in which frames (n,) the path uses neither mesh, subject nor gyro log, to avoid a jerk (`path.repair`)."""
-    timeline = solution.path.timeline
-    is_repaired = np.zeros(len(timeline), bool)
-    for note in as_notes(solution.evidence.notes):
-        for start_s, end_s in note.ranges_s if note.kind == "source_left_out" else ():
-            is_repaired[timeline.locate(start_s)[0] : timeline.locate(end_s)[0] + 1] = True
-    return is_repaired
+    return ObservedRun(plan, clip.solution, clip.motion, clip.rotation, recorders, unavailable, has_saved_path=False)
 
 
 def _check_same_frames(motion: Motion, solution: Solution) -> None:

@@ -12,7 +12,7 @@ from stabilize.core import UInt8
 from stabilize.inspection.hold_strip import draw_hold_strip
 from stabilize.inspection.layout import TEXT_WIDTH_PX_MIN, Sheet
 from stabilize.inspection.motion_panels import flow_panel, mesh_panel, overlay_fit_notes, tracks_panel
-from stabilize.inspection.observed import ObservedRun, repaired_frames
+from stabilize.inspection.observed import ObservedRun
 from stabilize.inspection.output_panels import crop_panel, fill_panel, output_panel, slits_panel
 from stabilize.inspection.panel import Panel, PanelContext, PanelFrame
 from stabilize.inspection.slits import ClipScans, ScrollingScans, slits_of
@@ -43,7 +43,6 @@ class SheetRenderer:
         plan, path = run.plan, run.solution.path
         self.run = run
         self._has_masks = "fill" in names and (path.border != "crop" or plan.config.render.uncropped)
-        self._is_repaired = repaired_frames(run.solution)
         self._own_notes = overlay_fit_notes(run) if run.unavailable is None else (run.unavailable,)
         self._has_slits = "slits" in names
         render = plan.config.render
@@ -127,6 +126,4 @@ class SheetRenderer:
             parts.append("with a gyro log" if run.solution.evidence.gyro_used else "no gyro log used")
         parts.append(f"shot {sum(shot.start <= index for shot in shots)} of {len(shots)}")
         parts += [f"frame {self.first_number + index}", f"{self.time_s(index):.3f} s"]
-        if self._is_repaired[index]:
-            parts.append("to avoid a jerk, mesh, subject and gyro are not used")
         return " | ".join(parts)

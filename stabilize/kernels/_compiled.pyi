@@ -165,26 +165,21 @@ def band_solve(factor: Float, x: Float, /) -> None:
 
 def interior_point(
     band: Float,
-    slope: Float,
-    taps: NDArray[np.int32],
-    factors: Float,
+    gradient: Float,
     rows: Float,
-    g: Float,
     limit: Float,
+    compliance: Float,
     state: Float,
     iterations: int,
-    has_squares: bool,
-    constant: float,
     tolerance: float,
-    dual_residual_max: float,
     step_fraction: float,
+    regularisation: float,
     /,
-) -> float:
-    """Iterate on a `state` (1, size) of `path.crop_solver.interior_point`, in place.
+) -> bool:
+    """Iterate on a `state` (1, 4 n + 2 n c) of `path.crop_solver.interior_point` in place, and say if it converged.
 
-    `band` (N, h) and `slope` (1, N) are the squares. Each of the M absolute rows has the indices of its poses in `taps`
-    (M, t), increasing and padded with -1, and their complex `factors` (M, 2 t). `rows` (2, 4 M) holds weights and
-    offsets. Returns 0 at convergence, NaN on failure, and else the last gap relative to the objective.
+    `band` (4 n, h) and `gradient` (1, 4 n) are the objective. `rows` (n, 4 c), `limit` (n, c) and `compliance`
+    (1, n c) are the constraints.
     """
 
 def apply_lut(

@@ -42,11 +42,3 @@ KERNEL void band_solve(Array factor, double *x) {
         x[j] = (x[j] - dot(column + 1, x + j + 1, reach(factor, j) - 1)) * (1 / column[0]);
     }
 }
-
-KERNEL void band_multiply(Array band, const double *x, double *sums) {
-    for (int j = 0; j < band.rows; j++) {
-        const double *column = ROW(double, band, j);
-        sums[j] += dot(column, x + j, reach(band, j));
-        add_scaled(sums + j + 1, column + 1, x[j], reach(band, j) - 1);
-    }
-}

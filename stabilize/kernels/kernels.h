@@ -83,9 +83,9 @@ typedef struct {
 } FitLimits;
 
 typedef struct {
-    Array band, slope, taps, factors, rows, g, limit;
-    int iterations, has_squares;
-    double constant, tolerance, dual_residual_max, step_fraction;
+    Array band, gradient, rows, limit, compliance;
+    int iterations;
+    double tolerance, step_fraction, regularisation;
 } Programme;
 
 typedef struct {
@@ -152,8 +152,7 @@ int fit_mesh(Array points, Array residuals, const double *trust, Array scales, A
              double *scratch); /* `bending` and `values` again */
 int band_factorise(Array band);
 void band_solve(Array factor, double *x);
-void band_multiply(Array band, const double *x, double *sums);
-double interior_point(Programme programme, double *state, double *scratch); /* the band, and 3 states */
+int interior_point(Programme programme, double *state, double *scratch); /* the band, 2 per unknown, 7 per bound */
 
 /* The tables of `apply_lut`, as _compiled.pyi describes them. */
 typedef struct {

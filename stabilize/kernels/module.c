@@ -5,7 +5,7 @@
 #include "kernels.h"
 #include "processor.h"
 
-#define INTERFACE 12 /* as in __init__.py */
+#define INTERFACE 13 /* as in __init__.py */
 #define ARRAYS_MAX 9
 #define SIDE_MAX 32000 /* coordinates have 16 bits */
 
@@ -473,38 +473,27 @@ static PyObject *call_band_solve(PyObject *module, PyObject *arguments) {
     return release(&given, fit);
 }
 
-/* Whether the taps of each row increase, and lie within the matrix and its band. */
-static int are_taps(Array taps, Array band) {
-    for (int row = 0; row < taps.rows; row++) {
-        const int32_t *tap = ROW(int32_t, taps, row);
-        for (int j = 0; j < taps.cols && tap[j] >= 0; j++)
-            if (tap[j] >= band.rows / 4 || (j && tap[j] <= tap[j - 1]) || 4 * (tap[j] - tap[0]) + 2 > band.cols) return 0;
-    }
-    return 1;
-}
-
 static PyObject *call_interior_point(PyObject *module, PyObject *arguments) {
     Arguments given = {0};
     PyObject **o = given.objects;
     Programme p;
-    int fit = PyArg_ParseTuple(arguments, "OOOOOOOOipdddd", o, o + 1, o + 2, o + 3, o + 4, o + 5, o + 6, o + 7,
-                               &p.iterations, &p.has_squares, &p.constant, &p.tolerance, &p.dual_residual_max,
-                               &p.step_fraction) &&
-              hold(&given, "ddiddddd", 1);
-    Array *a = given.arrays, state = a[7];
-    p.band = a[0], p.slope = a[1], p.taps = a[2], p.factors = a[3], p.rows = a[4], p.g = a[5], p.limit = a[6];
-    int64_t absolutes = 4 * (int64_t)p.taps.rows, bounds = (int64_t)p.limit.rows * p.limit.cols;
-    fit = fit && bounds > 0 && p.band.cols >= 4 && p.band.rows > 0 && p.band.rows % (4 * (int64_t)p.limit.rows) == 0 &&
-          has_shape(p.slope, 1, p.band.rows) && has_shape(p.factors, p.taps.rows, 2 * p.taps.cols) && p.rows.rows == 2 &&
-          p.rows.cols == absolutes && has_shape(p.g, p.limit.cols, 4) && state.rows == 1 &&
-          state.cols == p.band.rows + 3 * absolutes + 2 * bounds && are_taps(p.taps, p.band) &&
-          reserve(&given, (size_t)p.band.rows * p.band.cols + 3 * (size_t)state.cols, sizeof(double));
-    double gap = 0;
+    int fit = PyArg_ParseTuple(arguments, "OOOOOOiddd", o, o + 1, o + 2, o + 3, o + 4, o + 5, &p.iterations,
+                               &p.tolerance, &p.step_fraction, &p.regularisation) &&
+              hold(&given, "dddddd", 1);
+    Array *a = given.arrays, state = a[5];
+    p.band = a[0], p.gradient = a[1], p.rows = a[2], p.limit = a[3], p.compliance = a[4];
+    int64_t bounds = (int64_t)p.limit.rows * p.limit.cols;
+    fit = fit && bounds > 0 && p.band.cols >= 4 && p.band.rows == 4 * (int64_t)p.limit.rows &&
+          has_shape(p.gradient, 1, p.band.rows) && p.rows.rows == p.limit.rows &&
+          p.rows.cols == 4 * (int64_t)p.limit.cols && p.compliance.rows == 1 && p.compliance.cols == bounds &&
+          state.rows == 1 && state.cols == p.band.rows + 2 * bounds &&
+          reserve(&given, (size_t)p.band.rows * (p.band.cols + 2) + 7 * (size_t)bounds, sizeof(double));
+    int has_converged = 0;
     Py_BEGIN_ALLOW_THREADS
-    if (fit) gap = interior_point(p, ROW(double, state, 0), given.scratch);
+    if (fit) has_converged = interior_point(p, ROW(double, state, 0), given.scratch);
     Py_END_ALLOW_THREADS
     Py_XDECREF(release(&given, fit));
-    return fit ? PyFloat_FromDouble(gap) : NULL;
+    return fit ? PyBool_FromLong(has_converged) : NULL;
 }
 
 static PyMethodDef functions[] = {

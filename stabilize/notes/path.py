@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
+from math import ceil
 
 from stabilize.notes.note import Note, TimeRanges, describe_ranges
 from stabilize.text.messages import Message, Option, join_messages
@@ -12,6 +13,11 @@ INSTALL_SEGMENTATION = "install person segmentation with `stabilize weights fetc
 GIVE_VIDEO = Message("add ", Option("--video"), " IN to search the frames for a small subject")
 AT_LIMIT_FRAMES = 0.5  # fraction of the frames at the crop limit from which the summary suggests more room
 MAX_CROP_FACTOR, MAX_CROP_LEAST, MAX_CROP_MOST = 1.5, 0.1, 0.6  # of the next crop limit to try
+
+
+def round_up_limit(fraction: float) -> float:
+    """Round a crop or fill limit up to a multiple of 0.05, for a suggestion."""
+    return ceil(20 * fraction) / 20
 
 
 def larger_max_crop(limit: float) -> float:
@@ -115,12 +121,6 @@ def single_object() -> Note:
     """There is no background to track."""
     text = "only one small part of the frame can be tracked"
     return Note("single_object", "note", text, Message("if it is an object, try ", Option("--subject", "X,Y@TIME")))
-
-
-def source_left_out(sources: Sequence[str], ranges_s: TimeRanges) -> Note:
-    """The path was solved again without some sources of motion."""
-    text = f"to avoid a jerk, the path ignores {' and '.join(sources)} {describe_ranges(ranges_s)}"
-    return Note("source_left_out", "note", text, None, ranges_s)
 
 
 def unsolved(ranges_s: TimeRanges, reason: str) -> Note:

@@ -19,7 +19,7 @@ from stabilize.geometry.crop import border_points, half_span, output_span
 from stabilize.geometry.fill_reach import fill_reach
 from stabilize.geometry.frame_selection import Index, take_rows
 from stabilize.geometry.grid import sample
-from stabilize.geometry.similarity import Complex, compose, inverse, to_complex
+from stabilize.geometry.similarity import Complex, complex_points, compose, inverse, to_complex
 from stabilize.geometry.smoothing import running_sum
 from stabilize.geometry.warp import Margin
 from stabilize.path.crop_solver.parameters import CoverageParameters
@@ -82,7 +82,8 @@ def mosaic_radii(camera: CameraPath, hold: slice, parameters: CoverageParameters
     rotation_scale = np.cumprod(np.append(1, steps[:, 0]))
     centre = -running_sum(steps[:, 1] / rotation_scale[1:])  # of each frame, in the first one
     from_first = np.column_stack([rotation_scale, -rotation_scale * centre])
-    chosen = (centre[:, None] * np.array([1 + 1j, 1 - 1j, -1 + 1j, -1 - 1j])).real.argmax(axis=0)
+    diagonals = complex_points(border_points(np.ones(2), 2))
+    chosen = (centre[:, None] * diagonals).real.argmax(axis=0)
     frames = np.arange(hold.start, hold.stop)
     to_chosen = compose(from_first[chosen], inverse(from_first)[:, None])
     radius = _radii(camera, frames, np.tile(frames[chosen], (len(frames), 1)), to_chosen, parameters)
@@ -107,10 +108,10 @@ def _radii(
     points, sources = ray_points(camera.geometry), np.unique(neighbours)
     # A ray leaves a neighbour close to that neighbour's own ray, so the wobble there is a good approximation.
     source_points = np.tile(points, (len(sources), 1, 1))
-    wobble = sample(camera.wobble[sources], source_points, camera.geometry.half_extent) @ (1, 1j)
+    wobble = complex_points(sample(camera.wobble[sources], source_points, camera.geometry.half_extent))
     origin = to_neighbour[..., 1:] + wobble[np.searchsorted(sources, neighbours)]
     span = np.subtract.outer(half_span(camera.geometry), parameters.faded_edge * (distance > 0))
-    enters, leaves = _cross_rectangle(origin, to_neighbour[..., :1] * (points @ (1, 1j)), span)
+    enters, leaves = _cross_rectangle(origin, to_neighbour[..., :1] * complex_points(points), span)
     outline = leaves * (enters <= 1)  # a neighbour does not count beyond a gap
 
     mismatch = 0 if camera.mismatch is None else np.abs(camera.mismatch[neighbours] - camera.mismatch[frames, None])
@@ -150,14 +151,14 @@ class InventedArea:
 
     def __init__(self, radius: Float16, geometry: FrameGeometry, margin: Margin) -> None:
         self._covered_area = radius.astype(np.float64).swapaxes(0, 1) ** 2
-        self._rays = ray_points(geometry) @ (1, 1j)
+        self._rays = complex_points(ray_points(geometry))
         self._span = output_span(geometry, margin)
         self._area_ratio = half_span(geometry).prod() / self._span.prod()
 
     def __call__(self, offset: Float) -> Float:
         """Return the expected fraction (m,) at offsets (m, 3)."""
         undo_roll = np.exp(-1j * np.arcsin(offset[:, :1].clip(-1, 1)))
-        origin = -undo_roll * (offset[:, 1:2] + 1j * offset[:, 2:])
+        origin = -undo_roll * complex_points(offset[:, None, 1:])
         enters, leaves = _cross_rectangle(origin, undo_roll * self._rays, self._span)
         uncovered = np.maximum(leaves**2 - np.maximum(self._covered_area, enters**2), 0)
         return np.asarray(uncovered.mean(axis=(0, 2)) * self._area_ratio)

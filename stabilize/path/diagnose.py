@@ -16,15 +16,15 @@ from stabilize.geometry.similarity import Complex, to_complex
 from stabilize.geometry.smoothing import gaussian_mean, in_frames, running_maximum, true_runs
 from stabilize.notes import path as notes
 from stabilize.notes.note import Note
-from stabilize.notes.path import AT_LIMIT_FRAMES, MAX_CROP_MOST, larger_max_crop
+from stabilize.notes.path import AT_LIMIT_FRAMES, MAX_CROP_MOST, larger_max_crop, round_up_limit
 from stabilize.path.cadence import Cadence, without_stutter
 from stabilize.path.crop_solver.inputs import apply_strength, stored_strength
 from stabilize.path.crop_solver.transitions import without_fades
 from stabilize.path.crop_solver.tripod import largest_still_view
 from stabilize.path.measure import SolvedPath, at_crop_limit, path_intervals, path_steps, shake, steadied_parts
 from stabilize.path.parameters import DEFAULT_PARAMETERS, DiagnosisParameters, PathParameters
-from stabilize.path.residual import Residual, excess_jerk, jerky_stretches, scene_drift
-from stabilize.path.shake import ROLL_RADIUS_UNITS, output_steps
+from stabilize.path.residual import Residual, scene_drift
+from stabilize.path.shake import PERCENT_PER_UNIT, ROLL_RADIUS_UNITS, output_steps
 from stabilize.path.similarity import SimilarityPath
 from stabilize.settings import AxisStrength, PathConfig
 from stabilize.settings.keyframes import values_at
@@ -71,7 +71,7 @@ def diagnose(
             return
         if limited and config.solver == "l1":
             yield notes.still_shakes(timeline.ranges_s(limited), _more_room(config))
-        elif is_bound and shake(path, residual)[1].shift_percent > 50 * thresholds.lock_tolerance:
+        elif is_bound and shake(path, residual)[1].shift_percent > PERCENT_PER_UNIT * thresholds.lock_tolerance:
             yield notes.crop_limit_binds()
         subject = motion.subject if config.steady != "background" and not config.tripod else None
         followed = [part for part in unsteady if part not in limited and subject and subject.share[part].any()]
@@ -216,18 +216,15 @@ def _crop_to_lock(path: SolvedPath, pairs: slice, parameters: DiagnosisParameter
         return np.inf
     room = np.tile(half_span(path.geometry) - parameters.wobble_room, (pairs.stop - pairs.start + 1, 2))
     pose = largest_still_view(to_complex(path.camera.step[pairs]), room, output_span(path.geometry, path.margin))
-    return float(np.ceil(20 * (1 - np.hypot(pose[:, 0], pose[:, 1]).min())) / 20)
+    return round_up_limit(1 - np.hypot(pose[:, 0], pose[:, 1]).min())
 
 
 def _poor_stretches(residual: Residual, interval_s: float, parameters: PathParameters) -> list[slice]:
-    """Return the frame ranges in which most of a visible shake remains or the output has a new jerk."""
+    """Return the frame ranges in which most of a visible shake remains."""
     thresholds = parameters.diagnosis
     sigma = in_frames(thresholds.window_s, interval_s)
     before, after = (gaussian_mean(np.nan_to_num(jerk), sigma) for jerk in (residual.jerk_before, residual.jerk_after))
     shaky = after > np.maximum(thresholds.visible_acceleration, thresholds.shaky_fraction * before)
-    excess = excess_jerk(residual, interval_s, parameters=parameters.repair)
-    for part in jerky_stretches(excess, interval_s, parameters=parameters.repair):
-        shaky[part] = True
     return true_runs(shaky)
 
 

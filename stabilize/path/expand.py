@@ -12,7 +12,7 @@ import numpy as np
 from stabilize.core import Float
 from stabilize.geometry.crop import CHUNK_FRAMES, border_points
 from stabilize.geometry.grid import sample
-from stabilize.geometry.similarity import inverse, to_complex
+from stabilize.geometry.similarity import complex_points, inverse, to_complex
 from stabilize.geometry.warp import ALIGNED_PX, nodes_for
 from stabilize.path.similarity import SimilarityPath, largest_margin
 from stabilize.runtime import spool
@@ -39,6 +39,6 @@ def _reach(path: SimilarityPath) -> Float:
         at = np.broadcast_to(border, (chunk.stop - chunk.start, *border.shape))
         rectified = at - sample(wobble[chunk], at, half_extent)
         turn, shift = np.moveaxis(inverse(to_complex(path.crop_pose[chunk])), 1, 0)
-        shown = turn[:, None] * (rectified[..., 0] + 1j * rectified[..., 1]) + shift[:, None]
+        shown = turn[:, None] * complex_points(rectified) + shift[:, None]
         reach = np.maximum(reach, [np.abs(shown.real).max(), np.abs(shown.imag).max()])
     return reach

@@ -13,10 +13,9 @@ from stabilize.core import Float, StablePath
 from stabilize.geometry.capture_time import intervals_from_shifts
 from stabilize.geometry.parameters import CaptureTimeParameters
 from stabilize.geometry.similarity import Complex, compose, inverse
-from stabilize.path.prepare.parameters import SweepParameters
-from stabilize.path.prepare.sweeps import between_sweeps
 from stabilize.path.residual import Residual
-from stabilize.path.shake import FrameShake, frame_shake, rms
+from stabilize.path.shake import PERCENT_PER_UNIT, FrameShake, frame_shake, rms
+from stabilize.path.whip_pans import between_whip_pans
 
 AT_LIMIT_SHARE = 0.98  # of the crop limit: a crop that is turned by 5 degrees keeps some 0.4 % more of the width
 
@@ -66,7 +65,7 @@ class Shake:
     @property
     def sphere_deg(self) -> float:
         """For 360-degree video, the rotation about all three axes in degrees. Half the long side stands for 1 rad."""
-        return float(np.hypot(np.degrees(self.shift_percent / 50), self.roll_deg))
+        return float(np.hypot(np.degrees(self.shift_percent / PERCENT_PER_UNIT), self.roll_deg))
 
 
 def cropping_ratio(path: SolvedPath) -> float:
@@ -161,7 +160,7 @@ def output_half_long_side(path: SolvedPath) -> float:
 
 
 def shake_along(path: SolvedPath) -> tuple[Float, Float]:
-    """Return the distance (n,) of the input and the output from their smoothed paths, in units; 0 within a sweep."""
+    """Return the distance (n,) of the input and the output from their smoothed paths, in units; 0 in a whip pan."""
     before, after = np.zeros((2, len(path.timeline)))
     intervals = path_intervals(path)
     for distance, poses in zip((before, after), path.poses(), strict=True):
@@ -173,13 +172,10 @@ def shake_along(path: SolvedPath) -> tuple[Float, Float]:
 
 
 def steadied_parts(path: SolvedPath) -> list[slice]:
-    """The frames of each shot, between its sweeps."""
+    """The frames of each shot, between its whip pans."""
     before = path.poses()[0]
-    parameters = SweepParameters()  # always the defaults, so that paths with different parameters are measured alike
     return [
-        part
-        for shot in path.shots
-        for part in between_sweeps(path_steps(before[shot])[:, 1], shot, path.timeline, parameters=parameters)
+        part for shot in path.shots for part in between_whip_pans(path_steps(before[shot])[:, 1], shot, path.timeline)
     ]
 
 
@@ -205,4 +201,4 @@ def shake_of_steps(parts: list[Complex], interval_s: float, intervals: list[Floa
 def rms_shake(shakes: list[FrameShake]) -> Shake:
     """Return the RMS over all frames of some parts of a path."""
     shift, roll = (np.concatenate([[], *(getattr(one, name) for one in shakes)]) for name in ("shift", "roll"))
-    return Shake(50 * rms(shift), float(np.degrees(rms(roll))))
+    return Shake(PERCENT_PER_UNIT * rms(shift), float(np.degrees(rms(roll))))

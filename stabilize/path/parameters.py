@@ -2,7 +2,7 @@
 
 These are for experiments; the user's settings are in `PathConfig`. To try another value, pass it to an entry point:
 
-    parameters = PathParameters(smoothness=SmoothnessParameters(doublings=3))
+    parameters = PathParameters(objective=ObjectiveParameters(crop_price=30))
     path = solve_path(camera, config, parameters=parameters)
 
 Lengths are in units of half the frame's long side, so 1 px of a 640 px frame is 1/320. A `sigma_s` is the standard
@@ -14,40 +14,21 @@ from __future__ import annotations
 
 from dataclasses import field
 
-from stabilize.geometry.parameters import CaptureTimeParameters, StrainParameters, SubjectProtectionParameters
+from stabilize.geometry.parameters import PX, CaptureTimeParameters, StrainParameters, SubjectProtectionParameters
 from stabilize.path.crop_solver.parameters import (
     CoverageParameters,
     DistortionParameters,
     HyperlapseParameters,
     ObjectiveParameters,
-    ReweightingParameters,
-    SmoothnessParameters,
     TransitionParameters,
 )
 from stabilize.path.online.parameters import OnlineParameters
 from stabilize.path.prepare.parameters import (
     FramingParameters,
-    HoldParameters,
-    IntentParameters,
     SubjectParameters,
-    SweepParameters,
 )
 from stabilize.path.rotation.parameters import RotationParameters
 from stabilize.runtime.parameter_class import parameter_class
-
-
-@parameter_class
-class RepairParameters:
-    """When the output has a new jerk (a peak of acceleration that the input lacks), and when a repair is accepted."""
-
-    excess_jerk_min: float = 1 / 320
-    """Amount by which the output's acceleration must exceed the input's, in the units of `Residual`."""
-    masking_radius_s: float = 0.25
-    """Time before and after a frame in which a jerk of the input accounts for one of the output."""
-    jerk_radius_s: float = 0.2
-    """Time before and after a new jerk that is repaired with it."""
-    remaining_jerk_max: float = 0.5
-    """A repair must reduce at least one new jerk to this fraction."""
 
 
 @parameter_class
@@ -56,7 +37,7 @@ class DiagnosisParameters:
 
     window_s: float = 0.3
     """Standard deviation of the Gaussian window in which accelerations and speeds are averaged."""
-    visible_acceleration: float = 2 / 320
+    visible_acceleration: float = 2 * PX
     """Mean acceleration of the output that viewers see as shake."""
     shaky_fraction: float = 0.6
     """Fraction of the input's acceleration that must also remain for the output to be reported as shaky."""
@@ -65,15 +46,15 @@ class DiagnosisParameters:
     other_layer_fraction: float = 0.25
     """If the tracked background has less than this fraction of the whole frame's acceleration, the shake belongs to
     another layer of the scene."""
-    lock_tolerance: float = 1 / 320
+    lock_tolerance: float = PX
     """Distance by which the view may move in tripod mode and still count as locked."""
-    drift_tolerance: float = 10 / 320
+    drift_tolerance: float = 10 * PX
     """Distance by which the tracked scene may drift in a locked view, through parallax and accumulated errors."""
     wobble_room: float = 0.03
     """Space reserved for the wobble correction when suggesting a crop limit that would lock the view."""
     evidence_s: float = 1.0
     """Duration of a video below which its statistics are too uncertain to suggest an option."""
-    fine_jitter: float = 0.3 / 320
+    fine_jitter: float = 0.3 * PX
     """Median acceleration of the tracks, beyond that of the path, from which `--quality high` helps visibly."""
     tracked_fraction: float = 0.2
     """Fraction of the frame that must support the motion for `--quality high` or `--deblur` to work."""
@@ -100,22 +81,12 @@ class PathParameters:
 
     capture_time: CaptureTimeParameters = field(default_factory=CaptureTimeParameters)
     """Whether uneven timestamps are believed."""
-    holds: HoldParameters = HoldParameters()
-    """Where the output stands still."""
-    intent: IntentParameters = IntentParameters()
-    """Which part of the camera's motion is intended."""
-    sweeps: SweepParameters = field(default_factory=SweepParameters)
-    """Which moves are too fast to stabilise."""
     subject: SubjectParameters = field(default_factory=SubjectParameters)
     """How a subject's motion is blended with the background's."""
     framing: FramingParameters = field(default_factory=FramingParameters)
     """Where a reframed or centred output is placed."""
     objective: ObjectiveParameters = field(default_factory=ObjectiveParameters)
     """The weights of the default solver, including those of tripod mode."""
-    reweighting: ReweightingParameters = field(default_factory=ReweightingParameters)
-    """How those weights change from round to round."""
-    smoothness: SmoothnessParameters = field(default_factory=SmoothnessParameters)
-    """The automatic choice of the smoothing time."""
     distortion: DistortionParameters = field(default_factory=DistortionParameters)
     """Where slow wobble is left uncorrected."""
     coverage: CoverageParameters = field(default_factory=CoverageParameters)
@@ -132,8 +103,6 @@ class PathParameters:
     """How a subject is kept from being bent by the mesh that a network predicts."""
     network_strain: StrainParameters = field(default_factory=StrainParameters)
     """How far such a mesh may be deformed."""
-    repair: RepairParameters = field(default_factory=RepairParameters)
-    """When a path is solved again because it added a jerk."""
     diagnosis: DiagnosisParameters = field(default_factory=DiagnosisParameters)
     """When the user gets a warning or a suggestion."""
 

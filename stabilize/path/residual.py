@@ -13,10 +13,8 @@ import numpy as np
 from stabilize.core import Float, Motion, PairStatus, StablePath
 from stabilize.geometry.frame_rate import rate_factor
 from stabilize.geometry.grid import node_positions, sample
-from stabilize.geometry.similarity import Complex, nearest_similarity
-from stabilize.geometry.smoothing import in_frames, running_maximum, true_runs
+from stabilize.geometry.similarity import Complex, complex_points, nearest_similarity
 from stabilize.geometry.visual_motion import apply_homographies, moved_points
-from stabilize.path.parameters import RepairParameters
 from stabilize.path.similarity import SimilarityPath
 from stabilize.runtime import spool
 
@@ -57,20 +55,6 @@ def residual_motion(motion: Motion, path: StablePath) -> Residual:
     return Residual(*jerks, *steps)
 
 
-def excess_jerk(residual: Residual, interval_s: float, *, parameters: RepairParameters) -> Float:
-    """Return by how much (n,) the output's jerk exceeds the input's nearby, in units; 0 unless it clearly does."""
-    nearby = 2 * max(round(in_frames(parameters.masking_radius_s, interval_s)), 1) + 1
-    excess = np.nan_to_num(residual.jerk_after) - running_maximum(np.nan_to_num(residual.jerk_before), nearby)
-    return np.where(excess > parameters.excess_jerk_min, excess, 0.0)
-
-
-def jerky_stretches(excess: Float, interval_s: float, *, parameters: RepairParameters) -> list[slice]:
-    """Return the frames around each excess jerk (n,)."""
-    return true_runs(
-        running_maximum(excess, 2 * max(round(in_frames(parameters.jerk_radius_s, interval_s)), 1) + 1) > 0
-    )
-
-
 def scene_drift(motion: Motion, path: StablePath, pairs: slice, steps: Complex) -> float:
     """Return how far the tracked scene departs, over some pairs, from the output's own `steps` (n-1, 2); in units.
 
@@ -80,7 +64,7 @@ def scene_drift(motion: Motion, path: StablePath, pairs: slice, steps: Complex) 
     for chunk in spool.chunks(pairs.stop - pairs.start, motion.mesh):
         part = slice(pairs.start + chunk.start, pairs.start + chunk.stop)
         output, source = _probes(path, slice(part.start, part.stop + 1))
-        left = _left(motion, part, output, source) - (steps[part, :1] - 1) * (output @ (1, 1j)) - steps[part, 1:]
+        left = _left(motion, part, output, source) - (steps[part, :1] - 1) * complex_points(output) - steps[part, 1:]
         sums = total + np.cumsum(np.nan_to_num(left) * (motion.status[part] == PairStatus.OK)[:, None], axis=0)
         total, largest = sums[-1], max(largest, float(np.median(np.abs(sums), axis=1).max()))
     return largest
@@ -164,4 +148,4 @@ def _steps(motion: Motion, pairs: slice, output: Float, source: Float) -> Comple
 def _left(motion: Motion, pairs: slice, output: Float, source: Float) -> Complex:
     """Return how far (m, k) the background moves at the probes of the output."""
     zoom = nearest_similarity(source[1:], output)[0][:, :1]
-    return np.asarray((moved_points(motion, pairs, source[:-1]) - source[1:]) @ np.array([1, 1j]) / zoom)
+    return np.asarray(complex_points(moved_points(motion, pairs, source[:-1]) - source[1:]) / zoom)

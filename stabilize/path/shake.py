@@ -12,9 +12,10 @@ import numpy as np
 
 from stabilize.core import Float
 from stabilize.geometry.similarity import Complex, compose, inverse, to_complex
-from stabilize.geometry.smoothing import Signal, gaussian_mean, high_pass, in_frames, running_sum
+from stabilize.geometry.smoothing import Signal, high_pass, in_frames, running_sum
 
 SHAKE_SIGMA_S = 0.5  # standard deviation of that Gaussian, as in the package `metrics`
+PERCENT_PER_UNIT = 50  # of the long side
 ROLL_RADIUS_UNITS = 0.65  # RMS distance of a frame's points from its centre
 
 
@@ -26,8 +27,6 @@ class FrameShake:
     """(n,) offset x + iy of the frame's centre from the smoothed path, in units."""
     roll: Float
     """(n,) the same for the rotation, in radians."""
-    acceleration: Complex
-    """(n,) of the centre, in units per frame squared; 0 at both ends."""
 
     @property
     def distance(self) -> Float:
@@ -49,20 +48,13 @@ def frame_shake(steps: Complex, interval_s: float, intervals: Float | None = Non
         resampled = np.interp(even, time, running_sum(changes)).astype(changes.dtype)
         return np.interp(time, even, high_pass(resampled, sigma)).astype(changes.dtype)
 
-    acceleration = np.zeros(len(time), np.complex128)
-    acceleration[1:-1] = np.diff(steps[:, 1] / intervals)
-    return FrameShake(deviation(steps[:, 1]), deviation(np.angle(steps[:, 0])), acceleration)
+    return FrameShake(deviation(steps[:, 1]), deviation(np.angle(steps[:, 0])))
 
 
 def output_steps(step: Float, pose: Float) -> Complex:
     """Return the steps (n-1, 2) of the output, from those of the camera (n-1, 4) and the crop poses (n, 4)."""
     crop = to_complex(pose)
     return compose(compose(inverse(crop[1:]), to_complex(step)), crop[:-1])
-
-
-def local_rms(signal: Float | Complex, sigma_s: float, interval_s: float) -> Float:
-    """Return the RMS (n,) of a signal (n,) in a Gaussian window around each frame."""
-    return np.sqrt(gaussian_mean(np.abs(signal) ** 2, in_frames(sigma_s, interval_s)))
 
 
 def rms(values: Float | Complex) -> float:

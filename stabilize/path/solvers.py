@@ -147,7 +147,6 @@ def finished(path: SimilarityPath, correction: LensCorrection | None, config: Pa
 
 def _least_squares(task: SolverTask) -> SolvedPath:
     """Solve without the frozen duplicates (`CameraPath.duplicate`), and give each the warp of its original."""
-    task = _with_typical_end_errors(task)
     distinct = frames_without(task.camera.duplicate)
     if distinct is None:
         return _solve_distinct_frames(task)
@@ -156,7 +155,6 @@ def _least_squares(task: SolverTask) -> SolvedPath:
         task,
         camera=select_frames(task.camera, distinct, Timeline(timeline.pts[distinct], timeline.time_base)),
         error=None if task.error is None else task.error[pairs],
-        jitter=None if task.jitter is None else task.jitter[pairs],
         transition=None if task.transition is None else task.transition[pairs],
     )
     path = _solve_distinct_frames(distinct_task, timeline)
@@ -169,22 +167,6 @@ def _least_squares(task: SolverTask) -> SolvedPath:
     )
 
 
-def _with_typical_end_errors(task: SolverTask) -> SolverTask:
-    """Limit the error of the first and the last pair to the median nearby, if a gyro log is in use there.
-
-    The solver averages the errors over time, and repeats those two beyond the ends of the video. A camera's own log
-    often misses a frame or two at an end, which in the dark would then count like a whole second of unknown motion.
-    """
-    if task.error is None or task.rotation is None or not len(task.error):
-        return task
-    reach = max(round(task.parameters.reweighting.averaging_sigma_s / task.camera.timeline.interval_s), 1)
-    error = task.error.copy()
-    for end, nearby in ((0, slice(reach)), (-1, slice(-reach, None))):
-        if task.rotation.in_use[nearby].any():
-            error[end] = min(error[end], np.median(task.error[nearby]))
-    return replace(task, error=error)
-
-
 def _solve_distinct_frames(task: SolverTask, rendered: Timeline | None = None) -> SimilarityPath:
     camera, config, parameters = task.camera, task.config, task.parameters
     if task.hyperlapse is not None:
@@ -195,26 +177,11 @@ def _solve_distinct_frames(task: SolverTask, rendered: Timeline | None = None) -
         has_log = task.rotation is not None and task.rotation.in_use.any()
         wobble_s = 0.0 if has_log or task.fuse.quality == "high" else task.fuse.wobble_s
         path = solve_path(
-            camera,
-            config,
-            task.progress,
-            error=task.error,
-            jitter=task.jitter,
-            wobble_s=wobble_s,
-            rendered=rendered,
-            parameters=parameters,
+            camera, config, task.progress, error=task.error, wobble_s=wobble_s, rendered=rendered, parameters=parameters
         )
         same_zoom = config.zoom == "static" and not np.ptp(values_at(config.max_crop, path.timeline.time_s))
         path = join_transitions(path, task.transition, task.error, same_zoom=same_zoom, parameters=parameters)
-    return finished(_identity_without_room(path, config), task.correction, config)
-
-
-def _identity_without_room(path: SimilarityPath, config: PathConfig) -> SimilarityPath:
-    """Return the identity if the crop limit allows nothing else. The solver's safety margin would resample frames."""
-    if config.output_border != "crop" or any(path.margin) or values_at(config.max_crop, path.timeline.time_s).any():
-        return path
-    camera = replace(path.camera, wobble=spool.zeros(path.camera.wobble.shape, path.camera.wobble.dtype))
-    return replace(path, camera=camera, crop_pose=np.tile([1.0, 0, 0, 0], (len(path.timeline), 1)))
+    return finished(path, task.correction, config)
 
 
 # The other solvers are imported on demand, because they take time to load.

@@ -35,7 +35,7 @@ OVERLAY_PLACES, OVERLAYS_MAX = 3, 30
 LOOK = MotionConfig(long_side=320, mesh=False)
 ANALYSIS_PX = 384  # long side of the frames, instead of 640
 LONG_SIDE_PX, RATE = 640, 30.0  # px and frames per second, in which shake is said
-PRESET_SHAKES = (("action", 8.0), ("walk", 2.5), ("handheld", 0.05), ("tripod", 0.0))  # px, at least
+PRESET_SHAKES = (("action", 8.0), ("walk", 2.5), ("handheld", 0.0))  # px, at least
 SCALE_MIN, LONG_SIDE_PX_MIN = 0.25, 480  # of a preview
 
 

@@ -26,7 +26,6 @@ from stabilize.path.diagnose import diagnose, disputed_pairs
 from stabilize.path.measure import SolvedPath
 from stabilize.path.mismatch import with_mismatch
 from stabilize.path.prepare.framing import center_notes
-from stabilize.path.repair import Sources, repaired_path, with_notes
 from stabilize.path.residual import residual_motion
 from stabilize.path.similarity import SimilarityPath
 from stabilize.path.solvers import (
@@ -80,8 +79,7 @@ def solve_with(
         notes += (subject_ignored(),) if unused else lost_notes(motion, config.motion.subject_point, backwards)
     with timed(seconds, "solve"):
         motion = with_focus(motion, config, video, progress, parameters=parameters)
-        path, used = checked_path(motion, rotation, config, progress, video, parameters=parameters)
-        path = refined_path(path, used, config, progress, video, parameters=parameters)
+        path = final_path(motion, rotation, config, progress, video, parameters=parameters)
         residual = None if config.render.hyperlapse else residual_motion(motion, path)
     stereo = video is not None and video.video.stereo is not None
     cadence, disputed = None, None
@@ -93,8 +91,8 @@ def solve_with(
         notes += diagnose(motion, path, residual, settings, options, cadence=cadence, parameters=parameters.path)
         notes += stutter_notes(motion, cadence, residual, video, parameters.fusion.duplicates)
     can_pin = pinning_conflict(config.render, stereo=stereo, reshaped=any(path.margin)) is None
-    notes += ambiguity_warnings(motion, used.rotation, disputed)
-    notes += untracked_warnings(motion, used.rotation, config.motion) + overlay_notes(motion, can_pin=can_pin)
+    notes += ambiguity_warnings(motion, rotation, disputed)
+    notes += untracked_warnings(motion, rotation, config.motion) + overlay_notes(motion, can_pin=can_pin)
     remedies = focus_remedies(motion, config, parameters=parameters)
     notes += center_notes(
         path,
@@ -105,15 +103,15 @@ def solve_with(
     )
     notes += () if config.render.remove_bars or config.decode.active_area != "auto" else area_notes(path.geometry)
     max_crop = values_at(config.path.max_crop, path.timeline.time_s)
-    tracking, subject = tracking_of(motion, used.rotation, path.timeline, disputed), subject_shake(path)
+    tracking, subject = tracking_of(motion, rotation, path.timeline, disputed), subject_shake(path)
     facts = evidence(
         path, max_crop, motion.unmeasured, rotation is not None, notes, tracking.support, subject, residual, tracking
     )
     if cadence is not None and not cadence.is_even and not facts.shake_unknown:
         facts = replace(facts, interpolated=interpolated_shake(path, residual, tracking, cadence))
     chosen_s = path.smoothness_range_s if isinstance(path, SimilarityPath) else None
-    facts = replace(with_gyro_use(facts, rotation, used.rotation), smoothness_range_s=chosen_s)
-    return Solution(path, facts, seconds, gyro_weight=None if used.rotation is None else used.rotation.weight)
+    facts = replace(with_gyro_use(facts, rotation, rotation), smoothness_range_s=chosen_s)
+    return Solution(path, facts, seconds, gyro_weight=None if rotation is None else rotation.weight)
 
 
 def _unused_lens_notes(config: Config, rotation: CameraRotation | None) -> tuple[Note, ...]:
@@ -134,16 +132,7 @@ def _unused_options(config: Config, stereo: bool) -> list[str]:
     return [option for option, is_unused in unused.items() if is_unused]
 
 
-def may_solve_again(config: Config) -> bool:
-    """Return whether a path with a new jerk may be repaired by solving it again with fewer sources.
-
-    The online solver must not use later frames, and a network's result is to be seen as it is.
-    """
-    solver = config.path.solver
-    return (is_default_or_plugin(solver) or solver == "rotation") and config.render.hyperlapse is None
-
-
-def checked_path(
+def final_path(
     motion: Motion,
     gyro: CameraRotation | None,
     config: Config,
@@ -151,55 +140,26 @@ def checked_path(
     video: MediaInfo | None,
     *,
     parameters: Parameters = DEFAULT_PARAMETERS,
-) -> tuple[SolvedPath, Sources]:
-    """Solve the path, and repair jerks that the input does not have. Also returns what is left of the sources.
-
-    Raises like `pipeline.solve`.
-    """
-    if motion.geometry.is_sphere:  # its one source of motion leaves nothing to repair
-        return solve_with(motion, gyro, config, progress, parameters=parameters).path, Sources(motion, gyro)
-    is_final = config.fuse.quality == "standard"
-    if not is_final:
-        check_quality(config, None if video is None else video.video.stereo is not None)
-    path = solved_path(motion, gyro, config, progress if is_final else None, video, parameters=parameters)
-    can_take_notes = isinstance(path, SimilarityPath) or config.path.solver == "rotation"  # unlike a plug-in's own type
-    if not (may_solve_again(config) and can_take_notes):
-        return path, Sources(motion, gyro)
-
-    def solve_again(sources: Sources) -> SolvedPath:
-        return solved_path(sources.motion, sources.rotation, config, None, video, parameters=parameters)
-
-    path, used = repaired_path(Sources(motion, gyro), path, solve_again, parameters=parameters.path)
-    return with_notes(path, used), used
-
-
-def refined_path(
-    path: SolvedPath,
-    used: Sources,
-    config: Config,
-    progress: StageProgress | None,
-    video: MediaInfo | None,
-    *,
-    parameters: Parameters = DEFAULT_PARAMETERS,
 ) -> SolvedPath:
-    """Return the result of `checked_path`, or with high quality solve it again with the finer corrections."""
+    """Solve the path, with the finer corrections of high quality if the settings ask for them. Raises like `solve`."""
+    if motion.geometry.is_sphere:
+        return solve_with(motion, gyro, config, progress, parameters=parameters).path
+    if config.fuse.quality != "standard":
+        check_quality(config, None if video is None else video.video.stereo is not None)
     if config.fuse.quality == "standard" or video is None:
-        return path
+        return solved_path(motion, gyro, config, progress, video, parameters=parameters)
     from stabilize.pipeline.refining import refine_camera  # imported late: it loads SciPy
 
-    motion, rotation = used.motion, used.rotation
     refine = partial(
         refine_camera,
         motion=motion,
-        rotation=rotation,
+        rotation=gyro,
         config=config,
         video=video,
         progress=progress,
         parameters=parameters.fusion.depth,
     )
-    return with_notes(
-        solved_path(motion, rotation, config, progress, video, refine=refine, parameters=parameters), used
-    )
+    return solved_path(motion, gyro, config, progress, video, refine=refine, parameters=parameters)
 
 
 def solved_path(
@@ -212,7 +172,7 @@ def solved_path(
     refine: Refine | None = None,
     parameters: Parameters = DEFAULT_PARAMETERS,
 ) -> SolvedPath:
-    """Solve the path once, without the check. Only `refine` applies the corrections of `--quality high`."""
+    """Fuse the motion and call the solver. Only `refine` applies the corrections of `--quality high`."""
     check_model(config, stereo=video is not None and video.video.stereo is not None)
     config = replace(config, path=with_output_aspect(config.held_path, config.render, motion.geometry))
     if motion.geometry.bars:

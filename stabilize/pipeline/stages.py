@@ -25,7 +25,7 @@ from stabilize.pipeline.parameters import Parameters, parameters_or_default
 from stabilize.pipeline.plan import plan_run
 from stabilize.pipeline.request import Request
 from stabilize.pipeline.sinks import check_files_of
-from stabilize.pipeline.solving import checked_path, refined_path, solve_with
+from stabilize.pipeline.solving import final_path, solve_with
 from stabilize.pipeline.source import Source, select_video
 from stabilize.pipeline.source_check import check_source_video, limit_to_path, with_source_video
 from stabilize.reporting.solution import Solution, timed
@@ -94,9 +94,6 @@ def solve(
 ) -> SolvedPath:
     """Compute the stabilised camera path from the estimated motion.
 
-    If subject tracking, the gyroscope log or the mesh correction would add a jerk that the input does not have, it is
-    disabled for those frames, and the path's `notes` say so.
-
     Args:
         motion: The result of `analyse`.
         config: Settings; None for the defaults. The section `path` controls the solver.
@@ -129,8 +126,7 @@ def solve(
     parameters = parameters_or_default(parameters)
     # Reframing follows a subject. If the motion has none, the frames are searched for one.
     motion = with_focus(motion, config, video, progress, parameters=parameters)
-    path, sources = checked_path(motion, gyro, config, progress, video, parameters=parameters)
-    return refined_path(path, sources, config, progress, video, parameters=parameters)  # applies quality="high"
+    return final_path(motion, gyro, config, progress, video, parameters=parameters)
 
 
 @takes_options(GyroOptions)

@@ -32,7 +32,7 @@ def shake_without_pans(runs: list[slice], path: SolvedPath, steps: Complex) -> t
             whole = frame_shake(run_steps, interval_s, intervals[run])
             shift = whole.shift - weight * _slow_part(whole.shift, intervals[run], interval_s)
             roll = whole.roll - weight * _slow_part(whole.roll, intervals[run], interval_s)
-            parts.append(FrameShake(shift, roll, whole.acceleration))
+            parts.append(FrameShake(shift, roll))
     return rms_shake(shakes[0]), in_output(rms_shake(shakes[1]), path)
 
 

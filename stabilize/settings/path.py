@@ -163,14 +163,13 @@ class PathConfig(Settings):
             "--smoothness",
             "s",
             "SECONDS",
-            details="auto is 1 s, which the default solver raises up to 4 s where that crops little. "
-            "It may vary over time, as keyframes SECONDS:VALUE such as 0:1,10:2.5.",
+            details="auto is 1 s. It may vary over time, as keyframes SECONDS:VALUE such as 0:1,10:2.5.",
         ),
     ] = SMOOTHNESS_S
     auto_smoothness: Annotated[
         bool,
         about(
-            "Choose the smoothing time automatically: 1 s, and up to 4 s where that removes much sway for little crop.",
+            "Use the default smoothing time: 1 s, or for 360-degree video 2 s and less around quick turns.",
             details="Setting a smoothing time turns this off.",
         ),
     ] = True

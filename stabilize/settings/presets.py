@@ -24,12 +24,12 @@ class Preset:
     """The values that it sets, by section and then by the name of the setting."""
 
 
-_FIXED_SMOOTHING = {"smoothness_s": 1.5, "auto_smoothness": False}
+_LONGER_SMOOTHING = {"smoothness_s": 1.5, "auto_smoothness": False}
 # The values were chosen by experiment on clips of each kind: see docs/decisions.md.
 PRESETS: dict[str, Preset] = {
     "handheld": Preset("a handheld phone or camera", {}),
-    "walk": Preset("walking; a fixed smoothing time, with more crop", {"path": _FIXED_SMOOTHING | {"max_crop": 0.25}}),
-    "action": Preset("strong shake and fast motion; the largest crop", {"path": _FIXED_SMOOTHING | {"max_crop": 0.3}}),
+    "walk": Preset("walking; smoother, with more crop", {"path": _LONGER_SMOOTHING | {"max_crop": 0.25}}),
+    "action": Preset("strong shake and fast motion; the largest crop", {"path": _LONGER_SMOOTHING | {"max_crop": 0.3}}),
     "drone": Preset(
         "aerial views; the smallest crop, with constant zoom", {"path": {"max_crop": 0.09, "zoom": "static"}}
     ),

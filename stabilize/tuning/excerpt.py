@@ -11,7 +11,7 @@ from stabilize.core import Motion, Timeline
 from stabilize.core.matches import no_matches
 from stabilize.geometry.rotation import CameraRotation
 from stabilize.path.measure import SolvedPath
-from stabilize.pipeline.solving import checked_path, refined_path
+from stabilize.pipeline.solving import final_path
 from stabilize.settings.config import Config, entries
 from stabilize.settings.keyframes import values_at
 from stabilize.settings.overrides import nested, updated
@@ -31,7 +31,7 @@ def solve_excerpt(motion: Motion, rotation: CameraRotation | None, config: Confi
     """The path of these frames alone. Raises like `pipeline.solve`."""
     part, rotation = slice_motion(motion, rotation, frames)
     config = shift_keyframes(config, motion.timeline.time_at(frames.start))
-    return refined_path(*checked_path(part, rotation, config, None, None), config, None, None)
+    return final_path(part, rotation, config, None, None)
 
 
 def slice_motion(

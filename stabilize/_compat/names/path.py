@@ -3,33 +3,15 @@
 from stabilize._compat.names.rows import Table, Today, moved, renamed
 
 NAMES: Table = {
-    "stabilize.path.prepare.sweeps": renamed(stretches="stabilize.geometry.smoothing:true_runs"),
-    "stabilize.path.crop_solver.balance": renamed(
-        Balance="ObjectiveWeights",
-        after_solution="reweight_objective",
-        certainty="motion_certainty",
-        faded="spread_response",
-        first_balance="initial_weights",
-        with_calm="upweight_light_shake",
+    "stabilize.path.whip_pans": renamed(
+        stretches="stabilize.geometry.smoothing:true_runs", between_sweeps="between_whip_pans"
     ),
-    "stabilize.path.crop_solver.balance.reweight_objective": renamed(balance="weights"),
-    "stabilize.path.crop_solver.balance.upweight_light_shake": renamed(balance="weights"),
-    "stabilize.path.crop_solver.full_frame": renamed(reach_term="full_frame_centring_term"),
-    "stabilize.path.crop_solver.inputs.SolverInput": renamed(
-        window="output_margin", chosen_s="chosen_smoothness_s", unswept="step_with_sweeps", follows="follows_subject"
-    ),
-    "stabilize.path.crop_solver.problem": renamed(within_max_crop="enlarge_to_crop_limit"),
-    "stabilize.path.crop_solver.problem.crop_problem": renamed(
-        balance="weights", real_scale="fixed_a", further="extra_terms"
-    ),
-    "stabilize.path.crop_solver.terms": moved("stabilize.path.crop_solver.inputs", "solver_input stored_strength")
+    "stabilize.path.crop_solver.inputs.SolverInput": renamed(window="output_margin"),
+    "stabilize.path.crop_solver.objective": moved("stabilize.path.crop_solver.inputs", "solver_input stored_strength")
     | renamed(
         scaled="stabilize.path.crop_solver.inputs:apply_strength",
-        towards="squared_distance_term",
         wanted_steps="stabilize.path.crop_solver.inputs:steps_to_stabilise",
     ),
-    "stabilize.path.crop_solver.terms.squared_distance_term": renamed(curvature="weight"),
-    "stabilize.path.crop_solver.tripod": renamed(hold_term="tripod_speed_term", holding="measure_stillness"),
     "stabilize.path.parameters": renamed(BalanceParameters="ReweightingParameters"),
     "stabilize.path.crop_solver.parameters.ObjectiveParameters": renamed(
         short_pan="short_pan_distance",

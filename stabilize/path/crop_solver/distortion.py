@@ -10,6 +10,7 @@ from __future__ import annotations
 from contextlib import suppress
 from dataclasses import replace
 from functools import partial
+from itertools import islice
 
 import numpy as np
 
@@ -19,18 +20,17 @@ from stabilize.geometry.grid import node_positions
 from stabilize.geometry.similarity import nearest_similarity
 from stabilize.geometry.smoothing import KERNEL_SIGMAS, gaussian_mean, in_frames, local_mean
 from stabilize.geometry.wobble import overlapping_chunks
+from stabilize.path.crop_solver.constraints import to_pose
 from stabilize.path.crop_solver.inputs import SolverInput
-from stabilize.path.crop_solver.smoothness import chooses_smoothness, solve_trial
+from stabilize.path.crop_solver.loop import solve_rounds
 from stabilize.path.crop_solver.windows import cross_fade, map_windows, shot_windows
 from stabilize.path.shake import frame_shake, output_steps
 from stabilize.runtime import spool
 
-ROUGH_TOLERANCE = 1e-3  # of the trial, which only has to give the size of the sway
-
 
 def without_masked_wobble(camera: CameraPath, data: SolverInput, wobble_s: float) -> CameraPath:
-    """Return the camera path with its slow wobble weighted, if the smoothing is automatic and `wobble_s` is not 0."""
-    if not (wobble_s and chooses_smoothness(data) and data.config.model == "mesh"):
+    """Return the camera path with its slow wobble weighted, unless the view is to be locked or `wobble_s` is 0."""
+    if not wobble_s or data.config.tripod or data.config.model != "mesh":
         return camera
     wobble = spool.resized(camera.wobble, len(camera.wobble))
     for shot in camera.shots:
@@ -44,8 +44,8 @@ def without_masked_wobble(camera: CameraPath, data: SolverInput, wobble_s: float
 def _output_sway(camera: CameraPath, data: SolverInput, frames: slice) -> Float:
     """Return the distance (n,) of a trial output from its smoothed path, in units. Intended moves count too."""
     pairs = slice(frames.start, frames.stop - 1)
-    smoothness_s = np.full(frames.stop - frames.start, data.parameters.distortion.trial_smoothness_s)
-    steps = output_steps(camera.step[pairs], solve_trial(data, frames, smoothness_s, ROUGH_TOLERANCE)[:, 0])
+    *_, placement = islice(solve_rounds(data, frames), data.parameters.distortion.trial_rounds)
+    steps = output_steps(camera.step[pairs], to_pose(placement, data.is_cropped))
     return frame_shake(steps, data.interval_s, data.intervals[pairs]).distance
 
 

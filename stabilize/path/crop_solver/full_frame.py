@@ -10,8 +10,6 @@ import numpy as np
 from stabilize.core import Float
 from stabilize.geometry.crop import half_size, half_span, output_span
 from stabilize.path.crop_solver.inputs import SolverInput
-from stabilize.path.crop_solver.interior_point import Term
-from stabilize.path.crop_solver.terms import squared_distance_term
 
 
 def at_full_scale(data: SolverInput, pose: Float) -> Float:
@@ -24,9 +22,3 @@ def at_full_scale(data: SolverInput, pose: Float) -> Float:
 def fill_room(data: SolverInput) -> Float:
     """Return how far (2,) from the centre of the frame the output may reach, in units."""
     return half_span(data.camera.geometry) * (1 + 2 * data.config.max_fill)
-
-
-def full_frame_centring_term(data: SolverInput, frames: slice) -> Term:
-    """Return the squares of the output's roll, and of its shift in half widths and half heights."""
-    count, weight = frames.stop - frames.start, np.array([0, 1, *half_span(data.camera.geometry) ** -2])
-    return squared_distance_term(np.zeros((count, 4)), data.parameters.objective.full_frame_centring * weight)

@@ -82,9 +82,8 @@ def solve_hyperlapse(
         if len(frames := chosen_frames(camera, shot, max(stride, 1), parameters=parameters.hyperlapse))
     ]
     logger.info("hyperlapse: selected %d of %d frames", sum(map(len, chosen)), len(timeline))
-    fixed = replace(config, auto_smoothness=False)
     path = solve_path(
-        _of_frames(camera, chosen, timeline.interval_s * stride / times), fixed, progress, parameters=parameters
+        _of_frames(camera, chosen, timeline.interval_s * stride / times), config, progress, parameters=parameters
     )
     shown = Timeline(timeline.pts[np.concatenate(chosen)], timeline.time_base / times, source=timeline.source)
     return replace(path, camera=replace(path.camera, timeline=shown))

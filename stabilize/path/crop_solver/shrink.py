@@ -18,7 +18,7 @@ from stabilize.text.messages import Message, Option
 logger = logging.getLogger(__name__)
 
 # These are applied in turn, and few frames need a second. They grow slowly, because the last one mostly crops too much.
-SHRINK_FACTORS = (0.999, 0.999, 0.998, 0.998, 0.998, 0.997, 0.995, 0.99, 0.99, 0.98, 0.97, 0.9, 0.8)
+SHRINK_FACTORS = 1 - np.geomspace(5e-4, 0.15, 16)
 FADE_FRAMES = 30  # on each side of a frame that shrinks, at 30 fps
 LESS_WOBBLE = Message(
     "raise ",

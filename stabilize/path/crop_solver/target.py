@@ -8,12 +8,10 @@ from dataclasses import replace
 import numpy as np
 
 from stabilize.core import CameraPath, Float
-from stabilize.geometry.crop import IDENTITY, relax_edge_wobble
+from stabilize.geometry.crop import relax_edge_wobble
 from stabilize.geometry.similarity import compose, inverse, to_complex, to_real
-from stabilize.path.crop_solver.corridor import with_coverage
 from stabilize.path.crop_solver.inputs import apply_strength, solver_input, stored_strength
-from stabilize.path.crop_solver.loop import solve_shot
-from stabilize.path.crop_solver.shrink import shrink_into_frame
+from stabilize.path.crop_solver.solve import solve_shots
 from stabilize.path.parameters import DEFAULT_PARAMETERS, PathParameters
 from stabilize.path.similarity import SimilarityPath
 from stabilize.runtime.progress import SolverProgress
@@ -32,22 +30,12 @@ def solve_towards(
     parameters: PathParameters = DEFAULT_PARAMETERS,
 ) -> SimilarityPath:
     """Return the path that is nearest to a target, and smooth where it departs from it. Raises SolveError."""
-    border = config.output_border
-    if border == "crop":
+    if config.output_border == "crop":
         camera = relax_edge_wobble(camera)
     strength, time_s = stored_strength(config.strength, camera.geometry), camera.timeline.time_s
     aim = apply_strength(np.concatenate([target(shot) for shot in camera.shots]), strength, time_s)
     data = solver_input(camera, replace(config, strength=AxisStrength()), parameters=parameters)
-    data = replace(with_coverage(data, camera), camera=still_at(data.camera, aim), target=aim)
-    pose = np.tile(IDENTITY, (len(aim), 1))
-    for shot in camera.shots:
-        if shot.stop - shot.start > 1:
-            pose[shot] = solve_shot(data, shot)
-        elif border == "crop":
-            pose[shot] = shrink_into_frame(camera, shot, pose[shot], window=data.output_margin)
-        if progress:
-            progress(shot.stop, len(aim))
-    return SimilarityPath(camera, pose, border=border, margin=data.output_margin, coverage=data.coverage)
+    return solve_shots(replace(data, camera=still_at(data.camera, aim), target=aim), camera, progress)
 
 
 def still_at(camera: CameraPath, aim: Float) -> CameraPath:

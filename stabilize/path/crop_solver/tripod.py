@@ -1,22 +1,43 @@
-"""`--tripod`: one view for the whole shot if any fits the limits, and otherwise one for each hold."""
+"""`--tripod`: one view for the whole shot, if any fits the limits. It has a closed form, so it is exactly still."""
 
 from __future__ import annotations
 
+import logging
 from dataclasses import replace
 
 import numpy as np
 
 from stabilize.core import Float
-from stabilize.geometry.crop import half_size, output_span
+from stabilize.geometry.crop import half_size, half_span, margins, output_span
 from stabilize.geometry.similarity import Complex, to_real
-from stabilize.geometry.smoothing import gaussian_mean, in_frames, running_sum
-from stabilize.path.crop_solver.differences import differences
+from stabilize.geometry.smoothing import running_sum
+from stabilize.path.crop_solver.constraints import SAFETY_UNITS
+from stabilize.path.crop_solver.corridor import leaves_corridor
+from stabilize.path.crop_solver.full_frame import fill_room
 from stabilize.path.crop_solver.inputs import SolverInput, steps_to_stabilise
-from stabilize.path.crop_solver.interior_point import Term
-from stabilize.path.shake import SHAKE_SIGMA_S, output_steps
+from stabilize.path.shot_names import describe_shot
 
+logger = logging.getLogger(__name__)
+
+MARGIN_ROUNDS = 3  # The wobble's margins depend on the view, and the view on them.
 CENTRINGS = 12  # each leaves an error of about the roll times the previous one
 LOG_ZOOM_MAX = 3.0  # no crop follows more, and a long shot's product could overflow
+
+
+def locked_view(data: SolverInput, shot: slice) -> Float | None:
+    """Return the crop poses (n, 4) of a still view with room for the wobble, or None if the limits allow none."""
+    span = half_span(data.camera.geometry) - SAFETY_UNITS if data.is_cropped else fill_room(data)
+    edges = np.tile(span, (shot.stop - shot.start, 2))
+    pose = locked_poses(data, shot, edges)
+    for _ in range(MARGIN_ROUNDS):
+        if pose is not None and data.is_cropped:
+            pose = locked_poses(data, shot, edges - margins(data.camera, pose, shot, data.output_margin)[0])
+    # Only a limit on the invented area that the user has set overrules a lock.
+    if pose is None or (data.config.max_invented is not None and leaves_corridor(data, shot, pose)):
+        logger.info("%s: no single locked view meets the constraints", describe_shot(shot))
+        return None
+    logger.info("%s: the view is locked", describe_shot(shot))
+    return pose
 
 
 def locked_poses(data: SolverInput, shot: slice, room: Float) -> Float | None:
@@ -31,7 +52,7 @@ def locked_poses(data: SolverInput, shot: slice, room: Float) -> Float | None:
     follows_zoom, follows_roll = cropped and config.zoom != "static", config.model != "translation"
     if not follows_roll:  # The camera's roll still moves the point at the view's centre, which would drift without it.
         data = replace(data, config=replace(config, strength=replace(config.strength, roll=1.0)))
-    steps = steps_to_stabilise(data, shot, with_sweeps=True)
+    steps = steps_to_stabilise(data, shot)
     pose = largest_still_view(steps, room, span, follows_zoom=follows_zoom, follows_roll=follows_roll)
     scale = np.hypot(pose[:, :1], pose[:, 1:2])
     if (scale[:, 0] < (1 - data.max_crop(shot) if cropped else 1)).any() or not scale.all():
@@ -60,24 +81,3 @@ def largest_still_view(
         free = room - np.column_stack([centre.real, centre.imag, -centre.real, -centre.imag])
         scale = float((free / half).min())
     return to_real(np.column_stack([max(scale, 0) * shape, centre]))
-
-
-def measure_stillness(data: SolverInput, shot: slice, pose: Float) -> Float | None:
-    """Return how nearly still (n-1,), from 0 to 1, the output of crop poses (n, 4) is; None without `--tripod`."""
-    if not data.config.tripod:
-        return None
-    shift = output_steps(to_real(steps_to_stabilise(data, shot)), pose)[:, 1]
-    speed = gaussian_mean(np.abs(shift), in_frames(SHAKE_SIGMA_S, data.interval_s)) / data.interval_s
-    return np.asarray(np.interp(speed / data.parameters.objective.tripod_creep_speed, (1, 2), (1, 0)))
-
-
-def tripod_speed_term(data: SolverInput, frames: slice, held: Float | None) -> Term:
-    """Return the absolute speed of the output. Where it is `held` (n-1,), no gain in view outweighs it; a pan is free.
-
-    This is one step of reweighted L1 minimisation (Candes, Wakin and Boyd 2008), which turns a creep into a hold.
-    """
-    steps = steps_to_stabilise(data, frames)
-    first = np.minimum(data.smoothness_s(frames)[:-1] / data.interval_s, len(steps))
-    weight = data.parameters.objective.tripod_speed_weight * (first if held is None else len(steps) * held)
-    speed = differences(steps, data.intervals[frames.start : frames.stop - 1], orders=1)[0]
-    return Term(speed, weight[:, None])

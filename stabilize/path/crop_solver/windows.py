@@ -30,11 +30,6 @@ def shot_windows(shot: slice, interval_s: float = REFERENCE_INTERVAL_S) -> list[
     return [slice(start, min(start + stride + overlap, shot.stop)) for start in starts]
 
 
-def relative_to_shot(window: slice, shot: slice) -> slice:
-    """Convert a frame range of the video into indices that count from the first frame of the shot."""
-    return slice(window.start - shot.start, window.stop - shot.start)
-
-
 def map_windows(function: Callable[[slice], Float], windows: list[slice]) -> list[Float]:
     """Call a function for each window in a thread pool, and return the results in order."""
 
@@ -48,10 +43,7 @@ def map_windows(function: Callable[[slice], Float], windows: list[slice]) -> lis
 
 
 def cross_fade(parts: list[Float]) -> Float:
-    """Join the per-frame results (m, ...) of all `shot_windows` of a shot into one array (n, ...).
-
-    The crop constraints are convex, so a blend of two crop poses that lie inside the frame lies inside it too.
-    """
+    """Join the per-frame results (m, ...) of all `shot_windows` of a shot into one array (n, ...)."""
     multiple = len(parts[0]) // (WINDOW_FRAMES + OVERLAP_FRAMES)  # The first of several windows has the full length.
     stride, overlap = multiple * WINDOW_FRAMES, multiple * OVERLAP_FRAMES
     joined = np.concatenate([parts[0], *(part[overlap:] for part in parts[1:])])

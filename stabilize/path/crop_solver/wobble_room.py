@@ -11,7 +11,7 @@ from stabilize.core import CameraPath, Float
 from stabilize.geometry.crop import half_span, output_span
 from stabilize.geometry.smoothing import KERNEL_SIGMAS, gaussian_mean, in_frames, running_maximum
 from stabilize.geometry.warp import window_margin
-from stabilize.path.crop_solver.problem import FEASIBILITY_GAP, SAFETY_UNITS
+from stabilize.path.crop_solver.constraints import SAFETY_UNITS
 from stabilize.runtime import spool
 from stabilize.settings import PathConfig
 from stabilize.settings.keyframes import values_at
@@ -42,7 +42,7 @@ def _excess_fraction(camera: CameraPath, config: PathConfig) -> Float:
     frame = half_span(camera.geometry)
     output = output_span(camera.geometry, window_margin(camera.geometry, config.width_over_height))
     smallest = (1 - values_at(config.max_crop, camera.timeline.time_s))[:, None] * output
-    room = (frame - smallest / (1 - FEASIBILITY_GAP) - 2 * SAFETY_UNITS).clip(min=0)
+    room = (frame - smallest / (1 - SAFETY_UNITS) - 2 * SAFETY_UNITS).clip(min=0)
     # A side of the crop lies within this many mesh cells (x, y) of the same side of the frame.
     cells = np.ceil((1 - smallest.min(axis=0) / frame) * (np.array(camera.wobble.shape[2:0:-1]) - 1)).astype(int)
     outward = np.empty_like(room)

@@ -1,2 +1,1 @@
 """The solvers in which a neural network chooses the path."""
-

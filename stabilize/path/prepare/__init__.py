@@ -1,1 +1,1 @@
-"""Turn a camera path into what the solvers stabilise: capture times, sweeps, the subject and its framing."""
+"""Turn a camera path into what the solvers stabilise: the blend with a subject, and its framing."""

@@ -15,25 +15,32 @@ from numpy.typing import NDArray
 
 from stabilize.core import CameraPath, Float, FrameGeometry
 from stabilize.geometry.crop import half_span, output_span
-from stabilize.geometry.similarity import to_complex
+from stabilize.geometry.similarity import complex_points, to_complex
 from stabilize.geometry.smoothing import gaussian_mean, in_frames, local_mean, running_maximum, running_sum
 from stabilize.geometry.subject import displacement_at
 from stabilize.geometry.warp import Margin
-from stabilize.notes.path import center_ignored, no_subject_to_center, no_subject_to_frame, subject_off_centre
-from stabilize.path.crop_solver.differences import distance_from
-from stabilize.path.crop_solver.interior_point import Term
+from stabilize.notes.path import (
+    MAX_CROP_MOST,
+    center_ignored,
+    no_subject_to_center,
+    no_subject_to_frame,
+    round_up_limit,
+    subject_off_centre,
+)
 from stabilize.path.measure import SolvedPath
 from stabilize.path.parameters import DEFAULT_PARAMETERS, PathParameters
 from stabilize.path.prepare.acceleration_limit import allowed_acceleration, limit_acceleration
 from stabilize.path.prepare.head import head_boxes
 from stabilize.path.prepare.parameters import FramingParameters
+from stabilize.path.shake import PERCENT_PER_UNIT
 from stabilize.path.similarity import SimilarityPath
 from stabilize.settings import PathConfig
 from stabilize.settings.keyframes import values_at
 from stabilize.text.messages import Message, Option
 
 ANYWHERE_UNITS = 2.0  # a half width of the corridor that is too large to restrict the window
-MAX_CROP_ADVISED, MAX_FILL = 0.6, 0.5  # the largest limits that a note suggests
+MAX_FILL = 0.5  # the largest limit that a note suggests
+ADVISED_PERCENTILE = 90  # of the frames in which the suggested limit centres the subject
 
 
 @dataclass(frozen=True, slots=True)
@@ -112,32 +119,29 @@ def _target(camera: CameraPath, shot: slice, parameters: FramingParameters) -> _
     has_subject, has_focus = _seen(camera, shot)
     if not (seen := has_subject | has_focus).any():
         return None
-    boxes, moved = np.zeros((len(seen), 6)), np.zeros(len(seen) - 1, np.complex128)  # body, head, half size
+    boxes, moved = np.zeros((3, len(seen), 2)), np.zeros(len(seen) - 1, np.complex128)
+    body, head, half = boxes
     if subject is not None and has_subject.any():
-        boxes = np.column_stack(
-            [subject.centre[shot], *head_boxes(subject, camera.geometry, shot, parameters=parameters.head)]
-        )
-        moved = np.where(subject.weight[pairs] > 0, displacement_at(subject.step[pairs], boxes[:-1, 2:4]), 0)
+        boxes[:] = subject.centre[shot], *head_boxes(subject, camera.geometry, shot, parameters=parameters.head)
+        moved = np.where(subject.weight[pairs] > 0, displacement_at(subject.step[pairs], head[:-1]), 0)
     if camera.focus is not None and has_focus.any():
         focus = camera.focus[shot][has_focus]
-        half = np.minimum(focus[:, 2:] + parameters.focus_padding, parameters.focus_half_size_max)
-        boxes[has_focus] = np.column_stack([focus[:, :2], focus[:, :2], half])
-        known = np.flatnonzero(seen)
-        boxes = np.column_stack([np.interp(np.arange(len(seen)), known, column) for column in boxes[known].T])
+        body[has_focus] = head[has_focus] = focus[:, :2]
+        half[has_focus] = np.minimum(focus[:, 2:] + parameters.focus_padding, parameters.focus_half_size_max)
+        for column in (*body.T, *head.T, *half.T):
+            column[:] = np.interp(np.arange(len(seen)), np.flatnonzero(seen), column[seen])
         # It has no tracked motion. It shakes with the background, and its own motion is taken to be smooth.
-        carried = displacement_at(camera.step[pairs], boxes[:-1, 2:4]).view(np.float64).reshape(-1, 2)
-        own = local_mean(
-            np.diff(boxes[:, 2:4], axis=0) - carried, in_frames(parameters.focus_velocity_sigma_s, interval_s)
-        )
-        moved = np.where(has_focus[1:] & has_focus[:-1], (carried + own) @ np.array([1, 1j]), moved)
+        carried = displacement_at(camera.step[pairs], head[:-1]).view(np.float64).reshape(-1, 2)
+        own = local_mean(np.diff(head, axis=0) - carried, in_frames(parameters.focus_velocity_sigma_s, interval_s))
+        moved = np.where(has_focus[1:] & has_focus[:-1], complex_points(carried + own), moved)
     way = running_sum(moved).view(np.float64).reshape(-1, 2)
     # Its motion is precise from frame to frame, its silhouette only on average.
-    head = way + gaussian_mean(boxes[:, 2:4] - way, in_frames(parameters.position_sigma_s, interval_s))
+    head = way + gaussian_mean(head - way, in_frames(parameters.position_sigma_s, interval_s))
     held = np.maximum(
         _held(has_subject, parameters.subject_hold_s, interval_s), _held(has_focus, parameters.focus_hold_s, interval_s)
     )
     presence = gaussian_mean(held, in_frames(parameters.fade_sigma_s, interval_s)).clip(0, 1)
-    return _Target(presence, np.where(has_focus[:, None], head, boxes[:, :2]), head, boxes[:, 4:])
+    return _Target(presence, np.where(has_focus[:, None], head, body), head, half)
 
 
 def _held(seen: NDArray[np.bool_], reach_s: float, interval_s: float) -> Float:
@@ -180,7 +184,7 @@ def _without_jerks(position: Float, step: Float, interval_s: float, parameters: 
     """Return the nearest positions (n, 2) that move without a jerk against a background of steps (n-1, 4)."""
     if len(step) < 2:
         return position
-    at = position @ np.array([1, 1j])
+    at = complex_points(position)
     against = np.diff(at) - displacement_at(step, position[:-1])
     limit = allowed_acceleration(to_complex(step)[:, 1], interval_s, parameters=parameters.acceleration_limit)
     limited = limit_acceleration(against, limit, parameters=parameters.acceleration_limit)
@@ -208,29 +212,6 @@ def within_reach(
     approach = (distance + (speed + rate * distance) * later) * np.exp(-rate * later)
     way = np.concatenate([away, approach])
     return replace(framing, middle=framing.middle + way - way.clip(-framing.slack, framing.slack))
-
-
-def framing_terms(
-    framing: Framing, frames: slice, geometry: FrameGeometry, view: Float, *, parameters: FramingParameters
-) -> tuple[Term, ...]:
-    """Return the penalties for some frames, in which the retained width has the reward `view` (n,)."""
-    span, count = half_span(geometry), frames.stop - frames.start
-    middle, slack, nothing = framing.middle[frames], framing.slack[frames], np.zeros(count)
-    terms = []
-    if (slack < ANYWHERE_UNITS).any():
-        low = np.column_stack([framing.scale[frames], nothing, middle - slack])
-        high = np.column_stack([nothing + ANYWHERE_UNITS, nothing, middle + slack])
-        weight = np.array([parameters.scale_weight, 0, parameters.corridor_weight, parameters.corridor_weight]) / 2
-        floor = float(np.sum(weight * (high - low))) / 2  # |pose - low| + |pose - high| is constant between the two
-        terms += [Term(distance_from(end), weight, floor=floor) for end in (low, high)]
-        curvature = np.array([0, 0, *parameters.corridor_middle_weight / span**2])
-        terms.append(Term(distance_from(np.column_stack([nothing, nothing, middle])), curvature, squared=True))
-    if framing.centred is not None:
-        pull = np.outer(
-            parameters.center_weight / span.min() * np.maximum(view, 1) * framing.presence[frames], [0, 0, 1, 1]
-        )
-        terms.append(Term(distance_from(np.column_stack([nothing, nothing, framing.centred[frames]])), pull))
-    return tuple(terms)
 
 
 def center_notes(
@@ -268,12 +249,16 @@ def center_notes(
     if np.mean(lacking > parameters.framing.off_centre_distance) < parameters.framing.off_centre_fraction:
         return ()
     frame, output = half_span(camera.geometry), output_span(camera.geometry, window)
-    needed = np.percentile(away, 90, axis=0) / parameters.framing.center_room_fraction
+    needed = np.percentile(away, ADVISED_PERCENTILE, axis=0) / parameters.framing.center_room_fraction
     crop = float((1 - (frame - needed) / output).max())
     fill = float(((needed + output) / frame - 1).max() / 2)
-    suffices = config.output_border == "crop" and crop <= MAX_CROP_ADVISED
-    max_fill = min(np.ceil(20 * fill) / 20, MAX_FILL)
+    suffices = config.output_border == "crop" and crop <= MAX_CROP_MOST
+    max_fill = min(round_up_limit(fill), MAX_FILL)
     option: str = Message(Option("--border", "fill"), " ", Option("--max-fill", f"{max_fill:.2g}"))
     if suffices:
-        option = Option("--max-crop", f"{np.ceil(20 * crop) / 20:.2g}")
-    return (subject_off_centre(50 * float(np.percentile(lacking, 90)), option, suffices=suffices),)
+        option = Option("--max-crop", f"{round_up_limit(crop):.2g}")
+    return (
+        subject_off_centre(
+            PERCENT_PER_UNIT * float(np.percentile(lacking, ADVISED_PERCENTILE)), option, suffices=suffices
+        ),
+    )

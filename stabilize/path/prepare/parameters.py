@@ -1,4 +1,4 @@
-"""The tunable parameters for sweeps, holds, the subject and its framing. They are groups of `PathParameters`.
+"""The tunable parameters for the subject and its framing. They are groups of `PathParameters`.
 
 Lengths are in units of half the frame's long side, so 1 px of a 640 px frame is 1/320. A `sigma_s` is the standard
 deviation of a Gaussian window in seconds. `docs/method.md` has the equations, and `docs/decisions.md` gives the reasons
@@ -10,37 +10,6 @@ from __future__ import annotations
 from dataclasses import field
 
 from stabilize.runtime.parameter_class import parameter_class
-
-
-@parameter_class
-class SweepParameters:
-    """The detection of sweeps: moves that are too fast for any crop, and pass into the output unstabilised.
-
-    A speed is the length of the vector (x, y, roll), in units and radians per second. A run-out is a sweep at the start
-    or end of a shot, as when the camera is raised or lowered.
-    """
-
-    whip_pan_speed_min: float = 1.5
-    """A whip pan lasts for as long as the camera is faster than this."""
-    pan_pass_speeds: tuple[float, float] = (2.8, 3.8)
-    """Peak speeds at which none and all of a whip pan's smooth motion passes into the output."""
-    shake_pass_speeds: tuple[float, float] = (4.0, 6.0)
-    """Peak speeds at which none and all of its shake passes too. Shake is invisible if the whole view changes within
-    half a second."""
-    pan_sigma_s: float = 0.15
-    """Window that separates a whip pan's smooth motion from its shake."""
-    baseline_s: float = 4.0
-    """Time at each end of a shot over which the camera's usual velocity and its spread are measured."""
-    baseline_spread_factor: float = 2.0
-    """Multiple of the median deviation from that velocity which is still usual. It covers 94 % of Gaussian shake."""
-    run_out_distances: tuple[float, float] = (0.1, 0.2)
-    """Travel beyond the usual at which none and all of a run-out passes into the output."""
-    run_out_durations_s: tuple[float, float] = (1.0, 1.2)
-    """Durations at which all and none of a run-out passes. A longer move is a pan."""
-    bump_return_s: float = 0.3
-    """A camera that returns within this time was only bumped, which is not a run-out."""
-    onset_sigma_s: float = 0.05
-    """Window that rounds off the start of a run-out."""
 
 
 @parameter_class
@@ -118,7 +87,7 @@ class FramingParameters:
     """The placement of the output window for `--aspect` and `--center`.
 
     The corridor is the range of window positions that keep the head in view. The focus is the salient region that is
-    followed where there is no subject. Weights are per frame, relative to a reward of 1 for the whole width.
+    followed where there is no subject. Weights are per frame, as multiples of the crop's price.
     """
 
     subject_hold_s: float = 2.0
@@ -155,7 +124,7 @@ class FramingParameters:
     center_weight: float = 2.0
     """Weight of the subject's distance from the centre, per half height, with `--center`. It is twice the width that
     centring costs, so only the crop limit stops it."""
-    corridor_middle_weight: float = 5.0
+    corridor_middle_weight: float = 2.0
     """Weight of the squared distance from the middle of the corridor, in half widths and half heights."""
     center_room_fraction: float = 0.75
     """Fraction of the crop's freedom of movement that `--center` may use. The rest is left for stabilisation."""
@@ -169,99 +138,3 @@ class FramingParameters:
     """Locates the head."""
     acceleration_limit: AccelerationLimitParameters = field(default_factory=AccelerationLimitParameters)
     """Limits the acceleration of the corridor relative to the background."""
-
-
-@parameter_class
-class HoldParameters:
-    """The division of a shot into holds and moves. Costs are natural logarithms of the RMS shake, times seconds."""
-
-    move_cost: float = 0.7
-    """Cost of a move per second. A move wins over a hold if it explains half of the RMS motion (log 2)."""
-    segment_cost_s: float = 4.0
-    """Cost of one more segment. Below 3, the slow sway of real standing shots is divided into holds and moves."""
-    long_shot_s: float = 9.0
-    """In a shorter shot, which has fewer chances to mimic a hold, that cost falls with the root of the duration."""
-    noise: float = 3e-4
-    """RMS shake in units that tracking errors alone may cause."""
-    short_shot_s: tuple[float, float] = (1.0, 1.9)
-    """Durations of a shot in which sway has no time to return, and enough time."""
-    short_shot_sway: float = 0.017
-    """RMS sway in units that is assumed where it has no time to return. A drift of six times this size is removed."""
-    zoom_speed_max: float = 0.01
-    """Relative change of scale per second above which the camera walks or zooms."""
-    step_error_max: float = 4e-4
-    """Largest typical standard error of the steps in a hold, in units. Larger ones add up to a visible drift."""
-    subject_speed_max: float = 0.01
-    """Speed in units per second at which the path may follow a subject in a hold."""
-    sway_ratio: float = 5.0
-    """A move that stays within this multiple of a neighbouring hold's RMS shake is sway."""
-    jolt_s: float = 0.45
-    """A briefer move is a jolt."""
-    jolt_cost_max_s: float = 0.8
-    """Largest product of a jolt's lasting shift, in units, and the duration of the hold that absorbs it."""
-    lull_ratio: float = 1.5
-    """A hold is part of a pan if an even move through its neighbours leaves at most this multiple of its shake."""
-    ease_s: float = 0.9
-    """Time by which a hold is shortened next to a move."""
-    creep_accelerations: tuple[float, float] = (2e-6, 3e-5)
-    """Acceleration of a held view's position and of its scale, in units per second squared, that a gain in field of
-    view justifies. Both are too small to see, but keep a single bump from setting the crop of a very long hold."""
-    block_s: float = 0.1
-    """Resolution of the boundaries."""
-    segment_max_s: float = 60.0
-    """Longest segment, which bounds the time of the search. A longer hold is joined from several."""
-
-
-@parameter_class
-class IntentParameters:
-    """The estimate of the intended path. Tuples of three values are for its velocity, acceleration and jerk.
-
-    The values were chosen on generated moves with recorded shake, and on the first 8 s of real clips.
-    """
-
-    sample_s: float = 0.04
-    """Time between the samples of the path."""
-    anti_alias_sigma_s: float = 0.012
-    """Window that removes vibration before the path is sampled."""
-    shake_sigma_s: float = 1.5
-    """Window in which the size of the shake is measured."""
-    sway_s: float = 2.5
-    """A position that returns within this time is sway, not a pan."""
-    deliberate_extents: tuple[float, float] = (0.25, 0.5)
-    """Extents over which sway becomes a pan that turns back, and a jolt a whip pan. No crop could remove those."""
-    masking_s: float = 0.015
-    """A change of speed hides half of the shake if it covers the size of the shake in this time."""
-    unevenness_s: float = 1.0
-    """A velocity that keeps returning within this time is that of an uneven pan."""
-    unevenness_bands_s: tuple[tuple[float, float], ...] = ((0.0, 0.09), (0.08, 0.45), (0.2, 1.3))
-    """For fast to slow shake: the window that smooths the velocity, and the time that converts its error to a size."""
-    unevenness_quantile: float = 0.25
-    """Quantile of that size over time that counts. Deliberate moves may take up the rest of the time."""
-    pan_variation_max: float = 0.7
-    """Fraction by which the speed of a continuous pan may vary. With more, it consists of separate moves."""
-    spike_s: float = 0.04
-    """A peak of the velocity that lasts at most this time, or one frame, is never intended."""
-    jolt_s: float = 0.3
-    """A briefer peak of the velocity is a jolt."""
-    jolt_speed_fraction: float = 0.5
-    """Height of a deliberate move's peak, as a fraction of the change of velocity around it."""
-    crest_factor: float = 2.2
-    """Ratio of the peak of shake to its RMS size. It gives a single jolt the size of shake with the same peak."""
-    shake_range: tuple[float, float] = (5e-5, 0.2)
-    """Bounds on the size of the shake: the noise of good tracking, and the largest shift of a default crop."""
-    corridor: float = 2.5
-    """Distance from the camera's path, as a multiple of the shake, beyond which the cost rises steeply."""
-    sparsity_times_s: tuple[float, float, float] = (1.0, 1.0, 0.5)
-    """Times whose first, second and third power convert the derivatives into equally costly distances."""
-    sparsity_powers: tuple[float, float, float] = (1.0, 0.5, 0.5)
-    """Exponents of their penalties. A lower one favours fewer and larger changes."""
-    negligible_derivatives: tuple[float, float, float] = (0.02, 0.05, 0.2)
-    """Converted derivatives, as multiples of the shake, below which the penalties become squares."""
-    pan_speed: float = 1.2
-    """Converted velocity above which its penalty levels off, so that a pan keeps its speed to the end of a shot."""
-    zoom_sigma_s: float = 0.3
-    """Window that smooths the speed of the image's scale."""
-    leaning_range: tuple[float, float] = (0.03, 0.045)
-    """Ranges of the log scale in a hold up to which the operator only leans, and from which the camera zooms."""
-    iterations: int = 16
-    """Number of times that the least-squares problem is reweighted."""

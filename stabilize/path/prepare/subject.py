@@ -13,7 +13,7 @@ from dataclasses import replace
 import numpy as np
 
 from stabilize.core import CameraPath, Float, FrameGeometry, Subject
-from stabilize.geometry.similarity import Complex, to_complex, to_real
+from stabilize.geometry.similarity import Complex, complex_points, to_complex, to_real
 from stabilize.geometry.smoothing import high_pass, in_frames, local_mean, running_maximum, running_sum, smoothstep
 from stabilize.geometry.subject import displacement_at
 from stabilize.path.prepare.acceleration_limit import allowed_acceleration, limit_acceleration
@@ -59,7 +59,7 @@ def _blend_steps(background: Complex, followed: Complex, centre: Float, fraction
     """
     turn, shift = background.T
     held = turn / np.abs(turn) ** fraction
-    return to_real(np.column_stack([held, shift + followed + (turn - held) * (centre @ np.array([1, 1j]))]))
+    return to_real(np.column_stack([held, shift + followed + (turn - held) * complex_points(centre)]))
 
 
 def displacement(subject: Subject, pairs: slice) -> Complex:
@@ -156,7 +156,9 @@ def _bands(shift: Complex, interval_s: float, parameters: SubjectParameters) -> 
     The steady drift is in none of them. It is not shake, and a changing weight would turn it into some.
     """
     columns = np.column_stack([shift.real, shift.imag])
-    smoothed = [local_mean(columns, in_frames(sigma_s, interval_s)) @ (1, 1j) for sigma_s in parameters.band_sigmas_s]
+    smoothed = [
+        complex_points(local_mean(columns, in_frames(sigma_s, interval_s))) for sigma_s in parameters.band_sigmas_s
+    ]
     return np.asarray(-np.diff([shift, *smoothed], axis=0))
 
 

@@ -1,2 +1,1 @@
 """The solver that smooths the rotation of a virtual camera."""
-

@@ -16,13 +16,12 @@ from stabilize.errors import MotionError, OutputError, UsageError
 from stabilize.inspection.flow import flow_colours
 from stabilize.inspection.following import subject_weights
 from stabilize.inspection.layout import Sheet
-from stabilize.inspection.observed import observe_run, repaired_frames
+from stabilize.inspection.observed import observe_run
 from stabilize.inspection.output_panels import crop_outline
 from stabilize.inspection.sheets import SheetRenderer
 from stabilize.inspection.slits import ClipScans
 from stabilize.inspection.tracks import Layer, TrackRecorder
 from stabilize.inspection.viewport import Viewport
-from stabilize.notes.path import source_left_out
 from stabilize.pipeline.analysis import measure
 from stabilize.pipeline.plan import plan_run
 from stabilize.pipeline.request import Request
@@ -197,13 +196,6 @@ def test_saved_files_show_tracks_only_if_they_are_reproduced(clip, portrait, tmp
         stabilize.inspect_run(clip, tmp_path / "no_frame.mp4", motion=motion, start=0.31, end=0.32)
     with pytest.raises(MotionError):
         stabilize.inspect_run(portrait, tmp_path / "other_video.png", motion=motion)
-
-
-@pytest.mark.slow
-def test_repaired_frames_are_those_of_the_solvers_note(clip):
-    solution = observe_run(plan_run(clip, None, Request()), None, None, None, None).solution
-    note = source_left_out(["the gyro log"], solution.path.timeline.ranges_s([slice(3, 7)]))
-    assert np.flatnonzero(repaired_frames(solution.after({}, (note,)))).tolist() == [3, 4, 5, 6]
 
 
 @pytest.mark.slow

@@ -31,8 +31,7 @@ from stabilize.video.decode.downscale import downscale_plane
 from stabilize.video.frame import Frame
 from stabilize.video.metadata.colour import Colour
 from stabilize.video.pixel_formats import LAYOUTS
-from tests.stabilize.path.shaking_camera import shaky_steps
-from tests.stabilize.path.two_paths import ABSOLUTE, SQUARED, objective, two_path_problem
+from tests.stabilize.path.quadratic_programme import random_programme
 
 REASON = kernel_status().reason or ""
 # A failed build is silent, so CI must tell it from a processor that cannot run the kernels.
@@ -301,7 +300,6 @@ def test_banded_matrices_behave_like_full_ones(height, size):
             full[column + below, column] = full[column, column + below] = band[below, column]
 
     def check():
-        np.testing.assert_allclose(banded.multiply(band, right[0]), full @ right[0])
         np.testing.assert_allclose(banded.solve(banded.factorise(band.copy()), right) @ full, right)
         with pytest.raises(np.linalg.LinAlgError):
             banded.factorise(-band)
@@ -311,16 +309,11 @@ def test_banded_matrices_behave_like_full_ones(height, size):
 
 @built
 @pytest.mark.parametrize("frames", [4, 41])
-@pytest.mark.parametrize("squared", [ABSOLUTE, SQUARED, (False, True, False, True, True)])
-def test_the_path_solver_finds_the_same_poses(frames, squared):
-    problem, tolerance = two_path_problem(shaky_steps(frames, 1), squared), 1e-5
-    compiled, plain = with_and_without(lambda: interior_point.solve(problem, tolerance))
-    assert np.abs(plain[:, 0] - problem.start).max() > 0.01
-    # The stopping rule bounds the objective. The last Newton systems are ill-conditioned, so rounding moves the poses
-    # too, but by much less than the distance from the optimum at which that rule leaves them.
-    assert objective(problem, compiled) == pytest.approx(objective(problem, plain), rel=tolerance)
-    stopping_error = np.abs(plain - interior_point.solve(problem, tolerance / 100)).max()
-    np.testing.assert_allclose(compiled, plain, atol=stopping_error / 10)
+def test_the_path_solver_finds_the_same_poses(frames):
+    _, programme = random_programme(frames, 1)
+    compiled, plain = with_and_without(lambda: interior_point.minimise(*programme))
+    assert np.abs(plain).max() > 0.01
+    np.testing.assert_allclose(compiled, plain, atol=1e-7)
 
 
 @built

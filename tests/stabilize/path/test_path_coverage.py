@@ -15,10 +15,8 @@ from stabilize.geometry.fill_reach import fill_reach
 from stabilize.geometry.frame_selection import select_frames
 from stabilize.inspection.timeline_path import output_path
 from stabilize.path.crop_solver import windows
-from stabilize.path.crop_solver.parameters import CoverageParameters
 from stabilize.path.crop_solver.solve import solve_path
 from stabilize.path.crop_solver.target import solve_towards
-from stabilize.path.parameters import PathParameters
 from stabilize.path.similarity import SimilarityPath
 from stabilize.path.solvers import SOLVERS
 from stabilize.pipeline.solving import solve_with
@@ -103,6 +101,7 @@ def test_other_borders_have_no_corridor() -> None:
 @pytest.mark.slow
 def test_only_an_explicit_limit_overrules_a_locked_view() -> None:
     drift = camera_of(np.tile([1, 0, 0, 0.001], (200, 1)))
+    drift = replace(drift, mismatch=np.arange(201, dtype=np.float32)[:, None] / 30)  # rules out a mosaic
     np.testing.assert_allclose(np.diff(solved(drift, tripod=True).crop_pose[:, 3]), 0.001, atol=1e-9)
     assert worst(solved(drift, tripod=True, max_invented=0.02)) < 0.02
 
@@ -137,9 +136,7 @@ def test_a_hold_stands_still_with_a_mosaic_and_moves_gently_without_one() -> Non
     limited = replace(FILL, max_invented=0.02)
     y_px = solve_path(changing, limited).poses()[1][:, 1].imag * 320
     assert np.ptp(y_px) > 2
-    never_released = PathParameters(coverage=CoverageParameters(creep_speed=1e9))
-    kinked_px = solve_path(changing, limited, parameters=never_released).poses()[1][:, 1].imag * 320
-    assert np.abs(np.diff(y_px, 2)).max() < 0.5 * np.abs(np.diff(kinked_px, 2)).max()
+    assert np.abs(np.diff(y_px, 2)).max() < 0.02
 
 
 def test_jitter_is_removed_even_without_usable_neighbours() -> None:

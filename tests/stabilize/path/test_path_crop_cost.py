@@ -19,8 +19,7 @@ def swinging(amplitude, hz, frames=300):
 @pytest.mark.parametrize("hz", [0.3, 0.5])
 @pytest.mark.parametrize("amplitude", [0.05, 0.15, 0.3, 0.5])
 def test_more_than_a_tenth_is_cropped_only_if_a_quarter_of_the_shake_goes(amplitude, hz):
-    """The tracks jitter by 6 px whatever is done, so the acceleration cannot fall."""
-    path = solve_path(swinging(amplitude, hz), PathConfig(), jitter=np.full(299, 0.02))
+    path = solve_path(swinging(amplitude, hz), PathConfig())
     before, after = shake(path)
     assert cropping_ratio(path) > 0.9 or after.shift_percent < 0.75 * before.shift_percent
     assert amplitude > 0.05 or after.shift_percent < 0.5 * before.shift_percent
@@ -29,7 +28,7 @@ def test_more_than_a_tenth_is_cropped_only_if_a_quarter_of_the_shake_goes(amplit
 @pytest.mark.slow
 def test_a_crop_that_removes_the_acceleration_pays_although_the_sway_stays():
     step = swinging(0.4, 0.3).step + shaky_steps(300, 2, 0.02, 0.0) - (1, 0, 0, 0)
-    path = solve_path(camera_of(step), PathConfig(), jitter=np.full(299, 0.001))
+    path = solve_path(camera_of(step), PathConfig())
     before, after = (np.abs(np.diff(poses[:, 1], 2)).mean() for poses in path.poses())
     assert after < 0.1 * before
 
@@ -38,7 +37,7 @@ def test_a_crop_that_removes_the_acceleration_pays_although_the_sway_stays():
 def test_the_zoom_is_constant_unless_that_costs_much():
     even = shaky_steps(300, 3, 0.004, 0.001)
     path = solve_path(camera_of(even, 0.002), PathConfig())
-    assert np.ptp(path.width_share) < 1e-9 and stays_inside(path)
+    assert 320 * np.ptp(path.width_share) < 0.1 and stays_inside(path)
     even[:40] = shaky_steps(41, 4, 0.03)
     even[:, 2] += 0.01  # Only a moving camera hides a zoom.
     width = solve_path(camera_of(even), PathConfig()).width_share

@@ -6,12 +6,15 @@ from fractions import Fraction
 import numpy as np
 import pytest
 
+from benchmarks.quality.intent.cases import Case, make_shot
+from benchmarks.quality.intent.paths import exact_motion
+from benchmarks.quality.intent.scores import score
+from stabilize import with_options
 from stabilize.core import Timeline
 from stabilize.fusion.camera_path import camera_path
 from stabilize.path.crop_solver.solve import solve_path
 from stabilize.path.crop_solver.windows import cross_fade, shot_windows
-from stabilize.path.prepare.holds import find_holds
-from stabilize.path.prepare.parameters import HoldParameters
+from stabilize.path.shake import output_steps
 from stabilize.settings import FuseConfig, PathConfig
 from tests.stabilize.fusion.test_fusion_fuse import motion
 from tests.stabilize.path.shaking_camera import camera_of
@@ -40,14 +43,13 @@ def stabilised(filmed, fps=30, **settings):
 
 
 @pytest.mark.slow_after_first
-@pytest.mark.parametrize("settings", [{}, {"zoom": "static"}, {"border": "black"}])
+@pytest.mark.parametrize(
+    "settings",
+    [{}, {"zoom": "static"}, {"border": "black"}, {"smoothness_s": 1.5}, {"horizon_deg": 0}, {"aspect": "9:16"}],
+)
 def test_a_standing_shot_rests_at_a_constant_zoom(settings):
     output, width = stabilised(shake(times(6)), **settings)
     assert np.ptp(output, axis=0).max() < 0.5 and np.ptp(width) < 0.001
-
-
-def test_a_given_smoothing_time_holds_nothing():
-    assert np.ptp(stabilised(shake(times(6)), smoothness_s=1)[0], axis=0).min() > 2
 
 
 @pytest.mark.slow
@@ -93,13 +95,15 @@ def test_the_windows_of_a_long_shot_have_the_same_times_at_any_frame_rate(fps):
 
 
 @pytest.mark.slow
-def test_a_long_hold_absorbs_a_large_bump():
+def test_a_large_bump_in_a_long_hold_is_eased_and_crops_only_nearby():
     time_s = times(40)
     filmed = eased_pan(time_s, 20, 0.1, 60) - eased_pan(time_s, 20.1, 0.2, 60)
     output, width = stabilised(filmed)
-    assert np.abs(np.diff(output, 2, axis=0)).max() < 0.05 * np.abs(np.diff(filmed, 2, axis=0)).max()
-    assert np.ptp(output, axis=0).max() < 0.5 and 30 * np.abs(np.diff(width)).max() < 0.002
+    assert np.abs(np.diff(output, 2, axis=0)).max() < 0.005 * np.abs(np.diff(filmed, 2, axis=0)).max()
+    is_far = np.abs(time_s - 20) > 7
+    assert np.ptp(output[is_far], axis=0).max() < 0.5 and width[is_far].min() > 0.99
     assert width.min() > 1 - 60 / 640 - 0.01  # what a still view needs
+    assert np.ptp(stabilised(filmed, tripod=True)[0], axis=0).max() < 0.5
 
 
 CLEAN_MOVES = {
@@ -161,9 +165,26 @@ def test_a_hitch_is_not_taken_for_intent(hitch):
 
 
 @pytest.mark.slow
-def test_the_holds_beside_a_zoom_are_found_under_heavy_shake():
+def test_the_holds_beside_a_zoom_rest_under_heavy_shake():
     time_s = times(10)
     log_scale = eased_pan(time_s, 3.5, 3, 0.3)[:, 0]
     steps = np.column_stack([np.exp(np.diff(log_scale)), np.diff(3 * shake(2 * time_s) @ (1, 1j)) / 320])
-    is_held = find_holds(steps, time_s, np.full(len(time_s), 0.2), np.array([1, 9 / 16]), HoldParameters())
+    rotation_scale, shift = output_steps(
+        steps.view(float), solve_path(camera_of(steps.view(float)), PathConfig()).crop_pose
+    ).T
+    is_held = 30 * (300 * np.abs(rotation_scale - 1) + 320 * np.abs(shift)) < 1.5
     assert is_held[:60].all() and is_held[-60:].all() and not is_held[135:165].any()
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    "options", [{}, {"preset": "walk"}, {"preset": "action"}, {"horizon": 0}, {"aspect": "9:16"}], ids=str
+)
+def test_holds_rest_under_walking_shake_in_every_mode(options):
+    config, rest = with_options(**options).path, []
+    for move in ("hold", "pan", "tilt", "reframe", "start"):
+        shot = make_shot(Case(move, "walking"), seed=11)
+        camera = replace(camera_path(exact_motion(shot), FuseConfig()), level=0.02 - np.angle(shot.filmed[:, 0]))
+        output = shot.cropped(solve_path(camera, config).crop_pose.view(complex) * (1, 320))
+        rest.append(score(shot, output, config.max_crop).rest)
+    assert np.mean(rest) > 0.9

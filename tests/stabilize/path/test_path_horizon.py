@@ -42,7 +42,9 @@ def test_the_lean_of_the_horizon_keeps_its_limit(limit: float) -> None:
 
 def test_the_limit_follows_its_key_frames() -> None:
     config = PathConfig(max_crop=0.3, horizon_deg=((3.5, 0.0), (4.5, 2.0)))
-    lean_deg = np.abs(_lean_deg(solve_path(_rolling_camera(6.0), config), 6.0))
+    tilted = replace(_rolling_camera(0.0), level=np.radians(np.interp(np.arange(240), (120, 240), (1, 6))))
+    pose = solve_path(tilted, config).crop_pose
+    lean_deg = np.degrees(np.abs(np.arctan2(pose[:, 1], pose[:, 0]) - tilted.level))
     assert lean_deg[:100].max() < 0.1 and 1.5 < lean_deg[150:].max() < 2.1
 
 

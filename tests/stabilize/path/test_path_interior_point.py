@@ -1,72 +1,70 @@
-"""The interior-point solver and its differences, against an independent solver and against mathematics."""
+"""The optimiser against an independent solver, and the parts of the objective against mathematics."""
 
-from __future__ import annotations
+from dataclasses import replace
 
 import clarabel
 import numpy as np
 import pytest
 import scipy.sparse as sp
 
-from stabilize.geometry.similarity import compose, inverse, to_complex, to_real
-from stabilize.path.crop_solver import interior_point as ip
-from stabilize.path.crop_solver.differences import between_paths, differences
-from tests.stabilize.path.shaking_camera import shaky_steps
-from tests.stabilize.path.two_paths import ABSOLUTE, SQUARED, objective, two_path_problem
+from stabilize.errors import SolveError
+from stabilize.geometry.similarity import compose, inverse, to_complex
+from stabilize.path.crop_solver.inputs import solver_input
+from stabilize.path.crop_solver.interior_point import Constraints, minimise
+from stabilize.path.crop_solver.objective import Objective
+from stabilize.path.crop_solver.shake_level import excess_variation
+from stabilize.path.parameters import PathParameters
+from stabilize.settings import PathConfig
+from tests.stabilize.path.quadratic_programme import random_programme
+from tests.stabilize.path.shaking_camera import camera_of, shaky_steps
 
 
-def _dense(term: ip.Term, n: int) -> np.ndarray:
-    columns = [to_real(term.difference(to_complex(e.reshape(n, 2, 4)))) for e in np.eye(8 * n)]
-    return np.array(columns).reshape(8 * n, -1).T
-
-
-@pytest.mark.slow_after_first
 @pytest.mark.parametrize("seed", range(3))
-@pytest.mark.parametrize("squared", [ABSOLUTE, SQUARED, (False, True, False, True, True)])
-def test_the_optimum_is_that_of_an_independent_solver(seed: int, squared: tuple[bool, ...]) -> None:
-    """As a quadratic programme: absolute values r = u - v with u and v not negative, squares r = s."""
-    n = 40
-    problem = two_path_problem(shaky_steps(n, seed), squared)
-    A = sp.csc_matrix(np.vstack([_dense(t, n) for t in problem.terms]))
-    c = np.concatenate([to_real(t.difference.offset).ravel() for t in problem.terms])
-    w = np.concatenate([t.weight.ravel() for t in problem.terms])
-    square = np.concatenate([np.full(t.weight.size, t.squared) for t in problem.terms])
-    rows = len(c)
-    # Unknowns: poses, residuals, bounds of their absolute values.
-    eye, none = sp.eye(rows), sp.csr_matrix((rows, rows))
-    crop = sp.kron(sp.eye(n), np.hstack([problem.g, np.zeros_like(problem.g)]))
-    G = sp.hstack([crop, sp.csr_matrix((crop.shape[0], 2 * rows))])
-    below = [sp.hstack([sp.csr_matrix((rows, 8 * n)), sign * eye, -eye]) for sign in (1, -1)]
-    constraints = sp.vstack([sp.hstack([A, -eye, none]), G, *below], format="csc")
-    bound = np.concatenate([-c, problem.limit.ravel(), np.zeros(2 * rows)])
-    curvature = np.concatenate([np.zeros(8 * n), w * square, np.zeros(rows)])
-    linear = np.hstack([problem.cost, np.zeros((n, 4))]).ravel()
-    cost = np.concatenate([linear, np.zeros(rows), w * ~square])
-    settings = clarabel.DefaultSettings()
+def test_the_optimum_is_that_of_an_independent_solver(seed, monkeypatch):
+    """Clarabel gets the excess of each soft constraint as a further unknown."""
+    monkeypatch.setattr("stabilize.path.crop_solver.interior_point.TOLERANCE", 1e-8)
+    hessian, (band, gradient, (hard, soft)) = random_programme(30, seed)
+    excess = sp.eye(soft.limit.size)
+    curvature = sp.triu(sp.block_diag([sp.csc_matrix(hessian), excess / soft.compliance]), format="csc")
+    hard_rows, soft_rows = (sp.block_diag(list(map(sp.csc_matrix, one.rows))) for one in (hard, soft))
+    rows, limit = sp.bmat([[hard_rows, None], [soft_rows, -excess]], format="csc"), np.append(hard.limit, soft.limit)
+    settings, cost = clarabel.DefaultSettings(), np.append(gradient, 0 * soft.limit)
     settings.verbose = False
-    cones = [clarabel.ZeroConeT(rows), clarabel.NonnegativeConeT(len(bound) - rows)]
-    P = sp.diags(curvature, format="csc")
-    oracle = clarabel.DefaultSolver(P, cost, constraints, bound, cones, settings).solve()
-    best = np.array(oracle.x[: 8 * n]).reshape(n, 2, 4)
-    solved = ip.solve(problem, tolerance=1e-7)
-    assert objective(problem, solved) == pytest.approx(objective(problem, best), rel=1e-3, abs=1e-6)
+    best = clarabel.DefaultSolver(
+        curvature, cost, rows, limit, [clarabel.NonnegativeConeT(len(limit))], settings
+    ).solve()
+    np.testing.assert_allclose(minimise(band, gradient, [hard, soft]).ravel(), best.x[: gradient.size], atol=2e-5)
 
 
-def test_least_squares_without_active_limits_has_the_closed_form() -> None:
-    problem = two_path_problem(shaky_steps(40, 3, shake=0.001), SQUARED)
-    wide = ip.Problem(problem.terms, np.zeros((40, 4)), problem.g, problem.limit + 100, problem.start)
-    solved = ip.solve(wide, tolerance=1e-10)
-    for term in wide.terms:  # a path that undoes the camera has no difference of any order
-        assert np.abs(term.residual(solved)).max() < 1e-4
+def test_contradictory_constraints_are_an_error():
+    _, (band, gradient, (hard, _)) = random_programme(5, 0)
+    with pytest.raises(SolveError):
+        minimise(band, gradient, [hard, Constraints(-hard.rows, -hard.limit - 1)])
 
 
-def test_the_adjoint_is_the_transpose() -> None:
+def objective_of(step, intervals):
+    data = replace(solver_input(camera_of(step), PathConfig(), parameters=PathParameters()), intervals=intervals)
+    return Objective(data, slice(0, len(step) + 1), np.zeros(len(step) + 1))
+
+
+def test_the_band_is_the_derivative_of_the_gradient():
     rng = np.random.default_rng(0)
-    by_order = differences(to_complex(shaky_steps(20)), rng.uniform(0.5, 2, 19))
-    for d in (*by_order, by_order[1].on_path(1), between_paths(20)):
-        poses, rows = rng.normal(size=(20, 2, 4)), rng.normal(size=(d.factor.shape[1], 4))
-        left = np.sum(to_real(d(to_complex(poses))) * rows)
-        right = np.sum(poses * to_real(d.adjoint(to_complex(rows), (20, 2))))
-        assert left == pytest.approx(right)
+    objective, start = objective_of(shaky_steps(9), rng.uniform(0.5, 2, 8)), np.tile([1.0, 0, 0, 0], (9, 1))
+    motion, change = objective.camera_motion(start), rng.normal(0, 0.01, start.shape)
+    weights = objective.weights(objective.residuals(start, motion))
+    (band, before), (_, after) = (
+        objective.quadratic(one, objective.residuals(one, motion), weights) for one in (start, start + change)
+    )
+    lower = sp.dia_array((band, -np.arange(len(band))), shape=(36, 36)).toarray()
+    np.testing.assert_allclose((lower + np.tril(lower, -1).T) @ change.ravel(), (after - before).ravel(), rtol=1e-6)
+
+
+def test_only_a_velocity_with_several_peaks_counts_as_shake():
+    phase = np.arange(200) * np.pi / 10
+    moves = np.column_stack([np.exp(-((phase - 30) ** 2)), phase > 20, phase**2, -np.abs(phase - 9)])
+    assert np.abs(excess_variation(moves, 30)).max() < 1e-9
+    # Three periods vary by 12, of which one peak explains 2 to 4.
+    assert excess_variation(np.sin(phase)[:, None], 30)[30:-30] == pytest.approx(9, abs=1.4)
 
 
 def test_similarities_form_a_group() -> None:
@@ -83,5 +81,7 @@ def test_differences_vanish_where_the_crop_undoes_the_camera() -> None:
     pose[0, 0] = 1
     for t, s in enumerate(step):
         pose[t + 1] = compose(s, pose[t])
-    for d in differences(step, np.ones(29)):
-        np.testing.assert_allclose(d(pose[:, None]) + d.offset, 0, atol=1e-10)
+    placement = np.column_stack([np.abs(pose[:, 0]), np.angle(pose[:, 0]), pose[:, 1].real, pose[:, 1].imag])
+    objective = objective_of(step.view(float), np.ones(29))
+    for derivative in objective.residuals(placement, objective.camera_motion(placement))[1:]:
+        np.testing.assert_allclose(derivative, 0, atol=1e-9)

@@ -16,8 +16,7 @@ from stabilize.path.crop_solver.transitions import join_transitions
 from stabilize.path.diagnose import diagnose
 from stabilize.path.online.horizon import solve_causally
 from stabilize.path.parameters import PathParameters
-from stabilize.path.prepare.sweeps import without_sweeps
-from stabilize.path.repair import Sources, repaired_path
+from stabilize.path.prepare.subject import with_subject
 from stabilize.path.residual import residual_motion
 from stabilize.path.rotation.solver import solve_rotation
 from stabilize.path.similarity import SimilarityPath
@@ -43,11 +42,6 @@ def default_solver(parameters):
 def uneven_timestamps(parameters):
     timeline = Timeline(np.cumsum([2, 3] * 10), Fraction(1, 75))
     return solve_path(replace(CAMERA, timeline=timeline), PathConfig(), parameters=parameters).crop_pose
-
-
-def fast_pan(parameters):
-    camera = camera_of(CAMERA.step + np.array([0, 0, 0.2, 0]))
-    return solve_path(camera, PathConfig(smoothness_s=1), parameters=parameters).crop_pose
 
 
 def tripod(parameters):
@@ -96,11 +90,6 @@ def centred_path(jump=0.0):
     return SimilarityPath(camera_of(np.tile(IDENTITY, (FRAMES - 1, 1))), pose)
 
 
-def repair(parameters):
-    path, _ = repaired_path(Sources(*wrong_gyro()), centred_path(0.1), lambda _: centred_path(), parameters=parameters)
-    return path.crop_pose
-
-
 def diagnosis(parameters):
     motion, path = motion_of(), centred_path(0.1)
     return len(
@@ -117,11 +106,10 @@ def default_result(run):
 @pytest.mark.parametrize(
     ("run", "name", "value"),
     [
-        (default_solver, "objective.acceleration_time", 0.01),
-        (default_solver, "reweighting.rounds_max", 1),
-        (default_solver, "smoothness.clear_gain", 1e-6),
+        (default_solver, "objective.zoom", 100.0),
+        (default_solver, "objective.rounds", 1),
+        (default_solver, "objective.velocity.weight", 0.0),
         (uneven_timestamps, "capture_time.passes", 0),
-        (fast_pan, "sweeps.whip_pan_speed_min", 100.0),
         (tripod, "objective.tripod_speed_weight", 0.0),
         (reframed_subject, "subject.sway_cost", 10.0),
         (held_subject, "subject.acceleration_limit.input_fraction", 0.0),
@@ -134,7 +122,6 @@ def default_result(run):
         (online, "online.forecast.horizon_s", 0.1),
         (online, "online.zoom.travel_s", 0.01),
         (rotation, "rotation.zoom_fade_s", 0.1),
-        (repair, "repair.excess_jerk_min", 1.0),
         (diagnosis, "diagnosis.lock_tolerance", 1.0),
     ],
 )
@@ -143,8 +130,8 @@ def test_a_parameter_changes_the_result(run, name, value):
 
 
 def test_a_released_call_without_parameters_gets_the_defaults_and_a_warning():
-    with pytest.warns(OldNameWarning, match="without_sweeps now takes the keyword parameters") as caught:
-        camera = without_sweeps(CAMERA, np.ones(19))
+    with pytest.warns(OldNameWarning, match="with_subject now takes the keyword parameters") as caught:
+        camera = with_subject(CAMERA, PathConfig())
     assert caught[0].filename == __file__
     np.testing.assert_array_equal(camera.step, CAMERA.step)
 
@@ -153,11 +140,9 @@ def test_a_released_call_without_parameters_gets_the_defaults_and_a_warning():
 @pytest.mark.parametrize(
     ("run", "phrases"),
     [
-        (default_solver, ["frames 0-19: chose a smoothing time", "have converged", "retained width"]),
-        (fast_pan, ["fast pans of up to"]),
-        (tripod, ["no single locked view", "fixed smoothing time"]),
+        (default_solver, ["frames 0-19: retained width"]),
+        (tripod, ["no single locked view"]),
         (online, ["look-ahead", "retained width"]),
-        (repair, ["the gyro log", "repair accepted"]),
     ],
 )
 def test_the_decisions_are_logged_in_a_few_lines(run, phrases, caplog):

@@ -72,32 +72,12 @@ def wrong_gyro():
     return motion_of(sharpness=sharpness), rotation
 
 
-@pytest.mark.slow
-@pytest.mark.parametrize(("fault", "name"), [(wrong_mesh, "the mesh correction"), (wrong_gyro, "the gyro log")])
-def test_a_source_that_causes_a_jerk_is_left_out_there(fault, name):
-    motion, rotation = fault()
-    assert true_jerk_px(solved_path(motion, rotation, Config())) > 10
-    solution = solve_with(motion, rotation, Config())
-    assert true_jerk_px(solution.path) < 1
-    [note] = solution.evidence.notes
-    [(start_s, end_s)] = note.ranges_s
-    assert (note.kind, note.severity) == ("source_left_out", "note") and name in note.text
-    assert 1.2 < start_s < FAULT / 30 < end_s < 1.8
-
-
 def test_a_jump_of_the_subject_does_not_reach_the_output():
     step = np.column_stack([np.ones(FRAMES - 1), np.zeros(FRAMES - 1), SHIFT])
     step[FAULT, 2] += 40 * PX
     subject = Subject(step, np.zeros((FRAMES, 2)), np.full(FRAMES, 0.3), np.ones(FRAMES - 1))
     path = solve(motion_of(subject=subject), with_settings(Config(), ["path.steady=subject"]))
     assert true_jerk_px(path) <= np.linalg.norm(np.diff(SHIFT, axis=0), axis=1).max() / PX + 1
-
-
-@pytest.mark.slow
-def test_a_good_path_is_left_as_it_is():
-    path = solve(motion_of())
-    assert not path.notes
-    assert np.array_equal(path.crop_pose, solved_path(motion_of(), None, Config()).crop_pose)
 
 
 @pytest.mark.slow
@@ -123,7 +103,7 @@ def test_the_summary_is_of_the_image_motion_and_not_of_the_solver():
     still = motion_of(0 * SHIFT, sharpness=blurred)
     orientation = np.zeros((FRAMES, 3))
     orientation[:, 1] = 0.03 * np.sin(np.arange(FRAMES))
-    config = with_settings(Config(), ["path.solver=online"])  # which is never repaired
+    config = with_settings(Config(), ["path.solver=online"])
     evidence = solve_with(still, replace(rotation, orientation=orientation), config).evidence
     assert evidence.shake_before.shift_percent == 0
     assert evidence.shake_after.shift_percent > 0.1
@@ -155,15 +135,6 @@ def test_the_residuals_of_the_matches_are_saved(tmp_path):
     residual[3], residual[4] = np.nan, 0.25
     save_motion(motion_of(match_residual=residual), tmp_path / "motion.npz")
     assert np.array_equal(load_motion(tmp_path / "motion.npz")[0].match_residual, residual, equal_nan=True)
-
-
-@pytest.mark.slow
-@pytest.mark.parametrize("fps", [30, 50, 120])
-def test_a_smooth_error_of_the_mesh_is_repaired_at_any_frame_rate(fps):
-    motion = motion_of(0 * SHIFT, timeline=Timeline(np.arange(FRAMES), Fraction(1, fps)))
-    error = 5 * PX * np.exp(-(((np.arange(FRAMES) - FAULT) / fps / 0.06) ** 2))
-    motion.mesh[..., 0] = np.diff(error)[:, None, None]
-    assert [note.kind for note in solve_with(motion, None, Config()).evidence.notes] == ["source_left_out"]
 
 
 @pytest.mark.slow

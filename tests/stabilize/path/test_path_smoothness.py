@@ -1,4 +1,4 @@
-"""Automatic smoothing, on camera paths whose intended part is known. Lengths are px at a long side of 640."""
+"""The smoothing time, on camera paths whose intended part is known. Lengths are px at a long side of 640."""
 
 from dataclasses import replace
 
@@ -13,8 +13,6 @@ from stabilize.path.crop_solver.solve import solve_path
 from stabilize.settings import FuseConfig
 from stabilize.tuning.form import changed
 from tests.stabilize.fusion.test_fusion_fuse import motion
-
-FIXED = PathConfig(smoothness_s=1)
 
 
 def times(seconds):
@@ -38,27 +36,33 @@ def solved(intended, swaying, config):
 def test_light_sway_is_removed_for_little_crop(speed):
     time_s = times(10)
     intended = np.outer(time_s, (speed, 0))
-    (auto, left), (fixed, left_fixed) = (solved(intended, sway(time_s, 5), one) for one in (PathConfig(), FIXED))
-    assert detrend(left, axis=0).std(axis=0).max() < 0.5 * detrend(left_fixed, axis=0).std(axis=0).min()
-    assert np.abs(np.polyfit(time_s, left, 1)[0]).max() < 0.5  # the error of the speed, in px/s
-    assert np.mean(fixed.width_share**2 - auto.width_share**2) < 0.08
-    assert fixed.smoothness_range_s is None
-    if speed:
-        assert auto.smoothness_range_s[0] > 1.5
-    else:  # A hold needs no longer time.
-        assert np.ptp(left, axis=0).max() < 1
+    path, left = solved(intended, sway(time_s, 5), PathConfig())
+    assert detrend(left, axis=0).std(axis=0).max() < 0.2
+    assert np.abs(np.polyfit(time_s, left, 1)[0]).max() < max(0.5, 0.025 * speed)  # the error of the speed, in px/s
+    assert np.mean(path.width_share**2) > 0.87
+    assert speed or np.ptp(left, axis=0).max() < 1
 
 
 @pytest.mark.slow
-def test_sway_too_wide_to_hold_stays():
-    time_s = times(10)
-    auto, fixed = (solved(np.zeros((300, 2)), sway(time_s / 2, 100), one)[0] for one in (PathConfig(), FIXED))
-    assert np.mean(fixed.width_share**2 - auto.width_share**2) < 0.01
+def test_a_longer_time_is_smoother_and_crops_more():
+    swaying = sway(times(10), 20) + sway(times(10) / 3, 80)
+    paths, outputs = zip(
+        *(solved(0 * swaying, swaying, PathConfig(smoothness_s=s, max_crop=0.5)) for s in (0.1, 0.4, 1, 4)), strict=True
+    )
+    assert (np.diff([np.diff(output, 2, axis=0).std() for output in outputs]) < 0).all()
+    assert (np.diff([path.crop.mean() for path in paths]) > 0).all()
+
+
+@pytest.mark.slow
+def test_a_small_pan_counts_as_sway_unless_the_time_is_short():
+    intended = np.outer((times(4) - 1.5).clip(0, 1), (60, 0))
+    removed, kept = (np.ptp((intended + solved(intended, 0, PathConfig(smoothness_s=s))[1])[:, 0]) for s in (1, 0.5))
+    assert removed < 1 and kept > 50
 
 
 @pytest.mark.slow_after_first
 @pytest.mark.parametrize("hold_s", [1.5, 4])
-@pytest.mark.parametrize(("distance", "duration_s"), [(60, 1), (150, 3), (400, 2), (400, 7)])
+@pytest.mark.parametrize(("distance", "duration_s"), [(150, 1), (150, 3), (400, 2), (400, 7)])
 def test_a_pan_between_holds_keeps_its_timing(hold_s, distance, duration_s):
     time_s = times(2 * hold_s + duration_s)
     intended = np.outer(((time_s - hold_s) / duration_s).clip(0, 1), (distance, 0))
@@ -73,9 +77,8 @@ def test_a_pan_between_holds_keeps_its_timing(hold_s, distance, duration_s):
 def test_a_long_shot_is_smoothed_beside_its_pan():
     time_s = times(30)
     intended = np.outer(((time_s - 20) / 2).clip(0, 1), (300, 0))
-    auto, fixed = (solved(intended, sway(time_s, 5), one)[1] for one in (PathConfig(), FIXED))
-    assert np.diff(auto[:300], axis=0).std(axis=0).max() < 0.5 * np.diff(fixed[:300], axis=0).std(axis=0).min()
-    assert np.abs(auto).max() < np.abs(fixed).max() + 0.5
+    left = solved(intended, sway(time_s, 5), PathConfig())[1]
+    assert np.ptp(left[:540], axis=0).max() < 0.5 and np.abs(left).max() < 25
 
 
 def test_a_given_time_is_fixed_however_it_is_given(tmp_path):

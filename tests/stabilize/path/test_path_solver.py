@@ -9,8 +9,6 @@ import pytest
 
 from stabilize.core import CameraPath, field_nodes
 from stabilize.errors import SolveError
-from stabilize.geometry.similarity import to_complex
-from stabilize.path.crop_solver.differences import differences
 from stabilize.path.crop_solver.solve import solve_path
 from stabilize.path.measure import shake
 from stabilize.settings import AxisStrength, PathConfig
@@ -46,10 +44,8 @@ def test_a_constant_pan_is_kept() -> None:
 def test_shake_is_removed_where_the_crop_allows() -> None:
     step = shaky_steps(200, 4, 0.006, 0.002)
     camera = camera_of(step)
-    pose = to_complex(solve_path(camera, PathConfig()).crop_pose)
-    before, after = differences(to_complex(step), np.ones(200 - 1))[1], None
-    after = before(pose[:, None]) + before.offset
-    assert np.sqrt(np.mean(np.abs(after[:, 1]) ** 2)) < 0.05 * np.sqrt(np.mean(np.abs(before.offset[:, 1]) ** 2))
+    before, after = (np.diff(poses[:, 1], 2).std() for poses in solve_path(camera, PathConfig()).poses())
+    assert after < 0.05 * before
 
 
 @pytest.mark.slow_after_first

@@ -9,11 +9,9 @@ import pytest
 from scipy.ndimage import gaussian_filter1d
 
 from stabilize.core import Timeline
-from stabilize.path.crop_solver.parameters import ReweightingParameters
 from stabilize.path.crop_solver.solve import solve_path
 from stabilize.path.measure import shake
-from stabilize.path.parameters import PathParameters
-from stabilize.path.prepare.sweeps import between_sweeps, without_sweeps
+from stabilize.path.whip_pans import between_whip_pans
 from stabilize.settings import PathConfig
 from tests.stabilize.path.shaking_camera import camera_of
 
@@ -73,19 +71,7 @@ def test_a_report_does_not_take_a_sweep_for_shake():
     assert before == pytest.approx(still_before, rel=0.25) and before > 3 * after
 
 
-def test_a_sweep_ends_with_its_shot():
-    """The next shot is steadied from its first frame on, whatever the camera did before the cut."""
-    place = np.concatenate([HAND + np.outer(SWEEPS["lowered at the end"][1], [0, 1]), HAND])
-    step = np.column_stack([np.ones(len(place) - 1), np.zeros(len(place) - 1), place[:-1] - place[1:]])
-    step[FRAMES - 1] = 1, 0, 0, 0  # the cut
-    camera = camera_of(step, shots=(slice(0, FRAMES), slice(FRAMES, 2 * FRAMES)))
-    followed = without_sweeps(camera, np.ones(len(step)), parameters=PathParameters().sweeps)
-    assert np.abs(followed.step - step)[: FRAMES - 1].max() > 0.05
-    np.testing.assert_array_equal(followed.step[FRAMES:], step[FRAMES:])
-
-
 CALM_HAND = 0.4 * HAND
-BUMP = moved(FRAMES - 8, np.array([0.2, 0.4, 0.2, 0]))
 
 
 def steps_of(place: np.ndarray) -> np.ndarray:
@@ -96,35 +82,17 @@ def steps_of(place: np.ndarray) -> np.ndarray:
 @pytest.mark.parametrize(("way", "power", "order"), [(0.6, 2, 1), (1.5, 1, 1), (0.75, 1, -1)])
 def test_a_run_out_leaves_the_crop_as_if_the_shot_ended_before_it(way, power, order):
     """At speeds below those of a sweep, and between them; in reverse order, the camera is raised at the start."""
-    # No constant zoom, which only one of the two would get.
-    parameters = PathParameters(reweighting=ReweightingParameters(constant_zoom_loss=(-1, 0)))
     place = CALM_HAND + np.outer(moved(FRAMES - MOMENT, way * ALONG**power), [0, 1])
     whole, trimmed = (
-        solve_path(camera_of(steps_of(part[::order])), PathConfig(), parameters=parameters).crop_pose[::order][
-            : 3 * FPS
-        ]
+        solve_path(camera_of(steps_of(part[::order])), PathConfig()).crop_pose[::order][: 3 * FPS]
         for part in (place, place[: FRAMES - MOMENT - 3])
     )
     assert np.abs(whole[:, 0] - trimmed[:, 0]).max() < 0.01
     assert np.std(whole[:, 2:] - trimmed[:, 2:], axis=0).max() < UNSEEN[1] / 2
 
 
-@pytest.mark.parametrize(
-    "pan",
-    [np.arange(FRAMES) * 0.04, moved(FRAMES - 60, np.linspace(0, 2, 60)), moved(60, 0.6 * ALONG), BUMP],
-    ids=["throughout", "for the last two seconds", "in the middle", "a bump"],
-)
-def test_a_pan_is_no_run_out(pan):
-    step = steps_of(CALM_HAND + np.outer(pan, [1, 0]))
-    np.testing.assert_array_equal(
-        without_sweeps(camera_of(step), np.ones(len(step)), parameters=PathParameters().sweeps).step, step
-    )
-
-
 def test_a_repeated_timestamp_hides_no_frames_from_the_summary():
     pts = 1000 * np.arange(FRAMES)
     pts[70] = pts[69] + 1
     shot = slice(0, FRAMES)
-    assert between_sweeps(
-        np.full(FRAMES - 1, 0.01 + 0j), shot, Timeline(pts, Fraction(1, 1000 * FPS)), parameters=PathParameters().sweeps
-    ) == [shot]
+    assert between_whip_pans(np.full(FRAMES - 1, 0.01 + 0j), shot, Timeline(pts, Fraction(1, 1000 * FPS))) == [shot]

@@ -6,13 +6,9 @@ import numpy as np
 import pytest
 
 from stabilize.geometry.crop import half_span, margins
-from stabilize.geometry.similarity import to_complex
-from stabilize.path.crop_solver.differences import differences
-from stabilize.path.crop_solver.interior_point import Problem, solve
 from stabilize.path.crop_solver.shrink import shrink_into_frame
 from stabilize.path.crop_solver.solve import solve_path
 from stabilize.path.crop_solver.windows import OVERLAP_FRAMES, WINDOW_FRAMES
-from stabilize.path.parameters import PathParameters
 from stabilize.path.similarity import SimilarityPath
 from stabilize.runtime.parallel import THREADS_MAX, cores
 from stabilize.settings import PathConfig
@@ -39,29 +35,10 @@ def test_the_margins_measure_the_field_along_the_border() -> None:
 
 
 @pytest.mark.parametrize("shake, wobble", [(0.05, 0.004), (0.4, 0.006)])
-def test_a_window_is_solved_until_it_lies_inside_and_not_again(
-    monkeypatch: pytest.MonkeyPatch, shake: float, wobble: float
-) -> None:
-    """The first solution only tells the margins; where the next reach out, wider margins suffice, nothing is shrunk."""
-    camera, solves = camera_of(shaky_steps(60, 3, shake, 0.02), wobble), []
-
-    def counted(problem: Problem) -> np.ndarray:
-        poses = solve(problem)
-        solves.append(poses[:, 0])
-        return poses
-
-    def refuse(*_: object) -> np.ndarray:
-        raise AssertionError("shrunk, though wider margins suffice")
-
-    monkeypatch.setattr("stabilize.path.crop_solver.loop.solve", counted)
-    monkeypatch.setattr("stabilize.path.crop_solver.loop.shrink_into_frame", refuse)
-    path = solve_path(camera, PathConfig(max_crop=0.2, horizon_deg=0.0))  # levelled: one attempt at the balance
-    outside = [margins(path.camera, pose, slice(0, 60))[1].max() > 0 for pose in solves[1:]]
-    assert outside == [True] * (len(solves) - 2) + [False]
-    assert 2 <= len(solves) < PathParameters().reweighting.rounds_max
-    allowed = np.hypot(*solves[-1][:, :2].T) >= 0.8  # the others are enlarged to that
-    np.testing.assert_array_equal(path.crop_pose[allowed, 2:], solves[-1][allowed, 2:])
-    np.testing.assert_allclose(path.width_share, 0.8, atol=1e-6)  # so near the limit, a constant zoom is cheap
+def test_wobble_and_violent_shake_keep_the_crop_limit_exactly(shake: float, wobble: float) -> None:
+    path = solve_path(camera_of(shaky_steps(60, 3, shake, 0.02), wobble), PathConfig(max_crop=0.2))
+    assert margins(path.camera, path.crop_pose, slice(0, 60))[1].max() <= 0
+    assert path.crop.max() <= 0.2 + 1e-12
 
 
 @pytest.mark.parametrize("frames", [3, 20, 60, 61, 100])
@@ -85,12 +62,12 @@ def test_the_crop_does_not_jump_where_one_frame_needs_a_tighter_one() -> None:
 
 
 def test_the_crop_zooms_slowly_into_a_shaky_stretch() -> None:
-    step = shaky_steps(240, 5, 0.001)
+    step = shaky_steps(900, 5, 0.001)
     step[100:140] = shaky_steps(41, 6, 0.03)
-    width = solve_path(camera_of(step), PathConfig(smoothness_s=1)).width_share
+    step[:, 2] += 0.01  # A hold would keep its zoom.
+    width = solve_path(camera_of(step), PathConfig()).width_share
     assert np.ptp(width) > 0.05
-    automatic_width = solve_path(camera_of(step), PathConfig()).width_share
-    assert 30 * np.abs(np.diff(np.log([width, automatic_width]))).max() < 0.04
+    assert 30 * np.abs(np.diff(np.log(width))).max() < 0.04
 
 
 @pytest.mark.slow_after_first
@@ -117,9 +94,7 @@ def test_a_static_zoom_is_one_number() -> None:
 @pytest.mark.slow
 def test_long_shots_are_joined_without_a_step() -> None:
     step = shaky_steps(3700, 11, 0.01)
-    pose = to_complex(solve_path(camera_of(step), PathConfig()).crop_pose)
-    d = differences(to_complex(step), np.ones(len(step)))[1]
-    quick = np.abs(d(pose[:, None]) + d.offset)[:, 1]
+    quick = np.abs(np.diff(solve_path(camera_of(step), PathConfig()).poses()[1][:, 1], 2))
     assert quick[2900:3400].max() < 3 * quick[500:2500].max() + 1e-4
 
 

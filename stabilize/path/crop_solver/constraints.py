@@ -1,0 +1,119 @@
+"""The constraints of one round, as linear inequalities for the change of a placement (see `crop_solver.objective`).
+
+The frame's edges and the crop limit are hard. A level horizon, a framed subject and a network's target are soft, so
+that there is a solution even where they do not fit into the frame.
+
+The *room* (n, 4) is how far the output may extend from the frame's centre to the right, bottom, left and top.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from dataclasses import dataclass
+
+import numpy as np
+
+from stabilize.core import Float
+from stabilize.errors import SolveError
+from stabilize.geometry.crop import corner_rows, half_span, output_span
+from stabilize.path.crop_solver.inputs import SolverInput
+from stabilize.path.crop_solver.interior_point import Constraints
+from stabilize.path.crop_solver.objective import COMPONENTS, ROLL, SCALE, X, Y
+from stabilize.path.crop_solver.shrink import LESS_WOBBLE
+from stabilize.settings.keyframes import values_at
+from stabilize.text.messages import Message
+
+# Space kept free at each side of the frame (0.13 px of 640), because the warp is checked only at sample points.
+SAFETY_UNITS = 4e-4
+# Smallest usable scale of the crop. If the wobble's margins leave less, the shot has no solution.
+SCALE_MIN = 0.3
+
+
+@dataclass(frozen=True, slots=True)
+class SoftRange:
+    """The range that one component of a placement should keep in n frames."""
+
+    component: int
+    middle: Float
+    """(n,) middle of the range."""
+    slack: Float | float
+    """Half its width."""
+    weight: Float | float
+    """Cost of the distance beyond the range, as a multiple of the crop's price."""
+    softness: float = SAFETY_UNITS
+    """Distance below which that cost is quadratic instead of linear (the pseudo-Huber loss)."""
+
+    def excess(self, placement: Float) -> Float:
+        """Return how far (n,) a placement lies beyond the range."""
+        return np.asarray(np.maximum(np.abs(placement[:, self.component] - self.middle) - self.slack, 0))
+
+    def linearised(self, placement: Float, price: Float) -> Constraints:
+        """Return the two bounds, with the compliance that gives the cost's slope at the present distance."""
+        offset = placement[:, self.component] - self.middle
+        compliance = np.hypot(self.excess(placement), self.softness) / np.maximum(self.weight * price, SAFETY_UNITS)
+        rows = np.zeros((len(placement), 2, len(COMPONENTS)))
+        rows[..., self.component] = 1, -1
+        return Constraints(rows, np.column_stack([self.slack - offset, self.slack + offset]), compliance[:, None])
+
+
+def soft_ranges(data: SolverInput, frames: slice) -> Iterator[SoftRange]:
+    """Yield the ranges that the settings ask for."""
+    objective, span = data.parameters.objective, half_span(data.camera.geometry)
+    if data.config.horizon_deg is not None and data.camera.level is not None:
+        level = data.camera.level[frames]
+        tilt_limit = np.radians(values_at(data.config.horizon_deg, data.time_s[frames]))
+        yield SoftRange(ROLL, np.nan_to_num(level), tilt_limit, objective.horizon * np.isfinite(level))
+    if data.target is not None:
+        a, b, x, y = data.target[frames].T
+        for component, goal in ((ROLL, np.arctan2(b, a)), (X, x), (Y, y)):
+            yield SoftRange(component, goal, 0, objective.target / span.min())
+    if data.framing is None:
+        return
+    framing, parameters = data.framing, data.parameters.framing
+    is_reframed = any(data.output_margin)
+    if is_reframed and data.is_cropped:  # The range of the scale has no upper end within reach.
+        yield SoftRange(SCALE, framing.scale[frames] + 1, 1, parameters.scale_weight)
+    for axis, component in enumerate((X, Y)):
+        if is_reframed:
+            middle = framing.middle[frames, axis]
+            yield SoftRange(component, middle, framing.slack[frames, axis], parameters.corridor_weight)
+            yield SoftRange(component, middle, 0, parameters.corridor_middle_weight / span[axis], span[axis])
+        if framing.centred is not None:
+            weight = parameters.center_weight / span.min() * framing.presence[frames]
+            yield SoftRange(component, framing.centred[frames, axis], 0, weight)
+
+
+def to_pose(placement: Float, is_cropped: bool) -> Float:
+    """Convert a placement to crop poses (a, b, x, y). An output that is not cropped has the scale 1."""
+    scale, roll = placement[:, SCALE] if is_cropped else 1, placement[:, ROLL]
+    return np.column_stack([scale * np.cos(roll), scale * np.sin(roll), placement[:, X:]])
+
+
+def smallest_scale(data: SolverInput, frames: slice, room: Float) -> Float:
+    """Return the lower bound (n,) of the scale: the user's limit, but low enough for a centred crop to fit the room.
+
+    Raises:
+        SolveError: Not even a crop of SCALE_MIN fits.
+    """
+    fitting = (room / np.tile(output_span(data.camera.geometry, data.output_margin), 2)).min(axis=1) - SAFETY_UNITS
+    if fitting.min() < SCALE_MIN:
+        raise SolveError(Message("the mesh correction leaves less than a third of the frame: ", LESS_WOBBLE))
+    return np.asarray(np.minimum(1 - (data.max_crop(frames) if data.is_cropped else 2 * data.config.max_fill), fitting))
+
+
+def frame_constraints(data: SolverInput, placement: Float, room: Float, scale_min: Float) -> Constraints:
+    """Keep the output's corners within the room, and the scale above its bound (n,).
+
+    An output that is not cropped keeps its size. A scale of 1 - s then widens the room by the fraction s instead, so a
+    border is paid for and limited just as a crop is.
+    """
+    pose_rows, side = corner_rows(output_span(data.camera.geometry, data.output_margin))
+    corners, room, scale = pose_rows[:-1], room[:, side], placement[:, [SCALE]]
+    pose = to_pose(placement, data.is_cropped)
+    rows = np.tile(pose_rows, (len(pose), 1, 1))
+    rows[:, :-1, ROLL] = np.column_stack([-pose[:, 1], pose[:, 0]]) @ corners[:, :2].T
+    if data.is_cropped:
+        rows[:, :-1, SCALE] = pose[:, :2] / scale @ corners[:, :2].T
+    else:
+        rows[:, :-1, SCALE], room = room, room * (2 - scale)
+    return Constraints(rows, np.column_stack([room - pose @ corners.T, scale[:, 0] - scale_min]))
