@@ -121,7 +121,7 @@ def _passes_baseline(names: Sequence[str], jobs: int, *, update: bool) -> bool:
         if known := {name: scores for name, scores in results.items() if name in baseline}:
             print(f"{group}\n{comparison_table(baseline, known)}\n", flush=True)
             failed += [f"{group}, {line}" for line in regressions(baseline, known)]
-        baseline |= results
+        baseline |= {name: scores for name, scores in results.items() if np.isfinite(scores["acceleration"])}
     if update:
         _save(baseline)
     if failed:

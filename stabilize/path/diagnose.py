@@ -88,7 +88,9 @@ def diagnose(
             if "--deblur" in available:
                 yield notes.sharpness_flickers(float(is_blurred.mean()))
         can_refine = Option("--quality", "high") in available
-        if can_refine and _has_fine_jitter(motion, residual, _path_acceleration(path, residual), thresholds):
+        if can_refine and _has_fine_jitter(
+            motion, residual, _shake_acceleration(path, [slice(0, len(timeline))], residual, None), thresholds
+        ):
             yield notes.fine_jitter()
 
     return (*warnings, *islice(advice(), ADVICE_MAX))
@@ -115,15 +117,8 @@ def _acceleration(steps: Complex, span_frames: float) -> Float:
     return acceleration
 
 
-def _path_acceleration(path: SolvedPath, residual: Residual) -> Float:
-    """Return the `_acceleration` (n,) of the output's path, or 0 where the residual motion is unknown."""
-    span_frames = rate_factor(path.timeline.interval_s)
-    acceleration = np.nan_to_num(_acceleration(_output_steps(path), span_frames)) * path.width_share
-    return np.where(np.isnan(residual.jerk_after), 0.0, acceleration)
-
-
 def _shake_acceleration(path: SolvedPath, parts: list[slice], residual: Residual, cadence: Cadence | None) -> Float:
-    """Return the `_path_acceleration` (n,) without stutter, and 0 outside the `parts` between whip pans."""
+    """Return the output path's `_acceleration` (n,) without stutter; 0 outside the `parts` and where it is unknown."""
     runs = [slice(part.start, part.stop - 1) for part in parts]
     steps = without_stutter(_output_steps(path), runs, path_intervals(path), cadence)
     acceleration = np.zeros(len(path.timeline))

@@ -99,7 +99,7 @@ class Evidence:
     zoom_range: tuple[float, float] | None = None
     """Lowest and highest magnification by the crop; 1 is none."""
     smoothness_range_s: tuple[float, float] | None = None
-    """Shortest and longest smoothing time that was chosen automatically; None if the time was fixed."""
+    """Shortest and longest smoothing time of `--smoothness auto`; None if a time was given."""
     window_cropping_ratio: float | None = None
     """Cropping ratio relative to the largest window with the output's aspect ratio; None unless it is reframed."""
     gyro_sync: GyroSync | None = None

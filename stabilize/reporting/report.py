@@ -99,7 +99,7 @@ class Report:
     notes: tuple[Note, ...] = ()
     """Each warning and note with its kind, severity, time ranges and remedy."""
     smoothness_range_s: tuple[float, float] | None = None
-    """Shortest and longest smoothing time that was chosen automatically; None if the time was fixed."""
+    """Shortest and longest smoothing time of `--smoothness auto`; None if a time was given."""
     window_cropping_ratio: float | None = None
     """Cropping ratio relative to the largest window with the output's aspect ratio; None unless it is reframed."""
     gyro_sync: GyroSync | None = None

@@ -45,13 +45,13 @@ class Tracking:
         return long_runs(inside & self.known, interval_s)
 
     def unmeasurable(self, shots: Sequence[slice], parts: Sequence[slice], interval_s: float) -> Unmeasurable | None:
-        """Return why the shake cannot be stated, or None if it can. `parts` are the shots without their sweeps."""
+        """Return why the shake cannot be stated, or None if it can. `parts` are the shots without their whip pans."""
         ideal = Tracking(np.ones_like(self.known))
         if self.untracked >= UNTRACKED_MAX or self.ambiguous >= AMBIGUOUS_MAX:
             return "untracked" if self.untracked >= UNTRACKED_MAX else "ambiguous"
         if not ideal.runs(shots, interval_s):
             return "short"
-        if self.support < SUPPORT_MIN:  # before the sweeps, because wrong estimates look like them
+        if self.support < SUPPORT_MIN:  # before the whip pans, because wrong estimates look like them
             return "texture" if self.texture is not None and self.texture < TEXTURE_MIN else "inconsistent"
         if not (possible := pair_count(ideal.runs(parts, interval_s))):
             return "fast"

@@ -71,7 +71,7 @@ def frame_fractions(points_px: Float | Float32, geometry: FrameGeometry) -> Floa
 
 
 def _as_filmed(path: SolvedPath, shake: Float) -> np.ndarray:
-    """Frames (n,) of a shaking camera that are shown as they were filmed, and sweeps."""
+    """Frames (n,) of a shaking camera that are shown as they were filmed, and whip pans."""
     before, after = path.poses()
     same = np.abs(before - after).max(axis=1) < 1e-6
     swept = np.ones(len(same), bool)

@@ -44,6 +44,7 @@ METRICS = {
     "worst_jerk": Metric(0.3, 0.04, np.log(3)),
     "travel": Metric(1.5, 0.02, np.log(2)),
     "added_zoom": Metric(0.2, 0.06, np.log(4)),
+    "added_tilt": Metric(0.3, 0.05, np.log(3)),
     "zoom_speed": Metric(0.2, 0.04, np.log(3)),
     "bending": Metric(0.1, 0.04, np.log(3)),
     "rest": Metric(None, 0.012, 0.5),

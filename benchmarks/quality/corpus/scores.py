@@ -16,6 +16,7 @@ from .clips import Tracks
 
 Scores = dict[str, float]
 """By metric; NaN where a clip has too few tracks."""
+TILT_SIGMA_S = 1.0
 INVERSION_STEPS = 3
 REWEIGHTINGS = 5
 TRACK_NOISE_PX = 0.05
@@ -79,6 +80,7 @@ def score(tracks: Tracks, warps: Warps) -> Scores:
         "worst_jerk": float(np.fmax.reduce(acceleration)),
         "travel": _mean(np.abs(long_shift)) / span_s,
         "added_zoom": 100 * _mean(np.abs(np.diff(log_zoom))) / span_s,
+        "added_tilt": _mean(np.abs(judge.smooth(np.angle(warps.factor, deg=True), TILT_SIGMA_S * tracks.fps))),
         "bending": _mean(np.linalg.norm(warps.remainder, axis=-1)),
         "rest": _mean(speed[np.isfinite(speed)] < REST_PX_S),
         "cropping_ratio": _mean(np.abs(warps.factor) ** 2),

@@ -1,1 +1,1 @@
-"""The default solver: convex optimisation of one similarity per frame, with the crop as a hard constraint."""
+"""The default solver: one similarity per frame from one objective, with the crop as a hard constraint."""

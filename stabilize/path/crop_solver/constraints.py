@@ -71,7 +71,7 @@ def soft_ranges(data: SolverInput, frames: slice) -> Iterator[SoftRange]:
         return
     framing, parameters = data.framing, data.parameters.framing
     is_reframed = any(data.output_margin)
-    if is_reframed and data.is_cropped:  # The range of the scale has no upper end within reach.
+    if is_reframed and data.is_cropped:  # Only the lower end of this range matters.
         yield SoftRange(SCALE, framing.scale[frames] + 1, 1, parameters.scale_weight)
     for axis, component in enumerate((X, Y)):
         if is_reframed:

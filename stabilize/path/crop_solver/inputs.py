@@ -56,6 +56,11 @@ class SolverInput:
         """Whether the output must stay inside the frame. Otherwise it keeps its scale, and its border is filled."""
         return self.config.output_border == "crop"
 
+    @property
+    def levels_horizon(self) -> bool:
+        """Whether a level horizon is requested, and a log shows where it is."""
+        return self.config.horizon_deg is not None and self.camera.level is not None
+
     def max_crop(self, frames: slice) -> Float:
         """Return the crop limit (m,) of m frames, as a fraction of the width."""
         return values_at(self.config.max_crop, self.time_s[frames])

@@ -6,8 +6,8 @@ objective, the crop's corners, the margins that the wobble correction needs, and
 
 from __future__ import annotations
 
-import logging
 from collections.abc import Iterator
+from dataclasses import replace
 from functools import partial
 
 import numpy as np
@@ -19,13 +19,10 @@ from stabilize.path.crop_solver.corridor import leaves_corridor, tangent_planes
 from stabilize.path.crop_solver.full_frame import at_full_scale
 from stabilize.path.crop_solver.inputs import SolverInput
 from stabilize.path.crop_solver.interior_point import Constraints, minimise
-from stabilize.path.crop_solver.objective import SCALE, Objective
+from stabilize.path.crop_solver.objective import ROLL, SCALE, Objective
 from stabilize.path.crop_solver.shrink import shrink_into_frame
 from stabilize.path.crop_solver.tripod import locked_view
 from stabilize.path.crop_solver.windows import cross_fade, map_windows, shot_windows
-from stabilize.path.shot_names import describe_shot
-
-logger = logging.getLogger(__name__)
 
 
 def solve_shot(data: SolverInput, shot: slice) -> Float:
@@ -35,6 +32,8 @@ def solve_shot(data: SolverInput, shot: slice) -> Float:
         SolveError: No crop fits inside the frame, or the optimiser did not converge.
     """
     is_static = data.config.zoom == "static"
+    if is_static:  # One scale has to keep the tightest limit of the whole shot.
+        data = replace(data, config=replace(data.config, max_crop=float(data.max_crop(shot).min())))
     pose = locked_view(data, shot) if data.config.tripod else None
     is_locked = pose is not None
     if pose is None:
@@ -55,11 +54,11 @@ def _solve_window(data: SolverInput, frames: slice) -> Float:
 def solve_rounds(data: SolverInput, frames: slice) -> Iterator[Float]:
     """Yield the placement (n, 4) of one time window after each round.
 
-    The weights change for a fixed number of rounds. Up to as many follow, until the exact constraints hold too.
+    The weights change for a fixed number of rounds. Further rounds follow while the exact constraints do not hold.
     """
     ranges = list(soft_ranges(data, frames))
     placement = np.tile(IDENTITY, (frames.stop - frames.start, 1))
-    requested = sum((soft_range.excess(placement) for soft_range in ranges), np.zeros(len(placement)))
+    requested = sum((one.excess(placement) for one in ranges if one.component != ROLL), np.zeros(len(placement)))
     objective, rounds = Objective(data, frames, requested), data.parameters.objective.rounds
     room = frame_edges = np.tile(half_span(data.camera.geometry), (len(placement), 2))
     # What the user has asked for gets no weaker where the crop is cheap.
@@ -86,7 +85,6 @@ def solve_rounds(data: SolverInput, frames: slice) -> Iterator[Float]:
             room = np.minimum(frame_edges - margin - SAFETY_UNITS, room if finished >= rounds else np.inf)
         elif is_outside := leaves_corridor(data, frames, pose):
             planes.append(tangent_planes(data, frames, pose))
-        logger.debug("%s, round %d: mean scale %.4f", describe_shot(frames), finished, placement[:, SCALE].mean())
         if finished < rounds:
             weights = objective.weights(objective.residuals(placement, camera_motion))
         elif not is_outside:

@@ -9,7 +9,7 @@ them. The objective is the sum over all frames of
 so every halving of a motion is worth the same crop. Sway can be halved again and again, which gives a hold or an even
 pan. A deliberate move cannot, and stays. The floor of the correction grows with the camera's shake, so footage without
 shake is left alone. Two plain squares are added: of the correction, which keeps a small pan from being removed like
-sway, and of the changes of the crop's scale.
+sway, and of the changes of the crop's scale. `Energy.power` tilts a logarithm towards large motion.
 
 The logarithms are concave, so their tangents bound them from above. Minimising the resulting weighted squares
 therefore lowers the objective: this is iteratively reweighted least squares. `docs/method.md` has the equations.
@@ -47,7 +47,7 @@ class Objective:
     """
 
     def __init__(self, data: SolverInput, frames: slice, requested: Float) -> None:
-        """`requested` (n,) is the size of the correction that the settings ask for, as for a level horizon."""
+        """`requested` (n,) is the size of the correction that the settings ask for, as to frame a subject."""
         parameters = data.parameters.objective
         self._data, self._parameters = data, parameters
         self._interval_s = min(data.interval_s, INTERVAL_MAX_S)
@@ -60,19 +60,25 @@ class Objective:
         # These factors convert the squared components of each order into squared distances.
         self._metric = np.ones((len(ORDERS), len(COMPONENTS)))
         self._metric[[CORRECTION, ACCELERATION, JERK], SCALE] = parameters.crop_radius**2
-        self._metric[VELOCITY, SCALE] = self._metric[ACCELERATION:, ROLL] = parameters.radius**2
+        self._metric[VELOCITY, SCALE] = self._metric[VELOCITY:, ROLL] = parameters.radius**2
+        if data.levels_horizon:  # The roll, and the crop that it needs, are then requested, and no sign of shake.
+            self._metric[CORRECTION, :X] = 0
 
         camera_velocity = self.camera_motion(np.tile(IDENTITY, (len(requested), 1)))[:, ROLL:] / self._spans_s[0]
         shake = squared_shake(camera_velocity, self._interval_s, parameters)
         if data.subject_shift is not None:  # What a followed subject adds is not the operator's move.
             shake += (data.subject_shift[frames] / self._interval_s) ** 2
-        squared_correction = shake * (parameters.shake_time * self._smoothness_s) ** 2 + requested**2
-        self._expected_correction = np.sqrt(self._mean(squared_correction, parameters.long_sigma_s))
+        self._expected_correction = self._justified_correction(shake) + self._mean(requested, parameters.long_sigma_s)
+        # Shake in x and y justifies no tilt, which viewers see against every vertical line. The shake of a single
+        # axis is about half of that of all three.
+        expected_roll = self._justified_correction(squared_shake(camera_velocity[:, :1], self._interval_s, parameters))
+        expected = np.where(np.equal(COMPONENTS, ROLL), 2 * expected_roll[:, None], self._expected_correction[:, None])
+        self._fidelity = parameters.fidelity / (parameters.drift + expected) ** 2
         self.price = self._crop_price(frames)
         """(n,) cost of losing the whole width in each frame."""
 
     def camera_motion(self, placement: Float) -> Float:
-        """Return the changes (n-1, 4) of a placement beyond which the output moves, linearised at that placement."""
+        """Return the changes (n-1, 4) of a placement that would keep the output still, linearised at that placement."""
         rotation_scale, shift = self._steps.T
         centre, roll = to_complex(placement)[:, 1], placement[:, ROLL]
         pan = np.diff(centre) - shift - (rotation_scale - 1) * centre[:-1]
@@ -111,8 +117,10 @@ class Objective:
                 energy = self._mean(time_factor * (residuals[order] ** 2 @ self._metric[order]), sigma_s)
             energy += term.floor**2 + (self._expected_correction**2 if order == CORRECTION else 0)
             weights[order] += term.weight * time_factor * self._mean(energy ** (term.power - 1), sigma_s)
-        weights[ACCELERATION] *= np.sqrt(self._smoothness_s[1:-1])  # At the crop limit, only this evens out more.
-        weights[CORRECTION] += parameters.fidelity / (parameters.drift + self._expected_correction) ** 2
+        # At the crop limit a lower price has no effect, so a longer time also favours even motion over rest.
+        weights[ACCELERATION] *= np.sqrt(self._smoothness_s[1:-1])
+        weights = [weight[:, None] for weight in weights]
+        weights[CORRECTION] = weights[CORRECTION] + self._fidelity
         if self._data.config.tripod or self._data.target is not None:  # Even a move without shake may be unwanted.
             weights[CORRECTION] *= 0
         if self._data.config.tripod:
@@ -127,7 +135,7 @@ class Objective:
 
         def add_squares(order: int, residual: Float, weight: Float | float, metric: Float) -> None:
             taps, count = self._taps[order], len(residual)
-            weight = np.outer(np.minimum(weight, CURVATURE_MAX / np.sum(taps**2, axis=0)), metric)
+            weight = np.minimum(weight, CURVATURE_MAX / np.sum(taps**2, axis=0)[:, None]) * metric
             for first, tap in enumerate(taps):
                 gradient[first : first + count] += tap[:, None] * weight * residual
             for first, second in combinations_with_replacement(range(order + 1), 2):
@@ -144,10 +152,16 @@ class Objective:
         add_squares(ACCELERATION, residuals[ACCELERATION], zoom_weight, scale_only)
         return band.reshape(placement.size, -1).T, gradient
 
+    def _justified_correction(self, shake: Float) -> Float:
+        """Convert the squared speed (n,) of the camera's shake into the size (n,) of a correction."""
+        return self._parameters.shake_time_s * np.sqrt(
+            self._mean(shake * self._smoothness_s, self._parameters.long_sigma_s)
+        )
+
     def _crop_price(self, frames: slice) -> Float:
         """Return the price (n,). It is higher where the motion is uncertain, because a crop gains less there."""
         data, parameters = self._data, self._parameters
-        price = (parameters.crop_price if data.is_cropped else parameters.fill_price) / self._smoothness_s
+        price = (parameters.crop_price if data.is_cropped else parameters.fill_price) / np.sqrt(self._smoothness_s)
         if data.error is None:
             return price
         relative_error = data.error[frames.start : frames.stop - 1] / parameters.uncertain_step_error

@@ -15,7 +15,7 @@ class Energy:
     """A term of the objective: the logarithm of a quantity's local RMS size, above a floor."""
 
     weight: float = 1.0
-    """Cost per frame of a size that is e times as large."""
+    """Cost per frame of a size that is e times as large. With a `power`, this holds near a size of 1."""
     floor: float = 1.0
     """Size below which the quantity is not worth reducing. Time is measured in smoothing times."""
     power: float = 0.0
@@ -45,35 +45,35 @@ class ObjectiveParameters:
     """Window of the correction, and a second one of the acceleration, without which changes of speed are abrupt."""
     shake_radius_s: float = 1.35
     """Time before and after a frame in which a deliberate move has at most one peak of velocity."""
-    jolt_weight: float = 0.07
+    jolt_weight: float = 0.12
     """Weight of the squared speed of jolts in the camera's shake. They are fast, but do not travel far."""
-    shake_time: float = 1.5
-    """Converts the speed of the camera's shake into the expected correction; in smoothing times."""
+    shake_time_s: float = 1.5
+    """Converts the speed of the camera's shake into the expected correction, at a smoothing time of 1 s."""
     fidelity: float = 16.0
     """Weight of the squared correction, relative to the expected one plus `drift`."""
     drift: float = 0.1
     """Distance that a standing camera may wander although it hardly shakes."""
-    radius: float = 2.0
-    """Distance from the centre at which the zoom's speed, and the roll's acceleration and jerk, are measured."""
-    crop_radius: float = 0.22
+    radius: float = 1.5
+    """Distance from the centre at which the output's roll and zoom speed are measured."""
+    crop_radius: float = 0.16
     """The same for the crop's scale in the other terms. It is small, so that a hold can follow a slow zoom."""
-    crop_price: float = 18.0
+    crop_price: float = 18.5
     """Cost per frame of losing the whole width, at a smoothing time of 1 s."""
     zoom: float = 750.0
     """Weight of the squared changes of the crop's scale and of its speed."""
     zoom_time_s: float = 2.0
     """Time over which those changes are taken."""
-    uncertain_step_error: float = 8e-4
+    uncertain_step_error: float = 6e-4
     """Standard error of the steps at which the price doubles."""
     initial_shake: float = 0.0015
     """Size of the shake that the first round assumes."""
-    initial_time: float = 0.06
+    initial_time: float = 0.057
     """Its period divided by 2 pi, in smoothing times."""
     rounds: int = 12
     """Number of times that the weights are computed; at least 1."""
     fill_price: float = 3.0
     """Replaces `crop_price` for the borders of an output that is not cropped."""
-    horizon: float = 300.0
+    horizon: float = 10.0
     """Cost per radian of horizon tilt, in crop prices. It exceeds what levelling crops, so only the limit stops it."""
     target: float = 2.0
     """Cost of the distance from a network's target pose, in crop prices per half of the frame's short side. At 1, it

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import logging
 from collections.abc import Callable
 
 import numpy as np
@@ -14,8 +13,6 @@ from stabilize.geometry.crop import margins
 from stabilize.geometry.frame_rate import rate_factor
 from stabilize.geometry.warp import Margin
 from stabilize.text.messages import Message, Option
-
-logger = logging.getLogger(__name__)
 
 # These are applied in turn, and few frames need a second. They grow slowly, because the last one mostly crops too much.
 SHRINK_FACTORS = 1 - np.geomspace(5e-4, 0.15, 16)
@@ -50,9 +47,6 @@ def shrink_until_inside(
         outside = leaves_frame(pose)
         if not outside.any():
             return pose
-        logger.info(
-            "the warp leaves the frame in %d frames: shrinking the crop by a factor of %g", outside.sum(), factor
-        )
         amount = np.ones(len(pose)) if uniform else _faded(outside, fade_frames)
         pose = pose * (1 - amount[:, None] * (1 - factor))
     if leaves_frame(pose).any():

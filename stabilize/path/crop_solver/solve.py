@@ -62,7 +62,8 @@ def solve_path(
     camera = _with_croppable_wobble(without_masked_wobble(camera, data, wobble_s), config, parameters)
     data = replace(data, camera=replace(data.camera, wobble=camera.wobble))
     path = solve_shots(data, camera, progress, rendered)
-    return replace(path, smoothness_range_s=(SMOOTHNESS_S, SMOOTHNESS_S)) if config.auto_smoothness else path
+    is_default_time = config.auto_smoothness and (path.crop_pose != IDENTITY).any()
+    return replace(path, smoothness_range_s=(SMOOTHNESS_S, SMOOTHNESS_S)) if is_default_time else path
 
 
 def solve_shots(
@@ -101,7 +102,7 @@ def solve_shots(
 
 
 def _solve_within_coverage(data: SolverInput, camera: CameraPath, shot: slice) -> Float:
-    """Return a shot's crop poses (n, 4). Its corridor is wider in holds, which a solution without it has to show."""
+    """Return a shot's crop poses (n, 4). A first solve without the corridor finds the holds, which widen it."""
     pose = solve_shot(replace(data, coverage=None), shot)
     if data.coverage is None:
         return pose
@@ -125,9 +126,8 @@ def _needs_solving(data: SolverInput, shot: slice) -> bool:
         return False  # Only the identity fits, and the solver's safety margin would resample the frames.
     camera = data.camera
     moves = (np.abs(camera.step[shot.start : shot.stop - 1] - IDENTITY) > ROUNDING_UNITS).any()
-    levels_horizon = data.config.horizon_deg is not None and camera.level is not None
     follows = data.target is not None or (data.framing is not None and data.framing.presence[shot].any())
-    return bool(moves or levels_horizon or follows or _has_wobble(camera.wobble[shot]))
+    return bool(moves or data.levels_horizon or follows or _has_wobble(camera.wobble[shot]))
 
 
 def _has_wobble(wobble: Float16) -> bool:

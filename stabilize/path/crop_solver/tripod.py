@@ -36,7 +36,6 @@ def locked_view(data: SolverInput, shot: slice) -> Float | None:
     if pose is None or (data.config.max_invented is not None and leaves_corridor(data, shot, pose)):
         logger.info("%s: no single locked view meets the constraints", describe_shot(shot))
         return None
-    logger.info("%s: the view is locked", describe_shot(shot))
     return pose
 
 
@@ -45,8 +44,8 @@ def locked_poses(data: SolverInput, shot: slice, room: Float) -> Float | None:
 
     `room` (n, 4) is how far the output may reach from the centre of each frame.
     """
-    config, level = data.config, None if data.config.horizon_deg is None else data.camera.level
-    if data.framing is not None or data.target is not None or level is not None:
+    config = data.config
+    if data.framing is not None or data.target is not None or data.levels_horizon:
         return None  # these have their own say in the view, so the solver weighs them
     cropped, span = config.output_border == "crop", output_span(data.camera.geometry, data.output_margin)
     follows_zoom, follows_roll = cropped and config.zoom != "static", config.model != "translation"

@@ -11,7 +11,7 @@ from stabilize.core import CameraPath
 from stabilize.path.crop_solver.solve import solve_path
 from stabilize.path.similarity import SimilarityPath
 from stabilize.settings import PathConfig
-from tests.stabilize.path.shaking_camera import camera_of, stays_inside
+from tests.stabilize.path.shaking_camera import camera_of, shaky_steps, stays_inside
 
 
 def _rolling_camera(roll_deg: float) -> CameraPath:
@@ -42,7 +42,9 @@ def test_the_lean_of_the_horizon_keeps_its_limit(limit: float) -> None:
 
 def test_the_limit_follows_its_key_frames() -> None:
     config = PathConfig(max_crop=0.3, horizon_deg=((3.5, 0.0), (4.5, 2.0)))
-    tilted = replace(_rolling_camera(0.0), level=np.radians(np.interp(np.arange(240), (120, 240), (1, 6))))
+    # A moving camera hides the change of roll, so the solver uses the allowed tilt to crop less.
+    tilted = replace(camera_of(np.tile([1.0, 0, 0.03, 0], (239, 1))), level=np.full(240, np.radians(6)))
+    tilted.step[:, 3] = 0.05 * np.sin(np.arange(239) / 15)
     pose = solve_path(tilted, config).crop_pose
     lean_deg = np.degrees(np.abs(np.arctan2(pose[:, 1], pose[:, 0]) - tilted.level))
     assert lean_deg[:100].max() < 0.1 and 1.5 < lean_deg[150:].max() < 2.1
@@ -83,3 +85,19 @@ def test_a_static_crop_is_as_large_as_the_tightest_frame_allows() -> None:
     dynamic, static = (solve_path(camera, PathConfig(zoom=zoom, horizon_deg=0.0)) for zoom in ("dynamic", "static"))
     tightest = np.hypot(dynamic.crop_pose[:, 0], dynamic.crop_pose[:, 1]).min()
     assert np.hypot(static.crop_pose[:, 0], static.crop_pose[:, 1]).min() > 0.995 * tightest
+
+
+@pytest.mark.slow
+def test_a_tilt_beyond_the_crop_limit_leaves_room_to_stabilise() -> None:
+    camera = replace(camera_of(shaky_steps(90, 0, 0.02, 0)), level=np.full(90, np.radians(10)))
+    before, after = (np.diff(poses[:, 1], 2).std() for poses in solve_path(camera, PathConfig(horizon_deg=0)).poses())
+    assert after < 0.01 * before
+
+
+@pytest.mark.slow
+def test_levelling_keeps_a_pan_without_shake() -> None:
+    step = np.tile([1.0, 0, 0, 0], (149, 1))
+    step[45:105, 2] = np.hanning(60) / 150
+    pose = solve_path(replace(camera_of(step), level=np.full(150, np.radians(5))), PathConfig(horizon_deg=0)).crop_pose
+    assert 320 * np.abs(pose[:, 2:]).max() < 1
+    np.testing.assert_allclose(np.degrees(np.arctan2(pose[:, 1], pose[:, 0])), 5, atol=0.1)

@@ -188,3 +188,13 @@ def test_only_slow_wobble_in_a_swaying_output_is_left(sway: float, frequency_hz:
     before, after = (one.wobble[20:-20, 2, 8, 1].astype(float).std() for one in (camera, path.camera))
     assert after > 0.98 * before if is_corrected else after < 0.5 * before
     assert stays_inside(path)
+
+
+@pytest.mark.slow
+def test_sway_in_x_and_y_does_not_turn_a_step_in_roll_into_a_lasting_tilt() -> None:
+    time_s, step = np.arange(300) / 30, shaky_steps(300, 1, 0.003, 0)
+    step[:, 2:] += np.diff(0.05 * np.sin(np.outer(time_s, (3, 4))), axis=0)
+    roll = np.diff(np.radians(6) * np.tanh(time_s - 5))
+    step[:, 0], step[:, 1] = np.cos(roll), np.sin(roll)
+    pose = solve_path(camera_of(step), PathConfig(smoothness_s=1.5, max_crop=0.3)).crop_pose
+    assert np.degrees(np.abs(np.arctan2(pose[:, 1], pose[:, 0]))).mean() < 2

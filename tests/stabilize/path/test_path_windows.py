@@ -106,3 +106,9 @@ def test_a_path_does_not_depend_on_the_number_of_cores(monkeypatch: pytest.Monke
         monkeypatch.setattr("stabilize.path.crop_solver.windows.cores", lambda count=count: count)
         poses.append(solve_path(camera, PathConfig()).crop_pose)
     np.testing.assert_array_equal(poses[0], poses[1])
+
+
+@pytest.mark.slow
+def test_a_static_zoom_keeps_the_tightest_keyframe_of_any_window() -> None:
+    config = PathConfig(zoom="static", max_crop=((90, 0.02), (95, 0.3)))
+    assert solve_path(camera_of(shaky_steps(3400, 1, 0.02)), config).crop.max() <= 0.02 + 1e-12

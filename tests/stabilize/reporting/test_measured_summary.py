@@ -121,7 +121,8 @@ def test_a_hyperlapse_is_measured_over_its_own_frames():
 @pytest.mark.parametrize("zoom", ["static", "dynamic"])
 def test_the_zoom_is_constant_only_if_the_warp_has_one_scale(zoom):
     shift = SHIFT * np.linspace(0.1, 8, FRAMES - 1)[:, None]
-    settings = [f"path.zoom={zoom}", "path.smoothness_s=1"]  # A hold would have a constant zoom either way.
+    shift[:, 0] += 0.05 * np.sin(np.arange(FRAMES - 1) / 15)  # A hold would have a constant zoom either way.
+    settings = [f"path.zoom={zoom}"]
     solution = solve_with(motion_of(shift), None, with_settings(Config(), settings))
     rows = [solution.path.field(index, index / 30).source_px[0] for index in range(FRAMES)]
     scales = [640 / np.linalg.norm(row[-1] - row[0]) for row in rows]
