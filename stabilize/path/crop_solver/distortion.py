@@ -27,6 +27,8 @@ from stabilize.path.crop_solver.windows import cross_fade, map_windows, shot_win
 from stabilize.path.shake import frame_shake, output_steps
 from stabilize.runtime import spool
 
+TRIAL_ROUNDS = 3  # The trial only has to give the size of the sway.
+
 
 def without_masked_wobble(camera: CameraPath, data: SolverInput, wobble_s: float) -> CameraPath:
     """Return the camera path with its slow wobble weighted, unless the view is to be locked or `wobble_s` is 0."""
@@ -44,7 +46,7 @@ def without_masked_wobble(camera: CameraPath, data: SolverInput, wobble_s: float
 def _output_sway(camera: CameraPath, data: SolverInput, frames: slice) -> Float:
     """Return the distance (n,) of a trial output from its smoothed path, in units. Intended moves count too."""
     pairs = slice(frames.start, frames.stop - 1)
-    *_, placement = islice(solve_rounds(data, frames), data.parameters.distortion.trial_rounds)
+    *_, placement = islice(solve_rounds(data, frames), TRIAL_ROUNDS)
     steps = output_steps(camera.step[pairs], to_pose(placement, data.is_cropped))
     return frame_shake(steps, data.interval_s, data.intervals[pairs]).distance
 

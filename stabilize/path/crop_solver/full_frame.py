@@ -13,8 +13,8 @@ from stabilize.path.crop_solver.inputs import SolverInput
 
 
 def at_full_scale(data: SolverInput, pose: Float) -> Float:
-    """Set the scale of crop poses (n, 4) to exactly 1, and move them back within the limit where necessary."""
-    turn = pose[:, :2] / np.hypot(pose[:, :1], pose[:, 1:2])
+    """Move crop poses (n, 4) of scale 1 back within the limit, which the solver keeps only to a tolerance."""
+    turn = pose[:, :2]
     free = np.maximum(fill_room(data) - half_size(turn, output_span(data.camera.geometry, data.output_margin)), 0)
     return np.concatenate([turn, pose[:, 2:].clip(-free, free)], axis=1)
 

@@ -54,9 +54,11 @@ class Objective:
         self._steps = steps_to_stabilise(data, frames)
         self._smoothness_s = values_at(data.config.smoothness_s, data.time_s[frames])
         self._spans_s, self._taps = _finite_differences(data.intervals[frames][: len(self._steps)] * self._interval_s)
-        # The crop follows only a slow change of the camera's scale. The errors of single steps would become breathing.
-        camera_zoom_speed = np.log(np.abs(self._steps[:, 0])) / self._spans_s[0][:, 0]
-        self._camera_zoom_speed = self._mean(camera_zoom_speed, parameters.medium_sigma_s)
+        # The crop follows only the slow zoom of a leaning operator. Errors of single steps would become breathing, and
+        # a walk would be slowed down. A faster zoom stays in the output, where it hides other motion.
+        zoom_speed = self._mean(np.log(np.abs(self._steps[:, 0])) / self._spans_s[0][:, 0], parameters.medium_sigma_s)
+        self._followed_zoom_speed = zoom_speed / (1 + (zoom_speed / parameters.leaning_speed) ** 4)
+        kept_zoom_speed = parameters.radius * (zoom_speed - self._followed_zoom_speed)
         # These factors convert the squared components of each order into squared distances.
         self._metric = np.ones((len(ORDERS), len(COMPONENTS)))
         self._metric[[CORRECTION, ACCELERATION, JERK], SCALE] = parameters.crop_radius**2
@@ -68,12 +70,13 @@ class Objective:
         shake = squared_shake(camera_velocity, self._interval_s, parameters)
         if data.subject_shift is not None:  # What a followed subject adds is not the operator's move.
             shake += (data.subject_shift[frames] / self._interval_s) ** 2
-        self._expected_correction = self._justified_correction(shake) + self._mean(requested, parameters.long_sigma_s)
+        expected_size = self._justified_correction(shake) + self._mean(requested, parameters.long_sigma_s)
         # Shake in x and y justifies no tilt, which viewers see against every vertical line. The shake of a single
         # axis is about half of that of all three.
         expected_roll = self._justified_correction(squared_shake(camera_velocity[:, :1], self._interval_s, parameters))
-        expected = np.where(np.equal(COMPONENTS, ROLL), 2 * expected_roll[:, None], self._expected_correction[:, None])
+        expected = np.where(np.equal(COMPONENTS, ROLL), 2 * expected_roll[:, None], expected_size[:, None])
         self._fidelity = parameters.fidelity / (parameters.drift + expected) ** 2
+        self._raised_floors = expected_size, kept_zoom_speed, 0, 0
         self.price = self._crop_price(frames)
         """(n,) cost of losing the whole width in each frame."""
 
@@ -92,7 +95,7 @@ class Objective:
         velocity = (np.diff(placement, axis=0) - camera_motion) / self._spans_s[0]
         acceleration = np.diff(velocity, axis=0) / self._spans_s[1]
         jerk = np.diff(acceleration, axis=0) / self._spans_s[2]
-        velocity[:, SCALE] -= self._camera_zoom_speed * _midpoints(placement[:, SCALE])
+        velocity[:, SCALE] -= self._followed_zoom_speed * _midpoints(placement[:, SCALE])
         return [placement - IDENTITY, velocity, acceleration, jerk]
 
     def weights(self, residuals: list[Float] | None) -> list[Float]:
@@ -115,7 +118,7 @@ class Objective:
                 energy = np.full_like(time_factor, (parameters.initial_shake / parameters.initial_time**order) ** 2)
             else:
                 energy = self._mean(time_factor * (residuals[order] ** 2 @ self._metric[order]), sigma_s)
-            energy += term.floor**2 + (self._expected_correction**2 if order == CORRECTION else 0)
+            energy += term.floor**2 + self._raised_floors[order] ** 2
             weights[order] += term.weight * time_factor * self._mean(energy ** (term.power - 1), sigma_s)
         # At the crop limit a lower price has no effect, so a longer time also favours even motion over rest.
         weights[ACCELERATION] *= np.sqrt(self._smoothness_s[1:-1])

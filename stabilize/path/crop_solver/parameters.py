@@ -57,13 +57,15 @@ class ObjectiveParameters:
     """Distance from the centre at which the output's roll and zoom speed are measured."""
     crop_radius: float = 0.16
     """The same for the crop's scale in the other terms. It is small, so that a hold can follow a slow zoom."""
-    crop_price: float = 18.5
+    crop_price: float = 18.4
     """Cost per frame of losing the whole width, at a smoothing time of 1 s."""
     zoom: float = 750.0
     """Weight of the squared changes of the crop's scale and of its speed."""
     zoom_time_s: float = 2.0
     """Time over which those changes are taken."""
-    uncertain_step_error: float = 6e-4
+    leaning_speed: float = 0.02
+    """Relative change of the image's scale per second above which the camera walks or zooms, and is not followed."""
+    uncertain_step_error: float = 6.5e-4
     """Standard error of the steps at which the price doubles."""
     initial_shake: float = 0.0015
     """Size of the shake that the first round assumes."""
@@ -92,8 +94,6 @@ class DistortionParameters:
     """Half of the slow part is corrected where the output sways by this multiple of it."""
     window_sigma_s: float = 0.7
     """Standard deviation of the window in which the two are compared."""
-    trial_rounds: int = 3
-    """Rounds of the rough solution that predicts the sway."""
 
 
 @parameter_class

@@ -82,8 +82,6 @@ def solve_shots(
                 is_solved[shot] = True
                 scale = np.hypot(pose[shot, 0], pose[shot, 1])
                 logger.info("%s: retained width %.3f to %.3f", describe_shot(shot), scale.min(), scale.max())
-            else:
-                logger.info("%s: left unchanged, because there is no motion to remove or no crop", describe_shot(shot))
         except SolveError as failure:
             logger.info("%s: left unstabilised: %s", describe_shot(shot), failure)
             failures.append((shot, failure))
