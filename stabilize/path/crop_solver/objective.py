@@ -77,7 +77,7 @@ class Objective:
         expected = np.where(np.equal(COMPONENTS, ROLL), 2 * expected_roll[:, None], expected_size[:, None])
         self._fidelity = parameters.fidelity / (parameters.drift + expected) ** 2
         self._raised_floors = expected_size, kept_zoom_speed, 0, 0
-        self.price = self._crop_price(frames)
+        self.price = self._crop_price(frames, parameters.drift + expected_size)
         """(n,) cost of losing the whole width in each frame."""
 
     def camera_motion(self, placement: Float) -> Float:
@@ -161,13 +161,15 @@ class Objective:
             self._mean(shake * self._smoothness_s, self._parameters.long_sigma_s)
         )
 
-    def _crop_price(self, frames: slice) -> Float:
-        """Return the price (n,). It is higher where the motion is uncertain, because a crop gains less there."""
+    def _crop_price(self, frames: slice, correction: Float) -> Float:
+        """Return the price (n,). It is higher where the motion is uncertain compared with the correction (n,)."""
         data, parameters = self._data, self._parameters
         price = (parameters.crop_price if data.is_cropped else parameters.fill_price) / np.sqrt(self._smoothness_s)
         if data.error is None:
             return price
-        relative_error = data.error[frames.start : frames.stop - 1] / parameters.uncertain_step_error
+        relative_error = (
+            data.error[frames.start : frames.stop - 1] / parameters.uncertain_error_ratio / _midpoints(correction)
+        )
         certainty = np.maximum(1 / (1 + relative_error**2), CERTAINTY_MIN)
         return price / self._mean(_midpoints(np.pad(certainty, 1, "edge")), parameters.medium_sigma_s)
 

@@ -16,7 +16,7 @@ class Energy:
 
     weight: float = 1.0
     """Cost per frame of a size that is e times as large. With a `power`, this holds near a size of 1."""
-    floor: float = 1.0
+    floor: float = 2e-4
     """Size below which the quantity is not worth reducing. Time is measured in smoothing times."""
     power: float = 0.0
     """Above 0, this power of the energy replaces its logarithm, so halving a large motion is worth more crop."""
@@ -29,11 +29,11 @@ class ObjectiveParameters:
     The values were searched on the tuning clips of `benchmarks.quality.corpus` and on generated moves.
     """
 
-    correction: Energy = Energy(weight=0.8, floor=2e-4)
+    correction: Energy = Energy(weight=0.8)
     """The crop's distance from the whole frame. This term leaves footage without shake alone."""
-    velocity: Energy = Energy(weight=4.9, floor=2e-4, power=0.18)
+    velocity: Energy = Energy(weight=4.6, power=0.18)
     """The output's velocity. This term makes holds."""
-    acceleration: Energy = Energy(weight=0.75, floor=6e-4)
+    acceleration: Energy = Energy(weight=0.9, power=0.045)
     """The output's acceleration. This term makes pans even."""
     jerk: Energy = Energy(weight=0.45, floor=0.15)
     """The change of the output's acceleration. This term removes the sway of footsteps from a pan that speeds up."""
@@ -47,9 +47,9 @@ class ObjectiveParameters:
     """Time before and after a frame in which a deliberate move has at most one peak of velocity."""
     jolt_weight: float = 0.12
     """Weight of the squared speed of jolts in the camera's shake. They are fast, but do not travel far."""
-    shake_time_s: float = 1.5
+    shake_time_s: float = 1.65
     """Converts the speed of the camera's shake into the expected correction, at a smoothing time of 1 s."""
-    fidelity: float = 16.0
+    fidelity: float = 18.0
     """Weight of the squared correction, relative to the expected one plus `drift`."""
     drift: float = 0.1
     """Distance that a standing camera may wander although it hardly shakes."""
@@ -57,7 +57,7 @@ class ObjectiveParameters:
     """Distance from the centre at which the output's roll and zoom speed are measured."""
     crop_radius: float = 0.16
     """The same for the crop's scale in the other terms. It is small, so that a hold can follow a slow zoom."""
-    crop_price: float = 18.4
+    crop_price: float = 19.3
     """Cost per frame of losing the whole width, at a smoothing time of 1 s."""
     zoom: float = 750.0
     """Weight of the squared changes of the crop's scale and of its speed."""
@@ -65,13 +65,13 @@ class ObjectiveParameters:
     """Time over which those changes are taken."""
     leaning_speed: float = 0.02
     """Relative change of the image's scale per second above which the camera walks or zooms, and is not followed."""
-    uncertain_step_error: float = 6.5e-4
-    """Standard error of the steps at which the price doubles."""
+    uncertain_error_ratio: float = 0.0014
+    """Standard error of the steps, relative to the expected correction plus `drift`, at which the price doubles."""
     initial_shake: float = 0.0015
     """Size of the shake that the first round assumes."""
     initial_time: float = 0.057
     """Its period divided by 2 pi, in smoothing times."""
-    rounds: int = 12
+    rounds: int = 14
     """Number of times that the weights are computed; at least 1."""
     fill_price: float = 3.0
     """Replaces `crop_price` for the borders of an output that is not cropped."""
