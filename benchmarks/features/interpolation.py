@@ -47,7 +47,7 @@ def excerpt(clip: Path) -> Pictures:
     """Return stabilised frames from the middle of a clip."""
     info = probe(clip)
     start_s = max(0.0, (info.duration_s - STEADIED_S) / 2)
-    path = PathConfig(smoothness_s=1)  # fixed, so that the material keeps its motion whatever the default is
+    path = PathConfig(smoothness_s=0.3)  # short, so that the material keeps its motion instead of being held still
     used, solution = solve_video(info, Config(part=PartConfig(start_s, start_s + STEADIED_S), path=path))
     render = RenderConfig(scale=min(1.0, LONG_SIDE_PX / max(info.video.width, info.video.height)))
     return np.array([_packed(frame) for frame in FrameRenderer(used, solution.path, render).frames()])

@@ -5,9 +5,9 @@ Its argument is a job of `measuring.py`, as JSON.
 
 from __future__ import annotations
 
+import argparse
 import hashlib
 import json
-import sys
 import time
 import warnings
 from ast import literal_eval
@@ -71,4 +71,6 @@ def main(job: dict[str, Any]) -> None:
 
 
 if __name__ == "__main__":
-    main(json.loads(sys.argv[1]))
+    parser = argparse.ArgumentParser(prog="python -m benchmarks.quality.corpus.warps", description=__doc__)
+    parser.add_argument("job", type=json.loads)
+    main(parser.parse_args().job)

@@ -16,7 +16,7 @@ def at_full_scale(data: SolverInput, pose: Float) -> Float:
     """Move crop poses (n, 4) of scale 1 back within the limit, which the solver keeps only to a tolerance."""
     turn = pose[:, :2]
     free = np.maximum(fill_room(data) - half_size(turn, output_span(data.camera.geometry, data.output_margin)), 0)
-    return np.concatenate([turn, pose[:, 2:].clip(-free, free)], axis=1)
+    return np.hstack([turn, pose[:, 2:].clip(-free, free)])
 
 
 def fill_room(data: SolverInput) -> Float:

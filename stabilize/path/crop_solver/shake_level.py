@@ -24,7 +24,11 @@ def squared_shake(velocity: Float, interval_s: float, parameters: ObjectiveParam
     # A median removes a brief peak. It also flattens the top of a deliberate move, but by less than what it leaves.
     lasting = np.column_stack([running_median(axis, 2 * ceil(brief_frames) + 1, "symmetric") for axis in velocity.T])
     jolt = np.maximum(np.linalg.norm(velocity - lasting, axis=1) - np.linalg.norm(lasting, axis=1), 0)
-    return np.asarray(np.sum(oscillation**2, axis=1) + parameters.jolt_weight * np.convolve(jolt**2, (1, 1)) / 2)
+    # In a very short shot, sway has no time to come back, and a deliberate move has none to start and end.
+    unproven = sum(velocity.var(axis=0)) * max(1 - len(velocity) * interval_s / parameters.shake_radius_s, 0)
+    return np.asarray(
+        unproven + np.vecdot(oscillation, oscillation) + parameters.jolt_weight * np.convolve(jolt**2, (1, 1)) / 2
+    )
 
 
 def excess_variation(velocity: Float, radius: int) -> Float:

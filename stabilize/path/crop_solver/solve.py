@@ -80,10 +80,10 @@ def solve_shots(
             if _needs_solving(data, shot):
                 pose[shot] = _solve_within_coverage(replace(data, coverage=coverage), camera, shot)
                 is_solved[shot] = True
-                scale = np.hypot(pose[shot, 0], pose[shot, 1])
-                logger.info("%s: retained width %.3f to %.3f", describe_shot(shot), scale.min(), scale.max())
+                logger.info(
+                    "%s: retained width %.3f on average", describe_shot(shot), np.hypot(*pose[shot, :2].T).mean()
+                )
         except SolveError as failure:
-            logger.info("%s: left unstabilised: %s", describe_shot(shot), failure)
             failures.append((shot, failure))
         if progress:
             progress(shot.stop, len(pose))

@@ -47,7 +47,7 @@ def locked_poses(data: SolverInput, shot: slice, room: Float) -> Float | None:
     config = data.config
     if data.framing is not None or data.target is not None or data.levels_horizon:
         return None  # these have their own say in the view, so the solver weighs them
-    cropped, span = config.output_border == "crop", output_span(data.camera.geometry, data.output_margin)
+    cropped, span = data.is_cropped, output_span(data.camera.geometry, data.output_margin)
     follows_zoom, follows_roll = cropped and config.zoom != "static", config.model != "translation"
     if not follows_roll:  # The camera's roll still moves the point at the view's centre, which would drift without it.
         data = replace(data, config=replace(config, strength=replace(config.strength, roll=1.0)))

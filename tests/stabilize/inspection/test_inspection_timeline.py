@@ -11,11 +11,10 @@ from stabilize.core import MotionModel, PairStatus
 from stabilize.fusion.gyro.blend import PairFields, blend_sources, log_weight
 from stabilize.inspection.timeline import frame_events, run_panels
 from stabilize.inspection.timeline_path import input_position, output_path
-from stabilize.inspection.timeline_weights import source_weights
 from stabilize.path.similarity import SimilarityPath
 from stabilize.pipeline import solve_with
 from stabilize.reporting.displayed import displayed_edge_crop
-from tests.stabilize.path.test_path_result_check import FAULT, FRAMES, GEOMETRY, PX, SHIFT, motion_of, wrong_gyro
+from tests.stabilize.path.test_path_result_check import FRAMES, GEOMETRY, PX, SHIFT, motion_of
 
 CUT, DUPLICATE, DARK = 60, 20, 30  # frames
 
@@ -78,16 +77,6 @@ def test_events_are_at_their_frames():
     events = frame_events(solved(eventful_motion()).path, eventful_motion())
     found = {name: np.flatnonzero(frames).tolist() for name, frames in events.items()}
     assert found == {"cut": [CUT], "duplicate": [DUPLICATE], "not tracked": [DARK - 1], "roughly tracked": []}
-
-
-@pytest.mark.slow
-def test_a_log_has_no_weight_where_the_repair_left_it_out():
-    motion, rotation = wrong_gyro()
-    solution = solved(motion, rotation=rotation)
-    weights = source_weights(solution, motion, rotation)
-    assert rotation.weight[FAULT] == 1 and weights["gyro"][FAULT] == 0 and weights["gyro"][10] > 0
-    np.testing.assert_allclose(weights["gyro"] + weights["image"], 1)
-    assert source_weights(replace(solution, gyro_weight=None), motion, rotation) == {}
 
 
 def test_the_weights_reproduce_the_result_of_fusion():

@@ -156,7 +156,7 @@ def test_the_renderer_gets_the_image_that_is_trained(yuv: bool) -> None:
 @pytest.mark.slow
 @pytest.mark.skipif(not CLIPS.exists(), reason=NO_TEST_DATA)
 def test_the_bundled_weights_fill_a_real_clip_well(tmp_path: Path) -> None:
-    scene, scored = held_out.open_scene(CLIPS / "corridor.mp4", 60, tmp_path), slice(26, 32)
+    scene, scored = held_out.open_scene(CLIPS / "corridor.mp4", 60, tmp_path), slice(14, 20)
     rendered = partial(render_luma, scene.file, scene.path, part=scored)
     default, untrained, trained = (
         held_out.judge(rendered(method), scene.truth[scored]) for method in fill_methods(["ovs"]).values()

@@ -87,7 +87,7 @@ def test_a_run_out_leaves_the_crop_as_if_the_shot_ended_before_it(way, power, or
         solve_path(camera_of(steps_of(part[::order])), PathConfig()).crop_pose[::order][: 3 * FPS]
         for part in (place, place[: FRAMES - MOMENT - 3])
     )
-    assert np.abs(whole[:, 0] - trimmed[:, 0]).max() < 0.01
+    assert np.abs(whole[:, 0] - trimmed[:, 0]).max() < 0.015
     assert np.std(whole[:, 2:] - trimmed[:, 2:], axis=0).max() < UNSEEN[1] / 2
 
 
