@@ -1,10 +1,13 @@
-"""The reported shake and its warning depend on the motion in time, not on which frames sample it."""
+"""The path, the reported shake and its warning depend on the motion in time, not on which frames sample it."""
 
 from fractions import Fraction
 
 import numpy as np
 import pytest
 
+from benchmarks.quality.intent.cases import Case, make_shot
+from benchmarks.quality.intent.paths import solve_shot
+from benchmarks.quality.intent.scores import rates_agree, score
 from stabilize.config import Config, with_settings
 from stabilize.core import MATCH_PARTS, FrameGeometry, Motion, MotionModel, Timeline
 from stabilize.pipeline import solve_with
@@ -49,3 +52,9 @@ def test_the_shake_warning_is_the_same_at_any_frame_rate(fps, amplitude_px, expe
     pts = np.arange(3 * fps)
     evidence = evidence_of(amplitude_px * np.sin(12 * pts / fps), pts, fps, "path.max_crop=0.02", noise_px=0.1)
     assert [note.kind for note in evidence.notes if note.severity == "warning"] == expected
+
+
+@pytest.mark.slow
+def test_a_steady_pan_is_as_even_in_slow_motion():
+    shots = [make_shot(Case("steady", "walking", fps, seconds=6), seed=3) for fps in (30, 120, 240)]
+    assert rates_agree([score(shot, solve_shot(shot, Config())[0], max_crop=0.2) for shot in shots])
