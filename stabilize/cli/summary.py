@@ -12,6 +12,7 @@ from typing import TYPE_CHECKING, Any
 from stabilize.cli.inputs import PIPE
 from stabilize.cli.text import say_table
 from stabilize.notes.note import as_notes, merge_notes, notes_json
+from stabilize.notes.path import without_suggestions
 from stabilize.reporting.summary import evidence_rows, frames_text, verdict
 from stabilize.terminal.printing import complain, say, say_json
 
@@ -40,7 +41,7 @@ def show_report(report: Report, quiet: bool, as_json: bool) -> None:
         elif quiet or report.target == PIPE:
             if not quiet:
                 say(f"stabilize: {summary}")
-            show_warnings(report.warnings)
+            show_warnings(without_suggestions(report.notes or report.warnings) if quiet else report.warnings)
         else:
             say_table(report.target, _rows(report, summary))
 
@@ -108,7 +109,7 @@ def show_path(
         facts = summary | counts | {"margin": path.margin} | facts
         say_json(facts | {"weights": list(weights), "seconds": solution.seconds} | notes_json(evidence.notes))
     elif quiet:
-        show_warnings(evidence.notes)
+        show_warnings(without_suggestions(evidence.notes))
     else:
         rows = [*evidence_rows(evidence, verdict(evidence), **counts), *_margin_rows(path.margin)]
         rows += [*_weights_rows(weights), ("seconds", seconds_line(solution.seconds, counts["frames"]))]

@@ -5,14 +5,21 @@ from __future__ import annotations
 from collections.abc import Sequence
 from math import ceil
 
-from stabilize.notes.note import Note, TimeRanges, describe_ranges
+from stabilize.notes.note import Note, TimeRanges, as_notes, describe_ranges
 from stabilize.text.messages import Message, Option, join_messages
 
 SELECT_SUBJECT = Message("select one with ", Option("--subject", "X,Y@TIME"))
 INSTALL_SEGMENTATION = "install person segmentation with `stabilize weights fetch people`"
 GIVE_VIDEO = Message("add ", Option("--video"), " IN to search the frames for a small subject")
+FULL_FRAME = Option("--full-frame", True)
+SUGGESTIONS = ("crop_limit_binds", "single_object", "sharpness_flickers", "fine_jitter")  # kinds of notes
 AT_LIMIT_FRAMES = 0.5  # fraction of the frames at the crop limit from which the summary suggests more room
 MAX_CROP_FACTOR, MAX_CROP_LEAST, MAX_CROP_MOST = 1.5, 0.1, 0.6  # of the next crop limit to try
+
+
+def without_suggestions(messages: Sequence[str]) -> list[Note]:
+    """Return the messages that report something, without those that only suggest an option."""
+    return [note for note in as_notes(messages) if note.kind not in SUGGESTIONS]
 
 
 def round_up_limit(fraction: float) -> float:
@@ -80,10 +87,9 @@ def scene_drifts(ranges_s: TimeRanges) -> Note:
     return Note("view_not_locked", "warning", text, Message("remove ", Option("--tripod", True)), ranges_s)
 
 
-def crop_limit_binds() -> Note:
+def crop_limit_binds(option: str = FULL_FRAME) -> Note:
     """Most frames are at the crop limit, and shake remains."""
-    remedy = Message("try ", Option("--full-frame", True), ", which fills the borders instead of cropping")
-    return Note("crop_limit_binds", "note", "the crop limit leaves some sway in", remedy)
+    return Note("crop_limit_binds", "note", "the crop limit leaves some sway in", Message("try ", option))
 
 
 def fine_jitter() -> Note:

@@ -72,7 +72,7 @@ def diagnose(
         if limited and config.solver == "l1":
             yield notes.still_shakes(timeline.ranges_s(limited), _more_room(config))
         elif is_bound and shake(path, residual)[1].shift_percent > PERCENT_PER_UNIT * thresholds.lock_tolerance:
-            yield notes.crop_limit_binds()
+            yield notes.crop_limit_binds(_more_room(config))
         subject = motion.subject if config.steady != "background" and not config.tripod else None
         followed = [part for part in unsteady if part not in limited and subject and subject.share[part].any()]
         if followed and config.solver == "l1":
@@ -170,8 +170,8 @@ def _output_steps(path: SolvedPath) -> Complex:
 def _more_room(config: PathConfig) -> str:
     limit = config.max_crop
     if isinstance(limit, float) and larger_max_crop(limit) > limit:
-        return Message(Option("--max-crop", f"{larger_max_crop(limit):g}"), " or ", Option("--full-frame", True))
-    return Option("--full-frame", True)
+        return Message(Option("--max-crop", f"{larger_max_crop(limit):g}"), " or ", notes.FULL_FRAME)
+    return notes.FULL_FRAME
 
 
 def _unlocked(motion: Motion, path: SolvedPath, config: PathConfig, parameters: PathParameters) -> Iterator[Note]:

@@ -162,10 +162,13 @@ def _advice(figures: Report | Evidence) -> list[str]:
     is_steady = not figures.shake_unknown and _is_steady(figures.shake_after, NEARLY_STEADY_FACTOR)
     if is_steady or share < AT_LIMIT_FRAMES or limit >= MAX_CROP_MOST:
         return []
-    if any(getattr(note, "kind", None) == "view_not_locked" for note in figures.notes):  # it has better advice
+    kinds = {getattr(note, "kind", None) for note in figures.notes}
+    if "view_not_locked" in kinds:  # it has better advice
         return []
     where = "all frames" if share > 0.995 else f"{100 * share:.0f} % of the frames"
     reached = f"the crop limit of {100 * limit:.0f} % of the width was reached in {where}"
+    if kinds & {"still_shakes", "crop_limit_binds"}:  # They name the options.
+        return [reached]
     return [
         Message(f"{reached}: try ", Option("--max-crop", f"{larger_max_crop(limit):.2g}"), " for a steadier result")
     ]

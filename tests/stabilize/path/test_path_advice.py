@@ -5,6 +5,7 @@ from dataclasses import replace
 import numpy as np
 import pytest
 
+from stabilize.cli.summary import show_path
 from stabilize.config import Config, with_settings
 from stabilize.core import MATCH_PARTS
 from stabilize.pipeline import solve_with
@@ -77,3 +78,10 @@ def test_at_most_two_options_are_suggested():
     everything = motion_of(2 * SHIFT + SWAY, match_residual=2 * JITTER, sharpness=flicker(2 * SHIFT + SWAY))
     assert kinds(everything) == ["crop_limit_binds", "sharpness_flickers"]
     assert kinds(replace(everything, sharpness=np.ones(FRAMES, np.float32))) == ["crop_limit_binds", "fine_jitter"]
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("quiet", [False, True])
+def test_an_option_is_suggested_once_and_not_when_quiet(quiet, capsys, tmp_path):
+    show_path(solve_with(motion_of(SWAY), None, Config()), tmp_path / "in", tmp_path / "out", quiet, as_json=False)
+    assert "".join(capsys.readouterr()).count("--max-crop") == (not quiet)
