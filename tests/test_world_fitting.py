@@ -1,31 +1,40 @@
-"""The examples and the fit of the classifier that chooses the world."""
+"""The labels and the training of the layer classifier."""
 
 import numpy as np
 import pytest
 
-from benchmarks.quality.world.examples import Example, label_shot
-from benchmarks.quality.world.fitting import fit_classifier
-from benchmarks.quality.world.shots import Shot
-from stabilize.motion.layers.traits import Traits
-from stabilize.motion.layers.world_classifier import TRAIT_NAMES
-from stabilize.motion.sources import SOURCES
-from stabilize.motion.tracking.tracks import follow_views
-from stabilize.motion.tracking.view import prepare_view
+from benchmarks.quality.corpus.clips import TUNING
+from benchmarks.quality.world.examples import Example, draw_example, label_cells, track_shot
+from benchmarks.quality.world.shots import RECORDED_SHOTS, Shot
+from stabilize.motion.layers.classifier import BACKGROUND, MOVER, RIDER, bundled_weights, classify_cells
+from stabilize.motion.layers.features import CellGraph
 from tests.stabilize.motion.test_motion_world import STRUT, film, hand, rattle
 
 pytestmark = pytest.mark.slow
 
 
-def test_the_fit_finds_the_trait_that_decides():
-    drawn = np.random.default_rng(0).uniform(1, 9, (500, 2, len(TRAIT_NAMES)))
-    pairs = [sorted((Traits(*one), Traits(*other)), key=lambda traits: -traits.reach) for one, other in drawn]
-    classifier = fit_classifier([Example("clip", (), *pair) for pair in pairs[:300]])
-    assert np.mean([classifier.log_odds(*pair) > 0 for pair in pairs[300:]]) > 0.9
-    assert classifier.log_odds(*pairs[0]) == pytest.approx(-classifier.log_odds(*pairs[0][::-1]))
+def test_no_reserved_clip_is_trained_on():
+    assert {clip for clip, _ in RECORDED_SHOTS} <= set(TUNING)
 
 
-def test_the_layer_that_moves_like_the_scene_is_labelled_as_the_world():
+def test_trained_weights_apply_a_rule_that_needs_messages():
+    """A cell's class is given by a feature of the cell before it, to which only the third affinity leads."""
+    pytest.importorskip("torch")
+    from benchmarks.quality.world.fitting import train_classifier
+
+    affinity = np.array([np.roll(np.eye(8), shift, axis=0) for shift in (2, 3, 1, 4)])
+    drawn = np.random.default_rng(0).normal(50, 10, (400, 8, 3)).astype(np.float32)
+    classes = np.roll(drawn.argmax(axis=2), 1, axis=1)
+    examples = [Example(features, affinity, np.eye(3)[own]) for features, own in zip(drawn, classes, strict=True)]
+    weights = train_classifier(examples[:300], steps=200)
+    found = [classify_cells(CellGraph(one, np.arange(8), affinity), weights).argmax(axis=0) for one in drawn[300:]]
+    assert np.mean(found == classes[300:]) > 0.85
+
+
+@pytest.mark.parametrize(("cover", "expected"), [(1, RIDER), (0, MOVER)])
+def test_only_what_moves_like_the_scene_is_labelled_as_background(cover, expected):
     frames, steps = film(hand, rattle, STRUT, seconds=1.3)
-    views = list(follow_views(map(prepare_view, enumerate(frames)), SOURCES["klt"]))
-    example = next(label_shot(Shot("clip", (), views, steps @ [[1], [1j]])))
-    assert example.other.travel_px < 0.1 and example.world.travel_px > 0.5
+    shot = track_shot(Shot("clip", ("object",), frames, np.tile(steps @ [[1], [1j]], 160), np.full((10, 16), cover)))
+    classes = label_cells(shot.steps, shot.world_flow, shot.rider_cover).argmax(axis=1).reshape(10, 16)
+    assert (classes[:4] == expected).all() and (classes[-3:] == BACKGROUND).all()
+    assert draw_example(shot, np.random.default_rng(0)).features.shape[1] == len(bundled_weights()[0]) - 1

@@ -57,9 +57,9 @@ from .jerk import ALLOWED_PX, jerks, output_jerks
 from .true_motion import true_motion, with_encoder_motion
 
 CLIPS = {
-    "tuning": ["plaza", "corridor", "courtyard", "noticeboards", "sculpture", "walkin", "hippo", "cat"]
-    + ["brickpath", "citywalk", "dog", "dusk", "slowrot", "plain_wall"]
-    + [f"hard/{name}.mp4" for name in ("deer", "hillpan", "palawan", "roadside")],
+    "tuning": ["plaza", "corridor", "sculpture", "hippo", "brickpath", "citywalk", "dog", "plain_wall"]
+    + [f"hard/{name}.mp4" for name in ("deer", "palawan", "roadside")]
+    + [f"everyday/{name}.mp4" for name in ("kitchen", "housetour", "drawers")],
     "held-out": [f"real_gyro/{name}.mp4" for name in ("phone/walk301", "phone/walk801t", "glasses/neon")]
     + [f"gyro/{name}.mp4" for name in ("karma", "euroc", "pantilt", "hero7_eis")],
 }
@@ -336,7 +336,7 @@ def main(arguments: Sequence[str]) -> int:
         nargs="+",
         default=[],
         metavar="NAME=VALUE",
-        help="change fields of MotionParameters, such as inlier_px=1 mesh.stiffness=3 transitions.span_frames=12,24",
+        help="change fields of MotionParameters, such as inlier_px=1 mesh.stiffness=3 classifier.rider_range=0.3,0.7",
     )
     args = parser.parse_args(arguments)
     try:

@@ -34,7 +34,6 @@ OLD_MODULES: Mapping[str, str] = {
     "stabilize.fields.grid": "stabilize.geometry.grid",
     "stabilize.fields.picture_motion": "stabilize.geometry.visual_motion",
     "stabilize.fields.picture_rotation": "stabilize.geometry.visual_rotation",
-    "stabilize.fields.prior": "stabilize.fusion.prior",
     "stabilize.fields.pumping": "stabilize.fusion.pumping",
     "stabilize.fields.rotation": "stabilize.geometry.rotation",
     "stabilize.fields.self_calibration": "stabilize.fusion.self_calibration",

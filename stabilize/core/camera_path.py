@@ -57,7 +57,10 @@ class CameraPath:
     It is infinite where neither measured the step. None if `Motion.error` is None, and in a path loaded from a file.
     """
     duplicate: NDArray[np.bool_] | None = field(default=None, kw_only=True)
-    """(n-1,) whether the later frame of each pair repeats the earlier one and should get its warp; None if never."""
+    """(n-1,) whether the later frame of each pair repeats the earlier one and should get its warp; None if never.
+
+    A window of live video marks all duplicates, because the online solver chooses among them.
+    """
     mismatch: Float32 | None = field(default=None, kw_only=True)
     """(n, k) running total of the change that step and wobble do not explain, at k points around the frame's outline.
 

@@ -152,7 +152,7 @@ class Motion:
     duplicate: Float32 | None = field(default=None, kw_only=True)
     """(n-1,) 1 where the later frame repeats the earlier one, else 0. None in old files."""
     transition: Float32 | None = field(default=None, kw_only=True)
-    """(n-1,) 1 for a cut that is the middle of a dissolve or a wipe, else 0. None in old files."""
+    """(n-1,) 1 for a cut that is the middle of a dissolve or a wipe. Only analyses of versions 0.4 and 0.5 mark any."""
     focus: Float | None = field(default=None, kw_only=True)
     """(n, 4) centre (x, y) and half size (x, y) of the salient region of each frame; NaN if there is none.
 

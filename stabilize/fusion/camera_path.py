@@ -18,7 +18,7 @@ from stabilize.fusion.gyro.rotation_fields import RotationFields
 from stabilize.fusion.pair_motion import (
     CHUNK_FRAMES,
     PairMeasurements,
-    apply_prior,
+    bridged_steps,
     measure_pairs,
     mesh_nodes,
     pairs_of_shot,
@@ -86,7 +86,7 @@ def camera_path(
     # To save memory, this array first holds the local motion of each pair at its later frame.
     wobble: Float16 = spool.zeros((len(motion.timeline), *motion.mesh.shape[1:]), np.float16)
     measurements = measure_pairs(motion, rotation, wobble[1:], parameters)
-    step = apply_prior(motion, measurements, wobble[1:], parameters, interpolate_gaps=not tripod)
+    step = measurements.step if tripod else bridged_steps(motion, measurements, parameters)
 
     interval_s = motion.timeline.interval_s
     local_motion_to_wobble = window_wobble if is_window else accumulate_wobble
@@ -133,7 +133,7 @@ def vertex_flow(
     This is the fused motion of each pair, before any of it is classed as wobble. Networks that predict a mesh use it.
     """
     flow: Float32 = spool.zeros(motion.mesh.shape, np.float32)  # at first only the local motion
-    step = apply_prior(motion, measure_pairs(motion, rotation, flow, parameters), flow, parameters)
+    step = bridged_steps(motion, measure_pairs(motion, rotation, flow, parameters), parameters)
     complex_nodes = mesh_nodes(motion) @ (1, 1j)
     for pairs in spool.chunks(len(flow), flow, size=CHUNK_FRAMES):
         zoom_and_roll, shift = to_complex(step[pairs]).T[..., None]
@@ -168,7 +168,7 @@ def _largest_wobble(wobble: Float16) -> Float:
 
 
 def _estimate_scale_error(motion: Motion, step: Float, room: Float | None, parameters: FusionParameters) -> Float:
-    """Return the fraction (n,) by which pumping, jitter and breathing enlarge each frame; see `shot_scale_error`."""
+    """Return the fraction (n,) by which pumping and breathing enlarge each frame; see `shot_scale_error`."""
     interval_s = motion.timeline.interval_s
     coverage = np.where(motion.status == PairStatus.OK, motion.coverage, 0).astype(np.float64)
     scale_error = np.zeros(len(motion.timeline))
@@ -213,7 +213,7 @@ def _anchor_perspective(
     wobble: Float16,
     parameters: FusionParameters,
 ) -> None:
-    """Add each shot's slow drift of perspective, as measured without the prior, to `step` and `wobble` in place."""
+    """Add each shot's slow drift of perspective to `step` and `wobble` in place."""
     local: Float16 = spool.zeros(motion.mesh.shape, np.float16)
     measured_step = measure_pairs(motion, rotation, local, parameters).step
     for shot in motion.shots:

@@ -1,4 +1,4 @@
-"""Estimate one motion and one standard error for each frame pair, from the image, a gyro log and a prior.
+"""Estimate one motion and one standard error for each frame pair, from the image and a gyro log.
 
 The log has a weight, its *trust*, in each pair. Where that is 0, the result is the same as without a log.
 A *precision* is an inverse variance. In names, `log` is the gyro log, not a logarithm.
@@ -7,21 +7,17 @@ A *precision* is an inverse variance. In names, `log` is the gyro log, not a log
 from __future__ import annotations
 
 from collections.abc import Iterator
-from contextlib import contextmanager
 from dataclasses import dataclass
-from typing import Any
 
 import numpy as np
 from numpy.typing import NDArray
 
-from stabilize.core import Float, Float16, Float32, Motion, MotionModel
+from stabilize.core import Float, Float16, Float32, Motion
 from stabilize.fusion.gyro.blend import blend_sources, influence_pairs, pair_fields
 from stabilize.fusion.gyro.rotation_fields import RotationFields
 from stabilize.fusion.parameters import FusionParameters
-from stabilize.fusion.prior import extend_calm_sides, smooth_uncertain
 from stabilize.fusion.uncertainty import image_error
 from stabilize.geometry.crop import IDENTITY
-from stabilize.geometry.frame_selection import Index, take_rows
 from stabilize.geometry.grid import node_positions
 from stabilize.geometry.similarity import nearest_similarity, to_real
 from stabilize.geometry.visual_motion import bridge_gaps, nodes_in_next_frame
@@ -73,51 +69,17 @@ def measure_pairs(
     return PairMeasurements(step, is_known, trust, _combined_error(motion, log_precision))
 
 
-def apply_prior(
-    motion: Motion,
-    measurements: PairMeasurements,
-    local: Float16 | Float32,
-    parameters: FusionParameters,
-    *,
-    interpolate_gaps: bool = True,
-) -> Float:
-    """Return the steps (n-1, 4) with the unknown ones interpolated and the uncertain ones smoothed.
-
-    The local motion is smoothed too, in place. Without `interpolate_gaps`, the camera is assumed to rest in a gap.
-    """
-    step, interval_s = measurements.step.copy(), motion.timeline.interval_s
+def bridged_steps(motion: Motion, measurements: PairMeasurements, parameters: FusionParameters) -> Float:
+    """Return the steps (n-1, 4), with the unknown ones interpolated within their shots."""
+    step = measurements.step.copy()
     is_duplicate = np.zeros(len(step), bool) if motion.duplicate is None else motion.duplicate > 0
     for pairs in map(pairs_of_shot, motion.shots):
-        is_known = measurements.is_known[pairs]
         # A duplicate frame says nothing about the camera's velocity, so the pairs on both sides of it are neighbours.
-        moving = np.flatnonzero(~is_duplicate[pairs])
-        if interpolate_gaps:
-            with _edit_rows(step[pairs], moving) as moving_step:
-                bridge_gaps(moving_step, is_known[moving], interval_s, parameters=parameters.gaps)
-                extend_calm_sides(moving_step, is_known[moving], interval_s, parameters.prior)
-        if motion.error is None:
-            continue
-        is_still = motion.model[pairs] == MotionModel.STILL
-        error = np.where(is_still, 0.0, motion.error[pairs]).astype(np.float64)
-        # A step that the image did not measure gets the largest error of its shot.
-        error[~(is_known & motion.measured[pairs])] = error.max(initial=0)
-        # A trusted log has already smoothed the step. A smaller error keeps the prior from smoothing it again.
-        error *= 1 - measurements.trust[pairs]
-        with _edit_rows(step[pairs], moving) as moving_step, _edit_rows(local[pairs], moving) as moving_local:
-            smooth_uncertain(moving_step, moving_local, error[moving], interval_s, parameters.prior)
+        moving = pairs.start + np.flatnonzero(~is_duplicate[pairs])
+        moving_step = step[moving]
+        bridge_gaps(moving_step, measurements.is_known[moving], motion.timeline.interval_s, parameters.gaps)
+        step[moving] = moving_step
     return step
-
-
-@contextmanager
-def _edit_rows(values: NDArray[Any], rows: Index) -> Iterator[NDArray[Any]]:
-    """Yield the given rows of a possibly disk-backed array as one array, and write its changes back."""
-    if len(rows) == len(values):
-        yield values
-        return
-    selected = take_rows(values, rows)
-    yield selected
-    for chunk in spool.chunks(len(rows), selected, values):
-        values[rows[chunk]] = selected[chunk]
 
 
 def pairs_of_shot(shot: slice) -> slice:

@@ -8,7 +8,6 @@ from stabilize.fusion.anchoring import AnchoringParameters
 from stabilize.fusion.depth.parameters import DepthParameters
 from stabilize.fusion.gyro.blend import BlendParameters
 from stabilize.fusion.gyro.parameters import LogParameters
-from stabilize.fusion.prior import PriorParameters
 from stabilize.fusion.pumping import PumpingParameters
 from stabilize.fusion.uncertainty import UncertaintyParameters
 from stabilize.geometry.parameters import (
@@ -35,8 +34,6 @@ class DuplicateParameters:
     """The distance by which something must fall behind at a duplicate to cause a note, in units."""
     stutter_area_min: float = 0.1
     """The fraction of the frame that must fall behind that far, unless a subject does."""
-    stop_max: float = 0.1 * PX
-    """The motion below which the note takes a single pair within a move for a duplicate, in units."""
 
 
 @parameter_class
@@ -57,7 +54,7 @@ class SphereFusionParameters:
 
 @parameter_class
 class FusionParameters:
-    """The thresholds by which the visual motion, a gyro log and the prior are combined."""
+    """The thresholds by which the visual motion and a gyro log are combined."""
 
     log: LogParameters = field(default_factory=LogParameters)
     """How a gyro log is compared with the image, and how the horizon and the focal length are estimated."""
@@ -67,8 +64,6 @@ class FusionParameters:
     """The weights of image and log."""
     gaps: GapParameters = field(default_factory=GapParameters)
     """The interpolation across pairs that neither source measures."""
-    prior: PriorParameters = field(default_factory=PriorParameters)
-    """The smoothing of uncertain steps."""
     pumping: PumpingParameters = field(default_factory=PumpingParameters)
     """Which changes of scale count as wobble."""
     anchoring: AnchoringParameters = field(default_factory=AnchoringParameters)

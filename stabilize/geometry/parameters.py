@@ -94,8 +94,8 @@ class GapParameters:
 
     pan_sigma_s: float = 0.5
     """Standard deviation of the Gaussian filter that separates a pan from shake."""
-    shake_medians: float = 3.0
-    """Largest deviation from the pan that counts as shake, in multiples of the median change between steps."""
+    memory_s: float = field(default=0.25, kw_only=True)
+    """Time from the edge of a gap after which about a third of the shake there remains."""
 
 
 @parameter_class

@@ -13,8 +13,6 @@ from stabilize.geometry.grid import sample
 from stabilize.geometry.parameters import GapParameters
 from stabilize.geometry.smoothing import in_frames, local_mean
 
-CORRELATION_MAX = 0.99  # limit of the correlation between neighbouring steps; at 1, the interpolation divides by zero
-
 
 def nodes_in_next_frame(motion: Motion, part: slice, nodes: Float) -> Float:
     """Return the positions (m, k, 2) of all k mesh nodes (k, 2) in the next frame, for the m pairs in `part`."""
@@ -39,8 +37,8 @@ def bridge_gaps(
 ) -> None:
     """Fill the unmeasured steps of one shot with their expected values.
 
-    The motion is modelled as a pan plus shake. The pan is interpolated linearly. The shake is a first-order
-    autoregressive process, so its expected value decays from both ends of a gap towards zero.
+    The steps beside a gap are interpolated linearly. Far from them, the result fades to the mean motion nearby, so that
+    shake does not run on as a pan.
 
     Args:
         values: (n, c) steps, that is, c components of the motion of each pair. They are changed in place.
@@ -51,40 +49,12 @@ def bridge_gaps(
     if known.all() or not known.any():
         return
     measured, missing = np.flatnonzero(known), np.flatnonzero(~known)
-    shake = _extract_shake(values, known, interval_s, parameters or GapParameters())
-    pan = values[measured] - shake
-    interpolated_pan = np.column_stack([np.interp(missing, measured, component) for component in pan.T])
-    values[missing] = interpolated_pan + _expected_shake(shake, measured, missing)
-
-
-def _extract_shake(values: Float, known: NDArray[np.bool_], interval_s: float, parameters: GapParameters) -> Float:
-    """Return the shake of the known steps: their deviation from the local mean.
-
-    A deviation far above the usual one is a whip pan, so a soft threshold leaves it out. The threshold is based on the
-    change from step to step, which a pan hardly affects.
-    """
-    steps = values[known]
-    deviation = steps - local_mean(values, in_frames(parameters.pan_sigma_s, interval_s), known)
-    median_change = np.median(np.abs(np.diff(steps, axis=0)), axis=0) if len(steps) > 1 else 0.0
-    limit = parameters.shake_medians * median_change
-    return np.asarray(deviation * limit**4 / np.maximum(limit**4 + deviation**4, np.finfo(float).tiny))
-
-
-def _expected_shake(shake: Float, measured: NDArray[np.intp], missing: NDArray[np.intp]) -> Float:
-    """Return the conditional mean of the shake at the indices `missing`, given its values at the indices `measured`."""
-    adjacent = np.diff(measured) == 1
-    first, second = shake[:-1][adjacent], shake[1:][adjacent]
-    power = np.maximum((first**2 + second**2).sum(axis=0) / 2, np.finfo(float).tiny)
-    correlation = ((first * second).sum(axis=0) / power).clip(0, CORRELATION_MAX)
-
-    # `left` and `right` are the correlations with the nearest measured steps. At the ends of the shot, an index wraps
-    # around. Its distance is then negative, and that step has no influence.
-    position = np.searchsorted(measured, missing)
-    before, after = position - 1, position % len(measured)
-    left, right = (
-        np.where(distance[:, None] > 0, correlation ** np.abs(distance)[:, None], 0)
-        for distance in (missing - measured[before], measured[after] - missing)
+    parameters = parameters or GapParameters()
+    mean_motion = local_mean(values, in_frames(parameters.pan_sigma_s, interval_s), known)
+    linear, pan = (
+        np.column_stack([np.interp(missing, measured, component) for component in steps.T])
+        for steps in (values[known], mean_motion)
     )
-    from_before = left * (1 - right**2) * shake[before]
-    from_after = right * (1 - left**2) * shake[after]
-    return np.asarray((from_before + from_after) / (1 - (left * right) ** 2))
+    nearest = measured[np.rint(np.interp(missing, measured, np.arange(len(measured)))).astype(int)]
+    memory = np.exp(-(((missing - nearest) * interval_s / parameters.memory_s) ** 2))
+    values[missing] = pan + memory[:, None] * (linear - pan)

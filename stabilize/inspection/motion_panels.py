@@ -31,7 +31,7 @@ LAYER_FRACTION_MIN = 0.05  # of the tracks; a smaller layer may be mismatches
 OVERLAY_FIT_SIGMA_S = 0.3  # of the window in which most pairs must move like an overlay for a warning
 WHEEL_PX = 44
 PALETTE = np.array([LAYER_COLOURS[layer] for layer in Layer], np.uint8)
-MASK_NAMES = {MaskReason.REGION: "excluded region", MaskReason.OVERLAY: "overlay mask", MaskReason.DRIFT: "drift mask"}
+MASK_NAMES = {MaskReason.REGION: "excluded region", MaskReason.DRIFT: "drift mask"}
 FAILURES = {
     PairStatus.CUT: "A cut follows.",
     PairStatus.DARK: "Not measured: too dark.",
@@ -64,7 +64,6 @@ def tracks_panel(context: PanelContext) -> Panel:
     settings = run.plan.config.motion
     is_possible = {
         MaskReason.REGION: bool(settings.ignore or settings.track_region),
-        MaskReason.OVERLAY: settings.overlays == "auto",
         MaskReason.DRIFT: settings.reference,
     }
     is_flat = not view.geometry.is_sphere
@@ -72,7 +71,7 @@ def tracks_panel(context: PanelContext) -> Panel:
     legend.append(Key("ring", WHITE, "outlier of the camera fit"))
     legend += [
         Key("area", LAYER_COLOURS[MASK_LAYERS[mask]], MASK_NAMES[mask])
-        for mask in MaskReason
+        for mask in MASK_NAMES
         if is_flat and is_possible[mask]
     ]
     legend += [Key("line", LAYER_COLOURS[Layer.SUBJECT], "subject outline")] if motion.subject else []

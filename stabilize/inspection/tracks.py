@@ -21,11 +21,10 @@ from stabilize.geometry.grid import sample
 from stabilize.inspection.sphere_tracks import equirect_tracks
 from stabilize.inspection.store import ArrayStore
 from stabilize.motion.fitting.models import transfer
-from stabilize.motion.layers.shot_layers import RIDER_MAX
 from stabilize.motion.layers.subject import is_fixed_to_frame
 from stabilize.motion.observation import FrameMotion
 from stabilize.motion.parameters import PARAMETERS, MotionParameters
-from stabilize.motion.tracking.view import MaskReason
+from stabilize.motion.tracking.view import RIDER_MAX, MaskReason
 
 INLIER_AGREEMENT_MIN = 0.5
 SUBJECT_COVER_MIN = 128  # half of a cell, in the units of `Subject.cover`
@@ -56,7 +55,7 @@ LAYER_COLOURS = {
     Layer.IGNORED: (200, 200, 200),
 }
 """(red, green, blue) from 0 to 255."""
-MASK_LAYERS = {MaskReason.REGION: Layer.IGNORED, MaskReason.OVERLAY: Layer.FIXED, MaskReason.DRIFT: Layer.MOVING}
+MASK_LAYERS = {MaskReason.REGION: Layer.IGNORED, MaskReason.DRIFT: Layer.MOVING}
 """The layer of the tracks under each kind of mask."""
 
 

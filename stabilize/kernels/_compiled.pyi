@@ -134,7 +134,7 @@ def fit_homography(
     prev: Float,
     next_: Float,
     trust: Float,
-    priors: Float,
+    prior: Float,
     scales2: Float,
     residual: Float,
     weight: Float,

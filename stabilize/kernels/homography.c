@@ -79,7 +79,7 @@ INLINE int solve(Array normal, double *x) {
     return 1;
 }
 
-KERNEL int fit_homography(Array prev, Array next, Array trust, Array priors, Array scales2, FitLimits limits,
+KERNEL int fit_homography(Array prev, Array next, Array trust, Array prior, Array scales2, FitLimits limits,
                           Array residual, double *weight, Array equations) {
     const double *precision = ROW(double, trust, 0), *variance = ROW(double, trust, 1);
     Array basis = {(char *)ROW(double, trust, 2), trust.stride, trust.rows - 2, trust.cols};
@@ -94,15 +94,12 @@ KERNEL int fit_homography(Array prev, Array next, Array trust, Array priors, Arr
             add_match(sums, ROW(double, prev, i), ROW(double, next, i), variance[i], weight[i]);
         }
         total = sums[5][ONE];
-        double centre2 = (sums[2][ONE] * sums[2][ONE] + sums[4][ONE] * sums[4][ONE]) / total;
-        double compact = total * fmax(1 - (sums[0][ONE] + sums[3][ONE] - centre2) / total / limits.extent2, 0);
         double noise2 = sums[5][VARIANCE] + total * limits.model_error2;
         for (int a = 0; a < equations.rows; a++) memset(ROW(double, equations, a), 0, equations.cols * sizeof *h);
         for (int a = UNKNOWNS; a < equations.cols; a++) ROW(double, equations, a)[a] = limits.term_ridge;
         for (int a = 0; a < UNKNOWNS; a++)
             for (int b = 0; b < UNKNOWNS; b++)
-                ROW(double, equations, a)[b] = noise2 * ROW(double, priors, a)[b] + (a == b) * limits.ridge +
-                                               compact * ROW(double, priors, UNKNOWNS + a)[b];
+                ROW(double, equations, a)[b] = noise2 * ROW(double, prior, a)[b] + (a == b) * limits.ridge;
         add_equations(sums, equations, h);
         add_term(prev, next, basis, weight, equations, h);
         if (!solve(equations, h)) return 0;

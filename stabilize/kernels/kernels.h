@@ -79,7 +79,7 @@ typedef struct {
 } ErrorModel;
 
 typedef struct {
-    double growth, sigmas, scale2_min, scale2_max, model_error2, extent2, ridge, term_ridge;
+    double growth, sigmas, scale2_min, scale2_max, model_error2, ridge, term_ridge;
 } FitLimits;
 
 typedef struct {
@@ -146,7 +146,7 @@ void sample_grids(Array grids, int cols, Array points, double half_width, double
 void fit_group(Array prev, Array next, const double *trust, Array scales, double *H, double *scratch); /* 2 per match */
 void score_similarities(Array prev, Array flow, const double *tolerance2, Array similarities, Array nearness,
                         float *scratch); /* 5 per match */
-int fit_homography(Array prev, Array next, Array trust, Array priors, Array scales2, FitLimits limits, Array residual,
+int fit_homography(Array prev, Array next, Array trust, Array prior, Array scales2, FitLimits limits, Array residual,
                    double *weight, Array equations);
 int fit_mesh(Array points, Array residuals, const double *trust, Array scales, Array bending, Array values,
              double *scratch); /* `bending` and `values` again */

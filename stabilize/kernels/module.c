@@ -417,17 +417,16 @@ static PyObject *call_fit_homography(PyObject *module, PyObject *arguments) {
     Arguments given = {0};
     PyObject **o = given.objects;
     FitLimits l;
-    int fit = PyArg_ParseTuple(arguments, "OOOOOOOOdddddddd", o, o + 1, o + 2, o + 3, o + 4, o + 5, o + 6, o + 7, &l.growth,
-                               &l.sigmas, &l.scale2_min, &l.scale2_max, &l.model_error2, &l.extent2, &l.ridge,
-                               &l.term_ridge) &&
+    int fit = PyArg_ParseTuple(arguments, "OOOOOOOOddddddd", o, o + 1, o + 2, o + 3, o + 4, o + 5, o + 6, o + 7, &l.growth,
+                               &l.sigmas, &l.scale2_min, &l.scale2_max, &l.model_error2, &l.ridge, &l.term_ridge) &&
               hold(&given, "dddddddd", 3);
-    Array *a = given.arrays, prev = a[0], next = a[1], trust = a[2], priors = a[3], scales2 = a[4], residual = a[5];
+    Array *a = given.arrays, prev = a[0], next = a[1], trust = a[2], prior = a[3], scales2 = a[4], residual = a[5];
     Array weight = a[6], equations = a[7];
     int terms = trust.rows - 2;
     fit = fit && are_matches(prev, next, weight) && terms >= 0 && terms <= TERMS_MAX && trust.cols == prev.rows &&
-          has_shape(priors, 16, 8) && scales2.rows == 1 && has_shape(residual, prev.rows, 2) &&
+          has_shape(prior, 8, 8) && scales2.rows == 1 && has_shape(residual, prev.rows, 2) &&
           has_shape(equations, 9 + 2 * terms, 8 + 2 * terms);
-    int definite = fit && fit_homography(prev, next, trust, priors, scales2, l, residual, ROW(double, weight, 0), equations);
+    int definite = fit && fit_homography(prev, next, trust, prior, scales2, l, residual, ROW(double, weight, 0), equations);
     Py_XDECREF(release(&given, fit));
     return fit ? PyBool_FromLong(definite) : NULL;
 }

@@ -13,7 +13,7 @@ from stabilize.motion.parameters import PARAMETERS, MotionParameters
 
 def of_both_eyes(left: FrameMotion, right: FrameMotion, parameters: MotionParameters = PARAMETERS) -> FrameMotion:
     """Their mean, by their support. Where one shows nothing, as behind a finger, or something else, the better."""
-    if left.motion is None or right.motion is None or right.is_transition:  # the left eye places a transition
+    if left.motion is None or right.motion is None:
         return left
     worse, better = sorted((right.motion, left.motion), key=_merit)
     apart = np.linalg.norm(better.H_next_prev[:2, 2] - worse.H_next_prev[:2, 2])

@@ -31,7 +31,7 @@ def log_pair(frame: FrameMotion, time_s: float, px_per_unit: float) -> None:
     if motion is None or not logger.isEnabledFor(logging.DEBUG):
         return
     if motion.status == PairStatus.CUT:
-        logger.debug("%.3f s: %s", time_s, "cut within a dissolve or wipe" if frame.is_transition else "cut")
+        logger.debug("%.3f s: cut", time_s)
     elif not motion.measured:
         logger.debug("%.3f s: not measured, because %s", time_s, FAILURE_REASONS[motion.status])
     elif frame.is_duplicate:
@@ -72,16 +72,15 @@ def _log_quality(motion: Motion) -> None:
 
 def _log_events(motion: Motion) -> None:
     """Log the number and the times of the pairs that are not treated as ordinary camera motion."""
-    assert motion.duplicate is not None and motion.transition is not None and motion.overlay is not None
-    is_duplicate, is_transition = motion.duplicate > 0, motion.transition > 0
+    assert motion.duplicate is not None and motion.overlay is not None
+    is_duplicate = motion.duplicate > 0
     overlay_percent = 100 * motion.overlay.max(initial=0)
     events = {
-        "cut, because the previous scene is not found again": (motion.status == PairStatus.CUT) & ~is_transition,
-        "cut within a dissolve or wipe, because the scene changes without moving": is_transition,
+        "cut, because the previous scene is not found again": motion.status == PairStatus.CUT,
         "duplicate frame, because all tracks stop and then move on": is_duplicate,
         "rough estimate, because the standard error is large": motion.status == PairStatus.FAINT,
         **{f"not measured, because {reason}": motion.status == status for status, reason in FAILURE_REASONS.items()},
-        f"overlay masked, because up to {overlay_percent:.1f} % of the frame stays in place": motion.overlay > 0,
+        f"overlay ignored, because up to {overlay_percent:.1f} % of the frame stays in place": motion.overlay > 0,
         "still camera, because its motion is within the noise": (motion.model == MotionModel.STILL) & ~is_duplicate,
     }
     for event, is_affected in events.items():

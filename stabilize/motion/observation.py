@@ -71,7 +71,7 @@ class FrameMotion:
     is_duplicate: bool = False
     """Whether it repeats the previous frame."""
     is_transition: bool = False
-    """Whether the cut before it is the middle of a dissolve or a wipe."""
+    """This pair's `Motion.transition`, which the analysis does not set."""
     row_term: Float | None = None
     """(rows, cols, 2) the part of the mesh that is a vibration of the sensor; not stored."""
     tracked: TrackedPoints | None = None

@@ -39,7 +39,7 @@ class FitDetail:
     masks: CellMasks
     """The cells of the earlier frame whose tracks were withheld from the fit."""
     assignment: Assignment | None = None
-    """The layers that the whole shot gave its tracks, if it has distinct ones."""
+    """The layers of its tracks, if they were classified."""
 
 
 FlowCallback = Callable[[TrackedPoints, DenseField | None], None]

@@ -16,12 +16,12 @@ from stabilize.motion.fitting.parameters import (
 )
 from stabilize.motion.layers.parameters import (
     CandidateParameters,
+    ClassifierParameters,
     DriftParameters,
     LayerParameters,
     OverlayParameters,
     SubjectParameters,
 )
-from stabilize.motion.layers.world_parameters import SplitParameters, WorldParameters
 from stabilize.motion.objects.parameters import BoxFlowParameters, BoxTrackParameters
 from stabilize.motion.sphere.parameters import SphereParameters
 from stabilize.motion.tracking.parameters import LucasKanadeParameters, TrackingParameters
@@ -46,28 +46,6 @@ class ShotParameters:
 
 
 @parameter_class
-class TransitionParameters:
-    """The detection of dissolves and wipes (`motion.transitions`).
-
-    Numbers of frames apply up to 30 fps; faster video gets the same times (`geometry.frame_rate`).
-    """
-
-    span_frames: tuple[int, ...] = (12, 24, 40)
-    """Lengths, ascending, of the time spans that are tested for a transition. Short ones suit a shot that pans."""
-    stable_frames: int = 4
-    """Number of frames before and after a span in which the scene must stay the same."""
-    stable_correlation: float = 0.85
-    """Smallest motion-compensated correlation across those frames, averaged over both ends."""
-    changed_correlation: float = 0.3
-    """Largest motion-compensated correlation across the shortest span. The limit is inversely proportional to a span's
-    length, because drifting tracks lower the correlation even within one shot."""
-    still_px: float = 0.3
-    """Median travel of the tracks in the stable frames below which the camera is still."""
-    travel_max: float = 0.2
-    """Largest travel of three quarters of the cells during a transition, as a fraction of the long side."""
-
-
-@parameter_class
 class LookAheadParameters:
     """The number of later frames that each stage waits for (`motion.stream`)."""
 
@@ -77,9 +55,6 @@ class LookAheadParameters:
     """The smoother's part of a limited look-ahead. The rest is left to the path solver."""
     still_frames: int = 12
     """Look-ahead of the detection of a still camera at 30 fps; faster video gets the same time."""
-    overlay_frames: int = 24
-    """Look-ahead of the overlay mask. It is four times `overlays.comparison_frames`: detecting an overlay takes two
-    comparisons of frames, and two more may be inconclusive. Above 30 fps, it keeps its duration."""
     drift_frames: int = 150
     """Look-ahead of the mask of drifting clouds: half of `drift.window_pairs`, and scaled like it."""
 
@@ -104,8 +79,6 @@ class MotionParameters:
     """Number of inliers that determines a motion."""
     consensus_min: float = 1.5
     """Smallest squared support over the total weight. Agreement by chance grows with the total's square root."""
-    sparse: float = 0.3
-    """Weight per cell below which a frame is sparse, so that layers are also compared by their extent."""
     row_gain: float = 0.45
     """Fraction of the outliers, or of the inliers if they are fewer, that a row term must turn into inliers."""
     foreground: float = 0.25
@@ -124,7 +97,7 @@ class MotionParameters:
     faint_px: float = 0.25
     """Standard error from which a pair is `FAINT`."""
     still_px: float = 0.1
-    """Distance from its mean position within which a camera is still, and its largest drift in 1/30 s."""
+    """Half the distance that a still camera may seem to move."""
     still_s: float = 0.33
     """Time for which it must stay there."""
     duplicate_px: float = 0.08
@@ -135,21 +108,19 @@ class MotionParameters:
     lucas_kanade: LucasKanadeParameters = field(default_factory=LucasKanadeParameters, kw_only=True)
     """The built-in tracker and its error model."""
     camera: CameraParameters = field(default_factory=CameraParameters, kw_only=True)
-    """Frames with few tracks, and the reasons for a failure."""
+    """The reasons for a failure, key frames and stereo views."""
     homography: HomographyParameters = field(default_factory=HomographyParameters, kw_only=True)
     """RANSAC and iteratively reweighted least squares."""
     mesh: MeshParameters = field(default_factory=MeshParameters, kw_only=True)
     """The regularisation of the mesh."""
     vibration: VibrationParameters = field(default_factory=VibrationParameters, kw_only=True)
     """The detection of rolling-shutter vibration."""
-    split: SplitParameters = field(default_factory=SplitParameters, kw_only=True)
-    """The fit of two layers to the tracks of about a second."""
-    world: WorldParameters = field(default_factory=WorldParameters, kw_only=True)
-    """The choice of the world among them."""
+    classifier: ClassifierParameters = field(default_factory=ClassifierParameters, kw_only=True)
+    """The decision between the background, things that ride with the camera, and things that move."""
     layers: LayerParameters = field(default_factory=LayerParameters, kw_only=True)
     """The probability that a track is background."""
     overlays: OverlayParameters = field(default_factory=OverlayParameters, kw_only=True)
-    """The detection of logos, captions and other things that are fixed to the frame."""
+    """The report of overlays, and the regions that the user excludes."""
     drift: DriftParameters = field(default_factory=DriftParameters, kw_only=True)
     """The separation of the ground from drifting clouds or water in tripod mode."""
     subject: SubjectParameters = field(default_factory=SubjectParameters, kw_only=True)
@@ -162,8 +133,6 @@ class MotionParameters:
     """The point tracks inside the object's box."""
     shots: ShotParameters = field(default_factory=ShotParameters, kw_only=True)
     """The detection of cuts and duplicate frames."""
-    transitions: TransitionParameters = field(default_factory=TransitionParameters, kw_only=True)
-    """The detection of dissolves and wipes."""
     look_ahead: LookAheadParameters = field(default_factory=LookAheadParameters, kw_only=True)
     """The number of later frames that each stage waits for."""
     sphere: SphereParameters = field(default_factory=SphereParameters, kw_only=True)

@@ -10,7 +10,6 @@ import logging
 from collections import deque
 from collections.abc import Sequence
 from dataclasses import dataclass, replace
-from itertools import islice
 
 import cv2
 import numpy as np
@@ -24,6 +23,8 @@ from stabilize.motion.tracking.view import View
 
 logger = logging.getLogger(__name__)
 
+LIGHT_PX = 11  # side of the box filter that estimates the light in a thumbnail
+REPEATS_MAX = 2  # A frame that is repeated more often shows a real stop.
 FLASH_FRAMES = PARAMETERS.shots.flash_frames  # the default, for callers of `is_cut` outside the analysis
 
 
@@ -49,23 +50,36 @@ def _tones(image: UInt8) -> Float32:
     return np.asarray(histogram / image.size, dtype=np.float32)
 
 
+def _detail(thumbnail: UInt8) -> UInt8:
+    """Return a thumbnail minus its local mean."""
+    return np.asarray(cv2.addWeighted(thumbnail, 1, cv2.blur(thumbnail, (LIGHT_PX, LIGHT_PX)), -1, 128), np.uint8)
+
+
 def is_cut(
-    before: Sequence[UInt8], after: Sequence[UInt8], tracked: float, parameters: MotionParameters = PARAMETERS
+    before: Sequence[UInt8],
+    after: Sequence[UInt8],
+    tracked: float,
+    parameters: MotionParameters = PARAMETERS,
+    *,
+    is_isolated: bool = False,
 ) -> bool:
-    """Return whether a cut lies between two runs of up to `flash_frames` thumbnails; `tracked` is `found_fraction`."""
+    """Return whether a cut lies between two runs of up to `flash_frames` thumbnails; `tracked` is `found_fraction`.
+
+    `is_isolated` says that the pairs on both sides were tracked, so blur cannot explain the loss. The frames must then
+    share their detail, since unrelated scenes often share their light, such as a bright sky above dark ground.
+    """
     thresholds = parameters.shots
     if tracked >= parameters.tracking.found_fraction_min or not before or not after:
         return False
-    alike = likeness(before[-1], after[0])
-    if alike >= thresholds.same_scene_correlation:
-        return False
-    if (
-        alike >= thresholds.other_scene_correlation
+    if is_isolated:
+        before, after = list(map(_detail, before)), list(map(_detail, after))
+    elif (
+        likeness(before[-1], after[0]) >= thresholds.other_scene_correlation
         and tone_change(before[-1], after[0]) < thresholds.histogram_change_min
     ):
         return False
     # After a flash the scene comes back; before the end of one, the scene before it is the scene after.
-    return all(likeness(b, a) < thresholds.same_scene_correlation for b in before for a in after)
+    return all(likeness(b, a) < thresholds.same_scene_correlation for b in reversed(before) for a in after)
 
 
 @dataclass(frozen=True, slots=True)
@@ -91,7 +105,9 @@ class ShotFilter:
         self._past: deque[UInt8] = deque(maxlen=round(parameters.shots.flash_frames * RATE_FACTOR_MAX))
         self._waiting: deque[_Pair] = deque()
         self._before: View | None = None
+        self._found_before = 0.0  # in the last pair
         self._moving_px = 0.0  # in the last pair that was no duplicate
+        self._repeats = 0  # since that pair
 
     def push(self, view: View) -> list[View]:
         """Add a view, and return those that are decided now. Each but the first must have its matches."""
@@ -115,8 +131,11 @@ class ShotFilter:
         latest_first = list(self._past)[:: -self._stride][: self._parameters.shots.flash_frames]
         before, after = latest_first[::-1], [pair.view.thumbnail for pair in self._waiting][:: self._stride]
         pair = self._waiting.popleft()
-        starts_shot = is_cut(before, after, pair.found, self._parameters)
-        if pair.found < self._parameters.tracking.found_fraction_min:
+        found_min = self._parameters.tracking.found_fraction_min
+        found_beside = min(self._found_before, self._waiting[0].found) if self._waiting else 0
+        starts_shot = is_cut(before, after, pair.found, self._parameters, is_isolated=found_beside >= 2 * found_min)
+        self._found_before = pair.found
+        if pair.found < found_min:
             decision = "a cut" if starts_shot else "no cut, because the thumbnails are similar or blank"
             logger.debug("PTS %d: only %.1f %% of the corners found; %s", pair.view.pts, 100 * pair.found, decision)
         view = replace(pair.view, is_cut=starts_shot, is_duplicate=self._is_duplicate(pair))
@@ -126,12 +145,13 @@ class ShotFilter:
     def _is_duplicate(self, pair: _Pair) -> bool:
         """Return whether all tracks stop for this pair, and move again within two pairs.
 
-        A longer stop is left alone as a whole: with only its end taken for duplicates, a pan would stutter.
+        A longer stop is left alone as a whole: with only its end taken for duplicates, a pan would stutter. Where the
+        following pairs are not known yet, as in live video, the motion is assumed to go on.
         """
-        before_px = self._moving_px
-        following = islice(self._waiting, self._reference_look_ahead)
-        moving_px = min(before_px, max((one.displacement_px for one in following), default=0))
+        before_px, pairs_left = self._moving_px, REPEATS_MAX - self._repeats
+        following_px = [one.displacement_px for one in self._waiting] + [before_px] * (REPEATS_MAX - self.look_ahead)
+        moving_px = min(before_px, max(following_px[:pairs_left], default=0))
         limit_px = min(self._parameters.duplicate_px, self._parameters.shots.duplicate_ratio * moving_px)
         is_duplicate = pair.displacement_px < limit_px and moving_px > 2 * self._parameters.duplicate_px
-        self._moving_px = before_px if is_duplicate else pair.displacement_px
+        self._moving_px, self._repeats = (before_px, self._repeats + 1) if is_duplicate else (pair.displacement_px, 0)
         return is_duplicate

@@ -15,10 +15,10 @@ from stabilize.motion.fitting.camera import CameraEstimator
 from stabilize.motion.fitting.still import StillFilter
 from stabilize.motion.layers.assignment import LayerAssigner
 from stabilize.motion.layers.drift import DriftFilter
-from stabilize.motion.layers.masking import SceneFilter
+from stabilize.motion.layers.masking import RegionFilter
 from stabilize.motion.layers.outline import Outliner
+from stabilize.motion.layers.regions import excluded_blocks
 from stabilize.motion.layers.subject import SubjectFollower
-from stabilize.motion.layers.world import favour_shaking
 from stabilize.motion.log import log_pair
 from stabilize.motion.objects.tracker import ObjectTracker
 from stabilize.motion.observation import FrameMotion
@@ -32,7 +32,6 @@ from stabilize.motion.stage_process import ProcessStage
 from stabilize.motion.tracking.stored_matches import median_residuals
 from stabilize.motion.tracking.tracks import Tracker
 from stabilize.motion.tracking.view import Shown, View, prepare_view, without_pixels
-from stabilize.motion.transitions import TransitionFilter
 from stabilize.nets.person_segmentation import people_net
 from stabilize.settings import MotionConfig
 
@@ -104,10 +103,7 @@ class MotionStream:
         flash_delay = min(parameters.shots.flash_frames - 1, budget)
         # The budget of live video is in frames, so its delay must not follow the frame rate.
         shots = ShotFilter(parameters, flash_delay, tick_s=tick_s) if is_whole else ShotFilter(parameters, flash_delay)
-        self._view_stages: list[Stage[View, View]] = [
-            shots,
-            *([TransitionFilter(parameters, tick_s=tick_s)] if is_whole else []),
-        ]
+        self._view_stages: list[Stage[View, View]] = [shots]
         self._motion_stages: list[Stage[FrameMotion, FrameMotion]] = []
         self._camera: Stage[View, FrameMotion]
         if geometry.is_sphere:
@@ -142,30 +138,20 @@ class MotionStream:
     ) -> None:
         """Add the layers, masks and camera fit of flat video. Live video has a `budget` of frames left to wait for."""
         delays, is_whole, size = parameters.look_ahead, budget is None, picture_size(geometry, config)
-        if config.scene == "shaking":
-            parameters = replace(parameters, world=favour_shaking(parameters.world))
-        user_regions = SceneFilter(geometry, size, replace(config, overlays="off"), 0, parameters)
-        self._view_stages.append(user_regions)
+        if (excluded := excluded_blocks(geometry, size, config, parameters)) is not None:
+            self._view_stages.append(RegionFilter(excluded))
+        if config.reference:
+            self._view_stages.append(DriftFilter(delays.drift_frames * is_whole, parameters, tick_s=tick_s))
         if config.overlays == "auto":
-            self._view_stages += [
-                LayerAssigner(
-                    tick_s,
-                    parameters,
-                    live=not is_whole,
-                    lies_on_its_side=geometry.lies_on_its_side,
-                    keeps_pixels=config.reference,
-                ),
-                SceneFilter(
-                    geometry, size, MotionConfig(), delays.overlay_frames * is_whole, parameters, tick_s=tick_s
-                ),
-            ]
+            shakes = config.scene == "shaking"
+            self._view_stages.append(
+                LayerAssigner(tick_s, parameters, live=not is_whole, scene_shakes=shakes, keeps_pixels=config.reference)
+            )
         smoothed = delays.smoother_frames if budget is None else min(delays.live_smoother_frames, budget)
         self._camera = CameraEstimator(geometry, tick_s, config, parameters, smoothed, observed=self._observed)
         if process_owner is not None and is_whole and not config.reference:
             self._camera = ProcessStage(self._camera, process_owner)
-        if config.reference:
-            self._view_stages.append(DriftFilter(delays.drift_frames * is_whole, parameters, tick_s=tick_s))
-        else:
+        if not config.reference:
             still = StillFilter(geometry.half_extent, 2 / max(size), tick_s, parameters, delays.still_frames * is_whole)
             self._motion_stages.append(still)
 

@@ -10,16 +10,7 @@ from itertools import islice
 
 import numpy as np
 
-from stabilize.core import (
-    CameraPath,
-    FrameGeometry,
-    Motion,
-    MotionModel,
-    PairMotion,
-    PairStatus,
-    Subject,
-    Timeline,
-)
+from stabilize.core import CameraPath, FrameGeometry, Motion, MotionModel, PairMotion, PairStatus, Subject, Timeline
 from stabilize.fusion.camera_path import camera_path
 from stabilize.fusion.gyro.rotation_fields import RotationFields
 from stabilize.fusion.parameters import DEFAULT_FUSION, FusionParameters
@@ -129,7 +120,8 @@ def _camera_path(
         followed = replace(known[-1].followed, weight=0.0)
         known = [*known, *(FrameMotion(pts, known[-1].sharpness, unknown, None, followed) for pts in arrived[:covered])]
         rotation = rotation.part(0, len(known))
-    return camera_path(_motion(known, *video), config, rotation, is_window=True, model=model, parameters=parameters)
+    camera = camera_path(_motion(known, *video), config, rotation, is_window=True, model=model, parameters=parameters)
+    return replace(camera, duplicate=np.array([frame.is_duplicate for frame in known[1:]], bool))
 
 
 def _is_cut(frame: FrameMotion) -> bool:
@@ -172,6 +164,7 @@ def _frame(motion: Motion, index: int) -> FrameMotion:
             float(motion.residual[pair]),
         ),
         followed=_followed(motion.subject, index),
+        is_duplicate=motion.duplicate is not None and bool(motion.duplicate[pair]),
     )
 
 

@@ -85,7 +85,7 @@ def solve_with(
     cadence, disputed = None, None
     if residual is not None:
         disputed = disputed_pairs(residual, motion.timeline.interval_s, parameters.path)
-        cadence = find_cadence(motion, path, parameters.fusion.duplicates)
+        cadence = find_cadence(motion, path)
         settings = replace(config.held_path, tripod=config.path.tripod and config.path.solver not in NETWORKS)
         options = _unused_options(config, stereo)
         notes += diagnose(motion, path, residual, settings, options, cadence=cadence, parameters=parameters.path)

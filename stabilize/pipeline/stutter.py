@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import numpy as np
-from numpy.typing import NDArray
 
 from stabilize.core import Float, Motion
 from stabilize.fusion.duplicates import background_shift
@@ -22,11 +21,11 @@ from stabilize.runtime import spool
 from stabilize.video.probe import MediaInfo
 
 
-def find_cadence(motion: Motion, path: SolvedPath, parameters: DuplicateParameters) -> Cadence:
+def find_cadence(motion: Motion, path: SolvedPath) -> Cadence:
     """Find the duplicate and the skipped frames that frame interpolation would even out."""
     # The renderer takes no parameters, and a report must name only the skips that it will find.
     is_skip = skipped_pairs(path.poses()[0][:, 1], motion.timeline, path.shots, SkipParameters())
-    return Cadence(_duplicates(motion, parameters), is_skip)
+    return Cadence(np.zeros_like(is_skip) if motion.duplicate is None else motion.duplicate > 0, is_skip)
 
 
 def stutter_notes(
@@ -49,16 +48,6 @@ def stutter_notes(
 def _visible_stutter(motion: Motion, parameters: DuplicateParameters) -> float:
     """Return the smallest stutter that counts, in units. In a very small video, less than a pixel is tracking noise."""
     return max(parameters.visible_stutter, 1 / motion.geometry.half_long_px)
-
-
-def _duplicates(motion: Motion, parameters: DuplicateParameters) -> NDArray[np.bool_]:
-    """Return which pairs (n-1,) end in a duplicate. Without look-ahead the analysis marks none, so stops count too."""
-    speed = np.abs(background_shift(motion, slice(None), np.zeros((len(motion.status), 2))))
-    is_moving = np.pad(speed > _visible_stutter(motion, parameters), 1)
-    stops = np.flatnonzero(motion.measured & (speed < parameters.stop_max) & is_moving[:-2] & is_moving[2:])
-    is_duplicate = np.zeros(len(speed), bool) if motion.duplicate is None else motion.duplicate > 0
-    is_duplicate[stops] |= _object_speed(motion, stops, parameters.stutter_area_min) < parameters.stop_max
-    return is_duplicate
 
 
 def _subject_speed(motion: Motion, pairs: Index) -> Float:

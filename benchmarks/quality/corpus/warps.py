@@ -36,7 +36,7 @@ def analysis_key(config: stabilize.Config, parameters: stabilize.Parameters) -> 
     package = Path(stabilize.__file__).parent
     digest = hashlib.sha256(repr((config.decode, config.motion, parameters.motion)).encode())
     for file in sorted(package.rglob("*")):
-        is_source = file.suffix in {".py", ".c", ".h", ".json"}
+        is_source = file.suffix in {".py", ".c", ".h", ".json", ".npz"}
         if is_source and file.relative_to(package).as_posix().startswith(ANALYSIS_SOURCES):
             digest.update(file.read_bytes())
     return digest.hexdigest()[:12]
@@ -51,6 +51,15 @@ def cached_motion(clip: Path, key: str, config: stabilize.Config, parameters: st
     return load_motion(file)[0]
 
 
+def warp_fields(path: Any) -> tuple[np.ndarray, tuple[int, int]]:
+    """Return a path's backward maps (n, rows, cols, 2) into the whole input frame, and the size of its output."""
+    with warnings.catch_warnings(action="ignore", category=ActiveAreaWarning):
+        fields = np.array([path.field(index, t_s).source_px for index, t_s in enumerate(path.timeline.time_s)])
+    geometry = path.geometry
+    size = geometry.width + 2 * path.margin[0], geometry.height + 2 * path.margin[1]
+    return fields + np.array(geometry.bars.sides[:2], np.float32), size
+
+
 def main(job: dict[str, Any]) -> None:
     """Solve each clip, write its result into the job's folder, and print the name of that file."""
     config, parameters = stabilize.with_options(preset=job["preset"], set=job["settings"]), stabilize.Parameters()
@@ -62,11 +71,8 @@ def main(job: dict[str, Any]) -> None:
         start_s = time.process_time()
         path = stabilize.solve(motion, config, parameters=parameters)
         cpu_s = time.process_time() - start_s
-        with warnings.catch_warnings(action="ignore", category=ActiveAreaWarning):
-            fields = np.array([path.field(index, t_s).source_px for index, t_s in enumerate(path.timeline.time_s)])
-        geometry, file = path.geometry, Path(job["folder"], f"{clip.stem}.npz")
-        size = np.add((geometry.width, geometry.height), 2 * np.array(path.margin))
-        np.savez(file, source_px=fields + np.array(geometry.bars.sides[:2], np.float32), size=size, cpu_s=cpu_s)
+        (source_px, size), file = warp_fields(path), Path(job["folder"], f"{clip.stem}.npz")
+        np.savez(file, source_px=source_px, size=size, cpu_s=cpu_s)
         print(file, flush=True)
 
 

@@ -54,6 +54,8 @@ def camera_path(count: int, rng: Generator, kind: str | None = None) -> Float:
         return wander(count, rng, log_uniform(rng, 0.1, 1.5), log_uniform(rng, 0.02, 0.2)) * rng.integers(2)
     if kind == "stand":
         return rattle(count, rng, log_uniform(rng, 0.5, 4))
+    if kind == "jitter":  # as in a time-lapse, or on a rough road
+        return rng.normal(0, log_uniform(rng, 0.7, 7), (count, 4)) * _axis_gains(rng)
     if kind == "gimbal":
         return glide(count, rng, log_uniform(rng, 0.1, 3)) + wander(count, rng, rng.uniform(0.5, 5), 0.05)
     sway_px = log_uniform(rng, 1.5, 35)

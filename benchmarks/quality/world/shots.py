@@ -1,87 +1,161 @@
-"""Generate and track shots in which one or two things move differently from a real scene."""
+"""Shots whose background motion is known: real recordings, and real scenes with things drawn in front of them."""
 
 from __future__ import annotations
 
 from dataclasses import dataclass, replace
 from functools import cache
-from itertools import islice
+from itertools import product
 
 import cv2
 import numpy as np
 from numpy.random import Generator
 
+from stabilize import Config, analyse
+from stabilize.config import with_settings
 from stabilize.geometry.similarity import Complex
 from stabilize.geometry.visual_motion import moved_points
-from stabilize.motion.sources import SOURCES
 from stabilize.motion.tracking.corners import cell_grid
-from stabilize.motion.tracking.tracks import follow_views
-from stabilize.motion.tracking.view import View, prepare_view, without_pixels
+from stabilize.settings import MotionConfig
 
 from ...judge import Float, Gray, frames, smooth
-from ...scenes import clip_file
-from ..disturbances import RATE, Footage
+from ..corpus.clips import cut_of
+from ..disturbances import DISTURBANCES, RATE, Footage
 from ..near_layers import smooth_noise
-from ..robustness import CLIPS, analyse_encoded, decode, encode
+from ..robustness import decode, encode
 from .paths import RADIUS_PX, affine_maps, camera_path, log_uniform, wander
-from .things import RARE_SHOTS, THINGS
+from .things import ABSTRACT_SHOTS, CLOSE_SHOTS, HARD_SHOTS, RARE_SHOTS, RIDERS, THINGS
 
-FRAMES, RECORDED_FRAMES = 73, 180
-RANDOM_SHOTS = 1200  # Later ones cycle through RARE_SHOTS.
-WALL_EVERY = 8  # shots
-SOURCE_CLIPS = [name for name in CLIPS["tuning"] if name != "plain_wall"]  # That one has a large object of its own.
+FRAMES = 73
+LARGE_SHOTS = 1400  # Later ones are drawn at about half the size, which is quicker, and half of them are HARD_SHOTS.
+FIRST_CLOSE_SHOT = 3100
+FIRST_ABSTRACT_SHOT = 3450  # From here on, all images are random patterns without compression, as in an animation.
+ABSTRACT = "abstract"
+RARE_EVERY, WALL_EVERY = 7, 9  # shots
+DEGRADATIONS = ("local_light", "blur", "noise", "noise", "row_vibration", "wiper")
+# All are tuning clips of the corpus. In the first two groups, the dominant motion is that of the background.
+SOURCE_CLIPS = [
+    "aquarium",
+    "belfry",
+    "brickpath",
+    "citywalk",
+    "cityride",
+    "corridor",
+    "cutlery",
+    "deer",
+    "dog",
+    "dogwalk",
+    "drawers",
+    "dune",
+    "flamingos",
+    "hallway",
+    "hippo",
+    "housetour",
+    "kitchen",
+    "lawn",
+    "palawan",
+    "plaza",
+    "roadside",
+    "roll",
+    "sculpture",
+]
+OTHER_RECORDINGS = [
+    "bigcat",
+    "bowling",
+    "firetruck",
+    "fpv",
+    "gig",
+    "night",
+    "pothole",
+    "rotated180",
+    "selfie",
+    "sheep",
+    "snowboard",
+    "subway",
+    "whip",
+]
 # Real objects cast shadows, turn in depth and change the exposure. These recordings have some before a calm camera.
-CALM_RECORDINGS = ("cup", "static_box", "viewing/freight.mp4", "viewing/camcorder.mp4")
-CALM_SCALES = (1.0, 0.87, 0.75, 0.62, 0.5)
+CALM_RECORDINGS = ["cup", "static_box", "freight", "camcorder"]
+RIGID_RECORDINGS = ["cityride", "corridor", "cutlery", "drawers", "hallway", "housetour", "kitchen", "night", "pothole"]
+RECORDED_SHOTS = (
+    *product(SOURCE_CLIPS + OTHER_RECORDINGS, (1.0, 0.6)),
+    *product(("cityride", "pothole", "firetruck"), (0.85, 0.7, 0.5)),
+    *product(CALM_RECORDINGS, (1.0, 0.87, 0.75, 0.62, 0.5)),
+)
 
 
 @dataclass(frozen=True, slots=True)
 class Shot:
-    """The tracks of a generated shot, and its ground truth."""
+    """The n frames of a shot, and its ground truth on the tracking grid."""
 
     clip: str
     things: tuple[str, ...]
-    views: list[View]
+    images: list[Gray]
     world_flow: Complex
-    """(n-1, cells) displacement of the scene in each cell of the tracking grid, in px."""
+    """(n-1, cells) displacement of the background, in px."""
+    rider_cover: Float
+    """(rows, cols) fraction of each cell that was drawn over by things that ride with the camera."""
 
 
 def generate_shot(seed: int) -> Shot:
     """Return the shot with this number."""
     rng, clip = np.random.default_rng(seed), SOURCE_CLIPS[seed % len(SOURCE_CLIPS)]
-    if seed < RANDOM_SHOTS:
+    is_small = seed >= LARGE_SHOTS
+    if is_abstract := seed >= FIRST_ABSTRACT_SHOT:
+        clip, (kind, names) = ABSTRACT, ABSTRACT_SHOTS[seed % len(ABSTRACT_SHOTS)]
+        images, camera, flow = _film(_stills(clip)[rng.integers(len(_stills(clip)))], camera_path(FRAMES, rng, kind))
+    elif (is_small and seed % 2) or seed >= FIRST_CLOSE_SHOT:
+        situations = HARD_SHOTS if seed < FIRST_CLOSE_SHOT else CLOSE_SHOTS
+        kind, names = situations[seed % len(situations)]
+        images, camera, flow = _recorded_scene(clip, rng) if kind == "recorded" else _generated_scene(clip, rng, kind)
+    elif seed % RARE_EVERY:
         frequency = np.array([entry[1] for entry in THINGS.values()])
-        names = rng.choice(
-            list(THINGS), 1 + (rng.random() < 0.2), replace=False, p=frequency / frequency.sum()
-        ).tolist()
+        count = 1 + (rng.random() < 0.2)
+        names = rng.choice(list(THINGS), count, replace=False, p=frequency / frequency.sum()).tolist()
         film = _recorded_scene if rng.random() < THINGS[names[0]][2] else _generated_scene
         images, camera, flow = (film if seed % WALL_EVERY else _plain_wall)(clip, rng)
     else:
         kind, names = RARE_SHOTS[seed % len(RARE_SHOTS)]
         images, camera, flow = _generated_scene(clip, rng, kind)
+    if is_small and not is_abstract:
+        scale = rng.uniform(0.45, 0.65)
+        (images, flow), camera = _reduce(images, flow, scale), camera * (scale, scale, 1, 1)
+    cover = np.zeros(images[0].shape)
     for name in sorted(names, key=list(THINGS).index):
-        other = _stills(str(rng.choice(SOURCE_CLIPS)))
+        other = _stills(clip if is_abstract else str(rng.choice(SOURCE_CLIPS)))
         texture = np.asarray(cv2.resize(other[rng.integers(len(other))][::-1], images[0].shape[::-1]), np.uint8)
         for sheet in THINGS[name][0](texture, camera, rng):
-            images = sheet.over(images)
-    if rng.random() < 0.25:
-        images, flow = _reduce(images, flow, rng.uniform(0.5, 0.8))
-    if rng.random() < 0.2:
-        noise = rng.normal(0, rng.uniform(2, 8), (7, *images[0].shape)).astype(np.int16)
-        images = [(image + noise[index % 7]).clip(0, 255).astype(np.uint8) for index, image in enumerate(images)]
-    return Shot(clip, tuple(names), _track(images, int(rng.triangular(16, 20, 34))), flow)
+            behind, images = images, sheet.over(images)
+            if name in RIDERS:
+                cover = np.maximum(cover, np.not_equal(behind[::8], images[::8]).mean(axis=0))
+    if not is_small and rng.random() < 0.55:
+        images, flow = _reduce(images, flow, rng.uniform(0.4, 0.8))
+    if rng.random() < (0.15 if names else 0.7):
+        images, flow = _degrade(images, flow, rng)
+    cover = np.asarray(cv2.resize(cover, cell_grid(*images[0].shape)[::-1], interpolation=cv2.INTER_AREA), float)
+    images = images if is_abstract else _compress(images, int(rng.triangular(8, 20, 37)))
+    return Shot(clip, tuple(names), images, flow, cover)
 
 
-def calm_shot(clip: str, scale: float) -> Shot:
-    """Return one of the CALM_RECORDINGS at a reduced size. Its world is the layer that is much the slower."""
-    images = _frames(clip)[round(40 * (1 - scale)) :]  # Each size is divided into other blocks.
-    images, flow = _reduce(images, np.zeros((len(images) - 1, len(_cell_centres(images[0]))), complex), scale)
-    return Shot(clip, ("recording",), _track(images, 18), flow)
+def recorded_shot(clip: str, scale: float) -> Shot:
+    """Return one of the RECORDED_SHOTS."""
+    images, flow = _recording(clip)
+    if scale < 1:
+        images, flow = _reduce(images, flow, scale)
+        images = _compress(images, 20)
+    return Shot(clip, ("recording",), images, flow, np.zeros(cell_grid(*images[0].shape)))
 
 
-def _track(images: list[Gray], crf: int) -> list[View]:
-    video = encode(replace(Footage.of(images, [], np.zeros(0)), crf=crf), RATE)
-    views = follow_views(map(prepare_view, enumerate(decode(video))), SOURCES["klt"])
-    return [replace(without_pixels(view), thumbnail=view.thumbnail) for view in views]
+def _compress(images: list[Gray], crf: int) -> list[Gray]:
+    return decode(encode(replace(Footage.of(images, [], np.zeros(0)), crf=crf), RATE))
+
+
+def _degrade(images: list[Gray], flow: Complex, rng: Generator) -> tuple[list[Gray], Complex]:
+    """Return the frames and their flow with one of the DEGRADATIONS."""
+    footage = DISTURBANCES[rng.choice(DEGRADATIONS)](Footage.of(images, images, np.zeros(0)), rng)
+    centres = _cell_centres(images[0])[:, None].view(float)
+    for warp in footage.warps:
+        flow = flow + np.diff([warp(centres, index) @ (1, 1j) for index in range(len(images))], axis=0)
+    return footage.images, flow
 
 
 def _recorded_scene(clip: str, rng: Generator) -> tuple[list[Gray], Float, Complex]:
@@ -142,19 +216,29 @@ def _reduce(images: list[Gray], flow: Complex, scale: float) -> tuple[list[Gray]
 
 @cache
 def _frames(clip: str) -> list[Gray]:
-    images = islice(frames(clip_file(clip)), RECORDED_FRAMES)
-    return [image[: image.shape[0] // 2 * 2, : image.shape[1] // 2 * 2].copy() for image in images]
+    return list(frames(cut_of(clip)))
 
 
+@cache
 def _stills(clip: str) -> list[Gray]:
-    return _frames(clip)[::10]
+    return [_pattern(np.random.default_rng(seed)) for seed in range(200)] if clip == ABSTRACT else _frames(clip)[::10]
+
+
+def _pattern(rng: Generator) -> Gray:
+    """Return a small image of blotches and flat rectangles."""
+    shape = rng.integers((140, 240), (240, 400))
+    image = 128 + log_uniform(rng, 4, 40) * smooth_noise(np.empty(shape, np.uint8), log_uniform(rng, 4, 16), rng)
+    for top, left, height, width in rng.integers(0, (*shape, 60, 60), (rng.integers(40), 4)):
+        image[top : top + height, left : left + width] = rng.uniform(20, 235)
+    return np.asarray(image.clip(0, 255), np.uint8)
 
 
 @cache
 def _recording(clip: str) -> tuple[list[Gray], Complex]:
     """Return the frames of a clip, and the flow that the analysis finds while nothing is in front of the scene."""
     images = _frames(clip)
-    motion = analyse_encoded(encode(Footage.of(images, [], np.zeros(0)), RATE))
+    settings = MotionConfig(overlays="auto" if clip in (*CALM_RECORDINGS, "firetruck") else "off")
+    motion = analyse(cut_of(clip), with_settings(Config(motion=settings), ["decode.active_area=off"]))
     centres = motion.geometry.displayed_to_unit(_cell_centres(images[0])[:, None].view(float))
     centres = np.tile(centres, (len(images) - 1, 1, 1))
     flow = moved_points(motion, slice(None), centres) - centres

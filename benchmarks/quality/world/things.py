@@ -63,6 +63,42 @@ def cockpit(texture: Gray, camera: Float, rng: Generator) -> list[Sheet]:
     return [Sheet(texture, outline, rattle(len(camera), rng, log_uniform(rng, 0.3, 6) * (rng.random() < 0.7)))]
 
 
+def dashboard(texture: Gray, camera: Float, rng: Generator) -> list[Sheet]:
+    """A part of a vehicle on one side of the view, to which the camera is fixed rigidly."""
+    return [Sheet(texture, _band(texture, rng, 0.08, 0.5), 0 * camera)]
+
+
+def page(texture: Gray, camera: Float, rng: Generator) -> list[Sheet]:
+    """A still frame all around the view, with an image or text. It may as well be the scene around a screen."""
+    outline = np.ones(texture.shape, np.float32)
+    (top, left), (bottom, right) = (rng.uniform(0.03, 0.24, (2, 2)) * texture.shape).astype(int)
+    outline[top:-bottom, left:-right] = 0
+    luma = texture if rng.integers(2) else graphics(texture, camera, rng)[0].luma
+    return [Sheet(luma, outline, 0 * camera)]
+
+
+def drops(texture: Gray, camera: Float, rng: Generator) -> list[Sheet]:
+    """Opaque drops on a pane, from a fine spray to large blots."""
+    cover = (smooth_noise(texture, log_uniform(rng, 4, 30), rng) > rng.uniform(0.2, 1.4)).astype(np.float32)
+    luma = 128 + 60 * smooth_noise(texture, rng.uniform(3, 8), rng)
+    return [Sheet(luma, cover, rattle(len(camera), rng, rng.uniform(0, 2.5)))]
+
+
+def clouds(texture: Gray, camera: Float, rng: Generator) -> list[Sheet]:
+    """Clouds or stars that drift slowly above a horizon."""
+    path = glide(len(camera), rng, log_uniform(rng, 0.15, 2.5))
+    return [Sheet(texture, _band(texture, rng, 0.4, 0.8), camera + path, camera)]
+
+
+def logo(texture: Gray, camera: Float, rng: Generator) -> list[Sheet]:
+    """A few characters that stand still, often translucent."""
+    letters = np.zeros_like(texture)
+    top, left = (rng.beta(0.4, 0.4, 2) * np.subtract(texture.shape, (20, 60))).astype(int).tolist()
+    text = "".join(map(chr, rng.integers(48, 91, rng.integers(4, 20))))
+    cv2.putText(letters, text, (left, top + 16), cv2.FONT_HERSHEY_SIMPLEX, rng.uniform(0.4, 0.9), 255, 2, cv2.LINE_AA)
+    return [Sheet(np.full_like(texture, 255), letters * np.float32(min(rng.uniform(0.3, 1.5), 1) / 255), 0 * camera)]
+
+
 def graphics(texture: Gray, camera: Float, rng: Generator) -> list[Sheet]:
     """Lines of text that stand still or scroll."""
     letters, size = np.zeros_like(texture), log_uniform(rng, 0.5, 2.5)
@@ -111,6 +147,17 @@ def subject(texture: Gray, camera: Float, rng: Generator) -> list[Sheet]:
     """A face in a selfie, or something that the camera follows."""
     path = rng.uniform(-0.3, 1) * camera + wander(len(camera), rng, log_uniform(rng, 1, 15), log_uniform(rng, 0.3, 5))
     return _flexible(texture, _blob(texture, rng, rng.uniform(0.08, 0.45)), path, rng)
+
+
+def close_person(texture: Gray, camera: Float, rng: Generator) -> list[Sheet]:
+    """Someone who fills much of the frame, and may hold the camera."""
+    sway_px = log_uniform(rng, 3, 30)
+    path = rng.choice([0, 0.4, 1]) * camera + wander(len(camera), rng, sway_px, sway_px * log_uniform(rng, 0.02, 0.25))
+    y, x = np.indices(texture.shape) / np.array(texture.shape)[:, None, None]
+    distance = np.hypot(x - rng.normal(0.5, 0.2), (1 - y) * rng.uniform(0, 0.7))
+    return _flexible(
+        texture, np.asarray(distance < np.quantile(distance, rng.uniform(0.3, 0.75)), np.float32), path, rng
+    )
 
 
 def train(texture: Gray, camera: Float, rng: Generator) -> list[Sheet]:
@@ -183,12 +230,17 @@ THINGS: dict[str, tuple[Thing, float, float]] = {
     "mount": (_rider(near_layers.mount, 14), 1.3, 0.55),
     "cockpit": (cockpit, 0.8, 0.7),
     "graphics": (graphics, 0.8, 0.4),
-    "ticker": (ticker, 0.0, 0.0),
+    **{draw.__name__: (draw, 0.0, 0.0) for draw in (ticker, clouds, close_person, drops, dashboard, page, logo)},
 }
 """From back to front: each thing, its relative frequency, and how often it is put before a recorded camera motion
 instead of a generated one. These are the classifier's priors: mounts mostly travel, and trains mostly pass tripods."""
 
-RARE_SHOTS = (
+RIDERS = ("net", "dirty glass", "mount", "cockpit", "graphics", "ticker", "drops", "dashboard", "page", "logo")
+
+RARE_SHOTS: tuple[tuple[str, list[str]], ...] = (
+    *((camera, []) for camera in ("tripod", "stand", "gimbal", "hand")),
+    ("stand", ["graphics"]),
+    ("hand", ["cockpit"]),
     ("stand", ["ticker"]),
     ("stand", ["graphics"]),
     ("hand", ["ticker"]),
@@ -200,3 +252,35 @@ RARE_SHOTS = (
     ("tripod", ["foliage"]),
 )
 """Kinds of camera, and things, that hardly ever meet by chance. They get shots of their own."""
+
+HARD_SHOTS: tuple[tuple[str, list[str]], ...] = (
+    *((camera, [thing]) for camera in ("jitter", "stand", "hand", "recorded") for thing in ("dashboard", "logo")),
+    *((camera, ["drops"]) for camera in ("tripod", "hand", "recorded", "recorded")),
+    *((camera, ["clouds"]) for camera in ("tripod", "stand", "jitter")),
+    *((camera, ["page"]) for camera in ("hand", "recorded")),
+    *(("recorded", [thing, "logo"]) for thing in ("object", "subject", "vehicle")),
+    ("jitter", []),
+    ("stand", ["ticker"]),
+    ("hand", ["cockpit"]),
+    ("hand", ["subject"]),
+    ("hand", ["drops", "dashboard"]),
+    ("tripod", ["dirty glass"]),
+    ("stand", ["dirty glass"]),
+    ("tripod", ["net"]),
+    ("tripod", ["object"]),
+)
+"""Situations that resemble each other although their backgrounds differ, and therefore need many examples."""
+CLOSE_SHOTS: tuple[tuple[str, list[str]], ...] = (
+    *((camera, ["close_person"]) for camera in ("tripod", "tripod", "stand", "jitter", "hand", "recorded", "recorded")),
+    *((camera, ["page"]) for camera in ("hand", "recorded")),
+    ("stand", ["vehicle"]),
+    ("stand", ["dashboard"]),
+)
+"""The same for things that hide most of the scene."""
+ABSTRACT_SHOTS: tuple[tuple[str, list[str]], ...] = (
+    *(("hand" if camera == "recorded" else camera, names) for camera, names in HARD_SHOTS + CLOSE_SHOTS),
+    *(("hand", [thing]) for thing in ("cockpit", "cockpit", "cockpit", "mount", "clouds", "vehicle")),
+    *(("tripod", [thing]) for thing in ("object", "train", "foliage", "vehicle", "close_person")),
+    *(("stand", [thing]) for thing in ("cockpit", "close_person")),
+    ("jitter", ["graphics"]),
+)

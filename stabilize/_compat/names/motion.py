@@ -6,14 +6,12 @@ NAMES: Table = {
     "stabilize.motion.display": {"takes_rotation": Today("stabilize._compat.solve_rotation:takes_rotation")},
     "stabilize.motion.estimate.estimate_motion": renamed(heard="on_frame"),
     "stabilize.motion.fitting.field.FieldFitter": renamed(moved="map_points"),
-    "stabilize.motion.fitting.field.FieldFitter.fit": renamed(sparse="sparsity"),
-    "stabilize.motion.fitting.homography.WeightedMatches": renamed(extent2="mean_squared_radius"),
     "stabilize.motion.fitting.mesh.fit_mesh": renamed(trust="weight", outlier="outlier_distance"),
     "stabilize.motion.fitting.smoother": renamed(mean_square="mean_squared_displacement"),
     "stabilize.motion.fitting.smoother.OffsetSmoother.add": renamed(
         jump="acceleration", jump_variance="acceleration_variance"
     ),
-    "stabilize.motion.layers.model.LayerEvidence": renamed(visible="background_confidence", extensive="extensiveness"),
+    "stabilize.motion.layers.model.LayerEvidence": renamed(visible="background_confidence"),
     "stabilize.motion.layers.model.LayerModel": renamed(rigid="rigidity"),
     "stabilize.motion.observation": renamed(Followed="SubjectObservation"),
     "stabilize.motion.records": renamed(Heard="FrameCallback"),

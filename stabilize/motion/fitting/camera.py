@@ -23,12 +23,11 @@ from stabilize.motion.fitting.models import median
 from stabilize.motion.fitting.pair import PairEstimator, TrackedPair
 from stabilize.motion.fitting.smoother import HOMOGRAPHY_ENTRIES, OffsetSmoother
 from stabilize.motion.layers.model import LayerModel
-from stabilize.motion.layers.shot_layers import RIDER_MAX
 from stabilize.motion.observation import FrameMotion, still_motion, unmeasured
 from stabilize.motion.observer import FitDetail
 from stabilize.motion.parameters import MotionParameters
 from stabilize.motion.tracking.stored_matches import kept_matches, weighted_matches
-from stabilize.motion.tracking.view import View
+from stabilize.motion.tracking.view import RIDER_MAX, View
 from stabilize.settings import MotionConfig
 
 
@@ -97,7 +96,7 @@ class CameraEstimator:
             self._layers = None
             self._smoother.add(None, np.inf, np.inf)  # Without either fit, the filter restarts.
             motion = unmeasured(PairStatus.CUT, self._mesh_shape)
-            return replace(frame, motion=motion, is_transition=view.is_transition)
+            return replace(frame, motion=motion)
 
         if self._layers is None:
             self._layers = LayerModel(previous.corners.grid, self._geometry, self._parameters)

@@ -56,7 +56,6 @@ class FieldFitter:
         vote: Float,
         mesh_weight: Float,
         rows: RowTerm | None = None,
-        sparsity: float = 0,
     ) -> Field | None:
         """Return the motion whose inliers have the most votes, or None if no camera can move that way.
 
@@ -66,12 +65,10 @@ class FieldFitter:
             mesh_weight: (k,) the weight of each match in the mesh; 0 for one that must not bend it.
             rows: The detector of sensor vibration, which this call updates; None fits no row term, and does not
                 search for a slanted plane either.
-            sparsity: From 0 for a frame with enough matches to 1 for a frame with none. The higher it is, the more a
-                motion is preferred for having inliers all over the frame.
         """
         mesh = np.zeros((*mesh_shape(self.half_extent), 2))
         row_term = None
-        global_fit = self._fit_best_homography(matches, vote, sparsity)
+        global_fit = fit_homography(matches, Hypotheses(matches, vote, self.parameters).best(vote), self.parameters)
         if rows is not None:
             global_fit = self._extend_to_plane(matches, vote, global_fit)
         if self.has_mesh and rows is not None and (vibration := rows.fit(matches, global_fit)):
@@ -88,26 +85,6 @@ class FieldFitter:
         xy = as_points(points)
         local_motion = sample(mesh[None], xy[None], self.half_extent)[0]
         return as_complex(transfer(H_next_prev, xy) + local_motion)
-
-    def _fit_best_homography(self, matches: WeightedMatches, vote: Float, sparsity: float) -> RobustFit:
-        """Refine the best RANSAC hypothesis. In a sparse frame, compare it with the best motion of its outliers.
-
-        A plain wall has fewer tracks than a small textured object in front of it, but they are spread more widely.
-        """
-        hypotheses = Hypotheses(matches, vote, self.parameters)
-        best = fit_homography(matches, hypotheses.best(vote), self.parameters)
-        if not sparsity:
-            return best
-        outlier_vote = np.maximum(vote, 0) * (1 - self._agreement(matches, best))
-        runner_up = fit_homography(matches, hypotheses.best(outlier_vote), self.parameters)
-        exponent = self.parameters.camera.extent_exponent * sparsity
-
-        def score(fit: RobustFit) -> float:
-            agreement = self._agreement(matches, fit)
-            squared_radius = matches.mean_squared_radius(agreement * matches.weight)
-            return float(vote @ agreement * squared_radius**exponent)
-
-        return max(best, runner_up, key=score)
 
     def _extend_to_plane(self, matches: WeightedMatches, vote: Float, fit: RobustFit) -> RobustFit:
         """Refit from a wide robust scale if most matches are outliers, and keep the result if it is much better.

@@ -61,12 +61,6 @@ class WeightedMatches:
         squared_tolerance = tolerance**2 + parameters.homography.inlier_sigmas**2 * self.variance
         return np.asarray(1 / (1 + (squared(residual) / squared_tolerance) ** 2))
 
-    def mean_squared_radius(self, weight: Float) -> float:
-        """Return the mean squared distance of the points from their centroid, with the given weights (k,)."""
-        weight = (weight + 1e-12) / np.sum(weight + 1e-12)
-        centroid = weight @ self.prev
-        return float(weight @ squared(self.prev - centroid))
-
 
 @dataclass(frozen=True, slots=True)
 class RobustFit:
@@ -142,8 +136,8 @@ class _Problem(NamedTuple):
     """(m, k) values of additional basis functions at the matches."""
     base_weight: Float
     """(k,) weight of each match at a residual of zero."""
-    priors: Float
-    """(2, 8, 8) penalties: the first grows with the noise, and the second applies if the inliers are close together."""
+    prior_per_noise: Float
+    """(8, 8) penalty on zoom and distortion, which is multiplied by the total noise of the inliers."""
     squared_scales: Float
     """The squared robust scale of each iteration; 0 lets it adapt to the residuals."""
     squared_scale_range: tuple[float, float]
@@ -158,7 +152,7 @@ class _Solution(NamedTuple):
     unknowns: Float
     """(8 + 2m,) the entries of H - I, then the x coefficients and the y coefficients of the basis."""
     normal_matrix: Float
-    """(8, 8) the homography's block of the normal equations, including the priors."""
+    """(8, 8) the homography's block of the normal equations, including the prior."""
     weight: Float
     """(k,) robust weight of each match."""
     residual: Complex
@@ -185,8 +179,7 @@ def fit_homography(
     thresholds, pixel = parameters.homography, matches.pixel
     precision = _relative_precision(matches, parameters)
     squared_inlier_distance = (parameters.inlier_px * pixel) ** 2
-    # The prior variance of zoom and distortion grows with the pair's motion. `_prior_matrix` later multiplies its
-    # inverse by the noise of the matches.
+    # The prior variance of zoom and distortion grows with the pair's motion.
     distortion_variance = squared_inlier_distance / 2 + parameters.distortion**2 * median(squared(matches.flow))
     prior_per_noise = (_DISTORTION_PENALTY + _ZOOM_PENALTY) / (distortion_variance * thresholds.prior_matches)
     squared_scale_min = squared_inlier_distance * thresholds.initial_scale_ratio**2
@@ -194,7 +187,7 @@ def fit_homography(
         matches,
         basis,
         base_weight=matches.weight * precision,
-        priors=np.array([prior_per_noise, thresholds.compact_penalty * _DISTORTION_PENALTY]),
+        prior_per_noise=prior_per_noise,
         squared_scales=(np.array(scales_px or (0.0,) * thresholds.iterations_max) * pixel) ** 2,
         squared_scale_range=(squared_scale_min, (parameters.local_px * pixel) ** 2),
         model_variance=(parameters.model_error_px * pixel) ** 2,
@@ -251,7 +244,7 @@ def _solve_with_numpy(problem: _Problem, residual: Complex, parameters: MotionPa
         total_weight = weight.sum()
         equations = (design[:-1] * weight).reshape(unknown_count, -1) @ flat_design.T  # last column: right-hand side
         normal_matrix = equations[:, :-1] + ridge
-        normal_matrix[:8, :8] += _prior_matrix(problem, equations, weight, parameters)
+        normal_matrix[:8, :8] += weight @ (matches.variance + problem.model_variance) * problem.prior_per_noise
         unknowns = np.linalg.solve(normal_matrix, equations[:, -1])
 
         residual_x, residual_y = (flat_design[-1] - unknowns @ flat_design[:-1]).reshape(2, -1)
@@ -264,18 +257,6 @@ def _solve_with_numpy(problem: _Problem, residual: Complex, parameters: MotionPa
             break
         previous_total_weight = total_weight
     return _Solution(unknowns, normal_matrix[:8, :8], weight, residual_x + 1j * residual_y)
-
-
-def _prior_matrix(problem: _Problem, equations: Float, weight: Float, parameters: MotionParameters) -> Float:
-    """Return the penalty (8, 8) on zoom and distortion, given an iteration's normal equations and weights (k,)."""
-    total_weight = weight.sum()
-    total_noise = weight @ problem.matches.variance + total_weight * problem.model_variance
-    # A distortion of a small part of the frame is no evidence for the rest. The normal equations already contain the
-    # weighted sums of coordinates that give the size of that part.
-    sum_xx, sum_yy, sum_x, sum_y = equations[0, 0], equations[1, 1], equations[0, 2], equations[1, 2]
-    mean_squared_radius = (sum_xx + sum_yy - (sum_x**2 + sum_y**2) / total_weight) / total_weight
-    compactness = max(1 - mean_squared_radius / parameters.homography.compact_squared_radius, 0)
-    return np.asarray(total_noise * problem.priors[0] + total_weight * compactness * problem.priors[1])
 
 
 def _solve_with_kernel(problem: _Problem, residual: Complex, parameters: MotionParameters) -> _Solution | None:
@@ -291,7 +272,7 @@ def _solve_with_kernel(problem: _Problem, residual: Complex, parameters: MotionP
         as_points(matches.prev),
         as_points(matches.next),
         np.array([problem.base_weight, matches.variance, *basis]),
-        problem.priors.reshape(-1, 8),
+        problem.prior_per_noise,
         problem.squared_scales[None],
         as_points(residual),
         weight[None],
@@ -300,7 +281,6 @@ def _solve_with_kernel(problem: _Problem, residual: Complex, parameters: MotionP
         thresholds.inlier_sigmas,
         *problem.squared_scale_range,
         problem.model_variance,
-        thresholds.compact_squared_radius,
         _RIDGE,
         thresholds.basis_ridge,
     )

@@ -102,7 +102,6 @@ class PairEstimator:
             None if both fits have failed.
         """
         fits = self._fit_pair(pair)
-        fits = self._reject_wrong_direct_fit(pair, fits)
         self.direct_fit = fits.direct_fit
         self._update_smoother(pair, fits)
         pair.layers.observe_motion(pair.cell, fits.residual_flow, pair.interval_s)
@@ -123,9 +122,6 @@ class PairEstimator:
         else:
             predicted = self._fitter.map_points(matches.prev, direct_fit.global_fit.H_next_prev, direct_fit.mesh)
             residual_flow = matches.next - predicted
-            # In a sparse frame an object has most of the tracks, and its own acceleration would outvote the camera's.
-            outlier_penalty = self._saturate(self._sparsity(pair)) * (1 - direct_fit.agreement)
-            pair = replace(pair, matches=replace(matches, weight=matches.weight * (1 - outlier_penalty)))
         acceleration_fit = self._fit_acceleration(pair, residual_flow, is_continued)
         return _PairFits(direct_fit, confidence, residual_flow, acceleration_fit, is_continued)
 
@@ -138,9 +134,7 @@ class PairEstimator:
         background_matches = replace(pair.matches, weight=weight * background_probability)
         # A track that is known to be foreground has a negative vote: it counts against the motion that it follows.
         vote = weight * (background_probability - self._parameters.foreground)
-        rigidity = pair.layers.rigidity(pair.cell)
-        mesh_weight = weight * rigidity * self._mesh_weight_factor(pair, rigidity)
-        fit = self._fitter.fit(background_matches, vote, mesh_weight, self._row_term, self._sparsity(pair))
+        fit = self._fitter.fit(background_matches, vote, weight * pair.layers.rigidity(pair.cell), self._row_term)
         if fit is None or not self._has_consensus(fit, weight):
             return None, 0.0
         mean_probability_of_inliers = background_matches.weight @ fit.agreement / (weight @ fit.agreement)
@@ -165,37 +159,9 @@ class PairEstimator:
         end = start + residual_flow[is_continued] - layers.velocity[cell]
         changes = WeightedMatches(start, end, 2 * matches.variance[is_continued], vote, matches.pixel)
 
-        rigidity = layers.rigidity(pair.cell)
-        mesh_weight = 2 * weight * np.maximum(rigidity[is_continued], steadiness)  # 2 makes up for that variance
-        fit = self._fitter.fit(changes, vote, mesh_weight * self._mesh_weight_factor(pair, rigidity))
+        mesh_weight = 2 * weight * np.maximum(layers.rigidity(cell), steadiness)  # 2 makes up for that variance
+        fit = self._fitter.fit(changes, vote, mesh_weight)
         return fit if fit is not None and self._has_consensus(fit, weight) else None
-
-    def _reject_wrong_direct_fit(self, pair: TrackedPair, fits: _PairFits) -> _PairFits:
-        """Drop a direct fit that spoils the acceleration fit.
-
-        A badly wrong direct fit distorts the residual flow. The acceleration fit would then fail too, and the smoother
-        would lose its connection to the earlier pairs. So an imprecise acceleration fit is repeated on the whole flow.
-        The result replaces both fits if it is more precise than the direct fit, or if it has far more inliers. The
-        latter reveals a direct fit that stretches the frame to join a strip of background with a strip of an occluder.
-        """
-        parameters, matches = self._parameters, pair.matches
-        weight = matches.weight[fits.is_continued]
-        support = 0.0 if fits.acceleration_fit is None else weight @ fits.acceleration_fit.agreement
-        required_support = parameters.camera.rejection_support_ratio * support
-        is_faint = min(fits.direct_variance, fits.acceleration_variance) > (parameters.faint_px * matches.pixel) ** 2
-        may_join_layers = is_faint and required_support < weight.sum()
-        is_useless = fits.direct_variance > (parameters.local_px * matches.pixel) ** 2  # It would spoil the next pair.
-        is_poor = is_useless or fits.acceleration_variance > (parameters.inlier_px * matches.pixel) ** 2
-        if fits.direct_fit is None or not (is_poor or may_join_layers):
-            return fits
-        refit = self._fit_acceleration(pair, matches.flow, fits.is_continued)
-        if refit is None:
-            return fits
-        is_more_precise = is_poor and refit.global_fit.variance < fits.direct_fit.global_fit.variance
-        has_more_inliers = may_join_layers and weight @ refit.agreement > required_support
-        if is_more_precise or has_more_inliers:
-            return _PairFits(None, 0.0, matches.flow, refit, fits.is_continued)
-        return fits
 
     def _update_smoother(self, pair: TrackedPair, fits: _PairFits) -> None:
         """Give the smoother both measurements of the pair."""
@@ -227,11 +193,7 @@ class PairEstimator:
             agreement = self._agreement_with_prediction(matches, fits.H_direct)
             background_confidence = 0.0
 
-        # In a sparse frame, inliers that lie close together may be an object in front of a plain background.
-        squared_radius = matches.mean_squared_radius(agreement * matches.weight**2)
-        compactness = 1 - min(squared_radius / self._parameters.camera.full_frame_squared_radius, 1) ** 2
-        extensiveness = 1 - self._saturate(self._sparsity(pair)) * compactness
-        evidence = LayerEvidence(agreement, matches.weight, background_confidence, extensiveness)
+        evidence = LayerEvidence(agreement, matches.weight, background_confidence)
         pair.layers.observe_layers(pair.cell, evidence, pair.interval_s)
 
     def _agreement_with_direct_fit(self, pair: TrackedPair, direct_fit: Field) -> Float:
@@ -240,8 +202,6 @@ class PairEstimator:
         inlier_distance = parameters.inlier_px * pixel
         # The tolerance is three times the RMS residual, but within a factor of 2 of the usual inlier distance.
         tolerance = min(max(3 * direct_fit.global_fit.spread, inlier_distance / 2), 2 * inlier_distance)
-        sparse_tolerance_px = self._sparsity(pair) * parameters.camera.sparse_tolerance_ratio * parameters.local_px
-        tolerance = max(tolerance, sparse_tolerance_px * pixel)
         return pair.matches.agreement(direct_fit.global_fit.residual, tolerance, parameters)
 
     def _agreement_with_prediction(self, matches: WeightedMatches, H_direct: Float) -> Float:
@@ -273,26 +233,6 @@ class PairEstimator:
             residual=main_fit.global_fit.spread,
             error=standard_error,
         )
-
-    def _sparsity(self, pair: TrackedPair) -> float:
-        """Return 0 if the frame has enough matches, and up to 1 with none. With few, one fit may mix two layers."""
-        cell_count = len(pair.layers.background)
-        sufficient_weight = self._parameters.sparse * cell_count
-        return max(1 - float(pair.matches.weight.sum()) / sufficient_weight, 0)
-
-    def _saturate(self, fraction: float) -> float:
-        """Amplify a fraction of missing or foreground tracks, and limit the result to 1."""
-        return min(self._parameters.camera.sparsity_gain * fraction, 1)
-
-    def _mesh_weight_factor(self, pair: TrackedPair, rigidity: Float) -> float:
-        """Return a factor from 0 to 1 that weakens the mesh in a sparse frame with foreground.
-
-        A plain background is matched with large windows, which follow a nearby object and would bend the mesh with it.
-        `rigidity` (k,) is 1 for a background track and 0 for a foreground track.
-        """
-        weight = pair.matches.weight
-        foreground_fraction = float(weight @ (1 - rigidity) / (weight.sum() + 1e-9))
-        return max(1 - 2 * self._sparsity(pair) * self._saturate(foreground_fraction), 0) ** 2
 
     def _has_consensus(self, fit: Field, weight: Float) -> bool:
         """Return whether a fit has enough inliers to be determined, and more than would agree by chance."""

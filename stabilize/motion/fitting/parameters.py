@@ -6,23 +6,13 @@ A penalty with a weight of 1 "in matches" counts as much as the squared residual
 
 from __future__ import annotations
 
-from dataclasses import field
-
 from stabilize.runtime.parameter_class import parameter_class
 
 
 @parameter_class
 class CameraParameters:
-    """Frames with few tracks, and the reasons for a failure (`fitting.pair`, `fitting.camera`)."""
+    """The reasons for a failure, key frames and stereo views (`fitting.pair`, `fitting.camera`)."""
 
-    sparsity_gain: float = 3.0
-    """Factor on the sparsity and on the fraction of foreground. With 3, their effects saturate at a third."""
-    full_frame_squared_radius: float = 0.4
-    """Mean squared distance from their centroid of tracks that cover the whole frame, in squared units."""
-    extent_exponent: float = 3.0
-    """Power of the inliers' mean squared radius in the score of a motion, in a frame with hardly any tracks."""
-    sparse_tolerance_ratio: float = 1.25
-    """Residual that a background track may have in such a frame, as a multiple of `local_px`."""
     dark_mean_level: float = 28.0
     """Mean gray level below which an unmeasured frame of low contrast is `DARK`."""
     dark_deviation_levels: float = 5.0
@@ -35,8 +25,6 @@ class CameraParameters:
     """Fraction of a key frame's initial support below which a new key frame is taken."""
     stereo_difference_max_units: float = 0.01
     """Difference between the shifts of two stereo views beyond which they follow different layers: 3 px of 640."""
-    rejection_support_ratio: float = field(default=2.0, kw_only=True)
-    """A faint direct fit is dropped if the acceleration fit has this many times the support without it."""
 
 
 @parameter_class
@@ -57,10 +45,6 @@ class HomographyParameters:
     """Number of independent measurements that the inliers count as, against the prior on zoom and distortion."""
     independent_matches_max: int = 200
     """Largest number of matches that count as independent in the standard error."""
-    compact_squared_radius: float = 0.06
-    """Mean squared radius of the inliers, in squared units, below which the fit is drawn towards a similarity."""
-    compact_penalty: float = 0.012
-    """Weight of that penalty, relative to the inliers' total weight, if they all lie at one point."""
     basis_ridge: float = 0.05
     """Weight, in matches, that draws each coefficient of the row term to zero."""
     refit_inlier_fraction: float = 0.6

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from collections import deque
 from dataclasses import replace
-from math import sqrt
 
 import numpy as np
 
@@ -13,7 +12,7 @@ from stabilize.geometry.frame_rate import REFERENCE_INTERVAL_S, RateMeter
 from stabilize.geometry.grid import node_positions
 from stabilize.geometry.similarity import Complex
 from stabilize.motion.fitting.mesh import flat_mesh
-from stabilize.motion.fitting.models import as_complex, median, transfer
+from stabilize.motion.fitting.models import as_complex, transfer
 from stabilize.motion.observation import FrameMotion
 from stabilize.motion.parameters import MotionParameters
 
@@ -62,9 +61,8 @@ class StillFilter:
     def _is_still(self, frame: FrameMotion, rate_factor: float) -> bool:
         """Return whether the camera was still in the window that ends with this frame.
 
-        The flow is split into its mean over the window, the *drift*, and the remaining shake. Both the drift in
-        `rate_factor` pairs (1/30 s) and each frame's distance from the mean position must be within the tolerance at
-        over 75 % of the sample points.
+        The flow is accumulated, so a slow drift counts as well as shake. At over 75 % of the sample points, each frame
+        must be within twice `still_px` of the first, or within three standard errors of that sum.
         """
         motion = frame.motion
         if motion is None or not motion.measured or frame.row_term is not None:
@@ -77,17 +75,11 @@ class StillFilter:
         while len(self._window) > 2 and frame.pts - self._window[1][0] >= window_ticks:
             self._window.popleft()
         _, flows, errors = zip(*self._window, strict=True)
-        standard_error = median(errors) * sqrt(rate_factor)  # of the motion in 1/30 s, a sum of independent pairs
-        tolerance = max(self._tolerance, 3 * standard_error)
+        tolerance = np.maximum(2 * self._tolerance, 3 * np.sqrt(np.cumsum(np.square(errors))))
         # If `still_s` exceeds the look-ahead, as above 240 fps, decide before the oldest frame has to be returned.
         is_full = frame.pts - self._window[0][0] >= window_ticks or 0 < self.look_ahead < len(self._window)
-        if not is_full or median(np.abs(flows[-1])) > 3 * tolerance:  # a shortcut for obvious motion
-            return False
-        drift = np.mean(flows, axis=0)
-        path = np.cumsum([0 * drift, *(flows - drift)], axis=0)
-        distances = np.sort(np.abs([rate_factor * drift, *(path - path.mean(axis=0))]))
-        upper_quartiles = distances[:, 3 * len(drift) // 4]
-        return bool(upper_quartiles.max() < tolerance)
+        distances = np.sort(np.abs(np.cumsum(flows, axis=0)))
+        return is_full and bool((distances[:, 3 * distances.shape[1] // 4] < tolerance).all())
 
     def _sample_flow(self, motion: PairMotion) -> Complex:
         """Return the homography's displacement x + iy (16,) on a grid over the central 80 % of the width and height.

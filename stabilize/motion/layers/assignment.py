@@ -1,9 +1,8 @@
-"""The stage that assigns every match to the world or to another layer, before the camera is fitted.
+"""The stage that tells the background's matches from all others, before the camera is fitted.
 
-Each block of about a second is split into two layers (`layers.split`), and waits until later blocks have shown which
-one is the world (`layers.world`). The matches of a rider then lose their weight, so that it can become neither the
-background nor the subject. Any other layer keeps them, and the camera fit is told that it is not the background.
-Live video cannot wait: it removes the matches of the cells in which the latest block had a rider.
+It passes overlapping windows of a shot to `layers.decision`. The matches of a rider lose their weight, so that it can
+become neither the background nor the subject. A mover keeps them, and the camera fit is told that it is not the
+background. Live video cannot wait, so it uses what the latest window showed in each cell.
 """
 
 from __future__ import annotations
@@ -14,36 +13,33 @@ from dataclasses import dataclass, field, replace
 import numpy as np
 
 from stabilize.core import Float32
+from stabilize.geometry.coherence import Gradients, coherence
 from stabilize.geometry.frame_rate import RateMeter
-from stabilize.motion.layers.flow_block import BlockPair, FlowBlock, flow_block
-from stabilize.motion.layers.overlays import ComparisonSchedule
-from stabilize.motion.layers.shot_layers import ShotLayers, remaining_weight
-from stabilize.motion.layers.split import Split
+from stabilize.motion.layers.cell_flow import Cells, join_steps, pair_cells
+from stabilize.motion.layers.classifier import BACKGROUND, RIDER
+from stabilize.motion.layers.decision import WindowLayers, decide_layers
+from stabilize.motion.layers.overlays import overlay_regions
 from stabilize.motion.parameters import MotionParameters
-from stabilize.motion.sources import Picture
 from stabilize.motion.tracking.corners import Corners
-from stabilize.motion.tracking.view import Assignment, View
+from stabilize.motion.tracking.view import Assignment, View, without_pixels
 
 
-@dataclass(slots=True)
-class _Block:
-    """Consecutive views of one shot."""
+@dataclass(frozen=True, slots=True)
+class _Pair:
+    """Two consecutive frames of a shot."""
 
-    views: list[tuple[Corners | None, View]] = field(default_factory=list)
-    """Each view, with the corners that its matches start from; None if it has no motion to assign."""
-    flows: FlowBlock | None = None
-    """Its matches by step and cell; None until it is complete, or if it has none."""
-    splits: list[Split] = field(default_factory=list)
-    """Its layers. The fit of a short last block includes earlier pairs."""
-    steps: list[int] = field(default_factory=list)
-    """The step of the split for each view that has corners."""
+    corners: Corners
+    """The points of the earlier frame."""
+    cells: Cells
+    posteriors: list[Float32] = field(default_factory=list)
+    """The class probabilities (3, c) of its matches in each window that it has been part of."""
 
 
 class LayerAssigner:
     """Passes views on with their `assignment`, at most `look_ahead` frames late; at once if it is `live`.
 
-    `tick_s` is the time base in seconds. Unless `keeps_pixels`, only the views that overlay detection compares
-    keep their gray image.
+    `tick_s` is the time base in seconds. `scene_shakes` says that no calm layer is the background. Unless
+    `keeps_pixels`, the views lose their images, which saves memory while they wait.
     """
 
     def __init__(
@@ -52,105 +48,89 @@ class LayerAssigner:
         parameters: MotionParameters,
         *,
         live: bool,
-        lies_on_its_side: bool = False,
+        scene_shakes: bool = False,
         keeps_pixels: bool = True,
     ) -> None:
-        self._lies_on_its_side = lies_on_its_side
         self._rate, self._stride = RateMeter(tick_s), 1
-        self._parameters, self._live = parameters, live
-        self._keeps_pixels = keeps_pixels
-        self._schedule = ComparisonSchedule(parameters)
+        self._parameters, self._thresholds = parameters, parameters.classifier
+        self._live, self._scene_shakes, self._keeps_pixels = live, scene_shakes, keeps_pixels
+        self._waiting: deque[tuple[View, _Pair | None]] = deque()
         self._previous: View | None = None
-        self._pairs: list[BlockPair] = []  # the latest of this shot
-        self._open = _Block()
-        self._waiting: deque[_Block] = deque()
-        self._shot: ShotLayers | None = None
-        self._latest: Assignment | None = None  # for live video
-        self.look_ahead = self._delay()
+        self.latest: WindowLayers | None = None
+        """The result of the shot's latest window."""
+        self.look_ahead = 0 if live else self._thresholds.window_steps
 
     def push(self, view: View) -> list[View]:
         """Add the next view, and return those that are decided now."""
         self._stride = round(self._rate.push(view.pts))
-        self.look_ahead = max(self.look_ahead, self._delay())
-        decided = self.finish() if view.is_cut else []
-        previous, self._previous, before = self._previous, view, None
-        if previous is not None and not (view.is_cut or view.is_duplicate):
-            before = previous.corners
-            self._pairs.append(BlockPair.of(previous, view))
-            self._schedule.advance(self._stride)
-        self._open.views.append((before, view if self._keeps_pixels else self._without_unused_pixels(view)))
-        if len(self._open.views) >= self._block_frames:
-            self._close_block()
+        previous, self._previous, pair, decided = self._previous, view, None, []
+        if previous is None or view.is_cut:
+            decided = self.finish()
+            self._start_shot(view)
+        elif not view.is_duplicate:  # In a duplicate, everything stops at once, which would pass for shake.
+            pair = self._add_pair(previous, view)
+        self._waiting.append((view if self._keeps_pixels else without_pixels(view), pair))
         if self._live:
-            if self._waiting:
-                self._latest = _lasting_riders(self._assign(self._waiting.pop()))
-            return [view if before is None else _with_assignment(view, before, self._latest)]
-        return decided + self._release(keep=self._parameters.world.later_blocks)
+            period = self._thresholds.live_update_steps * self._stride
+            if pair is not None and self._pair_count % period == period // 2:
+                self._decide()
+            return self._release(keep=0)
+        self.look_ahead = max(self.look_ahead, self._window_pairs)
+        if len(self._waiting) > self._window_pairs:
+            self._decide()
+            decided += self._release(keep=self._window_pairs // 2)
+        return decided
 
     def finish(self) -> list[View]:
         """Return the views that are still waiting at the end of the video or of a shot."""
-        if not self._live:
-            self._close_block()
-        decided = self._release(keep=0)
-        self._pairs, self._open, self._latest = [], _Block(), None
-        self._shot = None
-        self._schedule = ComparisonSchedule(self._parameters)
-        return decided
+        if self._waiting:
+            self._decide()
+        return self._release(keep=0)
 
     @property
-    def _block_frames(self) -> int:
-        return self._parameters.split.block_steps * self._stride
+    def _window_pairs(self) -> int:
+        return self._thresholds.window_steps * self._stride
 
-    def _without_unused_pixels(self, view: View) -> View:
-        picture = view.picture
-        gray = picture.gray if self._schedule.is_compared else picture.gray[:0].copy()  # a slice would keep it alive
-        return replace(view, picture=Picture(gray, picture.coarse[:0].copy(), picture.mean, picture.deviation))
+    def _start_shot(self, view: View) -> None:
+        self._pairs: list[_Pair] = []
+        self._coherence: deque[Float32] = deque(
+            maxlen=self._thresholds.window_steps // self._thresholds.coherence_steps
+        )
+        self._gradients = Gradients(view.picture.gray)
+        self.latest, self._pair_count, self._overlay_area = None, 0, 0.0
 
-    def _delay(self) -> int:
-        return 0 if self._live else (1 + self._parameters.world.later_blocks) * self._block_frames - 1
+    def _add_pair(self, previous: View, view: View) -> _Pair:
+        pair = _Pair(previous.corners, pair_cells(previous, view))
+        self._pairs = [*self._pairs, pair][-self._window_pairs :]
+        self._pair_count += 1
+        if self._pair_count % (self._thresholds.coherence_steps * self._stride) == 0:
+            earlier, self._gradients = self._gradients, Gradients(view.picture.gray)
+            self._coherence.append(coherence(earlier, self._gradients))
+        return pair
 
-    def _close_block(self) -> None:
-        """Split the open block, and remember its layers."""
-        block, self._open = self._open, _Block()
-        self._waiting.append(block)
-        pair_count = sum(before is not None for before, _ in block.views)
-        if not pair_count:
+    def _decide(self) -> None:
+        """Classify the window that ends with the latest pair, unless the shot is too short for that."""
+        if len(self._coherence) < 2 or len(self._pairs) < self._thresholds.coherence_steps * self._stride:
             return
-        pairs = self._pairs = self._pairs[-max(pair_count, self._block_frames) :]
-        flows = block.flows = flow_block(pairs, self._stride)
-        self._shot = self._shot or ShotLayers(flows.grid, self._lies_on_its_side, self._parameters)
-        block.steps = [pair // self._stride for pair in range(len(pairs) - pair_count, len(pairs))]
-        block.splits = self._shot.add(flows, new_from=block.steps[0])
+        steps = join_steps([pair.cells for pair in self._pairs], self._stride)
+        layers = self.latest = decide_layers(steps, np.array(self._coherence), self._scene_shakes, self._thresholds)
+        for index, pair in enumerate(self._pairs):
+            pair.posteriors.append(layers.posterior[index // self._stride])
+        self._overlay_area = (
+            sum(area for *_, area in overlay_regions(layers.overlay, self._parameters)) / layers.overlay.size
+        )
 
     def _release(self, keep: int) -> list[View]:
-        """Return the views of all waiting blocks except the latest `keep`."""
-        views = []
-        while len(self._waiting) > keep:
-            block = self._waiting.popleft()
-            assignments = iter(self._assign(block))
-            for before, view in block.views:
-                views.append(view if before is None else _with_assignment(view, before, next(assignments, None)))
-        return views
+        return [self._assign(*self._waiting.popleft()) for _ in range(len(self._waiting) - keep)]
 
-    def _assign(self, block: _Block) -> list[Assignment]:
-        """Return the assignment of each pair of a block; nothing if it has no distinct layers."""
-        if self._shot is None or block.flows is None:
-            return []
-        of_steps = self._shot.assign(self._shot.revise(block.flows, block.splits))
-        return [of_steps[step] for step in block.steps] if of_steps else []
-
-
-def _lasting_riders(assignments: list[Assignment]) -> Assignment | None:
-    """Return what the assignments of past pairs predict for later ones: only a rider stays in its cells."""
-    if not assignments:
-        return None
-    rider: Float32 = np.mean([one.rider for one in assignments], axis=0)
-    evidence = np.mean([one.evidence for one in assignments], axis=0) * rider.max()
-    return replace(assignments[-1], evidence=evidence, rider=rider, weight=remaining_weight(rider))
-
-
-def _with_assignment(view: View, before: Corners, assignment: Assignment | None) -> View:
-    if assignment is None or view.matches is None:
-        return view
-    weight = view.matches.weight * (1 if assignment.weight is None else assignment.weight[before.cell])
-    return replace(view, matches=replace(view.matches, weight=weight), assignment=assignment)
+    def _assign(self, view: View, pair: _Pair | None) -> View:
+        view, layers = replace(view, overlay=self._overlay_area), self.latest
+        if pair is None or layers is None or view.matches is None:
+            return view
+        probability = np.mean(pair.posteriors or [layers.prior], axis=0)
+        rider = np.interp(probability[RIDER], self._thresholds.rider_range, (0, 1)).astype(np.float32)
+        is_other = np.interp(1 - probability[BACKGROUND], self._thresholds.other_range, (0, 1))
+        # Beside a large rider, the rest is background by exclusion. Elsewhere, the camera fit decides what is.
+        evidence = (probability[BACKGROUND] * rider.mean()) ** 2 * (1 - is_other) - is_other
+        matches = replace(view.matches, weight=view.matches.weight * (1 - rider[pair.corners.cell]))
+        return replace(view, matches=matches, assignment=Assignment(evidence, rider, layers.ambiguity, layers.rattle))

@@ -23,11 +23,10 @@ from stabilize.geometry.similarity import Complex
 from stabilize.geometry.smoothing import gaussian_mean
 from stabilize.motion.fitting.models import errors, robust_weight
 from stabilize.motion.layers.model import Index
-from stabilize.motion.layers.overlays import Mask
 from stabilize.motion.parameters import PARAMETERS, MotionParameters
 from stabilize.motion.sources import PointMatches
 from stabilize.motion.tracking.corners import Corners
-from stabilize.motion.tracking.view import CellHider, MaskReason, View
+from stabilize.motion.tracking.view import CellHider, Mask, MaskReason, View
 
 logger = logging.getLogger(__name__)
 

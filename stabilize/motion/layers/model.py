@@ -32,8 +32,6 @@ class LayerEvidence:
     """(k,) the weight of each track's match."""
     background_confidence: float
     """Confidence that the camera's motion was measured on the background; 0 while that is hidden."""
-    extensiveness: float
-    """1 if the tracks that agree are spread like a background, and less if they may be a compact object."""
 
 
 class LayerModel:
@@ -61,7 +59,7 @@ class LayerModel:
         self._mean_squared_acceleration = np.where(is_continued, self._mean_squared_acceleration[origin], np.nan)
 
     def adopt(self, evidence: Float32) -> None:
-        """Move the probabilities to 1 or 0 as far as the evidence (cells,) of the whole shot, from 1 to -1, says."""
+        """Move the probabilities to 1 or 0 as far as the evidence (cells,) of the classifier, from 1 to -1, says."""
         self.background += np.abs(evidence) * ((evidence > 0) - self.background)
 
     def rigidity(self, cell: Index) -> Float:
@@ -97,8 +95,8 @@ class LayerModel:
         informativeness = min(outlier_fraction / self._parameters.layers.informative_outlier_fraction, 1)
         rate = self._learning_rate(interval_s) * informativeness * np.sqrt(evidence.weight)
         change = evidence.agreement - self.background[cell]
-        # Agreement counts only with a widely spread layer, and disagreement only if the background was seen recently.
-        credibility = np.where(change > 0, evidence.extensiveness, self._recent_confidence)
+        # Disagreement counts only if the background was seen recently.
+        credibility = np.where(change > 0, 1, self._recent_confidence)
         self.background[cell] += rate * change * credibility
 
     def _learning_rate(self, interval_s: float) -> float:

@@ -8,16 +8,19 @@ import numpy as np
 
 from stabilize.core import FrameGeometry
 from stabilize.geometry.coherence import BLOCK_PX
-from stabilize.motion.layers.overlays import Mask, OverlayDetector, overlay_regions
+from stabilize.geometry.frame_rate import REFERENCE_INTERVAL_S
+from stabilize.motion.layers.assignment import LayerAssigner
+from stabilize.motion.layers.overlays import overlay_regions
 from stabilize.motion.layers.regions import displayed_px
 from stabilize.motion.parameters import PARAMETERS, MotionParameters
 from stabilize.motion.sources import SOURCES
+from stabilize.motion.stage import push_all
 from stabilize.motion.tracking.tracks import follow_views
 from stabilize.motion.tracking.view import Shown, prepare_view
 
 Box = tuple[int, int, int, int]
 """Left, top, width and height in pixels of the displayed frame."""
-EXCERPT_FRAMES = 5 * PARAMETERS.overlays.comparison_frames + 1  # length of an excerpt: five comparisons
+EXCERPT_FRAMES = PARAMETERS.classifier.window_steps // 2 + 1
 
 
 def overlay_boxes(
@@ -26,7 +29,11 @@ def overlay_boxes(
     """The bounding boxes of the overlays, the largest first. The excerpts are gray frames of the analysis size."""
     masks, size = [], (0, 0)
     for frames in excerpts:
-        masks.append(_lasting_overlay(frames, geometry, parameters))
+        views = map(prepare_view, enumerate(image for _, image in frames))
+        assigner = LayerAssigner(REFERENCE_INTERVAL_S, parameters, live=False)
+        push_all(assigner, list(follow_views(views, SOURCES["klt"], parameters=parameters)), is_end=True)
+        if assigner.latest is not None:
+            masks.append(assigner.latest.overlay)
         size = frames[0][1].shape[1], frames[0][1].shape[0]
     if not masks:
         return []
@@ -36,11 +43,3 @@ def overlay_boxes(
         (x0, y0), (x1, y1) = np.rint(np.sort(corners + 0.5, axis=0).clip(0)).astype(int).tolist()
         boxes.append((x0, y0, x1 - x0, y1 - y0))
     return boxes
-
-
-def _lasting_overlay(frames: list[Shown], geometry: FrameGeometry, parameters: MotionParameters) -> Mask:
-    detector, before, masks = OverlayDetector(geometry.lies_on_its_side, parameters), None, {}
-    for view in follow_views(map(prepare_view, frames), SOURCES["klt"], parameters=parameters):
-        mask = detector.push(view.picture.gray, before, view.matches)
-        before, masks[id(mask)] = view.corners, mask
-    return np.asarray(np.sum(list(masks.values()), axis=0) >= parameters.overlays.reported_masks_min)

@@ -9,6 +9,42 @@ from stabilize.runtime.parameter_class import parameter_class
 
 
 @parameter_class
+class ClassifierParameters:
+    """How the layer classifier is applied (`layers.assignment`, `layers.decision`).
+
+    A step lasts about 1/30 s, and a range gives the ends of a linear ramp. The classifier was trained with the first
+    two values. The others were chosen on the tuning clips of the corpus and of the robustness benchmark.
+    """
+
+    window_steps: int = 72
+    """Length of a window. Consecutive windows overlap by half."""
+    coherence_steps: int = 6
+    """Time between the frames whose gradients are compared. A shot needs twice this to be classified."""
+    live_update_steps: int = 24
+    """Time between the windows of live video. The first one ends after half of that."""
+    noise_px: float = 0.2
+    """Acceleration that a match on a still layer may have."""
+    certain_range: tuple[float, float] = (0.75, 0.9)
+    """Probabilities of a rider from which it is reported, and from which single matches are tested."""
+    outlier_odds: float = 10.0
+    """Factor by which that test raises the odds of a rider for an outlier, and lowers them for an exact inlier."""
+    rider_range: tuple[float, float] = (0.45, 0.75)
+    """Probabilities of a rider between which a match loses its weight."""
+    other_range: tuple[float, float] = (0.7, 1.0)
+    """Probabilities of not being background between which a match ceases to count as such."""
+    best_odds_min: float = 4.0
+    """Odds of background to which the most probable cells are raised, and all others by the same factor."""
+    ambiguity_range: tuple[float, float] = (0.15, 0.35)
+    """Doubts about the most probable background cells between which the choice becomes ambiguous."""
+    calm_log_odds: float = 0.7
+    """Prior log odds of a still layer against a shaking one. Following it by mistake at least adds no shake."""
+    shaking_log_odds: float = 12.0
+    """Those of the shaking layer instead, if the user or a gyro log says that the scene shakes."""
+    coherence_min: float = 0.25
+    """Gradient coherence from which a rider is an overlay. Text of 30 % opacity has 0.3 to 0.8."""
+
+
+@parameter_class
 class LayerParameters:
     """The probability that a track is background (`layers.model`)."""
 
@@ -24,44 +60,11 @@ class LayerParameters:
 
 @parameter_class
 class OverlayParameters:
-    """The detection of logos, captions and other things that are fixed to the frame (`layers.overlays`).
+    """The report of overlays (`layers.overlays`), and the regions that the user excludes."""
 
-    Above 30 fps, a frame here means the whole number of frames that is nearest to 1/30 s.
-    """
-
-    comparison_frames: int = 6
-    """Smallest number of frames between two comparisons."""
-    baseline_frames_max: int = 60
-    """Largest number of frames over which slow motion is summed. Over more, tracking noise would pass for motion."""
-    moved_px: float = 2.5
-    """Distance that a corner must move for its block to lose its coherence."""
-    stayed_px: float = 1.2
-    """Distance within which a track on an overlay stays, although its window also shows the scene."""
-    sharp_cornerness: float = 20.0
-    """Squared gradient, in its weaker direction and in gray levels per pixel, from which a block is sharp."""
-    coherence_min: float = 0.25
-    """Gradient coherence of a fixed block. A moving scene stays below 0.15; text of 30 % opacity has 0.3 to 0.8."""
-    moved_fraction_min: float = 0.08
-    """Fraction of the cells that must have moved before frames are compared."""
-    spread_width: float = 0.8
-    """Fraction of the frame's width that moving cells must span to be the scene, unless they span `spread_area`."""
-    spread_area: float = 0.5
-    """Fraction of the frame's area that their bounding box must otherwise cover."""
-    stray_fraction: float = 0.03
-    """Fraction of the moving cells that is left out at each side of that box."""
-    small_area: float = 0.08
-    """Fraction of the frame below which a fixed region is unlikely to be the background."""
-    side_width_cells: int = 2
-    """Width of the strips that count as the left and the right side of the frame."""
-    side_cells_min: int = 3
-    """Number of cells that must move on each side."""
-    shake_px: float = 0.25
-    """RMS acceleration per frame from which a common motion is shake instead of tracking noise."""
-    reported_masks_min: int = 3
-    """Number of masks that a block must be in before it is reported to the user. It is masked regardless."""
     reported_blocks_min: int = 6
     """Number of blocks in the smallest region that is reported."""
-    word_gap_blocks: int = 3
+    word_gap_blocks: int = 5
     """Size of the morphological closing that joins the words of a caption into one region."""
     excluded_margin_px: int = 10
     """Margin around the regions that the user excludes: half a tracking window plus half a block."""
@@ -164,7 +167,7 @@ class SubjectParameters:
 class CandidateParameters:
     """The confirmation of a moving region as the subject (`layers.candidate`)."""
 
-    area_min: float = 0.04
+    area_min: float = 0.055
     """Smallest fraction of the frame that the region must cover."""
     support_min: float = 8.0
     """Smallest mean total weight of the matches that follow the region and clearly not the camera."""

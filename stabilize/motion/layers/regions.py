@@ -10,8 +10,8 @@ import numpy as np
 from stabilize.core import Float, FrameGeometry, UInt8
 from stabilize.errors import UsageError
 from stabilize.geometry.coherence import BLOCK_PX, block_grid
-from stabilize.motion.layers.overlays import Mask
 from stabilize.motion.parameters import PARAMETERS, MotionParameters
+from stabilize.motion.tracking.view import Mask
 from stabilize.settings import MotionConfig
 from stabilize.settings.regions import parse_regions
 from stabilize.text.messages import Message, Option

@@ -62,7 +62,7 @@ class RotationEstimator:
         if previous is None or view.is_cut:
             self._trust, self._key = np.full(np.prod(view.corners.grid), 0.5), None
             cut = None if previous is None else unmeasured(PairStatus.CUT, self._mesh_shape)
-            return [replace(frame, motion=cut, is_transition=view.is_transition)]
+            return [replace(frame, motion=cut)]
         if view.is_duplicate:
             return [replace(frame, motion=still_motion(self._mesh_shape), is_duplicate=True)]
         if (measured := self._measure(previous, view, frame)) is not None:

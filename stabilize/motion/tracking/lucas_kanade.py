@@ -13,7 +13,6 @@ from numpy.typing import NDArray
 
 from stabilize import kernels
 from stabilize.core import Float32, UInt8
-from stabilize.motion.fitting.models import as_complex
 from stabilize.motion.parameters import PARAMETERS, MotionParameters
 from stabilize.motion.tracking.levels import combine_levels
 
@@ -31,8 +30,6 @@ EDGE_PX = 3, 3, 3, 3, 0
 # The scale makes the logarithm a 16-bit integer. The offset, in gray levels, limits the gain on noise in dark areas.
 LOG_SCALE, LOG_OFFSET = 8192, 16
 LOGARITHM = np.rint(LOG_SCALE * np.log1p(np.arange(256) / LOG_OFFSET)).astype(np.int16)
-RETRY_LEVEL = 2  # pyramid level on which a point that has moved far is searched for a second time
-_SQUARED_RATIO, _CORRELATION = 2, 4  # columns of a measurement; `combine_levels` describes all five
 
 
 def contrast_pyramid(gray: UInt8) -> Pyramid:
@@ -67,39 +64,15 @@ def track_points(
     `brightness` (k,) is the gray level around each point. Returns the positions (k, 2), their weights (k,) from 0 (not
     found) to 1, and their standard errors (k,) in pixels.
     """
-    points, start = np.ascontiguousarray(points, np.float32), np.asarray(guesses, np.float32)
-    guesses = start.copy()
+    points, guesses = np.ascontiguousarray(points, np.float32), np.array(guesses, np.float32, order="C")
     gain = np.asarray(LOG_SCALE / (brightness + LOG_OFFSET), np.float32)
     measured = np.empty((len(first), len(points), 5), np.float32)
     for level in reversed(range(len(first) if len(points) else 0)):
         _measure(first[level], second[level], level, (points, gain, guesses), measured[level], parameters=parameters)
-        if level == RETRY_LEVEL:
-            _retry(first[level], second[level], (points, gain, guesses), start, measured[level:], parameters=parameters)
     matches = combine_levels(points, measured, parameters)
     found, (x, y, weight, error) = matches[:, :2], matches.T
     height, width = (side - 2 * BORDER_PX for side in first[0].shape)
     return found, weight * ((x >= 0) & (x <= width - 1) & (y >= 0) & (y <= height - 1)), error
-
-
-def _retry(
-    prev: Level, next_: Level, tracked: _Tracked, start: Float32, measured: Float32, *, parameters: MotionParameters
-) -> None:
-    """Repeat the search on RETRY_LEVEL for points that are over half a window from their initial guess `start` (k, 2).
-
-    The large windows of coarse levels can be misled by bands of flicker and by nearby objects. Better results replace
-    the guesses in `tracked` and the entries of `measured` (levels, k, 5), which holds RETRY_LEVEL and the coarser ones.
-    """
-    thresholds = parameters.lucas_kanade
-    points, gain, guesses = tracked
-    far = np.flatnonzero(np.abs(as_complex(guesses - start)) > WINDOW_PX // 2)
-    if len(far):
-        new_guesses, retried = start[far], np.empty((len(far), 5), np.float32)
-        _measure(prev, next_, RETRY_LEVEL, (points[far], gain[far], new_guesses), retried, parameters=parameters)
-        required = np.maximum(measured[0, far, _CORRELATION] + thresholds.retry_gain, thresholds.correlation_min)
-        is_better = (retried[:, _CORRELATION] > required) & (retried[:, _SQUARED_RATIO] < thresholds.ratio_max_px**2)
-        improved = far[is_better]
-        measured[0, improved], guesses[improved] = retried[is_better], new_guesses[is_better]
-        measured[1:, improved, _CORRELATION] = 0  # Reject the coarser levels, which were misled.
 
 
 def _measure(

@@ -51,8 +51,6 @@ class LucasKanadeParameters:
     """Largest number of iterations on each pyramid level."""
     step_min_px: float = 0.01
     """Update below which the iteration on the finest level has converged."""
-    retry_gain: float = 0.1
-    """Correlation by which a second search, from the initial guess, must beat the first."""
     pixel_locking_px: float = 0.02
     """Amplitude of the bias with which bilinear interpolation draws a match to the middle between two pixels."""
     downscaled_locking_gain: float = field(default=1.75, kw_only=True)

@@ -15,15 +15,16 @@ from stabilize.motion.tracking.corners import Corners, corners
 from stabilize.video.decode.downscale import downscale_plane
 
 THUMBNAIL_PX = (64, 36)  # width, height
+Mask = NDArray[np.bool_]
+RIDER_MAX = 0.5  # `Assignment.rider` from which a cell counts as covered
 Shown = tuple[int, UInt8]
 """A timestamp, and the frame at the analysis size: gray (h, w) or RGB (h, w, 3)."""
 
 
 class MaskReason(IntEnum):
-    """Why a cell is masked: the user excluded its region, it shows an overlay, or it drifts in a tripod shot."""
+    """Why a cell is masked: the user excluded its region, or it drifts in a tripod shot."""
 
     REGION = 1
-    OVERLAY = 2
     DRIFT = 3
 
 
@@ -36,15 +37,13 @@ class Assignment:
     """The layers of a pair's matches, by the cell in which each starts (`layers.assignment`)."""
 
     evidence: Float32
-    """(rows * cols,) 1 for a match that clearly lies on the world, -1 for one on another layer, and 0 if unknown."""
+    """(rows * cols,) 1 for a match that clearly shows the background, -1 for one that does not, and 0 if unknown."""
     rider: Float32
     """(rows * cols,) probability that it lies on something that rides with the camera."""
     ambiguity: float
-    """From 0 to 1, how clearly two layers shake differently while either could be the world."""
+    """From 0 to 1, how open it is which of two layers is the background."""
     rattle: float = 0.0
     """Fraction of the frame that riders cover which move in it, unlike an overlay."""
-    weight: Float32 | None = None
-    """(rows * cols,) factor on the weight of each match; it is low on and beside a rider. None changes nothing."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -69,12 +68,10 @@ class View:
     """Whether a new shot begins with this frame."""
     is_duplicate: bool = False
     """Whether it repeats the previous frame."""
-    is_transition: bool = False
-    """Whether its cut is the middle of a dissolve or a wipe."""
     masks: CellMasks = ()
     """The masks that have removed some of its corners."""
     assignment: Assignment | None = None
-    """The layers of its matches; None unless there are distinct ones."""
+    """The layers of its matches; None if they were not classified."""
 
 
 def prepare_view(shown: Shown) -> View:
@@ -87,9 +84,9 @@ def prepare_view(shown: Shown) -> View:
 
 
 def without_pixels(view: View) -> View:
-    """Return the view with only the statistics of its image, a tenth of the data to send to another process."""
+    """Return the view with only the statistics of its image, which is a tenth of the data."""
     picture = view.picture
-    empty = Picture(picture.gray[:0], picture.coarse[:0], picture.mean, picture.deviation)
+    empty = Picture(picture.gray[:0].copy(), picture.coarse[:0].copy(), picture.mean, picture.deviation)
     return replace(view, picture=empty, thumbnail=view.thumbnail[:0])
 
 
@@ -107,7 +104,7 @@ def thumbnail(gray: UInt8) -> UInt8:
 
 
 class CellHider:
-    """Removes the corners in masked cells, such as those under a logo, and their matches in the following view."""
+    """Removes the corners in masked cells, and their matches in the following view."""
 
     def __init__(self, reason: MaskReason = MaskReason.REGION) -> None:
         self._reason = reason

@@ -25,9 +25,11 @@ def squared_shake(velocity: Float, interval_s: float, parameters: ObjectiveParam
     lasting = np.column_stack([running_median(axis, 2 * ceil(brief_frames) + 1, "symmetric") for axis in velocity.T])
     jolt = np.maximum(np.linalg.norm(velocity - lasting, axis=1) - np.linalg.norm(lasting, axis=1), 0)
     # In a very short shot, sway has no time to come back, and a deliberate move has none to start and end.
-    unproven = sum(velocity.var(axis=0)) * max(1 - len(velocity) * interval_s / parameters.shake_radius_s, 0)
+    short_shot_variance = sum(velocity.var(axis=0)) * max(1 - len(velocity) * interval_s / parameters.shake_radius_s, 0)
     return np.asarray(
-        unproven + np.vecdot(oscillation, oscillation) + parameters.jolt_weight * np.convolve(jolt**2, (1, 1)) / 2
+        short_shot_variance
+        + np.vecdot(oscillation, oscillation)
+        + parameters.jolt_weight * np.convolve(jolt**2, (1, 1)) / 2
     )
 
 

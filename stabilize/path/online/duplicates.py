@@ -1,8 +1,7 @@
 """Find the duplicate frames that must keep the warp of their original.
 
 The solver shifts any other duplicate along its path, which keeps the background's motion even. A subject that the
-camera follows would jump by that shift. Unlike `fusion.duplicates`, this module recognises a
-duplicate by its motion, because the analysis marks one only once it has seen later frames.
+camera follows would jump by that shift.
 """
 
 from __future__ import annotations
@@ -20,17 +19,14 @@ from stabilize.settings import PathConfig
 def frozen_frames(camera: CameraPath, config: PathConfig, parameters: FreezeParameters) -> NDArray[np.bool_]:
     """Return which frames (n,) of a short window are duplicates whose shift would make a followed subject jump."""
     frozen, subject = np.zeros(len(camera.timeline), bool), camera.subject
-    if subject is None or config.steady == "background":
+    if subject is None or camera.duplicate is None or config.steady == "background":
         return frozen
     background, own = (displacement_at(step, subject.centre[:-1]) for step in (camera.step, subject.step))
     is_present = subject.share[:-1] > 0
-    distance = np.maximum(np.abs(background), np.abs(own) * (subject.weight > 0))
-    earlier = np.append([0, 0], distance)  # a frame may be repeated twice; anything longer is a real stop
-    is_duplicate = distance < parameters.duplicate_ratio * np.maximum(earlier[:-2], earlier[1:-1])
-    weight = subject.weight * is_present * ~is_duplicate
+    weight = subject.weight * is_present * ~camera.duplicate
     if not weight.any():
         return frozen
     in_frame, against_background = np.abs(np.average([own, own - background], axis=1, weights=weight))
     if subject_would_jump(in_frame, against_background, config, parameters.jump):
-        frozen[1:] = is_duplicate & is_present & (distance < parameters.duplicate_max)
+        frozen[1:] = camera.duplicate & is_present
     return frozen

@@ -153,12 +153,8 @@ class ZoomParameters:
 
 @parameter_class
 class FreezeParameters:
-    """Which duplicate frames keep the warp of their original. The ratios are those of the analysis and of fusion."""
+    """Which duplicate frames keep the warp of their original."""
 
-    duplicate_ratio: float = 0.1
-    """Largest displacement of a duplicate, as a fraction of that of the frames before it."""
-    duplicate_max: float = 0.2 * PX
-    """The same in units."""
     jump: SubjectJumpParameters = field(default_factory=SubjectJumpParameters)
     """When a followed subject would jump."""
 

@@ -6,9 +6,13 @@ import numpy as np
 import pytest
 
 from stabilize.fusion.camera_path import camera_path
-from stabilize.fusion.pumping import DEFAULT_PUMPING, pumping, shot_scale_error
+from stabilize.fusion.parameters import FusionParameters
+from stabilize.fusion.pumping import PumpingParameters, shot_scale_error
 from stabilize.settings import FuseConfig
 from tests.stabilize.fusion.test_fusion_wobble import TIME_S, stretched
+
+DEFAULT_PUMPING = PumpingParameters()
+ONLY_BREATHING = replace(DEFAULT_PUMPING, jitter_sigma_s=0)
 
 
 def steps(log_scale):
@@ -37,12 +41,12 @@ def test_breathing_is_removed(hz, fps):
 @pytest.mark.parametrize(("size", "back_s"), [(0.02, 99), (0.02, 5), (0.1, 4), (-0.1, 3)])
 def test_a_zoom_stays_if_it_rests_or_is_large(size, back_s):
     time_s = np.arange(240) / 30
-    assert np.abs(removed(size * (eased(time_s - 2) - eased(time_s - back_s)))).max() < 0.001
+    assert np.abs(removed(size * (eased(time_s - 2) - eased(time_s - back_s)), parameters=ONLY_BREATHING)).max() < 0.001
 
 
 def test_breathing_stays_where_it_cannot_be_corrected():
     wave = 0.01 * np.sin(2 * np.pi * TIME_S)
-    assert np.abs(removed(wave, coverage=0.05)).max() < 1e-4
+    assert np.abs(removed(wave, coverage=0.05, parameters=ONLY_BREATHING)).max() < 1e-4
     assert removed(wave, room=0.005) == pytest.approx(wave / 2, abs=0.001)  # scaled, not clipped
     parameters = replace(DEFAULT_PUMPING, breathing=replace(DEFAULT_PUMPING.breathing, swing_min=0.05))
     assert np.abs(removed(wave, parameters=parameters)).max() < 0.001
@@ -59,11 +63,15 @@ def test_breathing_moves_from_the_steps_to_the_wobble():
 def test_fast_pumping_in_a_walk_is_removed_at_any_frame_rate(fps):
     time_s = np.arange(4 * fps) / fps
     ripple = 0.004 * np.sin(2 * np.pi * 7 * time_s)
-    assert np.std(ripple - pumping(steps(0.3 * time_s + ripple), 1 / fps)) < 0.2 * ripple.std()
+    found = shot_scale_error(steps(0.3 * time_s + ripple), np.ones(4 * fps - 1), None, 1 / fps, DEFAULT_PUMPING)
+    assert np.std(ripple - found) < 0.2 * ripple.std()
 
 
 @pytest.mark.parametrize("max_crop", [0, 0.01])
 def test_breathing_is_removed_only_within_the_crop_limit(max_crop):
     size = 1 + 0.012 * np.sin(2 * np.pi * TIME_S)
-    camera = camera_path(stretched(size, size), FuseConfig(), max_crop=np.full(len(size), max_crop))
+    parameters = FusionParameters(pumping=ONLY_BREATHING)
+    camera = camera_path(
+        stretched(size, size), FuseConfig(), max_crop=np.full(len(size), max_crop), parameters=parameters
+    )
     assert np.ptp(camera.wobble[:, 0, -1, 0]) == pytest.approx(max_crop, abs=0.0015)

@@ -22,10 +22,10 @@ INSERTED = 1.0 - DUPLICATE  # the time between the captures of each pair, in fra
 LOST = INSERTED + np.roll(DUPLICATE, 1)
 
 
-def solve_pan(intervals=INSERTED, subject_px=None, *, with_log=False, config=None, marked=True, **keywords):
+def solve_pan(intervals=INSERTED, subject_px=None, *, with_log=False, config=None, **keywords):
     """Solve an even pan. A small subject moves through the frame by `subject_px` per interval."""
     unit_shift = np.outer(intervals, (PX, 0))
-    measured = replace(motion(PAN_PX * unit_shift), duplicate=(DUPLICATE & marked).astype(np.float32))
+    measured = replace(motion(PAN_PX * unit_shift), duplicate=DUPLICATE.astype(np.float32))
     if subject_px is not None:
         step = np.column_stack([np.ones(PAIRS), np.zeros(PAIRS), subject_px * unit_shift])
         subject = Subject(step, np.zeros((PAIRS + 1, 2)), np.full(PAIRS + 1, 0.03), np.ones(PAIRS))
@@ -65,9 +65,8 @@ def test_what_is_frozen_depends_on_what_the_output_follows(subject_px, config, i
     assert (solution.path.camera.duplicate is not None) == is_frozen and has_note(solution)
 
 
-@pytest.mark.parametrize("marked", [True, False], ids=["marked", "analysed without look-ahead"])
-def test_the_online_solver_has_the_note(marked):
-    assert has_note(solve_pan(subject_px=0, marked=marked, config=Config(path=PathConfig(solver="online"))))
+def test_the_online_solver_has_the_note():
+    assert has_note(solve_pan(subject_px=0, config=Config(path=PathConfig(solver="online"))))
 
 
 def test_the_parameters_arrive():

@@ -85,7 +85,6 @@ def test_a_duplicate_does_not_slow_the_uncertain_steps_beside_it(noisy):
 @pytest.mark.parametrize(
     "group, change",
     [
-        ("prior", {"signal_fraction_min": 1.0}),
         ("gaps", {"pan_sigma_s": 0.05}),
         ("blend", {"parallax_memory_s": 0.1}),
         ("uncertainty", {"local_error_ratio": 0.1}),

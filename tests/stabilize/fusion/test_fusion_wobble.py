@@ -41,11 +41,15 @@ def test_a_picture_that_pumps_keeps_its_size(across: int) -> None:
 @pytest.mark.parametrize(
     "zoom",
     [np.full(120, 0.01), 0.03 * (abs(TIME_S - 2) < 0.2), 0.05 * (TIME_S == 2)],
-    ids=["walking ahead", "a quick zoom", "a wrong pair"],
+    ids=["walking ahead", "a quick zoom", "a jump"],
 )
-def test_what_is_not_taken_back_is_no_pumping(zoom: np.ndarray) -> None:
+def test_a_lasting_zoom_is_only_eased_at_its_ends(zoom: np.ndarray) -> None:
     size = np.exp(np.cumsum(zoom))
-    assert np.abs(camera_path(stretched(size, size), FuseConfig()).wobble).max() < 1e-3
+    camera = camera_path(stretched(size, size), FuseConfig())
+    kept_zoom = np.log(camera.step[:, 0])
+    assert np.abs(camera.wobble[abs(TIME_S - 2) > 0.4]).max() < 1e-3
+    assert kept_zoom.sum() == pytest.approx(zoom[1:].sum(), abs=1e-4)
+    assert -1e-6 < kept_zoom.min() <= kept_zoom.max() < zoom.max() + 1e-6
 
 
 def with_face(shakes_along: bool) -> Motion:
@@ -87,14 +91,12 @@ def test_a_face_is_spared_alike_in_parts_of_any_length(monkeypatch: pytest.Monke
     np.testing.assert_allclose(wobbles(filmed)[0], at_once, atol=2e-5)
 
 
-@pytest.mark.parametrize(("coverage", "removed"), [(0.8, True), (0.05, False)])
-def test_the_small_surge_of_a_walk_is_removed_where_it_is_well_measured(coverage: float, removed: bool) -> None:
+def test_the_small_surge_of_a_walk_is_removed() -> None:
     surge = 0.002 * np.sin(2 * np.pi * 7 * TIME_S)
     size = np.exp(0.3 * TIME_S + 0.03 * np.sin(2 * np.pi * TIME_S) + surge)
     filmed = stretched(size, size)
-    filmed.coverage[:] = coverage
     zoom = np.log(np.hypot(*camera_path(filmed, FuseConfig()).step[:, :2].T))
     left = abs(zoom[15:105] @ np.exp(2j * np.pi * 7 * TIME_S[15:105])) / abs(
         np.diff(surge)[15:105] @ np.exp(2j * np.pi * 7 * TIME_S[15:105])
     )
-    assert left < 0.2 if removed else left > 0.8
+    assert left < 0.2

@@ -26,9 +26,9 @@ def test_a_strong_prior_decides_whether_a_long_interval_is_real(log_odds, interv
     assert capture_intervals(path, CaptureTimeParameters(prior_log_odds=log_odds))[9] == pytest.approx(interval)
 
 
-def test_without_shake_a_gap_is_interpolated_linearly():
+def test_with_endless_memory_a_gap_is_interpolated_linearly():
     steps = np.random.default_rng(0).normal(size=(20, 1))
-    bridge_gaps(steps, np.arange(20) != 10, parameters=GapParameters(shake_medians=0))
+    bridge_gaps(steps, np.arange(20) != 10, parameters=GapParameters(memory_s=np.inf))
     assert steps[10] == pytest.approx((steps[9] + steps[11]) / 2)
 
 

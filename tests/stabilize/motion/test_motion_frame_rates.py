@@ -28,7 +28,9 @@ def pairs_of(x_px, timestamps):
 
 
 @pytest.mark.parametrize("fps", [30, 50, 120, 240])
-@pytest.mark.parametrize(("speed_px_s", "sway_px", "is_still"), [(0, 0, True), (4, 0, False), (0, 1.5, False)])
+@pytest.mark.parametrize(
+    ("speed_px_s", "sway_px", "is_still"), [(0, 0, True), (1, 0, False), (4, 0, False), (0, 1.5, False)]
+)
 def test_only_a_camera_at_rest_is_still(fps, speed_px_s, sway_px, is_still):
     time_s = np.arange(fps) / fps
     x_px = speed_px_s * time_s + sway_px * np.sin(4 * time_s) + np.random.default_rng(0).normal(0, 0.01, fps)
@@ -45,19 +47,6 @@ def test_the_delay_is_bounded_and_falls_with_the_frame_rate(look_ahead, waiting_
         waiting += 1 - len(stage.push(frame))
         assert waiting <= stage.look_ahead <= waiting_max
     assert waiting == look_ahead
-
-
-@pytest.mark.slow
-def test_a_dissolve_of_many_frames_is_found():
-    time_s = np.arange(170) / 120
-    progress = np.clip((time_s - 0.4) / 0.6, 0, 1)
-    offsets = 4 * np.sin(time_s[:, None] * (15, 11))
-    frames = (
-        ((1 - mix) * seen(WORLD, np.zeros(2)) + mix * seen(OTHER, offset)).astype(np.uint8)
-        for mix, offset in zip(progress, offsets, strict=True)
-    )
-    motion = estimate_motion(enumerate(frames), FrameGeometry(WIDTH, HEIGHT), Fraction(1, 120), MotionConfig())
-    assert time_s[np.flatnonzero(motion.transition)] == pytest.approx([0.7], abs=0.15)
 
 
 @pytest.mark.parametrize("fps", [30, 240])

@@ -96,19 +96,6 @@ def test_transfer_composes():
     np.testing.assert_allclose(transfer(A, transfer(B, at)), transfer(A @ B, at), atol=1e-12)
 
 
-@pytest.mark.parametrize("seed", range(5))
-def test_a_tenth_of_the_frame_does_not_say_how_the_rest_moves(seed):
-    """Points on a tilted thing in a corner: what they say of perspective is not extrapolated over the frame."""
-    rng = np.random.default_rng(seed)
-    prev = rng.uniform([0.6, 0.2], [0.95, 0.55], (120, 2))
-    image = np.column_stack([prev, np.ones(120)]) @ np.array([[1, 0, 0.02], [0, 1, -0.01], [0.15, -0.1, 1.0]]).T
-    next_ = image[:, :2] / image[:, 2:] + rng.normal(0, NOISE, prev.shape)
-    H = fit(prev, next_).global_fit.H_next_prev
-    corners = np.array([[-1, -0.5625], [-1, 0.5625], [0, 0.0]])
-    assert np.abs(transfer(H, corners) - transfer(similarity(prev, next_, np.ones(120)), corners)).max() < 0.1
-    assert np.median(errors(H, prev, next_)) < 0.006
-
-
 def test_the_smoother_gives_the_least_squares_solution():
     """The offsets are small against the errors, so that no measurement is an outlier."""
     rng, count = np.random.default_rng(0), 12

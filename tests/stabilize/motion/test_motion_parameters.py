@@ -73,7 +73,6 @@ def test_every_call_within_the_package_passes_the_parameters_on():
     names = {node.name for node in nodes if has_default(node)} | {"PicturePair"}
     calls = [node for node in nodes if isinstance(node, ast.Call) and "kernels.compiled" not in ast.unparse(node.func)]
     texts = [ast.unparse(call) for call in calls if ast.unparse(call.func).rpartition(".")[2] in names]
-    texts = [text for text in texts if not text.startswith("BlockPair.of")]  # It only shares a name with CellFlow.of.
     assert texts
     assert [text for text in texts if "parameters" not in text] == []
 

@@ -1,8 +1,6 @@
 """Which layer is the world. The frames are cut from two images at known offsets, in px."""
 
-from dataclasses import replace
 from fractions import Fraction
-from itertools import pairwise
 
 import cv2
 import numpy as np
@@ -11,8 +9,6 @@ import pytest
 from stabilize.core import FrameGeometry
 from stabilize.motion.estimate import estimate_motion
 from stabilize.motion.layers.assignment import LayerAssigner
-from stabilize.motion.layers.flow_block import BlockPair, flow_block
-from stabilize.motion.layers.shot_layers import ShotLayers
 from stabilize.motion.parameters import PARAMETERS
 from stabilize.motion.sources import SOURCES
 from stabilize.motion.stage import push_all
@@ -86,9 +82,9 @@ def test_a_shaky_video_in_a_still_page_is_ambiguous(near, cover, is_ambiguous):
     assert {view.assignment.ambiguity > 0.5 for view in views} == {is_ambiguous}
 
 
-def test_parts_of_the_scene_that_share_their_shake_are_one_layer():
+def test_parts_of_the_scene_that_share_their_shake_keep_their_weight():
     frames, _ = film(hand, lambda time_s: hand(time_s) + time_s * (9, 0), STRUT)
-    assert all(view.assignment is None for view in assigned(frames))
+    assert all(view.assignment.rider.mean() < 0.05 and view.assignment.ambiguity < 0.5 for view in assigned(frames))
 
 
 def test_the_world_is_found_behind_both_a_dashboard_and_drops():
@@ -133,13 +129,7 @@ def test_a_tripod_does_not_follow_a_rattling_net_that_has_most_of_the_corners():
     assert np.median(errors_px(frames, 0)) < 0.4  # the net moves by 1.8 px
 
 
-def test_a_later_block_reveals_a_layer_that_the_first_fit_missed():
-    views = list(follow_views(map(prepare_view, enumerate(film(hand, rattle, STRUT)[0])), SOURCES["klt"]))
-    pairs = [BlockPair.of(*both) for both in pairwise(views)]
-    early, late = flow_block(pairs[:36], 1), flow_block(pairs[36:], 1)
-    shot = ShotLayers(early.grid, False, PARAMETERS)
-    missed = shot.add(replace(early, flow=0 * early.flow), 0)
-    shot.add(late, 0)
-    assert not shot.assign(missed)
-    rider = np.mean([one.rider for one in shot.assign(shot.revise(early, missed))], axis=0).reshape(early.grid)
-    assert rider[:4].mean() > 0.8 and rider[-3:].mean() < 0.1
+def test_a_short_shot_whose_frame_rate_rises_is_measured():
+    timestamps = np.cumsum([8] * 8 + [1] * 8).tolist()
+    frames = zip(timestamps, film(hand, still, X < -99, seconds=1)[0], strict=False)
+    assert estimate_motion(frames, FrameGeometry(WIDTH, HEIGHT), Fraction(1, 240), MotionConfig()).measured.all()

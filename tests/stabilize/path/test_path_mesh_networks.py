@@ -72,7 +72,7 @@ def test_the_vertex_flow_is_the_tracked_motion_and_bridges_a_lost_pair() -> None
     motion.status[4], motion.mesh[4], motion.H_next_prev[4, 0, 2] = PairStatus.NO_CONSENSUS, 0.1, 0.5
     flow = vertex_flow(motion)
     np.testing.assert_allclose(flow[2, :, 5], np.column_stack([0.01 + BULGE, 0 * BULGE]), atol=1e-5)
-    np.testing.assert_allclose(flow[4, ..., 0], 0.01, atol=1e-4)  # the pan, without the alternating bulge
+    np.testing.assert_allclose(flow[4, ..., 0], flow[[3, 5], ..., 0].mean(), atol=1e-4)  # a shift, without the bulge
 
 
 def test_yu2020_sees_the_non_rigid_flow_of_its_own_shot(monkeypatch: pytest.MonkeyPatch) -> None:

@@ -16,7 +16,7 @@ from stabilize.config import with_settings
 from stabilize.motion import parts as motion_parts
 from stabilize.motion import stage_process
 from stabilize.motion.fitting import camera
-from stabilize.motion.parameters import LookAheadParameters, MotionParameters, TransitionParameters
+from stabilize.motion.parameters import LookAheadParameters, MotionParameters
 from stabilize.pipeline import analyse, helper_processes, parts, stabilize_video
 from stabilize.pipeline.analysis import measure
 from stabilize.pipeline.source import select_video
@@ -132,10 +132,7 @@ def test_the_second_process_of_a_part_ends_with_that_part(long_clip, pretend_cor
     pretend_cores(16)
     for name, value in {"PART_S": 24.0, "WARM_UP_S": 8.0}.items():  # six parts, which overlap by eight frames
         monkeypatch.setattr(motion_parts, name, value)
-    parameters = MotionParameters(
-        look_ahead=LookAheadParameters(smoother_frames=0, still_frames=0, overlay_frames=0),
-        transitions=TransitionParameters(span_frames=(0,), stable_frames=1),
-    )
+    parameters = MotionParameters(look_ahead=LookAheadParameters(smoother_frames=0, still_frames=0))
     monkeypatch.setattr(stage_process.ProcessStage, "_is_child_ready", False)
     counts = []
     before = len(psutil.Process().children())

@@ -6,7 +6,7 @@ from dataclasses import MISSING, FrozenInstanceError, fields, is_dataclass, repl
 import pytest
 
 from stabilize import Parameters
-from stabilize.fusion.prior import PriorParameters
+from stabilize.fusion.breathing import BreathingParameters
 
 
 def groups(parameters):
@@ -28,12 +28,12 @@ def test_every_field_has_a_default_and_counts_in_comparisons_and_cache_keys():
 
 
 def test_fields_are_positional_and_frozen():
-    assert PriorParameters(3.0) == PriorParameters(window_s=3.0)
+    assert BreathingParameters(3.0) == BreathingParameters(return_s=3.0)
     with pytest.raises(FrozenInstanceError):
-        PriorParameters().window_s = 3.0
+        BreathingParameters().return_s = 3.0
 
 
-@pytest.mark.parametrize("values, named", [((), {"windows": 1}), ((1,), {"window_s": 1}), ((1,) * 9, {})])
+@pytest.mark.parametrize("values, named", [((), {"windows": 1}), ((1,), {"return_s": 1}), ((1,) * 9, {})])
 def test_wrong_arguments_are_refused(values, named):
     with pytest.raises(TypeError):
-        PriorParameters(*values, **named)
+        BreathingParameters(*values, **named)

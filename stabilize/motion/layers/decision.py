@@ -1,0 +1,88 @@
+"""Decide which matches of a window show the background. See "Layers" in docs/method.md.
+
+`layers.classifier` gives each cell a prior for the whole window. A cell at the edge of a mount, or behind a net, shows
+now one layer and now the other. So where there clearly are riders, each match is also compared with the motion of the
+background. There are m steps (`layers.cell_flow`) and c cells.
+"""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+
+import cv2
+import numpy as np
+
+from stabilize.core import Float, Float32
+from stabilize.motion.fitting.models import robust_weight
+from stabilize.motion.layers.cell_flow import TINY, Cells, affine_flow, flow_and_weight
+from stabilize.motion.layers.classifier import BACKGROUND, RIDER, bundled_weights, classify_cells
+from stabilize.motion.layers.features import RELATIVE_TOLERANCE, TOLERANCE_PX, describe_cells
+from stabilize.motion.layers.parameters import ClassifierParameters
+from stabilize.motion.tracking.view import Mask
+
+BEST_FRACTION = 0.05  # The classifier is trained to take at least this fraction of the cells for background.
+
+
+@dataclass(frozen=True, slots=True)
+class WindowLayers:
+    """What the matches of a window show."""
+
+    prior: Float32
+    """(3, c) probability of each class of `layers.classifier` in each cell."""
+    posterior: Float32
+    """(m, 3, c) the same for each match."""
+    ambiguity: float
+    """From 0 to 1, how open it is which of two layers is the background."""
+    rattle: float
+    """Fraction of the frame that is covered by riders which move in it."""
+    overlay: Mask
+    """The blocks of `geometry.coherence` that show a rider which is fixed to the frame."""
+
+
+def decide_layers(
+    steps: Cells, coherence: Float32, scene_shakes: bool, parameters: ClassifierParameters
+) -> WindowLayers:
+    """Classify steps (m, rows, cols) as `describe_cells` takes them. With `scene_shakes`, calm cells are riders."""
+    grid = steps.shape[1:]
+    flow, weight = flow_and_weight(steps)
+    graph = describe_cells(steps, coherence)
+    logits = classify_cells(graph, bundled_weights())
+    prior = _normalise(np.exp(logits - logits.max(axis=0)) + TINY)
+    # Some layer must be the background. If even the best one is in doubt, the evidence against all is discounted.
+    best = np.quantile(prior[:, graph.anchors], 1 - BEST_FRACTION, axis=1)
+    doubt = 1 - best[BACKGROUND]
+    discount = max(doubt / best[BACKGROUND] * parameters.best_odds_min, 1)
+    # The fraction of the time in which each cell accelerates.
+    shakes = np.average(np.abs(np.diff(flow, axis=0)) > parameters.noise_px, 0, weight[1:] * weight[:-1])
+    relative_shake = (shakes - shakes[graph.anchors].mean()) / (shakes[graph.anchors].max() + TINY)
+    shaking_log_odds = parameters.shaking_log_odds if scene_shakes else -parameters.calm_log_odds
+    prior[BACKGROUND] *= discount * np.exp(shaking_log_odds * relative_shake.clip(-1, 1))
+    prior = _normalise(prior)
+
+    posterior = np.tile(prior, (len(steps), 1, 1))
+    if has_riders := np.interp(best[RIDER], parameters.certain_range, (0, 1)):
+        is_outlier = _outliers(steps, prior[BACKGROUND] ** 3)
+        posterior[:, RIDER] *= parameters.outlier_odds ** (has_riders * (2 * is_outlier - 1))
+
+    is_rider = prior[RIDER] > parameters.certain_range[0]
+    is_fixed = is_rider & (2 * np.average(np.abs(flow) < 2 * parameters.noise_px, 0, weight) > 1)
+    fixed_blocks = cv2.resize(is_fixed.reshape(grid).astype(np.uint8), coherence.shape[:0:-1]) > 0
+    return WindowLayers(
+        prior,
+        _normalise(posterior),
+        ambiguity=float(np.interp(min(doubt, best[RIDER]), parameters.ambiguity_range, (0, 1))),
+        rattle=float(np.mean(is_rider & (2 * shakes > 1))),
+        overlay=fixed_blocks & (np.median(coherence, axis=0) > parameters.coherence_min),
+    )
+
+
+def _outliers(steps: Cells, membership: Float32) -> Float:
+    """Return from 0 to 1 how clearly each match (m, c) deviates from the layer to which some cells (c,) belong."""
+    flow, weight = flow_and_weight(steps)
+    layer_flow = affine_flow(flow, weight * membership, steps.shape[1:])
+    tolerance_px = TOLERANCE_PX + 2 * RELATIVE_TOLERANCE * np.abs(layer_flow)  # parallax and blur grow with the motion
+    return 1 - robust_weight(np.abs(flow - layer_flow) / tolerance_px, 1)
+
+
+def _normalise(odds: Float32) -> Float32:
+    return np.asarray(odds / odds.sum(axis=-2, keepdims=True))
