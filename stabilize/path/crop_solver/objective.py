@@ -35,7 +35,7 @@ SCALE, ROLL, X, Y = COMPONENTS = range(4)
 CORRECTION, VELOCITY, ACCELERATION, JERK = ORDERS = range(4)
 # Largest curvature that a term may have. Differences at high frame rates would otherwise exhaust double precision.
 # A lower limit weakens the default smoothing at 240 fps; with a higher one, rounding stalls long smoothing times there.
-CURVATURE_MAX = 2e17
+CURVATURE_MAX = 4e17
 # Slower video, such as a time-lapse, is solved as if it had this interval. Its shake is as fast as its frames allow.
 INTERVAL_MAX_S = 0.1
 CERTAINTY_MIN = 0.04  # keeps the price finite where the motion is unknown
