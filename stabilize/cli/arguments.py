@@ -65,7 +65,7 @@ Scheduler = Annotated[
     ),
 ]
 Overwrite = Annotated[bool, typer.Option("--overwrite", "-y", help="Replace an existing output.")]
-Quiet = Annotated[bool, typer.Option("--quiet", "-q", help="Print no progress, summary or advice.")]
+Quiet = Annotated[bool, typer.Option("--quiet", "-q", help="Print only warnings, notes and errors.")]
 Json = Annotated[bool, typer.Option("--json", help="Print the report as JSON, without progress.")]
 
 

@@ -65,11 +65,11 @@ def is_cut(
 ) -> bool:
     """Return whether a cut lies between two runs of up to `flash_frames` thumbnails; `tracked` is `found_fraction`.
 
-    `is_isolated` says that the pairs on both sides were tracked, so blur cannot explain the loss. The frames must then
+    `is_isolated` says that the pairs on both sides kept far more tracks, which blur cannot explain. The frames must
     share their detail, since unrelated scenes often share their light, such as a bright sky above dark ground.
     """
     thresholds = parameters.shots
-    if tracked >= parameters.tracking.found_fraction_min or not before or not after:
+    if (tracked >= parameters.tracking.found_fraction_min and not is_isolated) or not before or not after:
         return False
     if is_isolated:
         before, after = list(map(_detail, before)), list(map(_detail, after))
@@ -133,9 +133,10 @@ class ShotFilter:
         pair = self._waiting.popleft()
         found_min = self._parameters.tracking.found_fraction_min
         found_beside = min(self._found_before, self._waiting[0].found) if self._waiting else 0
-        starts_shot = is_cut(before, after, pair.found, self._parameters, is_isolated=found_beside >= 2 * found_min)
+        is_isolated = found_beside > 2 * (pair.found + found_min)  # A logo keeps some tracks across a cut.
+        starts_shot = is_cut(before, after, pair.found, self._parameters, is_isolated=is_isolated)
         self._found_before = pair.found
-        if pair.found < found_min:
+        if starts_shot or pair.found < found_min:
             decision = "a cut" if starts_shot else "no cut, because the thumbnails are similar or blank"
             logger.debug("PTS %d: only %.1f %% of the corners found; %s", pair.view.pts, 100 * pair.found, decision)
         view = replace(pair.view, is_cut=starts_shot, is_duplicate=self._is_duplicate(pair))

@@ -1,8 +1,8 @@
 """Decide which matches of a window show the background. See "Layers" in docs/method.md.
 
-`layers.classifier` gives each cell a prior for the whole window. A cell at the edge of a mount, or behind a net, shows
-now one layer and now the other. So where there clearly are riders, each match is also compared with the motion of the
-background. There are m steps (`layers.cell_flow`) and c cells.
+`layers.classifier` gives each cell a prior for the whole window, from which the background's motion is fitted. A rider
+has to deviate from that motion. A cell at the edge of a mount, or behind a net, shows now one layer and now the other,
+so single matches are tested too. There are m steps (`layers.cell_flow`) and c cells.
 """
 
 from __future__ import annotations
@@ -59,12 +59,15 @@ def decide_layers(
     prior[BACKGROUND] *= discount * np.exp(shaking_log_odds * relative_shake.clip(-1, 1))
     prior = _normalise(prior)
 
-    posterior = np.tile(prior, (len(steps), 1, 1))
-    if has_riders := np.interp(best[RIDER], parameters.certain_range, (0, 1)):
+    is_rider, posterior = np.zeros(len(shakes), bool), np.tile(prior, (len(steps), 1, 1))
+    if prior[RIDER].max() > parameters.rider_range[0]:  # Otherwise no match loses weight, and the fit is not needed.
         is_outlier = _outliers(steps, prior[BACKGROUND] ** 3)
+        outlier_fraction = np.average(is_outlier, 0, weight)
+        prior[RIDER] *= np.interp(outlier_fraction, parameters.outlier_fractions, (0, 1))
+        posterior[:] = prior = _normalise(prior)
+        has_riders = np.interp(best[RIDER], parameters.certain_range, (0, 1))
         posterior[:, RIDER] *= parameters.outlier_odds ** (has_riders * (2 * is_outlier - 1))
-
-    is_rider = prior[RIDER] > parameters.certain_range[0]
+        is_rider = (prior[RIDER] > parameters.certain_range[0]) & (2 * outlier_fraction > 1)
     is_fixed = is_rider & (2 * np.average(np.abs(flow) < 2 * parameters.noise_px, 0, weight) > 1)
     fixed_blocks = cv2.resize(is_fixed.reshape(grid).astype(np.uint8), coherence.shape[:0:-1]) > 0
     return WindowLayers(

@@ -26,8 +26,10 @@ class ClassifierParameters:
     """Acceleration that a match on a still layer may have."""
     certain_range: tuple[float, float] = (0.75, 0.9)
     """Probabilities of a rider from which it is reported, and from which single matches are tested."""
+    outlier_fractions: tuple[float, float] = (0.1, 0.3)
+    """Fractions of a cell's matches that must deviate from the background for it to be a rider."""
     outlier_odds: float = 10.0
-    """Factor by which that test raises the odds of a rider for an outlier, and lowers them for an exact inlier."""
+    """Factor by which the test of a match raises the odds of a rider for an outlier, and lowers them otherwise."""
     rider_range: tuple[float, float] = (0.45, 0.75)
     """Probabilities of a rider between which a match loses its weight."""
     other_range: tuple[float, float] = (0.7, 1.0)

@@ -161,3 +161,11 @@ def test_duplicates_are_marked_without_look_ahead():
     frames = enumerate(seen(WORLD, offset).astype(np.uint8) for offset in shake(8)[source])
     motion = estimate_motion(frames, FrameGeometry(WIDTH, HEIGHT), Fraction(1, 30), MotionConfig(), look_ahead_max=0)
     assert (np.flatnonzero(motion.duplicate) + 1).tolist() == [3, 6, 7, 9, 10]  # A third copy shows a real stop.
+
+
+@pytest.mark.slow
+def test_a_cut_behind_a_logo_is_found():
+    frames = [seen(WORLD if index < 8 else OTHER, offset) for index, offset in enumerate(shake(16))]
+    for frame in frames:
+        frame[:40] = OTHER[-40:, :WIDTH]
+    assert np.flatnonzero(measure(frames)[0].status == PairStatus.CUT).tolist() == [7]

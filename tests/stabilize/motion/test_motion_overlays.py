@@ -232,3 +232,11 @@ def test_the_motion_records_an_overlay_and_the_texture():
     for frame in clean:
         frame[100:] = 128
     assert measured(clean[:4]).texture == pytest.approx(0.5, abs=0.1)
+
+
+@pytest.mark.slow
+def test_the_detail_in_a_still_noisy_room_is_no_overlay():
+    room = 90 + 0.3 * cv2.GaussianBlur(cut(WORLD, STILL[0]), (0, 0), 8)
+    room[50:130, :240] = PANEL[:80, :240]
+    frames = np.random.default_rng(0).normal(room, 2, (FRAMES, *room.shape)).clip(0, 255).astype(np.uint8)
+    assert not measured(frames).overlay.any()
