@@ -62,7 +62,7 @@ def decide_layers(
     is_rider, posterior = np.zeros(len(shakes), bool), np.tile(prior, (len(steps), 1, 1))
     if prior[RIDER].max() > parameters.rider_range[0]:  # Otherwise no match loses weight, and the fit is not needed.
         is_outlier = _outliers(steps, prior[BACKGROUND] ** 3)
-        outlier_fraction = np.average(is_outlier, 0, weight)
+        outlier_fraction = np.average(is_outlier * (weight > 2 * TINY), 0, weight)  # 0 in a cell without matches
         prior[RIDER] *= np.interp(outlier_fraction, parameters.outlier_fractions, (0, 1))
         posterior[:] = prior = _normalise(prior)
         has_riders = np.interp(best[RIDER], parameters.certain_range, (0, 1))
