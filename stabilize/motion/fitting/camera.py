@@ -109,6 +109,11 @@ class CameraEstimator:
             ambiguity = 0.0 if self._is_scene_given else view.assignment.ambiguity
             frame = replace(frame, ambiguity=ambiguity, rattle=view.assignment.rattle)
         matches, cell = weighted_matches(previous.corners, view.matches, self._parameters)
+        if view.assignment is not None and self._key_frames is not None:
+            # A locked view shows every drift, so a mover may not measure the acceleration either.
+            matches = replace(
+                matches, weight=matches.weight * np.clip(1 + view.assignment.evidence[cell], 1e-3, 1) ** 2
+            )
         interval_s = max(view.pts - previous.pts, 0) * self._tick_s
         pair = TrackedPair(matches, cell, self._layers, _scene_cells(previous, view), interval_s)
         background = self._layers.background[cell]  # a copy: measuring the pair updates the layers
