@@ -153,7 +153,7 @@ def test_the_documented_commands_write_a_table_per_category(tmp_path, monkeypatc
     # Starting a process for each clip would take most of the time.
     monkeypatch.setattr("stabilize.metrics.dataset.run.process_pool", lambda _: ThreadPoolExecutor(1))
     monkeypatch.setattr("stabilize.batches.workers.run_job_in_subprocess", stabilise_here)
-    video = write_small("handheld", tmp_path / "clip.mp4", 6, (192, 108))
+    video = write_small("handheld", tmp_path / "clip.mp4", 10, (192, 108))
     for root, names in (("NUS", NUS), ("DeepStab", DEEPSTAB), ("DVS", DVS), ("results/difrint", NUS[::2])):
         make(root, *names, video=video)
     make("clips", "a.mp4", video=video)

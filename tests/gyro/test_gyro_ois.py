@@ -178,7 +178,6 @@ def test_the_delay_is_given_with_a_standard_error_that_covers_the_truth_and_grow
 @pytest.mark.skipif(not TEST_DATA.is_dir(), reason=NO_TEST_DATA)
 def test_ois_from_a_csv_gives_the_result_of_the_dvs_files(tmp_path, dvs_video):
     tracks, gyro = measure_tracks(probe(dvs_video)), np.loadtxt(dvs.GYRO)
-    tracks = replace(tracks, pair=tracks.pair[::7], prev_px=tracks.prev_px[::7], next_px=tracks.next_px[::7])
     columns = gyro[:, 0] * 1e3, gyro[:, 1:4], dvs.ois_counts(gyro[:, 0] * 1e-6)
     table = write_table(tmp_path / "g.csv", GYRO_HEADER + "ois_x,ois_y", *columns)
     own, csv = (match_of(read_log(file), tracks) for file in (dvs.GYRO, table))

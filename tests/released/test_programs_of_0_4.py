@@ -65,7 +65,8 @@ def test_the_commands_measure_a_tagged_sphere(command):
 
 def test_a_sphere_that_was_stabilised_as_flat_is_measured_as_flat(command):
     sphere = tag(write(Path("sphere.mp4"), film(rotations(3 * shake_degrees(T_S)))))
-    command("run", sphere, "--flat", "-o", "flat.mp4")
+    # The parts of a sphere move unlike any flat scene, so only the dominant motion is sure to need a crop.
+    assert command("run", sphere, "--flat", "--set", "motion.overlays=off", "-o", "flat.mp4")["cropping_ratio"] < 0.9
     words = "metrics", "flat.mp4", "--ref", str(sphere)
     result = command(*words)
     assert result["projection"] == "flat" and result["scores"] == command(*words, "--flat")["scores"]

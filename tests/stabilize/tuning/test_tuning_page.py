@@ -161,7 +161,7 @@ def test_without_a_log_the_horizon_is_inactive_and_advice_names_controls(browser
     says(browser, "#set-path-horizon_deg-reason", "gyro log")
     browser.drag("[aria-label='Maximum horizon tilt']", MIDDLE)
     change(browser, "set-path-max_crop", "1", "change")
-    assert "--" not in says(browser, "#verdict", "“Maximum crop: ")
+    assert "--" not in says(browser, "#notes", "“Maximum crop: ")
     assert "--horizon" not in says(browser, "#command", "--max-crop 0.01") and complaints(browser) == []
 
 
