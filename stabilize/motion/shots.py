@@ -132,7 +132,8 @@ class ShotFilter:
         before, after = latest_first[::-1], [pair.view.thumbnail for pair in self._waiting][:: self._stride]
         pair = self._waiting.popleft()
         found_min = self._parameters.tracking.found_fraction_min
-        found_beside = min(self._found_before, self._waiting[0].found) if self._waiting else 0
+        # All waiting pairs count, because the next one may end in a duplicate, which keeps every track.
+        found_beside = min(self._found_before, min((one.found for one in self._waiting), default=0))
         is_isolated = found_beside > 2 * (pair.found + found_min)  # A logo keeps some tracks across a cut.
         starts_shot = is_cut(before, after, pair.found, self._parameters, is_isolated=is_isolated)
         self._found_before = pair.found
