@@ -53,8 +53,9 @@ def _nothing(*_: object, **__: object) -> None:
 
 PARTS = {
     "correction of pixel locking": Part("tracking", "motion.lucas_kanade.pixel_locking_px", 0),
-    "distrust of copied blocks": Part("tracking", "motion.lucas_kanade.copied_noise_ratio", 0),
+    "distrust of copied blocks": Part("tracking", "motion.lucas_kanade.copied_noise_ratio", 0, "compression"),
     "layer classifier": Part("fit", "motion.layers.assignment.LayerAssigner._decide", _nothing, "mount"),
+    "test of single matches for a rider": Part("fit", "motion.classifier.outlier_odds", 1, "net"),
     "memory of each track's layer": Part("fit", "motion.layers.model.LayerModel.observe_layers", _nothing, "occluder"),
     "acceleration fit": Part("fit", "motion.fitting.pair.PairEstimator._fit_acceleration", _nothing, "occluder"),
     "refit of a slanted plane": Part("fit", "motion.homography.refit_inlier_fraction", -1),

@@ -22,6 +22,7 @@ RETIRED: list[str] = [
     "motion.camera.sparsity_gain",
     "motion.homography.compact_penalty",
     "motion.homography.compact_squared_radius",
+    "motion.layers.informative_outlier_fraction",
     "motion.look_ahead.overlay_frames",
     "motion.lucas_kanade.retry_gain",
     "motion.overlays.baseline_frames_max",

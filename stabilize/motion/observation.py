@@ -82,6 +82,8 @@ class FrameMotion:
     """This pair's `Motion.ambiguity`."""
     rattle: float = 0.0
     """This pair's `Motion.rattle`."""
+    H_background: Float | None = None
+    """(3, 3) the direct fit, if it lies on the background (`fitting.pair`); not stored."""
 
 
 PairCallback = Callable[[FrameMotion], None]

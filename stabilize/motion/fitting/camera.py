@@ -3,7 +3,7 @@
 Its input is a `View` per frame: the frame's corners, and the matches from the previous frame. `fitting.pair` measures
 each pair twice. The *direct fit* is the motion of the background, and the *acceleration fit* shows whether the direct
 fit has slipped onto something else. From both, `fitting.smoother` estimates the *offset*, which is the true motion
-minus the direct fit. Later pairs improve that estimate, so each frame waits here before its offset is added.
+minus the pair's preliminary one. Later pairs improve that estimate, so each frame waits here before it is added.
 
 See "The camera fit" in docs/method.md.
 """
@@ -105,14 +105,14 @@ class CameraEstimator:
             return replace(frame, motion=still_motion(self._mesh_shape), is_duplicate=True)
 
         if view.assignment is not None:
-            self._layers.adopt(view.assignment.evidence)
+            self._layers.exclude(view.assignment.foreground)
             ambiguity = 0.0 if self._is_scene_given else view.assignment.ambiguity
             frame = replace(frame, ambiguity=ambiguity, rattle=view.assignment.rattle)
         matches, cell = weighted_matches(previous.corners, view.matches, self._parameters)
         if view.assignment is not None and self._key_frames is not None:
             # A locked view shows every drift, so a mover may not measure the acceleration either.
             matches = replace(
-                matches, weight=matches.weight * np.clip(1 + view.assignment.evidence[cell], 1e-3, 1) ** 2
+                matches, weight=matches.weight * np.maximum(1 - view.assignment.foreground[cell], 1e-3) ** 2
             )
         interval_s = max(view.pts - previous.pts, 0) * self._tick_s
         pair = TrackedPair(matches, cell, self._layers, _scene_cells(previous, view), interval_s)
@@ -132,7 +132,7 @@ class CameraEstimator:
             motion = self._add_offset(motion, self._smoother.offset)
             if motion.measured:
                 motion = self._key_frames.measure(previous, view, motion, self._layers.background)
-        return replace(frame, motion=motion, row_term=row_term)
+        return replace(frame, motion=motion, row_term=row_term, H_background=self._pair_estimator.H_background)
 
     def _finalise_oldest(self) -> FrameMotion:
         """Remove the oldest waiting frame, and return it with the smoothed offset added to its motion."""

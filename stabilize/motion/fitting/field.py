@@ -80,6 +80,11 @@ class FieldFitter:
             mesh += self._fit_residual_mesh(matches, global_fit.residual, mesh_weight)
         return Field(global_fit, mesh, row_term, self._agreement(matches, global_fit))
 
+    def split(self, vector: Float) -> tuple[Float, Float]:
+        """Return the homography (3, 3) and the mesh (rows, cols, 2) of a motion in the form of `Field.vector`."""
+        H_change, mesh = np.split(vector, [np.eye(3).size])
+        return np.eye(3) + H_change.reshape(3, 3), mesh.reshape(*mesh_shape(self.half_extent), 2)
+
     def map_points(self, points: Complex, H_next_prev: Float, mesh: Float) -> Complex:
         """Return the positions to which a homography and a mesh move points (k,)."""
         xy = as_points(points)

@@ -2,14 +2,16 @@
 
 A *layer* is a set of tracks that move together, such as the background or a passing vehicle. Each pair is fitted twice:
 
-- The *direct fit* is the motion of the tracks that are believed to be background. A track's *residual flow* is its
-  displacement minus the direct fit.
+- The *direct fit* is the motion of the tracks that are believed to be background. The *reference motion* follows it as
+  far as it is precise, and otherwise stays as it was in the previous pair. A track's *residual flow* is its
+  displacement minus the reference motion.
 - The *acceleration fit* is the common change of the residual flow since the previous pair. It is near zero while the
-  direct fit stays on one layer, and shows the difference if it slips onto another. While the background is hidden, the
-  direct fit counts as zero, and tracks that move uniformly give the camera's acceleration itself.
+  reference follows one layer, and shows the difference if it slips onto another. While the background is hidden,
+  tracks that move uniformly give the camera's acceleration itself.
 
-`fitting.smoother` combines both into the *offset*: the true motion minus the direct fit. Points are complex numbers
-x + iy in the unit frame, k is the number of matches, and `matches.pixel` converts pixels to units.
+`fitting.smoother` combines both into the *offset*: the true motion minus the reference. A motion is a `Field.vector`.
+Points are complex numbers x + iy in the unit frame, k is the number of matches, and `matches.pixel` converts pixels to
+units.
 
 See "The camera fit" in docs/method.md.
 """
@@ -25,10 +27,9 @@ from stabilize.core import Float, MotionModel, PairMotion, PairStatus
 from stabilize.geometry.similarity import Complex
 from stabilize.motion.fitting.field import Field, FieldFitter
 from stabilize.motion.fitting.homography import WeightedMatches
-from stabilize.motion.fitting.mesh import flat_mesh, mesh_shape
 from stabilize.motion.fitting.models import as_complex, as_points, transfer
 from stabilize.motion.fitting.rows import RowTerm
-from stabilize.motion.fitting.smoother import HOMOGRAPHY_ENTRIES, OffsetSmoother, mean_squared_displacement
+from stabilize.motion.fitting.smoother import OffsetSmoother, mean_squared_displacement
 from stabilize.motion.layers.model import Index, LayerEvidence, LayerModel
 from stabilize.motion.parameters import MotionParameters
 
@@ -57,24 +58,14 @@ class _PairFits:
     """The motion of the background; None if it was not found."""
     background_confidence: float
     """Confidence from 0 to 1 that the direct fit lies on the background."""
+    direct_variance: float
+    """The variance of the direct fit, which is larger if it may not lie on the background."""
     residual_flow: Complex
-    """(k,) displacement of each match minus the direct fit; all of it if there is no direct fit."""
+    """(k,) displacement of each match minus the reference motion."""
     acceleration_fit: Field | None
     """The common change of the residual flow of the continued tracks; None if it was not found."""
     is_continued: NDArray[np.bool_]
     """(k,) whether each match continues a track of the previous pair."""
-
-    @property
-    def H_direct(self) -> Float:
-        """The homography of the direct fit, or the identity without one."""
-        return np.eye(3) if self.direct_fit is None else self.direct_fit.global_fit.H_next_prev
-
-    @property
-    def direct_variance(self) -> float:
-        """The variance of the direct fit, which is larger if it may not lie on the background."""
-        if self.direct_fit is None:
-            return np.inf
-        return self.direct_fit.global_fit.variance / self.background_confidence**2
 
     @property
     def acceleration_variance(self) -> float:
@@ -90,20 +81,25 @@ class PairEstimator:
         self._smoother = smoother
         self._parameters = parameters
         self._row_term = RowTerm(fitter.half_extent, parameters)
-        self._was_still = False  # whether the direct fit of the previous pair showed no motion
+        self._reference = np.zeros_like(smoother.offset)
         self.direct_fit: Field | None = None
         """The direct fit of the latest pair, for observers."""
+        self.H_background: Float | None = None
+        """Its homography, if the smoother confirms that it lies on the background."""
 
     def measure(self, pair: TrackedPair) -> tuple[PairMotion, Float | None] | None:
         """Measure the next pair, and update the smoother and the layer model with the result.
 
         Returns:
-            The motion without the smoother's offset, and its row term (rows, cols, 2) if the sensor vibrates.
+            The reference motion, and its row term (rows, cols, 2) if the sensor vibrates.
             None if both fits have failed.
         """
         fits = self._fit_pair(pair)
         self.direct_fit = fits.direct_fit
         self._update_smoother(pair, fits)
+        # If parallax can explain their difference, the direct fit and the smoother follow the same layer.
+        is_confirmed = self._squared_deviation(fits.direct_fit) < (self._parameters.local_px * pair.matches.pixel) ** 2
+        self.H_background = fits.direct_fit.global_fit.H_next_prev if fits.direct_fit and is_confirmed else None
         pair.layers.observe_motion(pair.cell, fits.residual_flow, pair.interval_s)
         main_fit = fits.direct_fit or fits.acceleration_fit
         if main_fit is None:
@@ -112,18 +108,21 @@ class PairEstimator:
         return self._build_motion(pair, fits, main_fit), main_fit.row_term
 
     def _fit_pair(self, pair: TrackedPair) -> _PairFits:
-        """Compute the direct fit, and then the acceleration fit of the flow that it leaves."""
+        """Compute the direct fit, update the reference motion, and fit the acceleration of the remaining flow."""
         matches = pair.matches
         # `layers.velocity` is each track's residual flow in the previous pair, and NaN for a new track.
         is_continued = np.isfinite(pair.layers.velocity[pair.cell])
         direct_fit, confidence = self._fit_background(pair)
-        if direct_fit is None:
-            residual_flow = matches.flow
-        else:
-            predicted = self._fitter.map_points(matches.prev, direct_fit.global_fit.H_next_prev, direct_fit.mesh)
-            residual_flow = matches.next - predicted
+        variance = np.inf
+        if direct_fit is not None:
+            variance = direct_fit.global_fit.variance / confidence**2
+            # Following an imprecise fit would add its jumps to the acceleration, which is then measured badly too.
+            relative_variance = variance / (self._parameters.inlier_px * matches.pixel) ** 2
+            gain = 1 / (1 + relative_variance**2) if self._smoother.is_anchored else 1
+            self._reference = self._reference + gain * (direct_fit.vector - self._reference)
+        residual_flow = matches.next - self._fitter.map_points(matches.prev, *self._fitter.split(self._reference))
         acceleration_fit = self._fit_acceleration(pair, residual_flow, is_continued)
-        return _PairFits(direct_fit, confidence, residual_flow, acceleration_fit, is_continued)
+        return _PairFits(direct_fit, confidence, variance, residual_flow, acceleration_fit, is_continued)
 
     def _fit_background(self, pair: TrackedPair) -> tuple[Field | None, float]:
         """Return the direct fit and the confidence, 0 to 1, that it lies on the background; (None, 0) on failure."""
@@ -150,8 +149,9 @@ class PairEstimator:
         if not self._smoother.is_anchored or weight.sum() < self._parameters.consensus_min:
             return None
         cell = pair.cell[is_continued]
-        steadiness = layers.steadiness(cell)
-        vote = weight * (layers.background[cell] ** 2 + self._parameters.steady_weight * steadiness)
+        # A vehicle, snow or the ground in parallax keeps its velocity, so it shows the camera's acceleration as well.
+        other_weight = self._parameters.steady_weight
+        vote = weight * (layers.background[cell] ** 2 + other_weight / 2)
 
         # The change is fitted like a motion, as matches from each point to that point plus its change. It is the
         # difference of two measurements, so it has twice their variance.
@@ -159,76 +159,45 @@ class PairEstimator:
         end = start + residual_flow[is_continued] - layers.velocity[cell]
         changes = WeightedMatches(start, end, 2 * matches.variance[is_continued], vote, matches.pixel)
 
-        mesh_weight = 2 * weight * np.maximum(layers.rigidity(cell), steadiness)  # 2 makes up for that variance
+        mesh_weight = 2 * weight * np.maximum(layers.rigidity(cell), other_weight)  # 2 makes up for that variance
         fit = self._fitter.fit(changes, vote, mesh_weight)
         return fit if fit is not None and self._has_consensus(fit, weight) else None
 
     def _update_smoother(self, pair: TrackedPair, fits: _PairFits) -> None:
         """Give the smoother both measurements of the pair."""
-        still_distance = self._parameters.still_px * pair.matches.pixel
-        is_still = (
-            fits.direct_fit is not None
-            and fits.direct_fit.row_term is None
-            and mean_squared_displacement(fits.direct_fit.vector) < still_distance**2
-        )
-        # A fit that stays exactly in place has not slipped, whatever passes in front of the background.
-        stays_still = is_still and self._was_still and self._is_offset_small(pair)
-        self._was_still = is_still
-        acceleration = None if fits.acceleration_fit is None or stays_still else fits.acceleration_fit.vector
+        acceleration = None if fits.acceleration_fit is None else fits.acceleration_fit.vector
+        measured = 0.0 if fits.direct_fit is None else fits.direct_fit.vector - self._reference
         direct_variance = fits.direct_variance * self._parameters.drift_ratio**2
         relative_duration = pair.interval_s / self._parameters.forget_s
-        self._smoother.add(acceleration, fits.acceleration_variance, direct_variance, relative_duration)
+        self._smoother.add(acceleration, fits.acceleration_variance, direct_variance, relative_duration, measured)
 
     def _update_layers(self, pair: TrackedPair, fits: _PairFits) -> None:
-        """Tell the layer model how uniformly each track has moved, and how well it agrees with the camera."""
-        matches = pair.matches
-        if fits.acceleration_fit is not None:
-            own_acceleration_px = np.abs(fits.acceleration_fit.global_fit.residual) / matches.pixel
-            pair.layers.observe_acceleration(pair.cell[fits.is_continued], own_acceleration_px, pair.interval_s)
-
-        if fits.direct_fit is not None and self._is_offset_small(pair):
-            agreement = self._agreement_with_direct_fit(pair, fits.direct_fit)
-            background_confidence = fits.background_confidence
+        """Tell the layer model how well each track agrees with the camera."""
+        matches, parameters = pair.matches, self._parameters
+        if fits.direct_fit is not None and self.H_background is not None:
+            agreement, confidence = fits.direct_fit.agreement, fits.background_confidence
         else:
-            agreement = self._agreement_with_prediction(matches, fits.H_direct)
-            background_confidence = 0.0
-
-        evidence = LayerEvidence(agreement, matches.weight, background_confidence)
-        pair.layers.observe_layers(pair.cell, evidence, pair.interval_s)
-
-    def _agreement_with_direct_fit(self, pair: TrackedPair, direct_fit: Field) -> Float:
-        """Return how well each match (k,) agrees with the visible background, from 0 to 1."""
-        parameters, pixel = self._parameters, pair.matches.pixel
-        inlier_distance = parameters.inlier_px * pixel
-        # The tolerance is three times the RMS residual, but within a factor of 2 of the usual inlier distance.
-        tolerance = min(max(3 * direct_fit.global_fit.spread, inlier_distance / 2), 2 * inlier_distance)
-        return pair.matches.agreement(direct_fit.global_fit.residual, tolerance, parameters)
-
-    def _agreement_with_prediction(self, matches: WeightedMatches, H_direct: Float) -> Float:
-        """Return how well each match (k,) agrees with the smoother's estimate of the hidden background, from 0 to 1."""
-        H_filtered = H_direct + self._smoother.offset[:HOMOGRAPHY_ENTRIES].reshape(3, 3)
-        predicted = as_complex(transfer(H_filtered, as_points(matches.prev)))
-        # The prediction drifts. The tolerance grows with it, so that the background is recognised when it reappears.
-        inlier_distance = self._parameters.inlier_px * matches.pixel
-        drift = self._parameters.homography.inlier_sigmas * np.sqrt(self._smoother.variance)
-        return matches.agreement(matches.next - predicted, np.hypot(2 * inlier_distance, drift), self._parameters)
+            H_filtered, _ = self._fitter.split(self._reference + self._smoother.offset)
+            predicted = as_complex(transfer(H_filtered, as_points(matches.prev)))
+            # The prediction drifts. The tolerance grows with it, so that the background is recognised when it is back.
+            drift = parameters.homography.inlier_sigmas * np.sqrt(self._smoother.variance)
+            tolerance = np.hypot(2 * parameters.inlier_px * matches.pixel, drift)
+            agreement, confidence = matches.agreement(matches.next - predicted, tolerance, parameters), 0.0
+        pair.layers.observe_layers(pair.cell, LayerEvidence(agreement, matches.weight, confidence), pair.interval_s)
 
     def _build_motion(self, pair: TrackedPair, fits: _PairFits, main_fit: Field) -> PairMotion:
-        """Return the direct fit with its quality. `main_fit` is the direct fit, or else the acceleration fit."""
-        if fits.direct_fit is None:
-            mesh = flat_mesh(mesh_shape(self._fitter.half_extent))
-            weight = pair.matches.weight[fits.is_continued]
-        else:
-            mesh = fits.direct_fit.mesh.astype(np.float16)
-            weight = pair.matches.weight
-        standard_error = float(np.sqrt(min(fits.direct_variance, fits.acceleration_variance)))
+        """Return the reference motion and its quality. `main_fit` is the direct fit, or else the acceleration fit."""
+        H_next_prev, mesh = self._fitter.split(self._reference)
+        weight = pair.matches.weight if fits.direct_fit else pair.matches.weight[fits.is_continued]
+        direct_variance = fits.direct_variance + self._squared_deviation(fits.direct_fit)
+        standard_error = float(np.sqrt(min(direct_variance, fits.acceleration_variance)))
         is_precise = standard_error < self._parameters.faint_px * pair.matches.pixel
         supporting_cells = float(main_fit.agreement @ np.minimum(weight / self._parameters.tracking.cell_weight, 1))
         return PairMotion(
             status=PairStatus.OK if is_precise else PairStatus.FAINT,
             model=MotionModel.HOMOGRAPHY,
-            H_next_prev=fits.H_direct,
-            mesh=mesh,
+            H_next_prev=H_next_prev,
+            mesh=mesh.astype(np.float16),
             coverage=min(supporting_cells / pair.visible_cells, 1.0),
             residual=main_fit.global_fit.spread,
             error=standard_error,
@@ -240,7 +209,8 @@ class PairEstimator:
         support = weight @ fit.agreement
         return bool(is_determined and support**2 >= self._parameters.consensus_min * weight.sum())
 
-    def _is_offset_small(self, pair: TrackedPair) -> bool:
-        """Return whether parallax can explain the offset, so that the smoother and the direct fit are on one layer."""
-        parallax_max = self._parameters.local_px * pair.matches.pixel
-        return mean_squared_displacement(self._smoother.offset) < parallax_max**2
+    def _squared_deviation(self, direct_fit: Field | None) -> float:
+        """Return the mean squared distance of the direct fit from the smoother's motion; infinite without that fit."""
+        if direct_fit is None:
+            return np.inf
+        return mean_squared_displacement(self._reference + self._smoother.offset - direct_fit.vector)

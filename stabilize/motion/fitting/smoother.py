@@ -1,12 +1,12 @@
 """Combine two measurements of the camera's motion over time, in a Kalman smoother (Rauch, Tung & Striebel 1965).
 
-The state is the *offset*: the true motion of a pair minus its direct fit (`fitting.pair`). It is a vector of the nine
-entries of a homography followed by those of the mesh, and all entries share one variance, in squared units. The
-acceleration fit predicts how the offset changes from pair to pair. A direct fit measures the offset as zero.
+The state is the *offset*: the true motion of a pair minus its reference motion (`fitting.pair`). It is a vector of the
+nine entries of a homography followed by those of the mesh, and all entries share one variance, in squared units. The
+acceleration fit predicts how the offset changes from pair to pair, and the direct fit measures it.
 
-A large offset means that the direct fit has slipped onto another layer, such as a passing vehicle, and is an outlier.
-So its variance grows with the square of the offset. The variance of the prediction grows too, but slowly: if the other
-layer stays, it gradually becomes the background.
+A direct fit that is far from the prediction has slipped onto another layer, such as a passing vehicle, and is an
+outlier. So its variance grows with the square of that distance. The variance of the prediction grows too, but slowly:
+if the other layer stays, it gradually becomes the background.
 """
 
 from __future__ import annotations
@@ -51,31 +51,37 @@ class OffsetSmoother:
         self._pairs: deque[_FilteredPair] = deque()
 
     def add(
-        self, acceleration: Float | None, acceleration_variance: float, direct_variance: float, elapsed: float = 0.0
+        self,
+        acceleration: Float | None,
+        acceleration_variance: float,
+        direct_variance: float,
+        elapsed: float = 0.0,
+        measured: Float | float = 0.0,
     ) -> None:
         """Run one step of the Kalman filter for the next pair.
 
         Args:
-            acceleration: The acceleration fit, in the layout of an offset. None restarts the filter at zero.
+            acceleration: The acceleration fit, in the layout of an offset. None restarts the filter.
             acceleration_variance: The variance of the acceleration fit.
             direct_variance: The variance of the direct fit; infinite if there is none.
             elapsed: The pair's duration, as a fraction of the time in which another layer becomes the background.
+            measured: The offset of the direct fit.
         """
         if acceleration is None or not self.is_anchored:
-            self.offset = np.zeros_like(self.offset)
+            self.offset = np.zeros_like(self.offset) + measured
             self.variance = direct_variance
             self._pairs.append(_FilteredPair(self.offset, update=self.offset, smoother_gain=0.0))
             return
         predicted = self.offset + acceleration
         # With this added variance, the direct fit is never more than two standard deviations from the prediction.
-        outlier_variance = mean_squared_displacement(predicted) / 4
+        outlier_variance = mean_squared_displacement(measured - predicted) / 4
         predicted_variance = self.variance + acceleration_variance + outlier_variance * elapsed**2
         measurement_variance = direct_variance + outlier_variance
-        prediction_weight = 1 / (1 + predicted_variance / measurement_variance)  # 1 minus the Kalman gain
+        gain = predicted_variance / (predicted_variance + measurement_variance)
         smoother_gain = self.variance / predicted_variance
-        self.offset = prediction_weight * predicted
-        self.variance = prediction_weight * predicted_variance
-        self._pairs.append(_FilteredPair(self.offset, (prediction_weight - 1) * predicted, smoother_gain))
+        update = gain * (measured - predicted)
+        self.offset, self.variance = predicted + update, (1 - gain) * predicted_variance
+        self._pairs.append(_FilteredPair(self.offset, update, smoother_gain))
 
     @property
     def is_anchored(self) -> bool:

@@ -7,7 +7,7 @@ from dataclasses import replace
 
 import numpy as np
 
-from stabilize.core import MotionModel, PairMotion
+from stabilize.core import Float, MotionModel
 from stabilize.geometry.frame_rate import REFERENCE_INTERVAL_S, RateMeter
 from stabilize.geometry.grid import node_positions
 from stabilize.geometry.similarity import Complex
@@ -68,7 +68,9 @@ class StillFilter:
         if motion is None or not motion.measured or frame.row_term is not None:
             self._window.clear()
             return False
-        self._window.append((frame.pts, self._sample_flow(motion), motion.error))
+        # Things that move can disturb the acceleration fit a little, so the background counts where it is visible.
+        H_next_prev = motion.H_next_prev if frame.H_background is None else frame.H_background
+        self._window.append((frame.pts, self._sample_flow(H_next_prev), motion.error))
         # Timestamps mark the ends of pairs, so the window also covers its first pair. Make up for a shorter one.
         first_pair_shortfall_s = REFERENCE_INTERVAL_S * (1 - 1 / rate_factor)
         window_ticks = (self._still_s + first_pair_shortfall_s) / self._tick_s
@@ -81,13 +83,13 @@ class StillFilter:
         distances = np.sort(np.abs(np.cumsum(flows, axis=0)))
         return is_full and bool((distances[:, 3 * distances.shape[1] // 4] < tolerance).all())
 
-    def _sample_flow(self, motion: PairMotion) -> Complex:
-        """Return the homography's displacement x + iy (16,) on a grid over the central 80 % of the width and height.
+    def _sample_flow(self, H_next_prev: Float) -> Complex:
+        """Return a homography's displacement x + iy (16,) on a grid over the central 80 % of the width and height.
 
         The mesh is ignored, because it may follow a slowly moving object.
         """
         points = node_positions(4, 4, self._half_extent).reshape(-1, 2) * 0.8
-        return as_complex(transfer(motion.H_next_prev, points) - points)
+        return as_complex(transfer(H_next_prev, points) - points)
 
 
 def _without_motion(frame: FrameMotion) -> FrameMotion:

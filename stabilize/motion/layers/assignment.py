@@ -83,7 +83,7 @@ class LayerAssigner:
 
     def finish(self) -> list[View]:
         """Return the views that are still waiting at the end of the video or of a shot."""
-        if self._waiting:
+        if self._waiting and self._decided_count != self._pair_count:
             self._decide()
         return self._release(keep=0)
 
@@ -97,7 +97,8 @@ class LayerAssigner:
             maxlen=self._thresholds.window_steps // self._thresholds.coherence_steps
         )
         self._gradients = Gradients(view.picture.gray)
-        self.latest, self._pair_count, self._overlay_area = None, 0, 0.0
+        self.latest, self._overlay_area = None, 0.0
+        self._pair_count = self._decided_count = 0  # pairs of the shot: so far, and up to the latest window
 
     def _add_pair(self, previous: View, view: View) -> _Pair:
         pair = _Pair(previous.corners, pair_cells(previous, view))
@@ -114,6 +115,7 @@ class LayerAssigner:
             return
         steps = join_steps([pair.cells for pair in self._pairs], self._stride)
         layers = self.latest = decide_layers(steps, np.array(self._coherence), self._scene_shakes, self._thresholds)
+        self._decided_count = self._pair_count
         for index, pair in enumerate(self._pairs):
             pair.posteriors.append(layers.posterior[index // self._stride])
         self._overlay_area = (
@@ -129,8 +131,6 @@ class LayerAssigner:
             return view
         probability = np.mean(pair.posteriors or [layers.prior], axis=0)
         rider = np.interp(probability[RIDER], self._thresholds.rider_range, (0, 1)).astype(np.float32)
-        is_other = np.interp(1 - probability[BACKGROUND], self._thresholds.other_range, (0, 1))
-        # Beside a large rider, the rest is background by exclusion. Elsewhere, the camera fit decides what is.
-        evidence = (probability[BACKGROUND] * rider.mean()) ** 2 * (1 - is_other) - is_other
+        other = np.interp(1 - probability[BACKGROUND], self._thresholds.other_range, (0, 1)).astype(np.float32)
         matches = replace(view.matches, weight=view.matches.weight * (1 - rider[pair.corners.cell]))
-        return replace(view, matches=matches, assignment=Assignment(evidence, rider, layers.ambiguity, layers.rattle))
+        return replace(view, matches=matches, assignment=Assignment(other, rider, layers.ambiguity, layers.rattle))

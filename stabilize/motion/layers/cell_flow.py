@@ -13,7 +13,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from stabilize.core import Float32
-from stabilize.motion.fitting.models import as_complex
+from stabilize.motion.fitting.models import as_complex, robust_weight
 from stabilize.motion.tracking.view import View
 
 Flow = NDArray[np.complex64]
@@ -71,11 +71,12 @@ def affine_flow(flow: Flow, weight: Float32, grid: tuple[int, ...]) -> Flow:
     """
     sample = sample_cells(weight.mean(axis=0) + TINY**2, CANDIDATES)
     candidates, candidate_weight = flow[:, sample], np.sqrt(weight[:, sample])
-    support = np.sum(candidate_weight[:, None] * _inlier_weight(candidates[:, None] - candidates[..., None]), axis=2)
+    agreement = robust_weight(np.abs(candidates[:, None] - candidates[..., None]), FIT_SCALE_PX)
+    support = np.sum(candidate_weight[:, None] * agreement, axis=2)
     score = np.sqrt(candidate_weight * support) * support.mean(axis=0)
     basis, fitted = affine_basis(grid), np.take_along_axis(candidates, score.argmax(axis=1, keepdims=True), axis=1)
     for ridge in SLOPE_RIDGES:
-        inlier_weight = weight * _inlier_weight(flow - fitted) + TINY**2
+        inlier_weight = weight * robust_weight(np.abs(flow - fitted), FIT_SCALE_PX) + TINY**2
         normal = np.tensordot(inlier_weight, basis[:, None] * basis, (1, 2))
         normal += normal[:, :1, :1] * np.diag([0, ridge, ridge])
         coefficients = np.linalg.solve(normal, (inlier_weight * flow @ basis.T)[..., None])[..., 0]
@@ -87,7 +88,3 @@ def sample_cells(weight: Float32, count: int) -> NDArray[np.intp]:
     """Return some cells that are spread evenly, in proportion to their weights (c,)."""
     cumulative_weight = np.cumsum(weight)
     return np.searchsorted(cumulative_weight, np.linspace(0, cumulative_weight[-1], 2 * count + 1)[1::2])
-
-
-def _inlier_weight(residual: Flow) -> Float32:
-    return np.asarray(1 / (1 + (np.abs(residual) / FIT_SCALE_PX) ** 2) ** 2)

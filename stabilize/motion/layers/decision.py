@@ -1,8 +1,8 @@
 """Decide which matches of a window show the background. See "Layers" in docs/method.md.
 
-`layers.classifier` gives each cell a prior for the whole window, from which the background's motion is fitted. A rider
-has to deviate from that motion. A cell at the edge of a mount, or behind a net, shows now one layer and now the other,
-so single matches are tested too. There are m steps (`layers.cell_flow`) and c cells.
+`layers.classifier` gives each cell a prior for the whole window, from which the background's motion is fitted. A cell
+at the edge of a mount, or behind a net, shows now one layer and now the other. So each match updates the prior of its
+cell by Bayes' rule, with its deviation from that motion. There are m steps (`layers.cell_flow`) and c cells.
 """
 
 from __future__ import annotations
@@ -47,33 +47,27 @@ def decide_layers(
     flow, weight = flow_and_weight(steps)
     graph = describe_cells(steps, coherence)
     logits = classify_cells(graph, bundled_weights())
-    prior = _normalise(np.exp(logits - logits.max(axis=0)) + TINY)
-    # Some layer must be the background. If even the best one is in doubt, the evidence against all is discounted.
-    best = np.quantile(prior[:, graph.anchors], 1 - BEST_FRACTION, axis=1)
-    doubt = 1 - best[BACKGROUND]
-    discount = max(doubt / best[BACKGROUND] * parameters.best_odds_min, 1)
     # The fraction of the time in which each cell accelerates.
     shakes = np.average(np.abs(np.diff(flow, axis=0)) > parameters.noise_px, 0, weight[1:] * weight[:-1])
+    # Unless the user says otherwise, a calm layer is preferred: following it by mistake at least adds no shake.
     relative_shake = (shakes - shakes[graph.anchors].mean()) / (shakes[graph.anchors].max() + TINY)
     shaking_log_odds = parameters.shaking_log_odds if scene_shakes else -parameters.calm_log_odds
-    prior[BACKGROUND] *= discount * np.exp(shaking_log_odds * relative_shake.clip(-1, 1))
-    prior = _normalise(prior)
+    logits[BACKGROUND] += shaking_log_odds * relative_shake.clip(-1, 1)
+    prior = _normalise(np.exp(logits - logits.max(axis=0)) + TINY)
+    best = np.quantile(prior[:, graph.anchors], 1 - BEST_FRACTION, axis=1)
 
     is_rider, posterior = np.zeros(len(shakes), bool), np.tile(prior, (len(steps), 1, 1))
-    if prior[RIDER].max() > parameters.rider_range[0]:  # Otherwise no match loses weight, and the fit is not needed.
+    # An outlier may also lie on a mover, so it is evidence of a rider only as far as the window has one.
+    if has_riders := np.interp(best[RIDER], parameters.certain_range, (0, 1)):
         is_outlier = _outliers(steps, prior[BACKGROUND] ** 3)
-        outlier_fraction = np.average(is_outlier * (weight > 2 * TINY), 0, weight)  # 0 in a cell without matches
-        prior[RIDER] *= np.interp(outlier_fraction, parameters.outlier_fractions, (0, 1))
-        posterior[:] = prior = _normalise(prior)
-        has_riders = np.interp(best[RIDER], parameters.certain_range, (0, 1))
         posterior[:, RIDER] *= parameters.outlier_odds ** (has_riders * (2 * is_outlier - 1))
-        is_rider = (prior[RIDER] > parameters.certain_range[0]) & (2 * outlier_fraction > 1)
+        is_rider = (prior[RIDER] > parameters.certain_range[0]) & (2 * np.average(is_outlier, 0, weight) > 1)
     is_fixed = is_rider & (2 * np.average(np.abs(flow) < 2 * parameters.noise_px, 0, weight) > 1)
     fixed_blocks = cv2.resize(is_fixed.reshape(grid).astype(np.uint8), coherence.shape[:0:-1]) > 0
     return WindowLayers(
         prior,
         _normalise(posterior),
-        ambiguity=float(np.interp(min(doubt, best[RIDER]), parameters.ambiguity_range, (0, 1))),
+        ambiguity=float(np.interp(min(1 - best[BACKGROUND], best[RIDER]), parameters.ambiguity_range, (0, 1))),
         rattle=float(np.mean(is_rider & (2 * shakes > 1))),
         overlay=fixed_blocks & (np.median(coherence, axis=0) > parameters.coherence_min),
     )

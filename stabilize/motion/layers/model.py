@@ -2,10 +2,6 @@
 
 A *layer* is a set of tracks that move together. Each cell of the tracking grid has at most one track, so the state is
 stored by cell, and an argument `cell` (k,) selects k tracks.
-
-A track that is not background is *steady* if it keeps its velocity, like a vehicle, falling snow or the ground in
-parallax. It shakes with the camera, so it still measures the camera's acceleration. A dancer, a face in a selfie and
-anything fixed to the frame are not steady, and measure nothing.
 """
 
 from __future__ import annotations
@@ -44,7 +40,6 @@ class LayerModel:
         """(cells,) probability that each track is background."""
         self.velocity: Complex = np.full(len(self._prior), np.nan, complex)
         """(cells,) residual flow x + iy in the last pair: displacement minus the fit, in units. NaN for a new track."""
-        self._mean_squared_acceleration: Float = np.full(len(self._prior), np.nan)  # px squared; NaN until measured
         self._recent_confidence = 0.0  # decaying maximum of `LayerEvidence.background_confidence`
 
     def follow(self, origin: Index | None) -> None:
@@ -56,21 +51,15 @@ class LayerModel:
         is_continued = origin >= 0
         self.background = np.where(is_continued, self.background[origin], self.background)
         self.velocity = np.where(is_continued, self.velocity[origin], np.nan)
-        self._mean_squared_acceleration = np.where(is_continued, self._mean_squared_acceleration[origin], np.nan)
 
-    def adopt(self, evidence: Float32) -> None:
-        """Move the probabilities to 1 or 0 as far as the evidence (cells,) of the classifier, from 1 to -1, says."""
-        self.background += np.abs(evidence) * ((evidence > 0) - self.background)
+    def exclude(self, foreground: Float32) -> None:
+        """Lower the probabilities as far as the classifier takes each cell (cells,) for foreground, from 0 to 1."""
+        self.background *= 1 - foreground
 
     def rigidity(self, cell: Index) -> Float:
         """Return 1 for tracks on the rigid scene, whose parallax may bend the mesh, and down to 0 for foreground."""
         # The result rises linearly between background probabilities of 0.5 and 1.5 times the threshold `foreground`.
         return np.clip(self.background[cell] / self._parameters.foreground - 0.5, 0, 1)
-
-    def steadiness(self, cell: Index) -> Float:
-        """Return how uniformly some tracks have moved, from 0 to 1 (constant velocity). A new track gets a third."""
-        relative_acceleration = self._mean_squared_acceleration[cell] / (self._parameters.inlier_px / 2) ** 2
-        return np.asarray(1 / (1 + np.where(np.isnan(relative_acceleration), 2, relative_acceleration)))
 
     def observe_motion(self, cell: Index, velocity: Complex, interval_s: float) -> None:
         """Store the residual flow (k,) of a pair, and decay all probabilities towards the prior for its duration."""
@@ -79,29 +68,16 @@ class LayerModel:
         decay = -np.expm1(-interval_s / self._parameters.forget_s)
         self.background += decay * (self._prior - self.background)
 
-    def observe_acceleration(self, cell: Index, acceleration_px: Float, interval_s: float) -> None:
-        """Update the moving average of some tracks' own acceleration (k,), which excludes that of the camera."""
-        average = self._mean_squared_acceleration[cell]
-        observed = np.minimum(acceleration_px, self._parameters.local_px) ** 2
-        updated = average + self._learning_rate(interval_s) * (observed - average)
-        self._mean_squared_acceleration[cell] = np.where(np.isnan(average), observed, updated)
-
     def observe_layers(self, cell: Index, evidence: LayerEvidence, interval_s: float) -> None:
         """Move the background probability of some tracks towards their agreement with the camera's motion."""
         decayed_confidence = self._recent_confidence * np.exp(-interval_s / self._parameters.hidden_s)
         self._recent_confidence = max(evidence.background_confidence, decayed_confidence)
-        # A pair in which everything moves alike cannot tell layers apart.
-        outlier_fraction = float(evidence.weight @ (1 - evidence.agreement) / evidence.weight.sum())
-        informativeness = min(outlier_fraction / self._parameters.layers.informative_outlier_fraction, 1)
-        rate = self._learning_rate(interval_s) * informativeness * np.sqrt(evidence.weight)
+        # The weight of this pair in a moving average. It is at most 0.5, so that no single pair decides.
+        rate = min(-np.expm1(-interval_s / self._parameters.learn_s), 0.5) * np.sqrt(evidence.weight)
         change = evidence.agreement - self.background[cell]
         # Disagreement counts only if the background was seen recently.
         credibility = np.where(change > 0, 1, self._recent_confidence)
         self.background[cell] += rate * change * credibility
-
-    def _learning_rate(self, interval_s: float) -> float:
-        """Return the weight of one pair in a moving average. It is at most 0.5, so that no single pair decides."""
-        return min(-float(np.expm1(-interval_s / self._parameters.learn_s)), 0.5)
 
 
 def _background_prior(grid: tuple[int, int], geometry: FrameGeometry, parameters: MotionParameters) -> Float:

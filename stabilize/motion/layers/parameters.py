@@ -26,20 +26,16 @@ class ClassifierParameters:
     """Acceleration that a match on a still layer may have."""
     certain_range: tuple[float, float] = (0.75, 0.9)
     """Probabilities of a rider from which it is reported, and from which single matches are tested."""
-    outlier_fractions: tuple[float, float] = (0.1, 0.3)
-    """Fractions of a cell's matches that must deviate from the background for it to be a rider."""
     outlier_odds: float = 10.0
     """Factor by which the test of a match raises the odds of a rider for an outlier, and lowers them otherwise."""
-    rider_range: tuple[float, float] = (0.45, 0.75)
+    rider_range: tuple[float, float] = (0.6, 0.85)
     """Probabilities of a rider between which a match loses its weight."""
     other_range: tuple[float, float] = (0.7, 1.0)
     """Probabilities of not being background between which a match ceases to count as such."""
-    best_odds_min: float = 4.0
-    """Odds of background to which the most probable cells are raised, and all others by the same factor."""
     ambiguity_range: tuple[float, float] = (0.15, 0.35)
     """Doubts about the most probable background cells between which the choice becomes ambiguous."""
     calm_log_odds: float = 0.7
-    """Prior log odds of a still layer against a shaking one. Following it by mistake at least adds no shake."""
+    """Prior log odds of a still layer against a shaking one."""
     shaking_log_odds: float = 12.0
     """Those of the shaking layer instead, if the user or a gyro log says that the scene shakes."""
     coherence_min: float = 0.25
@@ -56,8 +52,6 @@ class LayerParameters:
     """Prior probability at the top and at the sides."""
     bottom_penalty: float = 0.5
     """Amount by which it is lower at the bottom edge, which shows bodies, bonnets and nearby ground."""
-    informative_outlier_fraction: float = 0.1
-    """Fraction of outliers from which a pair updates the probabilities at the full rate."""
 
 
 @parameter_class

@@ -36,8 +36,8 @@ CellMasks = tuple[tuple[MaskReason, NDArray[np.bool_]], ...]
 class Assignment:
     """The layers of a pair's matches, by the cell in which each starts (`layers.assignment`)."""
 
-    evidence: Float32
-    """(rows * cols,) 1 for a match that clearly shows the background, -1 for one that does not, and 0 if unknown."""
+    foreground: Float32
+    """(rows * cols,) how clearly a match does not show the background, from 0 to 1."""
     rider: Float32
     """(rows * cols,) probability that it lies on something that rides with the camera."""
     ambiguity: float

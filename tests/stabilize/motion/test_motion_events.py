@@ -86,7 +86,8 @@ def test_a_transition_between_shaky_shots_adds_no_jerk_to_the_one_that_shows_mor
         frames.append(weight * seen(faint, second) + (1 - weight) * seen(WORLD, first))
     shift_px = solve(measure(frames)[0]).crop_pose[:, 2:] * WIDTH / 2
     # One warp cannot suit two shots that show through each other.
-    first_until, second_from = (0.5, 0.5) if is_wipe else (0.5, 0.85)
+    # A wipe begins like a vehicle that enters the frame, so the first shot stays the background for a little longer.
+    first_until, second_from = (0.5, 0.7) if is_wipe else (0.5, 0.85)
     for offset, shows in zip(offsets, (progress[1:-1] < first_until, progress[1:-1] > second_from), strict=True):
         before, after = (np.hypot(*np.diff(path, 2, axis=0).T)[shows] for path in (offset, offset + shift_px))
         assert after.max() < before.max() + 1
@@ -169,3 +170,12 @@ def test_a_cut_behind_a_logo_is_found():
     for frame in frames:
         frame[:40] = OTHER[-40:, :WIDTH]
     assert np.flatnonzero(measure(frames)[0].status == PairStatus.CUT).tolist() == [7]
+
+
+@pytest.mark.parametrize("jolt_pair", [9, 10, 11])
+def test_a_jolt_among_tripled_frames_is_no_cut(jolt_pair):
+    """The duplicates on both sides keep every track, which must not make the jolt look like a change of scene."""
+    offsets = np.where(np.arange(20)[:, None] > jolt_pair, (25, -20), 0) + shake(20) / 2
+    frames = [seen(WORLD, offset) for offset in offsets]
+    frames[jolt_pair + 1] = cv2.blur(frames[jolt_pair + 1], (21, 21))
+    assert PairStatus.CUT not in measure(np.repeat(frames, 3, axis=0))[0].status
