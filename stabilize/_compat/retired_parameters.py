@@ -46,6 +46,7 @@ RETIRED: list[str] = [
     "motion.world",
     "path.coverage.ease_s",
     "path.coverage.forced_move_smoothness_s",
+    "path.diagnosis.evidence_s",
     "path.distortion.trial_smoothness_s",
     "path.holds",
     "path.intent",

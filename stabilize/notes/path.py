@@ -18,8 +18,12 @@ MAX_CROP_FACTOR, MAX_CROP_LEAST, MAX_CROP_MOST = 1.5, 0.1, 0.6  # of the next cr
 
 
 def without_suggestions(messages: Sequence[str]) -> list[Note]:
-    """Return the messages that report something, without those that only suggest an option."""
-    return [note for note in as_notes(messages) if note.kind not in SUGGESTIONS]
+    """Return the warnings, and those notes that report something, without their suggestions of an option."""
+    return [
+        note if note.severity == "warning" else Note(note.kind, note.severity, note.text, None, note.ranges_s)
+        for note in as_notes(messages)
+        if note.kind not in SUGGESTIONS
+    ]
 
 
 def round_up_limit(fraction: float) -> float:

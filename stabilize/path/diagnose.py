@@ -67,8 +67,6 @@ def diagnose(
     warnings = [*_unlocked(motion, path, config, parameters)] if config.tripod and not follows else []
 
     def advice() -> Iterator[Note]:
-        if len(timeline) * timeline.interval_s < thresholds.evidence_s:
-            return
         if limited and config.solver == "l1":
             yield notes.still_shakes(timeline.ranges_s(limited), _more_room(config))
         elif is_bound and shake(path, residual)[1].shift_percent > PERCENT_PER_UNIT * thresholds.lock_tolerance:
@@ -79,8 +77,6 @@ def diagnose(
             yield notes.still_shakes(timeline.ranges_s(followed), Option("--stabilize-on", "background"))
         if "--subject" in available and _is_one_object(motion, thresholds):
             yield notes.single_object()
-        if not len(motion.coverage) or np.median(motion.coverage) < thresholds.tracked_fraction:
-            return  # both of the others need the motion
         is_blurred = _blurred_frames(motion, thresholds)
         if is_blurred.mean() >= thresholds.blurred_frames:
             if not _is_motion_blur(motion, thresholds):

@@ -52,12 +52,10 @@ class DiagnosisParameters:
     """Distance by which the tracked scene may drift in a locked view, through parallax and accumulated errors."""
     wobble_room: float = 0.03
     """Space reserved for the wobble correction when suggesting a crop limit that would lock the view."""
-    evidence_s: float = 1.0
-    """Duration of a video below which its statistics are too uncertain to suggest an option."""
     fine_jitter: float = 0.3 * PX
     """Median acceleration of the tracks, beyond that of the path, from which `--quality high` helps visibly."""
     tracked_fraction: float = 0.2
-    """Fraction of the frame that must support the motion for `--quality high` or `--deblur` to work."""
+    """Fraction of the frame with texture below which all of it may belong to a single object."""
     second_layer_max: float = 0.02
     """Median `Motion.rattle` or `Motion.ambiguity` above which another layer explains the jitter of the tracks."""
     subject_fraction: float = 0.07
