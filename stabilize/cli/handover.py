@@ -78,6 +78,7 @@ def handover(
     from stabilize.handover.footage import Footage
     from stabilize.handover.formats import ExportRequest, check_export, export_files, whole_frame_targets
     from stabilize.notes.note import notes_json
+    from stabilize.notes.path import without_suggestions
     from stabilize.pipeline.source import select_video
     from stabilize.storage.input_files import run_inputs
 
@@ -98,7 +99,7 @@ def handover(
         return
     for result in () if quiet else results:
         _show_result(result)
-    show_warnings(footage.notes)
+    show_warnings(without_suggestions(footage.notes) if quiet else footage.notes)
 
 
 def _show_result(result: ExportResult) -> None:

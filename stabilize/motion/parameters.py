@@ -91,7 +91,7 @@ class MotionParameters:
     """Time constant with which trust in the predicted camera motion decays while the background is hidden. Without
     that trust, a track that disagrees with the prediction is not marked as foreground."""
     steady_weight: float = 0.1
-    """Weight of other tracks, against 1 for the background, in an acceleration's mesh; half of it in its homography."""
+    """Least weight of a track in the mesh of the acceleration fit. Half of it is added to its weight in that fit."""
     drift_ratio: float = 4.0
     """Factor on a direct fit's standard error in the smoother, for errors that its residuals do not show."""
     faint_px: float = 0.25

@@ -13,14 +13,15 @@ INSTALL_SEGMENTATION = "install person segmentation with `stabilize weights fetc
 GIVE_VIDEO = Message("add ", Option("--video"), " IN to search the frames for a small subject")
 FULL_FRAME = Option("--full-frame", True)
 SUGGESTIONS = ("crop_limit_binds", "single_object", "sharpness_flickers", "fine_jitter")  # kinds of notes
+WITH_SUGGESTION = ("overlay", "duplicates_stutter", "skips_stutter")  # kinds that report a fact, and suggest an option
 AT_LIMIT_FRAMES = 0.5  # fraction of the frames at the crop limit from which the summary suggests more room
 MAX_CROP_FACTOR, MAX_CROP_LEAST, MAX_CROP_MOST = 1.5, 0.1, 0.6  # of the next crop limit to try
 
 
 def without_suggestions(messages: Sequence[str]) -> list[Note]:
-    """Return the warnings, and those notes that report something, without their suggestions of an option."""
+    """Return the messages that report something, without the options that they only suggest."""
     return [
-        note if note.severity == "warning" else Note(note.kind, note.severity, note.text, None, note.ranges_s)
+        Note(note.kind, note.severity, note.text, None, note.ranges_s) if note.kind in WITH_SUGGESTION else note
         for note in as_notes(messages)
         if note.kind not in SUGGESTIONS
     ]

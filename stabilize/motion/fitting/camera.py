@@ -3,7 +3,7 @@
 Its input is a `View` per frame: the frame's corners, and the matches from the previous frame. `fitting.pair` measures
 each pair twice. The *direct fit* is the motion of the background, and the *acceleration fit* shows whether the direct
 fit has slipped onto something else. From both, `fitting.smoother` estimates the *offset*, which is the true motion
-minus the pair's preliminary one. Later pairs improve that estimate, so each frame waits here before it is added.
+minus the pair's reference motion. Later pairs improve that estimate, so each frame waits here for its offset.
 
 See "The camera fit" in docs/method.md.
 """

@@ -17,6 +17,7 @@ from stabilize.motion.fitting.homography import Hypotheses, RobustFit, WeightedM
 from stabilize.motion.fitting.mesh import fit_mesh, mesh_shape
 from stabilize.motion.fitting.models import as_complex, as_points, transfer
 from stabilize.motion.fitting.rows import RowTerm
+from stabilize.motion.fitting.smoother import HOMOGRAPHY_ENTRIES
 from stabilize.motion.parameters import MotionParameters
 
 
@@ -82,7 +83,7 @@ class FieldFitter:
 
     def split(self, vector: Float) -> tuple[Float, Float]:
         """Return the homography (3, 3) and the mesh (rows, cols, 2) of a motion in the form of `Field.vector`."""
-        H_change, mesh = np.split(vector, [np.eye(3).size])
+        H_change, mesh = np.split(vector, [HOMOGRAPHY_ENTRIES])
         return np.eye(3) + H_change.reshape(3, 3), mesh.reshape(*mesh_shape(self.half_extent), 2)
 
     def map_points(self, points: Complex, H_next_prev: Float, mesh: Float) -> Complex:

@@ -29,7 +29,7 @@ from stabilize.motion.fitting.field import Field, FieldFitter
 from stabilize.motion.fitting.homography import WeightedMatches
 from stabilize.motion.fitting.models import as_complex, as_points, transfer
 from stabilize.motion.fitting.rows import RowTerm
-from stabilize.motion.fitting.smoother import OffsetSmoother, mean_squared_displacement
+from stabilize.motion.fitting.smoother import HOMOGRAPHY_ENTRIES, OffsetSmoother, mean_squared_displacement
 from stabilize.motion.layers.model import Index, LayerEvidence, LayerModel
 from stabilize.motion.parameters import MotionParameters
 
@@ -82,6 +82,7 @@ class PairEstimator:
         self._parameters = parameters
         self._row_term = RowTerm(fitter.half_extent, parameters)
         self._reference = np.zeros_like(smoother.offset)
+        self._row_shifts = np.zeros_like(smoother.offset)  # the part of the reference that is the latest row term
         self.direct_fit: Field | None = None
         """The direct fit of the latest pair, for observers."""
         self.H_background: Float | None = None
@@ -113,13 +114,17 @@ class PairEstimator:
         # `layers.velocity` is each track's residual flow in the previous pair, and NaN for a new track.
         is_continued = np.isfinite(pair.layers.velocity[pair.cell])
         direct_fit, confidence = self._fit_background(pair)
-        variance = np.inf
+        self._reference = self._reference - self._row_shifts  # A vibration has another shape in every pair.
+        variance, self._row_shifts = np.inf, np.zeros_like(self._reference)
         if direct_fit is not None:
             variance = direct_fit.global_fit.variance / confidence**2
+            if direct_fit.row_term is not None:
+                self._row_shifts[HOMOGRAPHY_ENTRIES:] = direct_fit.row_term.ravel()
+                self._reference += self._row_shifts
             # Following an imprecise fit would add its jumps to the acceleration, which is then measured badly too.
             relative_variance = variance / (self._parameters.inlier_px * matches.pixel) ** 2
             gain = 1 / (1 + relative_variance**2) if self._smoother.is_anchored else 1
-            self._reference = self._reference + gain * (direct_fit.vector - self._reference)
+            self._reference += gain * (direct_fit.vector - self._reference)
         residual_flow = matches.next - self._fitter.map_points(matches.prev, *self._fitter.split(self._reference))
         acceleration_fit = self._fit_acceleration(pair, residual_flow, is_continued)
         return _PairFits(direct_fit, confidence, variance, residual_flow, acceleration_fit, is_continued)

@@ -57,9 +57,10 @@ def decide_layers(
     best = np.quantile(prior[:, graph.anchors], 1 - BEST_FRACTION, axis=1)
 
     is_rider, posterior = np.zeros(len(shakes), bool), np.tile(prior, (len(steps), 1, 1))
-    # An outlier may also lie on a mover, so it is evidence of a rider only as far as the window has one.
-    if has_riders := np.interp(best[RIDER], parameters.certain_range, (0, 1)):
-        is_outlier = _outliers(steps, prior[BACKGROUND] ** 3)
+    if prior[RIDER].max() > parameters.certain_range[0]:  # Otherwise the fit would change nothing.
+        is_outlier = _outliers(steps, prior[BACKGROUND] ** 3) * (weight > 2 * TINY)  # 0 without a match
+        # An outlier may also lie on a mover, so it is evidence of a rider only as far as the window has a large one.
+        has_riders = np.interp(best[RIDER], parameters.certain_range, (0, 1))
         posterior[:, RIDER] *= parameters.outlier_odds ** (has_riders * (2 * is_outlier - 1))
         is_rider = (prior[RIDER] > parameters.certain_range[0]) & (2 * np.average(is_outlier, 0, weight) > 1)
     is_fixed = is_rider & (2 * np.average(np.abs(flow) < 2 * parameters.noise_px, 0, weight) > 1)

@@ -240,3 +240,11 @@ def test_the_detail_in_a_still_noisy_room_is_no_overlay():
     room[50:130, :240] = PANEL[:80, :240]
     frames = np.random.default_rng(0).normal(room, 2, (FRAMES, *room.shape)).clip(0, 255).astype(np.uint8)
     assert not measured(frames).overlay.any()
+
+
+@pytest.mark.slow
+def test_a_logo_on_a_fiftieth_of_the_frame_is_reported():
+    world = textured(np.random.default_rng(5), 460, 740).clip(0, 255).astype(np.uint8)
+    frames = [cv2.putText(world[y : y + 360, x : x + 640].copy(), "TV5", (500, 60), 0, 1.3, 255, 4) for x, y in SHAKY]
+    [(left, top, width, height)] = overlay_boxes([list(enumerate(frames))], FrameGeometry(640, 360))
+    assert left <= 505 and top <= 35 and 570 <= left + width < 620 and 58 <= top + height < 100
