@@ -78,8 +78,8 @@ class StillFilter:
             self._window.popleft()
         _, flows, errors = zip(*self._window, strict=True)
         tolerance = np.maximum(2 * self._tolerance, 3 * np.sqrt(np.cumsum(np.square(errors))))
-        # If `still_s` exceeds the look-ahead, as above 240 fps, decide before the oldest frame has to be returned.
-        is_full = frame.pts - self._window[0][0] >= window_ticks or 0 < self.look_ahead < len(self._window)
+        # If `still_s` exceeds the look-ahead, as in live video, decide before the oldest frame has to be returned.
+        is_full = frame.pts - self._window[0][0] >= window_ticks or self.look_ahead < len(self._window)
         distances = np.sort(np.abs(np.cumsum(flows, axis=0)))
         return is_full and bool((distances[:, 3 * distances.shape[1] // 4] < tolerance).all())
 
