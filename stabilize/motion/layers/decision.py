@@ -55,6 +55,9 @@ def decide_layers(
     logits[BACKGROUND] += shaking_log_odds * relative_shake.clip(-1, 1)
     prior = _normalise(np.exp(logits - logits.max(axis=0)) + TINY)
     best = np.quantile(prior[:, graph.anchors], 1 - BEST_FRACTION, axis=1)
+    # Some layer must be the background. If even the best one is in doubt, the evidence against all is discounted.
+    prior[BACKGROUND] *= max(parameters.best_odds_min * (1 - best[BACKGROUND]) / best[BACKGROUND], 1)
+    prior = _normalise(prior)
 
     is_rider, posterior = np.zeros(len(shakes), bool), np.tile(prior, (len(steps), 1, 1))
     if prior[RIDER].max() > parameters.certain_range[0]:  # Otherwise the fit would change nothing.

@@ -32,6 +32,8 @@ class ClassifierParameters:
     """Probabilities of a rider between which a match loses its weight."""
     other_range: tuple[float, float] = (0.7, 1.0)
     """Probabilities of not being background between which a match ceases to count as such."""
+    best_odds_min: float = 4.0
+    """Odds of background to which the most probable cells are raised, and all others by the same factor."""
     ambiguity_range: tuple[float, float] = (0.15, 0.35)
     """Doubts about the most probable background cells between which the choice becomes ambiguous."""
     calm_log_odds: float = 0.7
