@@ -69,10 +69,11 @@ def build_log(
     Raises LogError where fewer than half of the rows are in order, fewer than two are left, or the clock cannot be that
     of a gyroscope, and NoMotionError where the rates cannot be those of a camera.
     """
+    restart_note = _join_restarts(table)
     clock_std = clock.common_error(table.values[:, 0])
     all_s, origin_s, rows, time_unit, clock_note = _timeline(path, table, columns, options)
     clock.check_clock(all_s[rows], path.name, is_unit_known=is_embedded and options.time_unit is None)
-    notes = [columns.note, time_unit.note]
+    notes = [columns.note, time_unit.note, restart_note]
     if not isinstance(rows, slice):
         all_s = all_s.copy()  # it is the table's first column, and the damage report needs the dropped times
     values = _mended(keep_rows(table.values, rows), columns, notes)
@@ -112,6 +113,21 @@ def build_log(
         origin_s=origin_s,
         possible_units=tuple((unit, scale / gyro_unit.scale) for unit, scale in gyro_unit.possible),
         warnings=(dropped,) if len(line) < (1 - DROPPED_MAX) * (len(table.line) + len(table.bad)) else (),
+    )
+
+
+def _join_restarts(table: Table) -> str:
+    """Put recordings with clocks of their own one after another, in place, and return a note if there are several.
+
+    Synchronisation then finds the one that belongs to the video.
+    """
+    restarts = clock.restart_rows(table.values)
+    if not len(restarts):
+        return ""
+    clock.join_restarts(table.values[:, 0], restarts)
+    return (
+        f"the clock restarts, first at line {table.line[restarts[0]]}: the {len(restarts) + 1} recordings were put one "
+        "after another, so the later ones have other times than in the file"
     )
 
 

@@ -53,6 +53,30 @@ def test_many_bad_cells_in_many_places(tmp_path):
     np.testing.assert_allclose(log.gaps_s, [[0.004, 0.012], [1.198, 1.202], [2.466, 2.470]])
 
 
+@pytest.mark.parametrize("starts_s", [(0, 0), (3, 1, 2.5), (10, 0)], ids=str)
+def test_recordings_with_clocks_of_their_own_are_all_kept(tmp_path, starts_s):
+    rate = np.sin(np.arange(N * len(starts_s)) / 40)
+    time_s = np.concatenate([start_s + np.arange(N) / 500 for start_s in starts_s])
+    time_s[N // 2 : N] += 0.7  # a pause within the first one
+    log = read(tmp_path, [f"{t:.6f},{x:.6f},{x**2:.6f},-0.1" for t, x in zip(time_s, rate, strict=True)])
+    np.testing.assert_allclose(log.gyro_rad_s[:, 0], rate, atol=1e-6)
+    np.testing.assert_allclose(log.time_s[:N], time_s[:N])
+    np.testing.assert_allclose(log.time_s[-N:] - log.time_s[-N], np.arange(N) / 500, atol=1e-9)
+    assert np.isin(log.time_s[N::N], log.gaps_s[:, 1]).all()
+    assert any(f"line {N + 2}" in note for note in log.notes)
+
+
+def test_a_second_copy_of_some_rows_is_no_further_recording(tmp_path):
+    log = read(tmp_path, sound_lines() + sound_lines()[1200:])
+    np.testing.assert_allclose(log.time_s, np.arange(N) / 500)
+
+
+def test_a_clock_that_is_wrong_for_a_while_does_not_shift_the_later_rows(tmp_path):
+    lines = sound_lines()
+    lines[600:900] = [f"10{line}" for line in lines[600:900]]
+    np.testing.assert_allclose(read(tmp_path, lines).time_s[600:], np.arange(900, N) / 500)
+
+
 def test_blank_lines_are_not_damage_and_count_as_lines(tmp_path):
     lines = sound_lines()
     lines.insert(100, "")
