@@ -173,11 +173,20 @@ def _solve_distinct_frames(task: SolverTask, rendered: Timeline | None = None) -
         speed_up, fps = task.hyperlapse
         path = solve_hyperlapse(camera, speed_up, config, task.progress, fps=fps, parameters=parameters)
     else:
-        # With a log, slow wobble includes the true skew of a pan. High quality puts steadiness first.
-        has_log = task.rotation is not None and task.rotation.in_use.any()
-        wobble_s = 0.0 if has_log or task.fuse.quality == "high" else task.fuse.wobble_s
+        wobble_s = 0.0 if task.fuse.quality == "high" else task.fuse.wobble_s  # High quality puts steadiness first.
+        log_weight = None
+        if task.rotation is not None:  # It also covers the duplicate frames.
+            all_frames = camera.timeline if rendered is None else rendered
+            log_weight = task.rotation.weight[np.searchsorted(all_frames.pts, camera.timeline.pts)]
         path = solve_path(
-            camera, config, task.progress, error=task.error, wobble_s=wobble_s, rendered=rendered, parameters=parameters
+            camera,
+            config,
+            task.progress,
+            error=task.error,
+            wobble_s=wobble_s,
+            log_weight=log_weight,
+            rendered=rendered,
+            parameters=parameters,
         )
         same_zoom = config.zoom == "static" and not np.ptp(values_at(config.max_crop, path.timeline.time_s))
         path = join_transitions(path, task.transition, task.error, same_zoom=same_zoom, parameters=parameters)

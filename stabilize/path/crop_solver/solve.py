@@ -39,6 +39,7 @@ def solve_path(
     *,
     error: Float | None = None,
     wobble_s: float = 0.0,
+    log_weight: Float | None = None,
     rendered: Timeline | None = None,
     parameters: PathParameters = DEFAULT_PARAMETERS,
 ) -> SimilarityPath:
@@ -52,6 +53,7 @@ def solve_path(
         progress: Called after each shot with the number of frames done and their total.
         error: (n-1,) standard error of each step, in units of half the long side. None means that all are exact.
         wobble_s: Time scale of the wobble, if its slow part is to be corrected only where that pays; otherwise 0.
+        log_weight: (n,) weight of a gyro log in each frame, from 0 to 1. With a log, all of the wobble is corrected.
         rendered: All frames that the renderer sees, if `camera` leaves out duplicates.
         parameters: The tunable thresholds.
 
@@ -59,7 +61,7 @@ def solve_path(
         SolveError: No shot has a solution.
     """
     data = replace(solver_input(camera, config, parameters=parameters), error=error)
-    camera = _with_croppable_wobble(without_masked_wobble(camera, data, wobble_s), config, parameters)
+    camera = _with_croppable_wobble(without_masked_wobble(camera, data, wobble_s, log_weight), config, parameters)
     data = replace(data, camera=replace(data.camera, wobble=camera.wobble))
     path = solve_shots(data, camera, progress, rendered)
     is_default_time = config.auto_smoothness and (path.crop_pose != IDENTITY).any()
