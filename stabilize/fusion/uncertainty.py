@@ -36,7 +36,7 @@ class UncertaintyParameters:
     sharpness_reach_s: float = 2.0
     """Blur is measured against the sharpest frame within this time before and after."""
     blur_exponent: float = 1.3
-    """The error grows with this power of the blur ratio."""
+    """That smallest error grows with this power of the blur ratio."""
     misleading_blur: float = 2.2
     """The blur ratio above which a pair that seems still is not believed."""
     support_sigma: float = 0.2
@@ -50,12 +50,13 @@ DEFAULT_UNCERTAINTY = UncertaintyParameters()
 
 def image_error(motion: Motion, parameters: UncertaintyParameters = DEFAULT_UNCERTAINTY) -> Float:
     """Return the standard error (n-1,) of each pair's motion near its matches, in units; infinite if unmeasured."""
-    error = _error_from_coverage(motion, parameters)
-    if motion.error is not None:
-        fit_error = np.hypot(parameters.error_min, parameters.local_error_ratio * motion.error)
-        error = np.where(motion.error > 0, fit_error, error)
     blur_factor = _blur_ratio(motion, parameters) ** parameters.blur_exponent
-    return np.where(motion.measured, error * blur_factor, np.inf)
+    error = _error_from_coverage(motion, parameters) * blur_factor
+    if motion.error is not None:
+        # The fit's error already grows with the noise of blurred matches. Blur adds a bias that the fit cannot see.
+        fit_error = np.hypot(parameters.error_min * blur_factor, parameters.local_error_ratio * motion.error)
+        error = np.where(motion.error > 0, fit_error, error)
+    return np.where(motion.measured, error, np.inf)
 
 
 def _error_from_coverage(motion: Motion, parameters: UncertaintyParameters) -> Float:
