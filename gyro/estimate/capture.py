@@ -116,10 +116,11 @@ def _clocks(shown: Float, stamps: Float, angles: _Angles, noise: Float, evened: 
     path_s = even + (skipped + creep / STEPS) * interval_s
     base = _evened(stamps, index + skipped) if evened else stamps + skipped * interval_s
     cost = JUMP_COST * np.count_nonzero(jumps)
-    drift, crept = np.polyval(np.polyfit(base, path_s - base, 1), base), _evened(path_s - base, index)
+    crept = _evened(path_s - base, index)
     clocks = [_Clock(base + crept, angles, cost + CREEP_COST * np.count_nonzero(np.diff(creep)))]
     if evened or jumps.any():
-        clocks.append(_Clock(base + drift, angles, cost))
+        rate, start_s = np.polyfit(base, path_s, 1)  # A constant drift belongs to the log's clock.
+        clocks.append(_Clock(base, _Angles((angles.time_s - start_s) / rate, angles.angle), cost))
     return [clock for clock in clocks if (np.diff(clock.time_s) > 0).all()]
 
 
@@ -172,11 +173,18 @@ def _evened(time_s: Float, slot: Int) -> Float:
     return np.asarray(even + slow[length:-length, 0])
 
 
-def _parallax(residual: Float) -> Float:
-    """Return the slow part of residuals (3, m, ...): the median of the neighbours of each pair, without itself."""
+def _parallax(residual: Float, earlier_residual: Float | None = None) -> Float:
+    """Return the slow part of residuals (3, m, ...): the median of the neighbours of each pair, without itself.
+
+    The neighbours before a pair are taken from `earlier_residual`, if they belong to another offset.
+    """
     reach, count = PARALLAX_PAIRS, residual.shape[1]
-    padded = np.pad(residual, [(0, 0), (reach, reach), *[(0, 0)] * (residual.ndim - 2)], "reflect")
-    near = np.array([padded[:, first : first + count] for first in range(2 * reach + 1) if first != reach])
+    padding = [(0, 0), (reach, reach), *[(0, 0)] * (residual.ndim - 2)]
+    later = np.pad(residual, padding, "reflect")
+    earlier = later if earlier_residual is None else np.pad(earlier_residual, padding, "reflect")
+    before = [earlier[:, first : first + count] for first in range(reach)]
+    after = [later[:, first : first + count] for first in range(reach + 1, 2 * reach + 1)]
+    near = np.array(before + after)
     return np.asarray((near.sum(axis=0) - near.max(axis=0) - near.min(axis=0)) / (len(near) - 2))
 
 
@@ -222,10 +230,10 @@ def _pair_costs(shown: Float, angle: Float, noise: Float, source: Int) -> Float:
     """Return the cost (m, moves, states) of each pair, from the angles (3, m + 1, states) at each offset."""
     shown, noise = shown[..., None], noise[..., None]
     residual = shown - np.diff(angle, axis=1)
-    parallax = _parallax(residual)
     costs = np.empty((shown.shape[1], *source.shape))
-    costs[:, :3] = _student((residual - parallax) / noise)[:, None]
+    costs[:, :3] = _student((residual - _parallax(residual)) / noise)[:, None]
     for move, jump in enumerate(JUMPS, 3):
+        parallax = _parallax(residual, residual[..., source[move]])
         error = shown - angle[:, 1:] + angle[:, :-1, source[move]] - max(1 + jump, 1) * parallax
         costs[:, move] = _student(error / noise) + 3 * np.log(max(1 + jump, 1)) / 2
     return costs
