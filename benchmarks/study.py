@@ -19,7 +19,7 @@ STUDIES = (
     *(f"quality.{name}" for name in ("comparison", "dvs_definitions", "published", "robustness", "online", "depth")),
     "quality.ablation",
     *(f"speed.{name}" for name in ("runs", "footage", "scaling", "scoring", "stages", "long_recordings", "live")),
-    *(f"gyro.{name}" for name in ("recordings", "reading")),
+    *(f"gyro.{name}" for name in ("recordings", "unlogged_ois", "reading")),
     *(f"features.{name}" for name in ("fill", "deblurring", "interpolation", "stereo", "sphere", "trajectory")),
     *(f"networks.{name}" for name in ("flow", "solvers", "dvs", "fill", "restoration", "film", "cost")),
 )

@@ -5,7 +5,8 @@ Commands parse, call and print; a failure is a GyroError, which the program that
 from __future__ import annotations
 
 from collections.abc import Iterable
-from dataclasses import replace
+from dataclasses import asdict, replace
+from math import floor, inf, log10
 from pathlib import Path
 from typing import TYPE_CHECKING, Annotated
 
@@ -42,6 +43,7 @@ OverwriteOpt = Annotated[bool, typer.Option("--overwrite", "-y", help="Replace a
 
 say = file_errors()(printing.say)
 say_json = file_errors()(printing.say_json)
+DRIFT_NOTED_FRACTION = 0.9  # of the largest drift that is searched for
 CAPTURE_NOTED_S = 0.002  # rounding of timestamps moves frames by less
 
 
@@ -196,40 +198,49 @@ def sync_facts(match: Match, notes: tuple[str, ...] = ()) -> dict[str, object]:
         "misalignment_deg": misalignment_deg(result),
         "residual_px": median_residual_px(match, with_ois=False),
         "residual_with_ois_px": median_residual_px(match, with_ois=True),
+        "ois_model": None if result.ois_model is None else asdict(result.ois_model),
         "mirrored": result.improper,
         "bias_rad_s": result.bias_rad_s.tolist(),
         "standard_errors": dict(result.std),
         "held": list(result.unobservable),
-        "notes": [*notes, *match.log.notes, *result.notes, *_capture_notes(match)],
+        "notes": [*notes, *match.log.notes, *result.notes, *_clock_notes(match)],
     }
 
 
 def sync_lines(match: Match, notes: tuple[str, ...]) -> list[str]:
     """Return the lines of a synchronisation: values with standard errors, and whether the clip determines them."""
+    from stabilize.gyro.describe import ois_text
     from stabilize.gyro.estimate.diagnostics import misalignment_deg, video_start_s
 
     result, log = match.sync, match.log
 
     def line_of(name: str, value: float, key: str, unit: str, scale: float = 1.0) -> str:
         unobservable = "   (not determined by this clip)" if key in result.unobservable else ""
-        return f"{name:>9}  {value * scale:.4f} +- {result.std.get(key, float('nan')) * scale:.4f} {unit}{unobservable}"
+        return f"{name:>9}  {_with_error(value * scale, result.std.get(key, 0.0) * scale)} {unit}{unobservable}"
 
     start_s, angle_deg = video_start_s(match), misalignment_deg(result)
     lines = [f"{'log':>9}  {log.source} ({log.format}{', with lens shift' * (log.ois is not None)})"]
     if result.accepted:  # of a log that does not belong to the video they would mean nothing
         lines += [
             f"{'start':>9}  the video starts {abs(start_s):.3f} s {'before' if start_s < 0 else 'into'} the log",
-            line_of("offset", result.offset_s, "offset_s", "ms", 1000),
+            line_of("offset", result.offset_s, "offset_s", *(("ms", 1000) if abs(result.offset_s) < 10 else ("s", 1))),
             line_of("drift", result.drift, "drift", "%", 100),
             line_of("readout", result.readout_s, "readout_s", f"ms along {result.readout_axis}", 1000),
             line_of("focal", result.focal_px, "focal_px", "px"),
             line_of("k1", result.k1, "k1", ""),
             f"{'axes':>9}  {result.axes}{', mirrored' * result.improper}, misaligned by {angle_deg:.1f} degrees",
+            *([f"{'OIS':>9}  not logged; estimated {ois_text(result.ois_model)}"] if result.ois_model else []),
             *_residual_lines(match),
         ]
-        notes += (*result.notes, *_capture_notes(match))
+        notes += (*result.notes, *_clock_notes(match))
     lines += [f"{'note':>9}  {note}" for note in notes]
     return [*lines, f"{'result':>9}  {result.refusal_text or 'the log matches this video'}"]
+
+
+def _with_error(value: float, std: float) -> str:
+    """Format a value and its standard error, of which two digits are significant."""
+    decimals = min(max(1 - floor(log10(std)), 0), 6) if 0 < std < inf else 4
+    return f"{value:.{decimals}f} +- {std:.{decimals}f}"
 
 
 def _residual_lines(match: Match) -> list[str]:
@@ -242,14 +253,21 @@ def _residual_lines(match: Match) -> list[str]:
     return [f"{'residual':>9}  {gyro_px:.2f} px with the gyro alone{ois} (median between frames)"]
 
 
-def _capture_notes(match: Match) -> tuple[str, ...]:
+def _clock_notes(match: Match) -> list[str]:
+    """Return notes on frames that were not captured at their timestamps, and on a drift that is hardly credible."""
+    notes = []
     moved_s = 0.0 if match.timestamp_s is None else float(abs(match.capture_s - match.timestamp_s).max())
-    if moved_s < CAPTURE_NOTED_S:
-        return ()
-    return (
-        f"frames were captured up to {1000 * moved_s:.0f} ms from their timestamps (duplicate, dropped or unevenly "
-        "stamped frames); offset and drift refer to the capture times",
-    )
+    if moved_s >= CAPTURE_NOTED_S:
+        notes.append(
+            f"frames were captured up to {1000 * moved_s:.0f} ms from their timestamps (duplicate, dropped or unevenly "
+            "stamped frames); offset and drift refer to the capture times"
+        )
+    if match.sync.accepted and abs(match.sync.drift) > DRIFT_NOTED_FRACTION * match.settings.max_drift > 0:
+        notes.append(
+            f"the drift reaches the {100 * match.settings.max_drift:g} % that are searched; check the video's frame "
+            "rate and the unit of the log's timestamps"
+        )
+    return notes
 
 
 def orientation_path(log: GyroLog) -> tuple[Float, Rotation]:

@@ -1,11 +1,16 @@
-"""One-line descriptions of a log's motion data and of a lens."""
+"""One-line descriptions of a log's motion data, of a lens and of its optical stabilisation."""
 
 from __future__ import annotations
+
+from typing import TYPE_CHECKING
 
 import numpy as np
 
 from stabilize.gyro.lens.model import Lens, unproject
 from stabilize.gyro.log import GyroLog
+
+if TYPE_CHECKING:
+    from stabilize.gyro.estimate.ois_model import OisModel
 
 FIELD_MAX_DEG = 200.0  # no lens sees more: the corners of such a frame lie outside its image circle
 
@@ -25,6 +30,15 @@ def motion_data_text(log: GyroLog) -> str:
         "" if log.camera_stabilization is None else f"{log.camera_stabilization_name} {state}",
     ]
     return ", ".join(filter(None, facts))
+
+
+def ois_text(model: OisModel) -> str:
+    """Give the gain, the centring times and the stroke of a stabilising lens."""
+    horizontal_s, vertical_s = model.centring_s
+    return (
+        f"gain {model.gain:.2f}, centring time {horizontal_s:.2f} s horizontally and {vertical_s:.2f} s vertically, "
+        f"stroke {np.degrees(model.stroke_rad):.1f} degrees"
+    )
 
 
 def lens_text(lens: Lens) -> str:

@@ -1,4 +1,4 @@
-"""Export of logs as Gyroflow's .gcsv and of orientations as CSV or JSON."""
+"""Export of logs as Gyroflow's .gcsv, of orientations as CSV or JSON, and of lens shifts as CSV."""
 
 from __future__ import annotations
 
@@ -61,6 +61,15 @@ def _rows(table: Float, row_format: str) -> Iterator[str]:
     for first in range(0, len(table), CHUNK_ROWS):
         for row in table[first : first + CHUNK_ROWS].tolist():
             yield row_format % tuple(row)
+
+
+def write_ois(
+    time_s: Float, shift_px: Float, path: Path, inputs: Iterable[Path | str] = (), overwrite: bool = False
+) -> None:
+    """Write a lens shift (n, 2), to the right and down, as a table that `--ois` reads. Raises as `write_gcsv`."""
+    rows = _rows(np.column_stack([time_s, shift_px]), "%.6f,%.4f,%.4f")
+    with file_errors():
+        write_text(path, "\n".join(["timestamp_s,ois_x_px,ois_y_px", *rows]) + "\n", inputs, overwrite)
 
 
 def write_path(

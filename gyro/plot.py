@@ -11,11 +11,13 @@ import numpy as np
 
 from stabilize.charts.panels import COLOURS, GREY, Chart, Line, Panel, render_image
 from stabilize.files import write_bytes
+from stabilize.gyro.describe import ois_text
 from stabilize.gyro.errors import UsageError, file_errors
 from stabilize.gyro.estimate import Match, Tracks
-from stabilize.gyro.estimate.diagnostics import median_residual_px, video_start_s
+from stabilize.gyro.estimate.diagnostics import lens_shift, median_residual_px, video_start_s
 from stabilize.gyro.estimate.integrate import integrals
-from stabilize.gyro.estimate.ois import logged_shift, remove_lens_shift
+from stabilize.gyro.estimate.ois import LensShift, remove_lens_shift
+from stabilize.gyro.estimate.ois_model import OisModel
 from stabilize.gyro.log import Float
 
 ENDINGS = (".png", ".jpg", ".jpeg")
@@ -45,7 +47,8 @@ def check_ending(path: Path) -> None:
 
 def sync_chart(match: Match) -> Chart:
     """Plot the rates of image and log about the camera's axes, and their difference, at the estimated offset."""
-    time_s, image_deg_s, predictions = _rates_deg_s(match)
+    shift = lens_shift(match)
+    time_s, image_deg_s, predictions = _rates_deg_s(match, shift)
     panels = []
     for axis, title in enumerate(AXIS_TITLES):
         lines = [Line(time_s, image_deg_s[:, axis], "Image motion", GREY, width_px=3.5)]
@@ -57,6 +60,9 @@ def sync_chart(match: Match) -> Chart:
     lines = [Line(time_s, gap, name, LOG_COLOURS[name]) for name, gap in gaps_deg_s.items()]
     panels.append(Panel("Difference from the image motion (deg/s)", lines, y_range=(0, None)))
     captions = [_caption(match, name, gap, image_deg_s) for name, gap in gaps_deg_s.items()]
+    if shift is not None and match.log.ois is None and (model := match.sync.ois_model) is not None:
+        panels.append(_shift_panel(match, shift, model))
+        captions.append(f"Estimated OIS: {ois_text(model)}.")
     if not match.sync.accepted:
         captions += textwrap.wrap(f"Rejected: {match.sync.refusal_text}", CAPTION_CHARACTERS)
     elif GYRO_WITH_OIS not in predictions:
@@ -66,7 +72,17 @@ def sync_chart(match: Match) -> Chart:
     return Chart(panels, "Video time (s)", title=_title(match), captions=captions, width_px=WIDTH_PX)
 
 
-def _rates_deg_s(match: Match) -> tuple[Float, Float, dict[str, Float]]:
+def _shift_panel(match: Match, shift: LensShift, model: OisModel) -> Panel:
+    """Plot an estimated lens shift between the end stops of its model."""
+    time_s, stroke_px = match.tracks.time_s, model.stroke_rad * match.sync.focal_px
+    right_px, down_px = shift.at(time_s).T
+    lines = [Line(time_s, right_px, "Right", COLOURS[0]), Line(time_s, down_px, "Down", COLOURS[1])]
+    ends_s = time_s[[0, -1, -1, 0, -1]]
+    lines.append(Line(ends_s, stroke_px * np.array([1, 1, np.nan, -1, -1]), "Stroke", GREY))
+    return Panel("Estimated lens shift (px)", lines, height_px=PANEL_PX)
+
+
+def _rates_deg_s(match: Match, shift: LensShift | None) -> tuple[Float, Float, dict[str, Float]]:
     """Return times (n,), the image's rates (n, 3), and the log's predictions of them by name; NaN where unknown."""
     tracks, log, sync = match.tracks, match.log, match.sync
     time_s, image_rad_s = video_rates(tracks, sync.focal_px)
@@ -74,11 +90,10 @@ def _rates_deg_s(match: Match) -> tuple[Float, Float, dict[str, Float]]:
     gyro_rad_s, log_time_s = log_rates(match, time_s, np.diff(tracks.time_s)), sync.log_time(time_s)
     gyro_rad_s[(log_time_s < log.time_s[0]) | (log_time_s > log.time_s[-1])] = np.nan
     predictions = {GYRO: np.degrees(gyro_rad_s)}
-    if log.ois is not None and sync.accepted:
+    if shift is not None:
         # The rotation that a lens shift imitates is the change of the image's rates when that shift is removed.
         # Like the gyro's rates, it is taken at the middle line: the shear of a rolling shutter would appear as roll.
-        lens_shift = logged_shift(log.ois, sync, tracks.width, tracks.height)
-        without_ois = remove_lens_shift(tracks, lens_shift, replace(sync, readout_s=0.0))
+        without_ois = remove_lens_shift(tracks, shift, replace(sync, readout_s=0.0))
         ois_rad_s = image_rad_s - video_rates(without_ois, sync.focal_px)[1]
         predictions[GYRO_WITH_OIS] = np.degrees(gyro_rad_s + ois_rad_s)
     return time_s, np.degrees(image_rad_s), predictions

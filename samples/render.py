@@ -181,6 +181,12 @@ def generate(spec: ClipSpec) -> Iterator[tuple[float, UInt8]]:
             yield next(stamps), np.asarray(np.clip(image + np.float32(0.5), 0, 255), np.uint8)
 
 
+def render_frame(spec: ClipSpec, track: CameraTrack, time_s: float, shift_px: Float) -> UInt8:
+    """Return one RGB frame of a clip's scene, for any camera track and any lens shift (height, 2) of its rows."""
+    view = _View(spec, track, _rays(spec, centre_px(spec) + shift_px[:, None]), time_s)
+    return np.asarray(np.clip(_render(view, _world_at(shots(spec), time_s)) + np.float32(0.5), 0, 255), np.uint8)
+
+
 def _render(view: _View, world: World) -> Float32:
     covered = world.single_plane is not None
     shape = (view.spec.height, view.spec.width, 3)

@@ -23,6 +23,7 @@ from .duplicates import without_duplicates
 from .frame_rate import fitting_time_scale
 from .ois import synchronize_with_ois
 from .ois_calibration import synchronize_with_raw_ois
+from .ois_from_video import with_lens_motion
 from .problem import PAIRS_MIN, SyncSettings, normalize_points, visual_rates
 from .result import SyncResult
 from .scale import in_other_unit, in_unit_of_video
@@ -243,7 +244,8 @@ def _with_capture_times(match: Match) -> Match:
     """Synchronise again where the log shows that frames were dropped or stamped unevenly."""
     sync = match.sync
     mount = sync.R_cam_gyro.as_matrix() * (-1 if sync.improper else 1)
-    capture_s = capture_times(match.tracks, match.log, Alignment(sync.offset_s, sync.drift, mount))
+    shown = with_lens_motion(match.log, sync, match.tracks.time_s)
+    capture_s = capture_times(match.tracks, shown, Alignment(sync.offset_s, sync.drift, mount))
     if capture_s is None:
         return match
     tracks = replace(match.tracks, time_s=capture_s)

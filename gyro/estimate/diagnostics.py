@@ -10,8 +10,8 @@ from stabilize.gyro.errors import SyncError
 
 from .compare import Match
 from .model import normals
-from .ois import logged_shift, remove_lens_shift
-from .ois_from_video import synchronized_model
+from .ois import LensShift, logged_shift, remove_lens_shift
+from .ois_from_video import estimate_shift, synchronized_model
 from .residuals import residual_px
 from .result import SyncResult
 
@@ -27,18 +27,28 @@ def misalignment_deg(sync: SyncResult) -> float:
     return float(np.degrees((sync.R_cam_gyro * axis_swap.inv()).magnitude()))
 
 
+def lens_shift(match: Match) -> LensShift | None:
+    """Return the logged shift of OIS, or else the estimated one; None if there is neither, or the log was refused."""
+    tracks, log, sync = match.tracks, match.log, match.sync
+    if not sync.accepted:
+        return None
+    if log.ois is not None:
+        return logged_shift(log.ois, sync, tracks.width, tracks.height)
+    return None if sync.ois_model is None else estimate_shift(tracks, log, sync, match.settings)
+
+
 def median_residual_px(match: Match, *, with_ois: bool) -> float | None:
     """Return the median distance between a feature's position in the next frame and the one that the log predicts.
 
-    The result is None if the log was refused, covers too few tracked frames, or lacks the requested OIS samples.
+    The result is None if the log was refused, covers too few tracked frames, or `with_ois` finds no lens shift.
     """
     tracks, log, sync = match.tracks, match.log, match.sync
     if not sync.accepted:
         return None
     if with_ois:
-        if log.ois is None:
+        if (shift := lens_shift(match)) is None:
             return None
-        tracks = remove_lens_shift(tracks, logged_shift(log.ois, sync, tracks.width, tracks.height), sync)
+        tracks = remove_lens_shift(tracks, shift, sync)
     try:
         geometry = normals(*synchronized_model(tracks, log, sync, match.settings))
     except SyncError:

@@ -20,6 +20,7 @@ Mask = NDArray[np.bool_]
 # Lengths are fractions of the frame's long side.
 STILL_MAX = 0.1 / 640  # what compression noise moves between two copies of an image
 MOVING_MIN = 0.3 / 640
+MOVING_SIGMAS = 3.0  # standard errors from which a motion breaks a cadence; in blur, a duplicate seems to move a little
 STILL_RATIO_MAX = 0.15  # of the motion before and after
 FREEZE_S_MAX = 0.5  # a longer time without motion is a camera at rest
 PERIOD_MAX = 8  # frames; 25 frames per second stored as 30 have a period of 6
@@ -34,8 +35,10 @@ def without_duplicates(tracks: Tracks) -> tuple[Tracks, Int]:
     motion_px = tracks.image_motion_px
     if motion_px is None:
         return tracks, np.arange(len(tracks.time_s))
-    speed = np.linalg.norm(motion_px, axis=1) / max(tracks.width, tracks.height)
-    repeated = duplicate_pairs(speed, max(round(FREEZE_S_MAX / tracks.interval_s), 1))
+    long_side_px = max(tracks.width, tracks.height)
+    error_px = np.zeros(len(motion_px)) if tracks.image_error_px is None else tracks.image_error_px
+    run_max = max(round(FREEZE_S_MAX / tracks.interval_s), 1)
+    repeated = duplicate_pairs(np.linalg.norm(motion_px, axis=1) / long_side_px, run_max, error_px / long_side_px)
     image = np.append(0, np.cumsum(~repeated))
     if not repeated.any():
         return tracks, image
@@ -47,12 +50,16 @@ def without_duplicates(tracks: Tracks) -> tuple[Tracks, Int]:
         prev_px=tracks.prev_px[kept],
         next_px=tracks.next_px[kept],
         image_motion_px=motion_px[~repeated],
+        image_error_px=error_px[~repeated],
     )
     return distinct, image
 
 
-def duplicate_pairs(speed: Float, run_max: int) -> Mask:
-    """Return which pairs (m,) show one image twice, at most `run_max` in a row. `speed` (m,) is NaN if unmeasured."""
+def duplicate_pairs(speed: Float, run_max: int, error: Float | float = 0.0) -> Mask:
+    """Return which pairs (m,) show one image twice, at most `run_max` in a row.
+
+    `speed` (m,) is NaN where it was not measured, and `error` is its standard error.
+    """
     edges = np.flatnonzero(np.diff(speed < STILL_MAX, prepend=False, append=False))
     padded = np.pad(speed, 1, constant_values=np.nan)
     repeated = np.zeros(len(speed), bool)
@@ -60,7 +67,8 @@ def duplicate_pairs(speed: Float, run_max: int) -> Mask:
         around = np.fmin(padded[start], padded[stop + 1])
         if stop - start <= run_max and around > max(MOVING_MIN, speed[start:stop].max() / STILL_RATIO_MAX):
             repeated[start:stop] = True
-    return _with_cadence(repeated, decided=repeated | (speed > MOVING_MIN))
+    is_moving = speed > np.maximum(MOVING_MIN, MOVING_SIGMAS * error)
+    return _with_cadence(repeated, decided=repeated | is_moving)
 
 
 def _with_cadence(repeated: Mask, decided: Mask) -> Mask:

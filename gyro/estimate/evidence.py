@@ -2,7 +2,8 @@
 
 Most statistics compare two rotation vectors per frame pair: the visual rotation, fitted to the matches alone, and the
 logged one. The gain is the regression slope of the visual on the logged rotation, and energy is a sum of squares.
-The shake is a rotation minus its running mean over `SHAKE_WINDOW_S`. With the lens-shift model, only roll is compared.
+The shake is a rotation minus its running mean over `SHAKE_WINDOW_S`.
+For a camera with OIS, the logged rotation includes the apparent rotation by the lens shift that the log predicts.
 """
 
 from __future__ import annotations
@@ -16,7 +17,6 @@ from stabilize.gyro.log import Float
 
 from .model import Observations, undistort
 from .outliers import winsorised
-from .residuals import MotionModel
 from .smoothing import running_mean
 from .solve import Fit, free_rotation_noise_ratio
 from .turning import GyroSpline
@@ -39,6 +39,9 @@ SHAKE_GAIN_MIN = 0.92
 # It means stabilisation if a free rotation per pair also reduces the residual noise by more than this factor.
 FREE_ROTATION_NOISE_RATIO_MAX = 1.1
 GAIN_SIGMAS = 3.0  # standard errors of the gain's confidence bound; generous, because neighbouring pairs are correlated
+ROLL_GAIN_MIN = 0.7  # A lens cannot roll, so a lower gain of the fast roll means electronic stabilisation.
+ROLL_FRACTION_MIN = 0.25  # of the shake; less roll may come from an error of the mount
+ELECTRONIC = "the video rolls less than the camera did, so electronic stabilisation was probably on"
 ZOOM_MIN = 1.07  # smallest ratio of focal lengths that is reported as a zoom
 
 
@@ -76,20 +79,21 @@ class Evidence:
     """Number of frame pairs in the fit."""
     matches: int
     """Number of feature matches in the fit."""
+    damps_roll: bool = False
+    """Whether the video clearly has less fast roll than the log. That is a sign of electronic stabilisation."""
 
 
 def measure_evidence(obs: Observations, log: GyroSpline, fit: Fit, interval_s: float, correlation: float) -> Evidence:
     """Measure the evidence at the optimum of a fit; `rival` is left at 0."""
-    visual, logged = _pair_rotations(obs, fit)
+    visual, logged, by_lens = _pair_rotations(obs, fit)
+    logged = logged + by_lens
     residual = winsorised(visual - logged, interval_s)  # the mean below would spread a spike over its window
     frames = shake_frames(interval_s, len(residual))
-    is_stabilized = fit.kind == MotionModel.LENS_SHIFT or (
+    is_stabilized = fit.has_ois or (
         _relative_shake_gain(visual[:, :2], logged[:, :2], frames) < SHAKE_GAIN_MIN
         and free_rotation_noise_ratio(obs, log, fit) > FREE_ROTATION_NOISE_RATIO_MAX
     )
-    pitch_yaw_rms_rad = float(np.sqrt(np.mean(logged[:, :2] ** 2)))
-    if fit.kind == MotionModel.LENS_SHIFT:  # a stabilising lens compensates yaw and pitch, not roll
-        visual, logged, residual = (rotation * (0, 0, 1) for rotation in (visual, logged, residual))
+    pitch_yaw_rms_rad = float(np.sqrt(np.mean((logged - by_lens)[:, :2] ** 2)))
     slow_visual, slow_residual = (running_mean(rotation, frames) for rotation in (visual, residual))
     by_axis = [float(np.corrcoef(visual[:, i], logged[:, i])[0, 1]) if np.ptp(logged[:, i]) else 0.0 for i in range(3)]
     focal_px, matches = obs.focal_px * float(np.exp(fit.camera.log_focal)), int(obs.pairs.matches.sum())
@@ -100,7 +104,7 @@ def measure_evidence(obs: Observations, log: GyroSpline, fit: Fit, interval_s: f
     return Evidence(
         correlation=correlation,
         rival=0.0,
-        explained=_explained_fraction(visual, residual),
+        explained=_explained_fraction(visual - by_lens, residual),  # OIS reduces the rotation, but not the parallax
         explained_shake=_explained_fraction(visual - slow_visual, residual - slow_residual),
         axis_correlation=(by_axis[0], by_axis[1], by_axis[2]),
         rotation_deg_s=float(np.rad2deg(visual_rms_rad / interval_s)),
@@ -113,6 +117,7 @@ def measure_evidence(obs: Observations, log: GyroSpline, fit: Fit, interval_s: f
         zoomed=1.0 if is_stabilized or correlation < CORRELATION_MIN else focal_change(obs, log, fit),
         pairs=len(obs.pairs),
         matches=matches,
+        damps_roll=correlation >= CORRELATION_MIN and _damps_roll(visual, logged - by_lens, frames, interval_s),
     )
 
 
@@ -142,7 +147,7 @@ def refusal_reason(evidence: Evidence, offset_std_s: float) -> str | None:
             f"contradictory: the log explains {max(evidence.explained, 0):.0%} of the video's rotation and "
             f"{max(evidence.explained_shake, 0):.0%} of its shake, "
             "so it does not record the motion that this video shows"
-        )
+        ) + f"; {ELECTRONIC}: record with it off" * evidence.damps_roll
     if offset_std_s > OFFSET_STD_MAX_S:
         return (
             f"flat: the best offset is uncertain by {offset_std_s * 1e3:.0f} ms, so the log may not cover this clip; "
@@ -151,16 +156,22 @@ def refusal_reason(evidence: Evidence, offset_std_s: float) -> str | None:
     return None
 
 
-def _pair_rotations(obs: Observations, fit: Fit) -> tuple[Float, Float]:
-    """Return the visual and the logged rotation vectors (pairs, 3), in camera axes.
+def _pair_rotations(obs: Observations, fit: Fit) -> tuple[Float, Float, Float]:
+    """Return three rotation vectors (pairs, 3) in camera axes: the visual one, the logged one, and the OIS model's.
 
     The logged rotation is averaged over the exposure times of the pair's matches, so both include the rolling shutter.
     """
-    prev, next_ = np.moveaxis(undistort(obs.normalized, fit.camera.log_focal, fit.camera.k1), 1, 0)
-    visual = pair_rotations(prev, cross(prev, next_), obs.pairs)
-    R_prev, R_next = np.moveaxis(fit.geometry.rotations.R_world_body, 2, 0)
+    camera, rotations = fit.camera, fit.geometry.rotations
+
+    def visual_rotation(normalized: Float) -> Float:
+        prev, next_ = np.moveaxis(undistort(normalized, camera.log_focal, camera.k1), 1, 0)
+        return pair_rotations(prev, cross(prev, next_), obs.pairs)
+
+    visual = visual_rotation(obs.normalized)
+    by_lens = visual - visual_rotation(rotations.without_ois(obs, camera.log_focal)) if fit.has_ois else 0 * visual
+    R_prev, R_next = np.moveaxis(rotations.R_world_body, 2, 0)
     R_prev_next = np.moveaxis(obs.pairs.sum(np.einsum("jim,jkm->ikm", R_prev, R_next)), -1, 0)
-    return visual, fit.camera.R_cam_gyro.apply(Rotation.from_matrix(R_prev_next).as_rotvec())
+    return visual, camera.R_cam_gyro.apply(Rotation.from_matrix(R_prev_next).as_rotvec()), by_lens
 
 
 def is_clearly_stabilized(obs: Observations, fit: Fit, interval_s: float) -> bool:
@@ -168,10 +179,10 @@ def is_clearly_stabilized(obs: Observations, fit: Fit, interval_s: float) -> boo
 
     With very little shake, as on a gimbal, the gain of the shake is uncertain and can be low by chance.
     """
-    visual, logged = _pair_rotations(obs, fit)
+    visual, logged, _ = _pair_rotations(obs, fit)
     frames = shake_frames(interval_s, len(logged))
     gain_max = _relative_shake_gain(visual[:, :2], logged[:, :2], frames, GAIN_SIGMAS)
-    return fit.kind == MotionModel.LENS_SHIFT or gain_max < SHAKE_GAIN_MIN
+    return gain_max < SHAKE_GAIN_MIN
 
 
 def shake_frames(interval_s: float, pairs: int) -> int:
@@ -195,8 +206,16 @@ def _relative_shake_gain(visual: Float, log: Float, frames: int, sigmas: float =
     return max(ratios)
 
 
+def _damps_roll(visual: Float, log: Float, frames: int, interval_s: float) -> bool:
+    """Return whether the log's rotation (pairs, 3) has a clear fast roll, of which the video shows much less."""
+    visual_shake, log_shake = (rotation - running_mean(rotation, frames) for rotation in (visual, log))
+    roll_min = max(np.radians(LOG_RATE_MIN_DEG_S) * interval_s, ROLL_FRACTION_MIN * _rms_length(log_shake))
+    has_roll = _rms_length(log_shake[:, 2:]) > roll_min
+    return bool(has_roll and _gain(visual_shake[:, 2:], log_shake[:, 2:], GAIN_SIGMAS) < ROLL_GAIN_MIN)
+
+
 def _gain(visual: Float, log: Float, sigmas: float = 0.0) -> float:
-    """Return the regression slope of the visual on the logged rotation (pairs, 2), plus `sigmas` standard errors.
+    """Return the regression slope of the visual on the logged rotation (pairs, k), plus `sigmas` standard errors.
 
     The 10 % of the pairs in which they differ most are left out.
     """

@@ -10,12 +10,14 @@ from numpy.typing import NDArray
 from scipy.spatial.transform import Rotation, Slerp
 
 from stabilize.gyro.errors import LogError
+from stabilize.gyro.estimate.accel_axes import has_other_axes
 from stabilize.gyro.estimate.attitude import estimate_attitude
 from stabilize.gyro.estimate.gravity import tilt_std
 from stabilize.gyro.estimate.quaternions import CHUNK_SAMPLES, accumulate
 from stabilize.gyro.log import Float, GyroLog
 
 ATTITUDE_RATE_HZ = 50.0  # at which the vertical and the bias are estimated
+AXES_RATE_HZ = 10.0  # at which the accelerometer's axes are checked
 GAP_MIN_S = 0.1  # within a longer gap a hand can turn around, so interpolation is not trusted
 
 
@@ -141,6 +143,15 @@ def integrate(log: GyroLog, bias_rad_s: Float | None = None, use_accel: bool = T
     return integrated if log.accel_m_s2 is None or not use_accel else _level_by_gravity(integrated, log.accel_m_s2)
 
 
+def level_if_consistent(integrated: OrientationTrack, accel_m_s2: Float) -> OrientationTrack:
+    """Level a track whose bias is already small, in place, unless the accelerometer has other axes than the gyro."""
+    knots = _knots(integrated.time_s, AXES_RATE_HZ)
+    force = _knot_means(integrated.time_s, accel_m_s2, knots)
+    if has_other_axes(integrated.matrices(knots), force, float(knots[1] - knots[0])):
+        return integrated
+    return _level_by_gravity(integrated, accel_m_s2)
+
+
 def find_gaps(log: GyroLog) -> Float:
     """Return the spans (k, 2) without data: those of the reader, and steps longer than 0.1 s and five median steps."""
     dt = np.diff(log.time_s)
@@ -213,7 +224,7 @@ def _level_by_gravity(integrated: OrientationTrack, accel_m_s2: Float) -> Orient
     The attitude is estimated at evenly spaced knots. The correction that follows from it is slow, and is interpolated
     at every sample. Fast motion stays as it was integrated.
     """
-    knots = _knots(integrated.time_s)
+    knots = _knots(integrated.time_s, ATTITUDE_RATE_HZ)
     at_knots = integrated.evaluate(knots)
     force = _knot_means(integrated.time_s, accel_m_s2, knots)
     interval_s = float(knots[1] - knots[0])
@@ -231,8 +242,8 @@ def _level_by_gravity(integrated: OrientationTrack, accel_m_s2: Float) -> Orient
     return replace(integrated, bias_rad_s=bias_rad_s, gravity=True, step_rad=None, tilt_std=std)
 
 
-def _knots(time_s: Float) -> Float:
-    rate_hz = min(1 / float(np.median(np.diff(time_s))), ATTITUDE_RATE_HZ)
+def _knots(time_s: Float, rate_max_hz: float) -> Float:
+    rate_hz = min(1 / float(np.median(np.diff(time_s))), rate_max_hz)
     return np.linspace(time_s[0], time_s[-1], max(math.ceil((time_s[-1] - time_s[0]) * rate_hz), 1) + 1)
 
 

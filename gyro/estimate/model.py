@@ -11,7 +11,7 @@ end (previous frame, next frame), unless it is described otherwise. "Body" axes 
 
 from __future__ import annotations
 
-from dataclasses import dataclass, replace
+from dataclasses import dataclass, field, replace
 
 import numpy as np
 from numpy.typing import NDArray
@@ -19,19 +19,22 @@ from scipy.spatial.transform import Rotation
 
 from stabilize.gyro.log import Float
 
+from .ois_model import LensDrive, OisModel, simulation_times
 from .tracks import Int, Pairs, Tracks
 from .turning import GyroSpline, matrices, multiply
 from .vectors import cross, dot, rotate, rotate_back, unit
 
-# The order of the 14 unknowns in parameter vectors, Jacobians and covariances. Here "log_" means logarithm.
+# The order of the 19 unknowns in parameter vectors, Jacobians and covariances. Here "log_" means logarithm.
 PARAMETERS = (
     "offset_s", "drift", "rotation_x", "rotation_y", "rotation_z", "bias_x", "bias_y", "bias_z",
     "log_focal", "readout_rows_s", "readout_columns_s", "k1", "blur", "log_scale",
+    "ois_gain", "log_centring", "log_centring_ratio", "log_stroke", "ois_delay_s",
 )  # fmt: skip
 INDEX = {name: i for i, name in enumerate(PARAMETERS)}
 ROTATION = slice(INDEX["rotation_x"], INDEX["rotation_z"] + 1)
 BIAS = slice(INDEX["bias_x"], INDEX["bias_z"] + 1)
 READOUT = slice(INDEX["readout_rows_s"], INDEX["readout_columns_s"] + 1)
+OIS = slice(INDEX["ois_gain"], INDEX["ois_delay_s"] + 1)
 BLOCK_PAIRS = 10  # frame pairs are subsampled in consecutive runs of this length
 UNDISTORTION_MIN = 0.05  # lower bound of 1 + k1 r^2, which keeps rays finite for absurd k1
 
@@ -61,15 +64,18 @@ class Camera:
     """
     log_scale: float = 0.0
     """Natural logarithm of the true angular rates divided by the logged ones; 0 unless their unit is uncertain."""
+    ois: OisModel = field(default_factory=OisModel)
+    """The controller of optical image stabilisation (OIS) that was not logged."""
 
     @property
     def vector(self) -> Float:
-        """The parameters (14,) in the order of `PARAMETERS`. The mount is not a vector, so its part is zero."""
+        """The parameters (19,) in the order of `PARAMETERS`. The mount is not a vector, so its part is zero."""
         head = [self.offset_s, self.drift, 0.0, 0.0, 0.0, *self.bias_rad_s]
-        return np.array([*head, self.log_focal, *self.readout_s, self.k1, self.blur, self.log_scale])
+        lens = [self.log_focal, *self.readout_s, self.k1, self.blur]
+        return np.array([*head, *lens, self.log_scale, *self.ois.vector])
 
     def plus(self, delta: Float) -> Camera:
-        """Apply an update (14,). The mount's part is a rotation vector in camera axes, applied from the left."""
+        """Apply an update (19,). The mount's part is a rotation vector in camera axes, applied from the left."""
         values = self.vector + delta
         return Camera(
             offset_s=values[INDEX["offset_s"]],
@@ -82,6 +88,7 @@ class Camera:
             mid_s=self.mid_s,
             blur=values[INDEX["blur"]],
             log_scale=values[INDEX["log_scale"]],
+            ois=self.ois.plus(delta[OIS]),
         )
 
     def log_time(self, t_video_s: Float) -> Float:
@@ -237,6 +244,16 @@ class MatchRotations:
     """(3, 2, m) rotation vector from the instantaneous orientation to its mean over an exposure of 1/30 s."""
     R_world_body: Float
     """(3, 3, 2, m) orientation of the sensor, corrected for bias, scale, drift and blur."""
+    exposure_time_s: Float
+    """(2, m) video time at which each end was exposed."""
+    lens_drive: LensDrive | None
+    """The input of the OIS model; None for a camera without OIS."""
+    lens_shift: Float | float
+    """(2, 2, m) x and y of the shift that the OIS model predicts at each end, in focal lengths; or 0."""
+
+    def without_ois(self, obs: Observations, log_focal: float) -> Float:
+        """Return `obs.normalized` (2, 2, m) as it would be with the lens at its centre."""
+        return np.asarray(obs.normalized - np.exp(log_focal) * self.lens_shift)
 
 
 def match_rotations(obs: Observations, log: GyroSpline, camera: Camera) -> MatchRotations:
@@ -258,14 +275,26 @@ def match_rotations(obs: Observations, log: GyroSpline, camera: Camera) -> Match
     correction_rad = (scale - 1) * rotation_rad + camera.blur * blur - bias_rad
     correction_quaternion = np.concatenate([correction_rad / 2, np.ones((1, *since_middle_s.shape))])
     orientation = multiply(log.quaternions(position), correction_quaternion)
-    return MatchRotations(since_middle_s, rate, rotation_rad, blur, matrices(orientation))
+    drive = lens_drive(log, camera, obs.time_s[0]) if camera.ois.gain else None
+    shift = 0.0 if drive is None else drive.shift(camera.ois, exposure_time_s)
+    return MatchRotations(
+        since_middle_s, rate, rotation_rad, blur, matrices(orientation), exposure_time_s, drive, shift
+    )
+
+
+def lens_drive(log: GyroSpline, camera: Camera, needed_s: Float) -> LensDrive:
+    """Return the rotation that drives a stabilising lens around some video times. The gyro's bias has no effect."""
+    time_s = simulation_times(needed_s)
+    _, integral, _ = log.rates(log.locate(camera.log_time(time_s)))
+    return LensDrive(time_s, np.exp(camera.log_scale) * camera.R_cam_gyro.as_matrix() @ np.diff(integral))
 
 
 def normals_from_rotations(obs: Observations, rotations: MatchRotations, camera: Camera) -> Normals:
     """Compute rays and epipolar normals with the camera's lens and mount, from rotations that are already sampled."""
     R_gyro_cam = camera.R_cam_gyro.as_matrix().T
-    camera_rays = undistort(obs.normalized, camera.log_focal, camera.k1)
-    camera_ray_per_px = _rays_per_px(obs.normalized[:, 1], camera.log_focal, camera.k1, obs.focal_px)
+    normalized = rotations.without_ois(obs, camera.log_focal)
+    camera_rays = undistort(normalized, camera.log_focal, camera.k1)
+    camera_ray_per_px = _rays_per_px(normalized[:, 1], camera.log_focal, camera.k1, obs.focal_px)
     rays = rotate(rotations.R_world_body, np.tensordot(R_gyro_cam, camera_rays, 1))
     ray_per_px = rotate(rotations.R_world_body[:, :, 1:], np.tensordot(R_gyro_cam, camera_ray_per_px, 1))
     normal = cross(rays[:, 0], rays[:, 1])
@@ -274,9 +303,11 @@ def normals_from_rotations(obs: Observations, rotations: MatchRotations, camera:
 
 
 def residual_derivatives(
-    obs: Observations, camera: Camera, geometry: Normals, along: Float, correction_px: Float
+    obs: Observations, camera: Camera, geometry: Normals, along: Float, correction_px: Float, *, free: NDArray[np.bool_]
 ) -> Float:
-    """Return the Jacobian (14, r, m) of the r residuals of each match. Rows `log_focal` and `k1` are left at zero.
+    """Return the Jacobian (19, r, m) of the r residuals of each match. Rows `log_focal` and `k1` are left at zero.
+
+    Only the rows of the `free` (19,) parameters are complete.
 
     Each residual has the form `along . (p x q)`, where p and q are the previous and the next ray, and `along` is (3, r,
     m). `correction_px` (2, m) is what must be subtracted from the next point to make the residual zero. At that
@@ -297,12 +328,37 @@ def residual_derivatives(
     per_body_rotation = rotate_back(rotations.R_world_body[:, :, :, None], per_world_rotation)  # (3, 2, r, m)
     per_second = dot(per_body_rotation, rotations.rate_rad_s[:, :, None])
     J = np.zeros((len(PARAMETERS), *along.shape[1:]))
+    if rotations.lens_drive is not None:
+        per_shift = _derivatives_per_shift(obs, camera, rotations, per_body_rotation)
+        is_needed = free | np.isin(PARAMETERS, ("ois_gain", "ois_delay_s"))  # Those two also give scale and time.
+        shift_derivatives = rotations.lens_drive.shift_derivatives(
+            camera.ois, rotations.exposure_time_s, np.append(is_needed[OIS], is_needed[ROTATION])
+        )
+        J[OIS], J[ROTATION] = np.split(np.einsum("aerm,paem->prm", per_shift, shift_derivatives), [-3])
+        J[INDEX["log_scale"]] = camera.ois.gain * J[INDEX["ois_gain"]]
+        shift_per_second = -shift_derivatives[INDEX["ois_delay_s"] - OIS.start]  # A delay acts like an earlier time.
+        per_second += np.einsum("aerm,aem->erm", per_shift, shift_per_second)
     J[INDEX["offset_s"]] = per_second.sum(axis=0)
     J[INDEX["drift"]] = J[INDEX["offset_s"]] * (obs.time_s.mean(axis=0) - camera.mid_s)
-    J[ROTATION] = -np.tensordot(camera.R_cam_gyro.as_matrix(), per_body_rotation.sum(axis=1), 1)
+    J[ROTATION] -= np.tensordot(camera.R_cam_gyro.as_matrix(), per_body_rotation.sum(axis=1), 1)
     J[BIAS] = -np.einsum("ierm,em->irm", per_body_rotation, rotations.since_middle_s)
     for name, line in (("readout_rows_s", obs.line[0]), ("readout_columns_s", obs.line[1])):
         J[INDEX[name]] = np.einsum("erm,em->rm", per_second, line)
     for name, rotation in (("blur", rotations.blur), ("log_scale", rotations.rotation_rad)):
-        J[INDEX[name]] = np.einsum("ierm,iem->rm", per_body_rotation, rotation)
+        J[INDEX[name]] += np.einsum("ierm,iem->rm", per_body_rotation, rotation)
     return J
+
+
+def _derivatives_per_shift(
+    obs: Observations, camera: Camera, rotations: MatchRotations, per_body_rotation: Float
+) -> Float:
+    """Return the derivatives (2, 2, r, m) of the residuals with respect to the lens shift along x and y at each end.
+
+    Moving a unit ray by d is the same as rotating it by ray x d, for which `per_body_rotation` (3, 2, r, m) holds the
+    derivatives.
+    """
+    normalized = rotations.without_ois(obs, camera.log_focal)
+    rays = undistort(normalized, camera.log_focal, camera.k1)
+    ray_per_shift = -_rays_per_px(normalized, camera.log_focal, camera.k1, focal_px=np.exp(-camera.log_focal))
+    body_rotation = np.tensordot(camera.R_cam_gyro.as_matrix().T, cross(rays[:, None], ray_per_shift), 1)
+    return np.asarray(np.einsum("ierm,iaem->aerm", per_body_rotation, body_rotation))

@@ -40,9 +40,9 @@ class LensShift:
     helps: bool
     """Whether the shift is reliable enough to use."""
     gain: float
-    """Fraction of the residual that the shift removes from held-out matches; 1 for a logged shift."""
+    """Fraction of the median residual that the OIS model removes; 1 for a logged shift."""
     spread: float
-    """Residual along the shift divided by the residual across it; 1 for a logged shift."""
+    """Always 1."""
     rms_px: float
     """RMS of the shift, in pixels."""
 

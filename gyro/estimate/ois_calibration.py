@@ -17,6 +17,7 @@ from stabilize.text.messages import Message
 
 from .model import PARAMETERS, Camera, Observations, normals
 from .ois import LensShift, logged_shift, merge_repeated_samples, remove_lens_shift, synchronize_with_ois
+from .ois_detection import GAIN_MIN
 from .ois_from_video import synchronized_model
 from .problem import SyncSettings
 from .residuals import MotionModel, evaluate, pair_jacobian, residual_px, solve_pairs
@@ -31,6 +32,7 @@ from .turning import GyroSpline
 # position, and the delay of the angular rates behind the OIS samples in seconds.
 _CAMERA, _MATRIX, _DELAY = slice(0, len(PARAMETERS)), slice(len(PARAMETERS), -1), -1
 TIMING_STD_S = 0.01  # prior of the delay and of the offset's change; a gyro's low-pass filter delays by milliseconds
+DELAY_MAX_S, DELAY_STEP_S = 0.5, 0.004  # range and step of the search for a larger delay
 SHIFT_STD_FRACTION = 0.03  # prior of the matrix, as a fraction of the frame's long side; about the range of a phone
 NOISE_RATIO_MAX = 0.95  # the samples are used if they reduce the residual noise below this fraction
 COVERED_FRACTION_MIN = 0.5  # of the frames; refused samples that span fewer are reported as being too short
@@ -86,7 +88,7 @@ def synchronize_with_raw_ois(
         SyncError: There are too few matches, or the log and the video cannot overlap in time.
     """
     log, file_name = replace(log, raw_ois=None), Path(raw.source or log.source).name
-    first_sync = synchronize(tracks, log, settings)  # strong OIS may get it refused, but its offset is still a start
+    first_sync = synchronize(tracks, log, settings)  # Even if it is refused, its offset is a start.
     obs, spline, camera = synchronized_model(tracks, log, first_sync, settings)
     time_s, position = merge_repeated_samples(raw.time_s, raw.position)
     if not raw.is_in_pixels:  # the zero of a position sensor need not be the centre
@@ -96,6 +98,9 @@ def synchronize_with_raw_ois(
     model = _JointModel(
         obs.subsample_pairs(SAMPLE_PAIRS).subsample_matches(SAMPLE_MATCHES), spline, camera, standardised
     )
+    clock_error_s = _search_delay(model)
+    time_s = time_s + clock_error_s
+    model = replace(model, position=replace(standardised, time_s=time_s))
 
     camera_std = _camera_prior_std(first_sync, settings)
     matrix_std = 0.0 if raw.is_in_pixels else SHIFT_STD_FRACTION * max(tracks.width, tracks.height)
@@ -116,13 +121,37 @@ def synchronize_with_raw_ois(
         if sync.kind != MotionModel.TRANSLATION:
             break
     without_ois = _fit(model, np.zeros(len(prior_std)), np.append(camera_std, np.zeros(5)), kind)
-    if not (sync.accepted and with_ois.noise_px < NOISE_RATIO_MAX * without_ois.noise_px):
+    # Samples that are right leave no lens motion for the OIS model to find.
+    leaves_ois = sync.ois_model is not None and abs(sync.ois_model.gain) >= GAIN_MIN
+    if leaves_ois or not (sync.accepted and with_ois.noise_px < NOISE_RATIO_MAX * without_ois.noise_px):
         return log, first_sync, OisNote(file_name, ": ", _refusal_note(raw, log, first_sync.log_time(tracks.time_s)))
     if log.frame_time_s is not None:  # frame times give the delay directly, and it must not be added twice
         ois = replace(ois, time_s=time_s)
         sync = synchronize_with_ois(tracks, replace(log, ois=ois), settings)
-    note = OisNote(file_name, ": ", _calibration_note(raw, px_per_unit, with_ois))
+    note = OisNote(file_name, ": ", _calibration_note(raw, px_per_unit, with_ois, clock_error_s))
     return replace(log, ois=ois), sync, note
+
+
+def _search_delay(model: _JointModel) -> float:
+    """Return the delay at which the samples best explain the image motion that the gyro leaves; 0 if it is small.
+
+    Shake is nearly periodic, so a fit from a wrong delay would end at a side peak, perhaps with the opposite sign.
+    Accelerations are compared, because parallax changes slowly.
+    """
+    obs, camera = model.obs, model.camera
+    step_px = evaluate(obs, model.spline, camera, MotionModel.LENS_SHIFT).shift
+    assert step_px is not None
+    measured = np.diff(step_px)[:, obs.neighbours].T
+    ends_s = camera.log_time(obs.pairs.sum(obs.time_s) / obs.pairs.matches)
+
+    def unexplained(delay_s: float) -> float:
+        before, after = (model.position.at(end_s - delay_s) for end_s in ends_s)
+        logged = np.diff(after - before, axis=0)[obs.neighbours]
+        return float(np.abs(measured - logged @ np.linalg.lstsq(logged, measured)[0]).sum())
+
+    delay_s = float(min(np.arange(-DELAY_MAX_S, DELAY_MAX_S, DELAY_STEP_S), key=unexplained))
+    is_clear = abs(delay_s) > TIMING_STD_S and unexplained(delay_s) < NOISE_RATIO_MAX * unexplained(0.0)
+    return delay_s if is_clear else 0.0
 
 
 def _camera_prior_std(sync: SyncResult, settings: SyncSettings) -> Float:
@@ -185,8 +214,9 @@ def _with_timing(sync: SyncResult, camera: Camera) -> SyncResult:
     return replace(sync, offset_s=first_frame_s, drift=camera.drift, readout_s=float(camera.readout_s.sum()))
 
 
-def _calibration_note(raw: RawOis, px_per_unit: Float, fit: _JointFit) -> str:
-    delay = f"the gyro lags the OIS samples by {1000 * fit.unknowns[_DELAY]:.1f} +- {1000 * fit.std[_DELAY]:.1f} ms"
+def _calibration_note(raw: RawOis, px_per_unit: Float, fit: _JointFit, clock_error_s: float) -> str:
+    delay_ms, std_ms = 1000 * (clock_error_s + fit.unknowns[_DELAY]), 1000 * fit.std[_DELAY]
+    delay = f"the gyro lags the OIS samples by {delay_ms:.1f} +- {std_ms:.1f} ms"
     if raw.is_in_pixels:
         return f"the video confirms the OIS shift; {delay}"
     right, down = (f"{per_x:.3g} ois_x {per_y:+.3g} ois_y" for per_x, per_y in px_per_unit)

@@ -6,7 +6,7 @@ from dataclasses import replace
 
 from stabilize.gyro.log import GyroLog
 
-from .integrate import OrientationTrack, integrate
+from .integrate import OrientationTrack, integrate, level_if_consistent
 from .result import SyncResult
 from .slow_logs import with_more_samples
 from .turning import blurred_rates
@@ -20,7 +20,8 @@ def camera_orientation(log: GyroLog, sync: SyncResult, use_accel: bool = True) -
     Args:
         log: The gyroscope log.
         sync: Its synchronisation, which supplies the offset, drift, bias and axes.
-        use_accel: Whether to align the world's z axis with gravity if the log has an accelerometer.
+        use_accel: Whether to align the world's z axis with gravity if the log has an accelerometer. One whose axes
+            clearly differ from the gyroscope's is not used.
 
     Returns:
         A track whose `evaluate(t_video_s)` gives `R_world_cam`.
@@ -30,4 +31,5 @@ def camera_orientation(log: GyroLog, sync: SyncResult, use_accel: bool = True) -
     accel = None if log.accel_m_s2 is None else sync.R_cam_gyro.apply(sign * log.accel_m_s2)
     rate = blurred_rates(log.time_s, rate, sync.blur_s2)
     time_s, gaps_s = sync.video_time(log.time_s), sync.video_time(log.gaps_s)
-    return integrate(replace(log, time_s=time_s, gyro_rad_s=rate, accel_m_s2=accel, gaps_s=gaps_s), use_accel=use_accel)
+    track = integrate(replace(log, time_s=time_s, gyro_rad_s=rate, accel_m_s2=None, gaps_s=gaps_s))
+    return level_if_consistent(track, accel) if use_accel and accel is not None else track

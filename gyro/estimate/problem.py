@@ -20,6 +20,7 @@ from stabilize.gyro.log import Float, GyroLog
 from .axes import rank_axes
 from .integrate import find_gaps, in_gaps
 from .model import Camera, Observations, observe
+from .ois_model import OisModel
 from .seed import Seed
 from .slow_logs import with_more_samples
 from .solve import Prior
@@ -240,16 +241,18 @@ def _mount_candidates(log: GyroLog, seed: Seed, settings: SyncSettings) -> tuple
 
 
 def _prior_std(settings: SyncSettings, stated: bool) -> Float:
-    """Return the prior standard deviations (14,); the offset is free, so that the seed does not bias it."""
+    """Return the prior standard deviations (19,) without OIS. The offset is free, so the seed does not bias it."""
     rotation = [settings.stated_rotation_std_rad if stated else settings.rotation_std_rad] * 3
     bias = [settings.bias_std_rad_s] * 3
     readout = [settings.readout_std_s] * 2
     lens = [settings.focal_rel_std, *readout, settings.k1_std, BLUR_STD, settings.scale_rel_std]
-    return np.array([np.inf, settings.max_drift, *rotation, *bias, *lens])
+    return np.array([np.inf, settings.max_drift, *rotation, *bias, *lens, *np.zeros_like(OisModel().vector)])
 
 
-def observe_during(points: NormalizedMatches, log: GyroLog, camera: Camera, pairs_min: int = PAIRS_MIN) -> Observations:
-    """Select about `MATCHES_MAX` matches from the frame pairs that the log covers under the camera's time offset.
+def observe_during(
+    points: NormalizedMatches, log: GyroLog, camera: Camera, pairs_min: int = PAIRS_MIN, matches_max: int | None = None
+) -> Observations:
+    """Select about `matches_max` matches, by default `MATCHES_MAX`, from the frame pairs that the log covers.
 
     Pairs near an end or a gap of the log, with too few matches, or across a pause of the video are left out. Raises
     SyncError if fewer than `pairs_min` remain.
@@ -266,6 +269,6 @@ def observe_during(points: NormalizedMatches, log: GyroLog, camera: Camera, pair
         raise SyncError(
             f"{log.source}: only {covered.sum()} frame pairs with matches lie inside the log; {pairs_min} are needed"
         )
-    kept_fraction = min(MATCHES_MAX / max(int(points.matches[covered].sum()), 1), 1.0)
+    kept_fraction = min((matches_max or MATCHES_MAX) / max(int(points.matches[covered].sum()), 1), 1.0)
     quota = np.where(covered, np.maximum(np.ceil(kept_fraction * points.matches), MATCHES_PER_PAIR_MIN), 0)
     return observe(tracks, points.normalized, np.flatnonzero(points.rank < quota[tracks.pair]), points.focal_px)

@@ -1,8 +1,9 @@
 """Residuals of the feature matches under three motion models, and their Jacobians.
 
 The gyro measures only rotation. To keep other motion from biasing the calibration, two of the models give each frame
-pair two nuisance parameters of its own: a direction of translation, or an image shift. They are re-estimated at every
-evaluation.
+pair two nuisance parameters of its own, which are re-estimated at every evaluation: a direction of translation, or a
+*residual shift*. That is the part of a stabilising lens's motion that `Camera.ois` does not predict. It has a Gaussian
+prior, whose variance is estimated from all pairs.
 
 In shapes, k is the number of matches, and r the number of residuals per match: 1 with translation, otherwise 2. `sigma`
 is the standard deviation of the tracking noise in pixels, which scales the robust loss.
@@ -14,6 +15,7 @@ from dataclasses import dataclass, replace
 from enum import StrEnum
 
 import numpy as np
+from numpy.typing import NDArray
 
 from stabilize.gyro.log import Float
 
@@ -35,6 +37,7 @@ DIRECTION_STEP_MAX_RAD = 0.3  # largest change of a direction in one step
 DIRECTION_DAMPING = 0.01  # damping of those steps, relative to the trace of the Hessian
 SHIFT_ITERATIONS = 5  # reweighting steps for the robust mean shift
 LENS_DIFFERENCE_STEP = 1e-4  # step of the finite differences for the lens parameters
+ALL_FREE = np.ones(len(INDEX), bool)
 
 
 class MotionModel(StrEnum):
@@ -45,7 +48,7 @@ class MotionModel(StrEnum):
     TRANSLATION = "moves"
     """The rotation, and a translation of the camera, which causes parallax."""
     LENS_SHIFT = "shifts"
-    """The rotation, and a uniform shift of the image, as by optical image stabilisation (OIS)."""
+    """The rotation, and a residual shift. `SyncResult.kind` has this value for every camera with unlogged OIS."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -64,7 +67,14 @@ class Residuals:
     direction_offset: Float | None = None
     """(3, k) what is added to the pair's direction to get that of each match."""
     shift: Float | None = None
-    """(2, pairs) image shift of each pair, in pixels. Only the lens-shift model has it."""
+    """(2, pairs) residual shift of each pair, in pixels. Only the lens-shift model has it."""
+    shift_information: float = 0.0
+    """Inverse variance of that shift's prior, in 1 / px^2."""
+
+    @property
+    def shift_cost(self) -> float:
+        """The penalty of the residual shifts' prior."""
+        return 0.0 if self.shift is None else self.shift_information * float(np.sum(self.shift**2))
 
     def with_pair_step(self, step: Float | None) -> Residuals:
         """Update the nuisance parameters by `step` (2, pairs), as a start for `evaluate`. `error_px` stays as is."""
@@ -86,8 +96,10 @@ def evaluate(
     if kind == MotionModel.ROTATION:
         return Residuals(kind, camera, geometry, displacement)
     sigma = noise_px(displacement if previous is None else previous.error_px)
-    shift = _fit_shifts(obs, displacement, sigma, None if previous is None else previous.shift)
-    return Residuals(kind, camera, geometry, displacement - obs.pairs.spread(shift), shift=shift)
+    start, information = (None, 0.0) if previous is None else (previous.shift, previous.shift_information)
+    shift = _fit_shifts(obs, displacement, sigma, start, information)
+    error_px = displacement - obs.pairs.spread(shift)
+    return Residuals(kind, camera, geometry, error_px, shift=shift, shift_information=information)
 
 
 def _evaluate_translation(
@@ -152,15 +164,26 @@ def update_direction_offsets(obs: Observations, residuals: Residuals) -> Residua
     )
 
 
-def _fit_shifts(obs: Observations, displacement: Float, sigma: float, start: Float | None) -> Float:
-    """Return the robust mean displacement (2, pairs) of each pair, from `start` or else the median."""
+def update_shift_prior(obs: Observations, residuals: Residuals, sigma: float) -> Residuals:
+    """Estimate the variance of the residual shifts again. It is at least the variance with which they are measured."""
+    if residuals.shift is None:
+        return residuals
+    variance = np.mean(residuals.shift**2) + sigma**2 / obs.pairs.matches.mean()
+    return replace(residuals, shift_information=float(1 / variance))
+
+
+def _fit_shifts(obs: Observations, displacement: Float, sigma: float, start: Float | None, information: float) -> Float:
+    """Return the robust mean displacement (2, pairs) of each pair, from `start` or else the median.
+
+    A prior with the inverse variance `information` draws it towards zero.
+    """
     if start is None:
         edges = np.cumsum(obs.pairs.matches)[:-1]
         start = np.stack([np.median(part, axis=1) for part in np.split(displacement, edges, axis=1)], axis=1)
     shift = start
     for _ in range(SHIFT_ITERATIONS):
         weight = loss_weight(np.sum((displacement - obs.pairs.spread(shift)) ** 2, axis=0), sigma)
-        total = np.maximum(obs.pairs.sum(weight), 1e-9)
+        total = np.maximum(obs.pairs.sum(weight) + information * sigma**2, 1e-9)
         shift = obs.pairs.sum(weight * displacement) / total
     return np.asarray(shift)
 
@@ -213,11 +236,12 @@ def _px_per_normal(geometry: Normals) -> Float:
     return np.asarray(np.stack([cross(y, ray), cross(ray, x)], axis=1) / dot(cross(x, y), ray))
 
 
-def jacobian(obs: Observations, residuals: Residuals) -> Float:
-    """Return the derivatives (14, r, k) of the residuals with respect to the camera parameters.
+def jacobian(obs: Observations, residuals: Residuals, free: NDArray[np.bool_] = ALL_FREE) -> Float:
+    """Return the derivatives (19, r, k) of the residuals with respect to the camera parameters.
 
     Focal length and distortion use finite differences of the whole residual, because they also change the angle that a
     pixel spans. If that were ignored, a longer focal length would appear to reduce the noise.
+    Finite differences take time, so only the rows of the `free` (19,) parameters are valid.
     """
     geometry, direction = residuals.geometry, residuals.direction
     displacement = (
@@ -231,8 +255,8 @@ def jacobian(obs: Observations, residuals: Residuals) -> Float:
         std = normal_std(geometry.normal_per_px, direction)
         along = (direction / std)[:, None]
         correction_px = displacement * dot(geometry.normal_per_px, direction[:, None]) / std
-    J = residual_derivatives(obs, residuals.camera, geometry, along, correction_px)
-    for name in ("log_focal", "k1"):
+    J = residual_derivatives(obs, residuals.camera, geometry, along, correction_px, free=free)
+    for name in (name for name in ("log_focal", "k1") if free[INDEX[name]]):
         perturbed = replace(residuals.camera, **{name: getattr(residuals.camera, name) + LENS_DIFFERENCE_STEP})
         perturbed_geometry = normals_from_rotations(obs, geometry.rotations, perturbed)
         J[INDEX[name]] = (residual_px(perturbed_geometry, direction) - displacement) / LENS_DIFFERENCE_STEP

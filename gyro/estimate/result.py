@@ -12,9 +12,11 @@ from stabilize.gyro.lens import Lens, simple_lens
 from stabilize.gyro.log import Float
 
 from .axes import nearest_axes
-from .evidence import ZOOM_MIN, Evidence, refusal_reason
+from .evidence import ELECTRONIC, ZOOM_MIN, Evidence, refusal_reason
 from .model import INDEX, PARAMETERS
+from .ois_model import OisModel
 from .problem import Problem
+from .residuals import MotionModel
 from .solve import STD_INFLATION, Fit
 from .turning import BLUR_S
 
@@ -24,6 +26,7 @@ HIDDEN_TRANSLATION_SIGMAS = 0.5  # translation, in noise standard deviations, th
 # parallax of other translation is many times stronger than the noise.
 LEVER_FOCAL_REL_STD = 0.03
 LEVER_PARALLAX = 10.0  # strength of the parallax at which that bias is halved
+REPORTED = PARAMETERS[: INDEX["log_scale"]]  # the others are fixed for most cameras
 PUBLIC_NAMES = {"log_focal": "focal_px", "readout_rows_s": "readout_s", "readout_columns_s": "readout_s"}
 
 
@@ -83,6 +86,10 @@ class SyncResult:
     """Squared exposure time in s², estimated from motion blur; negative if the log is smoother than the video."""
     rate_scale: float = 1.0
     """True angular rates divided by the logged ones; 1 unless `SyncSettings.scale_rel_std` is above 0."""
+    ois_model: OisModel | None = None
+    """The controller of a stabilising lens that was not logged; None if none was detected."""
+    has_parallax: bool = False
+    """Whether the camera's translation was fitted. With OIS, `kind` does not say so."""
 
     @property
     def accepted(self) -> bool:
@@ -131,13 +138,15 @@ def make_result(problem: Problem, fit: Fit, evidence: Evidence, parallax: float)
         std=names,
         unobservable=unobservable,
         evidence=evidence,
-        kind=str(fit.kind),
+        kind=str(MotionModel.LENS_SHIFT if fit.has_ois else fit.kind),
         mid_s=camera.mid_s,
         mid_offset_std_s=mid_std,
         refusal=refusal_reason(evidence, mid_std),
-        notes=_notes(unobservable, evidence),
+        notes=_notes(unobservable, evidence, fit.has_ois),
         blur_s2=float(camera.blur * BLUR_S**2),
         rate_scale=float(np.exp(camera.log_scale)),
+        ois_model=camera.ois if fit.has_ois else None,
+        has_parallax=fit.kind == MotionModel.TRANSLATION,
     )
 
 
@@ -178,7 +187,7 @@ def _standard_errors(fit: Fit, evidence: Evidence, parallax: float) -> Float:
 def _named_std(std: Float, columns: bool, focal_px: float) -> dict[str, float]:
     """Key the standard errors by their public names, with that of the focal length converted to pixels."""
     unused = "readout_rows_s" if columns else "readout_columns_s"
-    names = {PUBLIC_NAMES.get(name, name): float(std[i]) for i, name in enumerate(PARAMETERS[:-1]) if name != unused}
+    names = {PUBLIC_NAMES.get(name, name): float(std[i]) for i, name in enumerate(REPORTED) if name != unused}
     names["focal_px"] *= focal_px
     return names
 
@@ -189,7 +198,7 @@ def _unobservable(problem: Problem, fit: Fit, evidence: Evidence) -> tuple[str, 
     std = np.sqrt(np.diag(fit.covariance))
     names = (
         PUBLIC_NAMES.get(name, name)
-        for i, name in enumerate(PARAMETERS[:-1])  # without `log_scale`, which is normally fixed
+        for i, name in enumerate(REPORTED)
         if np.isfinite(prior_std[i]) and (prior_std[i] == 0 or std[i] > UNOBSERVABLE_STD_RATIO * prior_std[i])
     )
     return tuple(dict.fromkeys([*names, *(["focal_px"] if zooms(evidence) else [])]))
@@ -200,7 +209,7 @@ def zooms(evidence: Evidence) -> bool:
     return not 1 / ZOOM_MIN < evidence.zoomed < ZOOM_MIN
 
 
-def _notes(unobservable: tuple[str, ...], evidence: Evidence) -> tuple[str, ...]:
+def _notes(unobservable: tuple[str, ...], evidence: Evidence, has_ois: bool) -> tuple[str, ...]:
     """Return messages for the user on an undetermined mount, in-camera stabilisation and zoom."""
     notes = []
     mount_names = [name for name in unobservable if name.startswith("rotation")]
@@ -209,7 +218,9 @@ def _notes(unobservable: tuple[str, ...], evidence: Evidence) -> tuple[str, ...]
             f"the clip does not rotate enough to determine how the sensor is mounted ({', '.join(mount_names)}); "
             "use a log that states its axes, such as a .gcsv file"
         )
-    if evidence.steadied:
+    if evidence.damps_roll:
+        notes.append(f"{ELECTRONIC}; the log is used only where the video agrees with it")
+    if evidence.steadied and not has_ois:
         notes.append(
             "the video appears to be stabilised in the camera (optically or electronically), and there is no log of "
             "that correction: focal length and readout time are assumed, not measured"

@@ -1,6 +1,6 @@
-"""Fit the 14 camera parameters to the feature matches by robust Levenberg-Marquardt, and estimate their covariance.
+"""Fit the 19 camera parameters to the feature matches by robust Levenberg-Marquardt, and estimate their covariance.
 
-Depending on the motion model, each frame pair has two nuisance parameters: a direction of translation or an image
+Depending on the motion model, each frame pair has two nuisance parameters: a direction of translation or a residual
 shift. They are eliminated from the normal equations by the Schur complement, as points are in bundle adjustment.
 
 `sigma` is the standard deviation of the tracking noise in pixels. In `einsum` subscripts, p and q are camera
@@ -18,7 +18,16 @@ from numpy.typing import NDArray
 from stabilize.gyro.log import Float
 
 from .model import BIAS, INDEX, PARAMETERS, ROTATION, Camera, Normals, Observations
-from .residuals import MotionModel, Residuals, evaluate, jacobian, pair_jacobian, solve_pairs, update_direction_offsets
+from .residuals import (
+    MotionModel,
+    Residuals,
+    evaluate,
+    jacobian,
+    pair_jacobian,
+    solve_pairs,
+    update_direction_offsets,
+    update_shift_prior,
+)
 from .translation import LOSS_SCALE_SIGMAS, loss_weight, noise_px
 from .turning import GyroSpline
 
@@ -52,20 +61,20 @@ class Prior:
 
     mean: Camera
     std: Float
-    """(14,) standard deviations in the order of `PARAMETERS`; 0 fixes a parameter, infinity leaves it unconstrained."""
+    """(19,) standard deviations in the order of `PARAMETERS`; 0 fixes a parameter, infinity leaves it unconstrained."""
 
     @property
     def free(self) -> NDArray[np.bool_]:
-        """(14,) which parameters are estimated."""
+        """(19,) which parameters are estimated."""
         return np.asarray(self.std > 0)
 
     @property
     def information(self) -> Float:
-        """(14,) inverse prior variances; zero for parameters that are fixed or unconstrained."""
+        """(19,) inverse prior variances; zero for parameters that are fixed or unconstrained."""
         return np.where(self.free, 1 / np.where(self.free, self.std, 1.0) ** 2, 0.0)
 
     def deviation(self, camera: Camera) -> Float:
-        """Return the deviation (14,) from the mean."""
+        """Return the deviation (19,) from the mean."""
         difference = camera.vector - self.mean.vector
         difference[ROTATION] = (camera.R_cam_gyro * self.mean.R_cam_gyro.inv()).as_rotvec()
         return difference
@@ -83,7 +92,7 @@ class Fit:
 
     camera: Camera
     covariance: Float
-    """(14, 14), zero for fixed parameters."""
+    """(19, 19), zero for fixed parameters."""
     sigma_px: float
     """Robust standard deviation of one component of a residual."""
     cost: float
@@ -92,24 +101,29 @@ class Fit:
     focal_equations: Float
     """(2, pairs) numerator and denominator of the Gauss-Newton step of `log_focal` per pair, for detecting a zoom."""
 
+    @property
+    def has_ois(self) -> bool:
+        """Whether a stabilising lens was fitted."""
+        return bool(self.camera.ois.gain)
+
 
 @dataclass(frozen=True, slots=True)
 class _Equations:
     """The normal equations of the camera parameters, after the nuisance parameters are eliminated."""
 
     H: Float
-    """(14, 14) Hessian."""
+    """(19, 19) Hessian."""
     gradient: Float
-    """(14, pairs) each pair's part of the gradient."""
+    """(19, pairs) each pair's part of the gradient."""
     information: Float
-    """(14, pairs) each pair's part of the diagonal of H."""
+    """(19, pairs) each pair's part of the diagonal of H."""
     pair_step: Float | None = None
     """(2, pairs) negated step of the nuisance parameters if the camera stays fixed; None if there are none."""
     pair_slope: Float | None = None
-    """(2, 14, pairs) derivative of `pair_step` with respect to the camera parameters."""
+    """(2, 19, pairs) derivative of `pair_step` with respect to the camera parameters."""
 
     def back_substitute(self, delta: Float) -> Float | None:
-        """Return the step (2, pairs) of the nuisance parameters that belongs to the camera's step `delta` (14,)."""
+        """Return the step (2, pairs) of the nuisance parameters that belongs to the camera's step `delta` (19,)."""
         if self.pair_step is None or self.pair_slope is None:
             return None
         return np.asarray(-self.pair_step - np.einsum("tpk,p->tk", self.pair_slope, delta))
@@ -141,11 +155,12 @@ def solve(
     residuals = evaluate(obs, log, start, kind)
     damping = DAMPING_START
     previous_step: tuple[Float, Float] | None = None
-    sigma = np.inf
+    sigma, equations = np.inf, None
     for _ in range(iterations):
         residuals = update_direction_offsets(obs, residuals)
         sigma = min(noise_px(residuals.error_px), sigma)  # a scale that may grow again can oscillate forever
-        equations = _normal_equations(obs, residuals, sigma)
+        residuals = update_shift_prior(obs, residuals, sigma)
+        equations = _normal_equations(obs, residuals, sigma, prior)
         cost = _cost(residuals, sigma, prior)
         for _ in range(TRIALS_MAX):
             step = _damped_step(equations, prior, residuals.camera, damping)
@@ -163,7 +178,8 @@ def solve(
         previous_step = taken, step.delta
         if step.length < accuracy:
             break
-    fit = _make_fit(obs, residuals, prior)
+    # The last linearisation is close enough to the optimum for the covariance of a rough fit.
+    fit = _make_fit(obs, residuals, prior, equations if accuracy >= ROUGH else None)
     logger.debug(
         "fitted the %s model to %d pairs: mid-clip offset %.4f s, residual noise %.3f px",
         MotionModel(kind).name.lower(),
@@ -175,10 +191,10 @@ def solve(
 
 
 def _cost(residuals: Residuals, sigma: float, prior: Prior) -> float:
-    """Return the objective: the robust loss of all matches plus the penalty of the prior."""
+    """Return the objective: the robust loss of all matches plus the penalties of the priors."""
     u_squared = _scaled_squares(residuals, sigma)
     data = LOSS_SCALE_SIGMAS**2 * np.sum(u_squared / (1 + u_squared))
-    return float(data + np.sum(prior.deviation(residuals.camera) ** 2 * prior.information))
+    return float(data + residuals.shift_cost + np.sum(prior.deviation(residuals.camera) ** 2 * prior.information))
 
 
 def _scaled_squares(residuals: Residuals, sigma: float) -> Float:
@@ -199,9 +215,10 @@ def _loss_curvature(u_squared: Float, components: int) -> float:
     return max(float(true_curvature / total_weight), CURVATURE_MIN)
 
 
-def _normal_equations(obs: Observations, residuals: Residuals, sigma: float) -> _Equations:
+def _normal_equations(obs: Observations, residuals: Residuals, sigma: float, prior: Prior) -> _Equations:
     """Linearise the robust loss at the current parameters, and eliminate the nuisance parameters."""
-    J_camera = jacobian(obs, residuals)
+    is_focal = np.arange(len(PARAMETERS)) == INDEX["log_focal"]  # A zoom is detected even if it is fixed.
+    J_camera = jacobian(obs, residuals, prior.free | is_focal)
     u_squared = _scaled_squares(residuals, sigma)
     curvature = _loss_curvature(u_squared, len(residuals.error_px))
     sqrt_weight = 1 / (1 + u_squared) / sigma
@@ -218,6 +235,9 @@ def _normal_equations(obs: Observations, residuals: Residuals, sigma: float) -> 
     coupling = obs.pairs.sum(np.einsum("trk,prk->tpk", J_pair, J_camera))
     pair_hessian = obs.pairs.sum(np.einsum("srk,trk->stk", J_pair, J_pair))
     pair_gradient = obs.pairs.sum(np.einsum("trk,rk->tk", J_pair, error))
+    if residuals.shift is not None:
+        pair_hessian += residuals.shift_information * np.eye(2)[..., None]
+        pair_gradient += residuals.shift_information * residuals.shift
     pair_slope = solve_pairs(pair_hessian, coupling, 1e-9)
     pair_step = solve_pairs(pair_hessian, pair_gradient, PAIR_DAMPING) / curvature
     # The Schur complement removes what the nuisance parameters can explain.
@@ -232,9 +252,9 @@ class _Step:
     """One Levenberg-Marquardt step."""
 
     delta: Float
-    """(14,) update of the camera parameters."""
+    """(19,) update of the camera parameters."""
     metric: Float
-    """(14, 14) the inverse covariance of the free parameters, by which steps are measured."""
+    """(19, 19) the inverse covariance of the free parameters, by which steps are measured."""
 
     @property
     def length(self) -> float:
@@ -266,10 +286,10 @@ def _step_stretch(step: _Step, previous_step: tuple[Float, Float] | None) -> flo
     return 1 / min(max(curvature_ratio, 1 / STRETCH_MAX), 1.0)
 
 
-def _make_fit(obs: Observations, residuals: Residuals, prior: Prior) -> Fit:
-    """Evaluate the noise, cost and covariance at the optimum."""
+def _make_fit(obs: Observations, residuals: Residuals, prior: Prior, equations: _Equations | None) -> Fit:
+    """Evaluate the noise, cost and covariance at the optimum. Its normal `equations` are computed unless given."""
     sigma = noise_px(residuals.error_px)
-    equations, i = _normal_equations(obs, residuals, sigma), INDEX["log_focal"]
+    equations, i = equations or _normal_equations(obs, residuals, sigma, prior), INDEX["log_focal"]
     focal_equations = np.stack([-equations.gradient[i], equations.information[i]])
     cost = _cost(residuals, sigma, prior)
     return Fit(
@@ -284,7 +304,7 @@ def _make_fit(obs: Observations, residuals: Residuals, prior: Prior) -> Fit:
 
 
 def _covariance(equations: _Equations, prior: Prior) -> Float:
-    """Return the covariance (14, 14) of the camera parameters, which is zero for the fixed ones."""
+    """Return the covariance (19, 19) of the camera parameters, which is zero for the fixed ones."""
     free = prior.free
     covariance = np.zeros((len(PARAMETERS), len(PARAMETERS)))
     covariance[np.ix_(free, free)] = sandwich_covariance(
@@ -328,7 +348,8 @@ def free_rotation_noise_ratio(obs: Observations, log: GyroSpline, fit: Fit) -> f
     in-camera stabilisation, has moved the image.
     """
     residuals = evaluate(obs, log, fit.camera, fit.kind)
-    J = jacobian(obs, residuals)[BIAS]  # a separate bias per pair acts as a free rotation
+    is_bias = np.isin(PARAMETERS, PARAMETERS[BIAS])  # a separate bias per pair acts as a free rotation
+    J = jacobian(obs, residuals, is_bias)[BIAS]
     J_pair = pair_jacobian(obs, residuals)
     J = J if J_pair is None else np.concatenate([J, J_pair])
     weight = loss_weight(np.sum(residuals.error_px**2, axis=0), fit.sigma_px)

@@ -2,7 +2,8 @@
 
 1. Cross-correlation of the angular rates gives seeds, which are candidate time offsets.
 2. A coarse fit from each strong seed and each plausible mount (the sensor-to-camera rotation) selects the best start.
-3. The full fit selects the motion model and the readout direction, and estimates all parameters.
+3. The full fit selects the motion model and the readout direction, detects optical image stabilisation (OIS), and
+   estimates all parameters.
 4. The evidence for that fit decides whether the log is accepted. A rival, which is another offset that fits about as
    well, makes it ambiguous.
 
@@ -30,6 +31,7 @@ from .evidence import (
     measure_evidence,
 )
 from .model import INDEX, Observations
+from .ois_detection import detect_ois, has_gain
 from .outliers import winsorised
 from .problem import (
     MATCHES_PER_PAIR_MIN,
@@ -57,12 +59,7 @@ SAMPLE_MATCHES = 40  # matches per pair for comparing motion models
 # The following thresholds were set on simulated recordings.
 CLEAN_CORRELATION_MIN = 0.8  # below this correlation, the search is repeated with outliers clipped
 SEED_SCORE_RATIO_MIN = 0.8  # a seed is fitted if it reaches this fraction of the best correlation
-PARALLAX_NOISE_RATIO_MIN = 1.06  # factor, beyond overfitting, by which the translation model must reduce the noise
-# Factor by which the lens-shift model must reduce the noise. It is high because the parallax of a flat scene also
-# resembles a shift.
-LENS_SHIFT_NOISE_RATIO_MIN = 2.0
-# For video stabilised in the camera, the lens-shift model is preferred up to this multiple of the translation's noise.
-SHIFT_NOISE_RATIO_MAX = 1.5
+PARALLAX_MIN = 0.124  # strength of the parallax from which translation is fitted: it reduces the noise by 6 %
 COLUMN_READOUT_SIGMAS_MIN = 5.0  # column readout is tried if its estimate reaches this many standard errors
 COLUMN_NOISE_RATIO_MAX = 0.93  # it is selected if its noise is below this fraction of that with row readout
 RIVAL_NOISE_RATIO_MIN = 2.0  # an offset whose noise exceeds the best fit's by this factor is not a rival
@@ -115,13 +112,13 @@ def synchronize(tracks: Tracks, log: GyroLog, settings: SyncSettings | None = No
     if uncorrelated:
         fit, parallax = _fit_one_step(chosen, coarse[best]), 0.0
     else:
-        fit, parallax = _fit_full(chosen, coarse[best])
+        chosen, fit, parallax = _fit_full(chosen, coarse[best])
     evidence = measure_evidence(chosen.obs, chosen.log, fit, tracks.interval_s, chosen.seed.score)
     if log.ois is not None:  # `steadied` means unlogged stabilisation; `synchronize_with_ois` removes logged OIS
         evidence = replace(evidence, steadied=False)
-    elif evidence.steadied and not uncorrelated:
+    elif evidence.steadied and not uncorrelated and not fit.has_ois:
         chosen, fit, evidence = _refit_stabilized_video(chosen, fit, evidence, parallax)
-    elif not uncorrelated and evidence.explained < EXPLAINED_SHARE_MIN:
+    elif not uncorrelated and not fit.has_ois and evidence.explained < EXPLAINED_SHARE_MIN:
         # Stabilisation that is just too weak to be detected still leads self-calibration to a wrong lens.
         retry = _refit_stabilized_video(chosen, fit, evidence, parallax)
         if make_result(*retry, parallax).accepted:
@@ -198,7 +195,7 @@ def _rival_correlation(problems: list[Problem], coarse: list[Fit], best: int, fi
         if score > RIVAL_CORRELATION_MAX * best_seed.score:
             if coarse_fit.sigma_px > RIVAL_NOISE_RATIO_MIN * coarse[best].sigma_px:
                 continue
-            rival_fit, _ = _fit_full(problem, coarse_fit)
+            _, rival_fit, _ = _fit_full(problem, coarse_fit)
             if rival_fit.sigma_px > RIVAL_NOISE_RATIO_MIN * fit.sigma_px:
                 continue
         highest = score
@@ -212,10 +209,7 @@ def _refit_with_prior_lens(problem: Problem, fit: Fit) -> tuple[Problem, Fit]:
     """
     prior, assumed = problem.prior.fixed(*LENS_PARAMETERS), problem.prior.mean
     camera = replace(fit.camera, log_focal=assumed.log_focal, readout_s=assumed.readout_s, k1=assumed.k1, blur=0.0)
-    translation_fit = solve(problem.obs, problem.log, camera, prior, kind=MotionModel.TRANSLATION)
-    shift_fit = solve(problem.obs, problem.log, camera, prior, kind=MotionModel.LENS_SHIFT)
-    is_shift = shift_fit.sigma_px < SHIFT_NOISE_RATIO_MAX * translation_fit.sigma_px
-    return replace(problem, prior=prior), shift_fit if is_shift else translation_fit
+    return replace(problem, prior=prior), solve(problem.obs, problem.log, camera, prior, kind=MotionModel.TRANSLATION)
 
 
 def _fit_one_step(problem: Problem, start: Fit) -> Fit:
@@ -223,29 +217,37 @@ def _fit_one_step(problem: Problem, start: Fit) -> Fit:
     return solve(problem.obs, problem.log, start.camera, problem.prior, kind=MotionModel.ROTATION, iterations=1)
 
 
-def _fit_full(problem: Problem, start: Fit) -> tuple[Fit, float]:
-    """Select the motion model on a sample of the matches, then fit it to all of them.
-
-    The lens-shift model wins a tie with the translation model, because it has no free depth per match.
+def _fit_full(problem: Problem, start: Fit) -> tuple[Problem, Fit, float]:
+    """Select the motion model and detect OIS on a sample of the matches, then fit all of them.
 
     Returns:
-        The fit, and the strength of the parallax: the variance that translation explains, divided by that of the noise.
+        The problem, in which the parameters of OIS are free if it was detected; the fit; and the strength of the
+            parallax, as in `_select_model`.
     """
     sample = problem.obs.subsample_pairs(SAMPLE_PAIRS).subsample_matches(SAMPLE_MATCHES)
-    log, prior = problem.log, problem.prior
-    rotation_fit = solve(sample, log, start.camera, prior, kind=MotionModel.ROTATION, accuracy=ROUGH)
-    translation_fit = solve(sample, log, rotation_fit.camera, prior, kind=MotionModel.TRANSLATION, accuracy=ROUGH)
-    overfit_ratio = _overfit_noise_ratio(sample)
-    noise_reduction = rotation_fit.sigma_px / (overfit_ratio * translation_fit.sigma_px)
-    fit = translation_fit if noise_reduction > PARALLAX_NOISE_RATIO_MIN else rotation_fit
-    # A translation also explains much of a lens shift. Where it explains nothing, that model need not be fitted.
-    if fit is translation_fit:
-        shift_fit = solve(sample, log, prior.mean, prior, kind=MotionModel.LENS_SHIFT, accuracy=ROUGH)
-        beats_rotation = shift_fit.sigma_px < rotation_fit.sigma_px / LENS_SHIFT_NOISE_RATIO_MIN
-        equals_translation = shift_fit.sigma_px < PARALLAX_NOISE_RATIO_MIN * overfit_ratio * translation_fit.sigma_px
-        if beats_rotation and equals_translation:
-            fit = shift_fit
-    return _select_readout_axis(problem, fit), noise_reduction**2 - 1
+    rotation_fit = solve(sample, problem.log, start.camera, problem.prior, kind=MotionModel.ROTATION, accuracy=ROUGH)
+    fit = solve(sample, problem.log, rotation_fit.camera, problem.prior, kind=MotionModel.TRANSLATION, accuracy=ROUGH)
+    found = detect_ois(sample, problem, rotation_fit, fit)
+    fit, parallax = _select_model(sample, rotation_fit, fit)
+    if found:
+        # With OIS, a camera that only rotates still has the lens's residual shift.
+        ois_problem, ois_fit = found
+        shift_fit = solve(
+            sample, problem.log, ois_fit.camera, ois_problem.prior, kind=MotionModel.LENS_SHIFT, accuracy=ROUGH
+        )
+        ois_fit, ois_parallax = _select_model(sample, shift_fit, ois_fit)
+        if has_gain(ois_fit, 0):  # Translation can imitate a lens, so the gain must survive the choice of the model.
+            problem, fit, parallax = ois_problem, ois_fit, ois_parallax
+    return problem, _select_readout_axis(problem, fit), parallax
+
+
+def _select_model(sample: Observations, without_translation: Fit, with_translation: Fit) -> tuple[Fit, float]:
+    """Return the better of two fits, and the strength of the parallax.
+
+    That is the variance that translation explains beyond overfitting, divided by that of the remaining noise.
+    """
+    parallax = (without_translation.sigma_px / (_overfit_noise_ratio(sample) * with_translation.sigma_px)) ** 2 - 1
+    return with_translation if parallax > PARALLAX_MIN else without_translation, parallax
 
 
 def _select_readout_axis(problem: Problem, fit: Fit) -> Fit:

@@ -54,6 +54,8 @@ class Tracks:
     it was not measured. Without it, duplicate and dropped frames are not found."""
     start_s: float = 0.0
     """Time of the first frame in seconds, if the tracks cover only a part of the video."""
+    image_error_px: Float | None = None
+    """(n - 1,) standard error of `image_motion_px`; None if it is negligible."""
 
     def __post_init__(self) -> None:
         m = len(self.pair)

@@ -7,8 +7,13 @@ from pathlib import Path
 
 from stabilize.gyro.readers.text import HEAD_BYTES, open_log
 
+BETAFLIGHT = (
+    "this is a binary Betaflight log; export as CSV with the Blackbox Explorer or blackbox_decode, or install the "
+    "extra `telemetry`"
+)
 _OTHERS = (
-    (b"H Product:", "this is a binary Betaflight log; export as CSV with the Blackbox Explorer or blackbox_decode"),
+    (b"H Product:", BETAFLIGHT),
+    (b"ULog\x01", "this is a PX4 ULog; convert it with ulog2csv of pyulog, and give the file of sensor_combined"),
     (b"\xa3\x95\x80\x80", "this is a binary ArduPilot log; save it as text (.log) with Mission Planner"),
     (b"\xd0\xcf\x11\xe0", "this is a spreadsheet; export as CSV"),
     (b"SQLite format 3", "this is a database; export as CSV"),

@@ -63,10 +63,15 @@ def sync(  # noqa: PLR0917
         typer.Option("--ois-free", metavar="VIDEO", help="Write the video with only the lens shift of OIS undone."),
     ] = None,
     gyro: Annotated[Path | None, typer.Option("--gyro", metavar="FILE", help="The same as LOG, as in run.")] = None,
+    save_ois: Annotated[
+        Path | None,
+        typer.Option("--save-ois", metavar="FILE.csv", help="Write the lens shift of OIS as a table that --ois reads."),
+    ] = None,
 ) -> None:
     """Synchronise a gyroscope log with a video.
 
     Prints the time offset, clock drift, axes, rolling-shutter readout time and focal length, with standard errors.
+    Optical image stabilisation (OIS) that the log does not record is estimated too.
     The exit code is 1 if the log does not match the video.
     """
     from stabilize.fusion.gyro.find import with_selected_ois
@@ -77,8 +82,9 @@ def sync(  # noqa: PLR0917
     from stabilize.gyro.readers.ois_table import OIS_OFF
 
     log = _named_log(log, gyro)
-    if ois_free is not None and ois == OIS_OFF:
-        raise UsageError("--ois-free needs the lens shift that --ois off ignores: remove one of the two")
+    if ois == OIS_OFF and (ois_free or save_ois):
+        option = "--ois-free" if ois_free else "--save-ois"
+        raise UsageError(f"{option} needs the lens shift that --ois off ignores: remove one of the two")
     options = logs.read_options(columns, gyro_units, accel_units, time_unit, log_format)
     inputs = [video, *([lens] if lens else []), *folder_profiles(lens), *([Path(ois)] if ois else [])]
     inputs += [file for one in (log, *side_files(video)) if one is not None for file in log_files(one)]
@@ -87,6 +93,8 @@ def sync(  # noqa: PLR0917
 
         check_ending(plot)
         logs.check_output(plot, inputs, overwrite)
+    if save_ois is not None:
+        logs.check_output(save_ois, [*inputs, *([plot] if plot else [])], overwrite)
     candidates: Iterable[Candidate]
     candidates = find_logs(video, options) if log is None else [Candidate(read_log(log, options))]
     if ois is not None:
@@ -96,23 +104,36 @@ def sync(  # noqa: PLR0917
     if ois_free is None:
         match, notes = synchronise(partial(measure_tracks, info))
     else:
-        other_files = [*inputs, *([plot] if plot else [])]
+        other_files = [*inputs, *(file for file in (plot, save_ois) if file)]
         match, notes = _sync_and_remove_ois(
             info, synchronise, ois_free, other_files, overwrite=overwrite, quiet=as_json
         )
-    if not as_json:  # the JSON has all notes of the reader
-        notes += match.log.warnings
     if plot is not None:
         plot_sync(match, plot, inputs, overwrite)
+    if save_ois is not None:
+        _save_lens_shift(match, save_ois, inputs, overwrite)
     if as_json:
-        logs.say_json(logs.sync_facts(match, notes) | {"ois_free": ois_free})
+        logs.say_json(logs.sync_facts(match, notes) | {"ois_free": ois_free, "ois_file": save_ois})
     else:
-        for line in logs.sync_lines(match, notes):
+        written = {"OIS-free": ois_free, "OIS file": save_ois}
+        lines = logs.sync_lines(match, (*notes, *match.log.warnings))  # The JSON has all notes of the reader.
+        for line in [*lines, *(f"{label:>9}  {file}" for label, file in written.items() if file is not None)]:
             logs.say(line)
-        if ois_free is not None:
-            logs.say(f"{'OIS-free':>9}  {ois_free}")
     if not match.sync.accepted:
         raise typer.Exit(1)
+
+
+def _save_lens_shift(match: Match, target: Path, inputs: Iterable[Path | str], overwrite: bool) -> None:
+    """Write the logged or the estimated shift on the clock of the log's file. Raises SyncError if there is none."""
+    from stabilize.gyro.errors import SyncError
+    from stabilize.gyro.estimate.diagnostics import lens_shift
+    from stabilize.gyro.export import write_ois
+
+    shift = lens_shift(match)
+    if shift is None:
+        reason = match.sync.refusal_text or "the log has no OIS samples, and the video shows no OIS"
+        raise SyncError(f"{target} was not written: {reason}")
+    write_ois(match.log.origin_s + match.sync.log_time(shift.time_s), shift.shift_px, target, inputs, overwrite)
 
 
 def _named_log(argument: Path | None, option: Path | None) -> Path | None:

@@ -91,6 +91,8 @@ class CameraRotation:
     """(n,) capture time of each frame in seconds, equal for duplicate frames; None if evenly spaced."""
     sync: GyroSync | None = None
     """How the log was synchronised with the analysed video, for the report; None without a log."""
+    has_accelerometer: bool = False
+    """Whether the log has an accelerometer. If `gravity` is false nevertheless, its axes are not the gyroscope's."""
 
     def __post_init__(self) -> None:
         frames = len(self.orientation)

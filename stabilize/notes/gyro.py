@@ -108,6 +108,15 @@ def horizon_without_accelerometer() -> Note:
     return Note("horizon_no_gravity", "warning", text)
 
 
+def horizon_with_other_axes() -> Note:
+    text = Message(
+        "the horizon was not levelled: the accelerometer's axes are not those of the gyroscope; list the log's columns "
+        "in matching order with ",
+        Option("--gyro-columns"),
+    )
+    return Note("horizon_no_gravity", "warning", text)
+
+
 def horizon_out_of_view() -> Note:
     text = "the horizon was not levelled: the camera points almost straight up or down"
     return Note("horizon_out_of_view", "warning", text)

@@ -53,7 +53,7 @@ def write_ois_free(plan: RunPlan, motion: Motion, match: Match, progress: StageP
     camera = camera_rotation(motion, gyro)
     notes = []
     if estimated_shift is not None:
-        notes.append("the lens shift was estimated from the video, so its slow part remains in the OIS-free video")
+        notes.append("the lens shift was estimated from the gyro log and the video, so a part of it remains")
     if uncovered := int((~camera.known).sum()):
         notes.append(
             f"{uncovered} of {len(camera.known)} frames lack gyro or OIS samples, so they may not be free of OIS"

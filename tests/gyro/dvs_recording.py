@@ -1,5 +1,7 @@
 """The real gyro and OIS logs of a DVS clip, as tables and as a rendered video. It shares no code with the readers."""
 
+from pathlib import Path
+
 import av
 import cv2
 import numpy as np
@@ -13,13 +15,13 @@ WIDTH, HEIGHT, FOCAL_PX, READOUT_S = 480, 270, 480 / 1.27, 0.01598
 PX_PER_COUNT = np.array([WIDTH / 4032, HEIGHT / 2272])
 
 
-def ois_counts(time_s):
+def ois_counts(time_s: np.ndarray) -> np.ndarray:
     ois = np.loadtxt(OIS)
     ois = ois[np.argsort(ois[:, 3])]
     return np.column_stack([np.interp(time_s, ois[:, 3] * 1e-9, ois[:, axis]) for axis in (1, 2)])
 
 
-def write_table(path, header, *columns):
+def write_table(path: Path, header: str, *columns: np.ndarray) -> Path:
     np.savetxt(path, np.column_stack(columns), fmt="%.15g", delimiter=",", header=header, comments="")
     return path
 

@@ -10,6 +10,7 @@ import numpy as np
 import pytest
 from scipy.spatial.transform import Rotation
 
+from benchmarks.gyro import ois_clips
 from stabilize import analyse, stabilize_video
 from stabilize.cli.boundary import run
 from stabilize.cli.gyroscope import measure_tracks
@@ -278,3 +279,43 @@ def test_samples_of_another_time_are_refused_under_their_own_name(video_without_
     code, message = command("gyro", "sync", video_without_ois, log_without_ois, "--ois", file, "--ois-free", target)
     assert code == 1 and "early.csv" in message and f"{time_s[10] - time_s[0]:.2f} s" in message
     assert "g.csv" not in message and "--ois" not in message
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("late_s", [0.1, -0.23])
+def test_samples_on_a_wrong_clock_are_moved_to_the_right_time(late_s):
+    log, tracks, world = simulate.log(SCENE), simulate.tracks(SCENE), simulate.World(SCENE)
+    raw = RawOis(log.time_s + late_s, 40 * world.lens_shift(log.time_s - SCENE.offset_s))
+    match = match_of(replace(log, raw_ois=raw), tracks)
+    true_px = world.lens_shift(tracks.time_s) * SCENE.focal_px
+    assert (frame_shift_px(match) - true_px).std(axis=0).max() < 0.1 * true_px.std()
+    assert float(re.search(r"(\S+) \+- \S+ ms", " ".join(match.notes))[1]) == pytest.approx(-1000 * late_s, abs=2)
+
+
+@pytest.mark.slow
+@pytest.mark.skipif(not TEST_DATA.is_dir(), reason=NO_TEST_DATA)
+def test_the_estimated_shift_of_a_real_lens_is_saved_in_a_form_that_ois_reads(dvs_video, log_without_ois, capsys):
+    saved, plot = log_without_ois.with_name("ois.csv"), log_without_ois.with_name("sync.png")
+    arguments = ["gyro", "sync", str(dvs_video), str(log_without_ois), "--json"]
+    assert run([*arguments, "--save-ois", str(saved), "--plot", str(plot)]) == 0
+    facts = json.loads(capsys.readouterr().out)
+    assert 0.7 < facts["ois_model"]["gain"] < 1.1 and facts["residual_with_ois_px"] < facts["residual_px"] / 3
+    table = np.loadtxt(saved, delimiter=",", skiprows=1)
+    frame_s = facts["offset_s"] + read_log(log_without_ois).origin_s + np.arange(3, 42) / 30
+    found_px = np.diff([np.interp(frame_s, table[:, 0], axis) for axis in table[:, 1:].T]).T
+    true_px = np.diff(dvs.ois_counts(frame_s) * dvs.PX_PER_COUNT, axis=0)
+    assert np.linalg.norm(found_px - true_px) < 0.3 * np.linalg.norm(true_px)
+    assert run([*arguments, "--ois", str(saved)]) == 0
+    assert json.loads(capsys.readouterr().out)["lens_log"]
+    assert run([*arguments, "--save-ois", str(saved)]) == 4  # It exists.
+
+
+@pytest.mark.slow
+@pytest.mark.skipif(not TEST_DATA.is_dir(), reason=NO_TEST_DATA)
+def test_a_real_walk_is_calibrated_behind_a_simulated_lens(tmp_path):
+    clip = ois_clips.phone_clip("walk301", ois_clips.SimulatedLens(0.85, 0.12, 1.3), tmp_path / "v.mp4")
+    sync = match_of(read_log(clip.log), measure_tracks(probe(clip.video))).sync
+    assert sync.ois_model.gain == pytest.approx(0.85, abs=0.15)
+    assert sync.offset_s + read_log(clip.log).origin_s == pytest.approx(ois_clips.PHONE_START_S["walk301"], abs=0.008)
+    assert sync.focal_px == pytest.approx(ois_clips.PHONE_FOCAL_PX, rel=0.1)
+    assert sync.readout_s == pytest.approx(0.029, abs=0.006)

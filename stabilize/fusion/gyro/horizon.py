@@ -108,7 +108,8 @@ def horizon_notes(
     if rotation is None or not rotation.in_use.any():
         return (gyro_notes.horizon_without_log(),)
     if not rotation.gravity:
-        return (gyro_notes.horizon_without_accelerometer(),)
+        has_other_axes = rotation.has_accelerometer
+        return (gyro_notes.horizon_with_other_axes() if has_other_axes else gyro_notes.horizon_without_accelerometer(),)
     if level_roll(rotation, parameters=parameters) is None:
         return (gyro_notes.horizon_out_of_view(),)
     error = rotation.horizon_error

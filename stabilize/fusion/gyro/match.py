@@ -23,8 +23,7 @@ from stabilize.fusion.gyro.parameters import (
     MatchingParameters,
 )
 from stabilize.fusion.gyro.sphere_view import view_matches, without_optics
-from stabilize.fusion.gyro.sync_ranges import END_S
-from stabilize.fusion.uncertainty import DEFAULT_UNCERTAINTY, UncertaintyParameters, misleading_pairs
+from stabilize.fusion.uncertainty import DEFAULT_UNCERTAINTY, UncertaintyParameters, image_error, misleading_pairs
 from stabilize.geometry.grid import node_positions
 from stabilize.geometry.similarity import nearest_similarity
 from stabilize.geometry.visual_motion import nodes_in_next_frame
@@ -69,6 +68,8 @@ class SyncedGyro:
     """Image shift by a stabilising lens (OIS); None if there is none."""
     capture_s: Float | None = None
     """(n,) video time at which each frame was captured; None if that is its timestamp."""
+    has_accelerometer: bool = False
+    """Whether the log has an accelerometer, which `track` uses only if its axes are the gyroscope's."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -143,7 +144,7 @@ def synced_gyro(
         logger.info("OIS is logged: %d samples, RMS shift %.2f px", len(shift.time_s), shift.rms_px)
     lens = _calibrated_lens(match.settings.lens, sync, *size)
     orientation = camera_orientation(_trim_log_to_video(match, parameters.matching.log_margin_s), sync)
-    return SyncedGyro(orientation, sync, lens, shift, match.capture_s)
+    return SyncedGyro(orientation, sync, lens, shift, match.capture_s, log.accel_m_s2 is not None)
 
 
 def motion_tracks(
@@ -171,7 +172,8 @@ def motion_tracks(
     timeline, pair = motion.timeline, matches.pair[is_used]
     start_s = float(int(timeline.pts[0]) * timeline.time_base)
     image_motion_px = np.where((motion.measured & is_reliable_pair)[:, None], _image_motion_px(motion), np.nan)
-    return Tracks(timeline.time_s, width, geometry.height, pair, prev_px, next_px, image_motion_px, start_s)
+    error_px = image_error(motion, uncertainty) * geometry.half_long_px
+    return Tracks(timeline.time_s, width, geometry.height, pair, prev_px, next_px, image_motion_px, start_s, error_px)
 
 
 def _image_motion_px(motion: Motion) -> Float:
@@ -189,13 +191,6 @@ def _image_motion_px(motion: Motion) -> Float:
     return displacement * motion.geometry.half_long_px
 
 
-def covers_video(tracks: Tracks) -> bool:
-    """Return whether there are matches throughout the video. Of a long video, only excerpts keep theirs."""
-    matched_s = tracks.time_s[np.unique(tracks.pair)]
-    edges = np.concatenate([tracks.time_s[:1], matched_s, tracks.time_s[-1:]])
-    return bool(np.diff(edges).max(initial=0.0) < END_S)  # the gaps between excerpts are at least this long
-
-
 def _trim_log_to_video(match: Match, margin_s: float) -> GyroLog:
     """Cut the log, which may last for hours, to the duration of the video plus a margin on both sides."""
     span_s = np.array([-margin_s, match.tracks.time_s[-1] + margin_s])
@@ -203,20 +198,10 @@ def _trim_log_to_video(match: Match, margin_s: float) -> GyroLog:
 
 
 def estimate_unlogged_ois(match: Match, parameters: MatchingParameters) -> LensShift | None:
-    """Estimate the OIS shift from the video; return None if that is unnecessary, impossible or unreliable."""
-    if match.log.ois is not None:
+    """Estimate the shift of OIS that the synchronisation has detected; return None if it is logged or absent."""
+    if match.log.ois is not None or match.sync.ois_model is None:
         return None
-    if match.of_image:
-        logger.info("OIS is not estimated: the log already includes the camera's own stabilisation")
-        return None
-    if not covers_video(match.tracks):
-        logger.info("OIS is not estimated: parts of the video have no feature matches")
-        return None
-    if not match.sync.evidence.correlation:  # 0 if the log's stated timing is used instead of a fit
-        logger.info("OIS is not estimated: the synchronisation comes from the camera's metadata")
-        return None
-    shift = estimate_shift(match.tracks, _trim_log_to_video(match, parameters.log_margin_s), match.sync, match.settings)
-    return shift if shift.helps else None
+    return estimate_shift(match.tracks, _trim_log_to_video(match, parameters.log_margin_s), match.sync, match.settings)
 
 
 def _calibrated_lens(lens: Lens | None, sync: SyncResult, width: int, height: int) -> Lens:

@@ -48,6 +48,7 @@ def camera_rotation(
         half_extent=geometry.half_extent,
         lens=UnitFrameLens(gyro.lens, geometry.half_long_px),
         capture_s=time_s,
+        has_accelerometer=gyro.has_accelerometer,
     )
     if gyro.track.tilt_std is None:
         return camera

@@ -27,3 +27,9 @@ def test_a_camera_at_rest_has_no_duplicates():
     slowing = np.concatenate([np.linspace(3, 0, 40), np.zeros(5), np.linspace(0, 3, 40)])
     stopped = np.concatenate([np.full(9, 3.0), np.zeros(30), np.full(9, 3.0)])
     assert not duplicate_pairs(slowing * PX, 15).any() and not duplicate_pairs(stopped * PX, 15).any()
+
+
+def test_a_cadence_continues_through_duplicates_that_seem_to_move_within_their_error():
+    repeated, is_blurred = np.tile((True, False), 40), np.abs(np.arange(80) - 40) < 15
+    speed = np.where(repeated, np.where(is_blurred, 0.8, 0.01), 4.0) * PX
+    np.testing.assert_array_equal(duplicate_pairs(speed, 15, np.where(is_blurred, 0.5, 0.03) * PX), repeated)

@@ -2,12 +2,15 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
+
 import numpy as np
 import pytest
 from scipy.spatial.transform import Rotation
 
 from stabilize.gyro.estimate.axes import align, handedness, nearest_axes, rank_axes, signed_permutations
-from stabilize.gyro.estimate.model import INDEX, PARAMETERS, Camera, Observations, observe
+from stabilize.gyro.estimate.model import INDEX, OIS, PARAMETERS, Camera, Observations, observe
+from stabilize.gyro.estimate.ois_model import OisModel
 from stabilize.gyro.estimate.problem import SyncSettings, normalize_points
 from stabilize.gyro.estimate.residuals import MotionModel, evaluate, jacobian
 from stabilize.gyro.estimate.tracks import Pairs
@@ -97,9 +100,12 @@ def seen() -> tuple[Observations, GyroSpline]:
 
 @pytest.mark.slow_after_first
 @pytest.mark.parametrize("name", PARAMETERS)
-def test_derivatives_by_every_parameter(seen: tuple[Observations, GyroSpline], name: str) -> None:
+@pytest.mark.parametrize("has_ois", [False, True])
+def test_derivatives_by_every_parameter(seen: tuple[Observations, GyroSpline], name: str, has_ois: bool) -> None:
     obs, log = seen
     camera = Camera(0.352, 1e-3, Rotation.identity(), np.array([1e-3, 0, 0]), 0.01, np.array([0.01, 0.002]), 0.01, 1.0)
+    if has_ois or name in PARAMETERS[OIS]:
+        camera = replace(camera, ois=OisModel(0.3, (0.1, 0.2), 0.012, 0.001))
     J = jacobian(obs, evaluate(obs, log, camera, MotionModel.ROTATION))[INDEX[name]]
     delta = np.zeros(len(PARAMETERS))
     delta[INDEX[name]] = 1e-5

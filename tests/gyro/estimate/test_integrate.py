@@ -13,7 +13,7 @@ from scipy.spatial.transform import Rotation
 
 from stabilize.gyro.errors import LogError
 from stabilize.gyro.estimate import integrate
-from stabilize.gyro.estimate.integrate import increments
+from stabilize.gyro.estimate.integrate import increments, level_if_consistent
 from stabilize.gyro.estimate.quaternions import accumulate
 from stabilize.gyro.estimate.slow_logs import with_more_samples
 from stabilize.gyro.log import GyroLog
@@ -118,3 +118,18 @@ def test_a_tiny_step_adds_no_rotation(period_s: float) -> None:
     log = with_more_samples(GyroLog("test", "test", t, rate))
     mean_rate = increments(log.time_s, log.gyro_rad_s) / np.diff(log.time_s)[:, None]
     assert np.abs(mean_rate - [0.0, 0.0, 0.4]).max() < 0.1
+
+
+@pytest.mark.parametrize(
+    ("order", "signs", "is_used"),
+    [((0, 1, 2), (1, 1, 1), True), ((2, 1, 0), (1, 1, 1), False), ((0, 1, 2), (1, -1, 1), False)],
+)
+def test_an_accelerometer_with_other_axes_is_not_used(order, signs, is_used):
+    time_s = np.arange(2000) / 100
+    angles = np.sin(np.outer(time_s, (0.5, 0.8, 1.1))) * (1.0, 0.2, 0.2) + (0, 0.5, 0.9)
+    R_world_body = Rotation.from_euler("ZYX", angles)
+    rate = (R_world_body[:-1].inv() * R_world_body[1:]).as_rotvec() * 100
+    walking = np.sin(np.outer(time_s, (6, 11, 12))) * (1, 1, 3)
+    force = R_world_body.inv().apply(np.add(walking, (0, 0, 9.81)))[1:]
+    track = integrate(GyroLog("test", "test", time_s[1:], rate))
+    assert level_if_consistent(track, force[:, order] * signs).gravity == is_used

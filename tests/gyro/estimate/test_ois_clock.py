@@ -1,5 +1,6 @@
 """The lens shift is placed at the right time: by stated frame times, despite repeated samples and rolling shutter."""
 
+
 from dataclasses import replace
 
 import numpy as np
@@ -42,7 +43,8 @@ def test_a_lagging_gyroscope_does_not_displace_the_logged_shift(frames_before):
 def test_an_estimated_shift_is_that_of_the_middle_line():
     drawn = samples.sample_log(SPEC)
     log = GyroLog("c", "test", drawn.t_s, drawn.gyro_rad_s)
-    sync = synchronize(_far_tracks(replace(SPEC, ois=None), 25), log)
-    lens = estimate_shift(_far_tracks(SPEC, 25), log, sync)
-    error_px = np.diff(lens.shift_px - TRUE.lens_shift_px(lens.time_s), 2, axis=0)
+    tracks = _far_tracks(SPEC, 25)
+    calibrated = synchronize(_far_tracks(replace(SPEC, ois=None), 25), log)
+    lens = estimate_shift(tracks, log, replace(calibrated, ois_model=synchronize(tracks, log).ois_model))
+    error_px = np.diff(lens.at(tracks.time_s) - TRUE.lens_shift_px(tracks.time_s), 2, axis=0)
     assert np.sqrt(np.mean(error_px**2)) < 0.1

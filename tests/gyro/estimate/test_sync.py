@@ -142,25 +142,17 @@ def test_too_few_matches_are_an_error() -> None:
         synchronize(empty, simulate.log(BASE))
 
 
-def _with_lens_shift(tracks: Tracks, shift: np.ndarray) -> Tracks:
-    prev, next_ = tracks.prev_px + shift[tracks.pair], tracks.next_px + shift[tracks.pair + 1]
-    return Tracks(tracks.time_s, tracks.width, tracks.height, tracks.pair, prev, next_)
-
-
 @pytest.mark.slow
 def test_a_lens_shift_is_estimated_and_parallax_is_not() -> None:
-    scene = changed(BASE, motion="hand", depth_m=(4.0, 40.0), readout_s=0.0, seed=6)
-    log, clean = simulate.log(scene), simulate.tracks(scene)
-    t = clean.time_s[:, None]
-    shift = 3 * np.sin(2 * np.pi * np.array([1.7, 2.3]) * t + np.array([0.3, 1.0])) * (1, 0.7)
-    tracks = _with_lens_shift(clean, shift)
+    scene = changed(BASE, motion="hand", depth_m=(4.0, 40.0), ois_gain=0.7, seed=6)
+    log, tracks = simulate.log(scene), simulate.tracks(scene)
     found = synchronize(tracks, log)
     assert found.kind == "shifts"
     lens = estimate_shift(tracks, log, found)
     assert lens.helps
-    left = lens.at(clean.time_s) - shift
-    left -= left.mean(axis=0)
-    assert np.sqrt(np.mean(left**2)) < 0.3 * np.sqrt(np.mean(shift**2))
+    true_step = np.diff(simulate.World(scene).lens_shift(tracks.time_s) * scene.focal_px, axis=0)
+    left = np.diff(lens.at(tracks.time_s), axis=0) - true_step
+    assert np.sqrt(np.mean(left**2)) < 0.3 * np.sqrt(np.mean(true_step**2))
     walk = changed(BASE, seed=7)
     walked = simulate.tracks(walk)
     assert not estimate_shift(walked, simulate.log(walk), synchronize(walked, simulate.log(walk))).helps

@@ -47,10 +47,12 @@ def test_a_coarse_clock_shows_in_the_error_of_the_offset() -> None:
 
 
 @pytest.mark.parametrize(("gain", "translate"), [(0.6, True), (0.92, False)])
-def test_a_lens_that_steadies_the_picture_is_told_and_not_calibrated(gain: float, translate: bool) -> None:
-    result = found(ois_gain=gain, translate=translate)
-    assert {"focal_px", "readout_s"} <= set(result.unobservable)
-    assert any("stabilised in the camera" in note for note in result.notes)
+def test_a_camera_is_calibrated_behind_a_lens_that_is_no_leaky_integrator(gain: float, translate: bool) -> None:
+    result, scene = found(ois_gain=gain, translate=translate), SCENE
+    assert result.accepted and result.ois_model.gain == pytest.approx(gain, abs=0.2)
+    assert result.offset_s == pytest.approx(scene.offset_s, abs=0.001)
+    assert result.focal_px == pytest.approx(scene.focal_px, abs=min(result.std["focal_px"], 0.15 * scene.focal_px))
+    assert result.readout_s == pytest.approx(scene.readout_s, abs=0.002)
 
 
 def test_a_lens_that_zooms_is_told() -> None:

@@ -76,6 +76,7 @@ def test_the_note_states_the_reason():
         (None, "horizon_no_log"),
         (replace(level, known=~level.known), "horizon_no_log"),
         (replace(level, gravity=False), "horizon_no_gravity"),
+        (replace(level, gravity=False, has_accelerometer=True), "horizon_no_gravity"),
         (camera(0.0, pitch_deg=-88), "horizon_out_of_view"),
     ):
         [note] = horizon_notes(LOCK, rotation)

@@ -85,6 +85,6 @@ def test_the_logger_explains_each_candidate(motion, tmp_path, caplog):
     caplog.set_level(logging.DEBUG, "stabilize")
     synchronised_rotation(motion, iter([Candidate(noise), *candidate_logs(video, None, GyroConfig())]), GyroConfig())
     decisions = [record.getMessage() for record in caplog.records if record.levelno == logging.INFO]
-    for expected in ("found log.csv", "refused noise: ", f"accepted {log.source}", "focal length", "OIS estimated"):
+    for expected in ("found log.csv", "refused noise: ", f"accepted {log.source}", "focal length"):
         assert any(expected in decision for decision in decisions), expected
     assert len(decisions) <= 10 and "candidate offset" in caplog.text

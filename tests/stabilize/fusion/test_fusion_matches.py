@@ -13,9 +13,9 @@ from stabilize import analyse
 from stabilize.config import Config
 from stabilize.core import FrameGeometry, Motion
 from stabilize.core.matches import Matches, no_matches
-from stabilize.fusion.gyro.match import covers_video, motion_tracks
+from stabilize.fusion.gyro.match import motion_tracks
 from stabilize.fusion.gyro.sync_ranges import sync_time_filter
-from stabilize.gyro.estimate import Tracks, synchronize
+from stabilize.gyro.estimate import synchronize
 from stabilize.gyro.readers import read_log
 from stabilize.pipeline import measure, rotation_of
 from stabilize.settings import MotionConfig
@@ -123,13 +123,3 @@ def test_the_middle_and_ends_of_a_long_video_are_compared() -> None:
 def test_the_beginning_of_a_video_of_unknown_duration_is_compared() -> None:
     keep = sync_time_filter(0.0)
     assert keep(0.0) and keep(199.0) and not keep(1000.0)
-
-
-@pytest.mark.slow
-def test_gaps_between_stretches_are_detected(motion: Motion) -> None:
-    tracks = motion_tracks(motion)
-    assert covers_video(tracks)
-    slow = Tracks(tracks.time_s * 90, tracks.width, tracks.height, tracks.pair, tracks.prev_px, tracks.next_px)
-    keep = (slow.time_s[slow.pair] < 60) | (slow.time_s[slow.pair] > 90)
-    holed = replace(slow, pair=slow.pair[keep], prev_px=slow.prev_px[keep], next_px=slow.next_px[keep])
-    assert not covers_video(holed)
