@@ -143,6 +143,8 @@ class GyroLog:
     """The mode of the camera's stabilisation as Gyroflow's profiles name it, such as "HS Boost"."""
     raw_ois: RawOis | None = field(default=None, kw_only=True)
     """OIS samples from a table. `match_logs` converts them to `ois` if the video confirms them."""
+    may_have_ois: bool = field(default=True, kw_only=True)
+    """Whether synchronisation looks for OIS that is not in the log."""
 
     def __post_init__(self) -> None:
         n = len(self.time_s)

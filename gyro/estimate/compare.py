@@ -80,9 +80,8 @@ def compare(frames: Tracks, log: GyroLog, settings: SyncSettings) -> Match:
 
     Raises SyncError where there is nothing to compare.
     """
-    if log.image is not None and (
-        of_image := _match_stabilized_image(frames, replace(log.image, embedded=log.embedded), settings)
-    ):
+    image_log = log.image and replace(log.image, embedded=log.embedded, may_have_ois=False)
+    if image_log and (of_image := _match_stabilized_image(frames, image_log, settings)):
         return replace(of_image, of_image=True)
     tracks, image = without_duplicates(frames)
     refused: list[Match] = []
@@ -254,7 +253,7 @@ def _with_capture_times(match: Match) -> Match:
     with suppress(SyncError):
         retry = synchronize_with_ois(tracks, match.log, near)
         new, old = retry.evidence, sync.evidence
-        # A fit that took the wrong times for a lens shift has absorbed their error, so its noise says nothing.
+        # A fit that took the wrong times for stabilisation has absorbed their error, so its noise says nothing.
         is_quieter = new.noise_px <= NOISE_RATIO_MAX * old.noise_px
         if retry.accepted and (new.correlation > old.correlation if old.steadied else is_quieter):
             logger.info("the log shows dropped or unevenly stamped frames; their capture times were corrected")

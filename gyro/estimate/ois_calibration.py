@@ -118,7 +118,7 @@ def synchronize_with_raw_ois(
         timing = _with_timing(first_sync, camera.plus(unknowns[_CAMERA]))
         shift = logged_shift(ois, timing, tracks.width, tracks.height)
         sync = synchronize(remove_lens_shift(tracks, shift, timing), replace(log, ois=ois), settings)
-        if sync.kind != MotionModel.TRANSLATION:
+        if not sync.has_parallax:
             break
     without_ois = _fit(model, np.zeros(len(prior_std)), np.append(camera_std, np.zeros(5)), kind)
     # Samples that are right leave no lens motion for the OIS model to find.
@@ -216,7 +216,8 @@ def _with_timing(sync: SyncResult, camera: Camera) -> SyncResult:
 
 def _calibration_note(raw: RawOis, px_per_unit: Float, fit: _JointFit, clock_error_s: float) -> str:
     delay_ms, std_ms = 1000 * (clock_error_s + fit.unknowns[_DELAY]), 1000 * fit.std[_DELAY]
-    delay = f"the gyro lags the OIS samples by {delay_ms:.1f} +- {std_ms:.1f} ms"
+    order = "the gyro lags the OIS samples" if delay_ms >= 0 else "the OIS samples lag the gyro"
+    delay = f"{order} by {abs(delay_ms):.1f} +- {std_ms:.1f} ms"
     if raw.is_in_pixels:
         return f"the video confirms the OIS shift; {delay}"
     right, down = (f"{per_x:.3g} ois_x {per_y:+.3g} ois_y" for per_x, per_y in px_per_unit)

@@ -54,8 +54,9 @@ def detect_ois(sample: Observations, problem: Problem, rotation: Fit, translatio
     few_matches = sample.subsample_matches(QUICK_MATCHES)
     quick_fit = partial(solve, few_matches, problem.log, accuracy=ROUGH, iterations=QUICK_ITERATIONS)
     noise_max_px = min(np.multiply(SHIFT_NOISE_RATIOS_MAX, (rotation.sigma_px, translation.sigma_px)))
+    # Translation explains at least as much as a shift, so the shift is fitted only if translation passes its test.
     is_shift = (
-        translation.sigma_px < SHIFT_NOISE_RATIOS_MAX[0] * rotation.sigma_px  # A shift can do no better than that.
+        translation.sigma_px < SHIFT_NOISE_RATIOS_MAX[0] * rotation.sigma_px
         and quick_fit(plain, problem.prior, kind=MotionModel.LENS_SHIFT).sigma_px < noise_max_px
     )
     quick_prior = prior.fixed(*PARAMETERS[ROTATION], *QUICK_FIXED)

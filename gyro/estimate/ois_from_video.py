@@ -14,9 +14,10 @@ import numpy as np
 
 from stabilize.gyro.log import Float, GyroLog
 
-from .model import Camera, Observations, lens_drive, match_rotations, normals
+from .integrate import integrals
+from .model import Camera, Observations, match_rotations, normals
 from .ois import LensShift
-from .ois_model import SHIFT_PER_ROTATION, OisModel
+from .ois_model import SHIFT_PER_ROTATION, LensDrive, OisModel, simulation_times
 from .problem import SyncSettings, integrate_during, normalize_points, observe_during
 from .residuals import MotionModel, evaluate, residual_px
 from .result import SyncResult
@@ -55,7 +56,8 @@ def estimate_shift(tracks: Tracks, log: GyroLog, sync: SyncResult, settings: Syn
     time_s, predicted_rad = predict_shift(log, sync, tracks.time_s)
     residual = _residual_shift(obs, spline, with_ois, tracks, has_parallax=sync.has_parallax)
     shift_px = sync.focal_px * predicted_rad + residual.at(time_s)
-    rms_px = float(np.sqrt(np.mean(np.sum(shift_px**2, axis=1))))
+    in_video = slice(*np.searchsorted(time_s, tracks.time_s[[0, -1]]))
+    rms_px = float(np.sqrt(np.mean(np.sum(shift_px[in_video] ** 2, axis=1))))
     before_px, after_px = (noise_px(residual_px(normals(obs, spline, one), None)) for one in (camera, with_ois))
     gain = 1 - after_px / before_px
     logger.info("OIS is estimated: RMS shift %.2f px; its model removes %.0f %% of the residual", rms_px, 100 * gain)
@@ -81,8 +83,9 @@ def _residual_shift(
         remainder_px = evaluate(corrected, spline, camera, MotionModel.LENS_SHIFT).shift
         assert remainder_px is not None
         step_px[later_frames] += remainder_px.T
-        shift = replace(shift, shift_px=np.cumsum(step_px - running_mean(step_px, window), axis=0))
-        step_px = np.diff(shift.shift_px, axis=0, prepend=0)
+        position_px = np.cumsum(step_px - running_mean(step_px, window), axis=0)
+        shift = replace(shift, shift_px=position_px - position_px.mean(axis=0))  # Steps do not measure a constant.
+        step_px = np.diff(position_px, axis=0, prepend=0)
     if not has_parallax:
         return shift
     # The steps include parallax. A Wiener filter keeps the part that the model's error can account for.
@@ -94,10 +97,11 @@ def _residual_shift(
 
 def predict_shift(log: GyroLog, sync: SyncResult, frame_s: Float) -> tuple[Float, Float]:
     """Return video times (k,) around the frames, and the shift (k, 2) in focal lengths that the OIS model predicts."""
-    camera = replace(_fitted_camera(sync, sync.focal_px), ois=sync.ois_model or OisModel())
-    spline = integrate_during(with_more_samples(log), sync.improper, camera.log_time(frame_s[[0, -1]]))
-    drive = lens_drive(spline, camera, frame_s)
-    return drive.time_s, drive.shift(camera.ois, drive.time_s).T
+    time_s, log = simulation_times(frame_s), with_more_samples(log)
+    log_s = sync.log_time(time_s)
+    step_rad = sync.R_cam_gyro.apply(integrals(log.time_s, log.gyro_rad_s, log_s[:-1], log_s[1:]))
+    drive = LensDrive(time_s, (-1 if sync.improper else 1) * step_rad.T)
+    return time_s, drive.shift(sync.ois_model or OisModel(), time_s).T
 
 
 def with_lens_motion(log: GyroLog, sync: SyncResult, frame_s: Float) -> GyroLog:

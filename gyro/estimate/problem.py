@@ -115,6 +115,8 @@ class Problem:
     seed: Seed
     stated: bool
     """Whether the mount comes from the settings or the log file, instead of from the video."""
+    may_have_ois: bool = True
+    """Whether to look for OIS that is not in the log."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -196,7 +198,7 @@ def make_problems(
     spline = integrate_during(log, seed.improper, initial.log_time(obs.span_s))
     std = _prior_std(settings, stated)
     priors = [Prior(replace(initial, R_cam_gyro=mount), std) for mount in mounts]
-    return [Problem(obs, spline, log.clock_std_s, prior, seed, stated) for prior in priors]
+    return [Problem(obs, spline, log.clock_std_s, prior, seed, stated, log.may_have_ois) for prior in priors]
 
 
 def log_during(log: GyroLog, start_s: float, stop_s: float) -> GyroLog:

@@ -122,7 +122,9 @@ def make_result(problem: Problem, fit: Fit, evidence: Evidence, parallax: float)
     focal_px = problem.obs.focal_px * float(np.exp(camera.log_focal))
     names = _named_std(std, columns, focal_px)
     names["offset_s"] = float(np.hypot(_first_frame_offset_std(fit, std), problem.clock_std_s))
-    unobservable = _unobservable(problem, fit, evidence)
+    # OIS hides most of what measures the focal length, so even its reported error may exceed that of the prior.
+    is_focal_lost = fit.has_ois and std[INDEX["log_focal"]] > problem.prior.std[INDEX["log_focal"]]
+    unobservable = _unobservable(problem, fit, is_focal_lost=is_focal_lost or zooms(evidence))
     mid_std = float(np.hypot(std[INDEX["offset_s"]], problem.clock_std_s))
     return SyncResult(
         offset_s=float(camera.offset_s - camera.drift * camera.mid_s),
@@ -171,7 +173,7 @@ def self_calibrated_lens(result: SyncResult, width: int, height: int) -> Lens:
 
 
 def _standard_errors(fit: Fit, evidence: Evidence, parallax: float) -> Float:
-    """Return the standard errors (14,) to report: those of the fit, inflated by the calibrated factor.
+    """Return the standard errors (19,) to report: those of the fit, inflated by the calibrated factor.
 
     That of the focal length also covers two biases: translation hidden in the noise, and the lever arm between the axis
     of rotation and the lens, which makes every rotation translate the camera too.
@@ -192,8 +194,8 @@ def _named_std(std: Float, columns: bool, focal_px: float) -> dict[str, float]:
     return names
 
 
-def _unobservable(problem: Problem, fit: Fit, evidence: Evidence) -> tuple[str, ...]:
-    """Name the values that were fixed or hardly improve on their prior, and the focal length if the lens zooms."""
+def _unobservable(problem: Problem, fit: Fit, *, is_focal_lost: bool) -> tuple[str, ...]:
+    """Name the values that were fixed or hardly improve on their prior, and the focal length if it is lost."""
     prior_std = problem.prior.std
     std = np.sqrt(np.diag(fit.covariance))
     names = (
@@ -201,7 +203,7 @@ def _unobservable(problem: Problem, fit: Fit, evidence: Evidence) -> tuple[str, 
         for i, name in enumerate(REPORTED)
         if np.isfinite(prior_std[i]) and (prior_std[i] == 0 or std[i] > UNOBSERVABLE_STD_RATIO * prior_std[i])
     )
-    return tuple(dict.fromkeys([*names, *(["focal_px"] if zooms(evidence) else [])]))
+    return tuple(dict.fromkeys([*names, *(["focal_px"] if is_focal_lost else [])]))
 
 
 def zooms(evidence: Evidence) -> bool:

@@ -227,7 +227,7 @@ def _fit_full(problem: Problem, start: Fit) -> tuple[Problem, Fit, float]:
     sample = problem.obs.subsample_pairs(SAMPLE_PAIRS).subsample_matches(SAMPLE_MATCHES)
     rotation_fit = solve(sample, problem.log, start.camera, problem.prior, kind=MotionModel.ROTATION, accuracy=ROUGH)
     fit = solve(sample, problem.log, rotation_fit.camera, problem.prior, kind=MotionModel.TRANSLATION, accuracy=ROUGH)
-    found = detect_ois(sample, problem, rotation_fit, fit)
+    found = detect_ois(sample, problem, rotation_fit, fit) if problem.may_have_ois else None
     fit, parallax = _select_model(sample, rotation_fit, fit)
     if found:
         # With OIS, a camera that only rotates still has the lens's residual shift.

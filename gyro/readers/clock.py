@@ -31,7 +31,8 @@ RATE_MAX_HZ = 1e6
 SPAN_RATIO_MAX = 20.0
 SPAN_ALLOWANCE_S = 3600.0
 CLOCK_JUMP_MIN_S = 600.0
-RESTART_ROWS_MIN = 100  # rows on both sides of a restart of the clock; also the length of the gap that is left there
+RESTART_ROWS = 100  # sample intervals by which a clock must step back to restart, and of the gap that is left there
+JUMP_FRACTION = 0.1  # of that length, from which a step changes the clock's offset
 CHUNK_ROWS = 1 << 13  # rows that are processed at once, so that a long log needs no temporary arrays of its length
 STEP_WINDOWS, WINDOW_STEPS = 400, 500  # evenly spaced runs of steps that represent the clock of a long log
 
@@ -94,31 +95,31 @@ def common_error(time: Float) -> float:
 def restart_rows(table: Float) -> Index:
     """Return the rows at which the clock restarts, as it does between the flights of a drone's log.
 
-    `table` (n, k) holds the times in its first column. A restart is a large step back between two long runs of
-    increasing times. A step that undoes a jump forwards is damage instead, and so is a second copy of the same rows.
+    `table` (n, k) holds the times in its first column. A restart is a large step back, after which the clock never
+    returns to an offset that it had before. If it does, the rows between are damage, as is a second copy of some rows.
     """
     time = table[:, 0]
     if is_increasing(time):
         return np.zeros(0, np.intp)
-    step = np.diff(time)
-    run_starts = np.concatenate([[0], np.flatnonzero(step < 0) + 1, [len(time)]])
-    is_long = np.diff(run_starts) >= RESTART_ROWS_MIN
-    tolerance = RESTART_ROWS_MIN * _median_step(time)
+    step, tolerance = np.diff(time), RESTART_ROWS * abs(_median_step(time))
+    jumps = np.flatnonzero(np.abs(step) > JUMP_FRACTION * tolerance)
+    if len(jumps) > MAX_DAMAGE:  # not a clock
+        return np.zeros(0, np.intp)
+    offsets = np.cumsum(np.append(0, step[jumps]))  # of the clock, before each jump and after the last one
     restarts = []
-    for run in np.flatnonzero(is_long[:-1] & is_long[1:]):
-        start, row, stop = run_starts[run : run + 3]
-        step_back = -step[row - 1]
-        is_undone = np.any(np.abs(step[start : stop - 1] - step_back) < tolerance)
-        is_copy = np.any(np.all(table[np.flatnonzero(time[:row] == time[row])] == table[row], axis=1))
-        if step_back > tolerance and not is_undone and not is_copy:
-            restarts.append(row)
+    for number, row in enumerate(jumps + 1, 1):
+        if step[row - 1] < -tolerance and RESTART_ROWS <= row <= len(time) - RESTART_ROWS:
+            returns = np.abs(offsets[:number, None] - offsets[number:]).min() < tolerance
+            is_copy = np.all(table[np.flatnonzero(time[:row] == time[row])] == table[row], axis=1).any()
+            if not returns and not is_copy:
+                restarts.append(row)
     return np.array(restarts, np.intp)
 
 
 def join_restarts(time: Float, restarts: Index) -> None:
     """Delay the times (n,) from each restart on, in place, so that they follow the earlier ones after a gap."""
     for row in restarts:
-        time[row:] += time[row - 1] - time[row] + RESTART_ROWS_MIN * _median_step(time)
+        time[row:] += time[row - 1] - time[row] + RESTART_ROWS * _median_step(time)
 
 
 def increasing_rows(time: Float) -> Index:

@@ -110,30 +110,32 @@ def sync(  # noqa: PLR0917
         )
     if plot is not None:
         plot_sync(match, plot, inputs, overwrite)
-    if save_ois is not None:
-        _save_lens_shift(match, save_ois, inputs, overwrite)
+    ois_file = save_ois and _save_lens_shift(match, save_ois, inputs, overwrite)
     if as_json:
-        logs.say_json(logs.sync_facts(match, notes) | {"ois_free": ois_free, "ois_file": save_ois})
+        logs.say_json(logs.sync_facts(match, notes) | {"ois_free": ois_free, "ois_file": ois_file})
     else:
-        written = {"OIS-free": ois_free, "OIS file": save_ois}
+        written = {"OIS-free": ois_free, "OIS file": ois_file}
         lines = logs.sync_lines(match, (*notes, *match.log.warnings))  # The JSON has all notes of the reader.
         for line in [*lines, *(f"{label:>9}  {file}" for label, file in written.items() if file is not None)]:
             logs.say(line)
     if not match.sync.accepted:
         raise typer.Exit(1)
+    if save_ois and not ois_file:
+        from stabilize.gyro.errors import SyncError
+
+        raise SyncError(f"{save_ois} was not written: no OIS was logged or found in the video")
 
 
-def _save_lens_shift(match: Match, target: Path, inputs: Iterable[Path | str], overwrite: bool) -> None:
-    """Write the logged or the estimated shift on the clock of the log's file. Raises SyncError if there is none."""
-    from stabilize.gyro.errors import SyncError
+def _save_lens_shift(match: Match, target: Path, inputs: Iterable[Path | str], overwrite: bool) -> Path | None:
+    """Write the logged or the estimated shift on the clock of the log's file. Return the file; None without a shift."""
     from stabilize.gyro.estimate.diagnostics import lens_shift
     from stabilize.gyro.export import write_ois
 
     shift = lens_shift(match)
     if shift is None:
-        reason = match.sync.refusal_text or "the log has no OIS samples, and the video shows no OIS"
-        raise SyncError(f"{target} was not written: {reason}")
+        return None
     write_ois(match.log.origin_s + match.sync.log_time(shift.time_s), shift.shift_px, target, inputs, overwrite)
+    return target
 
 
 def _named_log(argument: Path | None, option: Path | None) -> Path | None:

@@ -110,8 +110,8 @@ def horizon_without_accelerometer() -> Note:
 
 def horizon_with_other_axes() -> Note:
     text = Message(
-        "the horizon was not levelled: the accelerometer's axes are not those of the gyroscope; list the log's columns "
-        "in matching order with ",
+        "the horizon was not levelled: the accelerometer does not agree with the gyroscope; if its axes are in another "
+        "order, list the log's columns in matching order with ",
         Option("--gyro-columns"),
     )
     return Note("horizon_no_gravity", "warning", text)

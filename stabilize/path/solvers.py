@@ -175,7 +175,7 @@ def _solve_distinct_frames(task: SolverTask, rendered: Timeline | None = None) -
     else:
         wobble_s = 0.0 if task.fuse.quality == "high" else task.fuse.wobble_s  # High quality puts steadiness first.
         log_weight = None
-        if task.rotation is not None:  # It also covers the duplicate frames.
+        if task.rotation is not None:  # The rotation has all frames, whereas `camera` lacks the duplicates.
             all_frames = camera.timeline if rendered is None else rendered
             log_weight = task.rotation.weight[np.searchsorted(all_frames.pts, camera.timeline.pts)]
         path = solve_path(

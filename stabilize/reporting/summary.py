@@ -179,7 +179,7 @@ def evidence_rows(source: Report | Evidence, summary: str, frames: int, shots: i
     return [
         ("summary", summary),
         ("frames", frames_text(frames, shots, source.unmeasured, _bridging(source))),
-        *([("gyro log", _gyro_use(source.gyro_fraction))] if source.gyro_used else []),
+        *([("gyro log", _gyro_use(source))] if source.gyro_used else []),
         *([("smoothing", smoothing_text(source.smoothness_range_s))] if source.smoothness_range_s else []),
         *([("held still", _held(source.held_fraction, len(source.holds_s)))] if source.held_fraction else []),
         *([] if source.projection else [("cropping ratio", _cropping(source))]),
@@ -216,8 +216,10 @@ def _held(fraction: float, holds: int) -> str:
     return f"{_percent(fraction)} of the time" + (f", in {holds} holds" if holds > 1 else "")
 
 
-def _gyro_use(fraction: float | None) -> str:
-    return "used" if fraction is None else f"used in {100 * fraction:.0f} % of the frames"
+def _gyro_use(source: Report | Evidence) -> str:
+    fraction, ois = source.gyro_fraction, source.gyro_sync.ois if source.gyro_sync else "none"
+    used = "used" if fraction is None else f"used in {100 * fraction:.0f} % of the frames"
+    return used if ois == "none" else f"{used}, with {ois} OIS"
 
 
 def _cropping(source: Report | Evidence) -> str:

@@ -289,7 +289,8 @@ def test_samples_on_a_wrong_clock_are_moved_to_the_right_time(late_s):
     match = match_of(replace(log, raw_ois=raw), tracks)
     true_px = world.lens_shift(tracks.time_s) * SCENE.focal_px
     assert (frame_shift_px(match) - true_px).std(axis=0).max() < 0.1 * true_px.std()
-    assert float(re.search(r"(\S+) \+- \S+ ms", " ".join(match.notes))[1]) == pytest.approx(-1000 * late_s, abs=2)
+    delay_ms = float(re.search(r"(\S+) \+- \S+ ms", " ".join(match.notes))[1])
+    assert delay_ms == pytest.approx(1000 * abs(late_s), abs=2)
 
 
 @pytest.mark.slow

@@ -139,6 +139,8 @@ def synced_gyro(
     log, sync = match.log, match.sync
     size = match.tracks.width, match.tracks.height
     shift = comparison.estimated_shift
+    if shift is not None:  # It is predicted from the log, so it moves with the log.
+        shift = replace(shift, time_s=shift.time_s - nudge_ms / 1000)
     if log.ois is not None:
         shift = logged_shift(log.ois, sync, *size)
         logger.info("OIS is logged: %d samples, RMS shift %.2f px", len(shift.time_s), shift.rms_px)

@@ -40,5 +40,6 @@ def without_optics(candidates: Iterable[Candidate]) -> Iterator[Candidate]:
             yield candidate
             continue
         log = replace(candidate.log, lens=None, lens_mode=None, camera_lens=None, ois=None, raw_ois=None, image=None)
+        log = replace(log, readout_s=0.0, column_readout_s=None, may_have_ois=False)
         # The stitcher may have turned the sphere away from the axes that the camera states.
-        yield replace(candidate, log=replace(log, readout_s=0.0, column_readout_s=None, needs_confirmation=True))
+        yield replace(candidate, log=replace(log, needs_confirmation=True))

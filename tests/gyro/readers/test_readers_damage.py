@@ -77,6 +77,26 @@ def test_a_clock_that_is_wrong_for_a_while_does_not_shift_the_later_rows(tmp_pat
     np.testing.assert_allclose(read(tmp_path, lines).time_s[600:], np.arange(900, N) / 500)
 
 
+@pytest.mark.parametrize("times_s", [(50, 90), (-90, -60), (50, -60)], ids=str)
+def test_two_wrong_timestamps_are_no_restart(tmp_path, times_s):
+    lines = sound_lines()
+    lines[800:802] = [f"{t_s},0.1,0.2,0.3" for t_s in times_s]
+    np.testing.assert_allclose(read(tmp_path, lines).time_s, np.delete(np.arange(N), [800, 801]) / 500)
+
+
+def test_swapped_blocks_are_no_restart(tmp_path):
+    lines = sound_lines()
+    lines[600:1000] = lines[800:1000] + lines[600:800]
+    np.testing.assert_allclose(read(tmp_path, lines).time_s[800:], np.arange(1000, N) / 500)
+
+
+def test_a_short_recording_or_damage_does_not_hide_a_restart(tmp_path):
+    first = sound_lines()
+    first[-50], first[-52] = first[-52], first[-50]
+    later = [f"{0.3001 + i / 500:.6f},0.2,{np.cos(i / 30):.6f},0.1" for i in range(N)]
+    assert len(read(tmp_path, first + later[500:550] + later).time_s) >= 2 * N
+
+
 def test_blank_lines_are_not_damage_and_count_as_lines(tmp_path):
     lines = sound_lines()
     lines.insert(100, "")
