@@ -31,6 +31,7 @@ DRIFT_STD = 0.0005
 # Real recordings without OIS reach a gain of 0.25, because a walker's translation is correlated with the rotation.
 GAIN_MIN = 0.3
 GAIN_SIGMAS = 3.0  # standard errors by which the gain must exceed 0; its prior alone reaches nearly 2
+QUICK_GAIN_SIGMAS = 2.5  # the same in the quick fit, where parallax counts as noise
 NOISE_RATIO_MAX = 0.95  # fraction to which the predicted shift must reduce the residual noise
 # A residual shift must leave at most these multiples of the noise of the fits without and with translation. The first
 # is low, because the parallax of a flat scene resembles a shift. The second allows for the overfitting of translation.
@@ -60,8 +61,10 @@ def detect_ois(sample: Observations, problem: Problem, rotation: Fit, translatio
         and quick_fit(plain, problem.prior, kind=MotionModel.LENS_SHIFT).sigma_px < noise_max_px
     )
     quick_prior = prior.fixed(*PARAMETERS[ROTATION], *QUICK_FIXED)
-    if not is_shift and not has_gain(quick_fit(start, quick_prior, kind=MotionModel.ROTATION), GAIN_MIN):
-        return None
+    if not is_shift:
+        rotation_with_ois = quick_fit(start, quick_prior, kind=MotionModel.ROTATION)
+        if not has_gain(rotation_with_ois, GAIN_MIN, QUICK_GAIN_SIGMAS):
+            return None
     kind = MotionModel.LENS_SHIFT if is_shift else MotionModel.TRANSLATION
     fit = solve(sample, problem.log, start, prior, kind=kind, accuracy=ROUGH)
     # Without parallax, a weak lens can be detected too.
@@ -70,9 +73,9 @@ def detect_ois(sample: Observations, problem: Problem, rotation: Fit, translatio
     return (replace(problem, prior=prior), fit) if has_ois else None
 
 
-def has_gain(fit: Fit, gain_min: float) -> bool:
+def has_gain(fit: Fit, gain_min: float, sigmas: float = GAIN_SIGMAS) -> bool:
     """Return whether the gain is significant. With little rotation, it keeps its prior's mean and deviation."""
     gain, index = fit.camera.ois.gain, INDEX["ois_gain"]
     gain_std = GAIN_STD_INFLATION * float(np.sqrt(fit.covariance[index, index]))
     logger.debug("the gain of OIS is %.2f +- %.2f, at a residual noise of %.3f px", gain, gain_std, fit.sigma_px)
-    return gain >= max(gain_min, GAIN_SIGMAS * gain_std)
+    return gain >= max(gain_min, sigmas * gain_std)
