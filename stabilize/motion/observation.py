@@ -83,7 +83,7 @@ class FrameMotion:
     rattle: float = 0.0
     """This pair's `Motion.rattle`."""
     H_background: Float | None = None
-    """(3, 3) the direct fit, if it lies on the background (`fitting.pair`); not stored."""
+    """(3, 3) the direct fit, if it lies on the background and is precise (`fitting.pair`); not stored."""
 
 
 PairCallback = Callable[[FrameMotion], None]

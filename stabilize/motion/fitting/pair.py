@@ -86,7 +86,7 @@ class PairEstimator:
         self.direct_fit: Field | None = None
         """The direct fit of the latest pair, for observers."""
         self.H_background: Float | None = None
-        """Its homography, if the smoother confirms that it lies on the background."""
+        """Its homography, if the smoother confirms that it lies on the background and it is the more precise fit."""
 
     def measure(self, pair: TrackedPair) -> tuple[PairMotion, Float | None] | None:
         """Measure the next pair, and update the smoother and the layer model with the result.
@@ -100,12 +100,14 @@ class PairEstimator:
         self._update_smoother(pair, fits)
         # If parallax can explain their difference, the direct fit and the smoother follow the same layer.
         is_confirmed = self._squared_deviation(fits.direct_fit) < (self._parameters.local_px * pair.matches.pixel) ** 2
-        self.H_background = fits.direct_fit.global_fit.H_next_prev if fits.direct_fit and is_confirmed else None
+        background_fit = fits.direct_fit if is_confirmed else None
+        is_best = fits.direct_variance <= fits.acceleration_variance
+        self.H_background = background_fit.global_fit.H_next_prev if background_fit and is_best else None
         pair.layers.observe_motion(pair.cell, fits.residual_flow, pair.interval_s)
         main_fit = fits.direct_fit or fits.acceleration_fit
         if main_fit is None:
             return None
-        self._update_layers(pair, fits)
+        self._update_layers(pair, fits, background_fit)
         return self._build_motion(pair, fits, main_fit), main_fit.row_term
 
     def _fit_pair(self, pair: TrackedPair) -> _PairFits:
@@ -176,11 +178,11 @@ class PairEstimator:
         relative_duration = pair.interval_s / self._parameters.forget_s
         self._smoother.add(acceleration, fits.acceleration_variance, direct_variance, relative_duration, measured)
 
-    def _update_layers(self, pair: TrackedPair, fits: _PairFits) -> None:
-        """Tell the layer model how well each track agrees with the camera."""
+    def _update_layers(self, pair: TrackedPair, fits: _PairFits, background_fit: Field | None) -> None:
+        """Tell the layer model how well each track agrees with `background_fit`, or without it with the smoother."""
         matches, parameters = pair.matches, self._parameters
-        if fits.direct_fit is not None and self.H_background is not None:
-            agreement, confidence = fits.direct_fit.agreement, fits.background_confidence
+        if background_fit is not None:
+            agreement, confidence = background_fit.agreement, fits.background_confidence
         else:
             H_filtered, _ = self._fitter.split(self._reference + self._smoother.offset)
             predicted = as_complex(transfer(H_filtered, as_points(matches.prev)))
