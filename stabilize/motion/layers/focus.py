@@ -127,7 +127,8 @@ def _best_tracks(samples: list[Sample], motion: Motion, parameters: FocusParamet
     time_s, centre = clock_s[nodes[:, 0].astype(np.intp)], nodes[:, 1:3]
     carried = centre.copy()  # where each region would be now, had it stayed with the background
     evidence, before, is_first = np.zeros(len(nodes)), np.full(len(nodes), -1), np.ones(len(nodes), bool)
-    at_side, was_outside = _at_side(centre, motion, parameters), np.zeros(len(nodes), bool)
+    reaches_side, was_outside = _at_side(centre, motion, parameters), np.zeros(len(nodes), bool)
+    unbroken_s = 2.5 * thresholds.sample_s  # A longer gap between two regions of a track is a pause.
     best, best_evidence, done, frame = -1, 0.0, 0, samples[0].frame if samples else 0
     for sample in samples:
         now_s = clock_s[sample.frame]
@@ -140,7 +141,7 @@ def _best_tracks(samples: list[Sample], motion: Motion, parameters: FocusParamet
         is_outside = (np.abs(carried[old]) > motion.geometry.half_extent).any(axis=1)
         was_outside[old] |= is_outside
         # A track ends where it leaves the frame, or where the camera looks away and returns.
-        has_left = (at_side[old] | (was_outside[old] & ~is_outside)) & (gap_s > 2.5 * thresholds.sample_s)
+        has_left = (reaches_side[old] | (was_outside[old] & ~is_outside)) & (gap_s > unbroken_s)
         for node in new:
             # A subject either stays in the frame or, while it pauses, on the background.
             distance = np.fmin(*(np.hypot(*(places[old] - centre[node]).T) for places in (centre, carried)))
@@ -152,6 +153,12 @@ def _best_tracks(samples: list[Sample], motion: Motion, parameters: FocusParamet
             evidence[node], before[node] = best_evidence - thresholds.start_cost, best
             if continued.max(initial=-np.inf) > evidence[node]:
                 evidence[node], before[node], is_first[node] = continued.max(), old.start + continued.argmax(), False
+        # What was followed to the side has left. Otherwise a pause could skip that, and join two passers-by.
+        for node in new[reaches_side[new]]:
+            later, earlier = node, before[node]
+            while not (is_first[later] or reaches_side[earlier]) and time_s[later] - time_s[earlier] <= unbroken_s:
+                reaches_side[earlier] = True
+                later, earlier = earlier, before[earlier]
         evidence[new] += thresholds.sample_s * nodes[new, 5]
         if evidence[new].max(initial=0) > best_evidence:
             best, best_evidence = int(new[evidence[new].argmax()]), float(evidence[new].max())
