@@ -49,16 +49,17 @@ def decide_layers(
     logits = classify_cells(graph, bundled_weights())
     prior = _normalise(np.exp(logits - logits.max(axis=0)) + TINY)
     best = np.quantile(prior[:, graph.anchors], 1 - BEST_FRACTION, axis=1)
-    # Some layer must be the background. If even the best one is in doubt, the evidence against all is discounted.
-    doubt = 1 - best[BACKGROUND]
-    prior[BACKGROUND] *= max(parameters.best_odds_min * doubt / best[BACKGROUND], 1)
     # The fraction of the time in which each cell accelerates.
     shakes = np.average(np.abs(np.diff(flow, axis=0)) > parameters.noise_px, 0, weight[1:] * weight[:-1])
     # Unless the user says otherwise, a calm layer is preferred: following it by mistake at least adds no shake.
-    # This preference is no evidence, so it does not lessen the doubt.
     relative_shake = (shakes - shakes[graph.anchors].mean()) / (shakes[graph.anchors].max() + TINY)
     shaking_log_odds = parameters.shaking_log_odds if scene_shakes else -parameters.calm_log_odds
     prior[BACKGROUND] *= np.exp(shaking_log_odds * relative_shake.clip(-1, 1))
+    prior = _normalise(prior)
+    # Some layer must be the background. If neither the classifier nor that preference finds one, the evidence against
+    # all is discounted.
+    best_background = max(best[BACKGROUND], np.quantile(prior[BACKGROUND, graph.anchors], 1 - BEST_FRACTION))
+    prior[BACKGROUND] *= max(parameters.best_odds_min * (1 - best_background) / best_background, 1)
     prior = _normalise(prior)
 
     is_rider, posterior = np.zeros(len(shakes), bool), np.tile(prior, (len(steps), 1, 1))
@@ -73,7 +74,7 @@ def decide_layers(
     return WindowLayers(
         prior,
         _normalise(posterior),
-        ambiguity=float(np.interp(min(doubt, best[RIDER]), parameters.ambiguity_range, (0, 1))),
+        ambiguity=float(np.interp(min(1 - best[BACKGROUND], best[RIDER]), parameters.ambiguity_range, (0, 1))),
         rattle=float(np.mean(is_rider & (2 * shakes > 1))),
         overlay=fixed_blocks & (np.median(coherence, axis=0) > parameters.coherence_min),
     )
