@@ -7,6 +7,8 @@ Points are complex numbers x + iy in the unit frame, and k is the number of matc
 
 from __future__ import annotations
 
+from dataclasses import replace
+
 import numpy as np
 
 from stabilize.core import Float
@@ -48,9 +50,12 @@ class RowTerm:
         readout_axis, basis = self._choose_basis(matches, plain.residual)
         scales_px = [ratio * self._parameters.local_px for ratio in thresholds.scale_ratios]
         fit = fit_homography(matches, plain.residual, self._parameters, basis, scales_px)
+        # Only the term's own gain counts: from a wide scale, the homography alone may bend to take in a moving object.
+        without_term = replace(fit, residual=fit.residual + fit.term @ basis)
+        gained_weight = min(outlier_weight, self._outlier_weight(matches, without_term))
+        gained_weight -= self._outlier_weight(matches, fit)
         # Snow or traffic may be most of the outliers, and no row term explains those. So if the inliers are fewer, the
         # gain is compared with them.
-        gained_weight = outlier_weight - self._outlier_weight(matches, fit)
         inlier_weight = total_weight - outlier_weight
         if gained_weight <= self._parameters.row_gain * min(outlier_weight, inlier_weight):
             return None
