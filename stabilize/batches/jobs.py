@@ -18,6 +18,7 @@ from stabilize.batches.clip_list import GYRO, OUTPUT, SOURCE, ignored_columns, i
 from stabilize.batches.tuned import output_name, read_tuned, with_values
 from stabilize.errors import InputError, UsageError, file_errors
 from stabilize.files.datasets import recognise_dataset
+from stabilize.files.images import folder_entries, is_pattern, is_sequence_folder, sequence_at
 from stabilize.files.lists import Row, read_list
 from stabilize.gyro.lens.library import folder_state
 from stabilize.gyro.readers import logs_beside
@@ -59,7 +60,7 @@ class Job:
     """One clip of a batch, with its output and settings."""
 
     source: Path
-    """Path of the input video."""
+    """Path of the input video, of a folder of numbered images, or their pattern."""
     target: Path
     """Path of the output. Its folder is created if necessary."""
     config: Config
@@ -76,6 +77,12 @@ class Job:
         """All video files of the clip."""
         return self.source, *self.later_chapters
 
+    @property
+    def files(self) -> tuple[Path, ...]:
+        """The files that hold the frames: the videos, or the images of a folder or a pattern. Raises InputError."""
+        with file_errors():
+            return images.files if (images := sequence_at(self.source)) else self.videos
+
     def key(self) -> str:
         """Return a hash of the input, logs, weights, LUT, settings and version. Equal keys give the same output.
 
@@ -88,7 +95,7 @@ class Job:
         from stabilize.pipeline.networks import weight_files  # imported late: it loads the solvers
 
         named = filter(os.path.isfile, setting_files(self.config))  # a missing one may not be needed
-        files = [fingerprint(file).sha256 for file in (*self.videos, *self.logs(), *named, *weight_files(self.config))]
+        files = [fingerprint(file).sha256 for file in (*self.files, *self.logs(), *named, *weight_files(self.config))]
         encode = replace(self.config.encode, overwrite=False)
         render = replace(self.config.render, lut=None)  # a LUT counts by its content, not by its name
         config = replace(self.config, render=render, encode=encode)
@@ -215,25 +222,32 @@ def _jobs(source: Path, folder: Path, config: Config, home: Path | None, note: N
     if source.suffix.lower() == LIST_SUFFIX:
         yield from _listed(source, folder, config, home, note)
     elif os.path.isdir(source):  # (Path's own raises OSError where a name is too long)
-        for video in _without_results(source, list(_videos(source, folder)), note):
+        videos = _without_results(source, list(_videos(source, folder)), note)
+        # Beside videos, numbered images are usually photos.
+        for video in videos or filter(is_sequence_folder, _folders(source, folder)):
             yield Job(video, _target(video, home or source, folder, config), config)
-    elif os.path.exists(source):
+    elif os.path.exists(source) or is_pattern(source):
         yield Job(source, _target(source, home or source.parent, folder, config), config)
     else:
         raise InputError(f"{source}: no such file or folder")
 
 
 def _videos(root: Path, without: Path) -> Iterator[Path]:
-    """All below a folder in order, hidden ones and the results of batches left out."""
+    """Yield the videos in all `_folders`."""
+    for here in _folders(root, without):
+        named = (file for file in folder_entries(here) if file.suffix.lower() in VIDEO_SUFFIXES)
+        yield from (file for file in named if not file.name.startswith(".") and not os.path.isdir(file))
+
+
+def _folders(root: Path, without: Path) -> Iterator[Path]:
+    """Yield a folder and all below it in order, except hidden ones and the results of batches."""
     for place, folders, names in os.walk(root):
         here = Path(place)
         if LEDGER in names and here != root:
             folders.clear()
             continue
         folders[:] = sorted(f for f in folders if not f.startswith(".") and not _same(here / f, without))
-        for name in sorted(names):
-            if Path(name).suffix.lower() in VIDEO_SUFFIXES and not name.startswith("."):
-                yield here / name
+        yield here
 
 
 def _without_results(root: Path, videos: list[Path], note: NoteCallback | None) -> list[Path]:
@@ -251,7 +265,11 @@ def _same(one: Path, other: Path) -> bool:
 
 def _target(video: Path, home: Path, folder: Path, config: Config) -> Path:
     """Where the result of a video goes: it lies in `folder` as that does in `home`."""
-    wanted = folder / os.path.relpath(os.path.abspath(video), os.path.abspath(home))
+    video, home = Path(os.path.abspath(video)), Path(os.path.abspath(home))
+    if is_pattern(video) or os.path.isdir(video):  # Images give a video that is named after their folder.
+        images = video.parent if is_pattern(video) else video
+        video, home = images.with_name(f"{images.name}.mp4"), images.parent if home == images else home
+    wanted = folder / os.path.relpath(video, home)
     return wanted.with_suffix(output_suffix(wanted, config.encode.named_codec))
 
 

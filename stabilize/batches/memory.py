@@ -6,11 +6,14 @@ It does not grow with the length.
 
 from __future__ import annotations
 
+import math
+
 from stabilize.batches.jobs import Job
 from stabilize.errors import StabilizeError
 from stabilize.geometry.frame_rate import rate_factor
 from stabilize.motion.sources import CLASSICAL_SOURCES
 from stabilize.runtime.resources import total_memory_bytes
+from stabilize.video.image_sequence import DEFAULT_FPS, image_size
 from stabilize.video.probe import probe
 
 BASE_BYTES = 130 << 20  # includes 30 MB of frames that wait for the choice of the world
@@ -23,10 +26,18 @@ WAITING_IMAGE_BYTES = 32 << 20  # in addition, if a tripod or a selected subject
 USABLE_SHARE = 0.8  # of the machine's or the container's memory
 
 
+def _frame_format(job: Job) -> tuple[int, float]:
+    """Return the number of pixels in a frame of a clip, and the time between frames. Raises InputError."""
+    if (first := job.files[0]) != job.source:
+        return math.prod(image_size(first)), 1 / (job.config.decode.fps or DEFAULT_FPS)
+    video = probe(job.source).video
+    return video.geometry.width * video.geometry.height, float(1 / video.average_rate)
+
+
 def memory_bytes(job: Job) -> int:
     """About as much as a clip takes at its peak; the least where it cannot be read, since it ends at once then."""
     try:
-        video = probe(job.source).video
+        pixels, interval_s = _frame_format(job)
     except StabilizeError:
         return BASE_BYTES
     per_px = BYTES_PER_PX if job.config.path.output_border == "crop" else BYTES_PER_PX_FILLED
@@ -34,8 +45,8 @@ def memory_bytes(job: Job) -> int:
     refinement = REFINEMENT_BYTES if job.config.fuse.quality == "high" else 0
     keeps_images = job.config.path.tripod or job.config.motion.subject is not None
     per_30_fps = LOOK_AHEAD_BYTES + WAITING_IMAGE_BYTES * keeps_images
-    look_ahead = round(per_30_fps * (rate_factor(float(1 / video.average_rate)) - 1))
-    frames = video.geometry.width * video.geometry.height * per_px
+    look_ahead = round(per_30_fps * (rate_factor(interval_s) - 1))
+    frames = pixels * per_px
     return BASE_BYTES + frames + network + refinement + look_ahead + DEBLUR_BYTES * job.config.render.deblur
 
 

@@ -28,7 +28,7 @@ LENGTH_TOLERANCE_FRAMES = 2  # per file; headers round their lengths
 
 def footage_of(job: Job) -> Footage:
     """Return what identifies the videos of a job. Raises InputError."""
-    return [[found.size_bytes, found.sha256] for found in map(fingerprint, job.videos)]
+    return [[found.size_bytes, found.sha256] for found in map(fingerprint, job.files)]
 
 
 def output_state(target: Path) -> dict[str, int]:
@@ -58,9 +58,9 @@ def has_footage(job: Job, record: Record) -> bool:
     try:
         if "footage" not in record:
             return _resembles_source(job, record)
-        return len(record["footage"]) <= len(job.videos) and all(
+        return len(record["footage"]) <= len(job.files) and all(
             fingerprint(video, size_bytes).sha256 == sha256
-            for video, (size_bytes, sha256) in zip(job.videos, record["footage"], strict=False)
+            for video, (size_bytes, sha256) in zip(job.files, record["footage"], strict=False)
         )
     except InputError:
         return False
@@ -71,7 +71,7 @@ def describe_footage(job: Job, record: Record) -> str:
     if "footage" not in record:
         origin = f"an earlier version made it from {record['source']} and saved no checksum"
         return f"cannot be verified as the result of this footage ({origin})"
-    if (chapters := len(record["footage"])) > len(job.videos):
+    if (chapters := len(record["footage"])) > len(job.videos) and os.path.isfile(job.source):
         return f"was joined from {chapters} chapters, and would be replaced by the result of {len(job.videos)}"
     if record["source"] == str(job.source):
         return f"is the result of other footage, which was at {job.source} before"

@@ -18,8 +18,9 @@ from stabilize.batches.provenance import Footage, footage_of
 from stabilize.batches.tuned import TUNED
 from stabilize.batches.worker import JobResult, Progress
 from stabilize.batches.workers import Workers, cluster_workers, local_workers
-from stabilize.errors import ClusterError, OutputError, StabilizeError, file_errors
+from stabilize.errors import ClusterError, OutputError, StabilizeError, UsageError, file_errors
 from stabilize.files.collisions import File, check_distinct
+from stabilize.files.images import is_pattern
 from stabilize.files.writing import check_target, write_text
 from stabilize.notes.note import Note, as_notes, merge_notes
 from stabilize.reporting.report import Report
@@ -76,6 +77,8 @@ def check_jobs(jobs: Sequence[Job], folder: Path, inputs: Iterable[File] = (), l
     """
     read = [*inputs, *shared_files(job.config for job in jobs)]
     read += (file for job in jobs for video in job.videos for file in clip_files(video, job.config, job.gyro))
+    if pattern := next((job.target for job in jobs if is_pattern(job.target)), None):
+        raise UsageError(f"{pattern}: a batch writes only videos; name a video file, or write images with `run`")
     written = [*(job.target for job in jobs), *(folder / name for name in (LEDGER, PAGE, TUNED))]
     if logs is not None:
         from stabilize.fusion.gyro.folder import logs_at_risk

@@ -11,6 +11,7 @@ import time
 from collections.abc import Callable
 from concurrent.futures import wait
 from contextlib import ExitStack
+from dataclasses import replace
 from functools import partial
 from pathlib import Path
 from typing import Literal, NamedTuple
@@ -20,7 +21,8 @@ from stabilize.batches.jobs import Job, allow_overwrite
 from stabilize.batches.receipts import matches_receipt, write_receipt
 from stabilize.errors import StabilizeError, file_errors
 from stabilize.files import check_target
-from stabilize.files.leftovers import remove_abandoned, remove_own
+from stabilize.files.images import sequence_at
+from stabilize.files.leftovers import remove_abandoned, remove_own, temporary_folder
 from stabilize.files.writing import before_rename
 from stabilize.reporting.report import Report
 from stabilize.runtime import heap, signals
@@ -157,6 +159,14 @@ def _stabilize(job: Job, progress: StageProgress) -> Report:
         with before_rename(job.target, partial(write_receipt, job.target)):
             return stabilize_video(source, job.target, job.config, progress, job.gyro)
 
+    with file_errors():
+        images = sequence_at(job.source)
+    if images:
+        from stabilize.video.image_sequence import write_sequence_video
+
+        with file_errors(), temporary_folder(job.target.absolute().parent) as folder:
+            write_sequence_video(images, job.config.decode.fps, folder / f"{images.stem}.mov")
+            return replace(write(folder / f"{images.stem}.mov"), source=str(job.source))
     if not job.later_chapters:
         return write(job.source)
     from stabilize.video.chapters.joining import join

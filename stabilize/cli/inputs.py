@@ -16,8 +16,8 @@ from stabilize.files.leftovers import temporary_folder
 from stabilize.notes import input as input_notes
 
 if TYPE_CHECKING:
+    from stabilize.files.images import ImageSequence
     from stabilize.settings.config import Config
-    from stabilize.video.image_sequence import ImageSequence
 
 PIPE = "-"  # standard input or output
 

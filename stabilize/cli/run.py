@@ -43,11 +43,11 @@ if TYPE_CHECKING:
     from concurrent.futures import Executor
 
     from stabilize.core import Motion
+    from stabilize.files.images import ImageSequence
     from stabilize.pipeline.plan import RunPlan
     from stabilize.pipeline.request import Request
     from stabilize.reporting.solution import Solution
     from stabilize.settings.config import Config
-    from stabilize.video.image_sequence import ImageSequence
 
 PREVIEW_S_MAX = 600
 Inputs = Annotated[

@@ -9,6 +9,7 @@ from typing import Literal
 
 from stabilize.errors import UsageError, file_errors
 from stabilize.files import check_distinct, check_target, write_bytes
+from stabilize.files.images import PLACEHOLDER
 from stabilize.gyro.readers.discovery import SIDE_FILES
 from stabilize.handover import mlt, otio, stmap, tables, tracking, trf, tum, vidstab
 from stabilize.handover.footage import Footage
@@ -16,7 +17,7 @@ from stabilize.handover.gyroflow import gyroflow_files
 from stabilize.notes import handover as handover_notes
 from stabilize.text.messages import Message, Option
 from stabilize.video.encode.sequence_writer import stale_image_warnings
-from stabilize.video.image_sequence import PLACEHOLDER, sequence_outputs
+from stabilize.video.image_sequence import sequence_outputs
 
 
 @dataclass(frozen=True, slots=True)

@@ -11,13 +11,13 @@ from stabilize.core import Timeline
 from stabilize.errors import UsageError, file_errors
 from stabilize.files import check_files
 from stabilize.files.collisions import File
+from stabilize.files.images import is_pattern
 from stabilize.inspection.sheets import PANELS, SPHERE_PANELS
 from stabilize.pipeline.plan import RunPlan
 from stabilize.settings.parsing import parse_clock
 from stabilize.settings.schema import brief
 from stabilize.text.messages import Message, Option
 from stabilize.video.encode.containers import CONTAINERS
-from stabilize.video.image_sequence import is_pattern
 
 PANEL_PX_MIN, PANEL_PX_MAX = 160, 1920
 LARGE_PANEL_PX, SMALL_PANEL_PX = 640, 480

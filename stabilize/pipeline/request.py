@@ -6,8 +6,8 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Literal
 
+from stabilize.files.images import is_pattern
 from stabilize.files.reading import PathLike
-from stabilize.video.image_sequence import is_pattern
 
 PIPE = "-"
 Purpose = Literal["run", "render", "live", "tune", "handover", "inverse"]

@@ -13,6 +13,7 @@ import numpy as np
 from stabilize.batches.jobs import LIST_SUFFIX, VIDEO_SUFFIXES, clips
 from stabilize.core import UInt8
 from stabilize.errors import InputError
+from stabilize.files.images import SUFFIXES
 from stabilize.motion.shots import FLASH_FRAMES, is_cut
 from stabilize.motion.sources import PicturePair, prepare
 from stabilize.motion.sources.klt import klt
@@ -25,7 +26,6 @@ from stabilize.runtime.progress import StageProgress
 from stabilize.settings.config import Config
 from stabilize.training.shots import Footage
 from stabilize.video.decode.reader import read_rgb
-from stabilize.video.image_sequence import SUFFIXES
 
 CLIP_FRAMES_MIN = 30  # read fewer clips rather than fewer frames of each
 HELD_OUT_EVERY = 5

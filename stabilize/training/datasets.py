@@ -14,8 +14,8 @@ import numpy as np
 from stabilize.core import UInt8
 from stabilize.errors import InputError, file_errors
 from stabilize.files import read_bytes, read_text
+from stabilize.files.images import DEMUXERS, PICTURE_BYTES_MAX, SUFFIXES
 from stabilize.files.videos import MAX_PIXELS
-from stabilize.video.image_sequence import DEMUXERS, PICTURE_BYTES_MAX, SUFFIXES
 
 LIST_BYTES_MAX = 1 << 24
 HELD_OUT_EVERY = 5  # every fifth scene, in a dataset without a test split

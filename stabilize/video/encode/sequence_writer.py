@@ -12,13 +12,14 @@ import cv2
 import numpy as np
 
 from stabilize.errors import OutputError, UsageError, file_errors
+from stabilize.files.images import expand_pattern
 from stabilize.files.writing import write_bytes
 from stabilize.notes import files as notes
 from stabilize.notes.note import Note
 from stabilize.text.messages import Message, Option
 from stabilize.video.buffers import frame_to_ndarray
 from stabilize.video.frame import Frame
-from stabilize.video.image_sequence import expand_pattern, numbered
+from stabilize.video.image_sequence import numbered
 from stabilize.video.probe import VideoInfo
 
 DEEP_SUFFIXES = (".png", ".tif", ".tiff", ".jp2")  # formats with up to 16 bits

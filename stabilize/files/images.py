@@ -1,0 +1,120 @@
+"""Find the numbered images of a sequence: by a pattern such as img%03d.png, or in a folder."""
+
+from __future__ import annotations
+
+import os
+import re
+from collections.abc import Iterable
+from dataclasses import dataclass
+from pathlib import Path
+
+from stabilize.files.errors import ReadError
+from stabilize.files.reading import PathLike
+from stabilize.files.videos import MAX_PIXELS
+
+SUFFIXES = frozenset({".png", ".jpg", ".jpeg", ".tif", ".tiff", ".dpx", ".jp2"})
+DEMUXERS = "png_pipe,jpeg_pipe,tiff_pipe,dpx_pipe,j2k_pipe"
+DECODE_OPTIONS = {"format_whitelist": DEMUXERS, "max_pixels": str(MAX_PIXELS)}
+PICTURE_BYTES_MAX = 1 << 30
+PLACEHOLDER = re.compile(r"%(0\d)?d")
+NUMBERED = re.compile(r"(.*?)(\d{1,18})(\D*)", re.ASCII | re.DOTALL)  # the last number of a name counts
+SEQUENCES_LISTED = 4
+
+
+@dataclass(frozen=True, slots=True)
+class ImageSequence:
+    """Numbered images, sorted by number."""
+
+    pattern: Path
+    """Their common name, with a placeholder such as %04d."""
+    numbers: tuple[int, ...]
+    """Of each, increasing."""
+    files: tuple[Path, ...]
+
+    @property
+    def stem(self) -> str:
+        """The common name, without the number and the suffix."""
+        return PLACEHOLDER.sub("", self.pattern.stem).strip(" _-.") or self.pattern.absolute().parent.name
+
+    @property
+    def missing(self) -> int:
+        """How many numbers are missing, given the most common step between them."""
+        steps = [b - a for a, b in zip(self.numbers, self.numbers[1:], strict=False)]
+        usual = max(set(steps), key=steps.count, default=1)
+        return sum(max(step // usual - 1, 0) for step in steps)
+
+
+def is_pattern(path: PathLike) -> bool:
+    """Return whether a path is the pattern of an image sequence, and not an existing file."""
+    name = os.path.basename(path)
+    return len(PLACEHOLDER.findall(name)) == 1 and Path(name).suffix.lower() in SUFFIXES and not os.path.exists(path)
+
+
+def sequence_at(path: Path) -> ImageSequence | None:
+    """Return the images of a pattern or a folder, or None for another path. Raises ReadError for none or several."""
+    if is_pattern(path):
+        found = list(filter(None, [expand_pattern(path)]))
+    elif os.path.isdir(path):
+        found = sequences_among(folder_entries(path))
+    else:
+        return None
+    if len(found) != 1:
+        raise ReadError(f"{path}: {several_sequences(found) if found else 'has no numbered images'}")
+    return found[0]
+
+
+def is_sequence_folder(path: Path) -> bool:
+    """Return whether a path is a folder of numbered images, which may stand for a video."""
+    return os.path.isdir(path) and bool(sequences_among(folder_entries(path)))
+
+
+def folder_entries(folder: Path) -> list[Path]:
+    """Return the sorted entries of a folder; none if it cannot be listed."""
+    return sorted(folder.iterdir()) if os.access(folder, os.R_OK | os.X_OK) else []
+
+
+def is_image(file: Path) -> bool:
+    """Return whether a file is named like an image, and is not hidden."""
+    return file.suffix.lower() in SUFFIXES and not file.name.startswith(".")
+
+
+def sequences_among(files: Iterable[Path]) -> list[ImageSequence]:
+    """Return the sequences of two or more images among some files."""
+    return [one for one in _sequences(filter(is_image, files)) if len(one.files) > 1]
+
+
+def several_sequences(found: list[ImageSequence]) -> str:
+    """Ask the user to choose among sequences."""
+    names = ", ".join(f"{one.pattern} ({len(one.files)} images)" for one in found[:SEQUENCES_LISTED])
+    return f"found {len(found)} image sequences; give one of them: {names}"
+
+
+def expand_pattern(pattern: Path) -> ImageSequence | None:
+    """Return the existing images that match a pattern; None if there are none."""
+    before, after = (re.escape(part) for part in PLACEHOLDER.sub("\0", pattern.name).split("\0"))
+    name = re.compile(f"{before}(\\d{{1,18}}){after}", re.ASCII | re.DOTALL)
+    folder = pattern.parent
+    found = (
+        {file: match for file in folder.iterdir() if (match := name.fullmatch(file.name))} if folder.is_dir() else {}
+    )
+    return _in_order(pattern, [(int(match[1]), file) for file, match in found.items()]) if found else None
+
+
+def _sequences(files: Iterable[Path]) -> list[ImageSequence]:
+    """Group numbered images by the rest of their names."""
+    groups: dict[tuple[Path, str, str], list[tuple[int, Path]]] = {}
+    for file in files:
+        parts = NUMBERED.fullmatch(file.stem)
+        if parts is not None:
+            groups.setdefault((file.parent, parts[1], parts[3] + file.suffix), []).append((int(parts[2]), file))
+    return [_in_order(folder / f"{a}{_placeholder(a, b, group)}{b}", group) for (folder, a, b), group in groups.items()]
+
+
+def _placeholder(before: str, after: str, group: list[tuple[int, Path]]) -> str:
+    lengths = {len(file.name) - len(before) - len(after) for _, file in group}
+    return f"%0{lengths.pop()}d" if len(lengths) == 1 and lengths != {1} else "%d"
+
+
+def _in_order(pattern: Path, group: list[tuple[int, Path]]) -> ImageSequence:
+    numbers, files = zip(*sorted(group), strict=True)
+    return ImageSequence(pattern, numbers, files)
