@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import hashlib
 import os
 import re
 from pathlib import Path
@@ -26,6 +27,8 @@ METADATA_OPTIONS: dict[str, Any] = (
     {"metadata_errors": "surrogateescape"} if int(av.__version__.split(".")[0]) < 19 else {}
 )
 SOURCE_KEY = "stabilize_source"  # the tag with the file name of an output's input; Matroska writes it in capitals
+FINGERPRINT_KEY = "stabilize_source_fingerprint"  # the tag with that file's `source_fingerprint`
+FINGERPRINT_BYTES = 1 << 16
 _PLAYLISTS = (b"#EXTM3U", b"ffconcat", b"v=0", b"[playlist]", b"<MPD", b"<smil", b"<asx")
 
 
@@ -61,6 +64,17 @@ def _y4m_frame_size(file: Path) -> tuple[int, int] | None:
         header = stream.readline(512)
     width, height = re.search(rb" W(\d+)", header), re.search(rb" H(\d+)", header)
     return (int(width[1]), int(height[1])) if header.startswith(b"YUV4MPEG2 ") and width and height else None
+
+
+def source_fingerprint(path: Path) -> str:
+    """Return a short hash of a file's size and of its start and end; empty if it cannot be read."""
+    try:
+        with path.open("rb") as file:
+            head, size = file.read(FINGERPRINT_BYTES), file.seek(0, os.SEEK_END)
+            file.seek(max(size - FINGERPRINT_BYTES, 0))
+            return hashlib.sha256(size.to_bytes(8, "big") + head + file.read()).hexdigest()[:16]
+    except OSError:
+        return ""
 
 
 def pick_video(container: Any, path: PathLike) -> Any:

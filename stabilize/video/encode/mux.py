@@ -18,7 +18,6 @@ from stabilize.errors import OutputError, file_errors
 from stabilize.files import check_target, pending_file
 from stabilize.files.errors import DISK_FULL
 from stabilize.files.recording import Recording
-from stabilize.files.videos import SOURCE_KEY
 from stabilize.notes import output as output_notes
 from stabilize.notes.note import Note
 from stabilize.runtime.memory import memory_shortage
@@ -27,7 +26,7 @@ from stabilize.video.decode.open_input import OpenInput, reopen
 from stabilize.video.encode.encoder import FrameEncoder, ordinary_scheduling, with_payload
 from stabilize.video.encode.output_plan import OutputPlan
 from stabilize.video.encode.remux import TrackCopy, trim_range_s
-from stabilize.video.encode.streams import copy_tags, embedded_date, gps_position, open_output, source_name
+from stabilize.video.encode.streams import copy_tags, embedded_date, gps_position, open_output, source_tags
 from stabilize.video.metadata.camera_date import add_avi_date, add_mdpm_date
 from stabilize.video.metadata.matroska import set_pixel_aspect, set_sphere
 from stabilize.video.metadata.quicktime import (
@@ -191,8 +190,8 @@ class OutputFile:
                 yield "the ambient viewing environment of HDR"
             if stereo and not stereo.right_first and not add_stereo(file, stereo.side_by_side):
                 yield "the 3-D metadata"
-            if name := source_name(info):
-                add_tag(file, SOURCE_KEY, name)  # a failure loses nothing that the input had
+            for key, text in source_tags(info).items():
+                add_tag(file, key, text)  # a failure loses nothing that the input had
 
     def _complete_sphere(self, file: Path) -> Iterator[str]:
         assert self._copy is not None

@@ -15,7 +15,7 @@ import av
 from av.stream import Disposition
 
 from stabilize.files.leftovers import FOLDER_SUFFIX
-from stabilize.files.videos import METADATA_OPTIONS, SOURCE_KEY
+from stabilize.files.videos import FINGERPRINT_KEY, METADATA_OPTIONS, SOURCE_KEY, source_fingerprint
 from stabilize.video.encode.codecs import Encoding
 from stabilize.video.encode.containers import Container
 from stabilize.video.metadata.colour import FULL_RANGE, LIMITED_RANGE, Colour
@@ -75,6 +75,12 @@ def source_name(info: MediaInfo) -> str:
     """Return the input's file name for the tag `SOURCE_KEY`; empty for a stream or one of our temporary files."""
     is_temporary = info.path.parent.name.endswith(FOLDER_SUFFIX)
     return info.path.name if info.is_named_in_output and os.path.isfile(info.path) and not is_temporary else ""
+
+
+def source_tags(info: MediaInfo) -> dict[str, str]:
+    """Return the tags by which `metrics` finds the input; none if it has no `source_name`."""
+    name = source_name(info)
+    return {SOURCE_KEY: name, FINGERPRINT_KEY: source_fingerprint(info.path)} if name else {}
 
 
 def gps_position(metadata: dict[str, str]) -> str | None:
@@ -187,8 +193,8 @@ def copy_tags(output: Any, stream: Any, source: Any, info: MediaInfo, container:
         output.metadata.setdefault("creation_time", f"{day}T12:00:00Z")  # noon is the same day in nearly every zone
     if info.is_previewed:
         output.metadata[PREVIEW_KEY] = "1"
-    if container.is_matroska and (name := source_name(info)):  # MP4 and QuickTime get it from `quicktime.add_tag`
-        output.metadata[SOURCE_KEY] = name
+    if container.is_matroska:  # MP4 and QuickTime get them from `quicktime.add_tag`
+        output.metadata.update(source_tags(info))
     if reel := next((s.metadata["reel_name"] for s in source.streams if "reel_name" in s.metadata), None):
         stream.metadata["reel_name"] = reel  # the muxer writes it with the timecode, from which editors find a clip
     set_timecode(output, stream, output_tags({"timecode": info.timecode}, info)["timecode"], container)
