@@ -252,7 +252,14 @@ class Clip:
         notes = (*warnings, *self._scope_notes(solution))
         notes += (self.info.decoder_note,) if self.info.decoder_note else ()
         report = solution.report(
-            self.info, target, self._seconds, notes, plan.request.mask, frames=frames, invented=self._invented
+            self.info,
+            target,
+            self._seconds,
+            notes,
+            plan.request.mask,
+            frames=frames,
+            invented=self._invented,
+            uncropped=self.config.render.uncropped,
         )
         for stage, duration_s in report.seconds.items():
             logger.debug("the stage %s took %.2f s", stage, duration_s)

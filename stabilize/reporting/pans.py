@@ -2,8 +2,8 @@
 
 Shake is the distance from a smoothed path, so it includes the curve with which a pan starts and stops. In an output
 that keeps the pan, that curve can be all that is left. Here only vibration counts during a pan, and all shake counts
-elsewhere. Pans are found in the input's tracked motion, and input and output pass through the same linear filter, so
-the solver has no say in what is left out.
+elsewhere. A pan must be in both the input and the output: sway that the solver has added, or a move that it has
+removed, is shake. `metrics` has the same definition, in code of its own.
 """
 
 from __future__ import annotations
@@ -16,8 +16,8 @@ from stabilize.geometry.smoothing import Signal, high_pass, in_frames, running_m
 from stabilize.path.measure import Shake, SolvedPath, in_output, path_intervals, rms_shake
 from stabilize.path.shake import SHAKE_SIGMA_S, FrameShake, frame_shake
 
-PAN_RADIUS_S = 1.0  # Travel is measured from this long before a frame to this long after it.
-PAN_TRAVEL_UNITS = 0.1, 0.2  # over which sway becomes a pan: 5 to 10 % of the long side
+PAN_RADIUS_S = 1.0  # Travel is measured along the path, from this long before a frame to this long after it.
+PAN_TRAVEL_UNITS = 0.08, 0.16  # over which sway becomes a pan: 4 to 8 % of the long side
 # Repeating a Gaussian high-pass steepens it. It passes half at 1 Hz, where the vibration of `metrics` starts.
 VIBRATION_SIGMA_S, VIBRATION_PASSES = 0.355, 8
 
@@ -27,7 +27,7 @@ def shake_without_pans(runs: list[slice], path: SolvedPath, steps: Complex) -> t
     interval_s, intervals = path.timeline.interval_s, path_intervals(path)
     shakes: tuple[list[FrameShake], list[FrameShake]] = [], []
     for run in runs:
-        weight = _pan_weight(steps[0, run, 1], interval_s)
+        weight = np.minimum(*(_pan_weight(shift, interval_s) for shift in steps[:, run, 1]))
         for parts, run_steps in zip(shakes, steps[:, run], strict=True):
             whole = frame_shake(run_steps, interval_s, intervals[run])
             shift = whole.shift - weight * _slow_part(whole.shift, intervals[run], interval_s)
@@ -41,7 +41,8 @@ def _pan_weight(shift: Complex, interval_s: float) -> Float:
     position = running_sum(shift)
     radius = max(round(in_frames(PAN_RADIUS_S, interval_s)), 1)
     smoothed = np.pad(position - high_pass(position, in_frames(SHAKE_SIGMA_S, interval_s)), radius, mode="edge")
-    travel = np.abs(smoothed[2 * radius :] - smoothed[: -2 * radius])
+    distance = running_sum(np.abs(np.diff(smoothed)))
+    travel = distance[2 * radius :] - distance[: -2 * radius]
     return smoothstep(running_maximum(travel, 2 * radius + 1), *PAN_TRAVEL_UNITS)
 
 

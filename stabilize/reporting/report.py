@@ -123,6 +123,8 @@ class Report:
     """Time of that frame, in seconds from the first frame, before any retiming; None if nothing was invented."""
     projection: Projection | None = None
     """That of 360-degree video, whose shake is that of a front view with a field of view of 90 degrees."""
+    uncropped: bool = False
+    """Whether the path was rendered without its crop, which the cropping ratios and the zoom still describe."""
 
     @property
     def cropping_ratio(self) -> float:

@@ -19,7 +19,6 @@ NEARLY_STEADY_FACTOR = 2.0  # below this multiple of those, a larger crop gained
 STEADIER_RATIO_MIN = 1.05  # a smaller improvement is not visible
 STEADIER_RATIO_MAX = 100.0  # a larger ratio only means that the output is still
 RESOLVED_PERCENT = 0.08  # below this residual shake, the tracking errors that it omits are a large part of the true one
-KEPT_PAN_FRACTION = 0.5  # of the input's shake: with more of it in kept pans, the ratio mainly compares those
 CONSTANT_ZOOM_RATIO = 1.002  # of the highest to the lowest zoom: 2 px at the edges of a 1080p frame
 BREATHING_PERCENT = 0.5  # a smaller variation of the zoom is not visible
 DRIFT_PERCENT_S = 2.0  # a lower median zoom speed is not visible
@@ -51,9 +50,15 @@ def summary_message(figures: Report | Evidence) -> Message:
         facts.append(f"{_percent(figures.filled)} filled on average, {_percent(figures.most_filled)} at most")
         if isinstance(figures, Report) and figures.most_invented:
             facts.append(f"up to {_percent(figures.most_invented)} invented")
+    elif _is_uncropped(figures):
+        facts[-1] = f"rendered uncropped ({facts[-1]} if cropped)"
     elif figures.zoom_range and figures.least_crop_kept < NOTHING_CROPPED_MIN and not _stays_steady(figures):
         facts.append(_zoom(figures.zoom_range, figures.crop_breathing, figures.crop_speed))
     return join_messages("; ", [join_messages(", ", facts), *_advice(figures)])
+
+
+def _is_uncropped(figures: Report | Evidence) -> bool:
+    return isinstance(figures, Report) and figures.uncropped
 
 
 def _kept(figures: Report | Evidence) -> str:
@@ -96,24 +101,20 @@ def _remaining_roll(figures: Report | Evidence) -> list[str]:
     return ["the roll remains"] if is_kept and dominates and has_ratio else []
 
 
+def _headline_shakes(figures: Report | Evidence) -> tuple[Shake, Shake]:
+    """Return the shake of the input and the output apart from pans, or all of it where that is not known.
+
+    The crop magnifies a kept pan. Anything beyond that is sway that the path has added, which must not be hidden.
+    """
+    before, after = figures.shake_before, figures.shake_after
+    if after.shift_percent * figures.least_crop_kept**0.5 > STEADIER_RATIO_MIN * before.shift_percent:
+        return before, after
+    return figures.without_pans_before or before, figures.without_pans_after or after
+
+
 def _background_gain(figures: Report | Evidence) -> str:
-    whole = _camera_gain(figures.shake_before, figures.shake_after)
-    if (shakes := _without_kept_pans(figures)) is None:
-        return whole
-    gain = "already steady" if all(map(_is_steady, shakes)) else _camera_gain(*shakes)
-    return whole if gain == whole else f"{gain} apart from pans"
-
-
-def _without_kept_pans(figures: Report | Evidence) -> tuple[Shake, Shake] | None:
-    """Return the shake of the input and the output apart from pans, if those are most of the shake of both."""
-    before, after = figures.without_pans_before, figures.without_pans_after
-    if before is None or after is None:
-        return None
-    whole_before, whole_after = figures.shake_before.shift_percent, figures.shake_after.shift_percent
-    is_mostly_pans = whole_after - after.shift_percent > KEPT_PAN_FRACTION * max(whole_before, whole_after)
-    # The crop magnifies a kept pan. Anything beyond that is sway that the path has added, which must not be hidden.
-    is_kept = whole_after * figures.least_crop_kept**0.5 < STEADIER_RATIO_MIN * whole_before
-    return (before, after) if is_mostly_pans and is_kept else None
+    shakes = _headline_shakes(figures)
+    return "already steady" if all(map(_is_steady, shakes)) else _camera_gain(*shakes)
 
 
 def _camera_gain(before: Shake, after: Shake) -> str:
@@ -128,7 +129,7 @@ def _camera_gain(before: Shake, after: Shake) -> str:
 def _shift_gain(before: Shake, after: Shake) -> str:
     ratio = before.shift_percent / max(after.shift_percent, RESOLVED_PERCENT)
     is_unresolved = after.shift_percent < RESOLVED_PERCENT and STEADIER_RATIO_MIN <= ratio <= STEADIER_RATIO_MAX
-    return f"{'about ' if is_unresolved else ''}{_steadier(ratio)}"
+    return f"{'more than ' if is_unresolved else ''}{_steadier(ratio)}"
 
 
 def _steadier(ratio: float) -> str:
@@ -194,11 +195,11 @@ def _shake_rows(source: Report | Evidence) -> list[tuple[str, str]]:
     before, after, part = source.shake_before, source.shake_after, measured_part_text(source.shake_fraction)
     if source.projection is not None:
         return [("predicted shake", f"{after.sphere_deg:.3f} degrees (input {before.sphere_deg:.3f}){part}")]
-    shake, without_pans = _shift_text(before, after) + part, _without_kept_pans(source)
+    shake, without_pans = _shift_text(before, after), _shift_text(*_headline_shakes(source))
     roll = f"{after.roll_deg:.3f} degrees (input {before.roll_deg:.3f})"
     return [
-        *([("predicted shake", shake)] if round(max(before.shift_percent, after.shift_percent), 3) else []),
-        *([("without pans", _shift_text(*without_pans))] if without_pans else []),
+        *([("predicted shake", shake + part)] if round(max(before.shift_percent, after.shift_percent), 3) else []),
+        *([("without pans", without_pans)] if without_pans != shake else []),
         *([("predicted roll", roll)] if round(max(before.roll_deg, after.roll_deg), 3) else []),
     ]
 
@@ -226,6 +227,8 @@ def _cropping(source: Report | Evidence) -> str:
     text = f"{source.crop_kept:.3f} of the frame area (minimum {source.least_crop_kept:.3f})"
     if source.window_cropping_ratio is not None:
         text += f", {source.window_cropping_ratio:.3f} of the largest window with this aspect ratio"
+    if _is_uncropped(source):
+        return f"{text}, if cropped"
     return text if source.border == "crop" else f"{text}, counting the filled area"
 
 

@@ -207,7 +207,7 @@ class RenderConfig(Settings):
         about(
             "Render the cropped path without its zoom, with black borders, for the metrics of DVS and NNDVS.",
             "--uncropped",
-            details="The summary still describes the cropped result.",
+            details="The summary gives the cropping ratio that the crop would have had.",
         ),
     ] = False
     view: Annotated[

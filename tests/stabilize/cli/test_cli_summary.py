@@ -37,8 +37,8 @@ def test_a_steadied_clip() -> None:
 @pytest.mark.parametrize(
     "after, text",
     [
-        (0.0, "about 38x steadier"),
-        (0.079, "about 38x steadier"),
+        (0.0, "more than 38x steadier"),
+        (0.079, "more than 38x steadier"),
         (0.1, "30x steadier"),
         (0.2, "15x steadier"),
         (2.5, "1.2x steadier"),

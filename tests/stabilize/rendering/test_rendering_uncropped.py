@@ -25,6 +25,7 @@ def test_zooming_into_the_uncropped_video_gives_the_cropped_one(solver, clip, tm
         report = stabilize.stabilize_video(
             clip, target, solver=solver, zoom="static", codec="ffv1", uncropped=uncropped
         )
+        assert report.uncropped == ("uncropped" in report.verdict) == uncropped
         videos.append(np.array([frame.planes[0].astype(np.float32) for frame in read_frames(target)]))
     cropped, wide = videos
     zoom = cv2.getRotationMatrix2D((95.5, 53.5), 0, report.cropping_ratio**-0.5)
