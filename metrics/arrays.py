@@ -11,9 +11,7 @@ from typing import Any
 
 from stabilize.files.leftovers import temporary_folder
 from stabilize.metrics.errors import file_errors
-from stabilize.metrics.video import probe
-
-DEFAULT_FPS = 30.0
+from stabilize.metrics.video import DEFAULT_FPS, probe
 
 
 @contextmanager

@@ -48,6 +48,8 @@ Ignore = Annotated[list[str] | None, typer.Option("--ignore", metavar="REGION", 
 PROJECTION_HELP = "equirect measures the rotational shake of 360-degree video; auto does if a video has that metadata."
 Projection = Annotated[str, typer.Option("--projection", metavar="auto|equirect", help=PROJECTION_HELP)]
 Flat = Annotated[bool, typer.Option("--flat", help="Measure 360-degree video as if it were flat.")]
+FPS_HELP = "Frame rate of image sequences. The default is that of the other video, or 30 if both are images."
+Fps = Annotated[float | None, typer.Option("--fps", help=FPS_HELP, show_default=False)]
 
 
 def metrics_command(
@@ -61,6 +63,8 @@ def metrics_command(
     projection: Projection = "auto",
     flat: Flat = False,
     show_all: Annotated[bool, typer.Option("--all", help="Print all metrics, not only the main ones.")] = False,
+    explain: Annotated[bool, typer.Option("--explain", help="Print the definitions of the main metrics too.")] = False,
+    fps: Fps = None,
     as_json: Annotated[bool, typer.Option("--json", help="Print all metrics as JSON.")] = False,
     csv: Annotated[Path | None, typer.Option("--csv", help="Write per-frame measurements to this CSV file.")] = None,
     report: Annotated[
@@ -71,8 +75,9 @@ def metrics_command(
 ) -> None:
     """Measure the stability, distortion, cropping ratio, residual shake and worst jerk of a stabilised video.
 
-    The video may come from any stabiliser. Several outputs are compared side by side. For a trimmed output, the
-    matching part of the input is found automatically. 360-degree video gets its rotational shake in degrees.
+    The video may come from any stabiliser, also as a folder or a pattern of images. Several outputs are compared side
+    by side. A trim, a delay or another frame rate is found automatically. 360-degree video gets its rotational shake
+    in degrees.
     """
     from stabilize.metrics.input_search import choose_input, input_candidates
     from stabilize.metrics.judging import open_session, parse_modes
@@ -80,7 +85,7 @@ def metrics_command(
     from stabilize.metrics.progress import progress
     from stabilize.metrics.robust.selection import select
     from stabilize.metrics.sphere.projection import flat_only
-    from stabilize.metrics.video import expected_frames, probe, unchanged
+    from stabilize.metrics.video import expected_frames, files_of, probe, unchanged
 
     modes = parse_modes(mode or ())
     prepare_process()
@@ -91,7 +96,7 @@ def metrics_command(
     if no_ref and ref is not None:
         raise UsageError("--ref and --no-ref contradict each other: give only one")
     candidates = [] if no_ref or ref else input_candidates(outs)
-    inputs = [*outs, *(candidates if ref is None else [ref])]
+    inputs = [file for video in (*outs, *(candidates if ref is None else [ref])) for file in files_of(video)]
     with file_errors():
         check_files(inputs, [csv, report], overwrite)
     if ref is None and not no_ref:
@@ -104,7 +109,7 @@ def metrics_command(
     show_progress = not (quiet or as_json)
     texts: dict[Path, str] = {}
     by_mode: dict[str, list[Judgement]] = {name: [] for name in modes}
-    session = open_session(outs, ref, modes, projection, flat=flat, selection=selection)
+    session = open_session(outs, ref, modes, projection, flat=flat, selection=selection, fps=fps)
     with unchanged(*outs, ref), closing(session):
         for out, name in product(outs, modes):
             label = f"measuring {out.name}" + f" ({name})" * (len(modes) > 1)
@@ -122,16 +127,16 @@ def metrics_command(
             with file_errors():
                 write_text(path, text, inputs, overwrite)
     finally:  # print the scores even if the files cannot be written
-        _print_results(by_mode, as_json, show_all)
+        _print_results(by_mode, as_json, show_all, explain)
 
 
-def _print_results(by_mode: dict[str, list[Judgement]], as_json: bool, show_all: bool) -> None:
+def _print_results(by_mode: dict[str, list[Judgement]], as_json: bool, show_all: bool, explain: bool) -> None:
     everything = [judgement for judgements in by_mode.values() for judgement in judgements]
     if as_json:
         _print_json(everything)
     else:
         for judgements in by_mode.values():
-            _print_tables(judgements, show_all)
+            _print_tables(judgements, show_all, explain)
     _ask_if_swapped(everything)
     _warn_of_violations(everything)
     _warn_of_layers(everything)
@@ -184,7 +189,7 @@ def _print_json(judgements: list[Judgement]) -> None:
     say_json(facts[0] if len(facts) == 1 else facts)
 
 
-def _print_tables(judgements: list[Judgement], show_all: bool) -> None:
+def _print_tables(judgements: list[Judgement], show_all: bool, explain: bool) -> None:
     from stabilize.metrics.names import output_names
     from stabilize.metrics.tables import comparison_table, headline_table, print_table, scores_table
     from stabilize.metrics.verdict import verdict
@@ -196,7 +201,7 @@ def _print_tables(judgements: list[Judgement], show_all: bool) -> None:
     if show_all:
         print_table(scores_table(judgements[0]) if len(judgements) == 1 else comparison_table(judgements))
     else:
-        print_table(headline_table(judgements))
+        print_table(headline_table(judgements, explain=explain))
 
 
 def _by_old_names(scores: Mapping[str, Any]) -> dict[str, Any]:

@@ -6,7 +6,7 @@ from collections.abc import Generator, Iterator, Sequence
 from contextlib import closing
 from dataclasses import dataclass, replace
 from functools import cached_property
-from itertools import count
+from itertools import count, islice
 
 from stabilize.metrics.compat.sift import Features
 from stabilize.metrics.model import Timing
@@ -107,6 +107,10 @@ class Footage:
 
     def frames_at(self, times: Sequence[GrayFrame], timing: Timing) -> list[tuple[GrayFrame, GrayFrame]]:
         """Pair frames of another video with this video's frames of the same moments."""
+        if timing.by_index:
+            wanted = {frame.index: frame for frame in times}
+            frames = islice(self.frames(), max(wanted, default=0) + 1)
+            return [(wanted[own.index], own) for own in frames if own.index in wanted]
         tolerance_s = pairing_tolerance_s(self.info) / timing.speed
         pairs = pair_by_time(times, retimed(self.frames(), timing), tolerance_s)
         return [(frame, own) for frame, own in pairs if own is not None]
@@ -138,7 +142,7 @@ class Footage:
     def _read(self) -> Generator[tuple[GrayFrame | None, ReadLog]]:
         """Yield each frame, and None at the end, with a copy of the log: the decoder runs ahead of the reader."""
         log = ReadLog()
-        with closing(read_gray(self.info.path, self._size, log)) as frames:
+        with closing(read_gray(self.info.path, self._size, log, self.info.fps)) as frames:
             for frame in frames:
                 yield frame, replace(log)
         yield None, log

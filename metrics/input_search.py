@@ -8,9 +8,9 @@ from contextlib import closing
 from pathlib import Path
 
 from stabilize.files.errors import LocalFileError
-from stabilize.files.videos import SOURCE_KEY, open_video
+from stabilize.files.videos import FINGERPRINT_KEY, SOURCE_KEY, open_video, source_fingerprint
 from stabilize.metrics.dataset.layout import SUFFIXES
-from stabilize.metrics.errors import MismatchError, VideoReadError
+from stabilize.metrics.errors import MismatchError, UsageError, VideoReadError
 from stabilize.metrics.footage import Footage
 from stabilize.metrics.matching import find_timing
 from stabilize.metrics.sphere.footage import SphereFootage
@@ -38,13 +38,17 @@ def recorded_name(video: Path) -> str:
 
     The tag is untrusted, so a path or an address is ignored.
     """
-    try:
-        with open_video(video) as container:
-            name = next((str(text) for key, text in container.metadata.items() if key.lower() == SOURCE_KEY), "")
-    except LocalFileError:
-        return ""
+    name = _tag(video, SOURCE_KEY)
     is_file_name = Path(name).name == name and name != os.pardir and len(name) <= NAME_LENGTH_MAX
     return name if is_file_name else ""
+
+
+def _tag(video: Path, name: str) -> str:
+    try:
+        with open_video(video) as container:
+            return next((str(text) for key, text in container.metadata.items() if key.lower() == name), "")
+    except LocalFileError:
+        return ""
 
 
 def _by_recorded_name(out: Path) -> list[Path]:
@@ -78,13 +82,24 @@ def choose_input(
     *,
     flat: bool = False,
 ) -> Path | None:
-    """Return the first candidate whose content matches every output, or None. Each decision goes to `on_note`."""
+    """Return the candidate that matches every output, or None. Each decision goes to `on_note`.
+
+    Raises `UsageError` if different files match. Copies of one file count once.
+    """
+    matching: dict[str, Path] = {}
     for candidate in candidates:
+        if (fingerprint := source_fingerprint(candidate)) in matching:
+            continue
         if reason := _rejection(outs, candidate, projection, flat):
             on_note(f"note: {candidate} is not used as the input: {reason}")
         else:
-            on_note(f"note: using {candidate} as the input")
-            return candidate
+            matching[fingerprint] = candidate
+    if len(matching) > 1:
+        names = " or ".join(map(str, matching.values()))
+        raise UsageError(Message(f"the input may be {names}; name it with ", Option("--ref")))
+    for candidate in matching.values():
+        on_note(f"note: using {candidate} as the input")
+        return candidate
     if not candidates and (name := recorded_name(outs[0])):
         on_note(Message(f"note: the input {name!r} of {outs[0]} was not found; pass it with ", Option("--ref")))
     return None
@@ -93,6 +108,8 @@ def choose_input(
 def _rejection(outs: Sequence[Path], candidate: Path, projection: str, flat: bool) -> str:
     """Return why a video is not the input of these outputs; empty if it is. An unreadable output is an error."""
     for info in map(probe, outs):
+        if _tag(info.path, FINGERPRINT_KEY) not in ("", source_fingerprint(candidate)) and info.path != candidate:
+            return f"it is not the file that {info.path} was made from"
         try:
             footage = SphereFootage if choose_sphere([*outs, candidate], projection, flat=flat) else Footage
             with closing(footage(info)) as output, closing(footage(probe(candidate))) as source:

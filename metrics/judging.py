@@ -3,8 +3,9 @@
 from __future__ import annotations
 
 import logging
+import math
 from collections.abc import Collection, Iterable, Iterator, Sequence
-from contextlib import closing
+from contextlib import closing, suppress
 from dataclasses import astuple, dataclass, replace
 from functools import partial
 from pathlib import Path
@@ -12,14 +13,15 @@ from typing import Any
 
 import numpy as np
 
+from stabilize.files.images import sequences_among
 from stabilize.metrics.arrays import video_files
 from stabilize.metrics.compat.sift import BYTES_PER_PIXEL
-from stabilize.metrics.errors import UsageError
+from stabilize.metrics.errors import UsageError, VideoReadError
 from stabilize.metrics.footage import Footage
 from stabilize.metrics.matching import find_timing
 from stabilize.metrics.model import SKIPPED, Judgement, Timing
-from stabilize.metrics.names import FLAT_SPHERE_NOTE, distinct_names
-from stabilize.metrics.pairing import CommonFrames
+from stabilize.metrics.names import ASSUMED_RATE_NOTE_START, FLAT_SPHERE_NOTE, distinct_names
+from stabilize.metrics.pairing import CommonFrames, pair_by_index
 from stabilize.metrics.parallel import Work, working
 from stabilize.metrics.progress import Tick
 from stabilize.metrics.robust.regions import Region, output_region, own_region
@@ -62,17 +64,18 @@ def judge(
 ) -> Judgement:
     """Measure the quality of a stabilised video.
 
-    Frames are paired by timestamp. If the output was trimmed, or plays at another constant speed, the matching part of
-    the input is found first. Only the time span that both videos cover is measured. The mode `robust` excludes black
-    bars and static overlays.
+    Videos with the same number of matching frames are paired by index, and measured on the input's clock. Others are
+    paired by timestamp, after any trim, delay or constant change of speed is found. Only the time span that both
+    videos cover is measured. The mode `robust` excludes black bars and static overlays.
 
     Args:
-        out: Path of the stabilised video, or its frames as a list, NumPy array or PyTorch tensor. Each frame is (h, w),
-            (h, w, c) or (c, h, w), gray or RGB, of uint8, uint16, or floats from 0 to 1.
-        ref: The video that it was made from, in either form. Without it, only the metrics of motion are measured.
+        out: Path of the stabilised video, of a folder of numbered images, or a pattern such as "%04d.png". Or its
+            frames as a list, NumPy array or PyTorch tensor. Each frame is (h, w), (h, w, c) or (c, h, w), gray or RGB,
+            of uint8, uint16, or floats from 0 to 1.
+        ref: The video that it was made from, in any of these forms. Without it, only motion is measured.
         mode: The metric definitions, one of `MODES`. Without `ref`, those of papers give only stability.
         tick: Called after each frame with the number of frames measured so far.
-        fps: Frame rate of frames in memory. None means that of the other video if it is a file, and otherwise 30.
+        fps: Frame rate of images and frames in memory. None means that of the other video if it has one, or else 30.
         projection: "equirect" measures both videos as 360-degree spheres only. With "auto", the mode `robust` adds
             that measurement to the flat one if either video has spherical metadata.
         flat: Measure the frames as flat video, whatever their metadata says.
@@ -97,7 +100,7 @@ def judge(
     """
     check_mode(mode)
     with video_files(out, ref, fps) as (out_file, ref_file):
-        session = open_session([out_file], ref_file, mode, projection, flat=flat)
+        session = open_session([out_file], ref_file, mode, projection, flat=flat, fps=fps)
         with closing(session):
             return session.judge(out_file, tick)
 
@@ -110,12 +113,25 @@ def open_session(
     *,
     flat: bool,
     selection: Selection | None = None,
+    fps: float | None = None,
 ) -> Session:
-    """Return the session for these videos. `projection` and `flat` are the arguments of `judge`."""
+    """Return the session for these videos. `projection`, `flat` and `fps` are the arguments of `judge`."""
     is_sphere = choose_sphere([*outs, ref], projection, flat=flat)
+    fps = sequence_fps([ref, *outs], fps)
     if flat or projection != "auto":
-        return Session(ref, mode, len(outs), selection=selection, is_sphere=is_sphere)
-    return Session(ref, mode, len(outs), selection=selection, adds_rotation=is_sphere and selection is None)
+        return Session(ref, mode, len(outs), selection=selection, is_sphere=is_sphere, fps=fps)
+    return Session(ref, mode, len(outs), selection=selection, adds_rotation=is_sphere and selection is None, fps=fps)
+
+
+def sequence_fps(videos: Iterable[Path | None], fps: float | None = None) -> float | None:
+    """Return the frame rate for image sequences: the given one, or that of the first video file, if there is any."""
+    if fps is not None and not 0 < fps < math.inf:
+        raise UsageError(f"the frame rate must be a positive number, not {fps:g}")
+    for video in filter(None, () if fps else videos):
+        with suppress(VideoReadError):  # reported when it is measured
+            if not (info := probe(video)).images:
+                return info.fps
+    return fps
 
 
 class Session:
@@ -125,7 +141,7 @@ class Session:
     the next output, so measure each one in all its modes first. The results do not depend on `threads`, which defaults
     to one per core. `selection` limits where the mode `robust` tracks motion. `is_sphere` is the user's explicit
     choice. Without one, frames are measured as flat, with a note if they have spherical metadata, and `adds_rotation`
-    adds the metrics of a sphere to the mode `robust`.
+    adds the metrics of a sphere to the mode `robust`. `fps` is the frame rate of image sequences.
     """
 
     def __init__(
@@ -138,8 +154,9 @@ class Session:
         selection: Selection | None = None,
         is_sphere: bool | None = None,
         adds_rotation: bool = False,
+        fps: float | None = None,
     ) -> None:
-        self.selection, self.is_sphere = selection, is_sphere
+        self.selection, self.is_sphere, self.fps = selection, is_sphere, fps
         self.modes = (mode,) if isinstance(mode, str) else tuple(mode)
         for name in self.modes:
             check_mode(name)
@@ -150,7 +167,7 @@ class Session:
         self.of_input = Spool(enabled=self.is_shared or self._shares_features)
         self._source: Footage | None = None
         self._output: _Output | None = None
-        self._sphere = Session(ref, "robust", outputs, threads, is_sphere=True) if adds_rotation else None
+        self._sphere = Session(ref, "robust", outputs, threads, is_sphere=True, fps=fps) if adds_rotation else None
 
     def judge(self, out: Path, tick: Tick | None = None, mode: str | None = None) -> Judgement:
         """Measure one output in one of the session's modes, by default the first. An error affects no other call."""
@@ -189,7 +206,7 @@ class Session:
             self._sphere.close()
 
     def _open(self, path: Path) -> Footage:
-        info = probe(path)
+        info = probe(path, self.fps)
         return SphereFootage(info) if self.is_sphere else Footage(info, full_size=self.modes != ("robust",))
 
     def _close_output(self) -> None:
@@ -247,6 +264,8 @@ def _judged(out: Path, session: Session, mode: str, tick: Tick | None) -> Judgem
         notes += (FLAT_SPHERE_NOTE,)
     elif mode == "robust" and not session.is_sphere:
         notes += sphere_hint(output.video.small, source and source.small)
+    if mode == "robust" and (clock := (source or output.video).info).images:
+        notes += (f"{ASSUMED_RATE_NOTE_START} {clock.fps:.3g} fps, on which shake and stability depend",)
     if session.selection and mode == "robust":
         notes += (session.selection.note,)
     return replace(found, out=with_frame_count(output.video.info), notes=notes)
@@ -288,16 +307,17 @@ def _compared(output: _Output, session: Session, mode: str, work: Work, tick: Ti
     timing = output.timing = output.timing or find_timing(video.small, source.small, work)
     pairing = "; ".join(_timing_notes(timing, out, ref)) or "no time offset or change of speed was found"
     logger.info("pairing output and input frames: %s", pairing)
-    common = CommonFrames(
-        session.frames(video, mode), session.frames(source, mode, keep=session.is_shared), ref, timing
-    )
+    frames = session.frames(video, mode), session.frames(source, mode, keep=session.is_shared)
+    common = CommonFrames(*frames, ref, timing)
+    pairs = _counted(pair_by_index(*frames) if timing.by_index else common, tick)
     if session.is_sphere:
-        found = _sphere(_counted(common, tick), out, ref, work)
+        found = _sphere(pairs, out, ref, work)
     elif mode == "robust":
-        found = _robust(_counted(common, tick), video.small, source.small, timing, work, selection=session.selection)
+        found = _robust(pairs, video.small, source.small, timing, work, selection=session.selection)
     else:
-        found = _published(mode, _counted(common, tick), out, ref, work)
+        found = _published(mode, pairs, out, ref, work)
     notes = _timing_notes(timing, out, ref) + common.notes + found.notes
+    out = replace(out, fps=ref.fps) if timing.by_index else out
     notes += mismatches(out, ref, compare_lengths=timing == Timing()) + _damage(_sized(source, mode), "input")
     return replace(found, ref=with_frame_count(ref), notes=notes, timing=timing)
 
@@ -311,9 +331,9 @@ def _robust(
     pairs = ((_active_area(out, after.bars), ref and _active_area(ref, before.bars)) for out, ref in pairs)
     overlays = after.overlays, before.overlays
     untracked = _untracked(selection, output, after), _untracked(selection, source, before)
-    found = judge_robust(
-        pairs, _inside(output, after.bars), _inside(source, before.bars), overlays, work, untracked=untracked
-    )
+    out_info, ref_info = _inside(output, after.bars), _inside(source, before.bars)
+    out_info = replace(out_info, fps=ref_info.fps) if timing.by_index else out_info
+    found = judge_robust(pairs, out_info, ref_info, overlays, work, untracked=untracked)
     bars = {"bars_out": np.array(astuple(after.bars)), "bars_in": np.array(astuple(before.bars))}
     return replace(found, notes=found.notes + before.notes("input") + after.notes("output"), extra=found.extra | bars)
 
@@ -348,6 +368,8 @@ def _inside(video: Footage, bars: Bars) -> VideoInfo:
 
 def _damage(video: Footage, name: str) -> tuple[str, ...]:
     notes = []
+    if missing := sum(sequence.missing for sequence in sequences_among(video.info.images)):
+        notes.append(f"{name}: the numbers of the images have gaps ({missing} missing), which count as jerks")
     if video.log.damaged:
         notes.append(f"{name}: damaged packets ({video.log.damaged}) {SKIPPED}")
     if video.log.untimed:
@@ -357,9 +379,14 @@ def _damage(video: Footage, name: str) -> tuple[str, ...]:
 
 def _timing_notes(timing: Timing, out: VideoInfo, ref: VideoInfo) -> tuple[str, ...]:
     names = distinct_names({out.path, ref.path})
+    if timing.by_index:
+        is_relabelled = abs(timing.speed - 1) > 0.01 and not out.images
+        return (f"{names[out.path]} has {out.fps:.3g} fps, and was measured on the input's clock",) * is_relabelled
     if timing.speed != 1:
         return (f"{names[out.path]} plays at {timing.speed:.3g}x speed; the input was measured at that speed too",)
-    if timing.offset_s <= 0:  # `CommonFrames` describes an input that is the trimmed one
+    if timing.offset_s < 0:  # `CommonFrames` says which part was measured
+        return (f"{names[out.path]} is delayed by {-timing.offset_s:.2f} s",)
+    if timing.offset_s == 0:
         return ()
     times = f"{timing.offset_s:.2f} to {timing.offset_s + out.duration_s:.2f} s"
     return (f"{names[out.path]} shows {times} of {names[ref.path]}; only that part was compared",)

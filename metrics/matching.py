@@ -22,7 +22,7 @@ from stabilize.metrics.scene import Bars
 from stabilize.metrics.sphere.footage import SphereFootage
 from stabilize.metrics.sphere.projection import check_seam
 from stabilize.metrics.takes import Moment, are_unrelated, changes, is_degraded
-from stabilize.metrics.video import GrayFrame, VideoInfo, pairing_tolerance_s
+from stabilize.metrics.video import DEFAULT_FPS, GrayFrame, VideoInfo, frame_times, pairing_tolerance_s
 
 QUICK, THOROUGH = (4, 224), (8, 448)  # number of probe frames, and the long side in px at which they are compared
 FEATURES_MIN = 30  # with fewer, a frame that finds no match proves nothing
@@ -31,6 +31,11 @@ TIMING_GAIN_MIN = 1.1  # by which an offset or a speed must increase the similar
 OTHER_MOMENT_S = 0.4  # closer frames may be the same moment, if a tool has resampled the timestamps
 OWN_MOMENT_MIN = 0.85  # similarity to the paired frames, over that to the best frames of other moments
 SPHERE_OWN_MOMENT_MIN = 0.5  # the same for spheres, whose similarity also depends on their orientations
+SAME_TIME_S = 1e-6  # by which the timestamps of one clock may differ
+DELAY_MAX_S = 2.0  # of a filter that looks ahead, or that skips its first frames
+DELAY_FRACTION_MAX = 1 / 3  # of the duration, so that most probes have a partner
+DELAY_ERROR_S = 0.1  # of the first estimate
+DELAY_PROBE_FRAMES = (-5, -1, 1, 5)  # where a better match reveals a delay
 OTHER_SCENE = "the videos show different footage"
 OTHER_TAKE = "the videos show the same scene, but not the same moments (another take or part, or a speed ramp)"
 NEARBY_S = (-1.2, -0.8, -0.4, -0.2, 0.2, 0.4, 0.8, 1.2)  # where better matches reveal a varying speed
@@ -48,10 +53,14 @@ def find_timing(out: Footage, ref: Footage, work: Work | None = None) -> Timing:
         check_seam(ref)
     is_longer = out.info.duration_s > ref.info.duration_s > 0
     short, long = (ref, out) if is_longer else (out, ref)
-    for count, long_side in (QUICK, THOROUGH):
-        best = _search(short, long, count, long_side, work).best_timing(short.info)
-        if best.similarity > best.elsewhere:
-            break
+    by_index = _one_to_one(short.info, long.info)
+    quick = _search(short, long, *QUICK, work)
+    best = quick.best_timing(short.info, by_index)
+    if not is_sphere and not _is_longer(long.info, short.info) and quick.may_be_delayed(best):
+        limit_s = min(DELAY_MAX_S, DELAY_FRACTION_MAX * short.info.duration_s)
+        best = _search(short, long, *THOROUGH, work).delayed(quick.best_offset(-limit_s, limit_s, 0.0)) or best
+    if best.similarity <= best.elsewhere:
+        best = _search(short, long, *THOROUGH, work).best_timing(short.info, by_index)
     if reason := _sphere_mismatch(best) if is_sphere else _flat_mismatch(short, long, best, work):
         raise MismatchError(
             f"{out.info.path} does not match {ref.info.path}: {reason}. "
@@ -60,13 +69,26 @@ def find_timing(out: Footage, ref: Footage, work: Work | None = None) -> Timing:
     return best.timing.inverse() if is_longer else best.timing
 
 
+def _is_longer(long: VideoInfo, short: VideoInfo) -> bool:
+    return short.duration_s > 0 and long.duration_s - short.duration_s >= pairing_tolerance_s(long)
+
+
+def _one_to_one(short: VideoInfo, long: VideoInfo) -> Timing | None:
+    """Return the pairing by index, if the videos have the same number of frames but different timestamps."""
+    short_s, long_s = frame_times(short), frame_times(long)
+    if len(short_s) != len(long_s) or not (short_s.any() and long_s.any()):
+        return None
+    is_same_clock = np.abs(short_s - long_s).max() < SAME_TIME_S
+    return None if is_same_clock else Timing(speed=float(long_s[-1] / short_s[-1]), by_index=True)
+
+
 def _flat_mismatch(short: Footage, long: Footage, best: _Trial, work: Work) -> str:
     """Return why two flat videos do not match at their best timing; empty if they do."""
     if best.is_textured and _is_worse(best.similarity, best.elsewhere) and not is_degraded(changes(best.moments)):
         return OTHER_TAKE if best.elsewhere else OTHER_SCENE
     if _is_other_take(short, long, best, work):
         return OTHER_TAKE
-    is_retimed = long.info.duration_s - short.info.duration_s > OTHER_MOMENT_S
+    is_retimed = long.info.duration_s - short.info.duration_s > OTHER_MOMENT_S and not best.timing.by_index
     return OTHER_TAKE if is_retimed and _closer_look(short, long, work).drifts(best.timing) else ""
 
 
@@ -126,16 +148,36 @@ class _Search:
     probe_bars: Bars
     work: Work
 
-    def best_timing(self, short: VideoInfo) -> _Trial:
-        """Try equal timestamps and, if the lengths differ, a trim and a constant change of speed."""
+    def best_timing(self, short: VideoInfo, by_index: Timing | None = None) -> _Trial:
+        """Try equal indices and equal timestamps. Then, if the lengths differ, try a trim and a change of speed."""
         plain = self._trial(Timing())
-        slack_s = self.video.info.duration_s - short.duration_s
-        if short.duration_s <= 0 or slack_s < pairing_tolerance_s(self.video.info):
+        if by_index and (indexed := self._trial(by_index)).similarity >= indexed.elsewhere:
+            plain = indexed if TIMING_GAIN_MIN * indexed.similarity >= plain.similarity else plain
+        if plain.timing.by_index or not _is_longer(self.video.info, short):
             return plain
-        timings = {Timing(self._offset(slack_s)), Timing(speed=self.video.info.duration_s / short.duration_s)}
-        others = sorted(timings - {Timing()}, key=lambda timing: timing.speed)
-        best = max(map(self._trial, others), key=lambda trial: trial.similarity)
+        slack_s = self.video.info.duration_s - short.duration_s
+        timings = Timing(self._offset(slack_s)), Timing(speed=self.video.info.duration_s / short.duration_s)
+        best = max((self._trial(timing) for timing in timings if timing != Timing()), key=lambda one: one.similarity)
         return best if best.similarity > TIMING_GAIN_MIN * plain.similarity else plain
+
+    def may_be_delayed(self, plain: _Trial) -> bool:
+        """Return whether the probes match other frames better than those with their own timestamps."""
+        # A delay may repeat the first frame or lose the last, so the probes between them are the most reliable.
+        inner = replace(self, probes=self.probes[1:-1])
+        steps_s = [frames / (self.video.info.fps or DEFAULT_FPS) for frames in DELAY_PROBE_FRAMES]
+        own, nearby = (sum(inner._best_similarities(Timing(), steps).values()) for steps in ((0.0,), steps_s))
+        return nearby > own or plain.elsewhere > plain.similarity
+
+    def delayed(self, rough_offset_s: float) -> _Trial | None:
+        """Return the trial of the exact delay near an offset, if it is clearly better than none for every probe.
+
+        A sum would not do: in a static scene, some probes resemble another frame more than their own by chance.
+        """
+        timing = Timing(self.best_offset(rough_offset_s - DELAY_ERROR_S, rough_offset_s + DELAY_ERROR_S, 0.0))
+        own, moved = (self._best_similarities(one, (0.0,)) for one in (Timing(), timing))
+        gains = [moved[index] / max(own[index], 1) for index in own.keys() & moved.keys() if index]
+        is_better = len(gains) >= QUICK[0] and min(gains) > 1 and np.median(gains) > TIMING_GAIN_MIN
+        return self._trial(timing) if is_better else None
 
     def drifts(self, timing: Timing) -> bool:
         """Return whether several probes match a nearby frame better than the one that they are paired with."""
@@ -183,11 +225,11 @@ class _Search:
         margin_s = 2 * pairing_tolerance_s(self.video.info)
         low_s, high_s = 0.0, slack_s + margin_s
         if slack_s > 4 * COARSE_STEP_S:
-            coarse_s = self._best_offset(low_s, high_s, COARSE_STEP_S)
+            coarse_s = self.best_offset(low_s, high_s, COARSE_STEP_S)
             low_s, high_s = max(coarse_s - COARSE_STEP_S, 0), coarse_s + COARSE_STEP_S
-        return self._best_offset(low_s, high_s, 0.0)
+        return self.best_offset(low_s, high_s, 0.0)
 
-    def _best_offset(self, low_s: float, high_s: float, step_s: float) -> float:
+    def best_offset(self, low_s: float, high_s: float, step_s: float) -> float:
         """Return the offset in the range with the highest total similarity, from frames at least `step_s` apart."""
         curves: defaultdict[int, list[tuple[float, float]]] = defaultdict(list)  # (offset, similarity) of each probe
         for points in self.work.map(self._compare, self._candidates(low_s, high_s, step_s)):
@@ -195,7 +237,7 @@ class _Search:
                 curves[index].append((offset_s, similarity))
         if not curves:
             return 0.0
-        offsets_s = np.array([offset_s for offset_s, _ in curves[min(curves)]])
+        offsets_s = np.unique([offset_s for curve in curves.values() for offset_s, _ in curve])
         total = np.sum([np.interp(offsets_s, *np.transpose(curve)) for curve in curves.values()], axis=0)
         return float(offsets_s[np.argmax(total)])
 

@@ -10,12 +10,13 @@ import numpy as np
 from numpy.typing import NDArray
 
 from stabilize._compat.old_names import resolve_alias
+from stabilize.metrics.digits import rounded
 from stabilize.metrics.video import VideoInfo
 
 SCORES = "stabilize.metrics.model.Judgement.scores"  # the group of their old names
 SCHEMA = 1
 # Increase this whenever a score of any mode changes: stored scores of another version are not reused.
-VERSION = "10"
+VERSION = "11"
 SKIPPED = "were skipped"  # ends each note about frames that were not measured, also in stored scores
 
 Better = Literal["higher", "lower", "neither"]
@@ -42,6 +43,10 @@ class Score:
     """Number of measurements attempted (frames or frame pairs)."""
     note: str = ""
     """Why the value is missing, or a remark on it."""
+    uncertainty: float | None = None
+    """Half the width of a 95 % interval of `value`, from halves of the tracks; None if it was not estimated."""
+    input_uncertainty: float | None = None
+    """The same for `input`."""
 
     def __post_init__(self) -> None:
         for value in (self.value, self.input):
@@ -64,6 +69,8 @@ class Timing:
     """Time in the input of the output's first frame; negative if the output starts earlier."""
     speed: float = 1.0
     """Seconds of input per second of output."""
+    by_index: bool = False
+    """Whether the frames correspond one to one although their timestamps differ. Both then have the input's clock."""
 
     def output_time(self, input_s: float) -> float:
         """Return the time at which the output shows a moment of the input."""
@@ -71,7 +78,7 @@ class Timing:
 
     def inverse(self) -> Timing:
         """Return the timing with the roles of the two videos exchanged."""
-        return Timing(self.output_time(0.0), 1 / self.speed)
+        return Timing(self.output_time(0.0), 1 / self.speed, self.by_index)
 
 
 @dataclass(frozen=True)
@@ -97,9 +104,9 @@ class Judgement:
     """All metrics."""
     notes: tuple[str, ...] = ()
     """Remarks for the user: properties of the mode, differences between the videos, excluded regions and damage."""
-    frames: dict[str, Series] = field(default_factory=dict)
+    frames: dict[str, Series] = field(default_factory=dict, repr=False)
     """Per-frame columns of equal length, starting with `t_s`; NaN where a frame has no value."""
-    extra: dict[str, Series] = field(default_factory=dict)
+    extra: dict[str, Series] = field(default_factory=dict, repr=False)
     """Data for the HTML report and the summary: spectra, wobble maps and black bars."""
     timing: Timing = field(default_factory=Timing)
     """Which part of the input the output shows."""
@@ -108,10 +115,19 @@ class Judgement:
 
     def __getitem__(self, name: str) -> Score:
         scores = {score.name: score for score in self.scores}
+        if name == "cropping_ratio":  # the key of the row with that name
+            name = "cropping" if "cropping" in scores else "visible"
         return scores[name if name in scores else resolve_alias(SCORES, name) or name]
 
     def __contains__(self, name: str) -> bool:
-        return any(score.name == name for score in self.scores)
+        return any(score.name == name for score in self.scores) or (name == "cropping_ratio" and "visible" in self)
+
+    def __str__(self) -> str:
+        rows = [("key", "output", "input", "unit")]
+        for score in self.scores:
+            values = (score.value, score.uncertainty), (score.input, score.input_uncertainty)
+            rows.append((score.name, rounded(*values[0], score.unit), rounded(*values[1], score.unit), score.unit))
+        return "\n".join(["{:22}{:>16}{:>16}  {}".format(*row) for row in rows] + list(self.notes))
 
     def as_dict(self) -> dict[str, Any]:
         """Return the scores, notes and video properties as plain values for JSON, without NaN."""
@@ -135,6 +151,8 @@ def _score_dict(score: Score) -> dict[str, Any]:
         "failures": score.failures,
         "total": score.total,
         "note": score.note,
+        "uncertainty": score.uncertainty,
+        "input_uncertainty": score.input_uncertainty,
     }
 
 

@@ -10,6 +10,7 @@ from stabilize.metrics.protocols import UNCROPPED_MODES
 
 HEADLINE = ("stability", "distortion", "visible", "shake", "worst_jerk")
 """Keys of the five main results of the mode `robust`."""
+ASSUMED_RATE_NOTE_START = "the images were taken to have"
 FLAT_SPHERE_NOTE = (
     "360-degree video: metrics such as stability, distortion and cropping ratio treat its frames as flat, "
     "and do not describe what a viewer sees"
@@ -23,6 +24,7 @@ _ROBUST = {
     "distortion": ("distortion", "How well shapes are preserved; 1 means no stretch or shear."),
     "visible": ("cropping ratio", "Fraction of the input's area that is retained; 1 means no crop."),
     "shake": ("residual shake", "RMS distance of the camera path from its smoothed version."),
+    "shake_without_pans": ("shake without pans", "The same, except for the start and stop of pans that were kept."),
     "worst_jerk": ("worst jerk", "Largest change in image motion from one frame to the next."),
     "worst_jerk_time": ("time of worst jerk", "Time of the worst jerk, from the output's first frame."),
     "added_jerk": ("added jerk", "Largest jerk that the input does not have; 0 if there is none."),
@@ -47,6 +49,7 @@ _ROBUST = {
     "visible_min": ("minimum cropping ratio", "Cropping ratio of the most tightly cropped frame."),
     "empty": ("border area", "Mean fraction of the output that is black or filled instead of showing its input frame."),
     "empty_max": ("maximum border area", "Border area of the worst frame."),
+    "black_max": ("maximum black area", "Fraction of the worst frame that is black although the scene is not."),
     "edge_hits": ("frames with border", "Fraction of the frames that extend beyond their input frame."),
     "distortion_min": ("worst distortion", "Distortion of the worst frame."),
     "sharpness": ("sharpness", "Image gradient relative to the input; below 1 is softer."),
@@ -104,7 +107,7 @@ _UNITS = {"share": "ratio", "deg": "degrees"}
 def main_keys(mode: str) -> tuple[str, ...]:
     """Return the keys of the scores that are shown by default. A result need not have all of them."""
     if mode == "robust":
-        return *HEADLINE, "worst_jerk_time"
+        return *HEADLINE[:4], "shake_without_pans", "worst_jerk", "worst_jerk_time"
     return "stability", "distortion", "field_of_view", "cropping", "cropping_intended", "visible"
 
 

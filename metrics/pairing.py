@@ -4,12 +4,18 @@ from __future__ import annotations
 
 import math
 from collections.abc import Iterator
+from dataclasses import replace
 
 from stabilize.metrics.footage import retimed
 from stabilize.metrics.model import SKIPPED, Timing
 from stabilize.metrics.video import FramePair, GrayFrame, VideoInfo, pair_by_time, pairing_tolerance_s
 
 OVERHANG_MAX_S = 0.1  # an output that outlasts its input by no more than this is measured whole
+
+
+def pair_by_index(out: Iterator[GrayFrame], ref: Iterator[GrayFrame]) -> Iterator[FramePair]:
+    """Yield the frames of both videos in step, on the input's clock."""
+    return ((replace(frame, t_s=source.t_s), source) for frame, source in zip(out, ref, strict=False))
 
 
 class CommonFrames:

@@ -5,10 +5,11 @@ from __future__ import annotations
 import io
 import re
 import sys
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import dataclass, replace
 from typing import Any
 
+from stabilize.metrics.digits import NO_VALUE, rounded
 from stabilize.metrics.model import Judgement, Score
 from stabilize.metrics.names import (
     AREA_NOTE,
@@ -25,14 +26,15 @@ from stabilize.metrics.names import (
 from stabilize.metrics.protocols import REMEDIES, violation
 from stabilize.metrics.robust.layers import find_layer_note
 from stabilize.metrics.swap import SWAPPED_NOTE
+from stabilize.metrics.winners import Sample, beats
 from stabilize.text.escaping import clean
 
-NO_VALUE = "–"
 ARROWS = {"higher": "↑", "lower": "↓", "neither": ""}
-NUMERIC_CELL = re.compile(r"-?\d+(\.\d+)?( %| \[-?\d+(\.\d+)?, -?\d+(\.\d+)?\])?")  # a number, a share, an interval
+NUMERIC_CELL = re.compile(r"-?\d+(\.\d+)?( %| ± [\d.]+| \[-?[\d.]+, -?[\d.]+\])?")  # a number, a share, an interval
 COLUMN_GAP = 3  # characters between two columns on a terminal
 MAX_COLUMN_WIDTH = 40  # characters on a terminal; longer cells wrap
 BEST_MARK = "*"  # on a terminal
+BEST_NOTE = f"{BEST_MARK} marks a value that is significantly the best."
 
 Cell = tuple[int, int]  # row and column
 
@@ -56,27 +58,14 @@ class Table:
     """The cells with the best values."""
 
 
-def best_cells(rows: Sequence[Sequence[str]], contests: Iterable[tuple[str, Iterable[Cell]]]) -> frozenset[Cell]:
-    """Return the winners of each group of cells, given with its direction ("higher" or "lower").
-
-    Values that are printed alike tie, and all of them win. A group with fewer than two values has no winner.
-    """
-    best: set[Cell] = set()
-    for better, cells in contests:
-        values = {(r, c): float(rows[r][c].split()[0]) for r, c in cells if rows[r][c] != NO_VALUE}
-        if len(values) > 1 and better in ("higher", "lower"):
-            top = (max if better == "higher" else min)(values.values())
-            best.update(cell for cell, value in values.items() if value == top)
-    return frozenset(best)
-
-
-def number(value: float | None, unit: str = "share", decimals: int = 2) -> str:
-    """Format a value with the precision of its unit; a dash for None."""
-    if value is None:
-        return NO_VALUE
-    if unit == "share":
-        return f"{value:z.4f}"
-    return f"{value:z.{decimals}f}" if abs(value) < 100 else f"{value:.0f}"
+def winning_cells(contests: Iterable[tuple[str, Mapping[Cell, Sample]]]) -> frozenset[Cell]:
+    """Return the cells that clearly beat all others of their group, which is given with its direction."""
+    return frozenset(
+        cell
+        for better, samples in contests
+        for cell, sample in samples.items()
+        if len(samples) > 1 and all(beats(sample, samples[other], better) for other in samples if other != cell)
+    )
 
 
 def scores_table(judgement: Judgement) -> Table:
@@ -100,8 +89,8 @@ def _all_keys(judgements: list[Judgement]) -> list[str]:
     return [key for key in keys if all(key in judgement for judgement in judgements)]
 
 
-def headline_table(judgements: list[Judgement]) -> Table:
-    """Return the main scores of one or more outputs, with their meanings and how to get the others."""
+def headline_table(judgements: list[Judgement], *, explain: bool = True) -> Table:
+    """Return the main scores of one or more outputs. `explain` adds their meanings, and how to get the others."""
     first = judgements[0]
     is_flat = any(one.projection == "flat" for one in judgements)
     keys = [key for key in _all_keys(judgements) if key in (main_keys(first.mode) if is_flat else SPHERE_KEYS)]
@@ -115,6 +104,9 @@ def headline_table(judgements: list[Judgement]) -> Table:
         hints.append("Add --ref INPUT for the other metrics.")
     if not is_flat:
         hints = ["Measured as 360-degree video." + " Use --all for the flat metrics." * ("stability" in first)]
+    if not explain and first.mode == "robust" and is_flat:  # The other tables can be misread without their captions.
+        table, legend = replace(table, caption=""), []
+        hints = ["Use --explain for the definitions, and --all for all metrics.", *([] if first.ref else hints[1:])]
     notes = [line for block in (legend, table.notes, hints) if block for line in ("", *block)]
     return replace(table, notes=tuple(notes))
 
@@ -123,11 +115,15 @@ def _side_by_side(judgements: list[Judgement], keys: list[str]) -> Table:
     first = judgements[0]
     names = output_names(judgements) if len(judgements) > 1 else ["output"]
     rows = tuple(_row([one[key] for one in judgements], first) for key in keys)
-    contests = ((first[key].better, [(row, 1 + n) for n in range(len(names))]) for row, key in enumerate(keys))
+    samples = ([{"": (one[key].value, one[key].uncertainty)} for one in judgements] for key in keys)
+    contests = (
+        (first[keys[row]].better, {(row, column): sample for column, sample in enumerate(of_row, 1)})
+        for row, of_row in enumerate(samples)
+    )
     header = ("metric", *names, *_input_column(first), "unit")
     violated = violation(note for one in judgements for note in one.notes)
     caption = definitions(first.mode, violated, has_input=first.ref is not None)
-    best = best_cells(rows, () if violated else contests)
+    best = winning_cells(() if violated else contests)
     return Table(_title(judgements), header, rows, _notes(judgements, keys), caption=caption, best=best)
 
 
@@ -143,10 +139,11 @@ def _title(judgements: list[Judgement]) -> str:
 
 def _row(scores: list[Score], judgement: Judgement) -> tuple[str, ...]:
     first = scores[0]
-    values = [score.value for score in scores] + ([first.input] if judgement.ref else [])
+    values = [(score.value, score.uncertainty) for score in scores]
+    values += [(first.input, first.input_uncertainty)] if judgement.ref else []
     name = f"{label(first.name, judgement.mode)} {ARROWS[first.better]}".rstrip()
     decimals = 2 if judgement.projection == "flat" else 3
-    return name, *(number(value, first.unit, decimals) for value in values), unit_label(first.unit)
+    return name, *(rounded(*value, first.unit, decimals) for value in values), unit_label(first.unit)
 
 
 def _notes(judgements: list[Judgement], keys: list[str]) -> tuple[str, ...]:
@@ -167,7 +164,7 @@ def print_table(table: Table) -> None:
             if columns[table.keys] > table.keys:  # not the first block
                 console.print()
             console.print(_rich(table, columns))
-        legend = ["", table.caption] * bool(table.caption) + [f"{BEST_MARK} marks the best value."] * bool(table.best)
+        legend = ["", table.caption] * bool(table.caption) + [BEST_NOTE] * bool(table.best)
         for note in (*legend, *table.notes):
             console.print(Text(clean(note)))
     print("\n".join(line.rstrip() for line in captured.get().splitlines()) + "\n", flush=True)

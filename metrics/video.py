@@ -1,14 +1,15 @@
-"""Read videos for the judge: upright gray frames with their times, streamed, from local files only."""
+"""Read videos and image sequences: upright gray frames with their times, streamed, from local files only."""
 
 from __future__ import annotations
 
 import heapq
+import io
 import struct
 from collections import deque
-from collections.abc import Generator, Iterable, Iterator
+from collections.abc import Generator, Iterable, Iterator, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import contextmanager, suppress
-from dataclasses import dataclass, replace
+from dataclasses import dataclass, field, replace
 from pathlib import Path
 from typing import Any, TypeVar
 
@@ -29,6 +30,7 @@ REORDER_WINDOW_FRAMES = 6  # how far timestamps may be out of order
 TIE_S = 1e-4  # from a frame to the next where both have the same timestamp
 FRAMES_AHEAD = 4  # that a decoder prepares: key frames take longer than the others
 MAX_DAMAGED_PACKETS = 1000  # stop reading a file that is nothing but damage
+DEFAULT_FPS = 30.0  # of frames without timestamps
 EQUIRECT = "equirect"
 # By AVSphericalProjection; 4 is rectilinear.
 PROJECTIONS = {0: EQUIRECT, 1: "cube map", 2: "part of a sphere", 3: "half a sphere", 4: "", 5: "fisheye"}
@@ -50,6 +52,8 @@ class VideoInfo:
     rotation_deg: int
     projection: str = ""
     """From the spherical metadata: "equirect", or a description of another layout; empty if there is none."""
+    images: tuple[Path, ...] = field(default=(), repr=False)
+    """The files of an image sequence, whose `fps` is given or assumed; empty for a video file."""
 
 
 @dataclass(frozen=True)
@@ -81,11 +85,7 @@ def _opened(path: Path) -> Iterator[tuple[Any, Any]]:
     with container:
         with file_errors():
             stream = pick_video(container, path)
-        width, height = stream.codec_context.width, stream.codec_context.height
-        if min(width, height) < MIN_SIDE_PX:
-            raise VideoReadError(
-                f"{path}: frames of {width}x{height} px are too small to measure (minimum {MIN_SIDE_PX} px per side)"
-            )
+        _check_size(stream.codec_context.width, stream.codec_context.height, path)
         # Frame threads can hang when decoding stops before the end of the file; slices cannot.
         stream.codec_context.thread_type = "SLICE"
         try:
@@ -96,8 +96,58 @@ def _opened(path: Path) -> Iterator[tuple[Any, Any]]:
             ) from error
 
 
-def probe(path: Path) -> VideoInfo:
-    """Return size, rate and length of `path`. Decodes one frame for the rotation tag. Raises `VideoReadError`."""
+def image_files(path: Path) -> tuple[Path, ...]:
+    """Return the images of a folder or a pattern; none for any other path. Raises `VideoReadError`."""
+    from stabilize.files.images import sequence_at
+
+    with file_errors():
+        return sequence.files if (sequence := sequence_at(path)) else ()
+
+
+def files_of(video: Path) -> tuple[Path, ...]:
+    """Return the files that make up a video or an image sequence."""
+    try:
+        return image_files(video) or (video,)
+    except VideoReadError:  # reported when it is measured
+        return (video,)
+
+
+def _decode_images(files: Sequence[Path]) -> Iterator[Any]:
+    """Yield the images as frames, with their indices as timestamps."""
+    import av
+
+    from stabilize.files import read_bytes
+    from stabilize.files.images import DECODE_OPTIONS, PICTURE_BYTES_MAX
+
+    sizes = set()
+    for index, file in enumerate(files):
+        try:
+            with file_errors():
+                data = io.BytesIO(read_bytes(file, PICTURE_BYTES_MAX, "image"))
+            with av.open(data, "r", options=DECODE_OPTIONS) as container:
+                frame = next(container.decode(video=0))
+        except (av.FFmpegError, ValueError, IndexError, StopIteration) as error:
+            raise VideoReadError(f"{file}: cannot be read as a PNG, JPEG, TIFF, DPX or JPEG 2000 image") from error
+        _check_size(frame.width, frame.height, file)
+        sizes.add((frame.width, frame.height))
+        if len(sizes) > 1:
+            raise VideoReadError(f"{file}: has another size than {files[0].name}; all images must have the same one")
+        frame.pts = index
+        yield frame
+
+
+def _check_size(width: int, height: int, path: Path) -> None:
+    if min(width, height) < MIN_SIDE_PX:
+        raise VideoReadError(
+            f"{path}: frames of {width}x{height} px are too small to measure (minimum {MIN_SIDE_PX} px per side)"
+        )
+
+
+def probe(path: Path, fps: float | None = None) -> VideoInfo:
+    """Return size, rate and length of `path`. `fps` is the rate of an image sequence. Raises `VideoReadError`."""
+    if images := image_files(path):
+        first, fps = next(_decode_images(images)), fps or DEFAULT_FPS
+        return VideoInfo(path, (first.width, first.height), fps, len(images), len(images) / fps, 0, images=images)
     with _opened(path) as (container, stream):
         frame = next(_decoded(container, stream, ReadLog()), None)
         if frame is None:
@@ -129,17 +179,23 @@ def expected_frames(info: VideoInfo) -> int:
     return info.frames or max(0, round(info.duration_s * info.fps))
 
 
-def with_frame_count(info: VideoInfo) -> VideoInfo:
-    """Count the frames of a video whose container states none, such as Matroska. Reads the file without decoding."""
+def frame_times(info: VideoInfo) -> NDArray[np.float64]:
+    """Return the time (N,) of every frame since the first, in seconds. Reads the file without decoding it."""
     import av
 
-    if info.frames:
-        return info
-    frames = 0
-    with _opened(info.path) as (container, stream), suppress(av.FFmpegError):  # damaged: count the packets before
+    if info.images:
+        return np.arange(info.frames) / info.fps
+    times_s = []
+    with _opened(info.path) as (container, stream), suppress(av.FFmpegError):  # damaged: take the packets before
         for packet in container.demux(stream):
-            frames += packet.size > 0
-    return replace(info, frames=frames)
+            if packet.size > 0 and not packet.is_discard:
+                times_s.append(float(((packet.dts or 0) if packet.pts is None else packet.pts) * stream.time_base))
+    return np.asarray(np.sort(times_s) - min(times_s, default=0))
+
+
+def with_frame_count(info: VideoInfo) -> VideoInfo:
+    """Count the frames of a video whose container states none, such as Matroska."""
+    return info if info.frames else replace(info, frames=len(frame_times(info)))
 
 
 @contextmanager
@@ -249,12 +305,15 @@ def _upright(frame: Any, size: Size | None, form: str) -> Gray:
     return np.ascontiguousarray(np.rot90(pixels, turns) if turns else pixels)
 
 
-def read_gray(path: Path, size: Size | None = None, log: ReadLog | None = None) -> Generator[GrayFrame]:
+def read_gray(
+    path: Path, size: Size | None = None, log: ReadLog | None = None, fps: float = DEFAULT_FPS
+) -> Generator[GrayFrame]:
     """Yield the upright gray frames of `path` in order of time, scaled to `size` (width, height; None: unscaled).
 
-    Frames that cannot be decoded are skipped and counted in `log`. Raises `VideoReadError`.
+    Frames that cannot be decoded are skipped and counted in `log`. `fps` is the rate of an image sequence.
+    Raises `VideoReadError`.
     """
-    for index, (t_s, gray) in enumerate(_timed(path, size, "gray", log if log is not None else ReadLog())):
+    for index, (t_s, gray) in enumerate(_timed(path, size, "gray", log if log is not None else ReadLog(), fps)):
         yield GrayFrame(index, t_s, gray)
 
 
@@ -267,12 +326,15 @@ def ahead(frames: Iterator[T]) -> Generator[T]:
             yield frame
 
 
-def read_rgb(path: Path, size: Size) -> Iterator[tuple[float, Gray]]:
+def read_rgb(path: Path, size: Size, fps: float = DEFAULT_FPS) -> Iterator[tuple[float, Gray]]:
     """Yield time in s and upright RGB frame (H, W, 3), for the same frames as `read_gray`."""
-    return _timed(path, size, "rgb24", ReadLog())
+    return _timed(path, size, "rgb24", ReadLog(), fps)
 
 
-def _timed(path: Path, size: Size | None, form: str, log: ReadLog) -> Iterator[tuple[float, Gray]]:
+def _timed(path: Path, size: Size | None, form: str, log: ReadLog, fps: float) -> Iterator[tuple[float, Gray]]:
+    if images := image_files(path):
+        yield from ((frame.pts / fps, _upright(frame, size, form)) for frame in _decode_images(images))
+        return
     with _opened(path) as (container, stream):
         first_pts, last_t = None, -1.0
         for pts, pixels in _in_order(_decoded(container, stream, log), size, form, log):

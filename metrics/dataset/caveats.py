@@ -8,9 +8,16 @@ from statistics import fmean
 
 from stabilize.metrics.dataset.run import Outcome
 from stabilize.metrics.dataset.statistics import MIN_CLIPS, duel
-from stabilize.metrics.names import label
+from stabilize.metrics.names import ASSUMED_RATE_NOTE_START, label
 
 FAILED_FRACTION_MAX = 0.1  # of a clip's frames; a cut or a few blurred frames stay below it
+INPUT_FIRST_NOTE = "This formula of stability ranks the unstabilised input first, because it rewards slow sway."
+
+
+def assumed_rate_notes(outcomes: Sequence[Outcome]) -> list[str]:
+    """Repeat the note on the frame rate of inputs that are images."""
+    notes = {note for outcome in outcomes for note in outcome.notes if note.startswith(ASSUMED_RATE_NOTE_START)}
+    return [f"For inputs that are folders, {note}." for note in sorted(notes)]
 
 
 def partial_measurement_notes(outcomes: Sequence[Outcome], names: Sequence[str], mode: str) -> list[str]:
@@ -32,7 +39,10 @@ def partial_measurement_notes(outcomes: Sequence[Outcome], names: Sequence[str],
 
 
 def ranking_notes(outcomes: Sequence[Outcome], names: Sequence[str], mode: str) -> list[str]:
-    """Say where the method with the best mean loses on most clips, so that a few clips decide the ranking."""
+    """Say where the method with the best mean loses on most clips, so that a few clips decide the ranking.
+
+    Also say if a paper's stability prefers the input to every method.
+    """
     notes = []
     for name in names:
         measured = [outcome for outcome in outcomes if outcome.value(name) is not None]
@@ -40,11 +50,14 @@ def ranking_notes(outcomes: Sequence[Outcome], names: Sequence[str], mode: str) 
         for outcome in measured:
             clip = outcome.job.category, outcome.job.clip
             by_method.setdefault(outcome.job.method, {})[clip] = outcome.score(name)["value"]
-        if len(by_method) < 2:
+        if not by_method:
             continue
         better = measured[0].score(name)["better"]
         means = {method: fmean(values.values()) for method, values in by_method.items()}
         leader = (min if better == "lower" else max)(means, key=means.__getitem__)
+        inputs = {(o.job.category, o.job.clip): o.score(name)["input"] for o in measured}
+        if mode != "robust" and name == "stability" and None not in inputs.values():
+            notes += [INPUT_FIRST_NOTE] * (fmean(inputs.values()) > means[leader])
         for rival, values in by_method.items():
             pairs = [(values[clip], by_method[leader][clip]) for clip in values.keys() & by_method[leader].keys()]
             wins = duel(rival, leader, pairs, better).wins

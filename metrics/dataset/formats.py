@@ -5,7 +5,8 @@ from __future__ import annotations
 import re
 from collections.abc import Callable, Iterable, Iterator
 
-from stabilize.metrics.tables import NO_VALUE, NUMERIC_CELL, Table
+from stabilize.metrics.digits import NO_VALUE
+from stabilize.metrics.tables import NUMERIC_CELL, Table
 from stabilize.text.escaping import clean, csv_text, markdown_text
 
 LATEX_ESCAPES = {
@@ -64,7 +65,7 @@ def _md_row(cells: Iterable[str]) -> str:
 
 
 def _caption(table: Table) -> str:
-    return f"{table.caption} The best values are bold." if table.best else table.caption
+    return f"{table.caption} Values that are significantly the best are bold." if table.best else table.caption
 
 
 def _escaped_rows(table: Table, escape: Callable[[str], str], bold: str) -> Iterator[list[str]]:

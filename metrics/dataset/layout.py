@@ -9,6 +9,7 @@ from pathlib import Path
 
 from stabilize.files.datasets import Clip, Results, match_results, recognise_dataset
 from stabilize.files.errors import reason
+from stabilize.files.images import is_sequence_folder
 from stabilize.files.lists import read_list
 from stabilize.metrics.errors import DatasetError, file_errors
 from stabilize.metrics.protocols import UNCROPPED_MODES
@@ -145,7 +146,16 @@ def _from_manifest(path: Path) -> list[Job]:
 
 
 def _videos(folder: Path) -> dict[str, Path]:
-    """Return the videos directly in a folder, by stem."""
+    """Return the videos directly in a folder by stem, and its folders of frames by name.
+
+    Beside video files, images are usually figures, so they count only if they are named like a result of one.
+    """
+    files = _video_files(folder)
+    named = (p for p in _folders(folder) if not files or p.name.startswith(tuple(f"{stem}_" for stem in files)))
+    return {p.name: p for p in named if is_sequence_folder(p) and not _video_files(p)} | files
+
+
+def _video_files(folder: Path) -> dict[str, Path]:
     named = (p for p in sorted(folder.iterdir()) if p.suffix.lower() in SUFFIXES and not p.name.startswith("."))
     return {p.stem: p for p in named if p.is_file()}
 
@@ -199,7 +209,7 @@ def _inputs_beside_methods(root: Path) -> tuple[Videos, dict[str, Videos]]:
     Folders with subfolders of videos are methods, and folders of videos are categories of inputs. If there are only
     folders of videos, they are methods, and the inputs are in the root.
     """
-    nested = [p for p in _folders(root) if any(_videos(q) for q in _folders(p))]
+    nested = [p for p in _folders(root) if any(map(_video_files if _video_files(p) else _videos, _folders(p)))]
     flat = [p for p in _folders(root) if p not in nested and _videos(p)]
     root_videos = {("", stem): path for stem, path in _videos(root).items()}
     if nested:

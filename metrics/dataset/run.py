@@ -223,13 +223,15 @@ def _judge(
     outs: list[str], ref: str, modes: list[str], threads: int, progress_files: list[Path | None], *, flat: bool = False
 ) -> list[Result]:
     """Judge the outputs of one input, in a worker. The lists have an entry per job."""
-    from stabilize.metrics.judging import Session
+    from stabilize.metrics.judging import Session, sequence_fps
     from stabilize.metrics.parallel import prepare_process
 
     prepare_process()
     results: list[Result] = []
     is_sphere = False if flat else None
-    with closing(Session(Path(ref), sorted(set(modes)), len(set(outs)), threads, is_sphere=is_sphere)) as session:
+    fps = sequence_fps([Path(ref)])  # not that of an output, on which the scores of the others must not depend
+    session = Session(Path(ref), sorted(set(modes)), len(set(outs)), threads, is_sphere=is_sphere, fps=fps)
+    with closing(session):
         for out, mode, file in zip(outs, modes, progress_files, strict=True):
             try:
                 results.append((session.judge(Path(out), reporter(file), mode).as_dict(), ""))

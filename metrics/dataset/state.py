@@ -12,6 +12,7 @@ from stabilize.files.errors import reason
 from stabilize.metrics.dataset.layout import Job
 from stabilize.metrics.errors import VideoReadError, file_errors
 from stabilize.metrics.model import SCHEMA, VERSION
+from stabilize.metrics.video import files_of
 
 MAX_CLIP_FILE_BYTES = 1 << 20  # typical files have some kilobytes
 NUMBER, TEXT = (int, float, type(None)), (str,)
@@ -24,6 +25,7 @@ SCORE = {
     "total": (int,),
     "note": TEXT,
 }
+UNCERTAINTIES = dict.fromkeys(("uncertainty", "input_uncertainty"), NUMBER)  # which scores before version 11 lack
 VIDEO = {"path": TEXT, "width": (int,), "height": (int,), "fps": NUMBER, "frames": (int,), "duration_s": NUMBER}
 Shape = dict[str, tuple[type, ...]]
 
@@ -33,7 +35,7 @@ def fingerprint(job: Job, mode: str) -> str:
     digest = hashlib.sha256(f"{SCHEMA} {VERSION} {mode}".encode())
     if mode != "robust":  # earlier releases stored these without the retained area and the check of the protocol
         digest.update(b"protocol")
-    for path in (job.ref, job.out):
+    for path in (file for video in (job.ref, job.out) for file in files_of(video)):
         try:
             with file_errors(), local_file(path).open("rb") as file:
                 digest.update(hashlib.file_digest(file, "sha256").digest())
@@ -59,7 +61,7 @@ def _is_judgement(stored: Any) -> bool:
     return (
         all(type(stored[name]) in (int, str) for name in ("schema", "version", "mode"))
         and isinstance(scores, dict)
-        and all(_fits(score, SCORE) for score in scores.values())
+        and all(_fits(score, SCORE) or _fits(score, SCORE | UNCERTAINTIES) for score in scores.values())
         and isinstance(says, list)
         and all(isinstance(text, str) for text in says)
         and _fits(stored["out"], VIDEO)

@@ -3,19 +3,22 @@
 from __future__ import annotations
 
 import itertools
+import math
 from collections import Counter
 from collections.abc import Iterable, Sequence
 from dataclasses import replace
 from statistics import fmean
 from typing import Any
 
-from stabilize.metrics.dataset.caveats import partial_measurement_notes, ranking_notes
+from stabilize.metrics.dataset.caveats import assumed_rate_notes, partial_measurement_notes, ranking_notes
 from stabilize.metrics.dataset.run import Outcome
 from stabilize.metrics.dataset.statistics import MIN_CLIPS, Mean, bootstrap, duel
+from stabilize.metrics.digits import NO_VALUE, number, rounded
 from stabilize.metrics.model import VERSION, Better
 from stabilize.metrics.names import AREA_NOTE, HEADLINE, definitions, label, unit_label
 from stabilize.metrics.protocols import violation
-from stabilize.metrics.tables import ARROWS, NO_VALUE, Cell, Table, best_cells, number
+from stabilize.metrics.tables import ARROWS, Cell, Table, winning_cells
+from stabilize.metrics.winners import Sample
 
 # New columns go to the end of a CSV, so that scripts find the released ones where they were.
 SPEED_SCORES = ("rest", "travel", "mean_zoom_speed")  # after "metrics_version"
@@ -72,8 +75,8 @@ def labelled_tables(tables: dict[str, Table], outcomes: Sequence[Outcome], mode:
         rows = tuple(tuple(row[column] for column in columns) for row in table.rows)
         shown = replace(table, header=header, rows=rows, label=f"tab:{mode}-{kind}")
         if kind != "wins":
-            rivals = _rivals([row[1 : table.keys] for row in rows], [row[0] for row in rows])
-            best = _best_in_columns(rows, rivals, first, [_first(outcomes, name, "better") for name in names])
+            cells = itertools.product(enumerate(rows), enumerate(names, first))
+            best = _best(outcomes, (((r, c), name, row[: table.keys]) for (r, row), (c, name) in cells))
             shown = replace(shown, notes=(*table.notes, ARROWS_NOTE, *_dash_notes(outcomes, names, mode)), best=best)
         labelled[kind] = _with_definitions(shown, outcomes, mode)
     return labelled
@@ -87,21 +90,30 @@ def _with_definitions(table: Table, outcomes: Sequence[Outcome], mode: str) -> T
     return replace(table, caption=caption, notes=notes, best=frozenset() if violated else table.best)
 
 
-def _rivals(groups: Sequence[object], methods: Sequence[str]) -> list[list[int]]:
-    """Return the numbers of the rows that compete, given each row's group and method. The input does not compete."""
-    rivals: dict[object, list[int]] = {}
-    for row, (group, method) in enumerate(zip(groups, methods, strict=True)):
-        if method != INPUT_ROW:
-            rivals.setdefault(group, []).append(row)
-    return list(rivals.values())
+def _best(outcomes: Sequence[Outcome], cells: Iterable[tuple[Cell, str, Sequence[str]]]) -> frozenset[Cell]:
+    """Return the cells whose method is significantly the best. The input does not compete.
+
+    Each cell comes with its score's key, and with its method, followed by its category and clip if it has those.
+    """
+    members: dict[tuple[str, ...], list[Outcome]] = {}
+    for o, length in itertools.product(outcomes, (1, 2, 3)):
+        members.setdefault((o.job.method, o.job.category, o.job.clip)[:length], []).append(o)
+    contests: dict[tuple[str, ...], dict[Cell, Sample]] = {}
+    for cell, name, keys in cells:
+        scored = (o for o in members.get(tuple(keys), ()) if o.value(name) is not None)
+        if sample := {(o.job.category, o.job.clip): (o.value(name), o.score(name).get("uncertainty")) for o in scored}:
+            contests.setdefault((name, *keys[1:]), {})[cell] = sample
+    return winning_cells((_first(outcomes, name, "better"), samples) for (name, *_), samples in contests.items())
 
 
-def _best_in_columns(
-    rows: Sequence[Sequence[str]], rivals: Iterable[list[int]], first: int, directions: Sequence[str]
-) -> frozenset[Cell]:
-    """Return the best cells among rival rows, in the columns from `first` on, which have these directions."""
-    groups = itertools.product(rivals, enumerate(directions, first))
-    return best_cells(rows, ((better, [(row, column) for row in group]) for group, (column, better) in groups))
+def _mean_cell(outcomes: Iterable[Outcome], name: str, which: str) -> str:
+    """Format the mean of a score's field, with the digits that the uncertainty of its measurements supports."""
+    scores = [score for o in outcomes if (score := o.score(name)).get(which) is not None]
+    if not scores:
+        return NO_VALUE
+    errors = [score.get("uncertainty" if which == "value" else "input_uncertainty") for score in scores]
+    uncertainty = None if None in errors else math.hypot(*filter(None, errors)) / len(scores)
+    return rounded(fmean(score[which] for score in scores), uncertainty, scores[0]["unit"]).split()[0]
 
 
 def _reasons(outcome: Outcome, names: Sequence[str], mode: str) -> list[str]:
@@ -130,6 +142,7 @@ def _summary_notes(outcomes: Sequence[Outcome], mode: str) -> list[str]:
     """Return what a reader must know about the means of the headline scores."""
     names = headline_scores(mode)
     notes = [*_dash_notes(outcomes, names, mode), *partial_measurement_notes(outcomes, names, mode)]
+    notes += assumed_rate_notes(outcomes)
     is_ranked = not violation(note for outcome in outcomes for note in outcome.notes)
     return [*notes, *ranking_notes(outcomes, names, mode)] if is_ranked else notes
 
@@ -168,24 +181,21 @@ def _heading(outcomes: Sequence[Outcome], name: str, mode: str) -> str:
 def paper_table(outcomes: Sequence[Outcome], mode: str) -> Table:
     """Return the table that papers print: a row per headline score and method, and a column per category."""
     categories = sorted({o.job.category for o in outcomes} - {""})
-    rows, names = [], []
+    rows: list[tuple[str, ...]] = []
+    cells = []
     for name, (method, which, members) in itertools.product(headline_scores(mode), _method_groups(outcomes)):
-        values = [(o.job.category, value) for o in members if (value := _value(o, name, which)) is not None]
-        if not values and which == "input":
+        count = sum(_value(o, name, which) is not None for o in members)
+        if not count and which == "input":
             continue
-        columns = [[v for _, v in values], *([v for c, v in values if c == category] for category in categories)]
-        means = (number(fmean(column) if column else None, _unit(outcomes, name)) for column in columns)
-        rows.append((_heading(outcomes, name, mode), method, f"{len(values)}/{len(members)}", *means))
-        names.append(name)
+        columns = [members, *([o for o in members if o.job.category == category] for category in categories)]
+        scopes = [(), *zip(categories)]
+        cells += [((len(rows), column), name, (method, *scope)) for column, scope in enumerate(scopes, 3)]
+        means = (_mean_cell(column, name, which) for column in columns)
+        rows.append((_heading(outcomes, name, mode), method, f"{count}/{len(members)}", *means))
     header = ("metric", "method", "clips", "all", *categories)
-    contests = (
-        (_first(outcomes, names[group[0]], "better"), [(row, column) for row in group])
-        for group in _rivals(names, [row[1] for row in rows])
-        for column in range(header.index("all"), len(header))
-    )
     notes = (SUMMARY_NOTE, ARROWS_NOTE, *_summary_notes(outcomes, mode))
     table = Table(f"Summary · {mode}", header, tuple(rows), notes, keys=2, label=f"tab:{mode}-summary")
-    table = replace(table, caption=_caption(outcomes, mode), best=best_cells(rows, contests))
+    table = replace(table, caption=_caption(outcomes, mode), best=_best(outcomes, cells))
     return _with_definitions(table, outcomes, mode)
 
 
@@ -200,12 +210,14 @@ def terminal_table(outcomes: Sequence[Outcome], mode: str) -> Table:
     """Return the summary that `score` prints: a row per category and method, in 80 columns."""
     names, groups = headline_scores(mode), _method_groups(outcomes)
     categories = sorted({o.job.category for o in outcomes})
-    rows = []
+    rows: list[tuple[str, ...]] = []
+    cells = []
     for category in (*(categories if len(categories) > 1 else ()), None):
         for index, (method, which, members) in enumerate(groups):
             within = [o for o in members if category in (None, o.job.category)]
-            values = ([v for o in within if (v := _value(o, name, which)) is not None] for name in names)
-            means = (number(fmean(v) if v else None, _unit(outcomes, n)) for n, v in zip(names, values, strict=True))
+            keys = (method,) if category is None else (method, category)
+            cells += [((len(rows), column), name, keys) for column, name in enumerate(names, 2)]
+            means = (_mean_cell(within, name, which) for name in names)
             rows.append(("" if index else "all" if category is None else category or "(none)", method, *means))
     short_labels = SHORT_LABELS if mode == "robust" else SHORT_LABELS | {"visible": "area"}
     header = ("category", "method", *(short_labels.get(name, label(name, mode)) for name in names))
@@ -213,8 +225,7 @@ def terminal_table(outcomes: Sequence[Outcome], mode: str) -> Table:
     lower = ["Residual shake and worst jerk are in % of the long side; lower is better."] if mode == "robust" else []
     higher = f"{'Otherwise, higher' if lower else 'Higher'} is better: a distortion of 1 means no distortion."
     notes = (*lower, higher, f"Clips scored: {', '.join(counts)}.", *_summary_notes(outcomes, mode))
-    rivals = _rivals([row // len(groups) for row in range(len(rows))], [row[1] for row in rows])
-    best = _best_in_columns(rows, rivals, 2, [_first(outcomes, name, "better") for name in names])
+    best = _best(outcomes, cells)
     table = Table(f"Mean over clips · {mode}", header, tuple(rows), notes, 2, _caption(outcomes, mode), best=best)
     return _with_definitions(table, outcomes, mode)
 

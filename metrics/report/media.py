@@ -47,7 +47,7 @@ def embed(info: VideoInfo, times_s: tuple[float, ...] = (), timing: Timing | Non
         stream = _stream(container, size)
         last, pts = 0.0, -1
         full = False
-        for own_s, rgb in read_rgb(info.path, size):
+        for own_s, rgb in read_rgb(info.path, size, info.fps):
             if (t_s := timing.output_time(own_s) if timing else own_s) < -1e-6:
                 continue
             while len(thumbs) < len(times_s) and t_s >= times_s[len(thumbs)] - 1e-6:

@@ -12,14 +12,15 @@ from typing import Any
 
 import numpy as np
 
+from stabilize.metrics.digits import rounded
 from stabilize.metrics.errors import UsageError
-from stabilize.metrics.model import Judgement, Score, Series
+from stabilize.metrics.model import Judgement, Score, Series, Timing
 from stabilize.metrics.names import label, main_keys, meaning, output_names, unit_label
 from stabilize.metrics.report.media import Embedded, embed, mime_data
 from stabilize.metrics.report.moments import Moment, worst_moments
 from stabilize.metrics.report.plots import chart_html, crop_chart, path_chart, spectrum_chart
 from stabilize.metrics.sphere.projection import flat_only
-from stabilize.metrics.tables import ARROWS, number
+from stabilize.metrics.tables import ARROWS
 from stabilize.metrics.verdict import verdict
 from stabilize.text.escaping import clean
 
@@ -53,7 +54,12 @@ def report_page(*judgements: Judgement, judgement: Judgement | None = None) -> s
     _check(judgements)
     ref = judgements[0].ref
     moments = [worst_moments(one) for one in judgements]
-    outs = [embed(one.out, tuple(m.t_s for m in found)) for one, found in zip(judgements, moments, strict=True)]
+    # Outputs that were paired by index play on the input's clock. Otherwise the input follows the first output.
+    outs = [
+        embed(one.out, tuple(m.t_s for m in found), one.timing.inverse() if one.timing.by_index else None)
+        for one, found in zip(judgements, moments, strict=True)
+    ]
+    timing = None if judgements[0].timing.by_index else judgements[0].timing
     style, script, page = (_asset(f) for f in ("style.css", "app.js", "template.html"))
     headlines = main_keys("robust")
     names = [score.name for score in judgements[0].scores if all(score.name in one for one in judgements)]
@@ -67,7 +73,7 @@ def report_page(*judgements: Judgement, judgement: Judgement | None = None) -> s
         lead=_lead(judgements[0]),
         verdicts="".join(_verdict(i, one, titles[i] if len(outs) > 1 else "") for i, one in enumerate(judgements)),
         says=_notes(judgements, outs),
-        players=_players(judgements, outs, embed(ref, timing=judgements[0].timing) if ref else None),
+        players=_players(judgements, outs, embed(ref, timing=timing) if ref else None),
         header=_header(judgements),
         headlines=_score_rows(judgements, [name for name in headlines if name in names]),
         scores=_score_rows(judgements, [name for name in names if name not in headlines]),
@@ -133,7 +139,7 @@ def _verdict(index: int, judgement: Judgement, title: str) -> str:
 
 def _notes(judgements: tuple[Judgement, ...], outs: list[Embedded]) -> str:
     notes = [note for judgement in judgements for note in judgement.notes]
-    if len({judgement.timing for judgement in judgements}) > 1:
+    if len({Timing() if one.timing.by_index else one.timing for one in judgements}) > 1:
         notes.append("the outputs show different parts of the input; the input shown here matches the first one")
     if judgements[0].out.duration_s > outs[0].seconds + 1:
         notes.append(f"the players show the first {outs[0].seconds:.0f} s; the metrics cover the whole video")
@@ -169,8 +175,7 @@ def _header(judgements: tuple[Judgement, ...]) -> str:
     figures = "".join(
         f'<th scope="col" class="figure">{_escaped(name)}</th>' for name in (*_names(judgements), "input")
     )
-    titles = ("unit", "failed", "meaning")
-    return f'<th scope="col">metric</th>{figures}' + "".join(f'<th scope="col">{title}</th>' for title in titles)
+    return f'<th scope="col">metric</th>{figures}'
 
 
 def _names(judgements: tuple[Judgement, ...]) -> list[str]:
@@ -184,19 +189,23 @@ def _score_rows(judgements: tuple[Judgement, ...], names: list[str]) -> str:
 def _score_row(scores: list[Score], names: list[str]) -> str:
     """A row; on a phone, where columns have no titles, each figure says of what it is."""
     first = scores[0]
-    notes = dict.fromkeys(score.note for score in scores if score.note)
-    figures = [*((name, score.value) for name, score in zip(names, scores, strict=True)), ("input", first.input)]
-    failed = " · ".join(f"{score.failures}/{score.total}" for score in scores)
-    cells = [
-        f'<th scope="row">{_escaped(label(first.name))} <span class="better">{ARROWS[first.better]}</span></th>',
-        *(f'<td class="figure" data-of="{_escaped(of)}">{number(value, first.unit)}</td>' for of, value in figures),
-        f"<td>{_escaped(unit_label(first.unit))}</td>",
-        f'<td class="{"failed" if any(score.failures for score in scores) else ""}" data-of="failed">{failed}</td>',
-        f'<td class="meaning">{_escaped(meaning(first.name))} ',
-        *(f'<span class="note">{_escaped(note)}</span>' for note in notes),
-        "</td>",
+    notes = " ".join(dict.fromkeys(score.note for score in scores if score.note))
+    figures = [
+        rounded(one.value, one.uncertainty, one.unit)
+        + f'<span class="failed">{one.failures}/{one.total} failed</span>' * bool(one.failures)
+        for one in scores
     ]
-    return f"<tr>{''.join(cells)}</tr>"
+    figures.append(rounded(first.input, first.input_uncertainty, first.unit))
+    cells = (
+        f'<td class="figure" data-of="{_escaped(of)}">{text}</td>'
+        for of, text in zip([*names, "input"], figures, strict=True)
+    )
+    return (
+        f'<tr><th scope="row">{_escaped(label(first.name))} '
+        f'<span class="better">{ARROWS[first.better]} {_escaped(unit_label(first.unit))}</span>'
+        f'<span class="meaning">{_escaped(meaning(first.name))} <span class="note">{_escaped(notes)}</span></span></th>'
+        f"{''.join(cells)}</tr>"
+    )
 
 
 def _moments(title: str, moments: tuple[Moment, ...], out: Embedded, index: int) -> str:

@@ -13,7 +13,7 @@ from stabilize.metrics.names import output_names
 
 # style.css has the same colours for the players, and replaces them in its dark scheme.
 INPUT_COLOUR = "#b4560b"
-OUTPUT_COLOURS = ("#1f5fd0", "#15803d", "#8b2fb3", "#a3742c", "#0e7490", "#be185d")
+OUTPUT_COLOURS = ("#1f5fd0", "#15803d", "#8b2fb3", "#52525b", "#0e7490", "#be185d")
 WIDTHS_PX = {"wide": 1000, "narrow": 380}  # style.css shows the one that suits the screen
 PATH_PANELS = (  # title, name of the column, smallest range of the axis
     ("Horizontal position (px)", "x_{}_px", 2.0),

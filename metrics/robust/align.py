@@ -15,6 +15,7 @@ from stabilize.metrics.video import Gray
 from stabilize.runtime.memory import trim_heap
 
 Positions = NDArray[np.float64]  # (N, 2) px
+SPARSE_POINTS_MIN = 160  # from this many corners on, every second one suffices to align two frames
 REWARP_MIN_PX = 1.0  # a prediction closer than this needs no second warp
 MAX_SEARCH_PAUSE_FRAMES = 32  # full-frame searches are slow: each failure doubles the pause before the next
 
@@ -40,15 +41,19 @@ class Alignment:
 
 
 def warp(ref: Gray, B: Matrix, shape: tuple[int, ...]) -> Gray:
-    """Warp the input frame onto the output, (H, W) of `shape`. Bicubic, so sharpness is that of one good resampling."""
-    warped: Gray = cv2.warpPerspective(ref, B, (shape[1], shape[0]), flags=cv2.INTER_CUBIC)
+    """Warp the input frame onto the output, (H, W) of `shape`, and repeat its edges.
+
+    It is bicubic, so sharpness is that of one good resampling.
+    """
+    warped: Gray = cv2.warpPerspective(ref, B, shape[1::-1], flags=cv2.INTER_CUBIC, borderMode=cv2.BORDER_REPLICATE)
     return warped
 
 
 def refine(out: Gray, ref: Gray, B: Matrix, out_points: Points) -> Alignment | None:
     """Correct B by the remaining motion between warped input and output; None if they do not match."""
     warped = warp(ref, B, out.shape)
-    residual = between(out, warped, out_points, near=True)
+    points = out_points[::2].copy() if len(out_points) >= SPARSE_POINTS_MIN else out_points
+    residual = between(out, warped, points, near=True)
     if residual is None:
         return None
     refined = np.linalg.inv(residual.H_next_prev) @ B

@@ -6,11 +6,15 @@ from dataclasses import dataclass
 
 import numpy as np
 
-from stabilize.metrics.robust.path import MIN_WINDOW_S, Path
+from stabilize.metrics.robust.path import MIN_WINDOW_S, Path, in_frames
 from stabilize.metrics.robust.series import TRUNCATE, Signal, gaussian
 
 SMOOTH_S = 0.5  # standard deviation of the smooth path; what is slower is the camera's intended motion
 SPEED_SMOOTH_S = 0.1  # of the scale, before its speed is taken: what is quicker is the measurement's own noise
+# In a pan, the smooth path covers 4 to 8 % of the long side, in any direction, from 1 s before a frame to 1 s after it.
+PAN_RADIUS_S, PAN_TRAVEL = 1.0, (0.04, 0.08)
+# Repeating a Gaussian high-pass filter steepens it. This one passes half at 1 Hz, where vibration starts.
+VIBRATION_SIGMA_S, VIBRATION_PASSES = 0.355, 8
 
 
 @dataclass(frozen=True)
@@ -25,20 +29,50 @@ class Departure:
     """Natural log: 0.01 is 1 %."""
     zoom_speed: float
     """Peak speed of the log scale, per second."""
+    shift_without_pans: float
+    """Like `shift`, but in and next to a pan only vibration counts, because its start and its stop are no shake."""
 
 
-def departure(path: Path) -> Departure | None:
+def departure(path: Path, other: Path | None = None) -> Departure | None:
     """Return the departure of a path of (dx, dy, roll, log scale); None if no piece of it lasts 1 s.
 
     Each piece is smoothed by itself, along its frames: the standard deviation is 0.5 s of their usual interval.
+    A pan must also be in the `other` video's path: sway that a stabiliser adds, or a move that it removes, is shake.
     """
     pieces = [piece for piece in path.pieces if piece[0][-1] - piece[0][0] >= MIN_WINDOW_S - 1e-6]
     if not pieces:
         return None
-    rest = np.concatenate([x - smoothed(t_s, x, SMOOTH_S) for t_s, x in pieces])
-    across, down, roll, log_scale = np.sqrt((rest**2).mean(axis=0))
+    shakes = [(t_s, x - smoothed(t_s, x, SMOOTH_S)) for t_s, x in pieces]
+    whole = np.concatenate([shake for _, shake in shakes])
+    across, down, roll, log_scale = np.sqrt((whole**2).mean(axis=0))
+    paths = [pieces, other.pieces] if other and other.pieces else [pieces]
+    pans = [np.hstack([_pan_weights(*piece) for piece in one]) for one in paths]
+    all_s = np.concatenate([t_s for t_s, _ in pieces])
+    in_pan = np.min([np.interp(all_s, *weights) for weights in pans], axis=0)
+    slow = np.concatenate([_slow_part(t_s, shake[:, :2]) for t_s, shake in shakes])
+    without_pans = whole[:, :2] - in_pan[:, None] * slow
     speed = max(_zoom_speed(t_s, x) for t_s, x in pieces)
-    return Departure(float(np.hypot(across, down)), float(roll), float(log_scale), speed)
+    shift_without_pans = float(np.sqrt((without_pans**2).sum(axis=1).mean()))
+    return Departure(float(np.hypot(across, down)), float(roll), float(log_scale), speed, shift_without_pans)
+
+
+def _pan_weights(t_s: Signal, x: Signal) -> Signal:
+    """Return the times and a weight (2, N) that is 1 in and next to a pan, and 0 far from one."""
+    from scipy.ndimage import maximum_filter1d
+
+    radius = max(round(in_frames(PAN_RADIUS_S, t_s)), 1)
+    position = np.pad(smoothed(t_s, x[:, :2], SMOOTH_S) @ [1, 1j], radius, mode="edge")
+    distance = np.append(0, np.abs(np.diff(position)).cumsum())
+    travel = maximum_filter1d(distance[2 * radius :] - distance[: -2 * radius], 2 * radius + 1)
+    fraction = np.interp(travel, PAN_TRAVEL, (0, 1))
+    return np.array([t_s, fraction**2 * (3 - 2 * fraction)])
+
+
+def _slow_part(t_s: Signal, shake: Signal) -> Signal:
+    vibration = shake
+    for _ in range(VIBRATION_PASSES):
+        vibration = vibration - smoothed(t_s, vibration, VIBRATION_SIGMA_S)
+    return shake - vibration
 
 
 def _zoom_speed(t_s: Signal, x: Signal) -> float:

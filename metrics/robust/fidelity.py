@@ -50,17 +50,11 @@ def frame_mask(shape: tuple[int, ...], H: Matrix, target: tuple[int, ...], margi
     return mask
 
 
-def blacked_out(out: Gray, warped_in: Gray, mask: Gray) -> float:
-    """Return the share of covered pixels that are black in the output but not in the input.
-
-    Where the input is dark itself, nothing can be told: the share is that of the rest.
-    """
-    lit = cv2.bitwise_and(cv2.inRange(warped_in, LIT_MIN, 255), mask)
-    if cv2.countNonZero(lit) < MIN_MASK_SHARE * mask.size:
-        return 0.0
+def blackened_pixels(out: Gray, warped_in: Gray) -> tuple[Gray, Gray]:
+    """Return two masks: where the output is black although the warped input is lit, and where the latter is lit."""
+    lit = cv2.inRange(warped_in, LIT_MIN, 255)
     black = cv2.bitwise_and(cv2.inRange(out, 0, BLACK_MAX), lit)
-    black = cv2.morphologyEx(black, cv2.MORPH_OPEN, np.ones((3, 3), np.uint8))  # specks are noise
-    return float(cv2.countNonZero(black) / cv2.countNonZero(lit))
+    return cv2.morphologyEx(black, cv2.MORPH_OPEN, np.ones((3, 3), np.uint8)), lit  # specks are noise
 
 
 def sharpness(out: Gray, warped_in: Gray, mask: Gray) -> float | None:

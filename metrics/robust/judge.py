@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable
 from dataclasses import dataclass, replace
+from itertools import repeat
 
 import numpy as np
 
@@ -27,6 +28,8 @@ REPORT_LONG_SIDE_PX = 1920.0  # lengths are reported in px of a frame of this lo
 LONG_SIDE_PERCENT = "% of the long side"
 SUBJECT_NOTE = "a foreground subject was measured separately; stability, shake and jerk refer to the background"
 EDGE_HIT_MARGIN = -0.002  # share of the side; margins above it may be measurement error
+COVERAGE_FACTOR = 2.5  # turns a standard error into an uncertainty of about 95 %, for so few halves
+STABILITY_RESOLUTION = 0.015  # a smaller effect of the timestamps gets no note
 
 
 @dataclass(frozen=True)
@@ -62,18 +65,23 @@ class Motion:
     departure: Departure
 
 
-def motion(track: Track, size: tuple[int, int], filmed: Track | None = None, share: float = 1.0) -> Motion | None:
+def motion(
+    track: Track, size: tuple[int, int], filmed: Track | None = None, share: float = 1.0, *, output: Track | None = None
+) -> Motion | None:
     """Return the motion of a tracked video of this native size; None if no continuous second was tracked.
 
     Sweeps are left out: those of the camera that `filmed` the input, where there is one. `share` is how much of the
-    picture moves so.
+    picture moves so. The track of an input comes with that of its `output`, which shows the pans that were kept.
     """
     if len(track.t_s) < 3:
         return None
-    t_s, step = np.array(track.t_s), np.array(track.step)
     source = track if filmed is None or len(filmed.t_s) < 3 else filmed
-    whole = path.integrate(t_s, split_at(sweeps(np.array(source.t_s), np.array(source.step)), t_s, step))
-    windows, away = path.windows(whole), departure(whole)
+    skipped = sweeps(np.array(source.t_s), np.array(source.step))
+    whole, other = (
+        path.integrate(np.array(one.t_s), split_at(skipped, np.array(one.t_s), np.array(one.step)))
+        for one in (track, output if output and len(output.t_s) >= 3 else source)
+    )
+    windows, away = path.windows(whole), departure(whole, other)
     if windows is None or away is None:
         return None
     return Motion(Vibration(windows, path.frame_radius(size) * share**0.5), away)
@@ -90,15 +98,16 @@ def judge_robust(
 ) -> Judgement:
     """Score the output alone, or against its input if `ref` is given. `pairs` are at analysis size."""
     measured = measure(pairs, out, ref, overlays, work, untracked=untracked)
-    measured = replace(measured, out=without_passing_objects(measured.out), ref=without_passing_objects(measured.ref))
+    out_track, ref_track = (without_passing_objects(track).refined() for track in (measured.out, measured.ref))
+    measured = replace(measured, out=out_track, ref=ref_track)
     measured, subjects = separated(measured, out.size, ref.size if ref else None)
-    out_motion = motion(measured.out, out.size, measured.ref if ref else None)
-    ref_motion = motion(measured.ref, ref.size) if ref else None
+    out_motion, ref_motion = _motions(measured, out, ref)
     wobble_out, wobble_in = _wobble(measured.out), _wobble(measured.ref)
-    scores = _motion_scores(out_motion, ref_motion, measured.out)
+    ref_halves = measured.ref.halves or repeat(measured.ref)  # empty without an input
+    halves = (Measured(*tracks, measured.overlap) for tracks in zip(measured.out.halves, ref_halves, strict=False))
+    scores = _with_uncertainty(_camera_scores(measured, out, ref), [_camera_scores(half, out, ref) for half in halves])
     out_speeds = _speeds(measured.out)
     scores += _speed_scores(out_speeds, _speeds(measured.ref), measured.out)
-    scores += _jerk_scores(measured, out, ref)
     if subjects is not None:
         scores += _subject_scores(subjects, measured, out, ref)
     scores.append(_wobble_score(wobble_out, wobble_in, measured.out))
@@ -116,6 +125,35 @@ def judge_robust(
     return Judgement("robust", out, ref, tuple(scores), notes, columns, extra)
 
 
+def _motions(measured: Measured, out: VideoInfo, ref: VideoInfo | None) -> tuple[Motion | None, Motion | None]:
+    ref_motion = motion(measured.ref, ref.size, output=measured.out) if ref else None
+    return motion(measured.out, out.size, measured.ref), ref_motion
+
+
+def _camera_scores(measured: Measured, out: VideoInfo, ref: VideoInfo | None) -> list[Score]:
+    """Return the scores of shake, vibration and jerk."""
+    return _motion_scores(*_motions(measured, out, ref), measured.out) + _jerk_scores(measured, out, ref)
+
+
+def _with_uncertainty(scores: list[Score], of_halves: list[list[Score]]) -> list[Score]:
+    """Add uncertainties to scores, given those of several halves of the tracks.
+
+    A half deviates from the whole as much as the whole does from the true value. Its larger noise also raises its
+    shake, so the deviation covers that bias too.
+    """
+
+    def uncertainty(score: Score, field: str) -> float | None:
+        value = getattr(score, field)
+        others = [getattr(one, field) for half in of_halves for one in half if one.name == score.name]
+        spread = None if value is None or score.unit == "s" else _rms(np.array(others, float) - value)
+        return None if spread is None else COVERAGE_FACTOR * spread
+
+    return [
+        replace(score, uncertainty=uncertainty(score, "value"), input_uncertainty=uncertainty(score, "input"))
+        for score in scores
+    ]
+
+
 def _vibration_px(low_hz: float, high_hz: float, derivative: int = 0) -> Callable[[Motion], float]:
     return lambda m: REPORT_LONG_SIDE_PX * m.vibration.rms(low_hz, high_hz, derivative)
 
@@ -123,6 +161,7 @@ def _vibration_px(low_hz: float, high_hz: float, derivative: int = 0) -> Callabl
 MOTION_SCORES: tuple[tuple[str, str, Better, Callable[[Motion], float]], ...] = (
     ("stability", "share", "higher", lambda m: m.vibration.stability()),
     ("shake", LONG_SIDE_PERCENT, "lower", lambda m: 100 * m.departure.shift),
+    ("shake_without_pans", LONG_SIDE_PERCENT, "lower", lambda m: 100 * m.departure.shift_without_pans),
     ("roll", "deg", "lower", lambda m: float(np.degrees(m.departure.roll))),
     ("breathing", "%", "lower", lambda m: 100 * m.departure.log_scale),
     ("zoom_speed", "% / s", "neither", lambda m: 100 * m.departure.zoom_speed),
@@ -289,6 +328,7 @@ def _overlap_scores(overlap: Overlap) -> list[Score]:
         ("visible_min", "higher", _reduced(visible, np.min), 1.0),
         ("empty", "lower", _mean(empty), 0.0),
         ("empty_max", "lower", _reduced(empty, np.max), 0.0),
+        ("black_max", "lower", _reduced(overlap.black, np.max), 0.0),
         ("edge_hits", "lower", _mean(hit), 0.0),
         ("distortion", "higher", _mean(distortion), 1.0),
         ("distortion_min", "higher", _reduced(distortion, np.min), 1.0),
@@ -325,6 +365,12 @@ def _notes(measured: Measured, out_motion: Motion | None, out: VideoInfo) -> tup
             f"the longest tracked part is shorter than {path.WINDOW_S:g} s: stability was measured in windows of "
             f"{seconds:.2f} s, at a lower frequency resolution"
         )
+    if out_motion is not None:
+        t_s = measured.out.t_s
+        even = motion(replace(measured.out, t_s=list(np.linspace(t_s[0], t_s[-1], len(t_s)))), out.size, measured.ref)
+        stability = even.vibration.stability() if even else 0
+        if stability > out_motion.vibration.stability() + STABILITY_RESOLUTION:
+            notes.append(f"the timestamps are uneven: with evenly spaced ones, stability would be {stability:.2f}")
     if 0 < out.fps < 2 * path.TOP_HZ - 0.1:
         notes.append(f"at {out.fps:.3g} fps, vibration above {out.fps / 2:.3g} Hz cannot be measured")
     if measured.out.failures:

@@ -15,15 +15,24 @@ from itertools import chain, islice
 import numpy as np
 from numpy.typing import NDArray
 
+from stabilize.metrics.opencv import cv2
 from stabilize.metrics.parallel import Work, with_previous
 from stabilize.metrics.robust.align import Aligner, Alignment, search, warp
-from stabilize.metrics.robust.fidelity import aligned_itf_db, blacked_out, frame_mask, itf_db, sharpness
+from stabilize.metrics.robust.fidelity import (
+    MIN_MASK_SHARE,
+    aligned_itf_db,
+    blackened_pixels,
+    frame_mask,
+    itf_db,
+    sharpness,
+)
 from stabilize.metrics.robust.geometry import Crop, anisotropy, crop, near_margins, project, to_native
 from stabilize.metrics.robust.groups import cell_moves
 from stabilize.metrics.robust.layers import enclosure, has_competing_layer, second_layer, tighten
 from stabilize.metrics.robust.motion import Mask, Matrix, PairMotion, Points, detect, fit, is_cut, similarity, track
 from stabilize.metrics.robust.path import CUT
 from stabilize.metrics.robust.rest import KeyFrames, KeyStep, track_key_step
+from stabilize.metrics.robust.velocity import UNKNOWN, combine_with_changes, fit_changes, fit_steps
 from stabilize.metrics.robust.wobble import COLUMNS, ROWS, residuals
 from stabilize.metrics.video import FramePairs, Gray, GrayFrame, Size, VideoInfo
 
@@ -50,7 +59,9 @@ class Step:
     """Measurements between two consecutive frames of one video; `Track` has the units."""
 
     motion: PairMotion | None
-    step: NDArray[np.float64]
+    size: Size
+    steps: NDArray[np.float64]
+    """(7, 4) from all tracks, and from each half of them."""
     grid: NDArray[np.float32]
     cells: NDArray[np.float16]
     itf_db: float
@@ -66,13 +77,13 @@ def measure_step(prev: Gray, gray: Gray, points: Points) -> Step:
     cells, motion, plain = cell_moves(*tracks, size), fit(*tracks), itf_db(prev, gray)
     if motion is None:
         missing = CUT if is_cut(prev, gray) else np.nan
-        return Step(None, np.full(4, missing), np.full((ROWS * COLUMNS, 2), missing, np.float32), cells, plain, np.nan)
-    step = similarity(motion, size)
-    step[:2] /= max(size)
+        grid = np.full((ROWS * COLUMNS, 2), missing, np.float32)
+        return Step(None, size, np.full_like(UNKNOWN, missing), grid, cells, plain, np.nan)
     aligned = aligned_itf_db(prev, gray, motion.H_next_prev)
     aligned_db = np.nan if aligned is None else aligned
     competes, alternative = has_competing_layer(motion), _measure_alternative(motion, size)
-    return Step(motion, step, residuals(motion, size), cells, plain, aligned_db, competes, alternative)
+    steps, grid = fit_steps(motion, size), residuals(motion, size)
+    return Step(motion, size, steps, grid, cells, plain, aligned_db, competes, alternative)
 
 
 def _measure_alternative(motion: PairMotion, size: Size) -> Alternative | None:
@@ -99,6 +110,9 @@ class Track:
     competes: list[bool] = field(default_factory=list)  # whether a second layer could be the scene
     key_steps: list[KeyStep] = field(default_factory=list)  # one per tracked pair of key frames
     alternatives: list[Alternative | None] = field(default_factory=list)
+    half_steps: list[NDArray[np.float64]] = field(default_factory=list)  # (6, 4) of each half, minus `step`
+    changes: list[NDArray[np.float64]] = field(default_factory=list)  # (7, 4) from the pair before, as `Step.steps`
+    last_motion: PairMotion | None = None
 
     def add(self, t_s: float, step: Step | None, key_step: KeyStep | None = None) -> None:
         """Add a frame with the step that leads to it, which the first frame lacks."""
@@ -106,13 +120,32 @@ class Track:
         if key_step is not None:
             self.key_steps.append(key_step)
         if step is not None:
-            self.step.append(step.step)
+            earlier, self.last_motion = self.last_motion, step.motion
+            self.changes.append(fit_changes(earlier, step.motion, step.size) if earlier and step.motion else UNKNOWN)
+            self.step.append(step.steps[0])
+            self.half_steps.append(step.steps[1:] - step.steps[0] if step.motion else UNKNOWN[1:])
             self.grid.append(step.grid)
             self.cells.append(step.cells)
             self.itf_db.append(step.itf_db)
             self.aligned_itf_db.append(step.aligned_itf_db)
             self.competes.append(step.competes)
             self.alternatives.append(step.alternative)
+
+    def refined(self) -> Track:
+        """Return the track with the fast motion of its steps taken from their changes."""
+        if len(self.step) < 2:
+            return self
+        changes = np.array(self.changes[1:])
+        step = combine_with_changes(np.array(self.step), changes[:, 0])
+        half_changes = (changes[:, 1:] - changes[:, :1]).reshape(len(changes), -1)
+        half_steps = combine_with_changes(np.reshape(self.half_steps, (len(step), -1)), half_changes)
+        return replace(self, step=list(step), half_steps=list(half_steps.reshape(len(step), -1, 4)))
+
+    @property
+    def halves(self) -> list[Track]:
+        """The track as each half of the tracked corners gives it."""
+        deviations = np.nan_to_num(self.half_steps).swapaxes(0, 1) if self.step else ()
+        return [replace(self, step=list(self.step + deviation)) for deviation in deviations]
 
     @property
     def failures(self) -> int:
@@ -129,6 +162,7 @@ class Comparison:
     margins: NDArray[np.float64] = field(default_factory=lambda: FAILED_MARGINS)
     distortion: float = np.nan
     sharpness: float = np.nan
+    black: float = np.nan
 
 
 @dataclass
@@ -140,6 +174,7 @@ class Overlap:
     margins: list[NDArray[np.float64]] = field(default_factory=list)
     distortion: list[float] = field(default_factory=list)
     sharpness: list[float] = field(default_factory=list)
+    black: list[float] = field(default_factory=list)  # fraction that is black although the input there is not
     steps: list[NDArray[np.float64]] = field(default_factory=list)  # see `_steps_in_output`
     unmatched: int = 0  # output frames without an input frame near in time
 
@@ -150,6 +185,7 @@ class Overlap:
         self.margins.append(found.margins)
         self.distortion.append(found.distortion)
         self.sharpness.append(found.sharpness)
+        self.black.append(found.black)
         self.steps.append(steps)
 
     @property
@@ -309,10 +345,14 @@ def _compare(out: Gray, ref: Gray, alignment: Alignment, native: tuple[Size, Siz
     margins = _confirmed_margins(cropped, alignment, ref, out)
     empty = cropped.empty if (margins < 0).any() else 0.0
     warped = warp(ref, B, out.shape) if alignment.warped_in is None else alignment.warped_in
-    black = blacked_out(out, warped, frame_mask(ref.shape, B, out.shape, margin_px=0))
+    blackened, lit = blackened_pixels(out, warped)
+    inside = frame_mask(ref.shape, B, out.shape, margin_px=0)
+    # Where the input is dark itself, nothing can be told, so the fraction is that of the rest.
+    black = cv2.countNonZero(blackened & inside) / max(cv2.countNonZero(lit & inside), MIN_MASK_SHARE * lit.size)
     sharp = sharpness(out, warped, frame_mask(ref.shape, B, out.shape))
     visible, empty = cropped.visible * (1 - black), empty + (1 - empty) * black
-    return Comparison(visible, empty, margins, anisotropy(B_native, in_size), np.nan if sharp is None else sharp)
+    distortion, sharp = anisotropy(B_native, in_size), np.nan if sharp is None else sharp
+    return Comparison(visible, empty, margins, distortion, sharp, cv2.countNonZero(blackened) / blackened.size)
 
 
 def _confirmed_margins(cropped: Crop, alignment: Alignment, ref: Gray, out: Gray) -> NDArray[np.float64]:

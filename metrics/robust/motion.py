@@ -42,6 +42,14 @@ class PairMotion:
     """The same points in the second frame."""
     inlier: Mask
     """Which tracks agree with the homography."""
+    is_still: bool = False
+    """Whether the inliers are a still background, behind something that may have more tracks."""
+
+    @property
+    def camera_tracks(self) -> tuple[Points, Points]:
+        """The tracks from which the camera's motion is fitted, in both frames."""
+        used = self.inlier if self.is_still else slice(None)
+        return self.prev[used], self.following[used]
 
 
 def detect(gray: Gray, excluded: Mask | None = None) -> Points:
@@ -65,9 +73,9 @@ def track(prev: Gray, following: Gray, points: Points, near: bool = False) -> tu
     x, y = moved[:, 0, 0], moved[:, 0, 1]
     valid = (forward_ok.ravel() == 1) & (x >= 0) & (y >= 0) & (x < w) & (y < h)
     if not near:
-        # Starting at the expected end point, the fine levels suffice to detect a wrong track.
+        # Starting at the expected end point, the finest level suffices to detect a wrong track.
         back, backward_ok, _ = cv2.calcOpticalFlowPyrLK(
-            following, prev, moved, start.copy(), winSize=BACK_PX, maxLevel=1, flags=cv2.OPTFLOW_USE_INITIAL_FLOW
+            following, prev, moved, start.copy(), winSize=BACK_PX, maxLevel=0, flags=cv2.OPTFLOW_USE_INITIAL_FLOW
         )
         valid &= (backward_ok.ravel() == 1) & (
             np.linalg.norm((back - start).reshape(-1, 2), axis=1) < FORWARD_BACKWARD_MAX_PX
@@ -85,7 +93,7 @@ def fit(prev: Points, following: Points) -> PairMotion | None:
     inlier = mask.ravel().astype(bool)
     still = _still_background(prev, following)
     if still is not None:
-        return PairMotion(np.eye(3), prev, following, still)
+        return PairMotion(np.eye(3), prev, following, still, is_still=True)
     if inlier.sum() < MIN_INLIERS or inlier.mean() < MIN_INLIER_SHARE or abs(np.linalg.det(H[:2, :2])) < 1e-3:
         return None
     return PairMotion(np.asarray(H, np.float64), prev, following, inlier)

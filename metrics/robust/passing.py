@@ -14,6 +14,7 @@ import numpy as np
 
 from stabilize.metrics.robust.layers import competing_ranges
 from stabilize.metrics.robust.measure import Alternative, Track
+from stabilize.metrics.robust.velocity import UNKNOWN
 
 MEDIAN_ENCLOSURE_MIN = 0.3  # 0.55 around a real train; at most 0.15 for rigid layers of parallax
 STEADINESS_MIN = 0.8  # length of the mean direction of the relative motion: 1 for a train, near 0 for shake
@@ -21,12 +22,13 @@ STEADINESS_MIN = 0.8  # length of the mean direction of the relative motion: 1 f
 
 def without_passing_objects(track: Track) -> Track:
     """Return the track with the steps and wobble of the second layer wherever the first passes through it."""
-    t_s, step, grid = np.array(track.t_s), list(track.step), list(track.grid)
+    t_s, step, grid, changes = np.array(track.t_s), list(track.step), list(track.grid), list(track.changes)
     for times_s in competing_ranges(t_s, np.array([other is not None for other in track.alternatives], bool)):
         first, stop = np.searchsorted(t_s, times_s)
         scene = _scene_behind_object(track, range(first, stop))
         known = np.array(list(scene))
         for pair in range(first, stop) if scene else ():
+            changes[pair] = UNKNOWN  # They are mostly the object's.
             if pair in scene:
                 step[pair], grid[pair] = scene[pair].step, scene[pair].grid
                 continue
@@ -34,7 +36,7 @@ def without_passing_objects(track: Track) -> Track:
             near = known[np.abs(known - pair).argmin()]
             if np.linalg.norm(step[pair] - track.step[near]) < np.linalg.norm(step[pair] - scene[near].step):
                 step[pair], grid[pair] = np.full(4, np.nan), np.full_like(grid[pair], np.nan)
-    return replace(track, step=step, grid=grid)
+    return replace(track, step=step, grid=grid, changes=changes)
 
 
 def _scene_behind_object(track: Track, pairs: range) -> dict[int, Alternative]:

@@ -16,7 +16,7 @@ TRUNCATE = 4.0  # standard deviations at which a Gaussian ends
 
 def load_scipy() -> None:
     """Import what this module needs ahead of its use, in a thread that would otherwise wait."""
-    import_module("scipy.interpolate")
+    import_module("scipy.interpolate")  # which imports scipy.linalg
     import_module("scipy.ndimage")
 
 

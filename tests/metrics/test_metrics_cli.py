@@ -32,11 +32,12 @@ def strict_json(text: str) -> dict[str, object]:
 @pytest.mark.slow
 def test_the_table_has_the_main_metrics_and_the_others_on_request(walk_before: Path) -> None:
     command = ["judge", str(walk_before), "--ref", str(walk_before), "-q"]
-    main, everything = RUNNER.invoke(app(), command), RUNNER.invoke(app(), [*command, "--all"])
+    main, explained, everything = (RUNNER.invoke(app(), command + more) for more in ([], ["--explain"], ["--all"]))
     assert main.exit_code == everything.exit_code == 0
     names = re.findall(r"^(.+) [↑↓] ", main.stdout, re.MULTILINE)
-    assert names == ["stability", "distortion", "cropping ratio", "residual shake", "worst jerk"]
-    assert all(f"\n{name}: " in main.stdout for name in names) and "--mode dvs" in main.stdout
+    assert names == ["stability", "distortion", "cropping ratio", "residual shake", "shake without pans", "worst jerk"]
+    assert all(f"\n{name}: " in explained.stdout for name in names) and "--mode dvs" in explained.stdout
+    assert not any(f"\n{name}: " in main.stdout for name in names)
     for name in (*names, "border area", "wobble", "sharpness", "ITF", "left crop"):
         assert name in everything.stdout
 

@@ -3,7 +3,8 @@
 import pytest
 
 from stabilize.metrics.dataset.formats import as_latex
-from stabilize.metrics.tables import NO_VALUE, Table
+from stabilize.metrics.digits import NO_VALUE
+from stabilize.metrics.tables import Table
 
 
 @pytest.mark.parametrize(

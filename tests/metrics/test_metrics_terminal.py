@@ -58,7 +58,8 @@ def test_the_summary_of_nus_is_one_table_of_80_columns(
     assert max(map(cell_len, lines)) <= 80 and len(lines) <= 33
     rows = [line.split() for line in lines]
     assert rows[1] == ["category", "method", "stability", "distortion", "cropping", "shake", "jerk"]
-    assert rows[3:5] == [["Crowd", "method0", *["*0.6250"] * 5], ["method1", *["0.5000"] * 5]]
+    # The methods are equal on their common clips, so neither is marked.
+    assert rows[3:5] == [["Crowd", "method0", *["0.6250"] * 5], ["method1", *["0.5000"] * 5]]
     assert rows[5] == ["(input)", *["12.2500"] * 5]
     assert [row[0] for row in rows[3:24:3]] == [*categories, "all"]
     assert "Clips scored: method0 17/18, method1 18/18." in lines
@@ -71,7 +72,7 @@ def test_released_csv_columns_keep_their_positions() -> None:
         released = Path(__file__).parents[1] / f"released/0b6750e/batch/scores/robust_{kind}.csv"
         assert texts[released.name].startswith(released.read_text().splitlines()[0] + ",worst_jerk,")
     assert ",3/240,0.2500," in texts["robust_clips.csv"].splitlines()[1]
-    assert "| **0.2500** | 3/240 |\n" in texts["robust.md"]
+    assert "| 0.2500 | 3/240 |\n" in texts["robust.md"]
 
 
 @pytest.mark.slow

@@ -11,7 +11,8 @@ NAMES: Table = {
     "stabilize.metrics.matching": moved("stabilize.metrics.footage", "retimed"),
     "stabilize.metrics.tables": {
         name: Today(f"stabilize.metrics.dataset.formats:{name}") for name in ("as_csv", "as_latex", "as_markdown")
-    },
+    }
+    | moved("stabilize.metrics.digits", "number"),
     "stabilize.metrics.model.Judgement": {"says": Today("notes")},
     "stabilize.metrics.model.Judgement.scores": {
         "shake_walk": Today("vibration_walk"),

@@ -1,5 +1,7 @@
 """The papers' modes notice an output whose loss of view their script cannot see."""
 
+from dataclasses import replace
+
 import numpy as np
 import pytest
 from scipy.spatial.transform import Rotation
@@ -36,6 +38,9 @@ def test_the_wrong_kind_of_output_wins_nothing(mode, frames, wrong, tmp_path):
     }
     assert [one["visible"].value for one in found.values()] == pytest.approx([0.64, 0.9, 0.9], abs=0.01)
     assert [name for name, one in found.items() if violation(one.notes)] == [wrong]
+    assert not headline_table([found["zoomed"], found["filled"]]).best  # One clip needs uncertainties for a winner.
+    for rank, (name, one) in enumerate(found.items()):
+        found[name] = replace(one, scores=tuple(replace(score, value=rank, uncertainty=0.001) for score in one.scores))
     for names in (set(found), set(found) - {wrong}):
         is_valid = wrong not in names
         table = headline_table([found[name] for name in names])

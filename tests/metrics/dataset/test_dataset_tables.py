@@ -7,6 +7,7 @@ from pathlib import Path
 
 import pytest
 
+from stabilize.metrics.dataset.caveats import INPUT_FIRST_NOTE
 from stabilize.metrics.dataset.layout import Job
 from stabilize.metrics.dataset.results import result_texts
 from stabilize.metrics.dataset.run import Outcome
@@ -21,14 +22,14 @@ def outcome(method, category, stability, shake, failures=0):
         "stability": {"value": stability, "input": 0.99, "unit": "share", "better": "higher"},
         "shake": {"value": shake, "input": 0.01, "unit": "%", "better": "lower"},
     }
-    scores = {name: score | {"failures": failures, "total": 20} for name, score in scores.items()}
+    scores = {name: score | {"failures": failures, "total": 20, "uncertainty": 1e-4} for name, score in scores.items()}
     return Outcome(Job(method, category, "0", Path("i"), Path("o")), {"scores": scores})
 
 
 OUTCOMES = [
     outcome("a", "run", 0.90001, 2.0),
     outcome("a", "walk", 0.5, 0.1),
-    outcome("b", "run", 0.90004, 1.0),  # a tie as printed
+    outcome("b", "run", 0.90004, 1.0),  # within the uncertainty
     outcome("b", "walk", 0.7, 0.3),
 ]
 
@@ -37,19 +38,43 @@ OUTCOMES = [
 def test_the_best_method_is_bold_in_each_direction_and_the_input_never(suffix, bold):
     texts = result_texts(OUTCOMES, "robust")
     assert re.findall(bold, texts[f"robust_summary.{suffix}"]) == [
-        *("0.9000", "0.8000", "0.9000", "0.7000"),  # stability: a in run; b in all, run and walk
-        *("0.10", "0.65", "1.00"),  # shake: a in walk; b in all and run
+        "0.700",  # stability: b in walk
+        *("0.100", "1.000"),  # shake: a in walk; b in run. Over both clips, neither difference is significant.
     ]
-    per_clip = ["0.9000", "0.10", "0.9000", "1.00", "0.7000"]
-    assert re.findall(bold, texts[f"robust.{suffix}"]) == [*per_clip, *per_clip, "0.8000", "0.65"]
+    per_clip = ["0.10", "1.00", "0.7000"]
+    assert re.findall(bold, texts[f"robust.{suffix}"]) == [*per_clip, *per_clip]
     assert not any("*" in text for name, text in texts.items() if name.endswith(".csv"))
 
 
 def test_the_terminal_marks_the_best_of_each_category_but_not_a_lone_method():
     table = terminal_table(OUTCOMES, "robust")
     marked = [table.rows[row][column] for row, column in sorted(table.best)]
-    assert marked == ["0.9000", "0.9000", "1.00", "0.10", "0.7000", "0.8000", "0.65"]
+    assert marked == ["1.000", "0.100", "0.700"]
     assert not terminal_table(OUTCOMES[:2], "robust").best
+
+
+@pytest.mark.parametrize(
+    ("gains", "uncertainty", "is_marked"),
+    [
+        ((0.02, 0.03, 0.025, 0.02), 0.005, True),
+        ((0.02, 0.03, 0.025, 0.02), 0.05, False),
+        ((0.3, 0, -0.02, 0), 0, False),
+    ],
+    ids=["consistent", "within the uncertainty", "one clip decides"],
+)
+def test_a_winner_needs_a_paired_comparison(gains, uncertainty, is_marked):
+    scored = []
+    for clip, (level, gain) in enumerate(zip((0.2, 0.4, 0.6, 0.8), gains, strict=True)):
+        for method, stability in (("a", level), ("b", level + gain)):
+            one = outcome(method, "", stability, 1.0)
+            one.judgement["scores"]["stability"]["uncertainty"] = uncertainty
+            scored.append(replace(one, job=replace(one.job, clip=str(clip))))
+    assert terminal_table(scored, "robust").best == ({(1, 2)} if is_marked else set())
+
+
+def test_a_note_says_when_a_formula_of_a_paper_prefers_the_input():
+    assert INPUT_FIRST_NOTE in terminal_table(OUTCOMES, "dvs").notes
+    assert INPUT_FIRST_NOTE not in terminal_table([outcome("a", "run", 0.995, 1.0)], "dvs").notes
 
 
 def test_the_caption_warns_of_means_over_different_clips():

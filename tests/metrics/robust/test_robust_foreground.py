@@ -99,11 +99,10 @@ def test_the_verdict_says_what_was_steadied() -> None:
     assert verdict(judgement(shake=(0.5, 1.0))) == "2.0x steadier"
 
 
-def test_the_verdict_gives_the_gain_in_vibration_only_where_a_pan_hides_it() -> None:
-    assert "3.0x less vibration" in verdict(judgement(shake=(5.4, 5.0), vibration=(7.0, 21.0)))
-    assert "vibration" not in verdict(judgement(shake=(1.0, 5.0), vibration=(7.0, 21.0)))
-    assert "vibration" not in verdict(judgement(shake=(5.4, 5.0), vibration=(20.0, 21.0)))
-    assert "vibration" not in verdict(judgement(shake=(5.4, 5.0), vibration=(0.02, 0.08)))
+def test_the_verdict_leaves_out_a_kept_pan_but_not_added_sway() -> None:
+    cropped = {"shake_without_pans": (0.1, 0.4), "visible_min": (0.8, 1.0)}
+    assert verdict(judgement(shake=(5.4, 5.0), **cropped)) == "4.0x steadier"
+    assert verdict(judgement(shake=(8.0, 5.0), **cropped)) == "shakier than the input"
 
 
 def test_videos_with_the_same_file_name_are_told_apart_by_their_folders() -> None:
