@@ -37,11 +37,16 @@ class Input:
     @property
     def warnings(self) -> tuple[str, ...]:
         """The defects that `file` no longer shows, for the report."""
-        return _gap_warnings(self.pictures)
+        return _sequence_warnings(self.pictures)
 
 
-def _gap_warnings(pictures: ImageSequence | None) -> tuple[str, ...]:
-    return (input_notes.sequence_gaps(pictures.missing),) if pictures and pictures.missing else ()
+def _sequence_warnings(pictures: ImageSequence | None) -> tuple[str, ...]:
+    warnings = []
+    if pictures and pictures.missing:
+        warnings.append(input_notes.sequence_gaps(pictures.missing))
+    if pictures and pictures.others:
+        warnings.append(input_notes.unused_images(len(pictures.others), pictures.others[0].name))
+    return tuple(warnings)
 
 
 @contextmanager
@@ -107,4 +112,4 @@ def describe(pictures: ImageSequence, config: Config) -> Iterator[str]:
     fps = config.decode.fps
     other = "; --fps sets another rate" if fps is None else ""
     yield f"{pictures.pattern}: {len(pictures.files)} images at {fps or DEFAULT_FPS:g} fps{other}"
-    yield from (f"warning: {warning}" for warning in _gap_warnings(pictures))
+    yield from (f"warning: {warning}" for warning in _sequence_warnings(pictures))

@@ -18,6 +18,9 @@ DECODE_OPTIONS = {"format_whitelist": DEMUXERS, "max_pixels": str(MAX_PIXELS)}
 PICTURE_BYTES_MAX = 1 << 30
 PLACEHOLDER = re.compile(r"%(0\d)?d")
 NUMBERED = re.compile(r"(.*?)(\d{1,18})(\D*)", re.ASCII | re.DOTALL)  # the last number of a name counts
+# A name with a date and a time, as cameras give it: IMG_20240501_183005, or 2024-05-01 at 18.30.05.250
+DATE, TIME, FRACTION = r"(?:19|20)\d\d(?:\D?\d\d){2}", r"\d\d(?:\D?\d\d){2}", r"(?:\D{0,2}\d{1,9}\)?)?"
+DATED = re.compile(rf"(.*?)(?<!\d)({DATE}\D{{0,4}}{TIME}{FRACTION})(\D*)", re.ASCII | re.DOTALL)
 SEQUENCES_LISTED = 4
 
 
@@ -28,8 +31,10 @@ class ImageSequence:
     pattern: Path
     """Their common name, with a placeholder such as %04d."""
     numbers: tuple[int, ...]
-    """Of each, increasing."""
+    """Of each, increasing. Images that are named by their time are counted from 1."""
     files: tuple[Path, ...]
+    others: tuple[Path, ...] = ()
+    """The images that were given with them, but are named differently."""
 
     @property
     def stem(self) -> str:
@@ -80,7 +85,11 @@ def is_image(file: Path) -> bool:
 
 def sequences_among(files: Iterable[Path]) -> list[ImageSequence]:
     """Return the sequences of two or more images among some files."""
-    return [one for one in _sequences(filter(is_image, files)) if len(one.files) > 1]
+    images = list(filter(is_image, files))
+    dated = _dated_sequences(images)
+    taken = {file for sequence in dated for file in sequence.files}
+    numbered = _numbered_sequences(file for file in images if file not in taken)
+    return [sequence for sequence in (*dated, *numbered) if len(sequence.files) > 1]
 
 
 def several_sequences(found: list[ImageSequence]) -> str:
@@ -100,7 +109,22 @@ def expand_pattern(pattern: Path) -> ImageSequence | None:
     return _in_order(pattern, [(int(match[1]), file) for file, match in found.items()]) if found else None
 
 
-def _sequences(files: Iterable[Path]) -> list[ImageSequence]:
+def _dated_sequences(files: list[Path]) -> list[ImageSequence]:
+    """Group the images that are named by date and time. Those that differ only in their last number are left out."""
+    groups: dict[Path, list[tuple[list[int], Path]]] = {}
+    for file in files:
+        if parts := DATED.fullmatch(file.stem):
+            time = [int(number) for number in re.findall(r"\d+", parts[2])]
+            groups.setdefault(file.with_name(f"{parts[1]}%d{parts[3]}{file.suffix}"), []).append((time, file))
+    in_order = {pattern: [file for _, file in sorted(group)] for pattern, group in groups.items()}
+    return [
+        _in_order(pattern, list(enumerate(group, 1)))
+        for pattern, group in in_order.items()
+        if len(_numbered_sequences(group)) > 1
+    ]
+
+
+def _numbered_sequences(files: Iterable[Path]) -> list[ImageSequence]:
     """Group numbered images by the rest of their names."""
     groups: dict[tuple[Path, str, str], list[tuple[int, Path]]] = {}
     for file in files:

@@ -47,6 +47,11 @@ def sequence_gaps(missing: int) -> Note:
     return Note("sequence_gaps", "warning", text)
 
 
+def unused_images(count: int, example: str) -> Note:
+    text = f"images that are not named like the sequence are left out ({count}, such as {example})"
+    return Note("unused_images", "warning", text)
+
+
 def black_bars(area: str, *, are_kept: bool) -> Note:
     remedy = Message(Option("--active-area"), " changes it")
     if are_kept:

@@ -9,6 +9,7 @@ from __future__ import annotations
 import io
 import os
 from collections.abc import Sequence
+from dataclasses import replace
 from fractions import Fraction
 from pathlib import Path
 from typing import Any
@@ -58,7 +59,8 @@ def find_images(sources: Sequence[Path]) -> ImageSequence | None:
         return None
     if not found_all:
         raise InputError(f"{first}: not an image sequence; give two or more numbered images: img001.png, img002.png")
-    return found_all[0]
+    used = set(found_all[0].files)
+    return replace(found_all[0], others=tuple(file for file in pictures if file not in used))
 
 
 def numbered(pattern: Path, number: int) -> Path:
@@ -104,7 +106,7 @@ def image_size(file: Path) -> tuple[int, int]:
         data = read_bytes(file, PICTURE_BYTES_MAX, "picture")
     with av.open(io.BytesIO(), "w", format="mov") as unused:
         stream = _add_stream(unused, data, file)
-        return stream.width, stream.height
+        return stream.codec_context.width, stream.codec_context.height
 
 
 def _add_stream(output: Any, data: bytes, file: Path) -> Any:

@@ -10,6 +10,7 @@ from pathlib import Path
 
 import av.filter
 
+from stabilize.files.images import PLACEHOLDER, expand_pattern
 from stabilize.rendering.filters.syntax import FilterSpec, chain_error, parse_chain
 from stabilize.text.messages import Message, Option
 
@@ -85,8 +86,14 @@ def check_available(spec: FilterSpec) -> None:
 
 
 def chain_files(chain: str) -> list[Path]:
-    """Return the files that a chain reads: the values of its options that name one. Raises UsageError."""
-    return [Path(value) for spec in parse_chain(chain) for value in spec.values if os.path.isfile(value)]
+    """Return the files that a chain reads: those that its options name, also by a pattern. Raises UsageError."""
+    files: list[Path] = []
+    for value in (value for spec in parse_chain(chain) for value in spec.values):
+        if os.path.isfile(value):
+            files.append(Path(value))
+        elif len(PLACEHOLDER.findall(os.path.basename(value))) == 1 and os.access(Path(value).parent, os.R_OK):
+            files += images.files if (images := expand_pattern(Path(value))) else ()
+    return files
 
 
 def check_writes_no_file(filters: Sequence[FilterSpec]) -> None:

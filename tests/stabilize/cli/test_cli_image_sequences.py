@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import json
 from collections.abc import Callable, Iterable
+from datetime import datetime, timedelta
 from fractions import Fraction
 from pathlib import Path
 
@@ -157,3 +158,37 @@ def test_the_report_names_the_images_and_not_their_temporary_video(tmp_path, cli
     write(tmp_path / "shot", "s_%04d.png", [1, 2, 3])
     source = tmp_path / "shot" / "s_%04d.png"
     assert json.loads(cli(command, source, "-o", tmp_path / "out.mkv", "--json").out)[key] == str(source)
+
+
+@pytest.mark.parametrize("name", ["IMG_%Y%m%d_%H%M%S.jpg", "%Y-%m-%d %H.%M.%S.jpg", "Photo %Y-%m-%d at %H.%M.%S.jpg"])
+def test_photos_that_are_named_by_time_are_all_used_in_order(tmp_path, name):
+    start = datetime(2024, 12, 31, 23, 50)
+    photos = [tmp_path / (start + timedelta(seconds=55 * number)).strftime(name) for number in range(30)]
+    for file in (*photos, tmp_path / "cover.jpg"):
+        file.touch()
+    found = find_images([tmp_path])
+    assert (list(found.files), found.missing, found.others) == (photos, 0, (tmp_path / "cover.jpg",))
+
+
+def test_a_counter_after_a_date_keeps_its_numbers(tmp_path):
+    for number in (101, 102, 103):
+        (tmp_path / f"shot_20240501_{number:06}.png").touch()
+    assert find_images([tmp_path]).numbers == (101, 102, 103)
+
+
+@pytest.mark.slow
+def test_images_that_are_left_out_are_in_the_report(tmp_path, cli):
+    write(tmp_path / "shot", "s_%04d.png", [1, 2, 3])
+    write(tmp_path / "shot", "last_%d.png", [4])
+    notes = json.loads(cli("run", tmp_path / "shot", "-o", tmp_path / "out.mkv", "--json").out)["notes"]
+    assert "unused_images" in [note["kind"] for note in notes]
+
+
+@pytest.mark.slow
+def test_images_that_a_filter_reads_are_inputs(tmp_path, cli, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    for folder in ("shot", "logo"):
+        write(tmp_path / folder, "%03d.png", [1, 2, 3])
+    before = (tmp_path / "logo" / "002.png").read_bytes()
+    assert cli("run", "shot", "--vf", "movie=logo/%03d.png[l];[in][l]overlay=9", "-o", "logo/%03d.png", "-y").code == 2
+    assert (tmp_path / "logo" / "002.png").read_bytes() == before
