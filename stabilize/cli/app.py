@@ -108,7 +108,7 @@ def _root(
     version: Annotated[
         bool,
         typer.Option(
-            "--version", callback=_print_version, is_eager=True, help="Print the version, kernels and encoders."
+            "--version", callback=_print_version, is_eager=True, help="Print the version, kernels, OpenCV and encoders."
         ),
     ] = False,
     debug: Annotated[

@@ -8,6 +8,8 @@ from typing import Any
 from stabilize.notes import rendering as rendering_notes
 from stabilize.terminal.printing import complain
 
+OPENCV_PACKAGES = "opencv-contrib-python", "opencv-contrib-python-headless", "opencv-python", "opencv-python-headless"
+
 
 def capabilities() -> dict[str, Any]:
     """Return the kernels and FFmpeg's names of the encoders, as plain values for JSON."""
@@ -29,9 +31,26 @@ def capability_rows() -> list[tuple[str, str]]:
     hardware = ", ".join(encoders["hardware"])
     return [
         ("kernels", str(kernel_status())),
+        *_opencv_rows(),
         ("encoders", f"software: {', '.join(encoders['software']) or 'none'}"),
         ("encoders", f"hardware, if --encoder finds a device: {hardware}" if hardware else "hardware: none"),
     ]
+
+
+def opencv_packages() -> dict[str, str]:
+    """Return the version of each installed package that provides `cv2`."""
+    from importlib.metadata import distributions
+
+    return {name: found.version for name in OPENCV_PACKAGES for found in distributions(name=name)}
+
+
+def _opencv_rows() -> list[tuple[str, str]]:
+    packages = opencv_packages()
+    rows = [("OpenCV", ", ".join(f"{name} {version}" for name, version in packages.items()) or "not from pip")]
+    if len(packages) > 1:
+        remedy = f"`pip uninstall {' '.join(packages)}`, then install only one of them"
+        rows.append(("OpenCV", f"these packages overwrite each other's files: run {remedy}"))
+    return rows
 
 
 def suggest_kernels(quiet: bool) -> None:

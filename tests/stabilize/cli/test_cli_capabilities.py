@@ -101,3 +101,12 @@ def test_info_gives_its_messages_as_lines_and_typed(cli, clip):
     assert graded == {("size_depends_on_shake", "warning"), ("track_converted", "note")}
     assert [line.startswith("note: ") for line in facts["warnings"]] == [False, True]
     assert all(isinstance(line, str) for line in facts["notes"])
+
+
+def test_two_opencv_packages_are_named_with_the_remedy(cli, tmp_path, monkeypatch):
+    assert "pip uninstall" not in cli("--version").out
+    (tmp_path / "opencv_python-4.10.0.dist-info").mkdir()
+    (tmp_path / "opencv_python-4.10.0.dist-info" / "METADATA").write_text("Name: opencv-python\nVersion: 4.10.0\n")
+    monkeypatch.syspath_prepend(tmp_path)
+    text = " ".join(cli("--version").out.split())
+    assert "opencv-python 4.10.0" in text and "pip uninstall" in text
