@@ -24,6 +24,7 @@ if TYPE_CHECKING:
     from stabilize.inspection.run import inspect_run
     from stabilize.notes.note import Note
     from stabilize.path.measure import cropping_ratio, kept, shake
+    from stabilize.path.points import points_to_input, points_to_output
     from stabilize.path.whole_frame import ActiveAreaWarning, whole_frame_field
     from stabilize.pipeline import analyse, analyze, gyro_rotation, render, rotation_of, solve, stabilize_video
     from stabilize.pipeline.parameters import Parameters
@@ -53,6 +54,8 @@ __all__ = [
     "join",
     "kept",
     "live",
+    "points_to_input",
+    "points_to_output",
     "render",
     "rotation_of",
     "shake",
@@ -81,6 +84,8 @@ _WHERE = {
     "join": "stabilize.video.chapters.joining",
     "kept": "stabilize.path.measure",
     "live": "stabilize.streaming.arrays",
+    "points_to_input": "stabilize.path.points",
+    "points_to_output": "stabilize.path.points",
     "render": "stabilize.pipeline",
     "rotation_of": "stabilize.pipeline",
     "shake": "stabilize.path.measure",

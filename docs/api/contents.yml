@@ -30,6 +30,8 @@ stabilize:
       - stabilize.shake
       - stabilize.path.measure.Shake
       - stabilize.cropping_ratio
+      - stabilize.points_to_output
+      - stabilize.points_to_input
       - stabilize.whole_frame_field
       - stabilize.ActiveAreaWarning
     Batches:

@@ -52,6 +52,13 @@ Inverse = Annotated[
     bool,
     typer.Option("--inverse", help="Restore the original camera motion. IN is the video rendered with --path, edited."),
 ]
+NoCheckSource = Annotated[
+    bool,
+    typer.Option(
+        "--no-check-source",
+        help="Apply --path to another video of the same frames, at any size: a matte, or the original of a proxy.",
+    ),
+]
 Filmed = Annotated[
     Path | None,
     typer.Option("--video", metavar="FILE", help="With --inverse: the original video, to fill in what was cropped."),

@@ -14,6 +14,7 @@ from stabilize.cli.arguments import (
     Mask,
     MotionInput,
     MotionOutput,
+    NoCheckSource,
     Output,
     Overwrite,
     PathInput,
@@ -133,6 +134,7 @@ def render(
     overwrite: Overwrite = False,
     quiet: Quiet = False,
     as_json: Json = False,
+    no_check_source: NoCheckSource = False,
 ) -> None:
     """Render a stabilised video from a saved path (--path) or from saved motion (--motion).
 
@@ -145,6 +147,8 @@ def render(
         saved.check_solved(choices, gyro)
     if inverse and (path is None or mask is not None):
         raise UsageError("--inverse needs the --path FILE.npz that stabilised the video, and cannot write a --mask")
+    if no_check_source and (path is None or inverse):
+        raise UsageError("--no-check-source needs --path FILE.npz, and has no effect with --inverse")
     if video is not None and not inverse:
         raise UsageError("--video has no effect without --inverse")
     from stabilize.cli.run import open_source, write_clip
@@ -162,7 +166,9 @@ def render(
 
             run_inverse(opened[0], path, video, target, config, quiet=quiet, as_json=as_json)
         else:
-            plan, loaded, solution = saved.plan_saved(opened[0].file, config, opened[1], motion, path, quiet or as_json)
+            plan, loaded, solution = saved.plan_saved(
+                opened[0].file, config, opened[1], motion, path, quiet or as_json, check_source=not no_check_source
+            )
             write_clip(plan, quiet, as_json, loaded, solution, warnings=opened[0].warnings, source=opened[0].argument)
 
 

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
 from pathlib import Path
 from typing import TYPE_CHECKING
 
@@ -20,17 +21,27 @@ if TYPE_CHECKING:
 
 
 def plan_saved(  # noqa: PLR0917
-    source: Path, config: Config, request: Request, motion_file: Path | None, path_file: Path | None, silent: bool
+    source: Path,
+    config: Config,
+    request: Request,
+    motion_file: Path | None,
+    path_file: Path | None,
+    silent: bool,
+    *,
+    check_source: bool = True,
 ) -> tuple[RunPlan, Motion | None, Solution | None]:
     """Load a saved motion or path, and plan a run of the part of the video that it covers."""
     from stabilize.cli.progress import progress
+    from stabilize.pipeline.other_video import for_other_video
     from stabilize.pipeline.plan import plan_run
     from stabilize.pipeline.source import inspect_video, with_saved_part, with_saved_projection
 
     info = inspect_video(source, config)
     with progress(not silent) as step:
         motion = None if motion_file is None else motion_of(motion_file, info, config, step)
-    solution = None if path_file is None else solution_of(path_file, info.path)
+    solution = None if path_file is None else solution_of(path_file, info.path if check_source else None)
+    if solution is not None and not check_source:
+        solution = replace(solution, path=for_other_video(solution.path, info, config.render))
     path = None if solution is None else solution.path
     if (saved := path or motion) is not None:
         config = with_saved_part(with_saved_projection(config, saved.geometry), info, saved.timeline)
@@ -61,8 +72,8 @@ def motion_of(file: Path, video: MediaInfo, config: Config, progress: StageProgr
     return displayed(motion, video.video.rotation)
 
 
-def solution_of(file: Path, video: Path) -> Solution:
-    """Load a path. Raises MotionError if it belongs to another video."""
+def solution_of(file: Path, video: Path | None) -> Solution:
+    """Load a path. Raises MotionError if it belongs to another video than the given one."""
     from stabilize.reporting.solution import Solution
     from stabilize.storage.archive import is_of_kind
     from stabilize.storage.motion_file import MOTION, check_origin
@@ -73,7 +84,8 @@ def solution_of(file: Path, video: Path) -> Solution:
     if is_of_kind(file, MOTION):
         raise MotionError(f"{file}: is not a path file but a motion file: give it as --motion")
     path, evidence, origin = load_path(file)
-    check_origin(video, origin, file)
+    if video is not None:
+        check_origin(video, origin, file, ", or use `render --no-check-source` for a matte or another copy of it")
     return Solution(path, evidence, {})
 
 

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import math
+import os
 from contextlib import suppress
 from dataclasses import replace
 
@@ -31,6 +32,9 @@ def inspect_video(source: Source, config: Config) -> MediaInfo:
 
     What a `MediaInfo` has decided already is not detected again. Raises InputError, UsageError.
     """
+    if not isinstance(source, MediaInfo | str | bytes | os.PathLike):
+        kind = type(source).__name__
+        raise TypeError(f"the source must be the path of a video, not a {kind}; `stabilize_array` takes frames")
     info, decode = source if isinstance(source, MediaInfo) else probe(source), config.effective_decode
     if info.video.interlacing is None:  # otherwise it was inspected and logged before
         log_input(info)

@@ -21,12 +21,13 @@ from stabilize.path.measure import SolvedPath
 from stabilize.pipeline.analysis import measure
 from stabilize.pipeline.clip import Clip
 from stabilize.pipeline.focus import with_focus
+from stabilize.pipeline.other_video import for_other_video
 from stabilize.pipeline.parameters import Parameters, parameters_or_default
 from stabilize.pipeline.plan import plan_run
 from stabilize.pipeline.request import Request
 from stabilize.pipeline.sinks import check_files_of
 from stabilize.pipeline.solving import final_path, solve_with
-from stabilize.pipeline.source import Source, select_video
+from stabilize.pipeline.source import Source, inspect_video, select_video
 from stabilize.pipeline.source_check import check_source_video, limit_to_path, with_source_video
 from stabilize.reporting.solution import Solution, timed
 from stabilize.runtime.progress import StageProgress
@@ -224,7 +225,8 @@ def render(
         mask: Path of a second video that shows the origin of each output pixel: white for the frame itself, grey (128)
             for neighbouring frames, and black for synthesised pixels.
         check_source: Whether to compare the video with the analysed one. Other footage is refused, and a file that may
-            be a re-encoded or graded copy gives a warning. Pass False to apply the path to a matte or a depth map.
+            be a re-encoded or graded copy gives a warning. Pass False to apply the path to another video of the same
+            frames and aspect ratio, at any size: a matte, a depth map or the original of a proxy.
         **options: Options of `render --path`, such as `overwrite=True`. They override `config`; see `with_options`.
 
     Returns:
@@ -243,7 +245,11 @@ def render(
         warnings = stabilize.render("walk.mp4", path, "rendered.mp4")
         ```
     """
-    plan = plan_run(source, with_options(config, **options), Request(target, "render", mask=mask), path)
+    config = with_options(config, **options)
+    if not check_source:
+        source = inspect_video(source, config)
+        path = for_other_video(path, source, config.render)
+    plan = plan_run(source, config, Request(target, "render", mask=mask), path)
     check_files_of(plan)  # refuses outputs that cannot be written, before any work is done
     source_notes = check_source_video(plan.source, path) if check_source else ()
     trimmed_plan = limit_to_path(plan, path)  # only the frames that the path covers

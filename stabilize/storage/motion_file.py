@@ -73,11 +73,12 @@ def fingerprint(path: str | os.PathLike[str], size_bytes: int | None = None) -> 
     return Fingerprint(size, digest.hexdigest())
 
 
-def check_origin(video: Path, origin: Fingerprint | None, file: Path) -> None:
-    """Raise MotionError if a file was made of another video."""
+def check_origin(video: Path, origin: Fingerprint | None, file: Path, alternative: str = "") -> None:
+    """Raise MotionError if a file was made of another video. `alternative` continues the advice in its message."""
     if origin is not None and origin != fingerprint(video):
         raise MotionError(
-            f"{file} belongs to another video, or to an earlier version of {video}; analyse the video again"
+            f"{file} belongs to another video, or to an earlier version of {video}; "
+            f"analyse the video again{alternative}"
         )
 
 

@@ -14,7 +14,7 @@ ROOT = Path(__file__).parents[2]
 FUNCTIONS = {
     *("analyse", "batch", "find_jobs", "kept", "live", "render", "rotation_of", "shake", "solve", "stabilize_video"),
     *("join", "steady_frames", "analyze", "cropping_ratio", "gyro_rotation", "stabilize_frames", "whole_frame_field"),
-    *("with_options", "stabilize_array", "inspect_run"),
+    *("with_options", "stabilize_array", "inspect_run", "points_to_input", "points_to_output"),
 }
 ALIASES = {
     "analyze": "analyse",

@@ -1,0 +1,115 @@
+"""Points, and other videos of the same frames, follow the pixels that `render` moves."""
+
+import shutil
+import subprocess
+import sys
+
+import cv2
+import numpy as np
+import pytest
+
+import stabilize
+from stabilize.errors import MotionError, UsageError
+from tests.short_clips import copy_start, write_small
+
+pytestmark = [pytest.mark.slow, pytest.mark.skipif(shutil.which("ffmpeg") is None, reason="ffmpeg is not installed")]
+SIZE, FRAMES, FRAME = (192, 108), 20, 7
+
+
+def ffmpeg(*words, data=None):
+    return subprocess.run(
+        ["ffmpeg", "-v", "error", *map(str, words)], input=data, capture_output=True, check=True
+    ).stdout
+
+
+def centroid(video, size):
+    """Return the centre of the bright spot in the upright frame."""
+    frames = np.frombuffer(ffmpeg("-i", video, "-f", "rawvideo", "-pix_fmt", "gray", "-"), np.uint8)
+    moments = cv2.moments((frames.reshape(-1, size[1], size[0])[FRAME] - 45.0).clip(0) ** 2)
+    return np.array([moments["m10"], moments["m01"]]) / moments["m00"]
+
+
+@pytest.fixture(scope="module")
+def clips(tmp_path_factory):
+    """A shaky clip, and one of the same format that shows only a spot."""
+    folder = tmp_path_factory.mktemp("points")
+    y, x = np.indices(SIZE[::-1])
+    spot = np.uint8(40 + 200 * np.exp(-((x - 101.3) ** 2 + (y - 37.6) ** 2) / 50))
+    shaky = write_small("handheld", folder / "written.mp4", FRAMES, SIZE)
+    raw = "-f", "rawvideo", "-pix_fmt", "gray", "-s", "x".join(map(str, SIZE)), "-r", 30, "-i", "-"
+    pixels = ffmpeg("-i", shaky, "-f", "rawvideo", "-pix_fmt", "gray", "-")
+    for name, data in (("shaky", pixels), ("spot", spot.tobytes() * FRAMES)):
+        ffmpeg(*raw, "-pix_fmt", "yuv420p", "-qp", 0, folder / f"{name}.mp4", data=data)
+    return folder / "shaky.mp4", folder / "spot.mp4"
+
+
+@pytest.mark.parametrize(
+    ("rotation", "options", "in_size"), [(0, {}, SIZE), (90, {}, SIZE[::-1]), (270, {"aspect": "1:1"}, SIZE[::-1])]
+)
+def test_a_point_moves_with_the_rendered_pixels(clips, tmp_path, rotation, options, in_size):
+    shaky, spot = (copy_start(clip, tmp_path / clip.name, FRAMES, rotation) for clip in clips)
+    path = stabilize.solve(stabilize.analyse(shaky), **options)
+    stabilize.render(spot, path, tmp_path / "out.mp4", check_source=False, crf=1)
+    out_size = (min(SIZE),) * 2 if options else in_size
+    before, after = centroid(spot, in_size), centroid(tmp_path / "out.mp4", out_size)
+    assert np.linalg.norm(after - before) > 1
+    assert stabilize.points_to_output(path, FRAME, before) == pytest.approx(after, abs=0.05)
+    assert stabilize.points_to_input(path, FRAME, after) == pytest.approx(before, abs=0.05)
+
+
+@pytest.mark.parametrize("options", [{}, {"aspect": "1:1"}])
+def test_points_count_from_the_edge_of_black_bars(clips, tmp_path, options):
+    shaky, spot = (tmp_path / clip.name for clip in clips)
+    for clip, padded in zip(clips, (shaky, spot), strict=True):
+        ffmpeg("-i", clip, "-vf", "pad=192:144:0:18", "-qp", 0, padded)
+    path = stabilize.solve(stabilize.analyse(shaky), **options)
+    assert path.geometry.bars
+    stabilize.render(spot, path, tmp_path / "out.mp4", check_source=False, crf=1)
+    after = centroid(tmp_path / "out.mp4", (path.geometry.height,) * 2 if options else (192, 144))
+    assert stabilize.points_to_output(path, FRAME, centroid(spot, (192, 144))) == pytest.approx(after, abs=0.05)
+
+
+@pytest.mark.parametrize("solver", ["least-squares", "rotation"])
+def test_the_path_of_a_proxy_fits_an_original_with_another_size_and_clock(clips, tmp_path, solver):
+    original, out = tmp_path / "large.mkv", tmp_path / "out.mkv"
+    ffmpeg("-i", clips[1], "-vf", "scale=384:216", "-qp", 0, original)
+    path = stabilize.solve(stabilize.analyse(clips[0]), solver=solver)
+    stabilize.render(original, path, out, check_source=False, crf=1)
+    expected = stabilize.points_to_output(path, FRAME, centroid(clips[1], SIZE))
+    assert (centroid(out, (384, 216)) + 0.5) / 2 - 0.5 == pytest.approx(expected, abs=0.05)
+    for name, words, reason in (("a.mkv", ("-s", "192x144"), "aspect ratio"), ("b.mkv", ("-t", 0.5), "15 frames")):
+        ffmpeg("-i", clips[1], *words, tmp_path / name)
+        with pytest.raises(MotionError, match=reason):
+            stabilize.render(tmp_path / name, path, tmp_path / "refused.mkv", check_source=False)
+
+
+def test_the_command_names_the_flag_for_another_video(clips, tmp_path):
+    def command(*words):
+        return subprocess.run(
+            [sys.executable, "-m", "stabilize", *map(str, words)], capture_output=True, text=True, check=False
+        )
+
+    original, motion, path = tmp_path / "large.mkv", tmp_path / "motion.npz", tmp_path / "path.npz"
+    ffmpeg("-i", clips[1], "-vf", "scale=384:216", "-qp", 0, original)
+    assert command("analyse", clips[0], "-o", motion).returncode == command("solve", motion, "-o", path).returncode == 0
+    words = "render", original, "--path", path, "-o", tmp_path / "out.mkv"
+    assert "--no-check-source" in command(*words).stderr
+    assert command(*words, "--no-check-source").returncode == 0
+    assert np.linalg.norm(centroid(tmp_path / "out.mkv", (384, 216)) - centroid(original, (384, 216))) > 2
+
+
+def test_the_two_directions_are_inverses_also_outside_the_crop(clips):
+    path = stabilize.solve(stabilize.analyse(clips[0]))
+    points = np.random.default_rng(0).uniform(0, SIZE, (5, 40, 2))
+    points[0, 0] = np.nan
+    back = stabilize.points_to_input(path, FRAME, stabilize.points_to_output(path, FRAME, points))
+    np.testing.assert_allclose(back, points, atol=1e-3)
+    assert stabilize.points_to_output(path, FRAME, np.empty((0, 2))).shape == (0, 2)
+    for frame, wrong in ((FRAMES, (1, 2)), (0, (1, 2, 3))):
+        with pytest.raises(UsageError):
+            stabilize.points_to_output(path, frame, wrong)
+
+
+def test_analyse_names_the_function_that_takes_frames():
+    with pytest.raises(TypeError, match="stabilize_array"):
+        stabilize.analyse(np.zeros((5, 64, 64, 3), np.uint8))
