@@ -5,6 +5,7 @@ from __future__ import annotations
 import math
 from dataclasses import replace
 from itertools import islice
+from typing import TypeVar, cast
 
 import numpy as np
 
@@ -18,12 +19,14 @@ from stabilize.video.decode.reader import read_luma
 from stabilize.video.probe import MediaInfo
 from stabilize.video.span import WHOLE, Span
 
+AnyPath = TypeVar("AnyPath", bound=StablePath)
+
 ASPECT_TOLERANCE = 0.01  # A proxy's sides are rounded to even numbers.
 COMPARED_FRAMES = 3
 COUNTING_SIZE = 16, 16  # at which frames are read for their timestamps
 
 
-def for_other_video(path: StablePath, info: MediaInfo, config: RenderConfig) -> StablePath:
+def for_other_video(path: AnyPath, info: MediaInfo, config: RenderConfig) -> AnyPath:
     """Return the path at the frame size and on the clock of a video. Raises MotionError if it cannot fit."""
     geometry = info.video.geometry.whole
     solved = path.geometry.whole
@@ -32,7 +35,7 @@ def for_other_video(path: StablePath, info: MediaInfo, config: RenderConfig) -> 
         path = path.resized(geometry)
     # A hyperlapse has a clock of its own, which the renderer checks.
     if config.hyperlapse is None and not _shares_clock(path.timeline, info):
-        path = _on_clock_of(info, path)
+        path = cast("AnyPath", _on_clock_of(info, path))
     return path
 
 
@@ -51,7 +54,7 @@ def _shares_clock(timeline: Timeline, info: MediaInfo) -> bool:
     """Return whether a video has the timeline's time base, and frames at its first timestamps."""
     if timeline.time_base != info.video.time_base:
         return False
-    expected = timeline.pts[:COMPARED_FRAMES].tolist()
+    expected: list[int] = timeline.pts[:COMPARED_FRAMES].tolist()
     with read_luma(replace(info, span=WHOLE), COUNTING_SIZE, Span(expected[0])) as frames:
         return [pts for pts, _ in islice(frames, len(expected))] == expected
 
