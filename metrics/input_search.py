@@ -90,7 +90,7 @@ def choose_input(
     for candidate in candidates:
         if (fingerprint := source_fingerprint(candidate)) in matching:
             continue
-        if reason := _rejection(outs, candidate, projection, flat):
+        if reason := _rejection(outs, candidate, fingerprint, projection, flat):
             on_note(f"note: {candidate} is not used as the input: {reason}")
         else:
             matching[fingerprint] = candidate
@@ -105,10 +105,10 @@ def choose_input(
     return None
 
 
-def _rejection(outs: Sequence[Path], candidate: Path, projection: str, flat: bool) -> str:
+def _rejection(outs: Sequence[Path], candidate: Path, fingerprint: str, projection: str, flat: bool) -> str:
     """Return why a video is not the input of these outputs; empty if it is. An unreadable output is an error."""
     for info in map(probe, outs):
-        if _tag(info.path, FINGERPRINT_KEY) not in ("", source_fingerprint(candidate)) and info.path != candidate:
+        if _tag(info.path, FINGERPRINT_KEY) not in ("", fingerprint) and info.path != candidate:
             return f"it is not the file that {info.path} was made from"
         try:
             footage = SphereFootage if choose_sphere([*outs, candidate], projection, flat=flat) else Footage

@@ -105,7 +105,8 @@ def judge_robust(
     wobble_out, wobble_in = _wobble(measured.out), _wobble(measured.ref)
     ref_halves = measured.ref.halves or repeat(measured.ref)  # empty without an input
     halves = (Measured(*tracks, measured.overlap) for tracks in zip(measured.out.halves, ref_halves, strict=False))
-    scores = _with_uncertainty(_camera_scores(measured, out, ref), [_camera_scores(half, out, ref) for half in halves])
+    of_halves = [_camera_scores(half, _motions(half, out, ref), out, ref) for half in halves]
+    scores = _with_uncertainty(_camera_scores(measured, (out_motion, ref_motion), out, ref), of_halves)
     out_speeds = _speeds(measured.out)
     scores += _speed_scores(out_speeds, _speeds(measured.ref), measured.out)
     if subjects is not None:
@@ -130,9 +131,11 @@ def _motions(measured: Measured, out: VideoInfo, ref: VideoInfo | None) -> tuple
     return motion(measured.out, out.size, measured.ref), ref_motion
 
 
-def _camera_scores(measured: Measured, out: VideoInfo, ref: VideoInfo | None) -> list[Score]:
+def _camera_scores(
+    measured: Measured, motions: tuple[Motion | None, Motion | None], out: VideoInfo, ref: VideoInfo | None
+) -> list[Score]:
     """Return the scores of shake, vibration and jerk."""
-    return _motion_scores(*_motions(measured, out, ref), measured.out) + _jerk_scores(measured, out, ref)
+    return _motion_scores(*motions, measured.out) + _jerk_scores(measured, out, ref)
 
 
 def _with_uncertainty(scores: list[Score], of_halves: list[list[Score]]) -> list[Score]:

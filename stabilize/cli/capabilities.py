@@ -6,9 +6,8 @@ from dataclasses import asdict
 from typing import Any
 
 from stabilize.notes import rendering as rendering_notes
+from stabilize.runtime.opencv_packages import OPENCV_PACKAGES
 from stabilize.terminal.printing import complain
-
-OPENCV_PACKAGES = "opencv-contrib-python", "opencv-contrib-python-headless", "opencv-python", "opencv-python-headless"
 
 
 def capabilities() -> dict[str, Any]:

@@ -66,13 +66,20 @@ def _y4m_frame_size(file: Path) -> tuple[int, int] | None:
     return (int(width[1]), int(height[1])) if header.startswith(b"YUV4MPEG2 ") and width and height else None
 
 
+def hash_of_ends(file: BinaryIO, size: int, sample_bytes: int) -> str:
+    """Return the SHA-256 of a size, and of both ends of that many bytes of a file, in hexadecimal."""
+    digest = hashlib.sha256(size.to_bytes(8, "big"))
+    for start in (0, max(0, size - sample_bytes)):
+        file.seek(start)
+        digest.update(file.read(min(sample_bytes, size)))
+    return digest.hexdigest()
+
+
 def source_fingerprint(path: Path) -> str:
     """Return a short hash of a file's size and of its start and end; empty if it cannot be read."""
     try:
         with path.open("rb") as file:
-            head, size = file.read(FINGERPRINT_BYTES), file.seek(0, os.SEEK_END)
-            file.seek(max(size - FINGERPRINT_BYTES, 0))
-            return hashlib.sha256(size.to_bytes(8, "big") + head + file.read()).hexdigest()[:16]
+            return hash_of_ends(file, file.seek(0, os.SEEK_END), FINGERPRINT_BYTES)[:16]
     except OSError:
         return ""
 

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import hashlib
 import os
 import re
 from contextlib import suppress
@@ -23,10 +22,12 @@ from stabilize.core.source import SourceVideo
 from stabilize.errors import InputError, MotionError, file_errors
 from stabilize.files import local_file
 from stabilize.files.reading import PathLike
+from stabilize.files.videos import hash_of_ends
 from stabilize.fusion.gyro.sync_ranges import sync_time_filter
 from stabilize.geometry.grid import node_positions, sample
 from stabilize.motion.fitting.mesh import mesh_shape
 from stabilize.runtime import spool
+from stabilize.runtime.opencv_packages import OPENCV_PACKAGES
 from stabilize.storage.archive import Archive, FileKind, Shape, read_archive, write_archive
 
 SAMPLE_BYTES = 1 << 20
@@ -34,12 +35,6 @@ MATCHES_MAX = 1 << 24  # 240 per pair in 200 s at 340 frames/s
 MOTION_ARRAYS = ("H_next_prev", "mesh", "status", "model", "coverage", "residual", "sharpness")
 MATCH_ARRAYS = tuple(f.name for f in fields(Matches))  # stored as matches_pair and so on
 SUBJECT_COLUMNS = {"step": (4,), "centre": (2,), "share": (), "weight": ()}  # stored as subject_step and so on
-OPENCV_PACKAGES = (
-    "opencv-python-headless",
-    "opencv-python",
-    "opencv-contrib-python-headless",
-    "opencv-contrib-python",
-)  # one of them is installed
 NO_MATCH_RESIDUAL = np.zeros((0, *MATCH_PARTS, 2), np.float16)
 NO_FRACTIONS = np.zeros(0, np.float32)  # stored where one of `PAIR_FRACTIONS` is unknown
 SCHEMA_1_MESH = 10, 17  # rows and columns of nodes, whichever side of the frame is the longer
@@ -64,13 +59,10 @@ def fingerprint(path: str | os.PathLike[str], size_bytes: int | None = None) -> 
         with file_errors(), local_file(path).open("rb") as file:
             end = file.seek(0, os.SEEK_END)
             size = end if size_bytes is None else min(end, size_bytes)
-            digest = hashlib.sha256(size.to_bytes(8, "big"))
-            for start in (0, max(0, size - SAMPLE_BYTES)):
-                file.seek(start)
-                digest.update(file.read(min(SAMPLE_BYTES, size)))
+            sha256 = hash_of_ends(file, size, SAMPLE_BYTES)
     except OSError as error:
         raise InputError(f"{os.fspath(path)}: cannot be read ({error.strerror})") from error
-    return Fingerprint(size, digest.hexdigest())
+    return Fingerprint(size, sha256)
 
 
 def check_origin(video: Path, origin: Fingerprint | None, file: Path, alternative: str = "") -> None:
