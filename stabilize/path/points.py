@@ -53,8 +53,8 @@ def points_to_output(path: StablePath, frame: int, points: ArrayLike) -> Float:
     Example:
         ```python
         path = stabilize.solve(stabilize.analyse("walk.mp4"))
-        steady = stabilize.points_to_output(path, 10, [(120, 80), (200, 95)])
-        original = stabilize.points_to_input(path, 10, steady)
+        steady = stabilize.points_to_output(path, 5, [(120, 80), (200, 95)])
+        original = stabilize.points_to_input(path, 5, steady)
         ```
     """
     to_input, wanted = _backward_map(path, frame), _as_points(points)

@@ -11,8 +11,6 @@ import numpy as np
 
 from stabilize.core import FrameGeometry, StablePath, Timeline
 from stabilize.errors import MotionError
-from stabilize.path.rotation.path import RotationPath
-from stabilize.path.rotation.sphere_path import SpherePath
 from stabilize.path.similarity import SimilarityPath
 from stabilize.settings import RenderConfig
 from stabilize.video.decode.reader import read_luma
@@ -73,4 +71,8 @@ def _on_clock_of(info: MediaInfo, path: StablePath) -> StablePath:
     timeline = Timeline(pts, info.video.time_base)
     if isinstance(path, SimilarityPath):
         return replace(path, camera=replace(path.camera, timeline=timeline))
+    # Imported late, because SciPy's rotations take half a second to load and most runs do not need them.
+    from stabilize.path.rotation.path import RotationPath
+    from stabilize.path.rotation.sphere_path import SpherePath
+
     return replace(path, timeline=timeline) if isinstance(path, RotationPath | SpherePath) else path
