@@ -21,7 +21,7 @@ STUDIES = (
     *(f"speed.{name}" for name in ("runs", "footage", "scaling", "scoring", "stages", "long_recordings", "live")),
     *(f"gyro.{name}" for name in ("recordings", "unlogged_ois", "reading")),
     *(f"features.{name}" for name in ("fill", "deblurring", "interpolation", "stereo", "sphere", "trajectory")),
-    *(f"networks.{name}" for name in ("flow", "solvers", "dvs", "fill", "restoration", "film", "cost")),
+    *(f"networks.{name}" for name in ("flow", "end_to_end", "solvers", "dvs", "fill", "restoration", "film", "cost")),
 )
 """The modules that define a `STUDY`. Their packages are the groups."""
 

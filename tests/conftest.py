@@ -18,6 +18,8 @@ collect_ignore = ["windows"]  # `make test-windows` prepares Wine for them
 settings.register_profile("seeded", derandomize=True, deadline=None)  # --hypothesis-profile default draws anew
 settings.load_profile("seeded")
 os.environ.pop("STABILIZE_LENSES", None)
+os.environ.pop("STABILIZE_WEIGHTS_MIRROR", None)
+os.environ["STABILIZE_DOWNLOADS"] = "off"  # tests that download allow it, and serve the files themselves
 os.environ["STABILIZE_MOTIONS"] = ""  # an analysis of an earlier run would hide what the code does now
 # The workers already fill the cores, and the libraries' idle threads would spin. Set before any of them is loaded.
 for variable in ("OPENBLAS_NUM_THREADS", "OMP_NUM_THREADS", "OPENCV_FOR_THREADS_NUM"):

@@ -1,4 +1,4 @@
-"""Measure optical flow on greyscale images: against Middlebury's ground truth, and by aligning real frames."""
+"""Measure optical flow against Middlebury's ground truth and by aligning real frames."""
 
 from __future__ import annotations
 
@@ -23,7 +23,7 @@ from .untrained import build_untrained
 
 Float32 = NDArray[np.float32]
 UInt8 = NDArray[np.uint8]
-Flow = Callable[[UInt8, UInt8], Float32]  # of two gray pictures: (h, w, 2), px; NaN where nothing is found
+Flow = Callable[[UInt8, UInt8], Float32]  # of two RGB images: (h, w, 2), px; NaN where nothing is found
 
 PAIRS = TEST_DATA / "flow"
 RAFT_SMALL = TEST_DATA / "nets" / "raft-small.pth"
@@ -40,12 +40,18 @@ def truth(file: Path) -> Float32:
 
 
 def picture(file: Path) -> UInt8:
-    """(h, w), gray."""
-    return np.asarray(cv2.imdecode(np.fromfile(file, np.uint8), cv2.IMREAD_GRAYSCALE), np.uint8)
+    """(h, w, 3), RGB."""
+    return np.ascontiguousarray(np.asarray(cv2.imdecode(np.fromfile(file, np.uint8), cv2.IMREAD_COLOR))[..., ::-1])
+
+
+def gray(image: UInt8) -> UInt8:
+    """Return the luma (h, w) of an RGB image."""
+    return np.asarray(cv2.cvtColor(image, cv2.COLOR_RGB2GRAY), np.uint8)
 
 
 def sparse(first: UInt8, second: UInt8) -> Float32:
     """KLT, at its corners."""
+    first, second = gray(first), gray(second)
     points = corners(first).points
     found, flow = klt(PicturePair(prepare(first), prepare(second), points)), np.full((*first.shape, 2), np.nan, "f")
     x, y = points[found.weight > 0].round().astype(int).T
@@ -55,7 +61,7 @@ def sparse(first: UInt8, second: UInt8) -> Float32:
 
 def dis(preset: int) -> Flow:
     """Dense inverse search."""
-    return lambda a, b: cv2.DISOpticalFlow.create(preset).calc(a, b, None)  # type: ignore
+    return lambda a, b: cv2.DISOpticalFlow.create(preset).calc(gray(a), gray(b), None)  # type: ignore
 
 
 def network(name: str, *, trained: bool = True) -> Flow:
@@ -63,17 +69,17 @@ def network(name: str, *, trained: bool = True) -> Flow:
     from stabilize.nets.flow.estimator import FlowEstimator
 
     estimator = FlowEstimator(name if trained else build_untrained(name), "cpu")
-    return lambda a, b: estimator(a, b)[0]
+    return lambda a, b: estimator(gray(a), gray(b))[0]
 
 
-def published_raft_small() -> Flow:
+def published_raft_small(*, colour: bool = True) -> Flow:
     """Return RAFT-small with its authors' weights, which are part of the test data."""
     from stabilize.nets.flow.estimator import FlowEstimator
     from stabilize.nets.flow.raft import raft_small
     from stabilize.nets.weights.reader import read_content, state_dict_of
 
     estimator = FlowEstimator(raft_small(state_dict_of(read_content(RAFT_SMALL.read_bytes()))), "cpu")
-    return lambda a, b: estimator(a, b)[0]
+    return lambda a, b: (estimator(a, b) if colour else estimator(gray(a), gray(b)))[0]
 
 
 def middlebury_errors_px(flow: Flow) -> tuple[float, float]:
@@ -89,27 +95,27 @@ def middlebury_errors_px(flow: Flow) -> tuple[float, float]:
 
 
 def adjacent_frames(clips: Sequence[str]) -> Iterator[tuple[UInt8, UInt8]]:
-    """Yield the gray pairs that start at `ALIGNED_FRAMES`, at most 640 px long."""
+    """Yield the RGB pairs that start at `ALIGNED_FRAMES`, at most 640 px long."""
     for clip in clips:
         with av.open(str(next(CLIPS.glob(f"{clip}.*")))) as container:
             frames = list(islice(container.decode(video=0), max(ALIGNED_FRAMES) + 2))
         scale = min(640 / max(frames[0].width, frames[0].height), 1)
         width, height = round(scale * frames[0].width), round(scale * frames[0].height)
         for at in ALIGNED_FRAMES:
-            first, second = (one.reformat(width, height, "gray").to_ndarray() for one in frames[at : at + 2])
+            first, second = (one.reformat(width, height, "rgb24").to_ndarray() for one in frames[at : at + 2])
             yield np.ascontiguousarray(first, np.uint8), np.ascontiguousarray(second, np.uint8)
 
 
 def aligned_psnr(flow: Flow, first: UInt8, second: UInt8) -> float:
     """Return the PSNR, in dB, of the overlap after warping `second` onto `first`."""
-    home = np.ascontiguousarray(np.indices(first.shape, np.float32)[::-1].transpose(1, 2, 0))
+    home = np.ascontiguousarray(np.indices(first.shape[:2], np.float32)[::-1].transpose(1, 2, 0))
     moved = home + flow(first, second)
     if not (found := np.isfinite(moved[..., 0])).all():
         H = cv2.findHomography(home[found], moved[found], cv2.RANSAC, 1.0)[0]
         moved = np.asarray(cv2.perspectiveTransform(home, H), np.float32)
     inside = ((moved >= 0) & (moved <= home[-1, -1])).all(axis=2)
-    warped = cv2.remap(second, moved[..., 0], moved[..., 1], cv2.INTER_CUBIC, borderMode=cv2.BORDER_REPLICATE)
-    return cv2.PSNR(first[inside], warped[inside])
+    warped = cv2.remap(gray(second), moved[..., 0], moved[..., 1], cv2.INTER_CUBIC, borderMode=cv2.BORDER_REPLICATE)
+    return cv2.PSNR(gray(first)[inside], warped[inside])
 
 
 METHODS: dict[str, Callable[[], Flow]] = {
@@ -117,12 +123,18 @@ METHODS: dict[str, Callable[[], Flow]] = {
     "dis-fast": partial(dis, cv2.DISOPTICAL_FLOW_PRESET_FAST),
     "dis-medium": partial(dis, cv2.DISOPTICAL_FLOW_PRESET_MEDIUM),
     "raft-small": published_raft_small,
+    "raft-small-gray": partial(published_raft_small, colour=False),
     "pwc-small": partial(network, "pwc-small"),
     "pwc-small-untrained": partial(network, "pwc-small", trained=False),
     "multigrid": partial(network, "multigrid"),
     "multigrid-untrained": partial(network, "multigrid", trained=False),
 }
-TITLES = {"klt": "KLT (default)", "dis-fast": "DIS, fast", "dis-medium": "DIS, medium"}
+TITLES = {
+    "klt": "KLT (default)",
+    "dis-fast": "DIS, fast",
+    "dis-medium": "DIS, medium",
+    "raft-small-gray": "`raft-small`, greyscale",
+}
 
 
 def measure(method: str, _: Path) -> dict[str, float]:

@@ -57,7 +57,7 @@ def analyse(
     from stabilize.cli.progress import progress
     from stabilize.cli.summary import show_motion
     from stabilize.pipeline.analysis import measure
-    from stabilize.pipeline.networks import motion_weights
+    from stabilize.pipeline.networks import motion_weights, substitution_notes
     from stabilize.pipeline.source import select_video
     from stabilize.pipeline.tracking_notes import untracked_warnings
     from stabilize.runtime import spool
@@ -69,7 +69,7 @@ def analyse(
     suggest_kernels(quiet or as_json)
     with spool.use_folder_of(target), progress(not (quiet or as_json)) as step:
         motion, warnings = measure(info, config, step)
-        warnings += opened.warnings + untracked_warnings(motion, None, config.motion)
+        warnings += substitution_notes(config) + opened.warnings + untracked_warnings(motion, None, config.motion)
         warnings += (info.decoder_note,) if info.decoder_note else ()
     save_motion(motion, target, origin, overwrite=overwrite)
     with spool.use_folder_of(target):

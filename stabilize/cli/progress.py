@@ -9,7 +9,7 @@ from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from typing import TYPE_CHECKING
 
-from stabilize.runtime.progress import RESUME
+from stabilize.runtime.progress import DOWNLOAD, RESUME
 from stabilize.terminal.printing import complain
 
 if TYPE_CHECKING:
@@ -27,15 +27,19 @@ def progress(shown: bool, unit: str = "frames") -> Iterator[StageProgress | None
         yield None
     elif on_terminal():
         with bar(unit) as report:
-            yield _announcing_resume(report)
+            yield _announcing(report)
     else:
-        yield _announcing_resume(Lines(unit=unit))
+        yield _announcing(Lines(unit=unit))
 
 
-def _announcing_resume(report: StageProgress) -> StageProgress:
+def _announcing(report: StageProgress) -> StageProgress:
+    """Add a line that stays, where a run resumes or starts a download."""
+
     def announce(stage: str, done: int, total: int) -> None:
         if stage.startswith(RESUME):
             complain(resume_message(stage, done, total))
+        elif stage.startswith(DOWNLOAD) and done == total == 0:
+            complain(f"downloading the weights {stage.removeprefix(DOWNLOAD)}")
         else:
             report(stage, done, total)
 
@@ -74,10 +78,14 @@ def bar(unit: str) -> Iterator[StageProgress]:
                 tasks[stage],
                 completed=done,
                 total=max(done, total) if total else None,
-                speed=f"{speed:.0f} {_rate_unit(unit)}" if speed else "",
+                speed=f"{speed:.0f} {_rate_unit(_unit_of(stage, unit))}" if speed else "",
             )
 
         yield report
+
+
+def _unit_of(stage: str, unit: str) -> str:
+    return "kB" if stage.startswith(DOWNLOAD) else unit
 
 
 def _rate_unit(unit: str) -> str:
@@ -106,8 +114,9 @@ class Lines:
     def _line(self, done: int, total: int, elapsed_s: float) -> str:
         rate = (done - self._start_done) / elapsed_s if elapsed_s > 0 else 0.0
         remaining = f", {duration((total - done) / rate)} left" if rate and total > done else ""
-        speed = f", {rate:.1f} {_rate_unit(self._unit)}" if rate else ""
-        return f"{self._stage}: {done}{f' of {total}' if total >= done else ''} {self._unit}{speed}{remaining}"
+        unit = _unit_of(self._stage, self._unit)
+        speed = f", {rate:.1f} {_rate_unit(unit)}" if rate else ""
+        return f"{self._stage}: {done}{f' of {total}' if total >= done else ''} {unit}{speed}{remaining}"
 
 
 def duration(seconds: float) -> str:

@@ -81,6 +81,13 @@ def network_absent(flow: str, reason: str) -> Note:
     )
 
 
+def bundled_pwc() -> Note:
+    """The published weights of PWC-Net are not installed, so the smaller bundled network ran."""
+    fetch = "`stabilize weights fetch pwc-nvlabs --accept-licence`"
+    text = f" used pwc-small, our smaller variant; for the authors' non-commercial weights, run {fetch}"
+    return Note("bundled_pwc", "note", Message(Option("--flow", "pwc"), text))
+
+
 def no_temporary_folder(tried: Sequence[str]) -> Note:
     """Arrays that belong in temporary files are kept in memory."""
     reason = f"none has enough free space ({', '.join(tried)})" if tried else "there is none"

@@ -19,6 +19,7 @@ from stabilize.motion.sources.weights_key import flow_weights_key
 from stabilize.motion.stream import picture_size
 from stabilize.motion.tracking.view import Shown
 from stabilize.path.online.budget import split_look_ahead
+from stabilize.pipeline.networks import download_motion_weights
 from stabilize.pipeline.sphere_layout import LayoutCheck
 from stabilize.pipeline.sphere_rules import check_sphere_settings
 from stabilize.runtime import spool
@@ -63,6 +64,7 @@ def measure(
     """
     info = source.info if isinstance(source, OpenInput) else source
     analyser = Analyser(info, config, matches, parameters, observed=on_pair is not None, on_flow=on_flow)
+    download_motion_weights(config, progress)
     frame_progress = (lambda done: progress("analyse", done, info.video.frames)) if progress else None
     layout = LayoutCheck(info, flat=config.motion.flat)
     with (

@@ -118,6 +118,7 @@ class Clip:
     @lazy
     def motion(self) -> Motion:
         """The visual motion. Raises InputError, MotionError."""
+        networks.download_motion_weights(self.config, self.progress)  # first, because the cache's key includes them
         with timed(self._seconds, "analyse"):
             if self._analysis is not None:
                 motion, notes = self._analysis(self._input, self.config, self.progress, self._needs_matches)
@@ -125,7 +126,7 @@ class Clip:
                 motion, notes = through_cache(self.info, self.config, self._needs_matches, self._measure)
             else:
                 motion, notes = self._measure()
-        self.notes += notes
+        self.notes += (*networks.substitution_notes(self.config), *notes)
         return motion
 
     @property
@@ -221,6 +222,7 @@ class Clip:
         assert target is not None
         with reopen(self.info) as self._input:  # the analysis reads on from the same open file
             sinks.check_sinks(plan, self._input)
+            networks.download_render_weights(self.config, self.progress)  # a failure should precede the analysis
             stack.enter_context(self._resumable())
             solution = self.solution
         self._release()

@@ -1,16 +1,45 @@
-"""Which network weights each stage uses, for the summary of a run and the ledger of a batch."""
+"""Which network weights each stage uses: to download them, and for the summary of a run and the ledger of a batch."""
 
 from __future__ import annotations
 
 from pathlib import Path
 
 from stabilize.errors import UsageError
-from stabilize.motion.sources import FALLBACK_NETWORK, further_sources, is_network_file
+from stabilize.motion.sources import FALLBACK_NETWORK, flow_in_use, further_sources, is_network_file
 from stabilize.motion.sources import NETWORKS as FLOW_NETWORKS
-from stabilize.nets.weights import find, path_of, weights_for
+from stabilize.nets.weights import find, path_of, require_network, weights_for
+from stabilize.nets.weights.availability import downloadable
 from stabilize.nets.weights.checkpoints import checkpoint, parts_of
+from stabilize.notes.motion import bundled_pwc
 from stabilize.path.solvers import NETWORKS as SOLVER_NETWORKS
+from stabilize.runtime.progress import StageProgress
+from stabilize.settings import Device, RenderConfig
 from stabilize.settings.config import Config
+
+
+def download_motion_weights(config: Config, progress: StageProgress | None) -> None:
+    """Download the weights of the flow network on its first use. Raises like `provide_weights`."""
+    if (flow := flow_in_use(config.motion.flow)) in FLOW_NETWORKS:
+        _download(flow, config.motion.device, progress)
+
+
+def download_render_weights(config: Config, progress: StageProgress | None) -> None:
+    """Download the weights of the renderer's networks on their first use. Raises like `provide_weights`."""
+    for network in _render_networks(config.render):
+        _download(network, config.render.device, progress)
+
+
+def _download(network: str, device: Device, progress: StageProgress | None) -> None:
+    for part in filter(downloadable, parts_of(network)):
+        from stabilize.nets.weights.first_use import provide_weights  # imported late: it loads the HTTP client
+
+        require_network(network, device)  # nothing is downloaded for a network that could not run
+        provide_weights(part, progress)
+
+
+def substitution_notes(config: Config) -> tuple[str, ...]:
+    """Return a note if another flow network runs than the one that the settings name."""
+    return () if flow_in_use(config.motion.flow) == config.motion.flow else (bundled_pwc(),)
 
 
 def motion_weights(config: Config) -> tuple[str, ...]:
@@ -18,7 +47,7 @@ def motion_weights(config: Config) -> tuple[str, ...]:
 
     RAFT with `--flow auto` and the person segmentation count if they are installed, though few frames may need them.
     """
-    flow: str = config.motion.flow
+    flow = flow_in_use(config.motion.flow)
     if flow == "auto" and not further_sources("auto", config.motion.device)[1]:
         flow = FALLBACK_NETWORK
     installed = _weights(flow if flow in FLOW_NETWORKS else None, "people" if find(checkpoint("people")) else None)
@@ -32,9 +61,12 @@ def solver_weights(config: Config) -> tuple[str, ...]:
 
 def render_weights(config: Config) -> tuple[str, ...]:
     """Return the names of the checkpoints that the renderer uses."""
-    render = config.render
+    return _weights(*_render_networks(config.render))
+
+
+def _render_networks(render: RenderConfig) -> list[str]:
     interpolator = render.between if render.between != "flow" and render.has_new_pictures else None
-    return _weights(render.fill_net, render.restore, interpolator)
+    return [network for network in (render.fill_net, render.restore, interpolator) if network]
 
 
 def weight_files(config: Config) -> list[Path]:

@@ -12,7 +12,10 @@ StageProgress = Callable[[str, int, int], None]
 """Progress callback, called as `progress(stage, done, total)`.
 
 `stage` is a name such as "analyse", "gyro", "refine", "solve" or "render". `done` and `total` count frames; `total` is
-0 if it is unknown. A resumed run first reports the stage once with the prefix "resume ".
+0 if it is unknown. A resumed run first reports the stage once with the prefix "resume ". The stage
+"download NAME" fetches a network's weights, and counts kilobytes.
 """
+DOWNLOAD = "download "
+"""Prefix of the stage that downloads the weights whose name follows."""
 RESUME = "resume "
 """Prefix of a stage's name in one call before the stage, if it continues an interrupted run; `done` is approximate."""

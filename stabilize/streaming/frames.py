@@ -20,7 +20,7 @@ import numpy as np
 from stabilize.core import Float, FrameGeometry, Timeline, UInt8
 from stabilize.core.geometry import Bars
 from stabilize.errors import UsageError
-from stabilize.motion.sources import SOURCES
+from stabilize.motion.sources import NETWORKS, SOURCES
 from stabilize.motion.stream import MotionStream, picture_size, tracker_parameters
 from stabilize.motion.tracking.tracks import follow_views
 from stabilize.motion.tracking.view import View, prepare_view
@@ -119,7 +119,7 @@ def steady_frames(
     is that of the active area. Raises UsageError for settings that the online solver does not have.
     """
     warp, source = open_backend(config.render, siting), SOURCES[config.motion.flow]
-    if source.needs.pixels != "gray":
+    if source.needs.pixels != "gray" and config.motion.flow not in NETWORKS:  # these accept greyscale too
         raise UsageError(
             Message(
                 Option("--flow", config.motion.flow),

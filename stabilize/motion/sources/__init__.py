@@ -48,8 +48,20 @@ def is_network_file(name: str) -> bool:
     return not entry_points(group=SOURCES.group, name=name)
 
 
+def flow_in_use(flow: str) -> str:
+    """Return the method that runs for a name: our bundled variant stands in for PWC-Net's non-commercial weights."""
+    if flow != "pwc":
+        return flow
+    from stabilize.nets.weights.availability import has_weights  # imported late: most runs do not need it
+
+    return flow if has_weights(flow) else "pwc-small"
+
+
 class _Sources(Registry[MotionSource]):
     """A name may also be that of a checkpoint or an ONNX file."""
+
+    def __getitem__(self, name: str) -> MotionSource:
+        return super().__getitem__(flow_in_use(name))
 
     def __missing__(self, name: str) -> MotionSource:
         if name.lower().endswith(CHECKPOINT_SUFFIXES) and is_network_file(name):
@@ -63,7 +75,7 @@ SOURCES: Registry[MotionSource] = _Sources(
         "klt": KLT,
         "dis": DIS,
         **{name: network(name) for name in NETWORKS},
-        "auto": replace(KLT, further=(DIS, network(FALLBACK_NETWORK, reduction=2))),
+        "auto": replace(KLT, further=(DIS, network(FALLBACK_NETWORK, reduction=2, downloads=False))),
     },
 )
 

@@ -10,24 +10,30 @@ import numpy as np
 
 from stabilize.core import Float32, UInt8
 from stabilize.geometry.flow import forward_backward_error
-from stabilize.motion.sources.contract import DenseField, Follow, MotionSource, PicturePair
+from stabilize.motion.sources.contract import DenseField, Follow, MotionSource, Needs, PicturePair
 from stabilize.nets.devices import device_of, require_torch
 from stabilize.settings import Device
 
 BothWays = Callable[[UInt8, UInt8], tuple[Float32, Float32]]
+GREYSCALE_NETWORKS = ("pwc-small", "multigrid")  # the others were trained on colour images
 
 
-def network(name: str, reduction: int = 1) -> MotionSource:
-    """The source that asks the network of this name, about pictures smaller by a factor: quicker, and less exact.
+def network(name: str, reduction: int = 1, *, downloads: bool = True) -> MotionSource:
+    """Return the source that runs a network by name.
 
-    Opening it raises UsageError where PyTorch, its weights or the device are not here.
+    Opening it raises UsageError if PyTorch, the weights or the device are missing.
+
+    Args:
+        name: The network.
+        reduction: The factor by which the frames are reduced first, which is faster and less accurate.
+        downloads: Whether opening it may download freely licensed weights.
     """
 
     def check(device: Device) -> None:
-        from stabilize.nets.weights import require_weights  # imported late: most runs do not need it
+        from stabilize.nets.weights import require_weights, weights_for  # imported late: most runs do not need it
 
         require_torch(f"the network {name}")
-        require_weights(name)
+        (require_weights if downloads else weights_for)(name)
         if device not in ("auto", "cpu"):
             device_of(device)
 
@@ -38,7 +44,7 @@ def network(name: str, reduction: int = 1) -> MotionSource:
         estimator = FlowEstimator(name, device)
         return lambda pairs: [_field(estimator, pair, reduction) for pair in pairs]
 
-    return MotionSource(open_on, check=check)
+    return MotionSource(open_on, Needs("gray" if name in GREYSCALE_NETWORKS else "rgb"), check)
 
 
 def checkpoint_network(file: Path) -> MotionSource:
@@ -75,13 +81,15 @@ def exported_network(file: Path) -> MotionSource:
 
 def _field(estimator: BothWays, pair: PicturePair, reduction: int) -> DenseField:
     """Return the flow, with a confidence of 1 where it passes the forward-backward check."""
-    there, back = estimator(*(_reduced(picture.gray, reduction) for picture in (pair.prev, pair.next)))
+    # Live video and the fallback of "auto" have only greyscale frames.
+    images = (picture.gray if picture.rgb is None else picture.rgb for picture in (pair.prev, pair.next))
+    there, back = estimator(*(_reduced(image, reduction) for image in images))
     error = forward_backward_error(there, back)
     return DenseField(there * reduction, (error < pair.parameters.tracking.forward_backward_max_px).astype(np.float32))
 
 
-def _reduced(gray: UInt8, factor: int) -> UInt8:
+def _reduced(image: UInt8, factor: int) -> UInt8:
     if factor == 1:
-        return gray
-    size = max(gray.shape[1] // factor, 1), max(gray.shape[0] // factor, 1)
-    return np.asarray(cv2.resize(gray, size, interpolation=cv2.INTER_AREA), np.uint8)
+        return image
+    size = max(image.shape[1] // factor, 1), max(image.shape[0] // factor, 1)
+    return np.asarray(cv2.resize(image, size, interpolation=cv2.INTER_AREA), np.uint8)

@@ -8,7 +8,7 @@ from pathlib import Path
 
 from stabilize.errors import UsageError, file_errors
 from stabilize.files.reading import local_file
-from stabilize.motion.sources import FALLBACK_NETWORK, NETWORKS, is_network_file
+from stabilize.motion.sources import FALLBACK_NETWORK, NETWORKS, flow_in_use, is_network_file
 from stabilize.nets.weights import path_of, weights_for
 from stabilize.nets.weights.checkpoints import parts_of
 
@@ -35,7 +35,7 @@ def flow_weights_key(flow: str) -> list[str]:
 def _weight_files(flow: str) -> list[Path]:
     if is_network_file(flow):
         return [Path(flow)]
-    network = FALLBACK_NETWORK if flow == "auto" else flow
+    network = FALLBACK_NETWORK if flow == "auto" else flow_in_use(flow)
     try:
         return [path_of(weights_for(part)) for part in parts_of(network)] if network in NETWORKS else []
     except UsageError:  # the analysis itself reports missing weights

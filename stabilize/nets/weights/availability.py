@@ -11,8 +11,8 @@ from pathlib import Path
 from stabilize.errors import UsageError
 from stabilize.nets.devices import device_of, require_torch
 from stabilize.nets.weights.checkpoints import BUNDLED, CHECKPOINTS, checkpoint, parts_of
-from stabilize.nets.weights.entries import Bundled, Checkpoint, Page, Trained
-from stabilize.nets.weights.locations import find
+from stabilize.nets.weights.entries import Address, Bundled, Checkpoint, Package, Page, Trained
+from stabilize.nets.weights.locations import DOWNLOADS_VARIABLE, downloads_allowed, find, mirror_url
 from stabilize.settings import Device
 
 
@@ -30,7 +30,7 @@ def weights_for(network: str) -> str:
 
     Raises UsageError, with installation commands, if none is installed.
     """
-    candidates = [entry for entry in (*CHECKPOINTS, *BUNDLED) if entry.network == network]
+    candidates = _checkpoints_of(network)
     for entry in sorted(candidates, key=lambda one: not isinstance(one.origin, Trained)):
         if find(entry) is not None:
             return entry.name
@@ -40,6 +40,32 @@ def weights_for(network: str) -> str:
     raise UsageError(f"no weights for the network {network} are installed: {advice}")
 
 
+def has_weights(network: str) -> bool:
+    """Return whether any checkpoint of a network is installed or bundled."""
+    return any(map(find, _checkpoints_of(network)))
+
+
+def downloadable(network: str) -> list[Checkpoint]:
+    """Return the checkpoints to try, in order, on a network's first use; none if it has weights already.
+
+    Only those qualify that have a free licence and a known hash. A file of its own comes before a member of an archive,
+    which is a larger download.
+    """
+    if has_weights(network) or not downloads_allowed():
+        return []
+    by_download: dict[str, Checkpoint] = {}  # an archive that fails for one member would fail for the others
+    for entry in _checkpoints_of(network):
+        if isinstance(origin := entry.origin, Address | Package) and entry.commercial and entry.has_hash:
+            by_download.setdefault(
+                mirror_url(entry) or (origin.url if isinstance(origin, Address) else origin.name), entry
+            )
+    return sorted(by_download.values(), key=lambda entry: entry.origin.member is not None)
+
+
+def _checkpoints_of(network: str) -> list[Checkpoint]:
+    return [entry for entry in (*CHECKPOINTS, *BUNDLED) if entry.network == network]
+
+
 def weights_name(network: str) -> str:
     """Return the name under which users import the weights that they trained for a network."""
     names = (entry.name for entry in CHECKPOINTS if entry.network == network and isinstance(entry.origin, Trained))
@@ -47,9 +73,10 @@ def weights_name(network: str) -> str:
 
 
 def require_weights(network: str) -> None:
-    """Raise UsageError, with installation commands, if any weights that a network needs are missing."""
+    """Raise UsageError, with installation commands, if weights are missing that first use would not download."""
     for part in parts_of(network):  # some networks consist of several, each with its own weights
-        weights_for(part)
+        if not downloadable(part):
+            weights_for(part)
 
 
 def require_network(network: str, device: Device) -> None:
@@ -66,7 +93,8 @@ def installation_advice(entry: Checkpoint) -> str:
     if isinstance(entry.origin, Page | Trained):
         return manual_instructions(entry, entry.origin)
     import_advice = f"import a local file: `stabilize weights import {entry.name} FILE`"
-    return f"run `stabilize weights fetch {entry.name}`, or {import_advice}"
+    allow = "" if downloads_allowed() else f"unset {DOWNLOADS_VARIABLE} and "
+    return f"{allow}run `stabilize weights fetch {entry.name}`, or {import_advice}"
 
 
 def manual_instructions(entry: Checkpoint, origin: Page | Trained) -> str:

@@ -11,6 +11,8 @@ from stabilize.nets.weights.entries import Bundled, Checkpoint
 from stabilize.runtime.caches import cache_folder
 
 FOLDER_VARIABLE = "STABILIZE_WEIGHTS"
+DOWNLOADS_VARIABLE = "STABILIZE_DOWNLOADS"
+MIRROR_VARIABLE = "STABILIZE_WEIGHTS_MIRROR"
 BUNDLED_FOLDER = Path(__file__).parent / "bundled"
 
 
@@ -28,6 +30,17 @@ def make_folder() -> Path:
         message = f"cannot be created ({error.strerror}); set {FOLDER_VARIABLE} to another folder"
         raise OutputError(f"{path}: {message}") from error
     return path
+
+
+def downloads_allowed() -> bool:
+    """Return False if the user has forbidden all downloads."""
+    return os.environ.get(DOWNLOADS_VARIABLE, "").strip().lower() not in ("off", "0", "no", "false")
+
+
+def mirror_url(entry: Checkpoint) -> str | None:
+    """Return the address of a checkpoint on the user's mirror, which serves a copy of a weights folder; or None."""
+    mirror = os.environ.get(MIRROR_VARIABLE, "").strip().rstrip("/")
+    return f"{mirror}/{entry.name}.pth" if mirror else None
 
 
 def find(entry: Checkpoint) -> Path | None:
