@@ -78,7 +78,7 @@ def _kept(package: str, asked: str, suffix: str, write: Callable[[Path], None]) 
 def _maker(package: str) -> str:
     """Name of the folder of a package as it is now, with its libraries; those of other states are removed."""
     source = b"".join(file.read_bytes() for file in sorted((ROOT / package).rglob("*.py")))
-    libraries = [version(name) for name in ("av", "numpy", "opencv-python-headless")]
+    libraries = [version(name) for name in ("av", "numpy", "opencv-contrib-python-headless")]
     name = f"{package}-{hashlib.sha256(source + str(libraries).encode()).hexdigest()[:16]}"
     for other in KEPT.glob(f"{package}-*"):
         if other.name != name:

@@ -24,7 +24,7 @@ LAYERS = [
     {"inspection"},
     {"batches", "streaming", "tuning", "handover", "training"},
     {"cli"},
-    {"__main__", "config", "_compat"},  # entry points, which our own code does not import
+    {"__main__", "config", "dependencies", "_compat"},  # entry points, which our own code does not import
 ]
 RANK = {name: rank for rank, layer in enumerate(LAYERS) for name in layer}
 STAGES = {"motion", "fusion", "path", "rendering"}

@@ -205,7 +205,8 @@ def _fit_polynomial(board: Float, views: list[Float], size: tuple[int, int]) -> 
 def _fit_fisheye(board: Float, views: list[Float], size: tuple[int, int]) -> tuple[Lens, float, dict[str, float]]:
     import cv2
 
-    flags = cv2.CALIB_RECOMPUTE_EXTRINSIC | cv2.CALIB_FIX_SKEW
+    constants: Any = cv2.fisheye if hasattr(cv2.fisheye, "CALIB_FIX_SKEW") else cv2  # OpenCV 5 has moved them
+    flags = constants.CALIB_RECOMPUTE_EXTRINSIC | constants.CALIB_FIX_SKEW
     stop = (cv2.TERM_CRITERIA_EPS | cv2.TERM_CRITERIA_MAX_ITER, 200, 1e-9)
     points = [board.reshape(1, -1, 3)] * len(views)
     images = [v.reshape(1, -1, 2) for v in views]

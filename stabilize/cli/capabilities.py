@@ -6,7 +6,7 @@ from dataclasses import asdict
 from typing import Any
 
 from stabilize.notes import rendering as rendering_notes
-from stabilize.runtime.opencv_packages import OPENCV_PACKAGES
+from stabilize.runtime.opencv_packages import installed_opencv_packages
 from stabilize.terminal.printing import complain
 
 
@@ -36,18 +36,12 @@ def capability_rows() -> list[tuple[str, str]]:
     ]
 
 
-def opencv_packages() -> dict[str, str]:
-    """Return the version of each installed package that provides `cv2`."""
-    from importlib.metadata import distributions
-
-    return {name: found.version for name in OPENCV_PACKAGES for found in distributions(name=name)}
-
-
 def _opencv_rows() -> list[tuple[str, str]]:
-    packages = opencv_packages()
+    packages = installed_opencv_packages()
     rows = [("OpenCV", ", ".join(f"{name} {version}" for name, version in packages.items()) or "not from pip")]
     if len(packages) > 1:
-        remedy = f"`pip uninstall {' '.join(packages)}`, then install only one of them"
+        wanted = max(packages, key=lambda name: ("headless" not in name, "contrib" in name))  # the most complete one
+        remedy = f"`pip uninstall {' '.join(packages)}`, then `pip install {wanted}`"
         rows.append(("OpenCV", f"these packages overwrite each other's files: run {remedy}"))
     return rows
 

@@ -16,6 +16,7 @@ WHITE: Rgb = (245, 245, 245)
 YELLOW: Rgb = (255, 225, 50)
 RED: Rgb = (255, 70, 70)
 FONT_PX, LINE_PX, BASELINE_PX = 14, 20, 15
+STROKE_FONT_SCALE = 0.4  # at which text is about as wide as at FONT_PX
 SUBPIXEL_BITS = 4
 COORDINATE_PX_MAX = 1 << 14  # OpenCV's fixed-point arithmetic overflows far outside an image
 TINT_OPACITY = 0.35
@@ -36,6 +37,10 @@ def paste(image: UInt8, part: UInt8, x: int, y: int) -> None:
 def _word(word: str, bold: bool) -> UInt8:
     """Return the image of a word and the following space. Most words recur in every frame."""
     image = blank(FONT_PX * (len(word) + 1), LINE_PX)
+    if not hasattr(cv2, "FontFace"):  # OpenCV 4 has only stroke fonts
+        font, scale = cv2.FONT_HERSHEY_DUPLEX if bold else cv2.FONT_HERSHEY_SIMPLEX, STROKE_FONT_SCALE
+        cv2.putText(image, word, (0, BASELINE_PX), font, scale, WHITE, 1, cv2.LINE_AA)
+        return image[:, : cv2.getTextSize(f"{word} ", font, scale, 1)[0][0]]
     (end, _), _ = cv2.putText(
         image, f"{word} ", (0, BASELINE_PX), WHITE, cv2.FontFace("sans"), FONT_PX, 700 if bold else 400
     )

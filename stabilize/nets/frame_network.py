@@ -21,8 +21,7 @@ from stabilize.nets.fill.neighbours import CHANNELS
 from stabilize.nets.interpolation import film, flavr, rife, rrin, superslomo
 from stabilize.nets.restoration import edvr, nafssr, sttn
 from stabilize.nets.tiling import in_tiles, tiles_of
-from stabilize.nets.weights import load
-from stabilize.nets.weights.first_use import provide_weights
+from stabilize.nets.weights import load, weights_for
 from stabilize.nets.weights.state_dict import State
 from stabilize.settings import Device
 
@@ -180,4 +179,4 @@ class FrameNetwork:
 
 def load_frame_network(name: str, device: Device = "cpu") -> FrameNetwork:
     """Load a network. Raises UsageError for missing weights or a missing device, InputError for damaged weights."""
-    return FrameNetwork(KINDS[name], KINDS[name].build(provide_weights(name)), device)
+    return FrameNetwork(KINDS[name], KINDS[name].build(weights_for(name)), device)

@@ -22,9 +22,8 @@ from stabilize.nets.flow.pwc import pwc
 from stabilize.nets.flow.pwc_small import pwc_small
 from stabilize.nets.flow.raft import raft_large, raft_small
 from stabilize.nets.onnx_runtime import padded_side
-from stabilize.nets.weights import load
+from stabilize.nets.weights import load, weights_for
 from stabilize.nets.weights.checkpoints import parts_of
-from stabilize.nets.weights.first_use import provide_weights
 from stabilize.settings import Device
 
 
@@ -64,8 +63,8 @@ NETWORKS: dict[str, Callable[..., FlowNetwork]] = {
 
 
 def flow_network(name: str) -> FlowNetwork:
-    """Load a network with its weights. Raises like `provide_weights`, and InputError if they are damaged."""
-    return NETWORKS[name](*(load(provide_weights(part)) for part in parts_of(name)))
+    """Load a network with its installed weights. Raises UsageError if they are missing, InputError if damaged."""
+    return NETWORKS[name](*(load(weights_for(part)) for part in parts_of(name)))
 
 
 class FlowEstimator:

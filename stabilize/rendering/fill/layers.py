@@ -16,6 +16,7 @@ from stabilize import kernels
 from stabilize.core import Float32, UInt8, WarpField
 from stabilize.rendering.fill.push_pull import KNOWN, push_pull
 from stabilize.rendering.frames.matching import OVERVIEW_PX, SourceFrame
+from stabilize.rendering.warp.sampling import sample_nodes
 from stabilize.rendering.warp.tiles import resample
 from stabilize.video.frame import Plane
 
@@ -285,7 +286,7 @@ def sample_bilinear(values: Float32, x: Float32, y: Float32, scale: float = 1.0,
         kernels.compiled.sample_bilinear(values, x, y, out, scale, offset)
         return out
     x, y = (one * np.float32(scale) + np.float32(offset) for one in (x, y))
-    return np.asarray(cv2.remap(values, x, y, cv2.INTER_LINEAR, borderMode=cv2.BORDER_REPLICATE), np.float32)
+    return sample_nodes(values, x, y)
 
 
 def _gray(levels: Float32) -> UInt8:

@@ -5,10 +5,10 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import Self
 
-import cv2
 import numpy as np
 
 from stabilize.core import Float32, WarpField, field_nodes
+from stabilize.rendering.warp.sampling import sample_nodes
 
 INVERSE_ITERATIONS = (
     3  # fixed-point iterations of the inverse; the residual's slope is a few percent, so each gains a digit
@@ -61,10 +61,7 @@ def nodes_px(grid: tuple[int, ...], size: tuple[int, int]) -> Float32:
 def sample_grid(values: Float32, x: Float32, y: Float32) -> Float32:
     """Sample a grid (rows, cols, channels) bilinearly at x and y, clamped at its edges."""
     channels = np.moveaxis(values, 2, 0)  # one at a time: with several, OpenCV rounds the coordinates
-    sampled = (
-        cv2.remap(np.ascontiguousarray(c), x, y, cv2.INTER_LINEAR, borderMode=cv2.BORDER_REPLICATE) for c in channels
-    )
-    return np.dstack([np.asarray(channel, np.float32) for channel in sampled])
+    return np.dstack([sample_nodes(np.ascontiguousarray(channel), x, y) for channel in channels])
 
 
 def _homogeneous(points: Float32) -> Float32:

@@ -16,6 +16,7 @@ import numpy as np
 from stabilize.core import Float32
 from stabilize.video.frame import Plane
 
+HAS_EXACT_REMAP = int(cv2.getVersionMajor()) >= 5  # OpenCV 4 rounds all coordinates to 1/32 of a sample
 BAND_SAMPLES = 1 << 15  # a map of this size stays in a core's cache until it is read, and BLAS starts no threads
 
 
@@ -51,6 +52,18 @@ def bilinear(source: Plane, bands: Iterable[Band], out: Plane) -> None:
 
 def _remap_bilinear(source: Plane, x: Float32, y: Float32) -> Plane:
     return np.asarray(cv2.remap(source, x, y, cv2.INTER_LINEAR, borderMode=cv2.BORDER_REPLICATE))
+
+
+def sample_nodes(values: Float32, x: Float32, y: Float32) -> Float32:
+    """Sample a grid (rows, cols) bilinearly, clamped at its edges, without rounding the coordinates.
+
+    The nodes of a coarse grid lie many pixels apart, so that 1/32 of their distance would be visible.
+    """
+    if HAS_EXACT_REMAP:
+        return np.asarray(_remap_bilinear(values, x, y), np.float32)
+    from scipy.ndimage import map_coordinates
+
+    return np.asarray(map_coordinates(values, np.array([y, x]), order=1, mode="nearest"), np.float32)
 
 
 def bicubic(source: Plane, bands: Iterable[Band], out: Plane) -> None:

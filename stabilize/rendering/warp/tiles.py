@@ -13,6 +13,7 @@ from numpy.typing import NDArray
 from stabilize.core import Float32, WarpField
 from stabilize.rendering.warp.backends import Warp
 from stabilize.rendering.warp.cpu_backend import CpuWarp
+from stabilize.rendering.warp.sampling import HAS_EXACT_REMAP, sample_nodes
 from stabilize.rendering.warp.siting import Index
 from stabilize.video.frame import Frame, PixelLayout, Plane
 
@@ -75,7 +76,11 @@ def resample(values: Float32, first: Pair, step: Pair, size: tuple[int, int]) ->
     out = np.empty((values.shape[2], size[1], size[0]), np.float32)  # planar: callers work on one channel at a time
     for c, channel in enumerate(out):  # one at a time: with two channels, OpenCV rounds the coordinates
         grid = np.ascontiguousarray(values[..., c], np.float32)  # with another type, OpenCV would ignore `channel`
-        cv2.warpAffine(grid, transform, size, channel, flags, cv2.BORDER_REPLICATE)
+        if HAS_EXACT_REMAP:
+            cv2.warpAffine(grid, transform, size, channel, flags, cv2.BORDER_REPLICATE)
+        else:
+            y, x = np.indices(channel.shape, np.float32)
+            channel[:] = sample_nodes(grid, first[0] + step[0] * x, first[1] + step[1] * y)
     return out.transpose(1, 2, 0)
 
 

@@ -1,0 +1,31 @@
+"""The list of dependencies for an installation that keeps the user's OpenCV. `.ci/smoke opencv` installs it."""
+
+import re
+import tomllib
+from pathlib import Path
+
+import pytest
+
+from stabilize import dependencies
+
+PROJECT = tomllib.loads((Path(__file__).parents[1] / "pyproject.toml").read_text())["project"]
+
+
+def names(requirements):
+    return {re.match(r"[\w-]+", line)[0] for line in requirements}
+
+
+def test_the_installed_opencv_replaces_ours_and_extras_are_expanded(monkeypatch):
+    monkeypatch.setattr(dependencies, "installed_opencv_packages", lambda: {"opencv-python": "4.12.0.88"})
+    listed = dependencies.requirements(["tensorboard"])
+    expected = names([*PROJECT["dependencies"], *PROJECT["optional-dependencies"]["nets"], "tensorboard"])
+    assert names(listed) == expected - {"opencv-contrib-python-headless"} | {"opencv-python"}
+    assert "opencv-python==4.12.0.88" in listed and not any("extra" in line for line in listed)
+
+
+def test_an_old_opencv_and_an_unknown_extra_are_refused(monkeypatch):
+    with pytest.raises(ValueError, match="unknown extra"):
+        dependencies.requirements(["net"])
+    monkeypatch.setattr(dependencies, "installed_opencv_packages", lambda: {"opencv-python": "4.9.0.80"})
+    with pytest.raises(ValueError, match="too old"):
+        dependencies.requirements()
