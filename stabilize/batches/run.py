@@ -6,6 +6,7 @@ from collections.abc import Callable, Iterable, Iterator, Sequence
 from concurrent.futures import Future
 from contextlib import ExitStack
 from dataclasses import dataclass, field, replace
+from functools import partial
 from pathlib import Path
 from queue import SimpleQueue
 from typing import Any, Literal
@@ -23,6 +24,7 @@ from stabilize.files.collisions import File, check_distinct
 from stabilize.files.images import is_pattern
 from stabilize.files.writing import check_target, write_text
 from stabilize.notes.note import Note, as_notes, merge_notes
+from stabilize.pipeline.networks import download_motion_weights, download_render_weights
 from stabilize.reporting.report import Report
 from stabilize.reporting.summary import verdict
 from stabilize.storage.input_files import clip_files, shared_files
@@ -120,6 +122,7 @@ def batch(
 
     Raises:
         UsageError: An output is also an input of some clip. This is checked before any work.
+        InputError: The LUT of all clips cannot be read, or the weights of a network cannot be downloaded.
         OutputError: The record cannot be written, another batch is using `folder`, or another file has the name of the
             overview.
         ClusterError: The scheduler cannot be reached, or the connection to it was lost.
@@ -134,6 +137,7 @@ def batch(
         ```
     """
     check_jobs(jobs, folder)
+    _prepare_settings(jobs, progress, is_local=scheduler is None)
     events: SimpleQueue[Event] = SimpleQueue()
     with ExitStack() as stack:
         ledger = stack.enter_context(open_ledger(folder))
@@ -163,6 +167,21 @@ def batch(
                     yield result
         with file_errors():
             write_text(folder / PAGE, page(ledger.records(), folder), overwrite=_may_replace_page(jobs, folder))
+
+
+def _prepare_settings(jobs: Sequence[Job], progress: ClipProgress | None, *, is_local: bool) -> None:
+    """Read a LUT that all clips share, and download weights, so that a failure is reported once and before any work.
+
+    The ledger's key of a clip includes its weights, so they must not arrive while it runs.
+    """
+    luts = {job.config.render.lut for job in jobs}
+    if len(luts) == 1 and (lut := luts.pop()) is not None:
+        from stabilize.rendering.filters.cube import read_cube
+
+        read_cube(lut)
+    for job in jobs if is_local else ():
+        for download in (download_motion_weights, download_render_weights):
+            download(job.config, progress and partial(progress, job))
 
 
 def _may_replace_page(jobs: Sequence[Job], folder: Path) -> bool:

@@ -162,11 +162,12 @@ def _stabilize(job: Job, progress: StageProgress) -> Report:
     with file_errors():
         images = sequence_at(job.source)
     if images:
-        from stabilize.video.image_sequence import write_sequence_video
+        from stabilize.video.image_sequence import sequence_warnings, write_sequence_video
 
         with file_errors(), temporary_folder(job.target.absolute().parent) as folder:
             write_sequence_video(images, job.config.decode.fps, folder / f"{images.stem}.mov")
-            return replace(write(folder / f"{images.stem}.mov"), source=str(job.source))
+            report = write(folder / f"{images.stem}.mov")
+        return replace(report, source=str(job.source), warnings=(*sequence_warnings(images), *report.warnings))
     if not job.later_chapters:
         return write(job.source)
     from stabilize.video.chapters.joining import join

@@ -15,6 +15,7 @@ from typing import Any
 INPUT = "-i"
 # FFmpeg uses every occurrence of these options. Repeating any other one is a common way to override a default.
 PER_FILE_OPTIONS = ("--start", "--end", "--duration", "--fps", "--output", "--out")
+CHAINED_OPTIONS = ("--lut", "--vf")  # a second one looks as if it were applied after the first
 TRIM_OPTIONS = ("-ss", "-to", "-t")
 FORMAT_OPTIONS = ("-s", "-pix_fmt", "-c:v", "-codec:v", "-vcodec")
 _SEQUENCE_PATTERN = re.compile(r"%\d*d")
@@ -38,7 +39,7 @@ def argument_warnings(words: Sequence[str], options: Mapping[str, Any]) -> Itera
         intended = "-" + one.word.partition("=")[0]
         if one.word != one.name and intended in options:
             yield f"{one.word} is read as {one.name} {one.value}; if you meant {intended}, write it with two dashes"
-    for option in dict.fromkeys(options[name] for name in PER_FILE_OPTIONS if name in options):
+    for option in dict.fromkeys(options[name] for name in (*PER_FILE_OPTIONS, *CHAINED_OPTIONS) if name in options):
         repeats = [one for one in given if options.get(one.name) is option]
         if len(repeats) > 1 and not option.multiple:
             *ignored, used = (f"{one.name} {one.value}" for one in repeats)

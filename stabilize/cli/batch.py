@@ -15,11 +15,12 @@ import typer
 from stabilize.cli.arguments import Json, Overwrite, Quiet, Scheduler
 from stabilize.cli.capabilities import suggest_kernels
 from stabilize.cli.options import Choices, with_settings_options
-from stabilize.cli.progress import on_terminal, progress, resume_message
+from stabilize.cli.progress import download_message, on_terminal, progress, resume_message
 from stabilize.cli.tune import Browser, Port, check_libraries, tune_batch
 from stabilize.errors import StabilizeError, UsageError
 from stabilize.notes import files as notes
-from stabilize.runtime.progress import RESUME
+from stabilize.notes.note import as_notes
+from stabilize.runtime.progress import DOWNLOAD, RESUME
 from stabilize.runtime.signals import Interrupted
 from stabilize.terminal.printing import complain, say, say_json
 from stabilize.text.escaping import clean
@@ -32,6 +33,7 @@ if TYPE_CHECKING:
     from stabilize.batches.run import ClipProgress, Result
     from stabilize.settings.config import Config
 
+INPUT_LOSSES = ("sequence_gaps", "unused_images")  # the kinds of warning that are not left to the overview page
 DEFAULT_FOLDER = "stabilized"
 Sources = Annotated[
     list[Path] | None,
@@ -228,6 +230,8 @@ def _steady(jobs: list[Job], output: Path, quiet: bool, as_json: bool, logs: Pat
         def report(job: Job, stage: str, done: int, total: int) -> None:
             if stage.startswith(RESUME) and not (quiet or as_json):
                 complain(f"{job.source}: {resume_message(stage, done, total)}")
+            elif stage.startswith(DOWNLOAD) and done == total == 0 and not (quiet or as_json):
+                complain(download_message(stage))
             elif step:
                 step(job, stage, done, total)
 
@@ -298,10 +302,12 @@ def _show(result: Result, quiet: bool, as_json: bool) -> None:
         complain(f"failed: {'' if clip in result.error else clip}{result.error}")
     elif not quiet:
         say(f"{result.job.target}: {result.verdict or 'already done'}")
-        if result.report is not None and result.report.shake_unknown == "ambiguous":  # The user has to decide.
+        if result.report is not None:
             from stabilize.cli.summary import warning_rows
 
-            for label, text in warning_rows(result.report.warnings):
+            needs_decision = result.report.shake_unknown == "ambiguous"
+            shown = [note for note in as_notes(result.report.warnings) if needs_decision or note.kind in INPUT_LOSSES]
+            for label, text in warning_rows(shown):
                 complain(f"{label}: {result.job.source}: {text}")
 
 

@@ -13,7 +13,6 @@ from stabilize.errors import file_errors
 from stabilize.files import local_file
 from stabilize.files.collisions import STDIN, File
 from stabilize.files.leftovers import temporary_folder
-from stabilize.notes import input as input_notes
 
 if TYPE_CHECKING:
     from stabilize.files.images import ImageSequence
@@ -33,20 +32,8 @@ class Input:
     pictures: ImageSequence | None = None
     argument: Path | None = None
     """The input as the user named it, for reports, if `file` is a copy of images or of standard input."""
-
-    @property
-    def warnings(self) -> tuple[str, ...]:
-        """The defects that `file` no longer shows, for the report."""
-        return _sequence_warnings(self.pictures)
-
-
-def _sequence_warnings(pictures: ImageSequence | None) -> tuple[str, ...]:
-    warnings = []
-    if pictures and pictures.missing:
-        warnings.append(input_notes.sequence_gaps(pictures.missing))
-    if pictures and pictures.others:
-        warnings.append(input_notes.unused_images(len(pictures.others), pictures.others[0].name))
-    return tuple(warnings)
+    warnings: tuple[str, ...] = ()
+    """The defects that `file` no longer shows, for the report."""
 
 
 @contextmanager
@@ -55,13 +42,15 @@ def video_file(source: Path, pictures: ImageSequence | None, output: Path | None
     if pictures is None:
         yield Input(source, source)
         return
-    from stabilize.video.image_sequence import write_sequence_video
+    from stabilize.files.images import is_pattern
+    from stabilize.video.image_sequence import sequence_warnings, write_sequence_video
 
     name = base_name(source, pictures)
     with file_errors(), temporary_folder(scratch_parent(output or name)) as folder:
         file = folder / f"{pictures.stem} {pictures.numbers[0]} to {pictures.numbers[-1]}.mov"
         write_sequence_video(pictures, config.decode.fps, file)
-        yield Input(file, name, pictures, source)
+        warnings = sequence_warnings(pictures, writes_images=output is not None and is_pattern(output))
+        yield Input(file, name, pictures, source, warnings)
 
 
 def scratch_parent(output: Path) -> Path | None:
@@ -107,9 +96,9 @@ def _is_folder_of_videos(sources: Sequence[Path]) -> bool:
 
 def describe(pictures: ImageSequence, config: Config) -> Iterator[str]:
     """Yield the messages that describe an image sequence before a run."""
-    from stabilize.video.image_sequence import DEFAULT_FPS
+    from stabilize.video.image_sequence import DEFAULT_FPS, sequence_warnings
 
     fps = config.decode.fps
     other = "; --fps sets another rate" if fps is None else ""
     yield f"{pictures.pattern}: {len(pictures.files)} images at {fps or DEFAULT_FPS:g} fps{other}"
-    yield from (f"warning: {warning}" for warning in _sequence_warnings(pictures))
+    yield from (f"warning: {warning}" for warning in sequence_warnings(pictures))

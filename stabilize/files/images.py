@@ -5,7 +5,7 @@ from __future__ import annotations
 import os
 import re
 from collections.abc import Iterable
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from pathlib import Path
 
 from stabilize.files.errors import ReadError
@@ -65,7 +65,13 @@ def sequence_at(path: Path) -> ImageSequence | None:
         return None
     if len(found) != 1:
         raise ReadError(f"{path}: {several_sequences(found) if found else 'has no numbered images'}")
-    return found[0]
+    return found[0] if is_pattern(path) else with_others(found[0], folder_entries(path))
+
+
+def with_others(sequence: ImageSequence, files: Iterable[Path]) -> ImageSequence:
+    """Return the sequence with the other images among some files, which are not used."""
+    used = set(sequence.files)
+    return replace(sequence, others=tuple(file for file in files if file not in used and is_image(file)))
 
 
 def is_sequence_folder(path: Path) -> bool:

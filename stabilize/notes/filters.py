@@ -26,6 +26,22 @@ def colours_only_tagged(primaries: str, transfer: str) -> Note:
     return Note("colours_only_tagged", "warning", text, remedy=Message("convert them with ", Option("--lut")))
 
 
+def tags_kept_after_lut(primaries: str, transfer: str) -> Note:
+    text = f"the output is tagged with {primaries} primaries and {transfer} transfer, although a LUT may convert them"
+    remedy = Message(
+        "if it converts to SDR, add ",
+        Option("--output-color", "bt709"),
+        "; if not, ",
+        Option("--output-color", "input"),
+    )
+    return Note("tags_kept_after_lut", "warning", text, remedy=remedy)
+
+
+def audio_ignores_v360() -> Note:
+    text = "the ambisonic audio does not follow what the filter v360 does to the image, so its directions may be wrong"
+    return Note("audio_not_rotated", "warning", text)
+
+
 def filter_needs_one_pass(name: str) -> Note:
     text = f"the filter {name} may depend on earlier frames or a local file, so one process renders the whole video"
     return Note("filter_needs_one_pass", "note", text)

@@ -37,6 +37,14 @@ def converted_frames(count: int, *, is_whole_video: bool) -> Note:
     return Note("converted_frames", severity, f"frames in an unsupported pixel format, converted: {count}")
 
 
+def converted_video(source: str, target: str, source_bits: int, target_bits: int) -> Note:
+    """The whole video has a pixel format that is not processed natively, such as RGB."""
+    text = f"the frames are converted from {source} to {target} for processing"
+    if target_bits < source_bits:
+        return Note("converted_frames", "warning", f"{text}, which keeps {target_bits} of their {source_bits} bits")
+    return Note("converted_frames", "note", text)
+
+
 def ends_early(frames_missing: int, failure: str) -> Note:
     rest = f", with about {frames_missing} frames fewer than its header declares" if frames_missing else ""
     return Note("truncated_input", "warning", f"the file ends early{rest}{f' ({failure})' if failure else ''}")

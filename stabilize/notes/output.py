@@ -160,6 +160,21 @@ def chapters_lost(muxer: str) -> Note:
     return Note("chapters_lost", "warning", f"chapters are left out: {muxer} does not support them")
 
 
+def image_depth_reduced(bits: int, suffix: str) -> Note:
+    text = f"the depth is reduced from {bits} to 8 bits, which is all that {suffix} holds"
+    return Note("depth_reduced", "warning", text, remedy="write .png or .tif to keep it")
+
+
+def image_transparency_lost(suffix: str) -> Note:
+    text = f"the transparency is left out of {suffix} images"
+    return Note("transparency_lost", "warning", text, remedy="write .png or .tif to keep it")
+
+
+def image_metadata_lost(kinds: Sequence[str]) -> Note:
+    text = f"the input images' {' and '.join(kinds)} will be missing from the output images"
+    return Note("image_metadata_lost", "warning", text, remedy="ExifTool's -TagsFromFile can copy such metadata")
+
+
 def rotation_lost(degrees: int, muxer: str) -> Note:
     text = f"the rotation tag ({degrees} degrees) is left out: {muxer} does not support it"
     return Note("rotation_lost", "warning", text)
@@ -217,7 +232,7 @@ def projection_not_held(muxer: str) -> Note:
 
 
 def ambisonics_rotated(codec: str) -> Note:
-    return Note("track_converted", "note", f"the ambisonic audio is rotated with the image and written as {codec}")
+    return Note("track_converted", "note", f"the ambisonic audio follows the stabilisation and is written as {codec}")
 
 
 def ambisonics_not_rotated(index: int) -> Note:

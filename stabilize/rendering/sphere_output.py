@@ -25,7 +25,7 @@ def with_sphere_output(info: MediaInfo, config: RenderConfig, path: StablePath |
         return info
     pose_deg = stabilised_pose(info, path)
     if config.view is not None:
-        marks = replace(video.marks, projection="", pose_deg=NO_POSE)
+        marks = replace(video.marks, projection="", pose_deg=NO_POSE, initial_view_deg=NO_POSE)
         video = replace(video, projection=None, marks=marks, sample_aspect_ratio=Fraction(1))
     else:
         video = replace(video, marks=replace(video.marks, pose_deg=pose_deg))

@@ -8,8 +8,8 @@ from __future__ import annotations
 
 import io
 import os
+import warnings
 from collections.abc import Sequence
-from dataclasses import replace
 from fractions import Fraction
 from pathlib import Path
 from typing import Any
@@ -27,12 +27,17 @@ from stabilize.files.images import (
     is_pattern,
     sequences_among,
     several_sequences,
+    with_others,
 )
 from stabilize.files.reading import read_bytes
 from stabilize.files.writing import copy_newest_time
+from stabilize.notes.input import sequence_gaps, unused_images
+from stabilize.notes.note import Note
+from stabilize.notes.output import image_metadata_lost
 from stabilize.video.encode.mux import output_errors
 
 DEFAULT_FPS = 25.0
+IMAGE_METADATA = {"exif": "Exif data", "icc_profile": "ICC profile"}  # by Pillow's keys
 # Rates that are written as decimals, and are fractions.
 TELEVISION_RATES = [Fraction(rate * 1000, 1001) for rate in (24, 30, 48, 60, 120)]
 
@@ -59,8 +64,30 @@ def find_images(sources: Sequence[Path]) -> ImageSequence | None:
         return None
     if not found_all:
         raise InputError(f"{first}: not an image sequence; give two or more numbered images: img001.png, img002.png")
-    used = set(found_all[0].files)
-    return replace(found_all[0], others=tuple(file for file in pictures if file not in used))
+    return with_others(found_all[0], pictures)
+
+
+def sequence_warnings(images: ImageSequence, *, writes_images: bool = False) -> tuple[Note, ...]:
+    """Return the warnings about what the temporary video of an image sequence no longer shows."""
+    notes = []
+    if images.missing:
+        notes.append(sequence_gaps(images.missing))
+    if images.others:
+        notes.append(unused_images(len(images.others), images.others[0].name))
+    if writes_images and (kinds := _metadata_kinds(images.files[0])):
+        notes.append(image_metadata_lost(kinds))
+    return tuple(notes)
+
+
+def _metadata_kinds(file: Path) -> list[str]:
+    """Return the names of the metadata in an image, none of which reaches the output."""
+    from PIL import Image
+
+    try:
+        with warnings.catch_warnings(action="ignore"), Image.open(file) as image:  # reads only the header
+            return [name for key, name in IMAGE_METADATA.items() if image.info.get(key)]
+    except (OSError, ValueError, Image.DecompressionBombError):  # such as DPX, which only FFmpeg reads
+        return []
 
 
 def numbered(pattern: Path, number: int) -> Path:

@@ -40,6 +40,9 @@ _ALL = [
     _gray("gray", 8),
     _gray("gray10le", 10),
     _gray("gray12le", 12),
+    _gray("gray16le", 16),
+    *(_planar(f"yuv{s}p16le", s, 16) for s in ("420", "422", "444")),
+    _with_alpha("yuva444p16le", "444", 16),
 ]
 LAYOUTS: dict[str, PixelLayout] = {layout.name: layout for layout in _ALL}
 
@@ -68,7 +71,8 @@ def native_layout(pix_fmt: str, bits: int = 8, alpha: bool = False) -> PixelLayo
         return LAYOUTS[pix_fmt]
     nearest = _NEAREST_ALPHA_FORMATS if alpha else _NEAREST_FORMATS
     name = next(name for prefix, name in nearest.items() if pix_fmt.startswith(prefix))
-    depths = ("",) if bits <= 8 else ("10le", "12le") if bits <= 10 else ("12le", "10le")
+    depths: tuple[str, ...] = ("",) if bits <= 8 else ("10le", "12le") if bits <= 10 else ("12le", "10le")
+    depths = ("16le", *depths) if bits > 12 else depths
     return next(LAYOUTS[name + depth] for depth in depths if name + depth in LAYOUTS)
 
 

@@ -8,7 +8,7 @@ import re
 import struct
 from collections.abc import Iterator
 from contextlib import suppress
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from fractions import Fraction
 from pathlib import Path
 from typing import Any
@@ -40,9 +40,11 @@ from stabilize.video.frame import PixelLayout
 from stabilize.video.metadata.camera_date import camera_date_tags
 from stabilize.video.metadata.colour import Colour
 from stabilize.video.metadata.description import StreamDescription, describe_streams
+from stabilize.video.metadata.quicktime import read_spherical_v1
 from stabilize.video.metadata.recording_time import start_timecode
 from stabilize.video.metadata.samsung import slow_motion_ranges
 from stabilize.video.metadata.side_data import EMPTY, Hdr, SideDataInfo, frame_side_data, parse_hdr, parse_side_data
+from stabilize.video.metadata.spherical_v1 import MATROSKA_KEY, with_spherical_v1
 from stabilize.video.span import WHOLE, Span
 from stabilize.video.speed import NORMAL_SPEED, TimeMap
 from stabilize.video.stereo_packing import Packing
@@ -254,6 +256,7 @@ def describe(container: Any, stream: Any, path: PathLike, sample: Sample, size_b
     check_size(sample.decoded.width, sample.decoded.height, path)
     duration, demuxer = 0 if has_placeholder_length(stream) else container.duration or 0, container.format.name
     video = _video_info(stream, sample, descriptions.get(stream.index, StreamDescription()))
+    video = replace(video, marks=with_spherical_v1(video.marks, _spherical_v1_document(stream, demuxer, Path(path))))
     return MediaInfo(
         path=Path(os.path.abspath(path)),
         container=demuxer,
@@ -271,6 +274,12 @@ def describe(container: Any, stream: Any, path: PathLike, sample: Sample, size_b
         timecode=start_timecode(container, stream, Path(path)),
         may_start_with_bars=may_show_bars(sample.decoded),
     )
+
+
+def _spherical_v1_document(stream: Any, demuxer: str, path: Path) -> str:
+    if demuxer.startswith("mov"):
+        return read_spherical_v1(path)
+    return next((str(value) for key, value in stream.metadata.items() if key.lower().startswith(MATROSKA_KEY)), "")
 
 
 def _origin(container: Any, time_base: Fraction, first: int) -> int:

@@ -42,6 +42,7 @@ COLOUR = _names(
     "colorspace colortemperature curves eq exposure format hsvhold hue huesaturation limiter lut lut1d lut3d lutrgb "
     "lutyuv monochrome negate pseudocolor selectivecolor setparams setrange swapuv tonemap vibrance"
 )
+LUT_FILTERS = _names("haldclut lut1d lut3d")
 # These keep nothing from one frame to the next, unless an expression does.
 STATELESS = COLOUR | _names(
     "avgblur bilateral blend boxblur cas chromanr chromashift convolution copy crop dblur dctdnoiz deband deblock "

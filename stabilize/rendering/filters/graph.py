@@ -6,6 +6,7 @@ import os
 import re
 from collections import deque
 from collections.abc import Generator, Iterable, Iterator
+from contextlib import suppress
 from dataclasses import dataclass, replace
 from fractions import Fraction
 from functools import lru_cache
@@ -21,6 +22,7 @@ from stabilize.rendering.filters.catalogue import RETIMING_ADVICE, chain_files
 from stabilize.rendering.filters.links import append_chain
 from stabilize.rendering.filters.syntax import chain_error
 from stabilize.runtime.parallel import cores
+from stabilize.text.messages import Message, Option
 from stabilize.video.buffers import convert_for_encoder, new_frame, plane_views
 from stabilize.video.encode.limits import check_output_size
 from stabilize.video.ffmpeg_log import REASON_MESSAGES_MAX, captured_log
@@ -31,6 +33,7 @@ from stabilize.video.pixel_formats import LAYOUTS
 TRIAL_FRAMES = 3
 TRIAL_FRAMES_MAX = 140  # for filters that give nothing until their window is full; the longest has 129 frames
 TIME_TOLERANCE_S = Fraction(1, 1000)  # a filter with several inputs may round to another time base
+_SIZE_ADVICE = Message("choose a smaller size in ", Option("--vf"))
 _ROTATIONS = {0: "null", 90: "transpose=clock", 180: "hflip,vflip", 270: "transpose=cclock"}  # by clockwise degrees
 
 
@@ -88,6 +91,13 @@ class FilterGraph:
                 yield pending.popleft(), buffer
         if pending:
             raise chain_error("the chain changes the timing by dropping frames: ", RETIMING_ADVICE)
+
+    def check_sizes(self) -> None:
+        """Raise UsageError if a filter is set up for frames that are too large, before any frame is allocated."""
+        with captured_log(av.logging.VERBOSE) as messages, suppress(UsageError):  # the trial explains other errors
+            self._build("null")
+        for width, height in re.findall(r"-> w:(\d+) h:(\d+)", "".join(text for _, _, text in messages)):
+            check_output_size((int(width), int(height)), _SIZE_ADVICE)
 
     def _build(self, ending: str) -> Any:
         source, graph = self.source, av.filter.Graph()
@@ -151,9 +161,10 @@ def _output_format(graph: FilterGraph, file_times: object) -> FilterFormat:
     Otherwise one filter that works in RGB would turn a 4:2:0 video into 4:4:4, which few players decode.
     """
     source = graph.source
+    graph.check_sizes()
     buffer, pixel_aspect = _trial(graph)
     size = buffer.width, buffer.height
-    check_output_size(size)
+    check_output_size(size, _SIZE_ADVICE)
     # Filters that combine frames, such as tmix and hstack, forget the tags without changing the colour space.
     primaries = _specified(buffer.color_primaries, source.colour.primaries)
     transfer = _specified(buffer.color_trc, source.colour.transfer)

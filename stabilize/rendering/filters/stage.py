@@ -8,12 +8,17 @@ from dataclasses import replace
 
 from stabilize.notes import filters as notes
 from stabilize.notes.note import Note
-from stabilize.rendering.filters.catalogue import changes_projection, colour_chain
+from stabilize.rendering.filters.catalogue import LUT_FILTERS, changes_projection, colour_chain
 from stabilize.rendering.filters.colour_transform import ColourTransform, in_layout
 from stabilize.rendering.filters.cube import Lut, read_cube
 from stabilize.rendering.filters.graph import FilterFormat, FilterGraph
-from stabilize.rendering.filters.syntax import chain_error
-from stabilize.rendering.filters.tags import check_lut_output_is_known, stated_colour, with_output_colour
+from stabilize.rendering.filters.syntax import chain_error, parse_chain
+from stabilize.rendering.filters.tags import (
+    check_lut_output_is_known,
+    is_lut_output_unknown,
+    stated_colour,
+    with_output_colour,
+)
 from stabilize.rendering.filters.ycbcr import with_assumed_matrix
 from stabilize.runtime.parallel import map_in_order
 from stabilize.settings import RenderConfig
@@ -56,6 +61,11 @@ class FilterStage:
             graph = FilterGraph(config.vf, form, video.rotation, video.time_base, video.average_rate)
             form = graph.output_format()
             self._steps.append((graph, form))
+            names = {spec.name for spec in parse_chain(config.vf)}
+            if names & LUT_FILTERS and is_lut_output_unknown(form.colour, config):
+                self.notes.append(notes.tags_kept_after_lut(form.colour.primaries_name, form.colour.transfer_name))
+            if "v360" in names and any(track.ambisonics for track in info.tracks):
+                self.notes.append(notes.audio_ignores_v360())
         if form.size != size and (video.stereo or (video.projection and config.view is None)):
             raise chain_error("filters cannot resize 3-D or 360-degree video: use ", Option("--scale"), " instead")
         if form.size != size and masks:

@@ -18,6 +18,7 @@ _FILTER = re.compile(
     rf"(?P<outputs>{_LABELS})\s*(?P<separator>[,;]|\Z)\s*",
     re.DOTALL | re.ASCII,
 )
+_SCALER_FLAGS = re.compile(r"\s*sws_flags=(?:flags=)?([\w+]+)\s*;", re.ASCII)
 _OPTION = re.compile(rf"(?!\Z)(?:\s*(\w+)\s*=)?((?:{_PROTECTED}|[^:])*):?", re.DOTALL | re.ASCII)
 
 
@@ -54,7 +55,8 @@ def parse_chain(chain: str) -> list[FilterSpec]:
     """Return the filters of a chain, or of several chains with labels. Raises UsageError."""
     if re.search("[\ud800-\udfff]", chain):
         raise chain_error("the chain is not valid Unicode text: rename the file that it names")
-    filters, position = [], 0
+    scaler = _SCALER_FLAGS.match(chain)
+    filters, position = [], scaler.end() if scaler else 0
     while position < len(chain):
         found = _FILTER.match(chain, position)
         if found is None:
@@ -67,7 +69,16 @@ def parse_chain(chain: str) -> list[FilterSpec]:
         instance = name + (found["instance"] or "")
         filters.append(FilterSpec(name, instance, arguments, inputs, outputs, found["separator"] == ",", found["text"]))
         position = found.end()
-    return filters
+    if scaler and not filters:
+        raise chain_error("sws_flags must be followed by a filter")
+    return [_with_scaler_flags(spec, scaler[1]) for spec in filters] if scaler else filters
+
+
+def _with_scaler_flags(spec: FilterSpec, flags: str) -> FilterSpec:
+    """Give the graph's `sws_flags` to a scale filter that has no flags of its own."""
+    if spec.name != "scale" or spec.option((2, "flags")) is not None:
+        return spec
+    return spec._replace(arguments=f"{spec.arguments.removesuffix(':')}:flags={flags}".removeprefix(":"))
 
 
 def chain_error(*parts: str) -> UsageError:

@@ -49,11 +49,16 @@ def stated_colour(colour: Colour, config: RenderConfig) -> Colour:
     )
 
 
-def check_lut_output_is_known(colour: Colour, config: RenderConfig) -> None:
-    """Raise UsageError if the input's tags would probably be wrong after a LUT, and the settings state no others."""
+def is_lut_output_unknown(colour: Colour, config: RenderConfig) -> bool:
+    """Return whether most LUTs would convert from this colour space, and the settings do not state the result."""
     lacks_transfer = colour.transfer_name in _CONVERTED_TRANSFERS and config.color_trc is None
     lacks_primaries = colour.primaries_name in _CONVERTED_PRIMARIES and config.color_primaries is None
-    if config.color is None and (lacks_transfer or lacks_primaries):
+    return config.color is None and (lacks_transfer or lacks_primaries)
+
+
+def check_lut_output_is_known(colour: Colour, config: RenderConfig) -> None:
+    """Raise UsageError if the input's tags would probably be wrong after a LUT, and the settings state no others."""
+    if is_lut_output_unknown(colour, config):
         raise UsageError(
             Message(
                 f"the video has {colour.primaries_name} primaries and {colour.transfer_name} transfer, and a LUT does "

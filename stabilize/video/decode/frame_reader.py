@@ -16,6 +16,7 @@ import av
 
 from stabilize.errors import InputError
 from stabilize.files.reading import PathLike
+from stabilize.notes.input import converted_video
 from stabilize.runtime.memory import memory_shortage
 from stabilize.runtime.parallel import cores
 from stabilize.video.buffers import convert_decoded, frame_layout
@@ -293,6 +294,10 @@ class FrameReader(Generic[T]):
                 continue
             if self._coded.contains(frame.pts):
                 self._count(rescaled=int(is_resized), converted=int(frame.format.name != layout.name))
+                if self.report.conversion is None and frame.format.name != layout.name:
+                    bits = max((component.bits for component in frame.format.components), default=8)
+                    note = converted_video(frame.format.name, layout.name, bits, layout.bits)
+                    self.report = replace(self.report, conversion=note)
             yield convert_decoded(frame, width, height, layout)
 
     def _probed_format(self) -> FrameFormat:

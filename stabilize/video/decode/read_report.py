@@ -3,8 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable
-from dataclasses import dataclass
-from functools import partial
+from dataclasses import dataclass, field
 
 from stabilize.notes import input as input_notes
 from stabilize.notes.note import Note
@@ -34,11 +33,14 @@ class ReadReport:
     """Frames missing at the end, by the count or duration in the header."""
     failure: str = ""
     """Why reading stopped before the end of the file."""
+    conversion: Note | None = field(default=None, kw_only=True, compare=False)
+    """What the conversion of the pixel format does, if any frame is converted."""
 
     @property
     def warnings(self) -> tuple[Note, ...]:
         """One message for each defect; none for an intact file."""
         is_whole_video = self.converted >= self.frames
+        conversion = self.conversion if is_whole_video else None
         defects: list[tuple[int, Callable[[int], Note]]] = [
             (self.damaged, input_notes.damaged_frames),
             (self.lost, input_notes.undecodable_frames),
@@ -46,7 +48,7 @@ class ReadReport:
             (self.hidden, input_notes.hidden_frames),
             (self.repaired_pts, input_notes.repaired_timestamps),
             (self.rescaled, input_notes.rescaled_frames),
-            (self.converted, partial(input_notes.converted_frames, is_whole_video=is_whole_video)),
+            (self.converted, lambda n: conversion or input_notes.converted_frames(n, is_whole_video=is_whole_video)),
         ]
         notes = [describe(count) for count, describe in defects if count]
         if self.failure or self.missing:

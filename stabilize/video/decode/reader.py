@@ -18,6 +18,8 @@ from stabilize.video.frame import Frame, PixelLayout, Plane
 from stabilize.video.probe import MediaInfo
 from stabilize.video.span import WHOLE, Span
 
+USED_PERCENTILES = 0.1, 99.9  # without hot and dead pixels
+
 
 def _to_frame(pts: int, frame: Any, form: FrameFormat | None = None) -> Frame:
     if form is not None and form != (frame.width, frame.height, frame_layout(frame)):
@@ -60,6 +62,9 @@ def read_rgb(source: Source, size: tuple[int, int], span: Span = WHOLE) -> Frame
     bars = _bars_of(source)
 
     def reduce(pts: int, frame: Any) -> tuple[int, UInt8]:
+        if (layout := frame_layout(frame)).name == "gray16le":  # it may be too dim for a plain conversion
+            gray = to_gray8(plane_views(frame, layout)[0][bars.slices((frame.width, frame.height))], layout, size)
+            return pts, np.dstack([gray] * 3)
         if bars:  # cropped before it is scaled, so that no black is mixed in
             area = to_packed(frame, "rgb24")[bars.slices((frame.width, frame.height))]
             return pts, np.asarray(cv2.resize(area, size, interpolation=cv2.INTER_AREA), np.uint8)
@@ -76,7 +81,20 @@ def _bars_of(source: Source) -> Bars:
 def to_gray8(luma: Plane, layout: PixelLayout, size: tuple[int, int]) -> UInt8:
     """Return a luma plane resized to `size` (width, height) in px and reduced to 8 bits; always a new array."""
     reduced = downscale_plane(luma, size)
+    if layout.bits == 16:
+        return _used_range_to_8_bits(reduced)
     shift = layout.bits + layout.lsb_shift - 8
     if shift:
         reduced = np.minimum((reduced.astype(np.uint32) + (1 << shift >> 1)) >> shift, 255)
     return reduced.astype(np.uint8, copy=False)
+
+
+def _used_range_to_8_bits(image: Plane) -> UInt8:
+    """Map twice the range of values that a 16-bit image uses to 8 bits, or the whole range if it uses half of that.
+
+    Scientific and thermal cameras often fill only a few hundred of the 65,536 levels.
+    """
+    low, high = np.percentile(image[::4, ::4], USED_PERCENTILES)
+    window = np.clip(2 * (high - low), 1 << 8, 1 << 16)
+    black = np.clip((low + high - window) / 2, 0, (1 << 16) - window)
+    return np.asarray(np.rint((image - np.float32(black)) * np.float32(256 / window)).clip(0, 255), np.uint8)

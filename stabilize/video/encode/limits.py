@@ -10,20 +10,19 @@ from stabilize.video.probe import MediaInfo
 FRAMES_MAX = 1 << 23  # 77 hours at 30 frames/s
 HOURS_MAX = 100
 FRAMES_PER_INPUT_FRAME_MAX = 10_000  # what --slow and --speed reach together
+_SIZE_ADVICE = Message("choose a smaller ", Option("--output-size"), " or ", Option("--scale"))
 _ADVICE = Message("lower ", Option("--slow"), " or the frame rate, or raise ", Option("--speed"))
 
 
-def check_output_size(size: tuple[int, int]) -> None:
+def check_output_size(size: tuple[int, int], advice: str = _SIZE_ADVICE) -> None:
     """Raise UsageError if frames of (width, height) px are larger than those that can be read."""
     width, height = size
     if max(size) > MAX_SIDE or width * height > MAX_PIXELS:
         raise UsageError(
             Message(
                 f"the output needs frames of {width}x{height}; "
-                f"the limit is {MAX_SIDE} px per side and {MAX_PIXELS:,} pixels: choose a smaller ",
-                Option("--output-size"),
-                " or ",
-                Option("--scale"),
+                f"the limit is {MAX_SIDE} px per side and {MAX_PIXELS:,} pixels: ",
+                advice,
             )
         )
 

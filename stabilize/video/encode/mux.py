@@ -8,6 +8,7 @@ from collections.abc import Iterable, Iterator
 from contextlib import ExitStack, contextmanager
 from datetime import timedelta
 from fractions import Fraction
+from functools import partial
 from pathlib import Path
 from types import TracebackType
 from typing import Any, Self
@@ -196,7 +197,8 @@ class OutputFile:
     def _complete_sphere(self, file: Path) -> Iterator[str]:
         assert self._copy is not None
         video, container = self._plan.info.video, self._plan.container
-        mark_sphere = add_sphere if container.is_quicktime else set_sphere
+        view_deg = video.marks.initial_view_deg  # Matroska has it in a tag
+        mark_sphere = partial(add_sphere, initial_view_deg=view_deg) if container.is_quicktime else set_sphere
         if video.projection and container.holds_projection and not mark_sphere(file, video.marks.pose_deg):
             yield "the 360-degree metadata"
         for number, ambisonics in self._copy.ambisonics.items():

@@ -15,6 +15,7 @@ from stabilize.errors import OutputError, UsageError, file_errors
 from stabilize.files.images import expand_pattern
 from stabilize.files.writing import write_bytes
 from stabilize.notes import files as notes
+from stabilize.notes import output as output_notes
 from stabilize.notes.note import Note
 from stabilize.text.messages import Message, Option
 from stabilize.video.buffers import frame_to_ndarray
@@ -23,11 +24,12 @@ from stabilize.video.image_sequence import numbered
 from stabilize.video.probe import VideoInfo
 
 DEEP_SUFFIXES = (".png", ".tif", ".tiff", ".jp2")  # formats with up to 16 bits
+ALPHA_SUFFIXES = (".png", ".tif", ".tiff")
 FLAT_SUFFIXES = (".jpg", ".jpeg")
 
 
 class ImageSequenceWriter:
-    """Writes each frame to its own file, upright, as RGB without alpha.
+    """Writes each frame to its own file, upright, with the video's channels and depth where the format holds them.
 
     `numbers` are the frame numbers of an input sequence; by default they start at 1. Raises UsageError for an
     unsupported image format, OutputError if files of the sequence exist.
@@ -43,7 +45,14 @@ class ImageSequenceWriter:
         self._numbers = chain(numbers, count(numbers[-1] + 1 if numbers else 1))
         self.written: set[Path] = set()
         """The files so far."""
-        self._is_deep = video.layout.bits > 8 and suffix in DEEP_SUFFIXES
+        layout = video.layout
+        is_deep, has_alpha = layout.bits > 8 and suffix in DEEP_SUFFIXES, layout.has_alpha and suffix in ALPHA_SUFFIXES
+        formats = ("gray", "gray16le") if len(layout.planes) == 1 else ("bgr24", "bgr48le")
+        self._pix_fmt = (("bgra", "bgra64le") if has_alpha else formats)[is_deep]
+        if layout.bits > 8 and not is_deep:
+            self.warnings += (output_notes.image_depth_reduced(layout.bits, suffix),)
+        if layout.has_alpha and not has_alpha:
+            self.warnings += (output_notes.image_transparency_lost(suffix),)
         existing = None if overwrite else expand_pattern(pattern)
         if existing is not None:
             raise OutputError(
@@ -57,7 +66,7 @@ class ImageSequenceWriter:
     def write(self, frame: Frame) -> None:
         """Write the next image. Raises OutputError."""
         colour = self._video.colour
-        picture: Any = frame_to_ndarray(frame, "bgr48le" if self._is_deep else "bgr24", colour.matrix, colour.range)
+        picture: Any = frame_to_ndarray(frame, self._pix_fmt, colour.matrix, colour.range)
         upright = np.ascontiguousarray(np.rot90(picture, -self._video.rotation // 90))
         done, data = cv2.imencode(self._pattern.suffix, upright)
         target = numbered(self._pattern, next(self._numbers))

@@ -21,13 +21,14 @@ from stabilize.video.encode.containers import Container
 from stabilize.video.metadata.colour import FULL_RANGE, LIMITED_RANGE, Colour
 from stabilize.video.metadata.matroska import PROJECTION_ROOM
 from stabilize.video.metadata.recording_time import recording_date, shift_time_tags
+from stabilize.video.metadata.spherical_v1 import MATROSKA_KEY, spherical_v1_xml
 from stabilize.video.pixel_formats import LAYOUTS
 from stabilize.video.probe import MediaInfo, VideoInfo
 
 # Prefixes of keys that describe the input's encoding.
 _ENCODING_KEYS = ("BPS", "DURATION", "NUMBER_OF_", "_STATISTICS_", "ENCODER", "encoder", "ALPHA_MODE", "alpha_mode")
 _STEREO_KEYS = ("stereo_mode", "STEREO_MODE", "com.apple.quicktime.spatial.")  # written where they still hold
-_SPHERE_KEYS = ("spherical-video", "SPHERICAL-VIDEO")  # Spherical Video V1 in Matroska; a sphere is tagged anew
+_SPHERE_KEYS = (MATROSKA_KEY, MATROSKA_KEY.upper())  # Spherical Video V1 in Matroska; a sphere is tagged anew
 PREVIEW_KEY = "stabilize_preview"  # never copied: what is made from a preview is the user's own file
 _BRAND_KEYS = ("major_brand", "minor_version", "compatible_brands")  # the muxer writes its own
 # Keys that the MP4 muxer writes as iTunes metadata, which players read. Others need QuickTime's free-form keys.
@@ -189,6 +190,8 @@ def copy_tags(output: Any, stream: Any, source: Any, info: MediaInfo, container:
     if info.video.projection and container.is_matroska:
         key = next((key for key in stream.metadata if key.lower() == "title"), "title")
         stream.metadata[key] = stream.metadata.get(key, "") + PROJECTION_ROOM
+        if any(view_deg := info.video.marks.initial_view_deg):
+            stream.metadata[MATROSKA_KEY] = spherical_v1_xml(view_deg)
     if info.container == "avi" and _DAY.fullmatch(day := info.metadata.get("date", "")):
         output.metadata.setdefault("creation_time", f"{day}T12:00:00Z")  # noon is the same day in nearly every zone
     if info.is_previewed:

@@ -9,12 +9,14 @@ from __future__ import annotations
 import math
 import os
 import struct
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
+from functools import partial
 from itertools import islice
 from pathlib import Path
 from typing import BinaryIO
 
-from stabilize.video.metadata.side_data import Pose
+from stabilize.video.metadata.side_data import NO_POSE, Pose
+from stabilize.video.metadata.spherical_v1 import spherical_v1_xml
 
 _HEAD = struct.Struct(">I4s")  # size, kind
 _ENGLISH = 0x15C7  # packed language code of the position, as phones write it
@@ -26,13 +28,9 @@ _FIRST_ENTRY = (b"moov", b"trak", b"mdia", b"minf", b"stbl", b"stsd", b"")  # th
 _AUDIO_ENTRY_BYTES = {0: 28, 1: 44, 2: 64}  # by the version of the entry
 _BOXES_MAX = 10_000  # that are read on one level
 _BODY_BYTES_MAX = 4096  # that are read of a box
-_SPHERICAL_V1 = bytes.fromhex("ffcc8263f8554a938814587a02521fdd") + (
-    b'<?xml version="1.0"?><rdf:SphericalVideo xmlns:rdf="http://www.w3.org/1999/02/22-rdf-syntax-ns#" '
-    b'xmlns:GSpherical="http://ns.google.com/videos/1.0/spherical/">'
-    b"<GSpherical:Spherical>true</GSpherical:Spherical><GSpherical:Stitched>true</GSpherical:Stitched>"
-    b"<GSpherical:StitchingSoftware>stabilize</GSpherical:StitchingSoftware>"
-    b"<GSpherical:ProjectionType>equirectangular</GSpherical:ProjectionType></rdf:SphericalVideo>"
-)
+_SPHERICAL_V1_UUID = bytes.fromhex("ffcc8263f8554a938814587a02521fdd")
+_VIDEO_ENTRY_BYTES = 78  # before its boxes
+_LAST_VIDEO_BOXES = (b"clap", b"pasp")  # Spherical Video V2 requires its boxes to precede these
 
 
 def add_position(path: Path, position: str) -> bool:
@@ -63,17 +61,39 @@ def add_ambient_light(path: Path, light: tuple[int, int, int]) -> bool:
 
 def add_stereo(path: Path, side_by_side: bool) -> bool:
     """Write the stereo layout, left eye first (Spherical Video V2). Returns False like `add_position`."""
-    return _add(path, _FIRST_ENTRY, _box(b"st3d", struct.pack(">IB", 0, 2 if side_by_side else 1)))
+    return _edit(
+        path, _FIRST_ENTRY, partial(_insert_spherical, _box(b"st3d", struct.pack(">IB", 0, 2 if side_by_side else 1)))
+    )
 
 
-def add_sphere(path: Path, pose_deg: Pose) -> bool:
+def add_sphere(path: Path, pose_deg: Pose, initial_view_deg: Pose = NO_POSE) -> bool:
     """Mark the video as equirectangular (Spherical Video V2, and V1 for older players). Returns like `add_position`."""
     version_and_flags, no_bounds = bytes(4), bytes(16)
     pose = struct.pack(">3i", *(round(math.remainder(angle, 360) * (1 << 16)) for angle in pose_deg))
     header = _box(b"svhd", version_and_flags + _TAG_NAMESPACE + b"\0")
     projection = _box(b"prhd", version_and_flags + pose) + _box(b"equi", version_and_flags + no_bounds)
-    version_2, version_1 = _box(b"sv3d", header + _box(b"proj", projection)), _box(b"uuid", _SPHERICAL_V1)
-    return _add(path, _FIRST_ENTRY, version_2) and _add(path, (b"moov", b"trak"), version_1)
+    add_version_2 = partial(_insert_spherical, _box(b"sv3d", header + _box(b"proj", projection)))
+    version_1 = _box(b"uuid", _SPHERICAL_V1_UUID + spherical_v1_xml(initial_view_deg).encode())
+    return _edit(path, _FIRST_ENTRY, add_version_2) and _add(path, (b"moov", b"trak"), version_1)
+
+
+def _insert_spherical(box: bytes, entry: bytes) -> bytes:
+    """Return the body of a video sample entry with a box of Spherical Video V2 in its place."""
+    fields, boxes = entry[:_VIDEO_ENTRY_BYTES], entry[_VIDEO_ENTRY_BYTES:]
+    position = next((start for kind, start, _ in _boxes(boxes) if kind in _LAST_VIDEO_BOXES), len(boxes))
+    return fields + boxes[:position] + box + boxes[position:]
+
+
+def read_spherical_v1(path: Path) -> str:
+    """Return the first Spherical Video V1 document of a track; empty if there is none, or no regular file."""
+    if not os.path.isfile(path):
+        return ""
+    with path.open("rb") as file:
+        movie = _find(file, range(os.fstat(file.fileno()).st_size), (b"moov",))
+        tracks = (body for kind, body in _stored_boxes(file, movie) if kind == b"trak")
+        bodies = (_read(file, body) for track in tracks for kind, body in _stored_boxes(file, track) if kind == b"uuid")
+        document = next((body for body in bodies if body.startswith(_SPHERICAL_V1_UUID)), b"")
+    return document.removeprefix(_SPHERICAL_V1_UUID).decode(errors="replace")
 
 
 def add_audio_box(path: Path, number: int, kind: bytes, body: bytes) -> bool:
@@ -129,6 +149,10 @@ def _read(file: BinaryIO, offsets: range) -> bytes:
 
 
 def _add(path: Path, place: tuple[bytes, ...], new: bytes, track: int = 0) -> bool:
+    return _edit(path, place, lambda body: body + new, track)
+
+
+def _edit(path: Path, place: tuple[bytes, ...], edit: Callable[[bytes], bytes], track: int = 0) -> bool:
     with path.open("r+b") as file:
         start = size = 0
         kind = b""
@@ -140,26 +164,26 @@ def _add(path: Path, place: tuple[bytes, ...], new: bytes, track: int = 0) -> bo
         if kind != b"moov":
             return False
         file.seek(start)
-        changed = _with(file.read(), place, new, track)
+        changed = _with(file.read(), place, edit, track)
         file.seek(start)
         file.write(changed)
     return True
 
 
-def _with(data: bytes, place: tuple[bytes, ...], new: bytes, track: int = 0) -> bytes:
-    """Return boxes with a new one at the end of the first at `place` (b"": of any kind), which is made if missing.
+def _with(data: bytes, place: tuple[bytes, ...], edit: Callable[[bytes], bytes], track: int = 0) -> bytes:
+    """Return boxes with an edited body in the first at `place` (b"": of any kind), which is made if missing.
 
     Of the tracks, the one with the index `track` is taken.
     """
     if not place:
-        return data + new
+        return edit(data)
     matching = (box for box in _boxes(data) if place[0] in (box[0], b""))
     if found := next(islice(matching, track if place[0] == b"trak" else 0, None), None):
         kind, start, end = found
         inside = start + 8 + _FIELDS_BYTES.get(kind, 0)
-        body = data[start + 8 : inside] + _with(data[inside:end], place[1:], new, track)
+        body = data[start + 8 : inside] + _with(data[inside:end], place[1:], edit, track)
         return data[:start] + _box(kind, body) + data[end:]
-    return data + _box(place[0], _with(b"", place[1:], new))
+    return data + _box(place[0], _with(b"", place[1:], edit))
 
 
 def _boxes(data: bytes) -> Iterator[tuple[bytes, int, int]]:

@@ -68,6 +68,8 @@ class SideDataInfo:
     """Whether the stream has a second view in another layer (MV-HEVC), which is not decoded."""
     pose_deg: Pose = NO_POSE
     """The rotation that a player applies to a sphere."""
+    initial_view_deg: Pose = NO_POSE
+    """Where a player looks first, by Spherical Video V1: heading, pitch and roll."""
 
 
 EMPTY = SideDataInfo()

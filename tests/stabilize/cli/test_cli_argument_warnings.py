@@ -24,6 +24,8 @@ def folder_with_input(tmp_path, monkeypatch):
         ("-i %04d.png -r 20", "--output-fps", (0, None)),
         ("-s 64x36 -i a.mp4", "-s", (0, None)),
         ("a.mp4 -qo one.mp4 --output two.mp4", "one.mp4", (0, None)),
+        ("a.mp4 -vf hflip -vf vflip", "hflip", (0, None)),
+        ("a.mp4 --lut log.cube --lut look.cube", "log.cube", (0, None)),
         ("a.mp4 b.mp4 -overwrite", "--overwrite", (0, None)),
     ],
 )

@@ -192,3 +192,68 @@ def test_images_that_a_filter_reads_are_inputs(tmp_path, cli, monkeypatch):
     before = (tmp_path / "logo" / "002.png").read_bytes()
     assert cli("run", "shot", "--vf", "movie=logo/%03d.png[l];[in][l]overlay=9", "-o", "logo/%03d.png", "-y").code == 2
     assert (tmp_path / "logo" / "002.png").read_bytes() == before
+
+
+def write_shaken(folder, black, levels, count=12):
+    """16-bit grey TIFFs of a textured scene that jumps by whole pixels. Returns the images."""
+    rng = np.random.default_rng(5)
+    scene = cv2.GaussianBlur(rng.random((140, 200), np.float32), (0, 0), 2)
+    scene = (black + cv2.normalize(scene, None, 0, levels, cv2.NORM_MINMAX)).astype(np.uint16)
+    images = [scene[y : y + 128, x : x + 192] for x, y in rng.integers(0, 5, (count, 2))]
+    folder.mkdir()
+    for number, image in enumerate(images):
+        assert cv2.imwrite(str(folder / f"{number:03d}.tif"), image)
+    return images
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(("black", "levels"), [(100, 220), (29000, 300), (0, 65535)])
+def test_16_bit_grey_is_tracked_at_any_gain_and_keeps_its_levels(cli, tmp_path, black, levels):
+    images = write_shaken(tmp_path / "in", black, levels)
+    assert cli("run", tmp_path / "in", "--tripod", "-o", tmp_path / "%03d.tif").code == 0
+    steady = np.array([cv2.imread(str(file), cv2.IMREAD_UNCHANGED) for file in sorted(tmp_path.glob("*.tif"))])
+    assert steady.shape == np.shape(images) and steady.dtype == np.uint16
+    assert steady.std(axis=0).mean() < 0.1 * np.std(images, axis=0).mean()
+    assert cli("run", tmp_path / "in", "-o", tmp_path / "%03d.png", *STILL).code == 0
+    np.testing.assert_array_equal(cv2.imread(str(tmp_path / "005.png"), cv2.IMREAD_UNCHANGED), images[5])
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(("dtype", "tolerance"), [(np.uint8, 2), (np.uint16, 8)])
+def test_colour_and_transparency_are_kept_or_their_loss_is_reported(cli, tmp_path, dtype, tolerance):
+    (tmp_path / "in").mkdir()
+    image = (np.random.default_rng(1).uniform(0.1, 0.9, (64, 96, 4)) * np.iinfo(dtype).max).astype(dtype)
+    for number in range(4):
+        assert cv2.imwrite(str(tmp_path / "in" / f"{number}.png"), image)
+    assert cli("run", tmp_path / "in", "-o", tmp_path / "%d.png", *STILL).code == 0
+    assert np.abs(cv2.imread(str(tmp_path / "1.png"), cv2.IMREAD_UNCHANGED).astype(int) - image).max() <= tolerance
+    report = json.loads(cli("run", tmp_path / "in", "-o", tmp_path / "%d.jpg", "--max-crop", "0", "--json").out)
+    kinds = {note["kind"] for note in report["notes"]}
+    assert "transparency_lost" in kinds and ("depth_reduced" in kinds) == (dtype == np.uint16)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    "metadata", [{}, {"icc_profile": bytes(200)}, {"exif": b"Exif\0\0II*\0\x08\0\0\0\0\0\0\0\0\0"}]
+)
+def test_the_loss_of_image_metadata_is_reported(cli, tmp_path, metadata):
+    from PIL import Image
+
+    (tmp_path / "in").mkdir()
+    for number in range(4):
+        Image.fromarray(picture(number, "gray", *SIZE).to_ndarray()).save(tmp_path / "in" / f"{number}.jpg", **metadata)
+    report = json.loads(cli("run", tmp_path / "in", "-o", tmp_path / "%d.jpg", "--max-crop", "0", "--json").out)
+    assert ("image_metadata_lost" in {note["kind"] for note in report["notes"]}) == bool(metadata)
+
+
+@pytest.mark.slow
+def test_a_batch_reports_unused_images_and_follows_the_images_of_a_filter(cli, tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    write(tmp_path / "in", "%02d.png", range(5))
+    write(tmp_path / "logo", "%02d.png", range(2))
+    assert cv2.imwrite("in/cover.png", np.zeros((8, 8), np.uint8))
+    command = "batch", "in", "-o", "out", "--max-crop", "0", "--vf", "movie=logo/%02d.png[l];[in][l]overlay"
+    assert "cover.png" in cli(*command).err
+    assert json.loads(cli(*command, "--json").out)["status"] == "kept"
+    assert cv2.imwrite("logo/01.png", np.zeros((*SIZE[::-1], 3), np.uint8))
+    assert json.loads(cli(*command, "--json").out)["status"] == "done"

@@ -101,3 +101,9 @@ def test_the_tone_follows_the_pose_in_a_view(tmp_path, is_levelled, expected):
     source.write_bytes(source.read_bytes().replace(box(b"prhd", bytes(16)), box(b"prhd", pose)))
     render_turned(source, tmp_path / "out.mp4", render=RenderConfig(view="0,0,90"), is_levelled=is_levelled)
     assert direction(tmp_path / "out.mp4") == expected
+
+
+@pytest.mark.parametrize(("chain", "is_warned"), [("v360=e:e:yaw=90:w=512:h=256", True), ("hue=s=0", False)])
+def test_a_filter_that_turns_the_sphere_without_the_audio_gives_a_warning(tmp_path, chain, is_warned):
+    kinds = render_turned(tone_ahead(tmp_path / "in.mp4"), tmp_path / "out.mp4", render=RenderConfig(vf=chain))
+    assert ("audio_not_rotated" in kinds) == is_warned

@@ -89,8 +89,8 @@ def test_every_format_of_ffmpeg_has_a_nearest_layout(name: str) -> None:
 @pytest.mark.parametrize(
     "name, nearest",
     [("yuva420p9le", "yuva420p10le"), ("yuva420p16le", "yuva420p10le"), ("ya8", "yuva444p"), ("bgra", "yuva444p"),
-     ("rgba64le", "yuva444p12le"), ("yuv411p", "yuv422p"), ("gbrp10le", "yuv444p10le"), ("rgb24", "yuv444p"),
-     ("gray16le", "gray12le"), ("uyvy422", "yuv422p"), ("yuv420p10be", "yuv420p10le"), ("p016le", "p012le")],
+     ("rgba64le", "yuva444p16le"), ("yuv411p", "yuv422p"), ("gbrp10le", "yuv444p10le"), ("rgb24", "yuv444p"),
+     ("gray16be", "gray16le"), ("uyvy422", "yuv422p"), ("yuv420p10be", "yuv420p10le"), ("p016le", "p012le")],
 )  # fmt: skip
 def test_nearest_layout_loses_least(name: str, nearest: str) -> None:
     assert frame_layout(av.VideoFrame(16, 16, name)).name == nearest

@@ -172,3 +172,25 @@ def test_a_filter_writes_no_file(chart, monkeypatch, chain):
         with pytest.raises(UsageError, match=f"would write '{name}'"):
             filtered(chart, vf=chain.format(name))
     assert chart.read_bytes() == before and not chart.with_name("new.txt").exists()
+
+
+def test_the_scaler_flags_of_a_graph_apply_to_a_scale_without_its_own(chart):
+    def scaled(chain):
+        return [frame[2:] for frame in decoded(filtered(chart, vf=chain))]
+
+    nearest, bicubic = scaled("scale=50:-2:flags=neighbor"), scaled("scale=50:-2:flags=bicubic")
+    assert scaled("sws_flags=neighbor;scale=50:-2") == nearest != bicubic
+    assert scaled("sws_flags=neighbor; scale=50:-2:flags=bicubic") == bicubic
+
+
+@pytest.mark.parametrize("chain", ["scale=20000:12000", "pad=20000:12000", "scale=20000:12000,scale=96:64"])
+def test_huge_frames_are_refused_before_any_is_filtered(chart, chain, monkeypatch):
+    monkeypatch.setattr("stabilize.rendering.filters.graph._exchange", lambda *_: pytest.fail("a frame was filtered"))
+    with pytest.raises(UsageError, match=r"20000x12000.*vf"):
+        filtered(chart, vf=chain)
+
+
+def test_a_batch_stops_at_once_if_its_lut_cannot_be_read(chart, tmp_path, capsys):
+    (tmp_path / "bad.cube").write_text("LUT_3D_SIZE 2\n0 0 0\n")
+    assert run(["batch", str(chart), "-o", str(tmp_path / "out"), "--lut", str(tmp_path / "bad.cube")]) == 3
+    assert capsys.readouterr().err.count("bad.cube") == 1 and not (tmp_path / "out").exists()

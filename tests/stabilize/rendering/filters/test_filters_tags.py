@@ -4,6 +4,7 @@ from dataclasses import replace
 
 import pytest
 
+import stabilize
 from stabilize.cli.boundary import run
 from stabilize.errors import UsageError
 from stabilize.rendering.filters.ycbcr import with_assumed_matrix
@@ -74,3 +75,11 @@ def test_another_matrix_and_range_keep_the_colours(chart):
 def test_a_missing_matrix_follows_from_the_primaries_or_the_size():
     cases = (Colour(), (720, 576)), (Colour(), (1280, 536)), (Colour(BT709), (640, 360)), (Colour(BT2020), (640, 360))
     assert [with_assumed_matrix(*case).matrix for case in cases] == [BT601, BT709, BT709, BT2020]
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("options", [{}, {"output_color": "bt709"}, {"output_color": "input"}])
+def test_a_lut_in_a_chain_warns_if_the_colours_of_hdr_are_not_stated(hdr10, lut, options, monkeypatch):
+    monkeypatch.chdir(lut.parent)
+    report = stabilize.stabilize_video(hdr10, "graded.mp4", max_crop=0, vf=f"lut3d={lut.name}", **options)
+    assert ("tags_kept_after_lut" in {note["kind"] for note in report.record()["notes"]}) == (not options)

@@ -167,7 +167,8 @@ def test_backends_agree_to_one_code_value(name: str, size: tuple[int, int], kern
     for got, want in zip(out["torch"].planes, out["cpu"].planes, strict=True):
         off = np.abs(got.astype(int) - want) >> layout.lsb_shift
         assert off.max() <= 1
-        assert np.mean(off > 0) < 0.05  # float32 places, 3840 samples wide or of 12 bits: 3 %
+        # float32 positions round 3 % of the samples differently at a width of 3840, and 6 % of those with 16 bits.
+        assert np.mean(off > 0) < (0.1 if layout.bits == 16 else 0.05)
 
 
 @pytest.mark.parametrize(
