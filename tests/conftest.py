@@ -48,3 +48,9 @@ def ordinary_process() -> Iterator[None]:
 
     with ordinary_scheduling():
         yield
+
+
+@pytest.fixture
+def downloads(monkeypatch: pytest.MonkeyPatch) -> None:
+    """Allows downloads, for a test that serves the files itself."""
+    monkeypatch.delenv("STABILIZE_DOWNLOADS")

@@ -39,11 +39,16 @@ def _announcing(report: StageProgress) -> StageProgress:
         if stage.startswith(RESUME):
             complain(resume_message(stage, done, total))
         elif stage.startswith(DOWNLOAD) and done == total == 0:
-            complain(f"downloading the weights {stage.removeprefix(DOWNLOAD)}")
+            complain(download_message(stage))
         else:
             report(stage, done, total)
 
     return announce
+
+
+def download_message(stage: str) -> str:
+    """Return the line for the first progress call of a stage that starts with DOWNLOAD."""
+    return f"downloading the weights {stage.removeprefix(DOWNLOAD)}"
 
 
 def resume_message(stage: str, done: int, total: int) -> str:

@@ -97,8 +97,8 @@ def run(
     quiet: Quiet = False,
     as_json: Json = False,
 ) -> None:
-    """Stabilise a video, keeping its audio, subtitles and metadata where possible. Rolling shutter (jello) is corrected
-    automatically, best with a gyroscope log.
+    """Stabilise a video, keeping its audio, subtitles and metadata where possible. Rolling shutter (jello) is
+    corrected. With a gyro log, OIS is modelled too.
     """
     config = choices.resolve()
     source = require_video(sources[0] if sources else None)

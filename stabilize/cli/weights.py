@@ -16,8 +16,9 @@ from stabilize.cli.progress import progress
 from stabilize.cli.text import say_table
 from stabilize.errors import InputError, UsageError
 from stabilize.nets import weights
+from stabilize.nets.weights.availability import downloadable, has_weights
 from stabilize.nets.weights.checkpoints import BUNDLED, CHECKPOINTS, checkpoint
-from stabilize.nets.weights.entries import Bundled, Checkpoint, Package
+from stabilize.nets.weights.entries import Bundled, Checkpoint, Package, Page
 from stabilize.nets.weights.importing import import_file
 from stabilize.nets.weights.installing import uninstall
 from stabilize.settings.deprecated import DEPRECATED_NETWORKS, deprecation_warnings
@@ -26,7 +27,9 @@ from stabilize.terminal.printing import complain, say, say_json
 KB = 1000
 Name = Annotated[
     str,
-    typer.Argument(metavar="NAME", parser=str.lower, help="Name from `stabilize weights list`.", show_default=False),
+    typer.Argument(
+        metavar="NAME", parser=str.lower, help="Name from `stabilize weights list --all`.", show_default=False
+    ),
 ]
 Json = Annotated[bool, typer.Option("--json", help="Print JSON instead of a table.")]
 
@@ -44,14 +47,35 @@ app = typer.Typer(
 
 
 @app.command("list", cls=Command)
-def list_weights(as_json: Json = False) -> None:
-    """List the known weights and show which are installed."""
+def list_weights(
+    as_json: Json = False,
+    show_all: Annotated[bool, typer.Option("--all", help="List every checkpoint, with its size and licence.")] = False,
+) -> None:
+    """List the networks, and the weights that each uses or how to get them."""
     entries = [one for one in (*BUNDLED, *CHECKPOINTS) if one.network not in DEPRECATED_NETWORKS or weights.find(one)]
     if as_json:
         known = [asdict(entry) | {"path": weights.find(entry)} for entry in entries]
         say_json({"folder": weights.folder(), "weights": known})
-    else:
+    elif show_all:
         say_table(str(weights.folder()), [(entry.name, _description(entry)) for entry in entries])
+    else:
+        networks = sorted({entry.network for entry in entries})
+        say_table(str(weights.folder()), [(network, _network_state(network)) for network in networks])
+        say("`stabilize weights list --all` shows every checkpoint, with its size and licence.")
+
+
+def _network_state(network: str) -> str:
+    """Say which weights a network uses, or else how it gets them."""
+    if has_weights(network):
+        entry = checkpoint(weights.weights_for(network))
+        return "bundled" if isinstance(entry.origin, Bundled) else f"installed: {entry.name}"
+    if network != "people" and downloadable(network):  # no option names the person segmentation
+        return "downloaded on first use"
+    entry = next(entry for entry in CHECKPOINTS if entry.network == network)
+    way = "needs a browser" if isinstance(entry.origin, Page) else "not installed"
+    way = "pwc-small stands in" if network == "pwc" else way
+    terms = "" if entry.commercial else "; non-commercial"
+    return f"{way}{terms}: stabilize weights fetch {entry.name}"
 
 
 def _description(entry: Checkpoint) -> str:

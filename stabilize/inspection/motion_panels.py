@@ -57,8 +57,10 @@ def tracks_panel(context: PanelContext) -> Panel:
         reason = _reason_without_fit(motion, frame.index)
         if reason or tracks is None:
             return image, reason
-        counts = np.bincount(tracks.layer, minlength=len(Layer))
-        layers = ", ".join(f"{counts[layer]} {layer.name.lower()}" for layer in Layer if counts[layer])
+        is_outlier = (tracks.layer == Layer.SCENE) & ~tracks.is_inlier
+        by_layer = np.bincount(tracks.layer[~is_outlier], minlength=len(Layer))
+        counts = {layer.name.lower(): by_layer[layer] for layer in Layer} | {"outliers": is_outlier.sum()}
+        layers = ", ".join(f"{count} {name}" for name, count in counts.items() if count)
         return image, f"{_followed_layer(run, frame.index, tracks, weights[frame.index])} Tracks: {layers}."
 
     settings = run.plan.config.motion

@@ -16,8 +16,10 @@ from stabilize.errors import OutputError, UsageError
 from stabilize.files.leftovers import temporary_folder
 from stabilize.nets.library_warnings import suppress_library_warnings
 from stabilize.nets.onnx_runtime import FATAL_ONLY
+from stabilize.terminal.installing import install_command
 from stabilize.text.messages import Message, Option
 
+TESTED_TORCH = "2.13.0"
 OPSET = 20  # the first that samples volumes, and the last that PyTorch's tracer writes
 
 
@@ -51,6 +53,7 @@ def trace(
 
     Raises UsageError if the operator set is too old for the module, and OutputError if tracing fails otherwise.
     """
+    _require_tracing_exporter()
     file = io.BytesIO()
     # On failure, PyTorch prints the whole graph to standard output from C++, and has no option to prevent it.
     without_graph_dump = patch.object(torch._C, "_jit_onnx_log", lambda *_: None, create=True)
@@ -73,6 +76,15 @@ def trace(
             raise UsageError(Message(Option("--opset", str(opset)), advice)) from error
         raise OutputError(f"the network cannot be traced ({cause}), so no file was written") from error
     return onnx.load_from_string(file.getvalue()) if dynamic_axes else _fold_shapes(file.getvalue())
+
+
+def _require_tracing_exporter() -> None:
+    """Raise UsageError if PyTorch no longer has the exporter that it calls legacy."""
+    if not hasattr(torch._C, "_jit_pass_onnx"):  # the pass that converts a trace to ONNX
+        install = install_command(f"torch=={TESTED_TORCH}")
+        raise UsageError(
+            f"ONNX export needs the TorchScript exporter, which PyTorch {torch.__version__} lacks: {install}"
+        )
 
 
 def _fold_shapes(model: bytes) -> onnx.ModelProto:

@@ -49,7 +49,7 @@ class MotionConfig(Settings):
     flow: Annotated[
         FlowName,
         about(
-            "Optical flow method.",
+            "Optical flow: KLT, DIS, RAFT, PWC-Net.",
             "--flow",
             details="A checkpoint FILE.pth or a FILE.onnx from `stabilize export` is accepted too.",
             choices={
@@ -57,7 +57,7 @@ class MotionConfig(Settings):
                 "dis": "dense inverse search",
                 "raft-small": "the small RAFT network",
                 "raft": "the full RAFT network",
-                "pwc": "PWC-Net",
+                "pwc": "PWC-Net, or pwc-small unless its non-commercial weights are installed",
                 "gmflow": "GMFlow",
                 "flownet2": "the full FlowNet 2.0 stack",
                 "flownet2-s": "FlowNet2-S, its simplest network",
@@ -71,6 +71,7 @@ class MotionConfig(Settings):
             },
             plugins=True,
             suffix=NETWORK_SUFFIXES,
+            aliases={"pwc-net": "pwc"},
         ),
     ] = "klt"
     device: Annotated[Device, about("Device for optical flow networks.", "--device", choices=DEVICES)] = "auto"

@@ -40,7 +40,11 @@ def network(name: str, reduction: int = 1, *, downloads: bool = True) -> MotionS
     def open_on(device: Device) -> Follow:
         check(device)
         from stabilize.nets.flow.estimator import FlowEstimator
+        from stabilize.nets.weights.checkpoints import parts_of
+        from stabilize.nets.weights.first_use import provide_weights
 
+        for part in parts_of(name):
+            provide_weights(part)
         estimator = FlowEstimator(name, device)
         return lambda pairs: [_field(estimator, pair, reduction) for pair in pairs]
 

@@ -8,6 +8,7 @@ import numpy as np
 
 from stabilize.core import Float32
 from stabilize.nets.frame_network import load_frame_network
+from stabilize.nets.weights.first_use import provide_weights
 from stabilize.settings import Device
 
 
@@ -16,6 +17,7 @@ class FrameInterpolator:
 
     def __init__(self, name: str = "rife", device: Device = "cpu") -> None:
         """Raises UsageError for missing weights or a missing device, and InputError for damaged weights."""
+        provide_weights(name)
         self._network = load_frame_network(name, device)
         self.reach = self._network.kind.frames // 2
 

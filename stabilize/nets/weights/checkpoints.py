@@ -314,6 +314,6 @@ def checkpoint(name: str) -> Checkpoint:
         if of_network := [entry.name for entry in CHECKPOINTS if entry.network in parts_of(name)]:
             raise UsageError(f"{name} is a network; give the name of its weights: {', '.join(of_network)}")
         similar = get_close_matches(name, known, n=1)
-        hint = f"did you mean {similar[0]}?" if similar else "`stabilize weights list` shows their names"
+        hint = f"did you mean {similar[0]}?" if similar else "`stabilize weights list --all` shows their names"
         raise UsageError(f"unknown weights {name!r}; {hint}")
     return known[name]

@@ -16,6 +16,7 @@ import numpy as np
 from stabilize.core import Float32, StablePath
 from stabilize.nets.devices import device_of
 from stabilize.nets.weights import load, weights_for
+from stabilize.nets.weights.first_use import provide_weights
 from stabilize.rendering.compose import Composer
 from stabilize.rendering.fill.detail import DetailSource, add_detail
 from stabilize.rendering.fill.layers import alignment_grid, locate_nodes
@@ -180,6 +181,7 @@ def _load_fusta(device: Device) -> Inpainter:
     from stabilize.nets.fill.fusta import fusta
     from stabilize.nets.flow.estimator import FlowEstimator
 
+    provide_weights("raft")
     network, flow = fusta(load(weights_for("fusta"))).to(device_of(device)), FlowEstimator("raft", device)
 
     def inpaint(view: NetworkView) -> Float32:

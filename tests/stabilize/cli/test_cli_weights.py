@@ -68,6 +68,7 @@ def test_verify_notices_a_change(cli, home, own):
         (["import", "raft-small", "https://example.org/raft.pth"], 3, "only local files"),
     ],
 )
+@pytest.mark.usefixtures("downloads")
 def test_what_cannot_be_done_says_what_to_do(cli, home, words, code, message):
     done = cli("weights", *words)
     assert done.code == code and message in done.err and done.out == ""
@@ -98,3 +99,10 @@ def test_remove_returns_to_the_bundled_weights_and_keeps_what_cannot_be_fetched(
 def test_missing_weights_point_to_a_bundled_variant():
     with pytest.raises(UsageError, match=r"fetch pwc-nvlabs.*pwc-small"):
         require_weights("pwc")
+
+
+def test_the_list_has_one_row_for_each_network_unless_all_checkpoints_are_asked_for(cli):
+    known = json.loads(cli("weights", "list", "--json").out)["weights"]
+    for words, key in (((), "network"), (("--all",), "name")):
+        rows = [line.split()[0] for line in cli("weights", "list", *words).out.splitlines() if line.startswith("  ")]
+        assert sorted(rows) == sorted({entry[key] for entry in known})

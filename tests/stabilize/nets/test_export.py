@@ -5,6 +5,8 @@ from __future__ import annotations
 import numpy as np
 import pytest
 
+from stabilize.errors import UsageError
+
 torch = pytest.importorskip("torch")
 pytest.importorskip("onnx")
 onnxruntime = pytest.importorskip("onnxruntime")
@@ -40,3 +42,9 @@ def test_an_exported_network_computes_the_same():
 
 def test_int8_adds_only_rounding_error():
     assert 1e-4 < largest_error(to_int8(to_onnx(NETWORK), [FRAMES])) < 0.01
+
+
+def test_a_pytorch_without_the_tracing_exporter_gives_a_usage_error(monkeypatch):
+    monkeypatch.delattr(torch._C, "_jit_pass_onnx")
+    with pytest.raises(UsageError, match="install torch=="):
+        to_onnx(NETWORK)

@@ -147,6 +147,7 @@ def test_a_download_without_a_known_hash_is_validated_and_replaces_an_import(
     state: dict[str, Any], home: Path, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setenv("no_proxy", "127.0.0.1")
+    monkeypatch.delenv("STABILIZE_DOWNLOADS")
     monkeypatch.setattr(download, "_is_encrypted", lambda address: True)  # the test's server has no certificate
     weights.install(checkpoint(NAME), b"\x80 earlier")
     with serving(b"\x80 no weights") as server:

@@ -26,6 +26,7 @@ from stabilize.nets.weights.checkpoints import CHECKPOINTS, Address, Checkpoint,
 from stabilize.nets.weights.download import BrokenTransferError, fetch
 from tests.stabilize.nets.weights.weights_server import FileServer, serving
 
+pytestmark = pytest.mark.usefixtures("downloads")
 CONTENT = b"\x80" + np.random.default_rng(12).bytes(299_999)  # begins as a checkpoint does
 NAME = "raft-small"
 

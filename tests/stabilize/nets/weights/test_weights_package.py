@@ -21,7 +21,7 @@ ENTRY = checkpoint("gmflow")
 
 
 @pytest.fixture
-def shelf(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
+def shelf(tmp_path: Path, monkeypatch: pytest.MonkeyPatch, downloads: None) -> Path:
     """A folder that is all that pip knows."""
     shelf = tmp_path / "shelf"
     shelf.mkdir()
