@@ -22,6 +22,7 @@ from stabilize.settings.live import LIVE_SETTINGS
 from stabilize.terminal.printing import complain, say_json
 
 if TYPE_CHECKING:
+    from stabilize.settings.config import Config
     from stabilize.streaming.relay import Passed
 
 LINE_INTERVAL_S = 5.0
@@ -115,6 +116,7 @@ def live(
     check_outputs(inputs, request, config.encode.overwrite)
     prepare_process()
     suggest_kernels(quiet or as_json)
+    _prepare_network(config, shown=not (quiet or as_json))
     stopped, report = threading.Event(), _Report(not (quiet or as_json))
     feed = Feed(found, patience_s, complain, lambda: stopped.is_set() or (output == STDOUT and _reader_has_gone()))
     try:
@@ -127,6 +129,17 @@ def live(
     finally:
         if report.passed.frames:
             _show(report.passed, output, quiet, as_json)
+
+
+def _prepare_network(config: Config, *, shown: bool) -> None:
+    """Download the flow network's weights on its first use, and say if another network stands in for it."""
+    from stabilize.cli.progress import progress
+    from stabilize.pipeline.networks import download_motion_weights, substitution_notes
+
+    with progress(shown) as step:
+        download_motion_weights(config, step)
+    for note in substitution_notes(config):
+        complain(note)
 
 
 def _show(passed: Passed, target: str, quiet: bool, as_json: bool) -> None:

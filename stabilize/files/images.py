@@ -18,9 +18,13 @@ DECODE_OPTIONS = {"format_whitelist": DEMUXERS, "max_pixels": str(MAX_PIXELS)}
 PICTURE_BYTES_MAX = 1 << 30
 PLACEHOLDER = re.compile(r"%(0\d)?d")
 NUMBERED = re.compile(r"(.*?)(\d{1,18})(\D*)", re.ASCII | re.DOTALL)  # the last number of a name counts
-# A name with a date and a time, as cameras give it: IMG_20240501_183005, or 2024-05-01 at 18.30.05.250
-DATE, TIME, FRACTION = r"(?:19|20)\d\d(?:\D?\d\d){2}", r"\d\d(?:\D?\d\d){2}", r"(?:\D{0,2}\d{1,9}\)?)?"
-DATED = re.compile(rf"(.*?)(?<!\d)({DATE}\D{{0,4}}{TIME}{FRACTION})(\D*)", re.ASCII | re.DOTALL)
+# A name with a date and usually a time, as cameras give it: IMG_20240501_183005, or 2024-05-01 at 6.30.05.250 PM
+DATED = re.compile(
+    r"(?P<before>.*?)(?<!\d)(?P<date>(?:19|20)\d\d(?:\D?\d\d){2})"
+    r"(?:\D{0,4}(?P<hour>\d\d?)(?P<rest>(?:\D?\d\d){1,2}))?"
+    r"(?:[-_.,( ]{0,2}(?P<fraction>\d{1,9})\)?)?(?:\W?(?P<half>[AP])M\b)?(?P<after>\D*)",
+    re.ASCII | re.DOTALL,
+)
 SEQUENCES_LISTED = 4
 
 
@@ -58,7 +62,7 @@ def is_pattern(path: PathLike) -> bool:
 def sequence_at(path: Path) -> ImageSequence | None:
     """Return the images of a pattern or a folder, or None for another path. Raises ReadError for none or several."""
     if is_pattern(path):
-        found = list(filter(None, [expand_pattern(path)]))
+        found = list(filter(None, [images_of_pattern(path)]))
     elif os.path.isdir(path):
         found = sequences_among(folder_entries(path))
     else:
@@ -115,19 +119,41 @@ def expand_pattern(pattern: Path) -> ImageSequence | None:
     return _in_order(pattern, [(int(match[1]), file) for file, match in found.items()]) if found else None
 
 
+def images_of_pattern(pattern: Path) -> ImageSequence | None:
+    """Return the images that an input pattern names. Its placeholder stands for a number, or for a date and time."""
+    dated = (one for one in _dated_sequences(folder_entries(pattern.parent)) if one.pattern == pattern)
+    return expand_pattern(pattern) or next(dated, None)
+
+
 def _dated_sequences(files: list[Path]) -> list[ImageSequence]:
-    """Group the images that are named by date and time. Those that differ only in their last number are left out."""
-    groups: dict[Path, list[tuple[list[int], Path]]] = {}
+    """Group the images that are named by date and time, unless a counter tells them apart."""
+    groups: dict[Path, dict[Path, re.Match[str]]] = {}
     for file in files:
         if parts := DATED.fullmatch(file.stem):
-            time = [int(number) for number in re.findall(r"\d+", parts[2])]
-            groups.setdefault(file.with_name(f"{parts[1]}%d{parts[3]}{file.suffix}"), []).append((time, file))
-    in_order = {pattern: [file for _, file in sorted(group)] for pattern, group in groups.items()}
+            groups.setdefault(file.with_name(f"{parts['before']}%d{parts['after']}{file.suffix}"), {})[file] = parts
     return [
-        _in_order(pattern, list(enumerate(group, 1)))
-        for pattern, group in in_order.items()
-        if len(_numbered_sequences(group)) > 1
+        _in_order(pattern, list(enumerate(sorted(group, key=lambda file: _time_of(group[file])), 1)))
+        for pattern, group in groups.items()
+        if not _has_counter(group)
     ]
+
+
+def _time_of(name: re.Match[str]) -> tuple[str, int, str, int]:
+    """Return a key that sorts matches of DATED by their time."""
+    hour = int(name["hour"] or 0)
+    hour = hour % 12 + 12 * (name["half"] == "P") if name["half"] else hour
+    return name["date"], hour, name["rest"] or "", int(name["fraction"] or 0)
+
+
+def _has_counter(names: dict[Path, re.Match[str]]) -> bool:
+    """Return whether dated images differ only in their last number, or form several takes that each count from 1."""
+    takes = _numbered_sequences(names)
+    # Days, minutes and seconds also count up and restart, but they have two digits.
+    may_be_counter = all(name["fraction"] for name in names.values()) or not any(
+        "%02d" in take.pattern.name for take in takes
+    )
+    counts_up = all(take.numbers[0] <= 1 and take.numbers[-1] - take.numbers[0] < len(take.files) for take in takes)
+    return len(takes) == 1 or (may_be_counter and counts_up and len(takes) < len(names))
 
 
 def _numbered_sequences(files: Iterable[Path]) -> list[ImageSequence]:

@@ -3,24 +3,25 @@
 from __future__ import annotations
 
 import math
+from contextlib import suppress
 from dataclasses import replace
-from itertools import islice
 from typing import TypeVar, cast
 
+import av
 import numpy as np
 
 from stabilize.core import FrameGeometry, StablePath, Timeline
 from stabilize.errors import MotionError
 from stabilize.path.similarity import SimilarityPath
 from stabilize.settings import RenderConfig
+from stabilize.video.decode.container import open_container
 from stabilize.video.decode.reader import read_luma
 from stabilize.video.probe import MediaInfo
-from stabilize.video.span import WHOLE, Span
+from stabilize.video.span import WHOLE
 
 AnyPath = TypeVar("AnyPath", bound=StablePath)
 
 ASPECT_TOLERANCE = 0.01  # A proxy's sides are rounded to even numbers.
-COMPARED_FRAMES = 3
 COUNTING_SIZE = 16, 16  # at which frames are read for their timestamps
 
 
@@ -28,6 +29,11 @@ def for_other_video(path: AnyPath, info: MediaInfo, config: RenderConfig) -> Any
     """Return the path at the frame size and on the clock of a video. Raises MotionError if it cannot fit."""
     geometry = info.video.geometry.whole
     solved = path.geometry.whole
+    if solved.rotation not in (None, info.video.rotation):
+        raise MotionError(
+            f"{info.path}: has a rotation tag of {info.video.rotation} degrees, and the analysed video one of "
+            f"{solved.rotation}, so their frames are stored differently; with FFmpeg, make a proxy with -noautorotate"
+        )
     if info.video.stereo is None and (geometry.width, geometry.height) != (solved.width, solved.height):
         _check_resizable(path.geometry, geometry, info)
         path = path.resized(geometry)
@@ -49,12 +55,14 @@ def _check_resizable(solved: FrameGeometry, geometry: FrameGeometry, info: Media
 
 
 def _shares_clock(timeline: Timeline, info: MediaInfo) -> bool:
-    """Return whether a video has the timeline's time base, and frames at its first timestamps."""
+    """Return whether a video has the timeline's time base, and a packet for each of its timestamps."""
     if timeline.time_base != info.video.time_base:
         return False
-    expected: list[int] = timeline.pts[:COMPARED_FRAMES].tolist()
-    with read_luma(replace(info, span=WHOLE), COUNTING_SIZE, Span(expected[0])) as frames:
-        return [pts for pts, _ in islice(frames, len(expected))] == expected
+    stored = set[int | None]()
+    with open_container(info.path) as container, suppress(av.FFmpegError):  # decoding will report the damage
+        for packet in container.demux(container.streams[info.video.index]):
+            stored.add(packet.pts)
+    return stored.issuperset(timeline.pts.tolist())
 
 
 def _on_clock_of(info: MediaInfo, path: StablePath) -> StablePath:
@@ -62,7 +70,9 @@ def _on_clock_of(info: MediaInfo, path: StablePath) -> StablePath:
     with read_luma(replace(info, span=WHOLE), COUNTING_SIZE) as frames:
         pts = np.array([pts for pts, _ in frames], np.int64)
     if len(pts) != len(path.timeline):
-        if path.timeline.time_base == info.video.time_base:
+        fewer, more = sorted((pts, path.timeline.pts), key=len)
+        overlapping = fewer[(more[0] <= fewer) & (fewer <= more[-1])]
+        if path.timeline.time_base == info.video.time_base and np.isin(overlapping, more).all():
             return path  # The renderer pairs the frames by their timestamps, and reports those without a partner.
         raise MotionError(
             f"{info.path}: has {len(pts)} frames and the path {len(path.timeline)}; with other timestamps than the "

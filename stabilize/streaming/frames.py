@@ -45,7 +45,7 @@ from stabilize.settings.config import Config
 from stabilize.streaming.turns import Turns
 from stabilize.text.messages import Message, Option
 from stabilize.video.decode.active_area import active_part, given_bars
-from stabilize.video.decode.reader import to_gray8
+from stabilize.video.decode.reader import gray_for_tracking
 from stabilize.video.frame import Frame
 from stabilize.video.y4m import plain_frame
 
@@ -67,7 +67,7 @@ class _Waiting(NamedTuple):
 
 def luma(frame: Frame, size: tuple[int, int]) -> UInt8:
     """The first plane of a frame."""
-    return to_gray8(np.asarray(frame.planes[0]), frame.layout, size)
+    return gray_for_tracking(np.asarray(frame.planes[0]), frame.layout, size)
 
 
 def planned_frames(

@@ -23,6 +23,7 @@ from stabilize.files.images import (
     PLACEHOLDER,
     ImageSequence,
     expand_pattern,
+    images_of_pattern,
     is_image,
     is_pattern,
     sequences_among,
@@ -37,7 +38,7 @@ from stabilize.notes.output import image_metadata_lost
 from stabilize.video.encode.mux import output_errors
 
 DEFAULT_FPS = 25.0
-IMAGE_METADATA = {"exif": "Exif data", "icc_profile": "ICC profile"}  # by Pillow's keys
+EXIF_TAGS = {0x010F, 0x0132, 0x8769, 0x8825}  # the camera's make, the date, and the directories for Exif and GPS
 # Rates that are written as decimals, and are fractions.
 TELEVISION_RATES = [Fraction(rate * 1000, 1001) for rate in (24, 30, 48, 60, 120)]
 
@@ -49,7 +50,7 @@ def find_images(sources: Sequence[Path]) -> ImageSequence | None:
     """
     first = sources[0]
     if len(sources) == 1 and is_pattern(first):
-        found = expand_pattern(first)
+        found = images_of_pattern(first)
         if found is None:
             raise InputError(f"{first}: no images match this pattern")
         return found
@@ -84,8 +85,13 @@ def _metadata_kinds(file: Path) -> list[str]:
     from PIL import Image
 
     try:
-        with warnings.catch_warnings(action="ignore"), Image.open(file) as image:  # reads only the header
-            return [name for key, name in IMAGE_METADATA.items() if image.info.get(key)]
+        with warnings.catch_warnings(action="ignore"), Image.open(file) as image:
+            has_exif = image.info.get("exif") or EXIF_TAGS & image.getexif().keys()  # TIFF has no separate block
+            return [
+                name
+                for name, found in (("Exif data", has_exif), ("ICC profile", image.info.get("icc_profile")))
+                if found
+            ]
     except (OSError, ValueError, Image.DecompressionBombError):  # such as DPX, which only FFmpeg reads
         return []
 

@@ -10,7 +10,7 @@ from pathlib import Path
 
 import av.filter
 
-from stabilize.files.images import PLACEHOLDER, expand_pattern
+from stabilize.files.images import expand_pattern
 from stabilize.rendering.filters.syntax import FilterSpec, chain_error, parse_chain
 from stabilize.text.messages import Message, Option
 
@@ -90,10 +90,12 @@ def chain_files(chain: str) -> list[Path]:
     """Return the files that a chain reads: those that its options name, also by a pattern. Raises UsageError."""
     files: list[Path] = []
     for value in (value for spec in parse_chain(chain) for value in spec.values):
-        if os.path.isfile(value):
-            files.append(Path(value))
-        elif len(PLACEHOLDER.findall(os.path.basename(value))) == 1 and os.access(Path(value).parent, os.R_OK):
-            files += images.files if (images := expand_pattern(Path(value))) else ()
+        file = Path(value if os.path.isfile(value) else value.removeprefix("file:"))
+        name, placeholders = re.subn(r"%\d*d", "%d", file.name)  # FFmpeg also pads %3d with zeros
+        if os.path.isfile(file):
+            files.append(file)
+        elif placeholders == 1 and os.access(file.parent, os.R_OK):
+            files += images.files if (images := expand_pattern(file.with_name(name))) else ()
     return files
 
 

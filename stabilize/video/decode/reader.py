@@ -50,7 +50,8 @@ def read_luma(source: Source, size: tuple[int, int], span: Span = WHOLE) -> Fram
 
     def reduce(pts: int, frame: Any) -> tuple[int, UInt8]:
         layout = frame_layout(frame)
-        return pts, to_gray8(plane_views(frame, layout)[0][bars.slices((frame.width, frame.height))], layout, size)
+        luma = plane_views(frame, layout)[0][bars.slices((frame.width, frame.height))]
+        return pts, gray_for_tracking(luma, layout, size)
 
     # No deblocking of B-frames without dependents: no loss of accuracy at a third of the size, saves 5 to 10 % of
     # decoding time.
@@ -62,9 +63,9 @@ def read_rgb(source: Source, size: tuple[int, int], span: Span = WHOLE) -> Frame
     bars = _bars_of(source)
 
     def reduce(pts: int, frame: Any) -> tuple[int, UInt8]:
-        if (layout := frame_layout(frame)).name == "gray16le":  # it may be too dim for a plain conversion
-            gray = to_gray8(plane_views(frame, layout)[0][bars.slices((frame.width, frame.height))], layout, size)
-            return pts, np.dstack([gray] * 3)
+        if frame_layout(frame).bits == 16:
+            area = to_packed(frame, "rgb48le")[bars.slices((frame.width, frame.height))]
+            return pts, _used_range_to_8_bits(cv2.resize(area, size, interpolation=cv2.INTER_AREA))
         if bars:  # cropped before it is scaled, so that no black is mixed in
             area = to_packed(frame, "rgb24")[bars.slices((frame.width, frame.height))]
             return pts, np.asarray(cv2.resize(area, size, interpolation=cv2.INTER_AREA), np.uint8)
@@ -81,12 +82,15 @@ def _bars_of(source: Source) -> Bars:
 def to_gray8(luma: Plane, layout: PixelLayout, size: tuple[int, int]) -> UInt8:
     """Return a luma plane resized to `size` (width, height) in px and reduced to 8 bits; always a new array."""
     reduced = downscale_plane(luma, size)
-    if layout.bits == 16:
-        return _used_range_to_8_bits(reduced)
     shift = layout.bits + layout.lsb_shift - 8
     if shift:
         reduced = np.minimum((reduced.astype(np.uint32) + (1 << shift >> 1)) >> shift, 255)
     return reduced.astype(np.uint8, copy=False)
+
+
+def gray_for_tracking(luma: Plane, layout: PixelLayout, size: tuple[int, int]) -> UInt8:
+    """Like `to_gray8`, but a dim 16-bit image is amplified, so its levels do not tell what is black."""
+    return _used_range_to_8_bits(downscale_plane(luma, size)) if layout.bits == 16 else to_gray8(luma, layout, size)
 
 
 def _used_range_to_8_bits(image: Plane) -> UInt8:

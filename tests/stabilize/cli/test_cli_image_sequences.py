@@ -6,14 +6,16 @@ import json
 from collections.abc import Callable, Iterable
 from datetime import datetime, timedelta
 from fractions import Fraction
+from itertools import product
 from pathlib import Path
 
 import cv2
 import numpy as np
 import pytest
 
-from stabilize.video.decode.reader import read_frames
-from stabilize.video.image_sequence import exact_rate, find_images
+from stabilize.errors import UsageError
+from stabilize.video.decode.reader import read_frames, read_luma, read_rgb
+from stabilize.video.image_sequence import exact_rate, find_images, write_sequence_video
 from stabilize.video.probe import probe
 from tests.stabilize.video.clipmaker import number_of, picture
 
@@ -170,6 +172,34 @@ def test_photos_that_are_named_by_time_are_all_used_in_order(tmp_path, name):
     assert (list(found.files), found.missing, found.others) == (photos, 0, (tmp_path / "cover.jpg",))
 
 
+@pytest.mark.parametrize(
+    "names",
+    [
+        ["2024-05-01_18-58", "2024-05-01_18-59", "2024-05-01_19-00", "2024-05-01_19-01"],
+        ["20240501_1858", "20240501_1859", "20240502_0700", "20240503_1900"],
+        ["plant 2024-04-29", "plant 2024-04-30", "plant 2024-05-01", "plant 2024-05-02"],
+        ["2024-05-01 at 9.59.58 AM", "2024-05-01 at 12.59.58 PM", "2024-05-01 at 1.00.00 PM"],
+        ["20240501_183001", "20240501_183001(1)", "20240501_183002", "20240501_183002(1)"],
+    ],
+)
+def test_other_forms_of_a_time_give_one_sequence_that_its_pattern_names(tmp_path, names):
+    photos = [tmp_path / f"{name}.jpg" for name in names]
+    for file in photos:
+        file.touch()
+    found = find_images([tmp_path])
+    assert list(found.files) == photos == list(find_images([found.pattern]).files)
+
+
+@pytest.mark.parametrize(
+    "name", ["take_20240501_18300{take}_000{frame}", "take_2024050{take}_000{frame}", "20240501_18300{frame}_c{take}"]
+)
+def test_dated_takes_and_cameras_are_not_merged(tmp_path, name):
+    for take, frame in product((1, 2), (1, 2, 3)):
+        (tmp_path / f"{name.format(take=take, frame=frame)}.png").touch()
+    with pytest.raises(UsageError, match="image sequences"):
+        find_images([tmp_path])
+
+
 def test_a_counter_after_a_date_keeps_its_numbers(tmp_path):
     for number in (101, 102, 103):
         (tmp_path / f"shot_20240501_{number:06}.png").touch()
@@ -216,6 +246,15 @@ def test_16_bit_grey_is_tracked_at_any_gain_and_keeps_its_levels(cli, tmp_path, 
     assert steady.std(axis=0).mean() < 0.1 * np.std(images, axis=0).mean()
     assert cli("run", tmp_path / "in", "-o", tmp_path / "%03d.png", *STILL).code == 0
     np.testing.assert_array_equal(cv2.imread(str(tmp_path / "005.png"), cv2.IMREAD_UNCHANGED), images[5])
+
+
+@pytest.mark.parametrize("read", [read_luma, read_rgb])
+def test_the_analysis_amplifies_dim_16_bit_colour(tmp_path, read):
+    ramp = np.tile(np.linspace(1000, 1220, SIZE[0])[:, None], (SIZE[1], 1, 3)).astype(np.uint16)
+    assert cv2.imwrite(str(tmp_path / "1.png"), ramp)
+    write_sequence_video(find_images([tmp_path / "%d.png"]), None, tmp_path / "dim.mov")
+    [(_, image)] = read(tmp_path / "dim.mov", SIZE)
+    assert np.ptp(image) > 100
 
 
 @pytest.mark.slow

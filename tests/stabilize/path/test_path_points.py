@@ -83,6 +83,17 @@ def test_the_path_of_a_proxy_fits_an_original_with_another_size_and_clock(clips,
             stabilize.render(tmp_path / name, path, tmp_path / "refused.mkv", check_source=False)
 
 
+def test_frames_are_paired_by_index_if_the_timestamps_differ_later_on(clips, tmp_path):
+    path, uneven, out = stabilize.solve(stabilize.analyse(clips[0])), tmp_path / "uneven.mp4", tmp_path / "out.mp4"
+    ffmpeg("-i", clips[1], "-vf", "setpts=PTS+2*gt(N\\,3)/30/TB", "-fps_mode", "passthrough", "-qp", 0, uneven)
+    stabilize.render(uneven, path, out, check_source=False, crf=1)
+    assert stabilize.analyse(out).timeline.pts.tolist() == stabilize.analyse(uneven).timeline.pts.tolist()
+    ffmpeg("-i", clips[1], "-s", "384x216", tmp_path / "large.mp4")
+    turned = copy_start(tmp_path / "large.mp4", tmp_path / "turned.mp4", FRAMES, 180)
+    with pytest.raises(MotionError, match="rotation tag"):
+        stabilize.render(turned, path, tmp_path / "refused.mp4", check_source=False)
+
+
 def test_the_command_names_the_flag_for_another_video(clips, tmp_path):
     def command(*words):
         return subprocess.run(

@@ -53,7 +53,7 @@ def test_lossless_files_are_read_bit_for_bit(tmp_path: Path, name: str, size: tu
             assert_array_equal(plane, truth)
 
 
-@pytest.mark.parametrize("name", ["rgb24", "bgra", "gbrp10le", "yuva420p9le", "yuv411p", "gray16be"])
+@pytest.mark.parametrize("name", ["rgb24", "bgra", "gbrp10le", "yuva420p9le", "yuv411p", "gbrp16le"])
 def test_other_formats_are_converted_and_reported(tmp_path: Path, name: str) -> None:
     codec, muxer = ("png", "mov") if name == "rgb24" else ("ffv1", "matroska")
     path = write(tmp_path / "x", frames=3, codec=codec, pix_fmt=name, time_base=Fraction(1, 1000), format=muxer)

@@ -9,7 +9,7 @@ import pytest
 
 from stabilize.cli.boundary import run
 from stabilize.errors import UsageError
-from stabilize.rendering.filters.catalogue import colour_chain, sequential_filter
+from stabilize.rendering.filters.catalogue import chain_files, colour_chain, sequential_filter
 from stabilize.video.probe import probe
 from tests.stabilize.pipeline.test_resume import decoded
 from tests.stabilize.rendering.filters.charts import (
@@ -172,6 +172,13 @@ def test_a_filter_writes_no_file(chart, monkeypatch, chain):
         with pytest.raises(UsageError, match=f"would write '{name}'"):
             filtered(chart, vf=chain.format(name))
     assert chart.read_bytes() == before and not chart.with_name("new.txt").exists()
+
+
+@pytest.mark.parametrize("name", ["%03d.png", "%3d.png", "'file\\:%03d.png'"])
+def test_the_images_of_a_pattern_are_inputs_in_each_of_its_spellings(tmp_path, monkeypatch, name):
+    monkeypatch.chdir(tmp_path)
+    (tmp_path / "001.png").touch()
+    assert [file.name for file in chain_files(f"movie={name}[logo];[in][logo]overlay")] == ["001.png"]
 
 
 def test_the_scaler_flags_of_a_graph_apply_to_a_scale_without_its_own(chart):
