@@ -147,7 +147,9 @@ def probe(path: Path, fps: float | None = None) -> VideoInfo:
     """Return size, rate and length of `path`. `fps` is the rate of an image sequence. Raises `VideoReadError`."""
     if images := image_files(path):
         first, fps = next(_decode_images(images)), fps or DEFAULT_FPS
-        return VideoInfo(path, (first.width, first.height), fps, len(images), len(images) / fps, 0, images=images)
+        rotation = _quarter_turns(first) * 90  # from Exif data
+        size = (first.height, first.width) if rotation % 180 else (first.width, first.height)
+        return VideoInfo(path, size, fps, len(images), len(images) / fps, rotation, images=images)
     with _opened(path) as (container, stream):
         frame = next(_decoded(container, stream, ReadLog()), None)
         if frame is None:

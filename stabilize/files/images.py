@@ -153,7 +153,12 @@ def _has_counter(names: dict[Path, re.Match[str]]) -> bool:
         "%02d" in take.pattern.name for take in takes
     )
     counts_up = all(take.numbers[0] <= 1 and take.numbers[-1] - take.numbers[0] < len(take.files) for take in takes)
-    return len(takes) == 1 or (may_be_counter and counts_up and len(takes) < len(names))
+    if len(takes) == 1:  # As numbers, times have a gap at the end of each minute, hour or month.
+        is_time = not any(
+            name["fraction"] or re.search(r"^(\D?\d\d)?\D?[6-9]", name["rest"] or "") for name in names.values()
+        )
+        return not (is_time and takes[0].missing)
+    return may_be_counter and counts_up and len(takes) < len(names)
 
 
 def _numbered_sequences(files: Iterable[Path]) -> list[ImageSequence]:

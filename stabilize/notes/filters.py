@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from collections.abc import Sequence
+
 from stabilize.notes.note import Note
 from stabilize.text.messages import Message, Option
 
@@ -35,6 +37,11 @@ def tags_kept_after_lut(primaries: str, transfer: str) -> Note:
         Option("--output-color", "input"),
     )
     return Note("tags_kept_after_lut", "warning", text, remedy=remedy)
+
+
+def filter_loses(losses: Sequence[str]) -> Note:
+    text = f"a filter of the chain does not support the video's pixel format, and loses {' and '.join(losses)}"
+    return Note("filter_loses_data", "warning", text)
 
 
 def audio_ignores_v360() -> Note:

@@ -41,7 +41,10 @@ def converted_video(source: str, target: str, source_bits: int, target_bits: int
     """The whole video has a pixel format that is not processed natively, such as RGB."""
     text = f"the frames are converted from {source} to {target} for processing"
     if target_bits < source_bits:
-        return Note("converted_frames", "warning", f"{text}, which keeps {target_bits} of their {source_bits} bits")
+        clipping = " and clips values outside 0 to 1" if "f32" in source else ""
+        return Note(
+            "converted_frames", "warning", f"{text}, which keeps {target_bits} of their {source_bits} bits{clipping}"
+        )
     return Note("converted_frames", "note", text)
 
 

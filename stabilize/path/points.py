@@ -72,6 +72,8 @@ def points_to_output(path: StablePath, frame: int, points: ArrayLike) -> Float:
 
 def _as_points(points: ArrayLike) -> Float:
     array = np.asarray(points, np.float64)
+    if array.shape == (0,):  # an empty list
+        return array.reshape(0, 2)
     if array.shape[-1:] != (2,):
         raise UsageError(f"points must have the shape (..., 2) for x and y, not {array.shape}")
     return array

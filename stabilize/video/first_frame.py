@@ -19,15 +19,17 @@ def display_rotation(matrix: tuple[int, ...]) -> int:
     return 90 * (int(quarters) % 4)
 
 
-def frame_colour(frame: Any, description: str) -> Colour:
+def frame_colour(frame: Any, description: str, *, is_image: bool = False) -> Colour:
     """Return the colour tags of a frame. Only FFmpeg's `description` of its stream has the chroma siting."""
     siting = re.search(r": Video:.*\b(left|center|topleft|top|bottomleft|bottom)\)", description)
     from_rgb = frame.format.is_rgb  # read as BT.709 YUV of limited range
+    is_gray_image = is_image and frame.format.name.startswith(("gray", "ya"))  # TIFF states no range; PNG says RGB
+    is_full_range = is_gray_image or frame.format.name.startswith("yuvj")
     return Colour(
         primaries=frame.color_primaries,
         transfer=frame.color_trc,
-        matrix=BT709 if from_rgb else frame.colorspace,
-        range=LIMITED_RANGE if from_rgb else FULL_RANGE if frame.format.name.startswith("yuvj") else frame.color_range,
+        matrix=BT709 if from_rgb or is_gray_image else frame.colorspace,
+        range=LIMITED_RANGE if from_rgb else FULL_RANGE if is_full_range else frame.color_range,
         chroma_location=siting[1] if siting else "unspecified",
     )
 

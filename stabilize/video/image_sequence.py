@@ -146,6 +146,11 @@ def _add_stream(output: Any, data: bytes, file: Path) -> Any:
     """Add a video stream in the format of this image."""
     try:
         with av.open(io.BytesIO(data), options=DECODE_OPTIONS) as container:
-            return output.add_stream_from_template(container.streams.video[0])
+            stream = container.streams.video[0]
+            if not stream.codec_context.width:
+                raise InputError(
+                    f"{file}: FFmpeg cannot decode this kind of image; save it with 8 or 16 bits per sample"
+                )
+            return output.add_stream_from_template(stream)
     except (av.FFmpegError, ValueError, IndexError) as error:
         raise InputError(f"{file}: cannot be read as an image; use PNG, JPEG, TIFF, DPX or JPEG 2000") from error

@@ -49,6 +49,7 @@ from stabilize.video.span import WHOLE, Span
 from stabilize.video.speed import NORMAL_SPEED, TimeMap
 from stabilize.video.stereo_packing import Packing
 
+_IMAGE_CODECS = ("png", "tiff", "dpx", "jpeg2000")
 _SAMPLE_PACKETS = 240  # enough to tell whether the frame rate varies
 _SAMPLE_BYTES_MAX = 32 << 20
 _REORDER_FRAMES_MAX = 16  # the last ones of a sample may be displayed after frames that were not sampled
@@ -357,7 +358,7 @@ def _video_info(stream: Any, sample: Sample, description: StreamDescription) -> 
         sample_aspect_ratio=Fraction(stream.sample_aspect_ratio or 1),
         rotation=display_rotation(struct.unpack("=9i", matrix)) if matrix else 0,
         display_matrix=struct.unpack("=9i", matrix) if matrix else None,
-        colour=frame_colour(tagged, description.line),
+        colour=frame_colour(tagged, description.line, is_image=stream.codec_context.name in _IMAGE_CODECS),
         hdr=parse_hdr(side_data),
         interlaced=tagged.interlaced_frame,
         closed_captions=SideData.A53_CC in side_data,

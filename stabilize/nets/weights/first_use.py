@@ -9,7 +9,7 @@ from stabilize.errors import InputError
 from stabilize.nets.weights.availability import downloadable, weights_for
 from stabilize.nets.weights.download import exclusive_lock, fetch
 from stabilize.nets.weights.entries import Address, Checkpoint, Package
-from stabilize.nets.weights.locations import make_folder
+from stabilize.nets.weights.locations import MIRROR_VARIABLE, make_folder, mirror_url
 from stabilize.runtime.progress import DOWNLOAD, StageProgress
 
 logger = logging.getLogger(__name__)
@@ -48,9 +48,10 @@ def _fetch_any(sources: list[Checkpoint], progress: StageProgress) -> None:
         else:
             return
     entry = sources[0]
+    origin = f" from {MIRROR_VARIABLE}" if mirror_url(entry) else ""
     raise InputError(
-        f"the weights of {entry.network} could not be downloaded: {'; '.join(failures)}. Get {_file_of(entry)} in "
-        f"another way, and run `stabilize weights import {entry.name} FILE`"
+        f"the weights of {entry.network} could not be downloaded{origin}: {'; '.join(failures)}. "
+        f"Get {_file_of(entry)} in another way, and run `stabilize weights import {entry.name} FILE`"
     )
 
 

@@ -34,6 +34,7 @@ TRIAL_FRAMES = 3
 TRIAL_FRAMES_MAX = 140  # for filters that give nothing until their window is full; the longest has 129 frames
 TIME_TOLERANCE_S = Fraction(1, 1000)  # a filter with several inputs may round to another time base
 _SIZE_ADVICE = Message("choose a smaller size in ", Option("--vf"))
+Conversion = tuple[str, str]  # FFmpeg's names of the pixel formats before and after a scaler
 _ROTATIONS = {0: "null", 90: "transpose=clock", 180: "hflip,vflip", 270: "transpose=cclock"}  # by clockwise degrees
 
 
@@ -92,12 +93,28 @@ class FilterGraph:
         if pending:
             raise chain_error("the chain changes the timing by dropping frames: ", RETIMING_ADVICE)
 
-    def check_sizes(self) -> None:
-        """Raise UsageError if a filter is set up for frames that are too large, before any frame is allocated."""
+    def conversions(self) -> list[Conversion]:
+        """Return the scalers, including those that FFmpeg inserts, in the order of the chain. No frame is allocated.
+
+        Raises UsageError if a filter is set up for frames that are too large.
+        """
         with captured_log(av.logging.VERBOSE) as messages, suppress(UsageError):  # the trial explains other errors
             self._build("null")
-        for width, height in re.findall(r"-> w:(\d+) h:(\d+)", "".join(text for _, _, text in messages)):
+        log = "".join(text for _, _, text in messages)
+        for width, height in re.findall(r"-> w:(\d+) h:(\d+)", log):
             check_output_size((int(width), int(height)), _SIZE_ADVICE)
+        return re.findall(r"fmt:(\w+) .* -> .* fmt:(\w+) ", log)
+
+    def losses(self, target: PixelLayout) -> list[str]:
+        """Return what a filter drops on the way, although the `target` format could hold it. Raises UsageError."""
+        reached = {self.source.layout.name}  # A second source, such as a logo, has its own formats.
+        for before, after in self.conversions():
+            reached |= {after} if before in reached else set()
+        components = [av.VideoFormat(name).components for name in reached]
+        bits = min(max(component.bits for component in each) for each in components)
+        keeps_alpha = all(any(component.is_alpha for component in each) for each in components)
+        losses = [f"all but {bits} bits of depth"] if bits < min(self.source.layout.bits, target.bits) else []
+        return losses + ["the transparency"] * (self.source.layout.has_alpha and target.has_alpha and not keeps_alpha)
 
     def _build(self, ending: str) -> Any:
         source, graph = self.source, av.filter.Graph()
@@ -161,7 +178,7 @@ def _output_format(graph: FilterGraph, file_times: object) -> FilterFormat:
     Otherwise one filter that works in RGB would turn a 4:2:0 video into 4:4:4, which few players decode.
     """
     source = graph.source
-    graph.check_sizes()
+    graph.conversions()  # refuses huge frames
     buffer, pixel_aspect = _trial(graph)
     size = buffer.width, buffer.height
     check_output_size(size, _SIZE_ADVICE)

@@ -61,6 +61,8 @@ class FilterStage:
             graph = FilterGraph(config.vf, form, video.rotation, video.time_base, video.average_rate)
             form = graph.output_format()
             self._steps.append((graph, form))
+            if losses := graph.losses(form.layout):
+                self.notes.append(notes.filter_loses(losses))
             names = {spec.name for spec in parse_chain(config.vf)}
             if names & LUT_FILTERS and is_lut_output_unknown(form.colour, config):
                 self.notes.append(notes.tags_kept_after_lut(form.colour.primaries_name, form.colour.transfer_name))

@@ -176,6 +176,7 @@ def test_photos_that_are_named_by_time_are_all_used_in_order(tmp_path, name):
     "names",
     [
         ["2024-05-01_18-58", "2024-05-01_18-59", "2024-05-01_19-00", "2024-05-01_19-01"],
+        ["IMG_20240501_120050", "IMG_20240501_120055", "IMG_20240501_120100", "IMG_20240501_120105"],
         ["20240501_1858", "20240501_1859", "20240502_0700", "20240503_1900"],
         ["plant 2024-04-29", "plant 2024-04-30", "plant 2024-05-01", "plant 2024-05-02"],
         ["2024-05-01 at 9.59.58 AM", "2024-05-01 at 12.59.58 PM", "2024-05-01 at 1.00.00 PM"],
@@ -187,7 +188,7 @@ def test_other_forms_of_a_time_give_one_sequence_that_its_pattern_names(tmp_path
     for file in photos:
         file.touch()
     found = find_images([tmp_path])
-    assert list(found.files) == photos == list(find_images([found.pattern]).files)
+    assert list(found.files) == photos == list(find_images([found.pattern]).files) and not found.missing
 
 
 @pytest.mark.parametrize(
@@ -296,3 +297,33 @@ def test_a_batch_reports_unused_images_and_follows_the_images_of_a_filter(cli, t
     assert json.loads(cli(*command, "--json").out)["status"] == "kept"
     assert cv2.imwrite("logo/01.png", np.zeros((*SIZE[::-1], 3), np.uint8))
     assert json.loads(cli(*command, "--json").out)["status"] == "done"
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("suffix", [".png", ".tif"])
+def test_grey_images_keep_their_brightness_in_a_video(cli, tmp_path, suffix):
+    ramp = np.tile(np.linspace(0, 255, SIZE[0]).astype(np.uint8), (SIZE[1], 1))
+    for number in range(3):
+        assert cv2.imwrite(str(tmp_path / f"{number}{suffix}"), ramp)
+    assert cli("run", tmp_path / f"%d{suffix}", "-o", tmp_path / "out.mp4", "--pix-fmt", "yuv420p", *STILL).code == 0
+    _, rgb = list(read_rgb(tmp_path / "out.mp4", SIZE))[1]
+    assert np.abs(rgb[..., 1].astype(int) - ramp).max() <= 4 and probe(tmp_path / "out.mp4").video.colour.matrix != 0
+
+
+def test_an_image_that_ffmpeg_cannot_decode_is_named(cli, tmp_path):
+    for number in range(2):
+        assert cv2.imwrite(str(tmp_path / f"{number}.tif"), np.ones(SIZE, np.float32))
+    done = cli("run", tmp_path / "%d.tif", "-o", tmp_path / "out.mp4")
+    assert done.code in (0, 3) and (done.code == 0 or "0.tif" in done.err)  # A later FFmpeg may decode it.
+
+
+def test_the_metrics_read_photos_upright(tmp_path):
+    from PIL import Image
+
+    from stabilize.metrics import video
+
+    exif = Image.Exif()
+    exif[0x0112] = 6  # the orientation of a portrait photo
+    for number in range(2):
+        Image.new("RGB", SIZE).save(tmp_path / f"{number}.jpg", exif=exif)
+    assert video.probe(tmp_path).size == next(video.read_gray(tmp_path)).gray.shape[::-1] == SIZE[::-1]

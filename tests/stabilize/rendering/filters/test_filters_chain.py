@@ -2,6 +2,7 @@
 
 import subprocess
 import sys
+from fractions import Fraction
 
 import cv2
 import numpy as np
@@ -10,6 +11,9 @@ import pytest
 from stabilize.cli.boundary import run
 from stabilize.errors import UsageError
 from stabilize.rendering.filters.catalogue import chain_files, colour_chain, sequential_filter
+from stabilize.rendering.filters.graph import FilterFormat, FilterGraph
+from stabilize.video.metadata.colour import Colour
+from stabilize.video.pixel_formats import LAYOUTS
 from stabilize.video.probe import probe
 from tests.stabilize.pipeline.test_resume import decoded
 from tests.stabilize.rendering.filters.charts import (
@@ -201,3 +205,13 @@ def test_a_batch_stops_at_once_if_its_lut_cannot_be_read(chart, tmp_path, capsys
     (tmp_path / "bad.cube").write_text("LUT_3D_SIZE 2\n0 0 0\n")
     assert run(["batch", str(chart), "-o", str(tmp_path / "out"), "--lut", str(tmp_path / "bad.cube")]) == 3
     assert capsys.readouterr().err.count("bad.cube") == 1 and not (tmp_path / "out").exists()
+
+
+@pytest.mark.parametrize(
+    ("chain", "lost"), [("vignette", ["8 bits", "transparency"]), ("hflip", []), ("vignette,format=yuv420p", [])]
+)
+def test_what_a_filter_loses_unasked_is_named(chain, lost):
+    source = FilterFormat((64, 48), LAYOUTS["yuva444p16le"], Colour(matrix=BT709, range=1), Fraction(1))
+    graph = FilterGraph(chain, source, 0, Fraction(1, 30), Fraction(30))
+    losses = graph.losses(graph.output_format().layout)
+    assert len(losses) == len(lost) and all(word in loss for word, loss in zip(lost, losses, strict=True))
