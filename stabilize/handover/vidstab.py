@@ -18,7 +18,7 @@ from stabilize.handover import trf
 from stabilize.handover.footage import Footage
 from stabilize.handover.maps import Size, rotated_size
 from stabilize.motion.fitting import models
-from stabilize.motion.fitting.homography import Hypotheses, WeightedMatches, fit_homography
+from stabilize.motion.fitting.homography import WeightedMatches, best_similarity, fit_homography
 from stabilize.motion.fitting.mesh import flat_mesh, mesh_shape
 from stabilize.motion.fitting.models import as_complex
 from stabilize.motion.observation import FrameMotion, unmeasured
@@ -144,7 +144,7 @@ def _fit_local_motions(fields: Int, geometry: FrameGeometry) -> PairMotion:
     matches = WeightedMatches(
         as_complex(prev), as_complex(next_), np.full(len(prev), noise**2), np.ones(len(prev)), threshold
     )
-    fit = fit_homography(matches, Hypotheses(matches, matches.weight, PARAMETERS).best(matches.weight), PARAMETERS)
+    fit = fit_homography(matches, best_similarity(matches, matches.weight, PARAMETERS), PARAMETERS)
     return _measured_pair(geometry, MotionModel.HOMOGRAPHY, fit.H_next_prev, float(inliers.mean()), fit.spread)
 
 

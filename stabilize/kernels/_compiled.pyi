@@ -1,5 +1,6 @@
-# Arrays have two dimensions and contiguous rows; any other type or shape is a ValueError.
-from typing import TypeAlias
+# Arrays have contiguous rows; any other type or shape is a ValueError. One dimension (k,) stands for (1, k), or for
+# (k, 2) if the values are complex.
+from typing import Any, TypeAlias
 
 import numpy as np
 from numpy.typing import NDArray
@@ -86,16 +87,51 @@ def extend_flow(before: Float32, after: Float32, overlap: Float32, flow: Float32
 def compare_images(first: Float32, second: Float32, both: Float32, out: Float32, /, *constants: object) -> None:
     """Fill `out` (2 * rows, cols) with the confidence and offset of `_compare_images` in `rendering.fill.layers`."""
 
-def local_contrast(level: _Level, out: _Level, reach: int, /) -> None:
-    """Fill `out` with a level less its mean within `reach`, and a mirrored `BORDER`. Samples must not be negative."""
+def contrast_pyramid(gray: UInt8, logarithm: _Level, reach: NDArray[np.intc], /, *levels: _Level) -> None:
+    """Fill the `levels`, each with a mirrored `BORDER`, as the function of `motion.tracking.lucas_kanade` does.
 
-def refine_matches(
-    prev: _Level, next_: _Level, points: Float32, gain: Float32, guesses: Float32, out: Float32, /, *search: float
-) -> None:
-    """Measure `points` (k, 2) with a `gain` (1, k) on one level, as `_measure` of `motion.tracking.lucas_kanade`.
-
-    The images have a `BORDER`. `search` holds the members of `Search` in kernels.h.
+    `logarithm` (256,) must not be negative, and `reach` holds the radius of each level's box filter.
     """
+
+def measure_levels(
+    points: Float32,
+    gain: Float32,
+    by_level: Float32,
+    guesses: Float32,
+    out: Float32,
+    search: tuple[int, float, float, float, float],
+    /,
+    *pyramids: _Level,
+) -> None:
+    """Measure `points` (k, 2) into `out` (levels * k, 5), as `tracking.lucas_kanade._measure` on each level.
+
+    `pyramids` are the levels of the first image, then those of the second. `by_level` holds the edge and the noise of
+    each. `search` is the number of iterations, the smallest step, the pixel locking, and the two limits of a guess.
+    """
+
+# In the next five, corners are passed as points, cells and strengths, and matches as points, weights and errors.
+def clean_matches(points: Float32, /, *matches_and_limits: Any) -> None:
+    """Take matches, write matches, and take the largest position and error: `tracking.tracks._clean_matches`."""
+
+def continue_tracks(cell_before: NDArray[np.intp], /, *others: Any) -> int:
+    """Take matches and fresh corners, and write corners and `origin` with a row per cell; return the corners' number.
+
+    The other arguments are the size, the grid, and the limits of `Tracking` in kernels.h.
+    """
+
+def weigh_matches(*arguments: Any) -> int:
+    """Take corners and matches, and write `WeightedMatches` and their cells; return their number.
+
+    The other arguments are the frame's size and `error_per_motion`. See `tracking.stored_matches.weighted_matches`.
+    """
+
+def select_matches(points: Float32, strength: Float32, found: Float32, weight: Float32, /, *others: Any) -> int:
+    """Write the arrays of `PairMatches` by a `Selection` of kernels.h, as `kept_matches` does; return their number."""
+
+def median_residuals(
+    prev: Float32, next_: Float32, predicted: Float, medians: Float, half_extent: tuple[float, float], cols: int, /
+) -> None:
+    """Write the upper `medians` (parts, 2) of `next_ - predicted` in the parts of the frame; NaN for an empty one."""
 
 def combine_levels(points: Float32, measured: Float32, by_level: Float32, out: Float32, /, *model: float) -> None:
     """Fill `out` (k, 4) from `measured` (levels * k, 5), as `motion.tracking.levels`; `model` is an `ErrorModel`."""
@@ -127,27 +163,21 @@ def fit_group(prev: Float, next_: Float, weight: Float, scales: Float, H: Float,
     Then fit a similarity to them, with robust weights for each of the `scales` (1, m).
     """
 
-def score_similarities(prev: Float, flow: Float, tolerance2: Float, similarities: Float, nearness: Float32, /) -> None:
-    """Write how near (m, k), 0 to 1, the `flow` (k, 2) is to that of each similarity (m, 4) less the identity."""
+# The next three are those of `motion.fitting.homography`. `matches` are the four arrays of `WeightedMatches`.
+def test_agreement(residual: NDArray[Any], variance: Float, out: Float, tolerance2: float, sigmas: float, /) -> None:
+    """Write `WeightedMatches.agreement`."""
 
-def fit_homography(
-    prev: Float,
-    next_: Float,
-    trust: Float,
-    prior: Float,
-    scales2: Float,
-    residual: Float,
-    weight: Float,
-    equations: Float,
-    /,
-    *limits: float,
-) -> bool:
-    """Reweight matches (k, 2) from their `residual` (k, 2), as `_reweighted` of `motion.fitting.homography`.
+def best_similarity(*arguments: Any) -> None:
+    """Take `matches` with votes as weights, and random numbers (2, m), and write the residuals of the best hypothesis.
 
-    `trust` (2 + m, k) holds their precision, their variance and m basis functions; `scales2` (1, iterations) the
-    squared scale of each iteration, or 0 to estimate it; `limits` the members of `FitLimits` in kernels.h. Updates the
-    residual, and writes the `weight` (1, k) and the `equations` (9 + 2 m, 8 + 2 m): the normal matrix above the
-    solution. Returns False if the matrix is not positive definite.
+    The other arguments are the model's variance, `inlier_sigmas`, and the damping of the slope.
+    """
+
+def fit_homography(*arguments: Any) -> tuple[float, float] | None:
+    """Take `matches`, a basis (m, k), `_FORMS` and the squared scales; update the residual, and write the solution.
+
+    That (9 + 2 m,) is H, then the complex coefficients of the basis. The members of `FitLimits` in kernels.h follow.
+    Returns the mean squared residual and the variance, or None if the normal matrix is not positive definite.
     """
 
 def fit_mesh(points: Float, residuals: Float, trust: Float, scales: Float, bending: Float, values: Float, /) -> bool:

@@ -1,26 +1,80 @@
 /* The loops of motion/fitting/homography.py, which explains them. */
-#include "kernels.h"
+#include "order.h"
 
 #define UNKNOWNS 8 /* of the homography; those of a term follow, for x and then for y */
 #define UNKNOWNS_MAX (UNKNOWNS + 2 * TERMS_MAX)
 
-KERNEL void score_similarities(Array prev, Array flow, const double *tolerance2, Array similarities, Array nearness,
-                               float *scratch) {
-    int count = prev.rows;
-    float *x = scratch, *y = x + count, *u = y + count, *v = u + count, *limit = v + count;
-    for (int i = 0; i < count; i++) {
-        x[i] = (float)ROW(double, prev, i)[0], y[i] = (float)ROW(double, prev, i)[1];
-        u[i] = (float)ROW(double, flow, i)[0], v[i] = (float)ROW(double, flow, i)[1], limit[i] = (float)tolerance2[i];
+INLINE double squared_length(const double *vector) { return vector[0] * vector[0] + vector[1] * vector[1]; }
+
+INLINE double flow(UnitMatches matches, int i, int axis) {
+    return ROW(double, matches.next, i)[axis] - ROW(double, matches.prev, i)[axis];
+}
+
+KERNEL void test_agreement(Array residual, const double *variance, double tolerance2, double sigmas, double *out) {
+    for (int i = 0; i < residual.rows; i++) {
+        double ratio = squared_length(ROW(double, residual, i)) / (tolerance2 + sigmas * sigmas * variance[i]);
+        out[i] = 1 / (1 + ratio * ratio);
     }
-    for (int row = 0; row < similarities.rows; row++) {
-        const double *given = ROW(double, similarities, row);
-        float a = (float)given[0], b = (float)given[1], right = (float)given[2], down = (float)given[3];
-        float *out = ROW(float, nearness, row);
+}
+
+/* The first index at which ascending values reach a fraction of the last one. */
+INLINE int draw(const double *cumulative, int count, double fraction) {
+    int low = 0, high = count - 1;
+    while (low < high) {
+        int middle = (low + high) / 2;
+        if (cumulative[middle] < fraction * cumulative[count - 1]) low = middle + 1;
+        else high = middle;
+    }
+    return low;
+}
+
+/* Its flow is (a + ib) * point + (right + i down). */
+typedef struct {
+    double a, b, right, down;
+} Similarity;
+
+INLINE Similarity similarity_through(UnitMatches matches, int first, int second, double damping) {
+    const double *p = ROW(double, matches.prev, first), *q = ROW(double, matches.prev, second);
+    double x = p[0] - q[0], y = p[1] - q[1], u = flow(matches, first, 0), v = flow(matches, first, 1);
+    double du = u - flow(matches, second, 0), dv = v - flow(matches, second, 1), length2 = x * x + y * y + damping;
+    double a = (du * x + dv * y) / length2, b = (dv * x - du * y) / length2;
+    return (Similarity){a, b, u - (a * p[0] - b * p[1]), v - (b * p[0] + a * p[1])};
+}
+
+/* The weights of the matches are their votes. */
+KERNEL void best_similarity(UnitMatches matches, Array draws, double model_error2, double sigmas, double damping, Array residual,
+                            void *scratch) {
+    int count = matches.prev.rows, padded = (count + 7) / 8 * 8;
+    double *cumulative = scratch, total = 0;
+    float *x = (float *)(cumulative + count), *y = x + padded, *u = y + padded, *v = u + padded, *limit = v + padded;
+    float *score = limit + padded, most = -INFINITY;
+    for (int i = 0; i < count; i++) {
+        x[i] = (float)ROW(double, matches.prev, i)[0], y[i] = (float)ROW(double, matches.prev, i)[1];
+        u[i] = (float)flow(matches, i, 0), v[i] = (float)flow(matches, i, 1);
+        limit[i] = (float)(model_error2 + sigmas * sigmas / 2 * matches.variance[i]);
+        double vote = matches.weight[i] > 0 ? matches.weight[i] : 0;
+        cumulative[i] = total += vote / (1 + matches.variance[i] / model_error2) + 1e-9;
+    }
+    Similarity best = {0, 0, 0, 0};
+    for (int index = -1; index < draws.cols; index++) {
+        Similarity candidate = {0, 0, 0, 0}; /* no motion comes first */
+        if (index >= 0)
+            candidate = similarity_through(matches, draw(cumulative, count, ROW(double, draws, 0)[index]),
+                                           draw(cumulative, count, ROW(double, draws, 1)[index]), damping);
+        float a = (float)candidate.a, b = (float)candidate.b, right = (float)candidate.right, down = (float)candidate.down;
         INDEPENDENT
         for (int i = 0; i < count; i++) {
             float dx = u[i] - (a * x[i] - b * y[i]) - right, dy = v[i] - (b * x[i] + a * y[i]) - down;
-            out[i] = limit[i] / (limit[i] + dx * dx + dy * dy);
+            score[i] = (float)matches.weight[i] * limit[i] / (limit[i] + dx * dx + dy * dy);
         }
+        F32 votes = all_f32(0);
+        for (int i = 0; i < padded; i += 8) votes = add_f32(votes, load_f32(score + i));
+        if (total_f32(votes) > most) most = total_f32(votes), best = candidate;
+    }
+    for (int i = 0; i < count; i++) {
+        const double *p = ROW(double, matches.prev, i);
+        ROW(double, residual, i)[0] = flow(matches, i, 0) - (best.a * p[0] - best.b * p[1]) - best.right;
+        ROW(double, residual, i)[1] = flow(matches, i, 1) - (best.b * p[0] + best.a * p[1]) - best.down;
     }
 }
 
@@ -69,21 +123,45 @@ NOT_INLINE void add_term(Array prev, Array next, Array basis, const double *weig
         }
 }
 
-INLINE int solve(Array normal, double *x) {
-    double entries[UNKNOWNS_MAX][UNKNOWNS_MAX];
-    Array band = {(char *)entries, sizeof *entries, normal.cols, normal.cols};
-    for (int a = 0; a < normal.cols; a++)
-        for (int b = a; b < normal.cols; b++) entries[a][b - a] = ROW(double, normal, a)[b];
-    if (!band_factorise(band)) return 0;
-    band_solve(band, x);
-    return 1;
+/* The Cholesky factor of the top left block of a matrix, in `entries`. It has no rows if there is none. */
+INLINE Array factorise(Array normal, int size, double entries[UNKNOWNS_MAX][UNKNOWNS_MAX]) {
+    Array band = {(char *)entries, sizeof *entries, size, size};
+    for (int a = 0; a < size; a++)
+        for (int b = a; b < size; b++) entries[a][b - a] = ROW(double, normal, a)[b];
+    if (!band_factorise(band)) band.rows = 0;
+    return band;
 }
 
-KERNEL int fit_homography(Array prev, Array next, Array trust, Array prior, Array scales2, FitLimits limits,
-                          Array residual, double *weight, Array equations) {
-    const double *precision = ROW(double, trust, 0), *variance = ROW(double, trust, 1);
-    Array basis = {(char *)ROW(double, trust, 2), trust.stride, trust.rows - 2, trust.cols};
-    double *h = ROW(double, equations, equations.cols), scale2 = limits.scale2_min, total = 0;
+/* As `_displacement_variance`. The second half of `forms` holds the moments of the frame. */
+NOT_INLINE double displacement_variance(UnitMatches matches, const double *weight, Array normal, Array forms, FitLimits limits,
+                                        double residual2) {
+    double total = 0, total_squared = 0, weighted_variance = 0, leverage = 0, entries[UNKNOWNS_MAX][UNKNOWNS_MAX];
+    for (int i = 0; i < matches.prev.rows; i++)
+        total += weight[i], total_squared += weight[i] * weight[i], weighted_variance += weight[i] * matches.variance[i];
+    double freedom = total * total / total_squared - 6, windows = 2 * (total + weighted_variance / limits.model_error2);
+    double independent = fmin(fmax(fmin(freedom, windows), 0.5), limits.independent_max);
+    Array factor = factorise(normal, UNKNOWNS, entries);
+    for (int a = 0; a < UNKNOWNS; a++) {
+        double column[UNKNOWNS];
+        band_solve(factor, memcpy(column, ROW(double, forms, UNKNOWNS + a), sizeof column));
+        leverage += column[a];
+    }
+    return (residual2 / 4 + weighted_variance / total / (limits.sigmas * limits.sigmas)) * total / independent * leverage;
+}
+
+KERNEL int fit_homography(UnitMatches matches, Array basis, Array forms, Array scales2, FitLimits limits, Array residual,
+                          double *solution, FitQuality *quality, double *scratch) {
+    Array prev = matches.prev, next = matches.next;
+    const double *variance = matches.variance;
+    double *precision = scratch, *weight = scratch + prev.rows, scale2 = limits.scale2_min, total = 0;
+    for (int i = 0; i < prev.rows; i++) {
+        precision[i] = matches.weight[i] / (1 + variance[i] / limits.model_error2);
+        weight[i] = flow(matches, i, 0) * flow(matches, i, 0) + flow(matches, i, 1) * flow(matches, i, 1);
+    }
+    double distortion2 = limits.distortion2_min + limits.distortion2_per_flow2 * median(weight, prev.rows);
+    double h[UNKNOWNS_MAX], normal[UNKNOWNS_MAX][UNKNOWNS_MAX], entries[UNKNOWNS_MAX][UNKNOWNS_MAX];
+    int unknowns = UNKNOWNS + 2 * basis.rows;
+    Array equations = {(char *)normal, sizeof *normal, unknowns, unknowns};
     for (int iteration = 0; iteration < scales2.cols; iteration++) {
         double sums[6][FACTORS] = {{0}}, before = total, spread2 = 0, given2 = ROW(double, scales2, 0)[iteration];
         if (given2) scale2 = given2;
@@ -94,15 +172,18 @@ KERNEL int fit_homography(Array prev, Array next, Array trust, Array prior, Arra
             add_match(sums, ROW(double, prev, i), ROW(double, next, i), variance[i], weight[i]);
         }
         total = sums[5][ONE];
-        double noise2 = sums[5][VARIANCE] + total * limits.model_error2;
-        for (int a = 0; a < equations.rows; a++) memset(ROW(double, equations, a), 0, equations.cols * sizeof *h);
-        for (int a = UNKNOWNS; a < equations.cols; a++) ROW(double, equations, a)[a] = limits.term_ridge;
+        double prior_weight = (sums[5][VARIANCE] + total * limits.model_error2) / (distortion2 * limits.prior_matches);
+        for (int a = 0; a < unknowns; a++) {
+            memset(normal[a], 0, unknowns * sizeof *h);
+            normal[a][a] = a < UNKNOWNS ? limits.ridge : limits.term_ridge, h[a] = 0;
+        }
         for (int a = 0; a < UNKNOWNS; a++)
-            for (int b = 0; b < UNKNOWNS; b++)
-                ROW(double, equations, a)[b] = noise2 * ROW(double, prior, a)[b] + (a == b) * limits.ridge;
+            for (int b = 0; b < UNKNOWNS; b++) normal[a][b] += prior_weight * ROW(double, forms, a)[b];
         add_equations(sums, equations, h);
         add_term(prev, next, basis, weight, equations, h);
-        if (!solve(equations, h)) return 0;
+        Array factor = factorise(equations, unknowns, entries);
+        if (!factor.rows) return 0;
+        band_solve(factor, h);
         for (int i = 0; i < prev.rows; i++) {
             double x = ROW(double, prev, i)[0], y = ROW(double, prev, i)[1], depth = 1 + h[6] * x + h[7] * y;
             double *off = ROW(double, residual, i);
@@ -114,8 +195,12 @@ KERNEL int fit_homography(Array prev, Array next, Array trust, Array prior, Arra
             }
             spread2 += weight[i] * (off[0] * off[0] + off[1] * off[1]);
         }
-        scale2 = fmin(fmax(2 * limits.sigmas * spread2 / total, limits.scale2_min), limits.scale2_max);
+        quality->residual2 = spread2 / total;
+        scale2 = fmin(fmax(2 * limits.sigmas * quality->residual2, limits.scale2_min), limits.scale2_max);
         if (!given2 && iteration >= 2 && total < limits.growth * before) break;
     }
+    quality->variance = displacement_variance(matches, weight, equations, forms, limits, quality->residual2);
+    for (int a = 0; a < 9; a++) solution[a] = (a < UNKNOWNS ? h[a] : 0) + (a % 4 == 0);
+    for (int j = 0; j < basis.rows; j++) solution[9 + 2 * j] = h[UNKNOWNS + j], solution[10 + 2 * j] = h[UNKNOWNS + basis.rows + j];
     return 1;
 }

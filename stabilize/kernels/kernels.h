@@ -78,9 +78,42 @@ typedef struct {
     float correlation_min, ratio_doubtful, ratio_max, copied_noise, still_max, moving_px, spread_min;
 } ErrorModel;
 
+/* `Corners`, `PointMatches` and `WeightedMatches` of the package motion. */
 typedef struct {
-    double growth, sigmas, scale2_min, scale2_max, model_error2, ridge, term_ridge;
+    Array points;
+    ptrdiff_t *cell;
+    float *strength;
+} Corners;
+
+typedef struct {
+    Array points;
+    float *weight, *error;
+} Matches;
+
+typedef struct {
+    Array prev, next;
+    double *variance, *weight;
+} UnitMatches;
+
+typedef struct {
+    int width, height, rows, cols;
+    float margin, error_max, strength_min, snap;
+} Tracking;
+
+typedef struct {
+    int width, height, rows, cols;
+    double half_width, half_height;
+    float cell_weight, weight_min;
+} Selection;
+
+typedef struct {
+    double scale2_min, scale2_max, model_error2, distortion2_min, distortion2_per_flow2;
+    double prior_matches, growth, sigmas, independent_max, ridge, term_ridge;
 } FitLimits;
+
+typedef struct {
+    double residual2, variance;
+} FitQuality;
 
 typedef struct {
     Array band, gradient, rows, limit, compliance;
@@ -134,9 +167,18 @@ void extend_flow(Array before, Array after, Array overlap, Array flow, float flo
                  float *scratch); /* 5 images, and PUSH_PULL_SCRATCH for 2 channels */
 void compare_images(Array first, Array second, Array both, Array out, Comparison how,
                     float *scratch); /* PUSH_PULL_SCRATCH for 3 channels, and `exposure_blocks` */
-void local_contrast(Array level, Array out, int reach, int32_t *scratch); /* 2 rows of zeros, each `reach` longer */
+void contrast_pyramid(Array gray, const int16_t *logarithm, const int *reach, const Array *out, int levels,
+                      void *scratch); /* a padded row of 32 bits, and all levels without their borders */
 void refine_matches(Array prev, Array next, Array points, const float *gain, Array guesses, Array out, Search search);
 void combine_levels(Array points, Array measured, Array by_level, ErrorModel model, Array out);
+void clean_matches(Array points, Matches matches, float position_max, float error_max, Matches out);
+int continue_tracks(const ptrdiff_t *cell_before, Matches matches, Corners fresh, Tracking how, Corners out, ptrdiff_t *origin);
+int weigh_matches(Corners corners, Matches matches, int width, int height, double error_per_motion, UnitMatches out,
+                  ptrdiff_t *cell);
+int select_matches(Array points, const float *strength, Array found, const float *weight, Selection how, Array prev, Array next,
+                   float *kept_weight, int *scratch); /* zeros: 1 per point and per row of `prev`, 2 per part */
+void median_residuals(Array prev, Array next, Array predicted, double half_width, double half_height, int cols, Array medians,
+                      double *scratch); /* 3 per match */
 void strongest_corners(Array gray, int margin, Array best, Array places, void *scratch); /* 3 (BLOCK + 2) rows of zeros */
 void block_means(Array plane, Array out, uint16_t *scratch); /* a row */
 void area_means(Array plane, Array out, int deep, int64_t *scratch); /* 3 rows of zeros, each one longer */
@@ -144,10 +186,11 @@ void transfer_points(const double *H, Array points, Array out);
 void transfer_errors(const double *H, Array prev, Array next, double *out);
 void sample_grids(Array grids, int cols, Array points, double half_width, double half_height, Array out);
 void fit_group(Array prev, Array next, const double *trust, Array scales, double *H, double *scratch); /* 2 per match */
-void score_similarities(Array prev, Array flow, const double *tolerance2, Array similarities, Array nearness,
-                        float *scratch); /* 5 per match */
-int fit_homography(Array prev, Array next, Array trust, Array prior, Array scales2, FitLimits limits, Array residual,
-                   double *weight, Array equations);
+void test_agreement(Array residual, const double *variance, double tolerance2, double sigmas, double *out);
+void best_similarity(UnitMatches matches, Array draws, double model_error2, double sigmas, double damping, Array residual,
+                     void *scratch); /* zeros: 8 floats for each match, and for 8 more */
+int fit_homography(UnitMatches matches, Array basis, Array forms, Array scales2, FitLimits limits, Array residual,
+                   double *solution, FitQuality *quality, double *scratch); /* 2 per match */
 int fit_mesh(Array points, Array residuals, const double *trust, Array scales, Array bending, Array values,
              double *scratch); /* `bending` and `values` again */
 int band_factorise(Array band);

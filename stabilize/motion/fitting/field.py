@@ -13,12 +13,14 @@ import numpy as np
 from stabilize.core import Float, is_plausible_motion
 from stabilize.geometry.grid import sample
 from stabilize.geometry.similarity import Complex
-from stabilize.motion.fitting.homography import Hypotheses, RobustFit, WeightedMatches, fit_homography
+from stabilize.motion.fitting.homography import RobustFit, WeightedMatches, best_similarity, fit_homography
 from stabilize.motion.fitting.mesh import fit_mesh, mesh_shape
 from stabilize.motion.fitting.models import as_complex, as_points, transfer
 from stabilize.motion.fitting.rows import RowTerm
 from stabilize.motion.fitting.smoother import HOMOGRAPHY_ENTRIES
 from stabilize.motion.parameters import MotionParameters
+
+IDENTITY = np.eye(3)
 
 
 @dataclass(frozen=True, slots=True)
@@ -37,7 +39,7 @@ class Field:
     @property
     def vector(self) -> Float:
         """The entries of H - I followed by those of the mesh. Small motions can be added in this form."""
-        return np.concatenate([self.global_fit.H_next_prev - np.eye(3), self.mesh], axis=None)
+        return np.concatenate([self.global_fit.H_next_prev - IDENTITY, self.mesh], axis=None)
 
 
 @dataclass(frozen=True, slots=True)
@@ -69,7 +71,7 @@ class FieldFitter:
         """
         mesh = np.zeros((*mesh_shape(self.half_extent), 2))
         row_term = None
-        global_fit = fit_homography(matches, Hypotheses(matches, vote, self.parameters).best(vote), self.parameters)
+        global_fit = fit_homography(matches, best_similarity(matches, vote, self.parameters), self.parameters)
         if rows is not None:
             global_fit = self._extend_to_plane(matches, vote, global_fit)
         if self.has_mesh and rows is not None and (vibration := rows.fit(matches, global_fit)):
@@ -83,8 +85,8 @@ class FieldFitter:
 
     def split(self, vector: Float) -> tuple[Float, Float]:
         """Return the homography (3, 3) and the mesh (rows, cols, 2) of a motion in the form of `Field.vector`."""
-        H_change, mesh = np.split(vector, [HOMOGRAPHY_ENTRIES])
-        return np.eye(3) + H_change.reshape(3, 3), mesh.reshape(*mesh_shape(self.half_extent), 2)
+        H_change, mesh = vector[:HOMOGRAPHY_ENTRIES], vector[HOMOGRAPHY_ENTRIES:]
+        return IDENTITY + H_change.reshape(3, 3), mesh.reshape(*mesh_shape(self.half_extent), 2)
 
     def map_points(self, points: Complex, H_next_prev: Float, mesh: Float) -> Complex:
         """Return the positions to which a homography and a mesh move points (k,)."""

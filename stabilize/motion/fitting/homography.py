@@ -20,7 +20,7 @@ import numpy as np
 from stabilize import kernels
 from stabilize.core import Float
 from stabilize.geometry.similarity import Complex
-from stabilize.motion.fitting.models import as_points, median
+from stabilize.motion.fitting.models import median, packed
 from stabilize.motion.parameters import PARAMETERS, MotionParameters
 
 # Combinations of the eight unknowns that are zero for a similarity: stretch, shear and the two perspective entries.
@@ -58,7 +58,12 @@ class WeightedMatches:
 
         An exact match gets 0.5 at the distance `tolerance`, in units. A less precise one may be further away.
         """
-        squared_tolerance = tolerance**2 + parameters.homography.inlier_sigmas**2 * self.variance
+        sigmas = parameters.homography.inlier_sigmas
+        if kernels.USED:
+            out = np.empty(len(residual))
+            kernels.compiled.test_agreement(_complex(residual), packed(self.variance), out, tolerance**2, sigmas)
+            return out
+        squared_tolerance = tolerance**2 + sigmas**2 * self.variance
         return np.asarray(1 / (1 + (squared(residual) / squared_tolerance) ** 2))
 
 
@@ -81,6 +86,25 @@ class RobustFit:
 def squared(values: Complex) -> Float:
     """Return the squared magnitudes of complex numbers."""
     return np.asarray(values.real**2 + values.imag**2)
+
+
+def _complex(values: Complex) -> Complex:
+    return np.ascontiguousarray(values, np.complex128)
+
+
+def _kernel_arrays(matches: WeightedMatches, weight: Float) -> tuple[Complex, Complex, Float, Float]:
+    return _complex(matches.prev), _complex(matches.next), packed(matches.variance), packed(weight)
+
+
+def best_similarity(matches: WeightedMatches, vote: Float, parameters: MotionParameters) -> Complex:
+    """Return the residuals (k,) from the one of the `Hypotheses` whose inliers have the most votes (k,)."""
+    if not kernels.USED:
+        return Hypotheses(matches, vote, parameters).best(vote)
+    thresholds, residual = parameters.homography, np.empty(len(vote), np.complex128)
+    model_variance, damping = ((px * matches.pixel) ** 2 for px in (parameters.model_error_px, parameters.local_px))
+    arrays = *_kernel_arrays(matches, vote), _uniform_draws(thresholds.hypotheses), residual
+    kernels.compiled.best_similarity(*arrays, model_variance, thresholds.inlier_sigmas, damping)
+    return residual
 
 
 class Hypotheses:
@@ -106,14 +130,9 @@ class Hypotheses:
         model_variance = (parameters.model_error_px * matches.pixel) ** 2
         # By default this is stricter than `WeightedMatches.agreement`: a match's variance counts only half as much.
         squared_tolerance = model_variance + parameters.homography.inlier_sigmas**2 / 2 * matches.variance
+        squared_residual = squared(flow - self._similarities[:, :1] * points - self._similarities[:, 1:])
         # How well each match fits each hypothesis, from 0 to 1.
-        self._scores = np.empty((len(self._similarities), len(points)), np.float32)
-        if kernels.USED:
-            inputs = as_points(points), as_points(flow), squared_tolerance[None], self._similarities.view(np.float64)
-            kernels.compiled.score_similarities(*inputs, self._scores)
-        else:
-            squared_residual = squared(flow - self._similarities[:, :1] * points - self._similarities[:, 1:])
-            np.divide(squared_tolerance, squared_tolerance + squared_residual, out=self._scores)
+        self._scores = np.asarray(squared_tolerance / (squared_tolerance + squared_residual), np.float32)
 
     def best(self, vote: Float) -> Complex:
         """Return the residuals (k,) of the hypothesis whose inliers have the most votes (k,), which may be negative."""
@@ -128,22 +147,31 @@ def _uniform_draws(count: int) -> Float:
     return np.random.default_rng(0).random((2, count))
 
 
+class _Limits(NamedTuple):
+    """The squared lengths that control IRLS, in units.
+
+    The robust scale is the residual at which the weight of an exact match falls to a quarter.
+    """
+
+    squared_scale_min: float
+    squared_scale_max: float
+    """The limits of the robust scale when it adapts."""
+    model_variance: float
+    """The error that the motion model has even with exact matches."""
+    distortion_variance_min: float
+    distortion_variance_per_flow: float
+    """The prior variance of zoom and distortion grows by this factor with the pair's median squared flow."""
+
+
 class _Problem(NamedTuple):
-    """The input of IRLS. The robust scale is the residual at which the weight of an exact match falls to a quarter."""
+    """The input of IRLS."""
 
     matches: WeightedMatches
     basis: Float | None
     """(m, k) values of additional basis functions at the matches."""
-    base_weight: Float
-    """(k,) weight of each match at a residual of zero."""
-    prior_per_noise: Float
-    """(8, 8) penalty on zoom and distortion, which is multiplied by the total noise of the inliers."""
     squared_scales: Float
     """The squared robust scale of each iteration; 0 lets it adapt to the residuals."""
-    squared_scale_range: tuple[float, float]
-    """The limits of the squared scale when it adapts."""
-    model_variance: float
-    """The squared error that the motion model has even with exact matches."""
+    limits: _Limits
 
 
 class _Solution(NamedTuple):
@@ -177,25 +205,21 @@ def fit_homography(
             object, and then follows the inliers' residuals, so that it grows in a scene with parallax.
     """
     thresholds, pixel = parameters.homography, matches.pixel
-    precision = _relative_precision(matches, parameters)
     squared_inlier_distance = (parameters.inlier_px * pixel) ** 2
-    # The prior variance of zoom and distortion grows with the pair's motion.
-    distortion_variance = squared_inlier_distance / 2 + parameters.distortion**2 * median(squared(matches.flow))
-    prior_per_noise = (_DISTORTION_PENALTY + _ZOOM_PENALTY) / (distortion_variance * thresholds.prior_matches)
-    squared_scale_min = squared_inlier_distance * thresholds.initial_scale_ratio**2
-    problem = _Problem(
-        matches,
-        basis,
-        base_weight=matches.weight * precision,
-        prior_per_noise=prior_per_noise,
-        squared_scales=(np.array(scales_px or (0.0,) * thresholds.iterations_max) * pixel) ** 2,
-        squared_scale_range=(squared_scale_min, (parameters.local_px * pixel) ** 2),
+    limits = _Limits(
+        squared_scale_min=squared_inlier_distance * thresholds.initial_scale_ratio**2,
+        squared_scale_max=(parameters.local_px * pixel) ** 2,
         model_variance=(parameters.model_error_px * pixel) ** 2,
+        distortion_variance_min=squared_inlier_distance / 2,
+        distortion_variance_per_flow=parameters.distortion**2,
     )
-    solution = _solve_with_kernel(problem, residual, parameters) if kernels.USED else None
-    if solution is None:
-        solution = _solve_with_numpy(problem, residual, parameters)
+    squared_scales = np.array([(scale * pixel) ** 2 for scale in scales_px or (0.0,) * thresholds.iterations_max])
+    problem = _Problem(matches, basis, squared_scales, limits)
+    if kernels.USED and (fit := _fit_with_kernel(problem, residual, parameters)):
+        return fit
 
+    precision = _relative_precision(matches, parameters)
+    solution = _solve_with_numpy(problem, residual, precision, parameters)
     H_next_prev = _IDENTITY.copy()
     H_next_prev.flat[:8] += solution.unknowns[:8]
     term_x, term_y = solution.unknowns[8:].reshape(2, -1)
@@ -225,7 +249,9 @@ def _displacement_variance(
     return float(noise_variance * total_weight / independent_matches * mean_leverage)
 
 
-def _solve_with_numpy(problem: _Problem, residual: Complex, parameters: MotionParameters) -> _Solution:
+def _solve_with_numpy(
+    problem: _Problem, residual: Complex, precision: Float, parameters: MotionParameters
+) -> _Solution:
     """Run IRLS from the residuals (k,) of an initial motion, until the total weight of the inliers levels off."""
     matches, thresholds = problem.matches, parameters.homography
     design = _design_matrix(matches.prev, matches.next, problem.basis)
@@ -233,18 +259,22 @@ def _solve_with_numpy(problem: _Problem, residual: Complex, parameters: MotionPa
     unknown_count = len(design) - 1
     ridge = np.diag(np.where(np.arange(unknown_count) < 8, _RIDGE, thresholds.basis_ridge))
     squared_match_tolerance = thresholds.inlier_sigmas**2 * matches.variance
-    squared_scale_min, squared_scale_max = problem.squared_scale_range
+    squared_scale_min, squared_scale_max, model_variance, distortion_variance, distortion_per_flow = problem.limits
+    distortion_variance += distortion_per_flow * median(squared(matches.flow))
+    # The penalty on zoom and distortion, which is multiplied by the total noise of the inliers.
+    prior_per_noise = (_DISTORTION_PENALTY + _ZOOM_PENALTY) / (distortion_variance * thresholds.prior_matches)
+    base_weight = matches.weight * precision
 
     squared_residual = squared(residual)
     adaptive_squared_scale = squared_scale_min
     previous_total_weight = 0.0
     for iteration, fixed_squared_scale in enumerate(problem.squared_scales):
         squared_scale = (fixed_squared_scale or adaptive_squared_scale) + squared_match_tolerance
-        weight = problem.base_weight / (1 + squared_residual / squared_scale) ** 2 + 1e-12
+        weight = base_weight / (1 + squared_residual / squared_scale) ** 2 + 1e-12
         total_weight = weight.sum()
         equations = (design[:-1] * weight).reshape(unknown_count, -1) @ flat_design.T  # last column: right-hand side
         normal_matrix = equations[:, :-1] + ridge
-        normal_matrix[:8, :8] += weight @ (matches.variance + problem.model_variance) * problem.prior_per_noise
+        normal_matrix[:8, :8] += weight @ (matches.variance + model_variance) * prior_per_noise
         unknowns = np.linalg.solve(normal_matrix, equations[:, -1])
 
         residual_x, residual_y = (flat_design[-1] - unknowns @ flat_design[:-1]).reshape(2, -1)
@@ -259,32 +289,31 @@ def _solve_with_numpy(problem: _Problem, residual: Complex, parameters: MotionPa
     return _Solution(unknowns, normal_matrix[:8, :8], weight, residual_x + 1j * residual_y)
 
 
-def _solve_with_kernel(problem: _Problem, residual: Complex, parameters: MotionParameters) -> _Solution | None:
-    """Run the compiled version of `_solve_with_numpy`. Return None if it cannot solve the equations."""
+def _fit_with_kernel(problem: _Problem, residual: Complex, parameters: MotionParameters) -> RobustFit | None:
+    """Run the compiled version of the fit and its variance. Return None if it cannot solve the equations."""
     matches, thresholds = problem.matches, parameters.homography
-    basis = () if problem.basis is None else problem.basis
-    unknown_count = 8 + 2 * len(basis)
-    # The kernel writes into these three arrays.
-    residual = residual.copy()
-    weight = np.empty(len(residual))
-    equations = np.empty((unknown_count + 1, unknown_count))  # the normal matrix, and the unknowns in the last row
-    is_solved = kernels.compiled.fit_homography(
-        as_points(matches.prev),
-        as_points(matches.next),
-        np.array([problem.base_weight, matches.variance, *basis]),
-        problem.prior_per_noise,
-        problem.squared_scales[None],
-        as_points(residual),
-        weight[None],
-        equations,
+    basis = _NO_BASIS if problem.basis is None else packed(problem.basis)
+    residual, solution = residual.astype(np.complex128), np.empty(9 + 2 * len(basis))  # the kernel writes into both
+    quality = kernels.compiled.fit_homography(
+        *_kernel_arrays(matches, matches.weight),
+        basis,
+        _FORMS,
+        problem.squared_scales,
+        residual,
+        solution,
+        problem.limits,
+        thresholds.prior_matches,
         thresholds.weight_growth_min,
         thresholds.inlier_sigmas,
-        *problem.squared_scale_range,
-        problem.model_variance,
+        thresholds.independent_matches_max,
         _RIDGE,
         thresholds.basis_ridge,
     )
-    return _Solution(equations[-1], equations[:8, :8], weight, residual) if is_solved else None
+    if quality is None:
+        return None
+    mean_squared_residual, variance = quality
+    H_next_prev, term = solution[:9].reshape(3, 3), solution[9:].view(np.complex128)
+    return RobustFit(H_next_prev, term, residual, mean_squared_residual**0.5, variance)
 
 
 def _relative_precision(matches: WeightedMatches, parameters: MotionParameters) -> Float:
@@ -319,3 +348,5 @@ def _frame_moments() -> Float:
 
 
 _FRAME_MOMENTS = _frame_moments()
+_FORMS = np.vstack([_DISTORTION_PENALTY + _ZOOM_PENALTY, _FRAME_MOMENTS])  # both quadratic forms, for the kernel
+_NO_BASIS = np.zeros((0, 1))

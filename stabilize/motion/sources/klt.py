@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
+from functools import lru_cache
 
 import cv2
 import numpy as np
@@ -25,9 +26,14 @@ def klt(pair: PicturePair, guesses: Float32 | None = None) -> PointMatches:
 
 def common_shift(prev: Picture, next_: Picture, parameters: MotionParameters = PARAMETERS) -> Float32:
     """Return the global shift (x, y) in pixels by phase correlation; zero if none stands out."""
-    window = cv2.createHanningWindow((prev.coarse.shape[1], prev.coarse.shape[0]), cv2.CV_32F)
+    window = _hann_window(*prev.coarse.shape)
     shift, response = cv2.phaseCorrelate(prev.coarse - prev.mean, next_.coarse - next_.mean, window)
     return np.array(shift, np.float32) * (COARSE if response > parameters.tracking.phase_response_min else 0)
+
+
+@lru_cache(maxsize=4)
+def _hann_window(rows: int, cols: int) -> Float32:
+    return np.asarray(cv2.createHanningWindow((cols, rows), cv2.CV_32F), np.float32)
 
 
 def _follow(pairs: Sequence[PicturePair]) -> list[PointMatches]:

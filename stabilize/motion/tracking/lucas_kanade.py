@@ -15,6 +15,7 @@ from stabilize import kernels
 from stabilize.core import Float32, UInt8
 from stabilize.motion.parameters import PARAMETERS, MotionParameters
 from stabilize.motion.tracking.levels import combine_levels
+from stabilize.motion.tracking.parameters import LucasKanadeParameters
 
 Level = NDArray[np.int16]
 Pyramid = tuple[Level, ...]
@@ -24,6 +25,7 @@ _Tracked = tuple[Float32, Float32, Float32]
 WINDOW_PX, BORDER_PX = 13, 20  # side of a tracking window, and padding around each level; both must match kernels.h
 # Side of the box filter that estimates the illumination on each level. It must be small to remove bands of flicker.
 LIGHT_PX = 9, 9, 9, 9, 31
+_LIGHT_RADII = np.array(LIGHT_PX, np.intc) // 2
 # Width of the strip that is ignored along the edges of each level, because that filter reads mirrored pixels there.
 # The coarsest level needs none, as its filter covers nearly the whole image.
 EDGE_PX = 3, 3, 3, 3, 0
@@ -34,18 +36,21 @@ LOGARITHM = np.rint(LOG_SCALE * np.log1p(np.arange(256) / LOG_OFFSET)).astype(np
 
 def contrast_pyramid(gray: UInt8) -> Pyramid:
     """Return the local contrast of an image at successively halved sizes, each padded by BORDER_PX."""
+    shapes = [gray.shape]
+    while len(shapes) < len(LIGHT_PX) and min(shapes[-1]) > 2 * WINDOW_PX:
+        shapes.append(tuple((side + 1) // 2 for side in shapes[-1]))
+    if kernels.takes(gray) and len(gray) > 1:
+        padded = tuple(np.empty((rows + 2 * BORDER_PX, cols + 2 * BORDER_PX), np.int16) for rows, cols in shapes)
+        kernels.compiled.contrast_pyramid(gray, LOGARITHM, _LIGHT_RADII, *padded)
+        return padded
     levels = [cv2.LUT(gray, LOGARITHM)]
-    while len(levels) < len(LIGHT_PX) and min(levels[-1].shape) > 2 * WINDOW_PX:
+    for _ in shapes[1:]:
         levels.append(cv2.pyrDown(levels[-1]))
     return tuple(_contrast(np.asarray(level, np.int16), side) for level, side in zip(levels, LIGHT_PX, strict=False))
 
 
 def _contrast(level: Level, side: int) -> Level:
     """Subtract the mean over `side` x `side` pixels from a logarithmic image, and add a mirrored border."""
-    if kernels.USED and min(level.shape) > BORDER_PX:
-        out = np.empty([length + 2 * BORDER_PX for length in level.shape], np.int16)
-        kernels.compiled.local_contrast(level, out, side // 2)
-        return out
     contrast = level - cv2.blur(level, (side, side))
     return np.asarray(cv2.copyMakeBorder(contrast, *(BORDER_PX,) * 4, cv2.BORDER_REFLECT_101), np.int16)
 
@@ -67,12 +72,35 @@ def track_points(
     points, guesses = np.ascontiguousarray(points, np.float32), np.array(guesses, np.float32, order="C")
     gain = np.asarray(LOG_SCALE / (brightness + LOG_OFFSET), np.float32)
     measured = np.empty((len(first), len(points), 5), np.float32)
-    for level in reversed(range(len(first) if len(points) else 0)):
-        _measure(first[level], second[level], level, (points, gain, guesses), measured[level], parameters=parameters)
+    if kernels.USED and max(first[0].shape) <= kernels.compiled.SIDE_MAX:
+        _measure_with_kernel(first, second, (points, gain, guesses), measured, parameters.lucas_kanade)
+    elif len(points):
+        for level in reversed(range(len(first))):
+            _measure(
+                first[level], second[level], level, (points, gain, guesses), measured[level], parameters=parameters
+            )
     matches = combine_levels(points, measured, parameters)
     found, (x, y, weight, error) = matches[:, :2], matches.T
     height, width = (side - 2 * BORDER_PX for side in first[0].shape)
     return found, weight * ((x >= 0) & (x <= width - 1) & (y >= 0) & (y <= height - 1)), error
+
+
+def _guess_limits(thresholds: LucasKanadeParameters) -> tuple[float, float]:
+    """Return the smallest correlation and the largest squared ratio of a result that serves as the next level's guess.
+
+    They are looser than those of a final match.
+    """
+    return thresholds.correlation_min / 2, 2 * thresholds.ratio_max_px**2
+
+
+def _measure_with_kernel(
+    first: Pyramid, second: Pyramid, tracked: _Tracked, out: Float32, thresholds: LucasKanadeParameters
+) -> None:
+    """Run the compiled version of `_measure` on all levels, into `out` (levels, k, 5)."""
+    points, gain, guesses = tracked
+    by_level = np.array(list(zip(EDGE_PX, thresholds.noise_levels, strict=False)), np.float32)
+    search = thresholds.iterations_max, thresholds.step_min_px, thresholds.pixel_locking_px, *_guess_limits(thresholds)
+    kernels.compiled.measure_levels(points, gain, by_level, guesses, out.reshape(-1, 5), search, *first, *second)
 
 
 def _measure(
@@ -81,19 +109,7 @@ def _measure(
     """Track the points on one level into `out` (k, 5), for `combine_levels`. Good results replace the guesses."""
     thresholds = parameters.lucas_kanade
     (points, gain, guesses), scale = tracked, 2**level
-    # A result may serve as the next level's guess under looser limits than those of a final match.
-    correlation_min, squared_ratio_max = thresholds.correlation_min / 2, 2 * thresholds.ratio_max_px**2
-    if kernels.USED and max(prev.shape) <= kernels.compiled.SIDE_MAX:
-        search = (
-            thresholds.iterations_max,
-            EDGE_PX[level],
-            thresholds.step_min_px * (1 + level),
-            scale,
-            thresholds.pixel_locking_px,
-        )
-        limits = thresholds.noise_levels[level], correlation_min, squared_ratio_max
-        kernels.compiled.refine_matches(prev, next_, points, gain[None], guesses, out, *search, *limits)
-        return
+    correlation_min, squared_ratio_max = _guess_limits(thresholds)
     images = prev.astype(np.float32), next_.astype(np.float32)
     prev_xy, next_xy = points / scale, guesses / scale
     parts = [slice(start, start + 1024) for start in range(0, len(points), 1024)]  # OpenCV's maps have under 2^15 rows

@@ -16,6 +16,7 @@ from itertools import islice, pairwise
 import numpy as np
 from numpy.typing import NDArray
 
+from stabilize import kernels
 from stabilize.motion.fitting.models import as_complex, as_points
 from stabilize.motion.observer import FlowCallback, TrackedPoints
 from stabilize.motion.parameters import PARAMETERS, MotionParameters
@@ -29,6 +30,8 @@ from stabilize.motion.sources import (
     available_sources,
 )
 from stabilize.motion.tracking.corners import MARGIN_PX, Corners
+from stabilize.motion.tracking.parameters import TrackingParameters
+from stabilize.motion.tracking.stored_matches import match_arrays
 from stabilize.motion.tracking.view import View
 from stabilize.settings import Device
 
@@ -142,6 +145,8 @@ def continue_tracks(
         parameters: The thresholds of tracking.
     """
     cell_count = fresh.grid[0] * fresh.grid[1]
+    if kernels.USED:
+        return _continue_with_kernel(before, matches, fresh, parameters.tracking)
     points = np.zeros(cell_count, np.complex64)  # x + iy
     points[fresh.cell] = as_complex(fresh.points)
     strength = np.zeros(cell_count, np.float32)
@@ -160,6 +165,19 @@ def continue_tracks(
 
     cell = np.flatnonzero((strength > 0) | (origin >= 0))
     return replace(fresh, points=points[cell, None].view(np.float32), cell=cell, strength=strength[cell], origin=origin)
+
+
+def _continue_with_kernel(
+    before: Corners, matches: PointMatches, fresh: Corners, thresholds: TrackingParameters
+) -> Corners:
+    """Run the compiled version of `continue_tracks`."""
+    cells = fresh.grid[0] * fresh.grid[1]
+    points, strength = np.empty((cells, 2), np.float32), np.empty(cells, np.float32)
+    cell, origin = np.empty(cells, np.intp), np.empty(cells, np.intp)
+    inputs = before.as_arrays()[1], *match_arrays(matches), *fresh.as_arrays()
+    limits = MARGIN_PX / 2, thresholds.error_max_px, thresholds.corner_strength_min, thresholds.snap_px
+    count = kernels.compiled.continue_tracks(*inputs, points, cell, strength, origin, fresh.size, fresh.grid, *limits)
+    return Corners(points[:count], cell[:count], strength[:count], fresh.grid, fresh.size, fresh.hidden, origin)
 
 
 def _best_match_per_cell(
@@ -196,7 +214,13 @@ def _clean_matches(matches: PointMatches, corners: Corners, parameters: MotionPa
         texture = np.minimum(corners.strength / thresholds.corner_strength_min, 1)
         weight = np.where(weight >= thresholds.weight_min, weight, 0) * texture**2
         error_px = thresholds.assumed_error_px / np.sqrt(np.maximum(weight, thresholds.weight_min**2))
-    is_valid = np.isfinite(weight + error_px) & (_max_norm(matches.points) < 2 * max(corners.size))
+    position_max = 2 * max(corners.size)
+    if kernels.USED:
+        given = match_arrays(PointMatches(matches.points, weight, error_px))
+        clean = [np.empty_like(values) for values in given]
+        kernels.compiled.clean_matches(corners.as_arrays()[0], *given, *clean, position_max, thresholds.error_max_px)
+        return PointMatches(*clean)
+    is_valid = np.isfinite(weight + error_px) & (_max_norm(matches.points) < position_max)
     points = as_points(np.where(is_valid & (weight > 0), as_complex(matches.points), as_complex(corners.points)))
     weight = np.where(is_valid, weight, 0)
     error_px = np.where(is_valid, error_px, thresholds.error_max_px)

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from dataclasses import astuple, replace
+
 import cv2
 import numpy as np
 import pytest
@@ -11,16 +13,18 @@ from stabilize.core import WarpField
 from stabilize.geometry import banded
 from stabilize.geometry.grid import sample
 from stabilize.kernels.status import kernel_status
-from stabilize.motion.fitting.homography import Hypotheses, WeightedMatches, fit_homography
+from stabilize.motion.fitting.homography import WeightedMatches, best_similarity, fit_homography
 from stabilize.motion.fitting.mesh import fit_mesh
 from stabilize.motion.fitting.models import errors, transfer
 from stabilize.motion.layers.subject import _group_motion
 from stabilize.motion.parameters import PARAMETERS
-from stabilize.motion.sources import PicturePair, prepare
+from stabilize.motion.sources import PicturePair, PointMatches, prepare
 from stabilize.motion.sources.klt import klt
-from stabilize.motion.tracking.corners import corners
+from stabilize.motion.tracking.corners import Corners, corners
 from stabilize.motion.tracking.levels import combine_levels
 from stabilize.motion.tracking.lucas_kanade import contrast_pyramid, track_points
+from stabilize.motion.tracking.stored_matches import kept_matches, median_residuals, weighted_matches
+from stabilize.motion.tracking.tracks import _clean_matches, continue_tracks
 from stabilize.path.crop_solver import interior_point
 from stabilize.rendering.filters.colour_transform import ColourTransform
 from stabilize.rendering.filters.cube import Lut, Table
@@ -172,7 +176,7 @@ def test_points_that_are_nowhere_are_not_found():
 
 
 @built
-@pytest.mark.parametrize("shape", [(21, 21), (45, 83), (360, 640)])
+@pytest.mark.parametrize("shape", [(2, 16), (9, 31), (21, 21), (45, 83), (217, 231), (360, 640)])
 def test_the_local_contrast_is_that_of_opencv(shape):
     gray = np.random.default_rng(0).choice(np.array([0, 90, 255], np.uint8), shape)
     for compiled, plain in zip(*with_and_without(lambda: contrast_pyramid(gray)), strict=True):
@@ -202,7 +206,7 @@ def test_the_homography_is_fitted_as_by_numpy(count, extent, terms):
     matches = WeightedMatches(prev, next_, (rng.uniform(0.05, 0.3, count) * pixel) ** 2, rng.random(count), pixel)
 
     def fit():
-        start = Hypotheses(matches, matches.weight, PARAMETERS).best(matches.weight)
+        start = best_similarity(matches, matches.weight, PARAMETERS)
         hats = np.maximum(1 - np.abs((prev.imag + 1) / 2 * (terms - 1) - np.arange(terms)[:, None]), 0)
         return fit_homography(matches, start, PARAMETERS, *((hats, (1.0, 0.5, 0.2)) if terms else ()))
 
@@ -211,7 +215,57 @@ def test_the_homography_is_fitted_as_by_numpy(count, extent, terms):
     np.testing.assert_allclose(compiled.H_next_prev, plain.H_next_prev, atol=1e-7)
     np.testing.assert_allclose(compiled.residual, plain.residual, atol=1e-7)
     np.testing.assert_allclose(compiled.term, plain.term, atol=1e-7)
-    assert compiled.variance == pytest.approx(plain.variance, rel=1e-4)
+    assert (compiled.variance, compiled.spread) == pytest.approx((plain.variance, plain.spread), rel=1e-4, abs=1e-15)
+    np.testing.assert_allclose(*with_and_without(lambda: matches.agreement(plain.residual, pixel)), rtol=1e-12)
+
+
+@built
+@pytest.mark.parametrize("count", [1, 9, 300])
+def test_the_similarity_with_the_most_votes_is_chosen_as_by_numpy(count):
+    rng, pixel = np.random.default_rng(2), 1 / 320
+    prev, is_object = rng.uniform(-1, 1, (count, 2)) @ (1, 1j), np.arange(count) % 3 > 0
+    next_ = prev * np.where(is_object, 1.02j**0.02, 1) + 0.03 + rng.normal(0, 0.1 * pixel, (count, 2)) @ (1, 1j)
+    matches = WeightedMatches(prev, next_, np.full(count, (0.1 * pixel) ** 2), np.ones(count), pixel)
+    compiled, plain = with_and_without(lambda: best_similarity(matches, np.where(is_object, -0.2, 1), PARAMETERS))
+    np.testing.assert_allclose(compiled, plain, atol=0.3 * pixel)  # Equal votes may round either way.
+    assert np.abs(compiled[~is_object]).max() < pixel
+
+
+def random_tracks(count, weight_max=1.0):
+    """Corners in some cells of a 250x130 frame, and matches of which some are absent, outside or not finite."""
+    rng, found = np.random.default_rng(count), corners(texture(130, 250), strength_min=0)
+    some = np.sort(rng.choice(len(found.cell), count, replace=False))
+    found = replace(found, points=found.points[some], cell=found.cell[some], strength=found.strength[some])
+    points = (found.points + rng.normal(0, 8, (count, 2))).astype(np.float32)
+    weight, error_px = rng.uniform(-0.2, weight_max, count).clip(0), rng.uniform(0, 1.3, count).round(1)
+    points[3::20], error_px[5::20] = np.nan, np.inf
+    return found, PointMatches(points, np.float32(weight), np.float32(error_px))
+
+
+@built
+@pytest.mark.parametrize("count", [0, 1, 30, 72])
+def test_tracks_are_cleaned_continued_and_weighed_as_by_numpy(count):
+    (before, raw), (fresh, _) = random_tracks(count), random_tracks(60)
+    matches, plain = with_and_without(lambda: _clean_matches(raw, before, PARAMETERS))
+    np.testing.assert_equal(astuple(matches), astuple(plain))
+    np.testing.assert_equal(*with_and_without(lambda: astuple(continue_tracks(before, matches, fresh))))
+    (compiled, cell), (plain, plain_cell) = with_and_without(lambda: weighted_matches(before, matches))
+    for ours, expected in zip((*astuple(compiled), cell), (*astuple(plain), plain_cell), strict=True):
+        np.testing.assert_allclose(ours, expected, rtol=1e-12)
+
+
+@built
+@pytest.mark.parametrize(("count", "weight_max"), [(0, 1), (50, 1), (900, 1), (900, 0.31)])
+def test_matches_are_selected_and_summarised_as_by_numpy(count, weight_max):
+    rng, extent, H = np.random.default_rng(1), (1, 0.52), np.array([[1.01, 0, 0.02], [0, 1, 0], [0.01, 0, 1]])
+    points = rng.uniform(0, (249, 129), (count, 2)).astype(np.float32)
+    found = Corners(points, np.arange(count), np.float32(rng.integers(0, 9, count) / 100), (30, 30), (250, 130))
+    weight = np.float32(rng.uniform(0, weight_max, count))
+    matches = PointMatches(np.float32(points + rng.normal(0, 3, points.shape)), weight, weight)
+    kept, plain = with_and_without(lambda: kept_matches(found, matches, extent))
+    for ours, expected in zip(astuple(kept), astuple(plain), strict=True):
+        np.testing.assert_allclose(ours, expected, atol=1e-6)
+    np.testing.assert_allclose(*with_and_without(lambda: median_residuals(kept, H, extent)), rtol=1e-3)
 
 
 @built
