@@ -1,12 +1,12 @@
 """Readers for gyroscope logs, one per format."""
 
+from stabilize.gyro.locations import side_files
 from stabilize.gyro.readers.discovery import (
     Candidate,
     embedded_log,
     find_log,
     find_logs,
     logs_beside,
-    side_files,
     video_log,
 )
 from stabilize.gyro.readers.formats import READERS, Reader, read_log

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import os
 from collections.abc import Callable
 from dataclasses import replace
 from itertools import pairwise
@@ -42,12 +41,6 @@ def read_columns(
     note = f"only the rows marked {form.marks[0][1]!r} were read; {table.unmarked} of {total} rows were skipped"
     warnings = (*log.warnings, note) if table.unmarked > UNMARKED_MAX * total else log.warnings
     return replace(log, notes=(*log.notes, note), warnings=warnings)
-
-
-def file_beside(path: Path, name: str) -> Path | None:
-    """Return the regular file called `name` in the folder of `path`; None where there is none."""
-    beside = path.parent / name
-    return beside if os.path.isfile(beside) else None  # Path.is_file() raises OSError where a name is too long
 
 
 def add_from_file(log: GyroLog, path: Path, add: Callable[[GyroLog, Path], GyroLog]) -> GyroLog:

@@ -6,8 +6,8 @@ import os
 from collections.abc import Iterator
 from pathlib import Path
 
+from stabilize.gyro.locations import file_beside
 from stabilize.gyro.readers import dvs, programs
-from stabilize.gyro.readers.assemble import file_beside
 from stabilize.gyro.readers.folders import folder_logs
 
 # (end of the log's name, end of the name of a file that is read with it)

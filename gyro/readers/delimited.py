@@ -10,8 +10,9 @@ from pathlib import Path
 import numpy as np
 
 from stabilize.gyro.errors import LogError, NoMotionError
+from stabilize.gyro.locations import file_beside
 from stabilize.gyro.log import Float, GyroLog
-from stabilize.gyro.readers.assemble import add_from_file, file_beside, read_columns
+from stabilize.gyro.readers.assemble import add_from_file, read_columns
 from stabilize.gyro.readers.columns import Columns, columns_by_name, columns_by_value, requested_columns
 from stabilize.gyro.readers.layout import NUMBERS_MIN, Head, TooManyColumnsError, inspect_head, read_head
 from stabilize.gyro.readers.ois_table import with_ois_columns

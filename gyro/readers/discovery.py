@@ -3,20 +3,17 @@
 from __future__ import annotations
 
 import logging
-import re
 from collections.abc import Iterator
 from dataclasses import dataclass, replace
 from pathlib import Path
 
 from stabilize.gyro.errors import GyroError, InputError, LogError, NoLogError
+from stabilize.gyro.locations import side_files
 from stabilize.gyro.log import GyroLog, TooFewSamplesError
 from stabilize.gyro.readers import (
-    dvs,
     gopro,
     telemetry,
-    videoimu,
 )
-from stabilize.gyro.readers.assemble import file_beside
 from stabilize.gyro.readers.formats import READERS, detect_format, read_head, read_log, read_with_telemetry_parser
 from stabilize.gyro.readers.mp4_boxes import track_ids
 from stabilize.gyro.readers.options import ReadOptions
@@ -27,15 +24,7 @@ logger = logging.getLogger("stabilize.gyro.readers")
 IN_TRAILER = ("insta360",)  # embedded formats that are appended to the end of the video file
 IN_TRACK = ("djmd", "rtmd", "camm", "gpmf")  # embedded formats that are a data track of the container
 
-# A sidecar log is named like the video's stem plus one of these endings. They are listed in order of preference.
-SIDE_FILES = (
-    ".gcsv", ".csv", ".tsv", ".txt", ".raw", "_gyro.txt", "_gyro.csv", "gyro.csv", ".bin", ".bbl", ".pb3", ".jsonl",
-    ".bfl", ".bfl.csv", ".bbl.csv",
-)  # fmt: skip
 BLACKBOX_SUFFIXES = (".bfl", ".bbl")  # binary logs of Betaflight's flight recorder, the "blackbox"
-# Cameras that number their logs like their videos: RunCam 5 (RC_0030_210719221659.MP4) and iFlight GOCam
-_NUMBERED_VIDEO = re.compile(r"(?:RC|IF-RC\d*)_(\d{4})(?:_.*)?", re.ASCII)
-_NUMBERED_LOGS = ("RC_GyroData{}.csv", "gyroDate{}.csv", "gyroData{}.csv")
 
 
 @dataclass(frozen=True, slots=True)
@@ -160,28 +149,6 @@ def video_log(video: Path | str, log: Path | str | None = None, options: ReadOpt
     """
     file = log or find_log(video)
     return embedded_log(video) if file is None else read_log(file, options)
-
-
-def side_files(video: Path | str) -> Iterator[Path]:
-    """Find the files beside a video whose names suggest a log, without checking their format.
-
-    Args:
-        video: Path of the video.
-
-    Yields:
-        The files with the video's stem, then those with its number, such as `RC_GyroData0030.csv`, or with a fixed
-            name, such as `video_meta.pb3`.
-    """
-    video = Path(video)
-    for ending in SIDE_FILES:
-        beside = file_beside(video, video.stem + ending) or file_beside(video, video.stem + ending.upper())
-        if beside is not None and beside != video:
-            yield beside
-    if numbered := _NUMBERED_VIDEO.fullmatch(video.stem):
-        yield from filter(None, (file_beside(video, name.format(numbered[1])) for name in _NUMBERED_LOGS))
-    # The Android app VideoIMUCapture and the DVS dataset (Shi et al. 2022) keep one recording in each folder.
-    app_log = file_beside(video, videoimu.LOG_NAME) if video.stem == videoimu.VIDEO_STEM else None
-    yield from filter(None, [app_log, dvs.clip_log(video.parent)])
 
 
 def _has_reader(path: Path) -> bool:

@@ -7,9 +7,7 @@ The dataset has one folder per clip, with the video, `gyro_log_ID.txt`, `ois_log
 from __future__ import annotations
 
 import json
-import os
 from dataclasses import replace
-from itertools import islice
 from pathlib import Path
 
 import numpy as np
@@ -17,8 +15,9 @@ import numpy as np
 from stabilize.files import read_text
 from stabilize.gyro.errors import LogError, file_errors
 from stabilize.gyro.lens.model import simple_lens
+from stabilize.gyro.locations import DVS_LOG_START, file_beside, is_text_name, only_text_file
 from stabilize.gyro.log import Float, GyroLog, OisLog
-from stabilize.gyro.readers.assemble import add_from_file, file_beside, read_columns
+from stabilize.gyro.readers.assemble import add_from_file, read_columns
 from stabilize.gyro.readers.cells import number
 from stabilize.gyro.readers.columns import Columns
 from stabilize.gyro.readers.options import ReadOptions
@@ -26,10 +25,9 @@ from stabilize.gyro.readers.table import TextForm, read_table
 from stabilize.gyro.readers.units import READOUT_MAX_S
 
 GYRO_END, OIS_END, FRAME_END = "_gyro.txt", "_ois.txt", "_frame.txt"
-GYRO_START, OIS_START, FRAME_START = "gyro_log", "ois_log", "frame_timestamps"
+GYRO_START, OIS_START, FRAME_START = DVS_LOG_START, "ois_log", "frame_timestamps"
 CALIBRATION, CALIBRATION_BYTES_MAX = "calib.txt", 1 << 16
 FLOW_FOLDERS = ("flo", "flo_back")  # of a clip, with one file per frame
-ENTRIES_MAX = 1000  # of a folder that are searched: that of a clip has about ten
 FRAME_SIZE = (1920, 1080)
 _FORM = TextForm(None, 0)
 SHIFT_MAX_COUNTS = 400.0  # of lens shift: a tenth of the frame's width, a few times that of phones
@@ -44,7 +42,7 @@ def sniff(head: bytes, path: Path) -> bool:
     if len(cells) not in (5, 6) or any(number(cell) is None for cell in cells):
         return False
     # Other programs call their logs gyro_log, too; these have two integer clocks around the rates.
-    authors = _has_start(path.name, GYRO_START) and cells[0].isdecimal() and cells[4].isdecimal() and len(cells) == 6
+    authors = is_text_name(path.name, GYRO_START) and cells[0].isdecimal() and cells[4].isdecimal() and len(cells) == 6
     return authors or path.name.endswith(GYRO_END[1:])
 
 
@@ -64,12 +62,12 @@ def companions(path: Path) -> tuple[Path | None, Path | None, Path | None]:
     if path.name.endswith(GYRO_END):
         stem = path.name.removesuffix(GYRO_END)
         return file_beside(path, stem + OIS_END), file_beside(path, stem + FRAME_END), None
-    if not _has_start(path.name, GYRO_START):
+    if not is_text_name(path.name, GYRO_START):
         return None, None, None
     ending, alone = path.name.removeprefix(GYRO_START), clip_log(path.parent) is not None
     # The authors' loader ignores the IDs, so they need not be equal where the folder holds one clip.
     ois, frames = (
-        file_beside(path, start + ending) or (_only_file(path.parent, start) if alone else None)
+        file_beside(path, start + ending) or (only_text_file(path.parent, start) if alone else None)
         for start in (OIS_START, FRAME_START)
     )
     return ois, frames, file_beside(path, CALIBRATION)
@@ -77,29 +75,16 @@ def companions(path: Path) -> tuple[Path | None, Path | None, Path | None]:
 
 def clip_log(folder: Path) -> Path | None:
     """Return the gyroscope's file in the folder of one clip; None where there is none, or several."""
-    return _only_file(folder, GYRO_START)
+    return only_text_file(folder, GYRO_START)
 
 
 def gyroscope_of(path: Path) -> Path | None:
     """Return the gyroscope's file that a file of lens shift or frames belongs to; None for any other file."""
-    names = [GYRO_START + path.name.removeprefix(s) for s in (OIS_START, FRAME_START) if _has_start(path.name, s)]
+    names = [GYRO_START + path.name.removeprefix(s) for s in (OIS_START, FRAME_START) if is_text_name(path.name, s)]
     if names:
         return file_beside(path, names[0]) or clip_log(path.parent)
     names = [path.name.removesuffix(end) + GYRO_END for end in (OIS_END, FRAME_END) if path.name.endswith(end)]
     return file_beside(path, names[0]) if names else None
-
-
-def _has_start(name: str, start: str) -> bool:
-    return name.startswith(start) and name.lower().endswith(".txt")
-
-
-def _only_file(folder: Path, start: str) -> Path | None:
-    try:
-        with os.scandir(folder) as entries:
-            names = [one.name for one in islice(entries, ENTRIES_MAX) if _has_start(one.name, start) and one.is_file()]
-    except (OSError, ValueError):
-        return None
-    return folder / names[0] if len(names) == 1 else None
 
 
 def _with_ois(log: GyroLog, path: Path) -> GyroLog:

@@ -7,8 +7,9 @@ from pathlib import Path
 
 from stabilize.files import read_text
 from stabilize.gyro.errors import LogError, file_errors
+from stabilize.gyro.locations import file_beside
 from stabilize.gyro.log import GyroLog
-from stabilize.gyro.readers.assemble import add_from_file, file_beside, read_columns
+from stabilize.gyro.readers.assemble import add_from_file, read_columns
 from stabilize.gyro.readers.columns import Columns
 from stabilize.gyro.readers.options import ReadOptions
 from stabilize.gyro.readers.table import TextForm

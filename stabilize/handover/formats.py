@@ -10,7 +10,7 @@ from typing import Literal
 from stabilize.errors import UsageError, file_errors
 from stabilize.files import check_distinct, check_target, write_bytes
 from stabilize.files.images import PLACEHOLDER
-from stabilize.gyro.readers.discovery import SIDE_FILES
+from stabilize.gyro.locations import SIDE_FILES
 from stabilize.handover import mlt, otio, stmap, tables, tracking, trf, tum, vidstab
 from stabilize.handover.footage import Footage
 from stabilize.handover.gyroflow import gyroflow_files

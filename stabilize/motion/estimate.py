@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import logging
 from collections.abc import Generator, Iterable, Iterator, Sequence
-from contextlib import ExitStack, closing
+from contextlib import closing
 from dataclasses import replace
 from fractions import Fraction
 from itertools import takewhile, tee
@@ -20,7 +20,6 @@ from stabilize.motion.parts import in_parts, part_starts
 from stabilize.motion.records import FrameCallback, collect
 from stabilize.motion.sources import SOURCES
 from stabilize.motion.sphere.atlas import Atlas
-from stabilize.motion.stage_process import has_cores_for_process
 from stabilize.motion.stream import Keep, MotionStream, picture_size, tracker_parameters
 from stabilize.motion.tracking.tracks import follow_views
 from stabilize.motion.tracking.view import Shown, View, prepare_view
@@ -32,7 +31,7 @@ from stabilize.video.stereo_packing import Packing
 logger = logging.getLogger(__name__)
 
 T = TypeVar("T")
-AHEAD_FRAMES = 16  # tracked before they are needed
+AHEAD_FRAMES = 36  # tracked before they are needed; the layer classifier passes as many on at once
 PREPARING_THREADS = 2  # find the corners of the next frames while the tracker works, if there are cores for them
 
 
@@ -116,11 +115,9 @@ def estimate_frames(
         config.flow,
         "key frames" if config.reference else "the previous frame",
     )
-    processes = ExitStack()
 
     def estimate(views: Iterable[View], of_eye: MotionConfig = config) -> Iterator[tuple[int, FrameMotion]]:
         def begin(first: int | None) -> MotionStream:
-            owner = processes if has_cores_for_process() else None
             return MotionStream(
                 geometry,
                 time_base,
@@ -128,7 +125,6 @@ def estimate_frames(
                 keep,
                 first_pts=first,
                 look_ahead_max=look_ahead_max,
-                process_owner=owner,
                 observed=observed,
                 parameters=parameters,
             )
@@ -143,12 +139,12 @@ def estimate_frames(
         pictures = ((pts, atlas.render(equirect)) for pts, equirect in pictures)
     if eyes is None:
         tracked = _views(pictures, config, time_base, first_pts, tracking, on_flow=on_flow)
-        with processes, prefetch(tracked, AHEAD_FRAMES) as views:
+        with prefetch(tracked, AHEAD_FRAMES) as views:
             yield from estimate(_counted(views, progress))
         return
     halves = ([(pts, half.copy()) for half in eyes.halves(picture)] for pts, picture in pictures)
     followed = [_views(eye, config, time_base, first_pts, tracking) for eye in _apart(halves)]
-    with processes, prefetch(zip(*followed, strict=True), AHEAD_FRAMES) as pairs:
+    with prefetch(zip(*followed, strict=True), AHEAD_FRAMES) as pairs:
         left, right = _apart(pairs)
         join = of_both_eyes if config.subject is None else with_left_subject
         both = estimate(_counted(left, progress)), estimate(right, replace(config, subject=None))

@@ -88,7 +88,7 @@ def in_parts(
             else:
                 if not (is_end and follower):
                     return
-            open_parts.popleft().stream.finish()  # ends its second process, if it has one
+            open_parts.popleft()
 
     for view in views:
         first_pts = view.pts if first_pts is None else first_pts

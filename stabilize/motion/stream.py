@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from collections import deque
 from collections.abc import Callable
-from contextlib import ExitStack
 from dataclasses import replace
 from fractions import Fraction
 
@@ -28,10 +27,9 @@ from stabilize.motion.shots import ShotFilter
 from stabilize.motion.sources import SOURCES
 from stabilize.motion.sphere.atlas import Atlas
 from stabilize.motion.stage import Stage, push_all
-from stabilize.motion.stage_process import ProcessStage
 from stabilize.motion.tracking.stored_matches import median_residuals
 from stabilize.motion.tracking.tracks import Tracker
-from stabilize.motion.tracking.view import Shown, View, prepare_view, without_pixels
+from stabilize.motion.tracking.view import Shown, View, prepare_view
 from stabilize.nets.person_segmentation import people_net
 from stabilize.settings import MotionConfig
 
@@ -75,8 +73,6 @@ class MotionStream:
         keep: Selects, by their time, the pairs whose matches are stored; None stores none.
         first_pts: The timestamp of time 0; None for that of the first frame pushed.
         look_ahead_max: Largest number of frames that a frame may wait for; None for no limit.
-        process_owner: If given, the camera is fitted in a second process that ends with this stack, except in tripod
-            mode, which needs the pixels.
         parameters: The thresholds of all stages.
         observed: Whether to add `FrameMotion.tracked` and `FrameMotion.fit`.
     """
@@ -90,7 +86,6 @@ class MotionStream:
         *,
         first_pts: int | None = None,
         look_ahead_max: int | None = None,
-        process_owner: ExitStack | None = None,
         parameters: MotionParameters = PARAMETERS,
         observed: bool = False,
     ) -> None:
@@ -112,7 +107,7 @@ class MotionStream:
             self._camera = RotationEstimator(geometry, tick_s, config, parameters, Atlas(size), observed=observed)
         else:
             live_budget = None if is_whole else budget - shots.look_ahead
-            self._add_flat_stages(geometry, tick_s, config, parameters, budget=live_budget, process_owner=process_owner)
+            self._add_flat_stages(geometry, tick_s, config, parameters, budget=live_budget)
         self._config = config
         self._point_tracker: Tracker | None = None  # for views that arrive without matches
         self._last: View | None = None
@@ -134,7 +129,6 @@ class MotionStream:
         parameters: MotionParameters,
         *,
         budget: int | None,
-        process_owner: ExitStack | None,
     ) -> None:
         """Add the layers, masks and camera fit of flat video. Live video has a `budget` of frames left to wait for."""
         delays, is_whole, size = parameters.look_ahead, budget is None, picture_size(geometry, config)
@@ -149,8 +143,6 @@ class MotionStream:
             )
         smoothed = delays.smoother_frames if budget is None else min(delays.live_smoother_frames, budget)
         self._camera = CameraEstimator(geometry, tick_s, config, parameters, smoothed, observed=self._observed)
-        if process_owner is not None and is_whole and not config.reference:
-            self._camera = ProcessStage(self._camera, process_owner)
         if not config.reference:
             still = StillFilter(geometry.half_extent, 2 / max(size), tick_s, parameters, delays.still_frames * is_whole)
             self._motion_stages.append(still)
@@ -186,8 +178,6 @@ class MotionStream:
     def _run(self, views: list[View], is_end: bool) -> list[FrameMotion]:
         for view_stage in self._view_stages:
             views = push_all(view_stage, views, is_end)
-        if isinstance(self._camera, ProcessStage):
-            views = [without_pixels(view) for view in views]
         frames = push_all(self._camera, views, is_end)
         for motion_stage in self._motion_stages:
             frames = push_all(motion_stage, frames, is_end)

@@ -9,7 +9,6 @@ from typing import cast
 from stabilize.core import Float32, StablePath, WarpField
 from stabilize.geometry.fill_reach import NEAR_STEPS, FillReach, fill_reach
 from stabilize.rendering.fill.borders import Surround, pad_black, pad_blur, pad_for_field, pad_mirror
-from stabilize.rendering.fill.neighbours import fill_from_neighbours
 from stabilize.rendering.frames.window import Window
 from stabilize.rendering.retiming.schedule import Slot
 from stabilize.rendering.warp.backends import Warp
@@ -70,6 +69,12 @@ def crop(window: Window, slot: Slot, path: StablePath, out: Frame, warp: Warp) -
     warp(window.centre.frame, path.field(window.centre.index, slot.time_s), out)
 
 
+def _fill_from_neighbours(window: Window, slot: Slot, path: StablePath, out: Frame, warp: Warp) -> Float32 | None:
+    from stabilize.rendering.fill.neighbours import fill_from_neighbours  # imported late: most runs crop
+
+    return fill_from_neighbours(window, slot, path, out, warp)
+
+
 def _padding_composer(surround: Surround) -> Composer:
     """Return a composer that warps the source frame and extends it beyond its edge with `surround`."""
 
@@ -82,7 +87,7 @@ def _padding_composer(surround: Surround) -> Composer:
 
 COMPOSERS: dict[Border, Composer] = {
     "crop": Composer(crop),
-    "fill": Composer(fill_from_neighbours, uses_neighbours=True),
+    "fill": Composer(_fill_from_neighbours, uses_neighbours=True),
     "black": _padding_composer(pad_black),
     "mirror": _padding_composer(pad_mirror),
     "blur": _padding_composer(pad_blur),

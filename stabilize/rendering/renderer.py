@@ -18,7 +18,6 @@ from stabilize.geometry.parameters import SkipParameters
 from stabilize.notes import rendering as rendering_notes
 from stabilize.notes.note import Note
 from stabilize.rendering.compose import COMPOSERS, Composer
-from stabilize.rendering.fill.holds import with_hold_mosaics
 from stabilize.rendering.fill.invented import InventedArea
 from stabilize.rendering.fill.mask import OWN, with_masks
 from stabilize.rendering.frames.matching import FrameMatcher, SourceFrame
@@ -288,8 +287,8 @@ def _composer(
     eye_config = replace(config, restore=None) if restores_stereo else config
     eyes = [_eye_composer(path, eye_config) for _ in range(2 if stereo else 1)]  # each caches data of its own frames
     read_again = partial(_read_again, info, path, config, framing)
-    if path.border == "fill" and stereo is None:
-        eyes = [with_hold_mosaics(eyes[0], path, read_again)]
+    if stereo is None:
+        eyes = [_with_hold_mosaics(eyes[0], path, read_again)]
     if config.pin_overlays:
         from stabilize.rendering.overlays.pinning import with_pinned_overlays
 
@@ -300,10 +299,18 @@ def _composer(
         return eyes[0] if framing is None else inside_bars(eyes[0], framing)
     from stabilize.rendering.stereo import stereo_composer, with_stereo_restoration
 
-    composer = stereo_composer(eyes, stereo)
-    if path.border == "fill":
-        composer = with_hold_mosaics(composer, path, read_again)
+    composer = _with_hold_mosaics(stereo_composer(eyes, stereo), path, read_again)
     return with_stereo_restoration(composer, stereo, config.device) if restores_stereo else composer
+
+
+def _with_hold_mosaics(
+    composer: Composer, path: StablePath, read_again: Callable[[int, int], Generator[SourceFrame]]
+) -> Composer:
+    if path.border != "fill":
+        return composer
+    from stabilize.rendering.fill.holds import with_hold_mosaics  # imported late: most runs crop
+
+    return with_hold_mosaics(composer, path, read_again)
 
 
 def _eye_composer(path: StablePath, config: RenderConfig) -> Composer:

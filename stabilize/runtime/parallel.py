@@ -5,6 +5,7 @@ from __future__ import annotations
 import math
 import os
 import queue
+import sys
 import threading
 from collections import deque
 from collections.abc import Callable, Generator, Hashable, Iterable, Iterator
@@ -20,6 +21,8 @@ S = TypeVar("S")
 T = TypeVar("T")
 
 THREADS_MAX = 16  # each needs about 25 MB of memory
+# The longest wait of a thread that returns from a kernel for the interpreter lock. Python's 5 ms exceed most kernels.
+SWITCH_INTERVAL_S = 3e-4
 _START_TIMEOUT_S = 2.0  # a thread that has not started by then never will
 _processes = 0  # of ours that share the cores, once `prepare_process` has been called; global like the cores
 
@@ -48,6 +51,7 @@ def prepare_process(processes: int = 1) -> None:
 
     from stabilize.runtime import heap
 
+    sys.setswitchinterval(SWITCH_INTERVAL_S)
     heap.reuse()
     heap.share_between_threads()
     os.environ.setdefault("OMP_WAIT_POLICY", "PASSIVE")

@@ -11,6 +11,7 @@ from pathlib import Path
 
 from stabilize.errors import file_errors
 from stabilize.files.reading import PathLike, local_file
+from stabilize.gyro.locations import side_files
 from stabilize.settings import RenderConfig
 from stabilize.settings.config import Config
 from stabilize.settings.regions import IMAGE_SUFFIXES, SEPARATOR, split_regions
@@ -84,15 +85,16 @@ def _is_file(name: str, value: str) -> bool:
 
 def clip_files(video: PathLike | None, config: Config, gyro: PathLike | None = None) -> Iterator[PathLike]:
     """Yield a video, the gyroscope log that is given, the logs beside the video, and the files of the settings."""
-    from stabilize.gyro.readers import logs_beside
-    from stabilize.gyro.readers.companions import log_files
-
     if video is not None:
         yield video
         for chapter in read_manifest(video).chapters:
             yield from clip_files(chapter.file, config)
-    for log in (*([] if gyro is None else [gyro]), *([] if video is None else logs_beside(Path(video)))):
-        yield from log_files(Path(log))
+    if gyro is not None or (video is not None and any(side_files(Path(video)))):
+        from stabilize.gyro.readers import logs_beside  # imported late: most videos have no log
+        from stabilize.gyro.readers.companions import log_files
+
+        for log in (*([] if gyro is None else [gyro]), *([] if video is None else logs_beside(Path(video)))):
+            yield from log_files(Path(log))
     yield from setting_files(config)
 
 

@@ -108,7 +108,8 @@ def _track_through(frames: Sequence[judge.Gray]) -> judge.Float:
 
 def _stack(groups: Sequence[judge.Float]) -> np.ndarray:
     """Stack m groups of tracks (t, k, 2), which differ in k, as complex positions (t, m, k)."""
-    stacked = np.full((len(groups[0]), len(groups), max(group.shape[1] for group in groups)), np.nan, np.complex64)
+    columns = max(1, *(group.shape[1] for group in groups))  # No track may last through a short, violent cut.
+    stacked = np.full((len(groups[0]), len(groups), columns), np.nan, np.complex64)
     for index, group in enumerate(groups):
         stacked[:, index, : group.shape[1]] = group @ (1, 1j)
     return stacked

@@ -14,9 +14,10 @@ from pathlib import Path
 from typing import BinaryIO
 
 from stabilize.gyro.errors import LogError, NoLogError
+from stabilize.gyro.locations import INSTA360_SIGNATURE
 from stabilize.gyro.readers.text import open_log
 
-SIGNATURE = b"8db42d694ccc418790edff439fe026bf"
+SIGNATURE = INSTA360_SIGNATURE
 RECORDS_MAX = 256
 _INDEX = 0
 _FOOTER, _ENDING, _ENTRY = struct.Struct("<32xI4x32s"), struct.Struct("<xBI"), struct.Struct("<BxII")

@@ -25,8 +25,11 @@ NAMES: Table = {
     | moved("stabilize.gyro.readers.formats", "detect_format")
     | moved(
         "stabilize.gyro.readers.discovery",
-        "BLACKBOX_SUFFIXES IN_TRACK IN_TRAILER SIDE_FILES has_camera_metadata stated_by_camera",
-    ),
+        "BLACKBOX_SUFFIXES IN_TRACK IN_TRAILER has_camera_metadata stated_by_camera",
+    )
+    | moved("stabilize.gyro.locations", "SIDE_FILES"),
+    "stabilize.gyro.readers.assemble": moved("stabilize.gyro.locations", "file_beside"),
+    "stabilize.gyro.readers.discovery": moved("stabilize.gyro.locations", "SIDE_FILES"),
     "stabilize.gyro.lens": {"refocused": Today("refocus_lens"), "resized": Today("resize_lens")},
     "stabilize.gyro.lens.calibrate.Calibration": {"views_seen": Today("views_total")},
     "stabilize.gyro.estimate": {"known_settings": Today("prior_settings"), "without_shift": Today("remove_lens_shift")},

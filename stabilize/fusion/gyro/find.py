@@ -11,6 +11,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from stabilize.errors import UsageError
+from stabilize.gyro.locations import may_have_log
 from stabilize.notes import gyro as gyro_notes
 from stabilize.notes.note import Note
 from stabilize.settings import GyroConfig
@@ -24,6 +25,7 @@ if TYPE_CHECKING:
 
 logger = logging.getLogger(__name__)
 
+NO_LOG_FOUND = "no gyro log was found beside or inside %s"
 NO_TELEMETRY_TAGS = ("tmcd", "text")  # codec tags of data tracks that hold only timecodes or chapter titles
 
 
@@ -48,6 +50,12 @@ def candidate_logs(
         GyroError: `log`, or the lens profile or OIS file of the settings, cannot be read.
         UsageError: The settings name an OIS file, but there is no log.
     """
+    may_contain_log = tracks is None or any(t.kind == "data" and t.tag not in NO_TELEMETRY_TAGS for t in tracks)
+    is_joined = bool(read_manifest(video).chapters)
+    # Loading the readers takes longer than analysing a short clip. Other settings are validated with their help.
+    if log is None and config == GyroConfig() and not is_joined and not may_have_log(video, may_contain_log):
+        logger.info(NO_LOG_FOUND, video)
+        return None
     from stabilize.fusion.gyro.chapters import chapter_logs
     from stabilize.gyro.readers import Candidate, ReadOptions, find_logs, parse_columns
     from stabilize.gyro.readers.folders import select_log
@@ -68,14 +76,12 @@ def candidate_logs(
     if log is not None:
         file = select_log(log, video) if os.path.isdir(log) else log
         return _insert_warnings(with_selected_ois([_read_given_log(file, video, options)], ois))
-    may_contain_log = tracks is None or any(t.kind == "data" and t.tag not in NO_TELEMETRY_TAGS for t in tracks)
-    is_joined = bool(read_manifest(video).chapters)
     candidates = chapter_logs(video, options) if is_joined else find_logs(video, options, may_contain_log)
     first = next(candidates, None)
     if first is None:
         if ois not in (None, OIS_OFF):
             raise UsageError(Message(Option("--ois"), " needs a gyro log, and none was found: add ", Option("--gyro")))
-        logger.info("no gyro log was found beside or inside %s", video)
+        logger.info(NO_LOG_FOUND, video)
         return None
     return _insert_warnings(with_selected_ois(chain((first,), candidates), ois))
 

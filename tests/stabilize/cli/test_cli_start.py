@@ -6,6 +6,7 @@ import resource
 import shutil
 import subprocess
 import sys
+from importlib.util import find_spec
 from itertools import product
 from pathlib import Path
 
@@ -59,12 +60,14 @@ def test_a_plain_run_loads_only_what_it_needs(tmp_path):
         "torch",
         "kornia",
         "stabilize.gyro.estimate",
+        "stabilize.rendering.fill.neighbours",
         "stabilize.metrics",
         "scipy.ndimage",
         "scipy.spatial",
         "yaml",
     }
     assert ("scipy.linalg" in modules) != kernels.USED
+    assert ("stabilize.gyro.readers" in modules) == (find_spec("telemetry_parser") is not None)
 
 
 @pytest.mark.slow

@@ -123,12 +123,10 @@ def test_layers_and_the_followed_layer_match_the_scene(tmp_path):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("in_second_process", [False, True])
-def test_observing_does_not_change_the_motion(clip, monkeypatch, in_second_process):
+def test_observing_does_not_change_the_motion(clip):
     config, frames = stabilize.Config(), []
     info = select_video(clip, config)
     plain, _ = measure(info, config)
-    monkeypatch.setattr("stabilize.motion.estimate.has_cores_for_process", lambda: in_second_process)
     observed, _ = measure(info, config, on_pair=frames.append, on_flow=lambda *_: None)
     assert np.array_equal(plain.H_next_prev, observed.H_next_prev) and np.array_equal(plain.mesh, observed.mesh)
     assert [frame.tracked.pts for frame in frames if frame.fit] == plain.timeline.pts[:-1].tolist()

@@ -13,12 +13,7 @@ import pytest
 
 from stabilize import Config
 from stabilize.config import with_settings
-from stabilize.motion import parts as motion_parts
-from stabilize.motion import stage_process
-from stabilize.motion.fitting import camera
-from stabilize.motion.parameters import LookAheadParameters, MotionParameters
 from stabilize.pipeline import analyse, helper_processes, parts, stabilize_video
-from stabilize.pipeline.analysis import measure
 from stabilize.pipeline.source import select_video
 from stabilize.pipeline.source_check import with_source_video
 from stabilize.runtime import parallel
@@ -113,36 +108,6 @@ def test_helpers_measure_the_motion_of_one_process(long_clip, tmp_path, pretend_
     found = measure_in_parts(long_clip, tmp_path, lambda stage, done, total: counts.append(done))
     np.testing.assert_equal(asdict(with_source_video(found, select_video(long_clip, Config()))), asdict(alone))
     assert counts == sorted(counts) and counts[-1] == FRAMES
-
-
-@pytest.mark.slow
-def test_a_second_process_fits_the_same_motion(long_clip, pretend_cores, monkeypatch):
-    pretend_cores(1)
-    info, parameters = probe(long_clip), MotionParameters(inlier_px=0.6)
-    alone, _ = measure(info, Config(), parameters=parameters)
-    pretend_cores(16)
-    monkeypatch.setattr(stage_process.ProcessStage, "_is_child_ready", True)  # the clip would be over before it is
-    monkeypatch.setattr(camera.FieldFitter, "fit", None)  # only another process can do the work
-    np.testing.assert_equal(asdict(measure(info, Config(), parameters=parameters)[0]), asdict(alone))
-
-
-@pytest.mark.slow
-def test_the_second_process_of_a_part_ends_with_that_part(long_clip, pretend_cores, monkeypatch):
-    """At a high frame rate, a part's last frames are final before the time at which it would be cut off."""
-    pretend_cores(16)
-    for name, value in {"PART_S": 24.0, "WARM_UP_S": 8.0}.items():  # six parts, which overlap by eight frames
-        monkeypatch.setattr(motion_parts, name, value)
-    parameters = MotionParameters(look_ahead=LookAheadParameters(smoother_frames=0, still_frames=0))
-    monkeypatch.setattr(stage_process.ProcessStage, "_is_child_ready", False)
-    counts = []
-    before = len(psutil.Process().children())
-    measure(
-        probe(long_clip),
-        Config(),
-        lambda *_: counts.append(len(psutil.Process().children()) - before),
-        parameters=parameters,
-    )
-    assert max(counts) == 2
 
 
 @pytest.mark.slow
