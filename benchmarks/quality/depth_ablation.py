@@ -1,0 +1,126 @@
+"""Switch off each step of `--quality high` in turn, and measure what real clips and generated walks lose."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from dataclasses import asdict
+from pathlib import Path
+from typing import Any
+from unittest.mock import patch
+
+import numpy as np
+
+import stabilize
+from samples import write_clip
+from stabilize.fusion.depth.refinement import refine
+from stabilize.pipeline import refining
+from stabilize.video.probe import probe
+
+from .. import judge
+from ..scenes import Scene
+from ..study import TEXT, Results, Study, table
+from . import depth_warps
+from .corpus.clips import cut_of, track_frames
+from .corpus.comparing import METRICS, mean_and_margin
+from .corpus.scores import Warps, score
+from .corpus.warps import warp_fields, with_value
+from .depth_scores import score_warps
+from .depth_truth import clip_spec, scene_tracks
+
+REAL = ("citywalk", "corridor", "dog", "hallway", "night", "pothole", "selfie", "snowboard", "traffic", "whip")
+WALKS = ("near-lane", "near-market")
+FRAMES = 72
+NEVER, ALWAYS = (1e8, 1e9), (-2, -1)  # ramps that no value reaches, and that every value exceeds
+PARTS: dict[str, tuple[str, object]] = {
+    "weight by texture": ("flow.half_weight_texture", 1e-6),
+    "rejection of nodes that stay in place": ("flow.static_ratio", 0),
+    "calibration of the camera": ("calibration.windows", 0),
+    "calibration on several windows": ("calibration.windows", 1),
+    "depth-aware correction": ("bob.size_range", NEVER),
+    "its test for a straight walk": ("bob.straightness_range", ALWAYS),
+    "its test for a visible bob": ("bob.size_range", ALWAYS),
+    "smoothing of depth within surfaces": ("parallax.layer_iterations", 0),
+    "dense correction": ("dense.tracked_range", NEVER),
+    "its distrust of frames with few tracks": ("dense.tracked_range", ALWAYS),
+    "its distrust of unexplained frames": ("dense.unexplained_range", NEVER),
+    "keeping steady acceleration": ("dense.steady_prior_weight", 1e9),
+    "third round": ("dense.outlier_medians", (14.0, 7.0)),
+    "protection of a moving subject": ("correction.static_fraction_range", ALWAYS),
+    "fading out for a still camera": ("correction.shake_range", ALWAYS),
+}
+"""For each step, a field of `Parameters.fusion.depth`, and the value that switches the step off."""
+VISIBLE_RATIO = 1.1
+
+
+def _once_per(group: Callable[[], object], function: Callable[..., Any]) -> Callable[..., Any]:
+    """Wrap a function so that it is computed once for each value of the parameters that it depends on."""
+    results: dict[object, Any] = {}
+
+    def cached(*args: Any, **kwargs: Any) -> Any:
+        if (key := group()) not in results:
+            results[key] = function(*args, **kwargs)
+        return results[key]
+
+    return cached
+
+
+def _scorer(clip: str, source: Path) -> Callable[[Any], dict[str, float]]:
+    """Write a clip, and return the function that gives the logarithm of each metric for a path."""
+    if clip in REAL:
+        Scene(str(cut_of(clip)), frames=FRAMES).write(source, crf=12)
+        tracks = track_frames(list(judge.frames(source)), judge.frame_rate(source))
+
+        def of_real(path: Any) -> dict[str, float]:
+            scores = score(tracks, Warps.from_fields(*warp_fields(path)))
+            return {name: METRICS[name].loss(0, scores[name]) for name in ("acceleration", "worst_jerk", "bending")}
+
+        return of_real
+    spec = clip_spec(clip)
+    write_clip(spec, source, preset="veryfast", files=False)
+    truth = scene_tracks(spec)
+
+    def of_walk(path: Any) -> dict[str, float]:
+        scores = asdict(score_warps(depth_warps.Warps.from_path(path), spec, truth))
+        return {name: float(np.log(scores[name])) for name in ("near_bob", "bend")}
+
+    return of_walk
+
+
+def measure(clip: str, folder: Path) -> dict[str, dict[str, float]]:
+    """Return the logarithm of each metric's ratio without each step."""
+    scores_of, info = _scorer(clip, folder / "input.mp4"), probe(folder / "input.mp4")
+    motion, parameters, measure_flows = stabilize.analyse(info), stabilize.Parameters(), refine._measure_flows
+    flows = _once_per(lambda: parameters.fusion.depth.flow, lambda *args: list(measure_flows(*args)))
+    trajectory = _once_per(lambda: parameters.fusion.depth.calibration, refining.linked_trajectory)
+
+    def solve() -> dict[str, float]:
+        return scores_of(stabilize.solve(motion, video=info, quality="high", parameters=parameters))
+
+    with (
+        patch.object(refine, "_measure_flows", lambda *args: iter(flows(*args))),
+        patch.object(refining, "linked_trajectory", trajectory),
+    ):
+        default, losses = solve(), {}
+        for title, (name, value) in PARTS.items():
+            parameters = with_value(stabilize.Parameters(), f"fusion.depth.{name}", value)
+            losses[title] = {metric: result - default[metric] for metric, result in solve().items()}
+    return losses
+
+
+def ratios_table(results: Results) -> str:
+    """Tabulate the geometric mean of each ratio, in bold if its confidence interval lies above 1."""
+    columns = {"acceleration": "acceleration", "worst_jerk": "worst jerk", "bending": "bending"}
+    columns |= {"near_bob": "walks: near bob", "bend": "walks: bend"}
+    rows: list[list[str | float]] = []
+    for title in PARTS:
+        clips, cells = [losses[title] for losses in results.values()], []
+        for metric in columns:
+            mean, margin = mean_and_margin([one[metric] for one in clips if metric in one])
+            cells.append(
+                "" if np.isnan(mean) else f"**{np.exp(mean):.3f}**" if mean > margin else f"{np.exp(mean):.3f}"
+            )
+        rows.append([title, *cells, sum(max(one.values()) > np.log(VISIBLE_RATIO) for one in clips)])
+    return table({"switched off": TEXT, **dict.fromkeys(columns.values(), 3), "clips harmed": 0}, rows)
+
+
+STUDY = Study((*REAL, *WALKS), measure, {"high-ablation": ratios_table})
