@@ -15,7 +15,10 @@ from ..study import TEXT, Results, Study, table
 from .held_out import Scene, judge, open_scene
 from .render import render_with_masks
 
-CLIPS = ("brickpath", "citywalk", "corridor", "cup", "dog", "flamingos", "fpv", "gig", "hallway", "hippo", "selfie", "subway")  # fmt: skip
+CLIPS = (
+    *("brickpath", "citywalk", "corridor", "cup", "dog", "flamingos"),
+    *("fpv", "gig", "hallway", "hippo", "selfie", "subway"),
+)
 FRAMES = 40
 VISIBLE_DB = 0.5
 PARTS: dict[str, tuple[str, object]] = {

@@ -19,7 +19,7 @@ from ..quality.corpus.comparing import METRICS, mean_and_margin
 from ..quality.corpus.scores import Scores, Warps, score
 from ..quality.corpus.warps import warp_fields
 from ..scenes import Scene
-from ..study import TEXT, Results, Study, table
+from ..study import TEXT, Results, Study, finite_median, table
 from .flow import RAFT_SMALL
 
 # The clips of the corpus in which the default leaves the most acceleration.
@@ -32,7 +32,7 @@ VISIBLE_RATIO = 1.1
 def shakiest_start(clip: str) -> int:
     """Return the first of the `FRAMES` consecutive frames in which the input's corners accelerate most."""
     before, middle, after = tracks_of(clip).short
-    acceleration = np.ma.median(np.ma.masked_invalid(np.abs(before - 2 * middle + after)), axis=1).filled(0)
+    acceleration = np.nan_to_num([finite_median(frame) for frame in np.abs(before - 2 * middle + after)])
     return int(np.convolve(acceleration, np.ones(FRAMES - 2), "valid").argmax())
 
 

@@ -13,6 +13,7 @@ import numpy as np
 import stabilize
 from samples import write_clip
 from stabilize.fusion.depth.refinement import refine
+from stabilize.fusion.depth.structure.linking import linked_trajectory
 from stabilize.pipeline import refining
 from stabilize.video.probe import probe
 
@@ -91,7 +92,7 @@ def measure(clip: str, folder: Path) -> dict[str, dict[str, float]]:
     scores_of, info = _scorer(clip, folder / "input.mp4"), probe(folder / "input.mp4")
     motion, parameters, measure_flows = stabilize.analyse(info), stabilize.Parameters(), refine._measure_flows
     flows = _once_per(lambda: parameters.fusion.depth.flow, lambda *args: list(measure_flows(*args)))
-    trajectory = _once_per(lambda: parameters.fusion.depth.calibration, refining.linked_trajectory)
+    trajectory = _once_per(lambda: parameters.fusion.depth.calibration, linked_trajectory)
 
     def solve() -> dict[str, float]:
         return scores_of(stabilize.solve(motion, video=info, quality="high", parameters=parameters))

@@ -113,10 +113,10 @@ def measure_levels(
 def clean_matches(points: Float32, /, *matches_and_limits: Any) -> None:
     """Take matches, write matches, and take the largest position and error: `tracking.tracks._clean_matches`."""
 
-def continue_tracks(cell_before: NDArray[np.intp], /, *others: Any) -> int:
-    """Take matches and fresh corners, and write corners and `origin` with a row per cell; return the corners' number.
+def continue_tracks(*arguments: Any) -> int:
+    """Take the earlier corners' cells, their matches and fresh corners; write corners and `origin`, a row per cell.
 
-    The other arguments are the size, the grid, and the limits of `Tracking` in kernels.h.
+    The other arguments are the size, the grid, and the limits of `Tracking` in kernels.h. Return the corners' number.
     """
 
 def weigh_matches(*arguments: Any) -> int:

@@ -33,11 +33,11 @@ def weighted_matches(
     assert matches.error_px is not None
     pixel, count = 2 / max(corners.size), len(corners.cell)
     if kernels.USED:
-        out = [np.empty(count, kind) for kind in (np.complex128, np.complex128, np.float64, np.float64, np.intp)]
-        inputs = *corners.as_arrays(), *match_arrays(matches)
-        count = kernels.compiled.weigh_matches(*inputs, *out, corners.size, parameters.tracking.error_per_motion)
-        prev, next_, variance, weight, cell = (values[:count] for values in out)
-        return WeightedMatches(prev, next_, variance, weight, pixel), cell
+        prev, next_ = np.empty(count, np.complex128), np.empty(count, np.complex128)
+        variance, weight, cell = np.empty(count), np.empty(count), np.empty(count, np.intp)
+        arrays = *corners.as_arrays(), *match_arrays(matches), prev, next_, variance, weight, cell
+        count = kernels.compiled.weigh_matches(*arrays, corners.size, parameters.tracking.error_per_motion)
+        return WeightedMatches(prev[:count], next_[:count], variance[:count], weight[:count], pixel), cell[:count]
     found = np.flatnonzero(matches.weight > 0)
     prev, next_ = (as_complex(corners.to_unit(points))[found] for points in (corners.points, matches.points))
     tracking_variance = (matches.error_px[found].astype(np.float64) * pixel) ** 2

@@ -79,7 +79,7 @@ def resample(values: Float32, first: Pair, step: Pair, size: tuple[int, int]) ->
         if HAS_EXACT_REMAP:
             cv2.warpAffine(grid, transform, size, channel, flags, cv2.BORDER_REPLICATE)
         else:
-            y, x = np.indices(channel.shape, np.float32)
+            x, y = np.meshgrid(*(np.arange(length, dtype=np.float32) for length in size))
             channel[:] = sample_nodes(grid, first[0] + step[0] * x, first[1] + step[1] * y)
     return out.transpose(1, 2, 0)
 
