@@ -24,11 +24,7 @@ VISIBLE_DB = 0.5
 PARTS: dict[str, tuple[str, object]] = {
     "optical flow": ("neighbours.MINOR_GAIN", np.inf),
     "no flow for minor neighbours": ("neighbours.MINOR_GAIN", 0),
-    "second pass": ("neighbours.HOLE_AREA", np.inf),
-    "realignment in the second pass": ("neighbours.RETRIES_MAX", 0),
-    "repeated realignment": ("neighbours.RETRIES_MAX", 1),
-    "correction of brightness and colour": ("neighbours.add_levels", lambda *_: None),
-    "correction of colour": ("neighbours.measure_tint", lambda *_: None),
+    "correction of brightness": ("neighbours.add_levels", lambda *_: None),
     "partial matches": ("layers.PARTIAL_RAMP", (8, 9)),
     "discount after a mismatch": ("gap.MISMATCH_DISCOUNT", 0.0),
     "preference for near frames": ("selection.NEAR_FRAMES", 1e3),

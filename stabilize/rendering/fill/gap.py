@@ -65,15 +65,6 @@ class Gap:
         if tint is not None:
             self.tint += self.opacity * np.array([self._sample(channel) for channel in tint])
 
-    def forget_mismatches(self) -> None:
-        """Restore the full `need` where neighbours were rejected."""
-        self._priority[:] = self._priority > 0
-        self._update_need()
-
-    def open_fraction(self) -> float:
-        """Return the fraction of the output that still has any `need`."""
-        return float(np.count_nonzero(self.need) / np.prod(self._grid))
-
     def to_grid(self, values: Float32, elsewhere: float = 0) -> Float32:
         """Return the whole grid (rows, cols) with values (k,) at the nodes of the gap."""
         grid = np.full(self._grid, elsewhere, np.float32)

@@ -28,28 +28,16 @@ ALIGNMENT_CELLS = 80  # along the long side of the grid on which frames are comp
 RESIDUAL_LEVELS = 8.0  # the residual after alignment, in 8-bit levels, that halves the weight of the flow there
 BLOCK_NODES = 2  # side of a block, as in kernels.h: similarity is smooth, so each block has one estimate
 NODES_MIN = 16  # along each side of the images that DIS gets; smaller ones are padded
+PATCH_STRIDE_NODES = 6  # between the patches of the DIS optical flow (Kroeger et al. 2016), whose side is 8
+DESCENT_STEPS = 8  # for each of those patches
+FLOW_MAX_NODES = 6.0  # a neighbour that is off by more is not refined there
 SIMILARITY_WINDOW = np.array([0.22, 0.56, 0.22], np.float32)  # weights of blocks: about 5 % of the long side
 EXPOSURE_BLOCKS = 7  # side of the area over which a difference in brightness is averaged
 PARTIAL_RAMP = 0.2, 0.5  # similarity: below this range a neighbour shows something else, above it a partial match
 SIMILARITY_RAMP = 0.5, 0.8  # from a partial match to a full one
 OVERLAP_RAMP = 0.0, 0.2  # fraction of the overlap that matches: over this range a neighbour gains its weight
 
-_of_thread = threading.local()  # holds DIS objects, which take longer to set up than to run on such small images
-
-
-@dataclass(frozen=True, slots=True)
-class FlowEffort:
-    """Settings of the DIS optical flow (Kroeger et al. 2016). Lengths are in nodes of the `alignment_grid`."""
-
-    patch_stride: int
-    """The distance between patches, whose side is 8."""
-    descent_steps: int
-    flow_max: float
-    """A neighbour that is off by more is not refined there."""
-
-
-QUICK = FlowEffort(patch_stride=6, descent_steps=8, flow_max=6.0)
-THOROUGH = FlowEffort(patch_stride=3, descent_steps=16, flow_max=15.0)
+_of_thread = threading.local()  # holds a DIS object, which takes longer to set up than to run on such small images
 
 
 @dataclass(frozen=True, slots=True)
@@ -157,9 +145,9 @@ def align_neighbour(neighbour: Placement, own: Placement, own_luma: Float32) -> 
     return refined, compare_neighbour(refined, own, own_luma, Tolerance())[0]
 
 
-def refine_by_flow(neighbour: Placement, own: Placement, own_luma: Float32, effort: FlowEffort = QUICK) -> Placement:
+def refine_by_flow(neighbour: Placement, own: Placement, own_luma: Float32) -> Placement:
     """Correct the placement of a neighbour by its optical flow from the frame."""
-    field = _displace(neighbour.source_px, _flow(own, own_luma, neighbour, effort))
+    field = _displace(neighbour.source_px, _flow(own, own_luma, neighbour))
     return locate_nodes(neighbour.source, field, own.seen.shape, neighbour.mask)
 
 
@@ -216,13 +204,13 @@ def _ramp(values: Float32, none: float, full: float) -> Float32:
     return np.asarray(((values - none) / (full - none)).clip(0, 1), np.float32)
 
 
-def _flow(own: Placement, own_luma: Float32, neighbour: Placement, effort: FlowEffort) -> Float32:
+def _flow(own: Placement, own_luma: Float32, neighbour: Placement) -> Float32:
     """Return the flow (x, y) in nodes from a frame to its neighbour: measured in their overlap, extrapolated beyond."""
     neighbour_luma = luma_at_nodes(neighbour)
     # Outside the overlap both images are the same, which holds uncertain flow at the edge close to the path's field.
     before = neighbour_luma + own.seen * (own_luma - neighbour_luma)
     after = before + neighbour.seen * (neighbour_luma - before)
-    return _extend_flow(before, after, own.seen * neighbour.seen, _dense_flow(before, after, effort), effort.flow_max)
+    return _extend_flow(before, after, own.seen * neighbour.seen, _dense_flow(before, after), FLOW_MAX_NODES)
 
 
 def _extend_flow(before: Float32, after: Float32, overlap: Float32, flow: Float32, flow_max: float) -> Float32:
@@ -237,20 +225,19 @@ def _extend_flow(before: Float32, after: Float32, overlap: Float32, flow: Float3
     return push_pull(flow, overlap * near / (1 + (residual / RESIDUAL_LEVELS) ** 2))
 
 
-def _dense_flow(first: Float32, second: Float32, effort: FlowEffort) -> Float32:
+def _dense_flow(first: Float32, second: Float32) -> Float32:
     """Return the DIS flow (rows, cols, 2) between two small images in 8-bit levels, at their full resolution."""
     rows, cols = first.shape
     padding = 0, max(0, NODES_MIN - rows), 0, max(0, NODES_MIN - cols)
     before, after = (cv2.copyMakeBorder(_gray(one), *padding, cv2.BORDER_WRAP) for one in (first, second))
     if getattr(_of_thread, "shape", None) != before.shape:
-        _of_thread.dis, _of_thread.shape = {}, before.shape
-    if effort not in _of_thread.dis:
-        dis = _of_thread.dis[effort] = cv2.DISOpticalFlow.create(cv2.DISOPTICAL_FLOW_PRESET_FAST)
+        dis = cv2.DISOpticalFlow.create(cv2.DISOPTICAL_FLOW_PRESET_FAST)
+        _of_thread.dis, _of_thread.shape = dis, before.shape
         dis.setFinestScale(0)
-        dis.setPatchStride(effort.patch_stride)
-        dis.setGradientDescentIterations(effort.descent_steps)
+        dis.setPatchStride(PATCH_STRIDE_NODES)
+        dis.setGradientDescentIterations(DESCENT_STEPS)
         dis.setVariationalRefinementIterations(0)  # it triples the time, and gains no PSNR on average
-    return np.asarray(_of_thread.dis[effort].calc(before, after, None), np.float32)[:rows, :cols]
+    return np.asarray(_of_thread.dis.calc(before, after, None), np.float32)[:rows, :cols]
 
 
 def _block_moments(first: Float32, second: Float32, both: Float32) -> Float32:

@@ -20,7 +20,6 @@ from stabilize.geometry.frame_rate import rate_factor
 from stabilize.rendering.fill.gap import Gap, depth_px, feather
 from stabilize.rendering.fill.layers import (
     EDGE_PX,
-    THOROUGH,
     Placement,
     Tolerance,
     alignment_grid,
@@ -45,13 +44,9 @@ from stabilize.rendering.warp.backends import Warp
 from stabilize.rendering.warp.tiles import OPACITY_MIN, corners_px, warp_and_blend
 from stabilize.video.frame import Frame
 
-LAYERS_MAX = 25  # neighbours per output frame and pass; docs/decisions.md explains these values
+LAYERS_MAX = 25  # neighbours per output frame; docs/decisions.md explains these values
 GAIN_MIN = 0.02  # fraction of the missing area that another neighbour must cover
 MINOR_GAIN = 0.5  # one that covers less than this fraction, times its nearness, is placed without flow
-HOLE_AREA = 0.002  # fraction of the output that must still be open for the second, thorough pass
-PATCH_AREA = 0.0005  # fraction of the output that a neighbour in that pass must cover
-RETRY_AREA = 0.002  # fraction of the output that another alignment in that pass must be able to fill
-RETRIES_MAX = 3  # alignments of each neighbour in that pass
 EXPOSURE_MIN_LEVELS = 1.0  # a difference in brightness or colour of this many 8-bit levels is left uncorrected
 OPAQUE_WEIGHT = 0.2  # below this total weight, the neighbours fade into the inpainting
 TOLERANCE = Tolerance(offset_max=30.0, partial_confidence=0.15)  # so one partial match alone is not opaque
@@ -113,7 +108,8 @@ def _blend_neighbours(layer: Layer, known: Float32, out: Frame, warp: Warp) -> F
     """Blend neighbours in where the weight `known` (rows, cols) is below 1, and return the new weight."""
     own, own_luma, own_chroma = layer.own, luma_at_nodes(layer.own), chroma_at_nodes(layer.own)
     gap = Gap(known, layer.missing, own.seen.shape, node_px=max(out.size) / (max(known.shape) - 1))
-    for placement, confidence, offset in _aligned_neighbours(layer, gap, own_luma):
+    for placement in _aligned_neighbours(layer, gap, own_luma):
+        confidence, offset = compare_neighbour(placement, own, own_luma, TOLERANCE)
         gap.add(placement, confidence, offset)
         gap.add_tint(measure_tint(placement, own, own_chroma, confidence))
         warp_and_blend(placement.source.frame, placement.source_px, gap.to_grid(gap.opacity), out, warp)
@@ -124,54 +120,16 @@ def _blend_neighbours(layer: Layer, known: Float32, out: Frame, warp: Warp) -> F
     return gap.to_grid(gap.weight, elsewhere=1)
 
 
-def _aligned_neighbours(layer: Layer, gap: Gap, own_luma: Float32) -> Iterator[tuple[Placement, Float32, Float32]]:
-    """Yield neighbours with the results of `compare_neighbour`. The caller adds each to the gap before the next.
-
-    A quick pass fills most frames. While a hole remains, a second pass tries the neighbours with more effort.
-    """
-    own, missing_area = layer.own, float(layer.missing.mean())
-    for best, need in _choose_neighbours(layer, gap, GAIN_MIN * missing_area):
-        is_minor = np.vdot(best.seen, need) / need.size < MINOR_GAIN * best.nearness * missing_area
-        placement = best.placement if is_minor else refine_by_flow(best.placement, own, own_luma)
-        yield placement, *compare_neighbour(placement, own, own_luma, TOLERANCE)
-    gap.forget_mismatches()
-    choices = _choose_neighbours(layer, gap, PATCH_AREA)
-    while gap.open_fraction() >= HOLE_AREA and (choice := next(choices, None)):
-        best, need = choice
-        yield _compare_and_realign(best.placement, own, own_luma, need)
-
-
-def _choose_neighbours(layer: Layer, gap: Gap, area_min: float) -> Iterator[tuple[Neighbour, Float32]]:
-    """Yield the best remaining neighbour for the gap's current need, and that need on the `alignment_grid`."""
-    neighbours = list(layer.neighbours)
+def _aligned_neighbours(layer: Layer, gap: Gap, own_luma: Float32) -> Iterator[Placement]:
+    """Yield the best remaining neighbour for the gap, aligned. The caller adds each to the gap before the next."""
+    own, missing_area, neighbours = layer.own, float(layer.missing.mean()), list(layer.neighbours)
     for _ in range(min(LAYERS_MAX, len(neighbours))):
-        need = resample_nodes(gap.to_grid(gap.need)[..., None], layer.own.seen.shape)[..., 0]
-        if (best := best_candidate(neighbours, need, area_min)) is None:
+        need = resample_nodes(gap.to_grid(gap.need)[..., None], own.seen.shape)[..., 0]
+        if (best := best_candidate(neighbours, need, GAIN_MIN * missing_area)) is None:
             return
         neighbours.remove(best)
-        yield best, need
-
-
-def _compare_and_realign(
-    neighbour: Placement, own: Placement, own_luma: Float32, need: Float32
-) -> tuple[Placement, Float32, Float32]:
-    """Return a neighbour's final placement, and the results of `compare_neighbour` for it.
-
-    Where there is `need` (rows, cols) but it does not match, the cause is often the parallax of a near object. A
-    thorough flow then refines it for as long as that fills more.
-    """
-    confidence, offset = compare_neighbour(neighbour, own, own_luma, TOLERANCE)
-    for _ in range(RETRIES_MAX):
-        offered = need * neighbour.seen
-        accepted = np.vdot(offered, confidence)
-        if offered.sum() - accepted <= RETRY_AREA * need.size:
-            break
-        refined = refine_by_flow(neighbour, own, own_luma, THOROUGH)
-        new_confidence, new_offset = compare_neighbour(refined, own, own_luma, TOLERANCE)
-        if np.vdot(need * refined.seen, new_confidence) <= accepted:
-            break
-        neighbour, confidence, offset = refined, new_confidence, new_offset
-    return neighbour, confidence, offset
+        is_minor = np.vdot(best.seen, need) / need.size < MINOR_GAIN * best.nearness * missing_area
+        yield best.placement if is_minor else refine_by_flow(best.placement, own, own_luma)
 
 
 def _within_edge(depth: Float32, node_px: float) -> Float32:
