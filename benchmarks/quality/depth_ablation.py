@@ -28,7 +28,7 @@ from .corpus.warps import warp_fields, with_value
 from .depth_scores import score_warps
 from .depth_truth import clip_spec, scene_tracks
 
-REAL = ("citywalk", "corridor", "dog", "hallway", "night", "pothole", "selfie", "snowboard", "traffic", "whip")
+REAL = ("citywalk", "corridor", "dog", "fpv", "hallway", "night", "pothole", "selfie", "snowboard", "snowmobile")
 WALKS = ("near-lane", "near-market")
 FRAMES = 72
 NEVER, ALWAYS = (1e8, 1e9), (-2, -1)  # ramps that no value reaches, and that every value exceeds
@@ -36,13 +36,10 @@ PARTS: dict[str, tuple[str, object]] = {
     "weight by texture": ("flow.half_weight_texture", 1e-6),
     "rejection of nodes that stay in place": ("flow.static_ratio", 0),
     "calibration of the camera": ("calibration.windows", 0),
-    "calibration on several windows": ("calibration.windows", 1),
-    "depth-aware correction": ("bob.size_range", NEVER),
+    "depth-aware correction": ("bob.confidence_range", NEVER),
     "its test for a straight walk": ("bob.straightness_range", ALWAYS),
-    "its test for a visible bob": ("bob.size_range", ALWAYS),
     "smoothing of depth within surfaces": ("parallax.layer_iterations", 0),
-    "dense correction": ("dense.tracked_range", NEVER),
-    "its distrust of frames with few tracks": ("dense.tracked_range", ALWAYS),
+    "dense correction": ("dense.iterations", 0),
     "its distrust of unexplained frames": ("dense.unexplained_range", NEVER),
     "keeping steady acceleration": ("dense.steady_prior_weight", 1e9),
     "third round": ("dense.outlier_medians", (14.0, 7.0)),

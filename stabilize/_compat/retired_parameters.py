@@ -6,6 +6,8 @@ To retire a field or a whole group, delete it from its class and add its path he
 
 RETIRED: list[str] = [
     # One path on each line, in alphabetical order.
+    "fusion.depth.bob.size_range",
+    "fusion.depth.dense.tracked_range",
     "fusion.depth.gaps.shake_medians",
     "fusion.duplicates.stop_max",
     "fusion.gaps.shake_medians",

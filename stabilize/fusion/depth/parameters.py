@@ -169,14 +169,12 @@ class BobParameters:
     fade_sigma_s: float = 0.15
     """Gaussian filter with which the correction fades in and out."""
     travel_sigma_s: float = 0.7
-    """Gaussian window for the camera's mean velocity, the bob's RMS and the scene's mean inverse depth."""
+    """Gaussian window for the camera's mean velocity and the scene's mean inverse depth."""
     confidence_range: tuple[float, float] = (0.1, 0.4)
     """Confidence in the trajectory over which the correction sets in.
 
     The range can be low, because a wrong trajectory does not correlate with the flow and so gives no correction.
     """
-    size_range: tuple[float, float] = (0.3 * PX, 0.6 * PX)
-    """RMS image motion at the mean depth over which it sets in. A smaller bob is invisible and gives noisy depths."""
     straightness_range: tuple[float, float] = (0.7, 0.85)
     """Ratio of the camera's net displacement to its path length over which it sets in. Walks have more than 0.9."""
 
@@ -222,10 +220,8 @@ class DenseParameters:
     """Lower bound of that median."""
     textured_weight: float = 0.3
     """Weight above which a node counts towards that median."""
-    tracked_range: tuple[float, float] = (0.03, 0.12)
-    """Fraction of tracked nodes over which a frame becomes trusted. Blurred frames have few and wrong tracks."""
     unexplained_range: tuple[float, float] = (1.5 * PX, 3 * PX)
-    """Median acceleration after the first round over which a frame loses that trust."""
+    """Median acceleration after the first round over which a frame, such as a blurred one, is no longer trusted."""
     steady_sigma_s: float = 0.3
     """Gaussian window whose mean acceleration is kept as true perspective, as when approaching a wall."""
     steady_prior_weight: float = 0.05

@@ -49,15 +49,14 @@ def dense_correction(tracks: NodeTracks, interval_s: float, parameters: DensePar
     preconditioner = _inverse_spectrum(tracks.weight.shape, magnitude_weight, bending_weight)
 
     # The jitter of a frame that is not trusted, such as a blurred one, is taken to be zero.
-    frame_trust = np.interp((tracks.weight > 0).mean(axis=(1, 2)), parameters.tracked_range, (0, 1))
-    frame_trust[[0, -1]] = frame_trust[[1, -2]]  # the first and the last frame have no tracks
+    frame_trust = np.ones(len(tracks.weight))
     correction, steady = np.zeros_like(tracks.acceleration), np.zeros_like(tracks.acceleration)
     for round_index, outlier_medians in enumerate(parameters.outlier_medians):
         remaining = tracks.corrected(correction).acceleration
         error = np.abs(remaining - steady)
         median = _frame_medians(error, tracks.weight > parameters.textured_weight)
         if round_index == 1:  # the first fit has shown which frames no smooth field can explain
-            frame_trust *= np.interp(median, parameters.unexplained_range, (1, 0))
+            frame_trust = np.interp(median, parameters.unexplained_range, (1, 0))
         if logger.isEnabledFor(logging.DEBUG):
             logger.debug(
                 "dense round %d starts with a jitter of %.3f px/frame^2 at 640 px and a mean trust of %.2f",

@@ -8,7 +8,7 @@ the camera path.
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 
 import cv2
 import numpy as np
@@ -30,6 +30,7 @@ Complex64 = NDArray[np.complex64]
 Mask = NDArray[np.bool_]
 # Cells of the fine grid along each side of a mesh cell. A fine cell is 10 px of 640, about one tracking window.
 SUBDIVISION = 4
+PYRAMID_LEVELS = 3  # aligned frames differ by a few pixels, so the tracker gains nothing from coarser levels
 
 
 @dataclass(frozen=True, slots=True)
@@ -120,8 +121,10 @@ class FlowMeter:
         source = source.reshape(*self.shape, 2)
         warped = _warp_image(image, ((source / extent + 1) / 2 * image.shape[1::-1] - 0.5).astype(np.float32))
         if warped.ndim == 2:
-            return prepare(warped), source
-        return prepare(np.asarray(cv2.cvtColor(warped, cv2.COLOR_RGB2GRAY)), rgb=warped), source
+            picture = prepare(warped)
+        else:
+            picture = prepare(np.asarray(cv2.cvtColor(warped, cv2.COLOR_RGB2GRAY)), rgb=warped)
+        return replace(picture, pyramid=picture.pyramid[:PYRAMID_LEVELS]), source
 
     def _is_usable(self, source: Float) -> Mask:
         """Return which points (rows, cols, 2) of the input lie inside the frame and outside the excluded blocks."""

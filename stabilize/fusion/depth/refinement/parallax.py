@@ -83,21 +83,19 @@ def _segment_bob(
 ) -> tuple[Float, Float]:
     """Return the bob (n, 3) of a segment of the trajectory in world axes, and the fraction (n,) of it to remove.
 
-    It is removed where the translation is reliable, the camera travels, and the bob is large enough to be visible.
+    It is removed where the translation is reliable and the camera travels.
     """
     sigma = in_frames(parameters.travel_sigma_s, interval_s)
     position, confidence = trajectory.position[segment], trajectory.confidence[segment]
     mean_inverse_depth = gaussian_mean(trajectory.inverse_depth[segment, None], sigma)
     offset = mean_inverse_depth * (position - low_pass(position, interval_s, parameters))
     straightness = _straightness(position, sigma)
-    size = trajectory.focal * np.sqrt(gaussian_mean(np.sum(offset[:, :2] ** 2, axis=1), sigma))
     amount = np.interp(confidence, parameters.confidence_range, (0, 1))
     amount *= np.interp(straightness, parameters.straightness_range, (0, 1))
-    amount *= np.interp(size, parameters.size_range, (0, 1))
     if logger.isEnabledFor(logging.INFO):
         logger.info(
-            "frames %d-%d: parallax correction at %.0f %% strength, from a confidence of %.2f (full at %g), "
-            "a straightness of %.2f (full at %g) and a bob of %.2f px at 640 px (full at %g)",
+            "frames %d-%d: parallax correction at %.0f %% strength, from a confidence of %.2f (full at %g) "
+            "and a straightness of %.2f (full at %g)",
             segment.start,
             segment.stop - 1,
             100 * amount.mean(),
@@ -105,8 +103,6 @@ def _segment_bob(
             parameters.confidence_range[1],
             straightness.mean(),
             parameters.straightness_range[1],
-            size.mean() / PX,
-            parameters.size_range[1] / PX,
         )
     return offset, amount
 
