@@ -9,6 +9,7 @@ from ..peers import CLIPS, FFMPEG, ROOT, WORK, Encoder, call, fingerprint, unfin
 WALK, SELFIE = ROOT / "samples/clips/walk.mp4", CLIPS / "selfie.mp4"
 DRONE = CLIPS.with_name("sphere") / "drone.mp4"
 ROADRUN, PUPPY, LAWN = (CLIPS.with_name("viewing") / f"{name}.mp4" for name in ("roadrun", "puppy", "lawn"))
+BIGCAT, BENGAL = LAWN.with_stem("bigcat"), LAWN.with_stem("bengal")
 
 
 def scaled(clip: Path, height: int, frames: int) -> Path:
@@ -21,6 +22,12 @@ def scaled(clip: Path, height: int, frames: int) -> Path:
 def reduced(clip: Path, width: int, frames: int) -> Path:
     """Return the first frames of a clip at a smaller width, like the clips of a dataset."""
     return _looped(clip, "-vf", f"scale={width}:-2", "-frames:v", str(frames), *Encoder("veryfast", 16).ffmpeg)
+
+
+def cropped(clip: Path, width: int, height: int, fps: int, frames: int) -> Path:
+    """Return the middle of a clip's frames, looped and played at a frame rate."""
+    filters = f"crop={width}:{height},setpts=N/{fps}/TB"
+    return _looped(clip, "-vf", filters, "-r", str(fps), "-frames:v", str(frames), *Encoder("veryfast", 20).ffmpeg)
 
 
 def in_phone_format(clip: Path, frames: int) -> Path:

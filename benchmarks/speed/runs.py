@@ -23,9 +23,23 @@ from .. import peers
 from ..arguments import make_parser, split_options
 from ..peers import ROOT, WORK, Cost, Encoder
 from ..study import TEXT, Results, Study, table
-from .inputs import DRONE, LAWN, PUPPY, ROADRUN, SELFIE, WALK, in_phone_format, reduced, repeated, scaled
+from .inputs import (
+    BENGAL,
+    BIGCAT,
+    DRONE,
+    LAWN,
+    PUPPY,
+    ROADRUN,
+    SELFIE,
+    WALK,
+    cropped,
+    in_phone_format,
+    reduced,
+    repeated,
+    scaled,
+)
 
-IMPORTS = (sys.executable, "-c", "import numpy, cv2, av")
+IMPORTS = (sys.executable, "-c", "import numpy, cv2, av, typer")
 NO_ENCODER, NO_ENCODER_RATIO_MAX = "1080p-no-encoder", 2 / 3
 
 
@@ -38,6 +52,8 @@ class Case:
     ratio_max: float = math.inf
     """Of the wall time to that of the plain transcode."""
     beyond_imports_max_s: float = math.inf
+    imports_ratio_max: float = math.inf
+    """Of the wall time to that of `IMPORTS`."""
     main_thread_max: float = math.inf
     """Of the main thread's CPU time to the wall time of the plain transcode."""
     options: tuple[str, ...] = ()
@@ -52,8 +68,14 @@ CASES = {
     "4k-hevc": Case(partial(in_phone_format, LAWN, 60), "veryfast", 1.45),
     "sphere": Case(partial(reduced, DRONE, 3840, 150), "veryfast", 2.0, options=("--projection", "equirect")),
     "720p-full-frame": Case(lambda: PUPPY, "veryfast", 2.0, options=("--full-frame",)),
-    "640": Case(partial(reduced, ROADRUN, 640, 240), "veryfast", 2.3),
-    "640-full-frame": Case(partial(reduced, ROADRUN, 640, 240), "veryfast", 4.5, options=("--full-frame",)),
+    "640": Case(partial(reduced, ROADRUN, 640, 240), "veryfast", 2.1),
+    "640-full-frame": Case(partial(reduced, ROADRUN, 640, 240), "veryfast", 4.0, options=("--full-frame",)),
+    "640-high": Case(partial(reduced, ROADRUN, 640, 240), "veryfast", 5.0, options=("--quality", "high")),
+    "portrait": Case(partial(cropped, BIGCAT, 576, 768, 30, 420), "veryfast", 1.8),
+    "60fps": Case(partial(cropped, BENGAL, 960, 540, 60, 480), "veryfast", 1.7),
+    "lawn": Case(lambda: LAWN, "veryfast", 1.35),
+    "walk-veryfast": Case(lambda: WALK, "veryfast", 2.8),
+    "eight-frames": Case(partial(reduced, ROADRUN, 640, 8), "veryfast", imports_ratio_max=3),
     "1080p-walk": Case(partial(scaled, WALK, 1080, 240), options=("--gyro", str(WALK.with_suffix(".csv")))),
     "1080p-walk-no-log": Case(partial(scaled, WALK, 1080, 240)),
     "5min-veryfast": Case(lambda: repeated(scaled(SELFIE, 1080, 300), 5), "veryfast", 1.6),
@@ -125,6 +147,7 @@ def report(case: Case, costs: dict[str, list[Cost]]) -> bool:
         )
     beyond_imports_s = median(wall_s["ours"]) - median(wall_s["imports"])
     is_fast = ratio["ours"] <= case.ratio_max and beyond_imports_s <= case.beyond_imports_max_s
+    is_fast &= median(wall_s["ours"]) <= case.imports_ratio_max * median(wall_s["imports"])
     return verdict(is_fast and main_thread["ours"] <= case.main_thread_max)
 
 
