@@ -23,8 +23,8 @@ TITLES = {
     "640-full-frame": "the same with `--full-frame`",
     "640-high": "the same with `--quality high`",
     "walk-veryfast": "`walk` at 640x360, 8 s, with its gyro log",
-    "portrait": "`bigcat` cropped to 576x768, 14 s",
-    "60fps": "`bengal` at 960x540, played at 60 fps for 8 s",
+    "portrait": "`rover` enlarged to 576x768, 14 s",
+    "60fps": "`snowboard` at 960x540, played at 60 fps for 8 s",
     "lawn": "`lawn` at 1080p, 164 frames",
     "4k-hevc": "`lawn` as 10-bit HEVC in 4K, 60 frames",
 }

@@ -9,7 +9,7 @@ from ..peers import CLIPS, FFMPEG, ROOT, WORK, Encoder, call, fingerprint, unfin
 WALK, SELFIE = ROOT / "samples/clips/walk.mp4", CLIPS / "selfie.mp4"
 DRONE = CLIPS.with_name("sphere") / "drone.mp4"
 ROADRUN, PUPPY, LAWN = (CLIPS.with_name("viewing") / f"{name}.mp4" for name in ("roadrun", "puppy", "lawn"))
-BIGCAT, BENGAL = LAWN.with_stem("bigcat"), LAWN.with_stem("bengal")
+ROVER, SNOWBOARD = CLIPS / "rover.mp4", CLIPS / "snowboard.mp4"
 
 
 def scaled(clip: Path, height: int, frames: int) -> Path:
@@ -24,9 +24,9 @@ def reduced(clip: Path, width: int, frames: int) -> Path:
     return _looped(clip, "-vf", f"scale={width}:-2", "-frames:v", str(frames), *Encoder("veryfast", 16).ffmpeg)
 
 
-def cropped(clip: Path, width: int, height: int, fps: int, frames: int) -> Path:
-    """Return the middle of a clip's frames, looped and played at a frame rate."""
-    filters = f"crop={width}:{height},setpts=N/{fps}/TB"
+def reformatted(clip: Path, width: int, height: int, fps: int, frames: int) -> Path:
+    """Return a clip scaled to a width, cropped to a height, looped, and played at a frame rate."""
+    filters = f"scale={width}:-2,crop={width}:{height},setpts=N/{fps}/TB"
     return _looped(clip, "-vf", filters, "-r", str(fps), "-frames:v", str(frames), *Encoder("veryfast", 20).ffmpeg)
 
 

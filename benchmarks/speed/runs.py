@@ -24,17 +24,17 @@ from ..arguments import make_parser, split_options
 from ..peers import ROOT, WORK, Cost, Encoder
 from ..study import TEXT, Results, Study, table
 from .inputs import (
-    BENGAL,
-    BIGCAT,
     DRONE,
     LAWN,
     PUPPY,
     ROADRUN,
+    ROVER,
     SELFIE,
+    SNOWBOARD,
     WALK,
-    cropped,
     in_phone_format,
     reduced,
+    reformatted,
     repeated,
     scaled,
 )
@@ -71,8 +71,8 @@ CASES = {
     "640": Case(partial(reduced, ROADRUN, 640, 240), "veryfast", 2.1),
     "640-full-frame": Case(partial(reduced, ROADRUN, 640, 240), "veryfast", 4.0, options=("--full-frame",)),
     "640-high": Case(partial(reduced, ROADRUN, 640, 240), "veryfast", 5.0, options=("--quality", "high")),
-    "portrait": Case(partial(cropped, BIGCAT, 576, 768, 30, 420), "veryfast", 1.8),
-    "60fps": Case(partial(cropped, BENGAL, 960, 540, 60, 480), "veryfast", 1.7),
+    "portrait": Case(partial(reformatted, ROVER, 576, 768, 30, 420), "veryfast", 1.8),
+    "60fps": Case(partial(reformatted, SNOWBOARD, 960, 540, 60, 480), "veryfast", 1.7),
     "lawn": Case(lambda: LAWN, "veryfast", 1.35),
     "walk-veryfast": Case(lambda: WALK, "veryfast", 2.8),
     "eight-frames": Case(partial(reduced, ROADRUN, 640, 8), "veryfast", imports_ratio_max=3),
