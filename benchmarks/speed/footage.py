@@ -16,16 +16,13 @@ from ..peers import ROOT, call
 from ..study import TEXT, Results, Study, table
 from .runs import CASES, as_columns, measure, median_ratio
 
-RELEASE, RELEASE_COMMIT = "0.5.0", "0eb8903"
+RELEASE, RELEASE_COMMIT = "0.4.0", "7e37de3"
 ROUNDS = 2  # one in each order of the programs
 TITLES = {
     "640": "`roadrun` at 640 px, 240 frames",
     "640-full-frame": "the same with `--full-frame`",
-    "640-high": "the same with `--quality high`",
-    "walk-veryfast": "`walk` at 640x360, 8 s, with its gyro log",
-    "portrait": "`rover` enlarged to 576x768, 14 s",
-    "60fps": "`snowboard` at 960x540, played at 60 fps for 8 s",
-    "lawn": "`lawn` at 1080p, 164 frames",
+    "720p-full-frame": "`puppy` at 720p, 122 frames, with `--full-frame`",
+    "1080p-veryfast": "`selfie` enlarged to 1080p, 300 frames",
     "4k-hevc": "`lawn` as 10-bit HEVC in 4K, 60 frames",
 }
 

@@ -25,8 +25,8 @@ def reduced(clip: Path, width: int, frames: int) -> Path:
 
 
 def reformatted(clip: Path, width: int, height: int, fps: int, frames: int) -> Path:
-    """Return a clip scaled to a width, cropped to a height, looped, and played at a frame rate."""
-    filters = f"scale={width}:-2,crop={width}:{height},setpts=N/{fps}/TB"
+    """Return a clip scaled and cropped to a size, looped, and played at a frame rate."""
+    filters = f"scale={width}:{height}:force_original_aspect_ratio=increase,crop={width}:{height},setpts=N/{fps}/TB"
     return _looped(clip, "-vf", filters, "-r", str(fps), "-frames:v", str(frames), *Encoder("veryfast", 20).ffmpeg)
 
 
