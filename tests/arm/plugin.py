@@ -42,7 +42,8 @@ def allocation(array: np.ndarray) -> tuple[int, int]:
 
 
 def call(name: str, *arguments):
-    plain, views, blocks = list(arguments), {}, {}
+    plain = [tuple(one) if isinstance(one, tuple) else one for one in arguments]  # the server lacks our named tuples
+    views, blocks = {}, {}
     for index, array in enumerate(arguments):
         if isinstance(array, np.ndarray):
             start, _ = block = allocation(array)
