@@ -61,7 +61,9 @@ static inline int clamp(int value, int low, int high) { return value < low ? low
 
 #define WINDOW 13 /* of Lucas-Kanade: with a pixel on each side for its gradient, a row fills a register */
 #define BORDER 20 /* that its pictures have on each side: all of a window that just touches them, and of its registers */
-#define BLOCK 5 /* over which a corner's gradients are summed */
+#define BLOCK 6 /* over which a corner's gradients are summed */
+#define CORNER_ROW(cols) (((cols) + 15) / 16 * 8) /* bins of two pixels, in whole vectors */
+#define AREA_TAPS(cols, out_cols) (((cols) / (out_cols) + 5) / 4 * 4) /* samples that one of the output can overlap */
 #define MEAN_SIDE_MAX 16 /* of a block whose sum has 16 bits */
 #define LEVELS_MAX 8 /* of a pyramid */
 #define TERMS_MAX 17 /* basis functions that are fitted with a homography: the longer side of a mesh */
@@ -69,9 +71,17 @@ static inline int clamp(int value, int low, int high) { return value < low ? low
 #define MOMENTS 5 /* that it computes */
 #define PUSH_PULL_SCRATCH(rows, cols, channels) ((size_t)((rows) + 16) * ((cols) + 16) * ((channels) + 1))
 
+enum { X, Y, RATIO2, FLOOR2, CORRELATION }; /* the measurement of a point on one level */
+
 typedef struct {
-    int iterations, edge;
-    float step_min, scale, locking, noise, correlation_min, ratio2_max;
+    const Array *prev, *next;
+    Array by_level; /* the width of the ignored edge, and the noise floor */
+    int levels;
+} Pyramids;
+
+typedef struct {
+    int iterations, first_level;
+    float step_min, locking, correlation_min, ratio2_max, precise_correlation, precise_ratio2;
 } Search;
 
 typedef struct {
@@ -169,7 +179,7 @@ void compare_images(Array first, Array second, Array both, Array out, Comparison
                     float *scratch); /* PUSH_PULL_SCRATCH for 3 channels, and `exposure_blocks` */
 void contrast_pyramid(Array gray, const int16_t *logarithm, const int *reach, const Array *out, int levels,
                       void *scratch); /* a padded row of 32 bits, and all levels without their borders */
-void refine_matches(Array prev, Array next, Array points, const float *gain, Array guesses, Array out, Search search);
+void measure_levels(Pyramids images, Array points, const float *gain, Array guesses, Array out, Search search);
 void combine_levels(Array points, Array measured, Array by_level, ErrorModel model, Array out);
 void clean_matches(Array points, Matches matches, float position_max, float error_max, Matches out);
 int continue_tracks(const ptrdiff_t *cell_before, Matches matches, Corners fresh, Tracking how, Corners out, ptrdiff_t *origin);
@@ -179,9 +189,9 @@ int select_matches(Array points, const float *strength, Array found, const float
                    float *kept_weight, int *scratch); /* zeros: 1 per point and per row of `prev`, 2 per part */
 void median_residuals(Array prev, Array next, Array predicted, double half_width, double half_height, int cols, Array medians,
                       double *scratch); /* 3 per match */
-void strongest_corners(Array gray, int margin, Array best, Array places, void *scratch); /* 3 (BLOCK + 2) rows of zeros */
+void strongest_corners(Array gray, int margin, Array best, Array places, float *scratch); /* 18 CORNER_ROW zeros */
 void block_means(Array plane, Array out, uint16_t *scratch); /* a row */
-void area_means(Array plane, Array out, int deep, int64_t *scratch); /* 3 rows of zeros, each one longer */
+void area_means(Array plane, Array out, int deep, float *scratch); /* zeros: a row, and AREA_TAPS + 2 per column of `out` and 9 more */
 void transfer_points(const double *H, Array points, Array out);
 void transfer_errors(const double *H, Array prev, Array next, double *out);
 void sample_grids(Array grids, int cols, Array points, double half_width, double half_height, Array out);

@@ -1,8 +1,6 @@
 /* The loop of motion/tracking/levels.py, which explains it. */
 #include "kernels.h"
 
-enum { X, Y, RATIO2, FLOOR2, CORRELATION };
-
 INLINE float square(float value) { return value * value; }
 
 INLINE float stillness(const float *measured, const float *point, float reach_px) {

@@ -5,7 +5,7 @@
 #include "kernels.h"
 #include "processor.h"
 
-#define INTERFACE 14 /* as in __init__.py */
+#define INTERFACE 15 /* as in __init__.py */
 #define ARRAYS_MAX (5 + 2 * LEVELS_MAX)
 #define SIDE_MAX 32000 /* coordinates have 16 bits */
 
@@ -312,24 +312,19 @@ static PyObject *call_measure_levels(PyObject *module, PyObject *arguments) {
     PyObject **o = given.objects;
     Search s;
     char formats[ARRAYS_MAX + 1] = "fffff";
-    int images = parse_with_levels(arguments, 6, &given, 5, formats, "OOOOO(iffff)", o, o + 1, o + 2, o + 3, o + 4, &s.iterations,
-                                   &s.step_min, &s.locking, &s.correlation_min, &s.ratio2_max);
+    int images = parse_with_levels(arguments, 6, &given, 5, formats, "OOOOO(iiffffff)", o, o + 1, o + 2, o + 3, o + 4, &s.iterations,
+                                   &s.first_level, &s.step_min, &s.locking, &s.correlation_min, &s.ratio2_max,
+                                   &s.precise_correlation, &s.precise_ratio2);
     int levels = images / 2, fit = images && images % 2 == 0 && hold(&given, formats, 0);
     Array *a = given.arrays, points = a[0], gain = a[1], by_level = a[2], guesses = a[3], out = a[4];
     Array *prev = a + 5, *next = prev + levels;
-    fit = fit && !given.views[3].readonly && !given.views[4].readonly && are_matches(points, guesses, gain) &&
+    fit = fit && s.first_level >= 0 && !given.views[4].readonly && are_matches(points, guesses, gain) &&
           by_level.rows >= levels && by_level.cols == 2 && out.cols == 5 && out.rows == (int64_t)levels * points.rows;
     for (int level = 0; fit && level < levels; level++)
         fit = is_plane(prev[level]) && is_plane(next[level]) && ROW(float, by_level, level)[0] >= 0 &&
               ROW(float, by_level, level)[0] <= BORDER;
     Py_BEGIN_ALLOW_THREADS
-    for (int level = levels - 1; fit && level >= 0; level--) {
-        Search on_level = s;
-        Array measured = {(char *)ROW(float, out, level * points.rows), out.stride, points.rows, out.cols};
-        on_level.edge = (int)ROW(float, by_level, level)[0], on_level.noise = ROW(float, by_level, level)[1];
-        on_level.scale = (float)(1 << level), on_level.step_min *= 1 + level;
-        refine_matches(prev[level], next[level], points, ROW(float, gain, 0), guesses, measured, on_level);
-    }
+    if (fit) measure_levels((Pyramids){prev, next, by_level, levels}, points, ROW(float, gain, 0), guesses, out, s);
     Py_END_ALLOW_THREADS
     return release(&given, fit);
 }
@@ -344,7 +339,9 @@ static PyObject *call_combine_levels(PyObject *module, PyObject *arguments) {
     Array *a = given.arrays, points = a[0], measured = a[1], by_level = a[2], out = a[3];
     fit = fit && points.cols == 2 && by_level.cols == 4 && by_level.rows > 0 && by_level.rows <= LEVELS_MAX &&
           measured.cols == 5 && measured.rows == (int64_t)by_level.rows * points.rows && has_shape(out, points.rows, 4);
-    if (fit) combine_levels(points, measured, by_level, m, out); /* too brief to release the GIL */
+    Py_BEGIN_ALLOW_THREADS
+    if (fit) combine_levels(points, measured, by_level, m, out);
+    Py_END_ALLOW_THREADS
     return release(&given, fit);
 }
 
@@ -360,7 +357,7 @@ static PyObject *call_strongest_corners(PyObject *module, PyObject *arguments) {
     int fit = PyArg_ParseTuple(arguments, "OOOi", o, o + 1, o + 2, &margin) && hold(&given, "Bfi", 2);
     Array *a = given.arrays, gray = a[0], best = a[1], places = a[2];
     fit = fit && is_grid(best, gray) && has_shape(places, best.rows, best.cols) && margin > BLOCK / 2 &&
-          reserve(&given, 3 * (BLOCK + 2) * gray.cols, sizeof(int32_t));
+          reserve(&given, 18 * CORNER_ROW(gray.cols), sizeof(float));
     Py_BEGIN_ALLOW_THREADS
     if (fit) strongest_corners(gray, margin, best, places, given.scratch);
     Py_END_ALLOW_THREADS
@@ -386,7 +383,8 @@ static PyObject *call_area_means(PyObject *module, PyObject *arguments) {
     int deep;
     int fit = PyArg_ParseTuple(arguments, "OOp", o, o + 1, &deep) && hold(&given, deep ? "HH" : "BB", 1);
     Array *a = given.arrays, plane = a[0], out = a[1];
-    fit = fit && is_grid(out, plane) && reserve(&given, 3 * (plane.cols + 1), sizeof(int64_t));
+    fit = fit && is_grid(out, plane) &&
+          reserve(&given, plane.cols + (size_t)(AREA_TAPS(plane.cols, out.cols) + 2) * (out.cols + 9), sizeof(float));
     Py_BEGIN_ALLOW_THREADS
     if (fit) area_means(plane, out, deep, given.scratch);
     Py_END_ALLOW_THREADS

@@ -29,18 +29,14 @@ KERNEL void block_means(Array plane, Array out, uint16_t *sums) {
     }
 }
 
-/* Where an edge of the output's samples lies: after so many whole samples of the plane, and a `rest` of the next one,
- * of which the output's length is all. In these units all weights are integers, and the sums are exact.
- */
-typedef struct {
-    int whole, rest;
-} Edge;
-
-INLINE Edge edge(int index, int length, int out_length) {
-    return (Edge){index * length / out_length, index * length % out_length};
+/* The weight of a sample of the plane in a sample of the output, along an axis with these lengths. */
+INLINE float overlap(int64_t index, int64_t out_index, int length, int out_length) {
+    int64_t start = index * out_length > out_index * length ? index * out_length : out_index * length;
+    int64_t end = (index + 1) * out_length < (out_index + 1) * length ? (index + 1) * out_length : (out_index + 1) * length;
+    return end > start ? (float)(end - start) / length : 0;
 }
 
-INLINE void add_row(Array plane, int row, int deep, uint32_t weight, uint32_t *restrict sums) {
+INLINE void add_row(Array plane, int row, int deep, float weight, float *restrict sums) {
     const uint8_t *levels = ROW(uint8_t, plane, row);
     const uint16_t *deep_levels = ROW(uint16_t, plane, row);
     if (deep)
@@ -49,25 +45,43 @@ INLINE void add_row(Array plane, int row, int deep, uint32_t weight, uint32_t *r
         for (ptrdiff_t i = 0; i < plane.cols; i++) sums[i] += weight * levels[i];
 }
 
-KERNEL void area_means(Array plane, Array out, int deep, int64_t *scratch) {
-    int64_t *up_to = scratch; /* the sum of the columns before each */
-    Edge *edges = (Edge *)(up_to + plane.cols + 1);
-    uint32_t *sums = (uint32_t *)(edges + plane.cols + 1); /* of each column, and a zero */
-    double scale = 1 / ((double)plane.rows * plane.cols);
-    for (int i = 0; i < out.cols; i++) edges[i] = edge(i + 1, plane.cols, out.cols);
+/* Eight weighted sums of `taps` samples, a multiple of 4. Each half of a vector takes four samples of one sum. */
+INLINE F32 filter_eight(const float *row, const int32_t *first, const float *weights, ptrdiff_t taps) {
+    F32 sums[4];
+    for (int i = 0; i < 4; i++) {
+        sums[i] = all_f32(0);
+        for (ptrdiff_t k = 0; k < taps; k += 4)
+            sums[i] = plus_product_f32(sums[i], load_halves_f32(row + first[i] + k, row + first[i + 4] + k),
+                                       load_halves_f32(weights + i * taps + k, weights + (i + 4) * taps + k));
+    }
+    return add_pairs_f32(add_pairs_f32(sums[0], sums[1]), add_pairs_f32(sums[2], sums[3]));
+}
+
+NOT_INLINE void filter_row(const float *row, const int32_t *first, const float *weights, int taps, int count, float *out) {
+    if (taps == 4) /* the usual case, unrolled */
+        for (ptrdiff_t i = 0; i < count; i += 8) store_f32(out + i, filter_eight(row, first + i, weights + i * 4, 4));
+    else
+        for (ptrdiff_t i = 0; i < count; i += 8) store_f32(out + i, filter_eight(row, first + i, weights + i * taps, taps));
+}
+
+KERNEL void area_means(Array plane, Array out, int deep, float *scratch) {
+    int taps = AREA_TAPS(plane.cols, out.cols);
+    float *columns = scratch, *means = columns + plane.cols + taps, *weights = means + out.cols + 8;
+    int32_t *first = (int32_t *)(weights + (ptrdiff_t)taps * (out.cols + 8));
+    for (ptrdiff_t i = 0; i < out.cols; i++) {
+        first[i] = (int32_t)(i * plane.cols / out.cols);
+        for (int k = 0; k < taps; k++) weights[i * taps + k] = overlap(first[i] + k, i, plane.cols, out.cols);
+    }
     for (int row = 0; row < out.rows; row++) {
-        Edge top = edge(row, plane.rows, out.rows), bottom = edge(row + 1, plane.rows, out.rows);
-        memset(sums, 0, plane.cols * sizeof *sums);
-        for (int k = top.whole; k < bottom.whole; k++) add_row(plane, k, deep, out.rows - (k == top.whole) * top.rest, sums);
-        if (bottom.rest) add_row(plane, bottom.whole, deep, bottom.rest, sums);
-        int64_t total = 0, before = 0;
-        for (int i = 0; i < plane.cols; i++) up_to[i + 1] = total += sums[i];
-        for (int i = 0; i < out.cols; i++) {
-            int64_t after = up_to[edges[i].whole] * out.cols + (int64_t)sums[edges[i].whole] * edges[i].rest;
-            int level = (int)rint((double)(after - before) * scale);
-            if (deep) ROW(uint16_t, out, row)[i] = (uint16_t)level;
-            else ROW(uint8_t, out, row)[i] = (uint8_t)level;
-            before = after;
-        }
+        memset(columns, 0, plane.cols * sizeof *columns);
+        for (int k = row * plane.rows / out.rows; k * out.rows < (row + 1) * plane.rows; k++)
+            add_row(plane, k, deep, overlap(k, row, plane.rows, out.rows), columns);
+        filter_row(columns, first, weights, taps, out.cols, means);
+        uint8_t *restrict levels = ROW(uint8_t, out, row);
+        uint16_t *restrict deep_levels = ROW(uint16_t, out, row);
+        if (deep)
+            for (ptrdiff_t i = 0; i < out.cols; i++) deep_levels[i] = (uint16_t)clamp((int)rintf(means[i]), 0, UINT16_MAX);
+        else
+            for (ptrdiff_t i = 0; i < out.cols; i++) levels[i] = (uint8_t)(int)rintf(means[i]);
     }
 }

@@ -86,6 +86,7 @@ INLINE void store_f32(float *at, F32 a) { _mm256_storeu_ps(at, a.v); }
 BINARY(F32, add_f32, _mm256_add_ps)
 BINARY(F32, sub_f32, _mm256_sub_ps)
 BINARY(F32, mul_f32, _mm256_mul_ps)
+BINARY(F32, add_pairs_f32, _mm256_hadd_ps) /* in each half: a0 + a1, a2 + a3, b0 + b1, b2 + b3 */
 BINARY(F32, minimum_f32, _mm256_min_ps) /* b if a is NaN; b must not be */
 BINARY(F32, maximum_f32, _mm256_max_ps)
 INLINE F32 plus_product_f32(F32 sum, F32 a, F32 b) { return (F32){_mm256_fmadd_ps(a.v, b.v, sum.v)}; } /* rounded once */

@@ -92,6 +92,7 @@ INLINE void store_f32(float *at, F32 a) {
 BINARY(F32, add_f32, vaddq_f32)
 BINARY(F32, sub_f32, vsubq_f32)
 BINARY(F32, mul_f32, vmulq_f32)
+BINARY(F32, add_pairs_f32, vpaddq_f32)
 BINARY(F32, minimum_f32, vminnmq_f32)
 BINARY(F32, maximum_f32, vmaxnmq_f32)
 INLINE F32 plus_product_f32(F32 sum, F32 a, F32 b) {

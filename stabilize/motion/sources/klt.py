@@ -11,8 +11,10 @@ import numpy as np
 from stabilize.core import Float32
 from stabilize.motion.parameters import PARAMETERS, MotionParameters
 from stabilize.motion.sources.contract import MotionSource, PicturePair, PointMatches
-from stabilize.motion.sources.picture import COARSE, Picture
+from stabilize.motion.sources.picture import COARSE, COARSE_MIN_PX, Picture
 from stabilize.motion.tracking.lucas_kanade import contrast_pyramid, track_points
+
+SHIFT_SEARCH_PX = 96  # largest side for the phase correlation, which is then as fine as the coarsest pyramid level
 
 
 def klt(pair: PicturePair, guesses: Float32 | None = None) -> PointMatches:
@@ -26,9 +28,15 @@ def klt(pair: PicturePair, guesses: Float32 | None = None) -> PointMatches:
 
 def common_shift(prev: Picture, next_: Picture, parameters: MotionParameters = PARAMETERS) -> Float32:
     """Return the global shift (x, y) in pixels by phase correlation; zero if none stands out."""
-    window = _hann_window(*prev.coarse.shape)
-    shift, response = cv2.phaseCorrelate(prev.coarse - prev.mean, next_.coarse - next_.mean, window)
-    return np.array(shift, np.float32) * (COARSE if response > parameters.tracking.phase_response_min else 0)
+    first, second, scale = prev.coarse - prev.mean, next_.coarse - next_.mean, COARSE
+    while max(first.shape) > SHIFT_SEARCH_PX and min(first.shape) >= 2 * COARSE_MIN_PX:
+        first, second, scale = _halve(first), _halve(second), 2 * scale
+    shift, response = cv2.phaseCorrelate(first, second, _hann_window(*first.shape))
+    return np.array(shift, np.float32) * (scale if response > parameters.tracking.phase_response_min else 0)
+
+
+def _halve(image: Float32) -> Float32:
+    return np.asarray(cv2.resize(image, None, fx=0.5, fy=0.5, interpolation=cv2.INTER_AREA), np.float32)
 
 
 @lru_cache(maxsize=4)

@@ -294,12 +294,12 @@ def test_means_of_areas_are_those_of_opencv(dtype, size):
     plane[:10] = white
     compiled, plain = with_and_without(lambda: downscale_plane(plane, size).astype(int))
     assert np.abs(compiled - plain).max() <= 1
-    if size[0] <= plane.shape[1]:  # OpenCV sums in float32, so its rounding is no reference
+    if size[0] <= plane.shape[1]:  # the exact means, up to rounding and the precision of float32
         down, across = (
             np.eye(old).repeat(new, axis=0).reshape(new, old, old).mean(axis=1)
             for old, new in zip(plane.shape, size[::-1], strict=True)
         )
-        assert np.abs(compiled - down @ plane @ across.T).max() < 0.5 + 1e-6
+        assert np.abs(compiled - down @ plane @ across.T).max() < 0.5 + 4 * white * np.finfo(np.float32).eps
 
 
 @built
