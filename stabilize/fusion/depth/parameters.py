@@ -91,7 +91,7 @@ class BundleParameters:
     """Steps in which the intrinsics are estimated too."""
     iterations_max: int = 12
     """Largest number of steps of the full fit."""
-    cost_tolerance: float = 0.002
+    cost_tolerance: float = 0.01
     """Relative decrease of the cost in one step below which the fit has converged."""
     noise_min: float = 5e-5
     """Lower bound of the estimated noise: 0.016 px. No tracker is better, but duplicate frames would suggest it."""

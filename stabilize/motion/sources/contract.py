@@ -41,6 +41,8 @@ class PicturePair:
     """(k, 2) pixel coordinates (x, y) in `prev`."""
     parameters: MotionParameters = field(default=PARAMETERS, kw_only=True, repr=False)
     """The thresholds of the analysis, which the built-in methods read."""
+    is_aligned: bool = field(default=False, kw_only=True)
+    """Whether the camera's motion has been removed, so that the points move by a few pixels at most."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -12,18 +12,30 @@ from stabilize.core import Float32
 from stabilize.motion.parameters import PARAMETERS, MotionParameters
 from stabilize.motion.sources.contract import MotionSource, PicturePair, PointMatches
 from stabilize.motion.sources.picture import COARSE, COARSE_MIN_PX, Picture
-from stabilize.motion.tracking.lucas_kanade import contrast_pyramid, track_points
+from stabilize.motion.tracking.lucas_kanade import FIRST_LEVEL, contrast_pyramid, track_points
 
+ALIGNED_LEVELS = 3  # between aligned frames, coarser pyramid levels gain nothing
 SHIFT_SEARCH_PX = 96  # largest side for the phase correlation, which is then as fine as the coarsest pyramid level
 
 
 def klt(pair: PicturePair, guesses: Float32 | None = None) -> PointMatches:
     """Track the points of a pair, from `guesses` (k, 2) if their positions are roughly known."""
     first, second = (picture.pyramid or contrast_pyramid(picture.gray) for picture in (pair.prev, pair.next))
-    guesses = pair.points + common_shift(pair.prev, pair.next, pair.parameters) if guesses is None else guesses
+    if guesses is None:
+        guesses = pair.points if pair.is_aligned else pair.points + common_shift(pair.prev, pair.next, pair.parameters)
     col, row = (pair.points / COARSE).astype(np.intp).T
     brightness = pair.prev.coarse.take(row * pair.prev.coarse.shape[1] + col, mode="clip")
-    return PointMatches(*track_points(first, second, pair.points, guesses, brightness, parameters=pair.parameters))
+    levels, first_level = (ALIGNED_LEVELS, 1) if pair.is_aligned else (len(first), FIRST_LEVEL)
+    found = track_points(
+        first[:levels],
+        second[:levels],
+        pair.points,
+        guesses,
+        brightness,
+        first_level=first_level,
+        parameters=pair.parameters,
+    )
+    return PointMatches(*found)
 
 
 def common_shift(prev: Picture, next_: Picture, parameters: MotionParameters = PARAMETERS) -> Float32:

@@ -65,20 +65,20 @@ def track_points(
     guesses: Float32,
     brightness: Float32,
     *,
+    first_level: int = FIRST_LEVEL,
     parameters: MotionParameters = PARAMETERS,
 ) -> tuple[Float32, Float32, Float32]:
     """Find points (k, 2) of one image in another, starting from `guesses` (k, 2).
 
-    `brightness` (k,) is the gray level around each point. Returns the positions (k, 2), their weights (k,) from 0 (not
-    found) to 1, and their standard errors (k,) in pixels.
+    `brightness` (k,) is the gray level around each point, and `first_level` the one that is tried first. Returns the
+    positions (k, 2), their weights (k,) from 0 (not found) to 1, and their standard errors (k,) in pixels.
     """
     points, guesses = np.ascontiguousarray(points, np.float32), np.ascontiguousarray(guesses, np.float32)
     gain = np.asarray(LOG_SCALE / (brightness + LOG_OFFSET), np.float32)
     measured = np.zeros((len(first), len(points), 5), np.float32)  # a skipped level has no correlation, so no match
-    if kernels.USED and max(first[0].shape) <= kernels.compiled.SIDE_MAX:
-        _measure_with_kernel(first, second, (points, gain, guesses), measured, parameters.lucas_kanade)
-    else:
-        _measure_levels(first, second, (points, gain, guesses), measured, parameters)
+    has_kernel = kernels.USED and max(first[0].shape) <= kernels.compiled.SIDE_MAX
+    measure = _measure_with_kernel if has_kernel else _measure_levels
+    measure((first, second), (points, gain, guesses), first_level, measured, parameters)
     matches = combine_levels(points, measured, parameters)
     found, (x, y, weight, error) = matches[:, :2], matches.T
     height, width = (side - 2 * BORDER_PX for side in first[0].shape)
@@ -94,22 +94,21 @@ def _guess_limits(thresholds: LucasKanadeParameters) -> tuple[float, float]:
 
 
 def _measure_with_kernel(
-    first: Pyramid, second: Pyramid, tracked: _Tracked, out: Float32, thresholds: LucasKanadeParameters
+    pyramids: tuple[Pyramid, Pyramid], tracked: _Tracked, first_level: int, out: Float32, parameters: MotionParameters
 ) -> None:
     """Run the compiled version of `_measure_levels`."""
-    points, gain, guesses = tracked
+    (first, second), (points, gain, guesses), thresholds = pyramids, tracked, parameters.lucas_kanade
     by_level = np.array(list(zip(EDGE_PX, thresholds.noise_levels, strict=False)), np.float32)
-    iteration = thresholds.iterations_max, FIRST_LEVEL, thresholds.step_min_px, thresholds.pixel_locking_px
+    iteration = thresholds.iterations_max, first_level, thresholds.step_min_px, thresholds.pixel_locking_px
     search = *iteration, *_guess_limits(thresholds), thresholds.correlation_min, thresholds.precise_ratio_px**2
     kernels.compiled.measure_levels(points, gain, by_level, guesses, out.reshape(-1, 5), search, *first, *second)
 
 
 def _measure_levels(
-    first: Pyramid, second: Pyramid, tracked: _Tracked, out: Float32, parameters: MotionParameters
+    pyramids: tuple[Pyramid, Pyramid], tracked: _Tracked, first_level: int, out: Float32, parameters: MotionParameters
 ) -> None:
     """Track the points from coarse to fine into `out` (levels, k, 5), without the coarsest levels if possible."""
-    thresholds = parameters.lucas_kanade
-    points, gain, predicted = tracked
+    (first, second), (points, gain, predicted), thresholds = pyramids, tracked, parameters.lucas_kanade
     guesses = predicted.copy()
 
     def measure(level: int, chosen: NDArray[np.bool_]) -> None:
@@ -118,14 +117,14 @@ def _measure_levels(
             out[level, chosen], guesses[chosen] = _measure(first[level], second[level], level, some, parameters)
 
     every = needs_coarse_levels = np.ones(len(points), bool)
-    if len(first) - 1 > FIRST_LEVEL:
-        measure(FIRST_LEVEL, every)
-        _, _, squared_ratio, _, correlation = out[FIRST_LEVEL].T
+    if len(first) - 1 > first_level:
+        measure(first_level, every)
+        _, _, squared_ratio, _, correlation = out[first_level].T
         is_precise = (squared_ratio < thresholds.precise_ratio_px**2) & (correlation > thresholds.correlation_min)
         needs_coarse_levels = ~is_precise
         guesses[needs_coarse_levels] = predicted[needs_coarse_levels]
     for level in reversed(range(len(first))):
-        measure(level, every if level < FIRST_LEVEL else needs_coarse_levels)
+        measure(level, every if level < first_level else needs_coarse_levels)
 
 
 def _measure(

@@ -8,7 +8,7 @@ the camera path.
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator
-from dataclasses import dataclass, field, replace
+from dataclasses import dataclass, field
 
 import cv2
 import numpy as np
@@ -30,7 +30,6 @@ Complex64 = NDArray[np.complex64]
 Mask = NDArray[np.bool_]
 # Cells of the fine grid along each side of a mesh cell. A fine cell is 10 px of 640, about one tracking window.
 SUBDIVISION = 4
-PYRAMID_LEVELS = 3  # aligned frames differ by a few pixels, so the tracker gains nothing from coarser levels
 
 
 @dataclass(frozen=True, slots=True)
@@ -97,7 +96,7 @@ class FlowMeter:
         """Return the flow (rows, cols, 2) to an aligned neighbour in units, and its weight; both 0 for lost nodes."""
         size = np.array(image.gray.shape[::-1])
         nodes_px = ((node_positions(*self.shape, (1, 1)).reshape(-1, 2) + 1) / 2 * size - 0.5).astype(np.float32)
-        pair = PicturePair(image, neighbour, nodes_px)
+        pair = PicturePair(image, neighbour, nodes_px, is_aligned=True)
         matches = at_points(self.follow([pair])[0], pair)
         flow = np.nan_to_num((matches.points - nodes_px) * 2 * np.array(self.camera.geometry.half_extent) / size)
         flow = flow * (matches.weight > 0)[:, None]
@@ -121,10 +120,8 @@ class FlowMeter:
         source = source.reshape(*self.shape, 2)
         warped = _warp_image(image, ((source / extent + 1) / 2 * image.shape[1::-1] - 0.5).astype(np.float32))
         if warped.ndim == 2:
-            picture = prepare(warped)
-        else:
-            picture = prepare(np.asarray(cv2.cvtColor(warped, cv2.COLOR_RGB2GRAY)), rgb=warped)
-        return replace(picture, pyramid=picture.pyramid[:PYRAMID_LEVELS]), source
+            return prepare(warped), source
+        return prepare(np.asarray(cv2.cvtColor(warped, cv2.COLOR_RGB2GRAY)), rgb=warped), source
 
     def _is_usable(self, source: Float) -> Mask:
         """Return which points (rows, cols, 2) of the input lie inside the frame and outside the excluded blocks."""
