@@ -43,10 +43,11 @@ def layered(back, front, where):
 
 
 def with_text(opacity):
+    """A timestamp without a space: in a cell with a space, the strongest corner may be one of the background."""
     frames = []
     for index, offset in enumerate(SHAKY):
         frame = cut(WORLD, offset).astype(np.uint8)
-        drawn = cv2.putText(frame.copy(), f"2024-05-01 12:{index:02}", (40, 150), 0, 0.7, 255, 2)
+        drawn = cv2.putText(frame.copy(), f"2024-05-01T12:{index:02}", (40, 150), 0, 0.7, 255, 2)
         frames.append(cv2.addWeighted(drawn, opacity, frame, 1 - opacity, 0))
     return frames
 
@@ -113,7 +114,7 @@ def test_the_horizon_ahead_of_a_steady_camera_is_no_overlay():
 
 
 @pytest.mark.slow_after_first
-@pytest.mark.parametrize(("rotation", "box"), [(0, (40, 134, 150, 18)), (90, (48, 40, 18, 150))])
+@pytest.mark.parametrize(("rotation", "box"), [(0, (40, 134, 165, 18)), (90, (48, 40, 18, 165))])
 def test_overlays_are_reported_in_the_displayed_frame(rotation, box):
     """The box is that of the text without its running digits."""
     [found] = overlay_boxes([list(enumerate(with_text(1.0)))], FrameGeometry(WIDTH, HEIGHT, rotation=rotation))
