@@ -5,8 +5,9 @@ from __future__ import annotations
 import logging
 from collections.abc import Callable, Generator, Iterator, Sequence
 from concurrent.futures import Executor
-from contextlib import ExitStack, closing, contextmanager, suppress
+from contextlib import ExitStack, closing, contextmanager, nullcontext, suppress
 from dataclasses import replace
+from importlib import import_module
 from itertools import tee
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, Generic, TypeVar, cast
@@ -32,6 +33,7 @@ from stabilize.rendering.renderer import FrameRenderer
 from stabilize.reporting.report import Report
 from stabilize.reporting.solution import Solution, timed
 from stabilize.runtime import heap, spool
+from stabilize.runtime.parallel import meanwhile
 from stabilize.runtime.progress import RESUME, StageProgress
 from stabilize.settings.config import Config
 from stabilize.storage.checkpoints import CheckpointFolder
@@ -51,6 +53,12 @@ Analysis = Callable[[MediaInfo | OpenInput, Config, StageProgress | None, bool],
 """A replacement for `measure`."""
 Rendering = Callable[[MediaInfo, Solution, PathLike, Config, StageProgress | None], tuple[str, ...]]
 """A replacement for `Clip.render`: it writes a solved video and returns warnings."""
+
+
+def _import_gyro_code() -> None:
+    """Import what the synchronisation of a log needs, which takes about as long as the synchronisation itself."""
+    import_module("scipy.spatial.transform")
+    import_module("stabilize.fusion.gyro.synchronised")
 
 
 class lazy(Generic[T]):
@@ -119,7 +127,9 @@ class Clip:
     def motion(self) -> Motion:
         """The visual motion. Raises InputError, MotionError."""
         networks.download_motion_weights(self.config, self.progress)  # first, because the cache's key includes them
-        with timed(self._seconds, "analyse"):
+        # The analysis leaves a core idle until its first window of frames is tracked.
+        imports = meanwhile(_import_gyro_code) if self.logs is not None else nullcontext()
+        with timed(self._seconds, "analyse"), imports:
             if self._analysis is not None:
                 motion, notes = self._analysis(self._input, self.config, self.progress, self._needs_matches)
             elif self.plan.request.cached:

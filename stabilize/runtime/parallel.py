@@ -120,6 +120,14 @@ def prefetch(items: Iterator[T], depth: int, wait: bool = True) -> Iterator[Iter
             thread.join()
 
 
+@contextmanager
+def meanwhile(prepare: Callable[[], object]) -> Iterator[None]:
+    """Call `prepare` in another thread during the context. It only saves time later, so its errors are ignored."""
+    with ThreadPoolExecutor(1, "stabilize-meanwhile") as pool:
+        pool.submit(prepare)
+        yield
+
+
 class Shared(Generic[K, T]):
     """A thread-safe cache that computes each result once and holds only the last `held` results."""
 

@@ -103,11 +103,18 @@ def _describe_shading(steps: Cells, flows: tuple[Flow | int, ...]) -> list[Float
     Tracks favour sharp detail, so a net or dirt can have most of them. Those vanish in the blur, whereas the shading
     of a plain wall remains. The test is brightness constancy (Horn and Schunck 1981).
     """
-    level, change = (np.array([cv2.GaussianBlur(one, (3, 3), 0) for one in steps[key]]) for key in ("level", "change"))
+    level, change = _blur(steps["level"]), _blur(steps["change"])
     down, across = np.reshape(np.gradient(level + change / 2, CELL_PX, axis=(1, 2)), (2, len(steps), -1))
     change = change.reshape(down.shape)
     errors = (change + flow.real * across + flow.imag * down for flow in flows)
     return [_log_size(one, np.ones_like(change)) for one in (*errors, np.hypot(across, down))]
+
+
+def _blur(images: Float32) -> Float32:
+    """Filter each image (m, rows, cols) with the binomial kernel of 3x3 taps."""
+    padded = np.pad(images, ((0, 0), (1, 1), (1, 1)), "reflect")
+    across = padded[..., :-2] + 2 * padded[..., 1:-1] + padded[..., 2:]
+    return np.asarray((across[:, :-2] + 2 * across[:, 1:-1] + across[:, 2:]) / 16, np.float32)
 
 
 def _alternation(flow: Flow, weight: Float32) -> Float32:

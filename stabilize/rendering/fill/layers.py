@@ -210,18 +210,18 @@ def _flow(own: Placement, own_luma: Float32, neighbour: Placement) -> Float32:
     # Outside the overlap both images are the same, which holds uncertain flow at the edge close to the path's field.
     before = neighbour_luma + own.seen * (own_luma - neighbour_luma)
     after = before + neighbour.seen * (neighbour_luma - before)
-    return _extend_flow(before, after, own.seen * neighbour.seen, _dense_flow(before, after), FLOW_MAX_NODES)
+    return _extend_flow(before, after, own.seen * neighbour.seen, _dense_flow(before, after))
 
 
-def _extend_flow(before: Float32, after: Float32, overlap: Float32, flow: Float32, flow_max: float) -> Float32:
+def _extend_flow(before: Float32, after: Float32, overlap: Float32, flow: Float32) -> Float32:
     """Continue a flow (rows, cols, 2) smoothly from where it aligns two images within their overlap."""
     if kernels.USED:
         pairs = flow.copy().reshape(len(flow), -1)
-        kernels.compiled.extend_flow(before, after, overlap, pairs, flow_max, RESIDUAL_LEVELS, KNOWN)
+        kernels.compiled.extend_flow(before, after, overlap, pairs, FLOW_MAX_NODES, RESIDUAL_LEVELS, KNOWN)
         return pairs.reshape(flow.shape)
     y, x = np.indices(overlap.shape, np.float32)
     residual = sample_bilinear(after, x + flow[..., 0], y + flow[..., 1]) - before
-    near = flow[..., 0] ** 2 + flow[..., 1] ** 2 < flow_max**2
+    near = flow[..., 0] ** 2 + flow[..., 1] ** 2 < FLOW_MAX_NODES**2
     return push_pull(flow, overlap * near / (1 + (residual / RESIDUAL_LEVELS) ** 2))
 
 
