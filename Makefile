@@ -74,8 +74,8 @@ gallery: $(STAMP)  ## regenerate the animations and screenshots of the README an
 clean:
 	rm -rf .venv out site build dist *.egg-info tests/.generated stabilize/kernels/*.so stabilize/kernels/*.pyd
 
-settings: $(STAMP)  ## write docs/settings.md from the descriptions in stabilize/settings/
-	$(PY) -m stabilize.config > docs/settings.md
+settings: $(STAMP)  ## write docs/reference/settings.md from the descriptions in stabilize/settings/
+	$(PY) -m stabilize.config > docs/reference/settings.md
 
 reference: $(STAMP)  ## write the pages of docs/api from the docstrings
 	$(PY) -m tests.api_reference.pages

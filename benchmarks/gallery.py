@@ -28,7 +28,7 @@ from .footage import write_phone_clip
 from .stage_image import stage_image
 
 ROOT = Path(__file__).parents[1]
-CLIPS, IMAGES, PAGE = ROOT / "samples" / "clips", ROOT / "docs" / "images", ROOT / "docs" / "gallery.md"
+CLIPS, IMAGES, PAGE = ROOT / "samples" / "clips", ROOT / "docs" / "images", ROOT / "docs/gallery.md"
 SECONDS, QUALITY, GAP_PX = 4.0, 50, 8  # of an animation
 RATE_HZ, WIDTH_PX = 10, 320  # frame rate of an animation, and width of each video in it
 DEMO_RATE_HZ, DEMO_WIDTH_PX = 30, 288

@@ -1,4 +1,6 @@
-"""Image motion and retained field of view, measured with OpenCV alone. docs/benchmarks/quality.md defines the metrics.
+"""Image motion and retained field of view, measured with OpenCV alone.
+
+The page docs/internals/benchmarks/quality.md defines the metrics.
 
 Lengths are px at a long side of 640. The *centre path* is the running sum of the frame centre's displacement between
 frames. Roll is the running sum of the best-fitting similarity's rotation.

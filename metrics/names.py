@@ -18,7 +18,7 @@ FLAT_SPHERE_NOTE = (
 SPHERE_KEYS = ("rotational_shake", "yaw_shake", "pitch_shake", "roll_shake", "rotational_jerk", "rotational_jerk_time")
 """Keys of all results for 360-degree video."""
 
-# Key: (name, meaning), for the mode `robust`. docs/metrics.md has the full definitions.
+# Key: (name, meaning), for the mode `robust`. docs/reference/metrics.md has the full definitions.
 _ROBUST = {
     "stability": ("stability", "Absence of vibration from 1 to 12 Hz; 1 is perfectly smooth."),
     "distortion": ("distortion", "How well shapes are preserved; 1 means no stretch or shear."),

@@ -1,7 +1,7 @@
 """Build the training corpus of the bundled weights: `python -m pretraining.corpus FOLDER`.
 
 It holds only footage whose licence allows training: six recordings, and clips rendered from public-domain photographs.
-docs/model-cards.md credits them. Every other recording of the test data is for evaluation only.
+docs/reference/networks.md credits them. Every other recording of the test data is for evaluation only.
 """
 
 from __future__ import annotations

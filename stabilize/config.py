@@ -1,6 +1,6 @@
 """The public interface to the settings: `Config`, its sections, presets, TOML files and the JSON schema.
 
-The code is in `stabilize.settings`. Run as a program, this module prints docs/settings.md.
+The code is in `stabilize.settings`. Run as a program, this module prints docs/reference/settings.md.
 """
 
 from stabilize.errors import UsageError

@@ -28,7 +28,7 @@ LAYERS = [
 ]
 RANK = {name: rank for rank, layer in enumerate(LAYERS) for name in layer}
 STAGES = {"motion", "fusion", "path", "rendering"}
-# The parts of `stabilize` that may import the other packages, as docs/architecture.md lists them.
+# The parts of `stabilize` that may import the other packages, as docs/internals/architecture.md lists them.
 IMPORTERS_OF = {
     "stabilize.gyro": {"fusion", "cli", "handover", "batches", "pipeline", "settings", "storage", "tuning"},
     "stabilize.metrics": {"cli"},

@@ -66,7 +66,7 @@ def test_results_replace_only_their_own_blocks(tmp_path):
     save_record(
         tmp_path, "speed.live", source, json.loads(to_json({"live-0": {"median_ms": 4321.2, "p99_ms": math.nan}}))
     )
-    files, page = pages.generate(tmp_path), Path("docs/benchmarks/speed.md")
+    files, page = pages.generate(tmp_path), Path("docs/internals/benchmarks/speed.md")
     old, new = (
         {one[1]: one[0] for one in pages.BLOCK.finditer(text)}
         for text in ((ROOT / page).read_text("utf-8"), files[page])

@@ -1,11 +1,11 @@
-"""The table in docs/limits.md states the limits that the code enforces."""
+"""The table in docs/reference/limits.md states the limits that the code enforces."""
 
 import importlib
 from pathlib import Path
 
 import pytest
 
-PAGE = Path(__file__).parents[1] / "docs" / "limits.md"
+PAGE = Path(__file__).parents[1] / "docs/reference/limits.md"
 UNIT_BYTES = {"KiB": 1 << 10, "MiB": 1 << 20}
 CONSTANTS = {
     "input or output frame: width or height": "stabilize.files.videos.MAX_SIDE",

@@ -1,7 +1,7 @@
 """Steadiness and distortion of a solved path against the ground truth of a generated clip, without rendering.
 
 Visible points of the static world are projected into the input and followed through the inverse warp fields. Lengths
-are output pixels at a long side of 640. docs/benchmarks/depth.md defines the metrics.
+are output pixels at a long side of 640. docs/internals/benchmarks/features.md defines the metrics.
 """
 
 from __future__ import annotations

@@ -17,7 +17,7 @@ INPUT = "input"
 
 @dataclass(frozen=True, slots=True)
 class Score:
-    """The metrics of docs/benchmarks/quality.md. Lengths are px at a long side of 640."""
+    """The metrics of docs/internals/benchmarks/quality.md. Lengths are px at a long side of 640."""
 
     shake: float
     roll: float

@@ -227,7 +227,7 @@ def headline(results: Results) -> str:
     return (
         f"On one 1080p clip, a default run takes {large:.1f} times as long as a plain transcode, and vid.stab "
         f"{peer:.1f} times. A short clip at 360p with a gyro log\n"
-        f"takes {small:.1f} times ([speed](docs/benchmarks/speed.md))."
+        f"takes {small:.1f} times ([speed](docs/internals/benchmarks/speed.md))."
     )
 
 

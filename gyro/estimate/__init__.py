@@ -1,6 +1,5 @@
 """Integration of gyroscope logs, synchronisation with a video, self-calibration and optical stabilisation (OIS)."""
 
-
 from .compare import Match
 from .integrate import OrientationTrack, integrate
 from .match import match_logs

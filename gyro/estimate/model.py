@@ -3,7 +3,7 @@
 A match is one scene point seen in two consecutive frames. Each of its two ends is unprojected to a ray, and rotated
 into world axes by the gyro's orientation at the time when its line was exposed. With the right parameters, both rays
 coincide if the camera only rotates. Their cross product, the epipolar normal, is the basis of all residuals. See
-"Rolling-shutter projection model" in docs/method.md.
+"Rolling-shutter projection model" in docs/internals/method.md.
 
 For speed, arrays have the vector components first and the m matches last. An axis of length 2 before the matches is the
 end (previous frame, next frame), unless it is described otherwise. "Body" axes are those of the gyro sensor.

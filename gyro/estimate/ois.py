@@ -2,7 +2,7 @@
 
 OIS moves the lens or the sensor against the shake, so the image no longer follows the gyro. It is modelled as a shift
 of the principal point that varies over time, also during the readout of one frame. `ois_from_video` estimates that
-shift if it was not logged. See "Optical image stabilisation" in docs/method.md.
+shift if it was not logged. See "Optical image stabilisation" in docs/internals/method.md.
 """
 
 from __future__ import annotations

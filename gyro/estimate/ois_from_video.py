@@ -2,7 +2,7 @@
 
 The synchronisation has fitted a model of the lens's controller (`ois_model`). It predicts the shift at any time from
 the gyro alone, also within a frame and while the image is dark. Where there are feature matches, the residual shift of
-each frame pair corrects that prediction. See "Optical image stabilisation" in docs/method.md.
+each frame pair corrects that prediction. See "Optical image stabilisation" in docs/internals/method.md.
 """
 
 from __future__ import annotations

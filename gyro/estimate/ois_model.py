@@ -6,7 +6,7 @@ can pass, and cannot leave its housing. Along each image axis, that is a leaky i
     d shift / dt = gain * rate - shift / centring_time,    |shift| <= stroke
 
 Shifts are in focal lengths, which for such small values equal radians. See "Optical image stabilisation" in
-docs/method.md.
+docs/internals/method.md.
 """
 
 from __future__ import annotations

@@ -8,7 +8,7 @@
    well, makes it ambiguous.
 
 "Noise" is the robust standard deviation of a fit's residuals. See "Synchronisation and self-calibration" in
-docs/method.md.
+docs/internals/method.md.
 """
 
 from __future__ import annotations

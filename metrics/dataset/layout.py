@@ -50,7 +50,7 @@ class Job:
 
 
 def find_jobs(dataset: Path, results: Sequence[Path] = ()) -> tuple[Job, ...]:
-    """Find all pairs of input and output, sorted. docs/datasets.md lists the layouts.
+    """Find all pairs of input and output, sorted. docs/reference/metrics.md lists the layouts.
 
     Args:
         dataset: A folder or a CSV manifest.

@@ -6,6 +6,8 @@ velocities. Both are fitted with continuous weights, because a hard choice of in
 
 A *step* is the motion (dx, dy, roll, log scale) of a frame pair, with the shift as a fraction of the long side. Every
 fit is repeated on several halves of the tracks, whose spread gives the uncertainty of the metrics.
+
+The changes are summed over a fixed number of frames, not of seconds, because their noise adds up per frame.
 """
 
 from __future__ import annotations

@@ -1,4 +1,8 @@
-"""Settings that were chosen by eye for single clips of a batch. They lie in its folder, by the name of the output."""
+"""Settings that were chosen by eye for single clips of a batch. They lie in its folder, by the name of the output.
+
+They are not written into the user's list: a batch of folders has none, and rewriting a spreadsheet loses its
+formatting.
+"""
 
 from __future__ import annotations
 

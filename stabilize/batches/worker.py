@@ -1,6 +1,8 @@
 """Stabilise one clip of a batch in a child process, so that a crash does not affect the other clips.
 
 A process goes on to another clip only if it has succeeded and has released its memory.
+
+Workers are reused instead of forked, because Windows cannot fork, and on macOS it is unsafe.
 """
 
 from __future__ import annotations

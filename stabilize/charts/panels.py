@@ -4,6 +4,9 @@
     html, png = render_svg(chart), render_image(chart)
 
 All text is shown literally. Values that are not finite leave gaps. Only the `render_` functions import matplotlib.
+
+matplotlib gives SVG and PNG from one description. It is a core dependency, because as an extra it would break `plot`
+and `metrics --report` for those who upgrade.
 """
 
 from __future__ import annotations

@@ -105,7 +105,7 @@ COMMON: dict[str, Any] = {
     "settings": _option(
         list[str],
         "--set",
-        "Change a setting by name, such as path.smoothness_s=1.5. Repeatable. docs/settings.md lists all settings.",
+        "Change a setting by name, such as path.smoothness_s=1.5. Repeatable. docs/reference/settings.md lists them.",
         metavar="KEY=VALUE",
     ),
     "print_config": Annotated[bool, typer.Option("--print-config", help="Print all settings as TOML and exit.")],

@@ -2,6 +2,9 @@
 
 The log has a weight, its *trust*, in each pair. Where that is 0, the result is the same as without a log.
 A *precision* is an inverse variance. In names, `log` is the gyro log, not a logarithm.
+
+The error of a confirmed log is a constant. Its difference from the visual motion would overstate that error, because it
+includes parallax.
 """
 
 from __future__ import annotations

@@ -11,7 +11,7 @@ from dataclasses import dataclass
 from stabilize.geometry.frame_rate import REFERENCE_INTERVAL_S, rate_factor
 
 NEAR_STEPS = (1, 2, 3, 4, 6, 8)  # distances of the near frames, in both directions
-REACH_S = 1.0  # distance of the furthest anchor; docs/decisions.md explains this value and the next
+REACH_S = 1.0  # distance of the furthest anchor; frames beyond it are used only in a hold
 ANCHOR_INTERVAL_S = 1 / 6
 # Later frames stay in memory until their own turn, whereas of the earlier ones only near frames and anchors are needed.
 # With this limit, about 60 frames are held at any frame rate.

@@ -1,6 +1,9 @@
 """Apply the motion that was measured in the images to points, and interpolate it where it was not measured.
 
 A background point p of one frame appears at `H_next_prev(p) + mesh(p)` in the next. Coordinates are in the unit frame.
+
+Across a gap, a pan continues while the shake fades out. Repeating the last motion would turn a fade to black into a
+fast pan.
 """
 
 from __future__ import annotations

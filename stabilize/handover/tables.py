@@ -1,4 +1,4 @@
-"""The camera's path and the correction of each frame, as CSV and JSON. docs/editors.md describes the columns."""
+"""The camera's path and the correction of each frame, as CSV and JSON. See docs/reference/data-formats.md."""
 
 from __future__ import annotations
 

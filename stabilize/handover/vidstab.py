@@ -1,4 +1,8 @@
-"""Convert paths and motions to vid.stab's data, and its measurements to a `Motion`. `trf.py` has the file format."""
+"""Convert paths and motions to vid.stab's data, and its measurements to a `Motion`. `trf.py` has the file format.
+
+The final transforms are the default export, because local motions have only whole pixels and cannot hold a smoothed
+path.
+"""
 
 from __future__ import annotations
 

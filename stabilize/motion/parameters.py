@@ -1,7 +1,7 @@
 """The tunable thresholds of motion estimation.
 
 `estimate_motion` and `MotionStream` take them as `parameters`. To compare values, run for example
-`python -m benchmarks.quality.robustness --set inlier_px=1 mesh.stiffness=3`. docs/method.md has the equations.
+`python -m benchmarks.quality.robustness --set inlier_px=1 mesh.stiffness=3`. See docs/internals/method.md.
 """
 
 from __future__ import annotations

@@ -2,6 +2,8 @@
 
 At a cut nothing of the previous frame is found again: not by the point tracker, not by a search over the shifts of a
 thumbnail, not a moment later, as after a flash, and, where there is doubt, not in its histogram.
+
+A dissolve or wipe is no cut, which would need a quick zoom between the crops of the two shots.
 """
 
 from __future__ import annotations

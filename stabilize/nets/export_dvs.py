@@ -1,6 +1,6 @@
 """Export one step of the DVS network to ONNX. The LSTM state is an input and an output, which the caller feeds back.
 
-docs/training.md lists the inputs and outputs of the narrow and the published layout.
+docs/reference/training.md lists the inputs and outputs of the narrow and the published layout.
 """
 
 from __future__ import annotations

@@ -1,4 +1,7 @@
-"""Run a network on a large frame in overlapping, cross-faded tiles."""
+"""Run a network on a large frame in overlapping, cross-faded tiles.
+
+On a CPU, the tiles are sized for a fixed amount of memory, so that the output does not depend on the machine.
+"""
 
 from __future__ import annotations
 

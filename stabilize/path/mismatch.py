@@ -1,4 +1,8 @@
-"""Predict from the measured motion where the renderer will reject a neighbouring frame as a source for the border."""
+"""Predict from the measured motion where the renderer will reject a neighbouring frame as a source for the border.
+
+The frames themselves cannot be used, because `solve` need not have the video. Counting only the neighbours that are
+almost certain to align would leave more shake than cropping does.
+"""
 
 from __future__ import annotations
 

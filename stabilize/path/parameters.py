@@ -6,8 +6,7 @@ These are for experiments; the user's settings are in `PathConfig`. To try anoth
     path = solve_path(camera, config, parameters=parameters)
 
 Lengths are in units of half the frame's long side, so 1 px of a 640 px frame is 1/320. A `sigma_s` is the standard
-deviation of a Gaussian window in seconds. `docs/method.md` has the equations, and `docs/decisions.md` gives the reasons
-for the values under "The path".
+deviation of a Gaussian window in seconds. See "The path" in docs/internals/method.md.
 """
 
 from __future__ import annotations

@@ -4,6 +4,8 @@ A warp that rotates both images alike also rotates the disparity: 15 px at 2 deg
 disparity, which viewers cannot fuse without strain. The path therefore moves the view midway between the eyes, and each
 eye shows a point beside that, in the same row. A rough disparity is enough, since its errors are scaled by the sine of
 the angle.
+
+Each view has its own warp field, because a shared one leaves about four times the vertical disparity.
 """
 
 from __future__ import annotations

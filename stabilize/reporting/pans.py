@@ -4,6 +4,9 @@ Shake is the distance from a smoothed path, so it includes the curve with which 
 that keeps the pan, that curve can be all that is left. Here only vibration counts during a pan, and all shake counts
 elsewhere. A pan must be in both the input and the output: sway that the solver has added, or a move that it has
 removed, is shake. `metrics` has the same definition, in code of its own.
+
+The filter is fixed and linear, because the solver's own estimate of the intended move would make every result look
+perfect.
 """
 
 from __future__ import annotations

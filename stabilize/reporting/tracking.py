@@ -1,4 +1,7 @@
-"""Which of a path's steps were measured and how well, and whether that is enough to state its shake."""
+"""Which of a path's steps were measured and how well, and whether that is enough to state its shake.
+
+Interpolated motion always looks smooth, and in less than a second sway looks like a pan, so neither counts.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,7 @@
-"""Control when glibc returns freed memory to the system. With other C libraries these functions do nothing."""
+"""Control when glibc returns freed memory to the system. With other C libraries these functions do nothing.
+
+All threads of a command share one heap. With one each, glibc keeps the memory of the analysis throughout the rendering.
+"""
 
 from __future__ import annotations
 

@@ -2,7 +2,8 @@
 
 A child searches only the folders that its parent's import path names, and not the current folder. It does not import
 the parent's main script, ignores Ctrl-C (which reaches the parent too), and ends with the parent.
-`child.py` is its program. docs/decisions.md says why this is not a `ProcessPoolExecutor`.
+`child.py` is its program. A `ProcessPoolExecutor` does none of this, fails all tasks when one process dies, and can
+neither report progress nor keep a child's standard error.
 """
 
 from __future__ import annotations

@@ -1,6 +1,6 @@
 """Every setting, described once: type, range, unit, default, and what it does in one sentence.
 
-The checks, the command line options, TOML, the table in docs/settings.md and the JSON schema (`stabilize.config`) are
+The checks, the command line options, TOML, the reference page and the JSON schema (`stabilize.config`) are
 generated from these descriptions. This package imports nothing heavy, because `--help` needs it.
 """
 

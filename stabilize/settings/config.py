@@ -30,7 +30,7 @@ from stabilize.settings.schema import hints, is_described
 class Config:
     """All settings of a run, in one immutable section per stage. The defaults suit a handheld clip.
 
-    Build one directly, or derive one with `with_preset`, `with_settings` or `load_config`. `docs/settings.md`
+    Build one directly, or derive one with `with_preset`, `with_settings` or `load_config`. `docs/reference/settings.md`
     describes every setting.
 
     Attributes:

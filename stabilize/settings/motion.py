@@ -32,7 +32,7 @@ class SubjectPoint:
 class MotionConfig(Settings):
     """Settings of motion estimation: the optical flow method, the analysis size and the regions to track.
 
-    The `motion` table of `docs/settings.md` describes every field.
+    The `motion` table of `docs/reference/settings.md` describes every field.
 
     Raises:
         UsageError: If a value has the wrong type or is out of range, or a region is malformed.
@@ -161,8 +161,8 @@ class MotionConfig(Settings):
 class GyroConfig(Settings):
     """Settings of the gyroscope log and the lens. Whatever is left at None is detected or estimated.
 
-    The `gyro` table of `docs/settings.md` describes every field. The log itself is not a setting: pass it as the
-    `gyro` argument of `stabilize_video`.
+    The `gyro` table of `docs/reference/settings.md` describes every field. The log itself is not a setting: pass it as
+    the `gyro` argument of `stabilize_video`.
 
     Raises:
         UsageError: If a value has the wrong type or is out of range.

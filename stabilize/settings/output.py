@@ -49,7 +49,7 @@ _BIT_RATE_UNITS = {"": 1, "k": 10**3, "m": 10**6, "g": 10**9}
 class RenderConfig(Settings):
     """Settings of rendering: output size, resampling, speed, frame interpolation and restoration.
 
-    The `render` table of `docs/settings.md` describes every field.
+    The `render` table of `docs/reference/settings.md` describes every field.
 
     Raises:
         UsageError: If a value has the wrong type or is out of range.
@@ -285,7 +285,7 @@ class RenderConfig(Settings):
 class EncodeConfig(Settings):
     """Settings of the video encoder: codec, hardware, quality or bit rate, and pixel format.
 
-    The `encode` table of `docs/settings.md` describes every field.
+    The `encode` table of `docs/reference/settings.md` describes every field.
 
     Raises:
         UsageError: If a value has the wrong type or is out of range, both `crf` and `bitrate` are set, or `encoder`

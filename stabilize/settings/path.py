@@ -50,7 +50,7 @@ def _sets_implied(kind: type[Section]) -> type[Section]:
 class FuseConfig(Settings):
     """Settings of the local correction that removes wobble: rolling shutter, parallax jitter and lens shift.
 
-    The `fuse` table of `docs/settings.md` describes every field.
+    The `fuse` table of `docs/reference/settings.md` describes every field.
 
     Raises:
         UsageError: If a value is out of range.
@@ -115,7 +115,7 @@ class FuseConfig(Settings):
 class PathConfig(Settings):
     """Settings of the smoothed camera path: smoothness, crop limit, borders and framing.
 
-    The `path` table of `docs/settings.md` describes every field. The default solver is named "least-squares";
+    The `path` table of `docs/reference/settings.md` describes every field. The default solver is named "least-squares";
     `solver` accepts that name and stores it as "l1", its name in earlier versions.
 
     Raises:

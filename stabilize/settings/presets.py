@@ -25,7 +25,8 @@ class Preset:
 
 
 _LONGER_SMOOTHING = {"smoothness_s": 1.5, "auto_smoothness": False}
-# The values were chosen by experiment on clips of each kind: see docs/decisions.md.
+# The values were chosen by experiment on clips of each kind. Without its low limit, the static zoom of `drone` would
+# crop more than the default does.
 PRESETS: dict[str, Preset] = {
     "handheld": Preset("a handheld phone or camera", {}),
     "walk": Preset("walking; smoother, with more crop", {"path": _LONGER_SMOOTHING | {"max_crop": 0.25}}),

@@ -1,4 +1,4 @@
-"""Generate the reference of the settings from their descriptions: the JSON schema, and the page docs/settings.md."""
+"""Generate the reference of the settings from their descriptions: the JSON schema, and docs/reference/settings.md."""
 
 from __future__ import annotations
 
@@ -58,7 +58,7 @@ def schema_text() -> str:
     return json.dumps(json_schema(), indent=1) + "\n"
 
 
-# The template of docs/settings.md.
+# The template of docs/reference/settings.md.
 PAGE = """# Settings
 
 Set any setting by name with `--set path.smoothness_s=1.5`, in a TOML file for `--config`, or in Python. Most also have
@@ -78,5 +78,5 @@ linearly, except that `render.speed` eases in and out.
 
 
 def settings_page() -> str:
-    """Return the text of docs/settings.md."""
+    """Return the text of docs/reference/settings.md."""
     return PAGE.format(settings=settings_table(), presets=presets_table())

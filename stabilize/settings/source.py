@@ -39,7 +39,7 @@ class PartConfig(Settings):
 class DecodeConfig(Settings):
     """Settings of decoding: deinterlacing, stereo layout, black bars and the frame rate of image sequences.
 
-    The `decode` table of `docs/settings.md` describes every field.
+    The `decode` table of `docs/reference/settings.md` describes every field.
 
     Raises:
         UsageError: If a value has the wrong type or is out of range.

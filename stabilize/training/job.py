@@ -20,7 +20,8 @@ class TrainingJob:
 
     `data` holds videos, folders of videos, or image datasets, and `loss` overrides loss weights by name. `shuffle` is
     `--pixel-shuffle`. Every other field is the `stabilize train` option of the same name
-    (docs/training.md). None selects the network's default. Raises UsageError for a number that is not positive.
+    (docs/reference/training.md). None selects the network's default. Raises UsageError for a number that is not
+    positive.
     """
 
     net: str

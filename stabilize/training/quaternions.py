@@ -1,4 +1,7 @@
-"""Differentiable operations on quaternions (..., 4), stored as (x, y, z, w)."""
+"""Differentiable operations on quaternions (..., 4), stored as (x, y, z, w).
+
+The quaternion product of kornia is three times slower.
+"""
 
 from __future__ import annotations
 

@@ -17,7 +17,7 @@ from stabilize.settings.keyframes import values_at
 from stabilize.settings.overrides import nested, updated
 
 SHOWN_S = 3.0
-AROUND_S = 6.0  # on either side of what is shown, since a path is free at its ends: docs/decisions.md
+AROUND_S = 6.0  # on either side of what is shown, since a path is free at its ends; 4 s leave visible errors
 DIGITS = 6  # of shifted keyframes, which users read on the command line
 
 

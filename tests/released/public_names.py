@@ -1,6 +1,6 @@
 """Find the public Python names of a version: those that its documentation shows or its packages export.
 
-`docs/compatibility.md` states the rule.
+`docs/reference/compatibility.md` states the rule.
 """
 
 from __future__ import annotations

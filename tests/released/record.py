@@ -1,4 +1,4 @@
-"""The public API of a version (`docs/compatibility.md`), as JSON: `python -m tests.released.record`.
+"""The public API of a version (`docs/reference/compatibility.md`), as JSON: `python -m tests.released.record`.
 
 `test_public_api.py` and `test_signatures.py` compare every later version with these records.
 """

@@ -1,4 +1,4 @@
-"""The public API of every released version (`docs/compatibility.md`) is still there."""
+"""The public API of every released version (`docs/reference/compatibility.md`) is still there."""
 
 import importlib
 import json

@@ -1,6 +1,8 @@
 """Vectorised decoding of many Protocol Buffers messages, with the same defaults as `protobuf.Message`.
 
 All messages advance together, one field at a time, so the number of Python steps is that of the longest message.
+
+Decoding each packet in Python would take over a minute for an hour at 2 kHz.
 """
 
 from __future__ import annotations

@@ -2,7 +2,7 @@
 
 Lengths are in units of half the frame's long side; equivalents in pixels are for a long side of 640 px. A range (low,
 high) over which something changes is a linear ramp. `sigma` is the standard deviation of a Gaussian. The values for the
-corrections were chosen on the tuning clips of docs/benchmarks/depth.md.
+corrections were chosen on the tuning clips of docs/internals/benchmarks/features.md.
 """
 
 from __future__ import annotations

@@ -6,7 +6,7 @@ uncertain, and it grows only logarithmically with an outlier.
 
 Each frame adds up its own evidence, that of its neighbours and that of its shot. A spike in the log is therefore
 rejected only in the frames where it occurs, an interval that the camera has stabilised is rejected as a whole, and a
-dark interval is treated like the rest of its shot. See "Agreement weight" in docs/method.md.
+dark interval is treated like the rest of its shot. See "Agreement weight" in docs/internals/method.md.
 """
 
 from __future__ import annotations

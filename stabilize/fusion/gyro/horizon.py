@@ -1,7 +1,7 @@
 """Compute the roll that levels the horizon from the direction of gravity in the camera's axes.
 
 An accelerometer cannot tell gravity from a sustained acceleration, so the measured vertical has a slowly varying error.
-Only the roll that is significant against that error is corrected. See "Horizon" in docs/method.md.
+Only the roll that is significant against that error is corrected. See "Horizon" in docs/internals/method.md.
 """
 
 from __future__ import annotations

@@ -1,7 +1,7 @@
 """The tunable thresholds for using a gyro log, and for estimating the camera's rotation without one.
 
 Lengths are in units of the unit frame, in which half the long side of the frame is 1. The equations that use these
-values are in docs/method.md. The priors of the synchronisation itself are `stabilize.gyro.SyncSettings`.
+values are in docs/internals/method.md. The priors of the synchronisation itself are `stabilize.gyro.SyncSettings`.
 """
 
 from __future__ import annotations

@@ -5,7 +5,7 @@ each pair twice. The *direct fit* is the motion of the background, and the *acce
 fit has slipped onto something else. From both, `fitting.smoother` estimates the *offset*, which is the true motion
 minus the pair's reference motion. Later pairs improve that estimate, so each frame waits here for its offset.
 
-See "The camera fit" in docs/method.md.
+See "The camera fit" in docs/internals/method.md.
 """
 
 from __future__ import annotations

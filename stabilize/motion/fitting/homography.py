@@ -5,7 +5,10 @@ initial motion, and iteratively reweighted least squares (IRLS) refines it. The 
 transformation (Hartley & Zisserman, section 4.1), and the unknowns are the first eight entries of H - I, row by row. A
 prior holds zoom, shear and perspective near zero where the matches do not determine them.
 
-See "The camera fit" in docs/method.md.
+In a deep scene, a similarity prefers the distant part, which shows the camera's rotation, to a wall or the floor. The
+robust scale starts small, because a wide one averages the background with a large, slow object.
+
+See "The camera fit" in docs/internals/method.md.
 """
 
 from __future__ import annotations

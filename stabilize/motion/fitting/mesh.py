@@ -3,6 +3,9 @@
 The mesh is a regular grid of n = rows * cols nodes over the frame, each with a displacement in units, which is
 interpolated bilinearly between them. It follows Liu et al. (2013, 2016), but is one regularised least-squares problem.
 `half_extent` is half the width and half the height of the frame, in units.
+
+Small displacements are not suppressed as noise: compression deforms a rigid view by about 0.1 px, but real parallax and
+wobble are often no larger.
 """
 
 from __future__ import annotations

@@ -13,7 +13,7 @@ A *layer* is a set of tracks that move together, such as the background or a pas
 Points are complex numbers x + iy in the unit frame, k is the number of matches, and `matches.pixel` converts pixels to
 units.
 
-See "The camera fit" in docs/method.md.
+See "The camera fit" in docs/internals/method.md.
 """
 
 from __future__ import annotations

@@ -1,4 +1,7 @@
-"""Set the motion of a still camera to exactly zero, so that tracking noise does not warp a tripod shot."""
+"""Set the motion of a still camera to exactly zero, so that tracking noise does not warp a tripod shot.
+
+The test applies to the sum of the motion over a time, because a limit for single pairs would hide a slow drift.
+"""
 
 from __future__ import annotations
 

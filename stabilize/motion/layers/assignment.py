@@ -3,6 +3,9 @@
 It passes overlapping windows of a shot to `layers.decision`. The matches of a rider lose their weight, so that it can
 become neither the background nor the subject. A mover keeps them, and the camera fit is told that it is not the
 background. Live video cannot wait, so it uses what the latest window showed in each cell.
+
+The window is a few seconds and not the whole shot, because the waiting frames stay in memory, and the camera fit should
+run while later frames are tracked.
 """
 
 from __future__ import annotations

@@ -3,7 +3,7 @@
 A cell shows the *background*, a *rider* that travels with the camera (a logo, a mount, drops on glass), or a *mover*
 in the scene (a person, a train, snow). No cell can tell that alone: one that stands still is a logo if the rest of the
 frame shakes, and the background if a train passes. So in each round, a cell also receives the mean state of related
-cells. `python -m benchmarks.quality.world` trains the weights, and docs/model-cards.md describes them.
+cells. `python -m benchmarks.quality.world` trains the weights, and docs/reference/networks.md describes them.
 """
 
 from __future__ import annotations

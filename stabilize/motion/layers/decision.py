@@ -1,4 +1,4 @@
-"""Decide which matches of a window show the background. See "Layers" in docs/method.md.
+"""Decide which matches of a window show the background. See "Layers" in docs/internals/method.md.
 
 `layers.classifier` gives each cell a prior for the whole window, from which the background's motion is fitted. A cell
 at the edge of a mount, or behind a net, shows now one layer and now the other. So each match updates the prior of its

@@ -1,4 +1,7 @@
-"""The outline of a subject that is a person, by a network: motion tells nothing of plain skin and cloth."""
+"""The outline of a subject that is a person, by a network: motion tells nothing of plain skin and cloth.
+
+The network is not used for the camera's motion, because leaving people out does not improve that fit.
+"""
 
 from __future__ import annotations
 

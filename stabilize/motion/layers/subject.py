@@ -4,6 +4,9 @@ Two motions are held against each other in every pair: the camera's, and that of
 from frame to frame. Cells of the picture that move with the group gain belief, and take it along as the group moves.
 The believed region is a candidate until `layers.candidate` confirms it; then it counts from where it first appeared.
 Matches that stand still in the frame while the camera moves (text, dirt, the sensor's pattern) belong to neither.
+
+The foreground of the camera fit is no guide to a subject: an empty corridor can have more of it than a shot that
+follows a cat.
 """
 
 from __future__ import annotations

@@ -2,7 +2,7 @@
 
 A camera that travels moves each point along its epipolar line, by an amount that depends on its unknown distance. A
 plain rotation would take the passing ground for a pitch. So the direction of travel is fitted too, and a residual along
-an epipolar line counts less the more parallax there is. See "360-degree video" in docs/method.md.
+an epipolar line counts less the more parallax there is. See "360-degree video" in docs/internals/method.md.
 """
 
 from __future__ import annotations

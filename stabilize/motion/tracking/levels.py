@@ -4,7 +4,10 @@ The most informative level gives the match. So a corner gets a precise one, and 
 gets a coarse one with a larger error and a smaller weight.
 
 The error model was fitted on real clips with added noise, blur and compression. Its variable is the *ratio* of the
-residual to the weakest gradient of a window, in pixels of the level. See "Tracking" in docs/method.md.
+residual to the weakest gradient of a window, in pixels of the level. See "Tracking" in docs/internals/method.md.
+
+Still matches are distrusted only while the scene moves, or a large object would be followed whenever the camera stands
+still. A match has one standard error, since a covariance matrix gains little and couples x and y in every fit.
 """
 
 from __future__ import annotations
@@ -60,7 +63,7 @@ def combine_levels(points: Float32, measured: Float32, parameters: MotionParamet
     middle_level = len(still) // 2
     squared_ratio = squared_ratio + _scene_moves(points, still[middle_level], moving, parameters) * still * copy_noise
 
-    # The mismatch (d in docs/method.md) is 0 for identical, noiseless windows, and 1 where the weight is halved.
+    # The mismatch is 0 for identical, noiseless windows, and 1 where the weight is halved.
     mismatch = np.minimum(squared_ratio, thresholds.ratio_max_px**2) / thresholds.half_weight_ratio_px**2
     error = np.hypot(error_scale * np.sqrt(mismatch) * (1 + mismatch), mixed_error)
     is_found = (correlation > thresholds.correlation_min) & (squared_ratio < thresholds.ratio_max_px**2)

@@ -4,7 +4,7 @@ Each pyramid level is the logarithm of the brightness minus its local mean, whic
 and stage lighting. Level 0 is the finest. A point is first measured on a middle level, from its predicted position. If
 that match is precise, the coarser levels could add nothing, and only the finer ones follow. Otherwise it is measured on
 every level. `tracking.levels` combines the results. The *ratio* of a window is its RMS residual divided by its weakest
-gradient. See "Tracking" in docs/method.md.
+gradient. See "Tracking" in docs/internals/method.md.
 """
 
 from __future__ import annotations

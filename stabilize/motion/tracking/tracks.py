@@ -4,7 +4,7 @@ A `View` is a frame with its `Corners`, the points to track from it. A motion so
 method) finds those points in the next frame. A point that is found continues its track there, and a cell that no track
 reaches starts a new one at its strongest corner. Positions are pixels of the analysed frames.
 
-See "Tracking" in docs/method.md.
+See "Tracking" in docs/internals/method.md.
 """
 
 from __future__ import annotations

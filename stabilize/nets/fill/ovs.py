@@ -3,6 +3,9 @@
 As in the paper, after a coarse alignment (here by the path) a network predicts affinities from colours, edges, masks
 and flow, and they propagate the flow. Unlike in the paper, it also predicts how the neighbours are blended. The layers
 are our own. `TwoBandOvs` is what `stabilize train fill` trains; `Ovs` runs the weights of earlier versions.
+
+It samples bicubically and blends low and high frequencies separately, because averaging misaligned frames loses detail.
+It chooses among a few corrections of the flow, which a short training can learn.
 """
 
 from __future__ import annotations

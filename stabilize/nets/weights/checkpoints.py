@@ -294,7 +294,7 @@ CHECKPOINTS = (
 
 # A network uses these only if none of its checkpoints above is installed.
 BUNDLED = tuple(
-    Checkpoint(f"{network}-bundled", network, Bundled(f"{network}.safetensors"), "docs/model-cards.md", "MIT")
+    Checkpoint(f"{network}-bundled", network, Bundled(f"{network}.safetensors"), "docs/reference/networks.md", "MIT")
     for network in ("pwc-small", "multigrid", "dvs", "xu2018", "yu2020", "ovs", "sttn", "film")
 )
 

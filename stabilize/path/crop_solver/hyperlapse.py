@@ -5,6 +5,9 @@ alignment of the views against an even speed. The paper matches each frame with 
 their alignment. Each output slot gets exactly one frame, so the duration is exact and the audio stays in sync.
 
 The path contains only the selected frames, with their own pts and a time base divided by the speed-up factor.
+
+The spacing is nearly even, because a freer one can double the shake. Slow roll is not corrected, because parallax
+passes for it and would tilt the horizon.
 """
 
 from __future__ import annotations

@@ -12,9 +12,13 @@ shake is left alone. Two plain squares are added: of the correction, which keeps
 sway, and of the changes of the crop's scale. `Energy.power` tilts a logarithm towards large motion.
 
 The logarithms are concave, so their tangents bound them from above. Minimising the resulting weighted squares
-therefore lowers the objective: this is iteratively reweighted least squares. `docs/method.md` has the equations.
+therefore lowers the objective: this is iteratively reweighted least squares. See docs/internals/method.md.
 
 A *placement* (n, 4) is the crop's scale, roll, x and y in each frame. Lengths are in units of half the long side.
+
+The jerk hardly changes the means of a benchmark, but without it a pan during a walk speeds up with each stride. The
+crop's scale is smoothed by itself, because smoothing the total magnification would pass every error of the measured
+zoom to the crop.
 """
 
 from __future__ import annotations

@@ -1,8 +1,8 @@
 """The tunable parameters of the default solver. They are groups of `PathParameters`.
 
 Lengths are in units of half the frame's long side, so 1 px of a 640 px frame is 1/320. A `sigma_s` is the standard
-deviation of a Gaussian window in seconds. `docs/method.md` has the equations, and `docs/decisions.md` gives the reasons
-for the values under "The path". *Sway* is slow camera motion that returns to where it began, unlike a pan.
+deviation of a Gaussian window in seconds. See "The path" in docs/internals/method.md.
+*Sway* is slow camera motion that returns to where it began, unlike a pan.
 """
 
 from __future__ import annotations

@@ -1,4 +1,7 @@
-"""`--tripod`: one view for the whole shot, if any fits the limits. It has a closed form, so it is exactly still."""
+"""`--tripod`: one view for the whole shot, if any fits the limits. It has a closed form, so it is exactly still.
+
+A penalty on the speed, however high, would let the view creep wherever that gains field of view.
+"""
 
 from __future__ import annotations
 

@@ -3,6 +3,9 @@
 Every 40 ms the network chooses an angular acceleration, which holds until the next step. It sees the real camera and
 the edges of its frames for 0.36 s ahead, so no frame depends on one that is more than 0.4 s later (from 25 fps on).
 Orientations are R_world_cam.
+
+The published architecture has no input for the lens or the crop limit, and learns too slowly without them. Optical flow
+corrects the poses beforehand, because a network at 25 Hz cannot cancel motion that differs in every frame.
 """
 
 from __future__ import annotations

@@ -4,6 +4,9 @@ The cost sums the squares of the output's acceleration, its departure from the i
 resting place, and its distance beyond the room. The first three make a damped low-pass filter of the known motion.
 Only the last term sees the forecast, and it is zero while the crop is free, so a wrong forecast cannot amplify a sway.
 It sets in over a band that is as wide as the forecast is uncertain, so the output meets the limit softly.
+
+The speed costs far more than the acceleration, because an output that only minimises acceleration keeps moving after
+the camera has turned back.
 """
 
 from __future__ import annotations

@@ -1,4 +1,4 @@
-"""The parameters of the online solver. `docs/decisions.md` gives their reasons under "The online solver"."""
+"""The parameters of the online solver. See "The online solver" in docs/internals/method.md."""
 
 from __future__ import annotations
 

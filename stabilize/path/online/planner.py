@@ -2,6 +2,8 @@
 
 The roll is planned first, within a part of the room. The shift gets the room that this roll leaves. Only the first
 frame of each plan is used.
+
+More room for the roll would leave more shake, and planning the axes separately keeps each optimisation small.
 """
 
 from __future__ import annotations

@@ -1,4 +1,8 @@
-"""The room of the online solver's crop inside the frame, and the wobble correction that fits beside it."""
+"""The room of the online solver's crop inside the frame, and the wobble correction that fits beside it.
+
+The correction is compressed where it would expose the frame's edge. A margin for the largest wobble would be unused in
+most frames, and weakening the whole correction would switch it on and off between frames.
+"""
 
 from __future__ import annotations
 

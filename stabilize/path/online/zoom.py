@@ -1,6 +1,10 @@
 """The crop of the online solver: as much as the camera's shake needs, and changed where motion hides the zoom.
 
 A crop is a fraction of the width.
+
+Without look-ahead, a shot starts at the crop limit, because a crop that grows with the shake leaves far more
+acceleration and zoom. With look-ahead, a still camera reserves no crop, or all steady footage would be cropped. Zooming
+out for a fast pan would add visible zoom without making the pan steady.
 """
 
 from __future__ import annotations

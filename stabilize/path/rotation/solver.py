@@ -3,6 +3,9 @@
 Orientations are smoothed by chordal means (Hartley et al., Rotation averaging, IJCV 2013): Gaussian means of rotation
 matrices over the smoothing horizon, projected back to rotations. Where the output would leave the frame, the horizon
 is shorter, as far as needed and smoothly in time.
+
+This solver enforces the crop limit itself. Fitting the default solver's crop to its path would make the zoom pulse, and
+can fail under strong rolling shutter.
 """
 
 from __future__ import annotations

@@ -1,2 +1,1 @@
 """Fill the part of an output frame that its source frame does not cover."""
-

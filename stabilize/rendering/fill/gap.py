@@ -1,4 +1,7 @@
-"""Track what has been blended into the gap: the nodes of an output frame that its source frame does not cover fully."""
+"""Track what has been blended into the gap: the nodes of an output frame that its source frame does not cover fully.
+
+Several neighbours that align only roughly may fill a hole together, since their average flickers less than inpainting.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,7 @@
-"""Match the brightness and the colour of a filled border to its frame, for when the exposure or the light changes."""
+"""Match the brightness and the colour of a filled border to its frame, for when the exposure or the light changes.
+
+Without this, a blank sky is rejected as misaligned whenever the exposure drifts.
+"""
 
 from __future__ import annotations
 

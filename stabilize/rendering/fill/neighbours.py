@@ -44,7 +44,7 @@ from stabilize.rendering.warp.backends import Warp
 from stabilize.rendering.warp.tiles import OPACITY_MIN, corners_px, warp_and_blend
 from stabilize.video.frame import Frame
 
-LAYERS_MAX = 25  # neighbours per output frame; docs/decisions.md explains these values
+LAYERS_MAX = 25  # neighbours per output frame
 GAIN_MIN = 0.02  # fraction of the missing area that another neighbour must cover
 MINOR_GAIN = 0.5  # one that covers less than this fraction, times its nearness, is placed without flow
 EXPOSURE_MIN_LEVELS = 1.0  # a difference in brightness or colour of this many 8-bit levels is left uncorrected

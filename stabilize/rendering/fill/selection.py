@@ -1,4 +1,8 @@
-"""Find the neighbouring frames that may fill a border, and choose among them."""
+"""Find the neighbouring frames that may fill a border, and choose among them.
+
+The neighbour that covers most of the gap comes first, which is far more accurate than the nearest in time. The search
+gives up after a few rejections, because among many distant frames one matches a moving subject by chance.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,8 @@
-"""What is known of FFmpeg's filters beyond what a short trial shows. A filter that is not listed is still accepted."""
+"""What is known of FFmpeg's filters beyond what a short trial shows. A filter that is not listed is still accepted.
+
+No short trial can show that a filter is not temporal, and a temporal one would restart in each segment of a long video.
+So only the filters that are listed as working on single frames allow segments.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,7 @@
-"""Read colour lookup tables (LUTs) in the .cube format: Adobe's, and DaVinci Resolve's variant with a 1-D shaper."""
+"""Read colour lookup tables (LUTs) in the .cube format: Adobe's, and DaVinci Resolve's variant with a 1-D shaper.
+
+FFmpeg's `lut3d` is not used, because it has no shaper, and its detour through integer RGB resamples chroma twice.
+"""
 
 from __future__ import annotations
 

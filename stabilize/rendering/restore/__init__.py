@@ -1,2 +1,1 @@
 """Sharpen output frames with detail from their neighbours."""
-

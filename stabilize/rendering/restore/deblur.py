@@ -43,8 +43,7 @@ NOISE_LEVELS = 4.0  # the contrast that is attributed to noise
 NOISE_ENERGY = 0.5  # the gradient energy of noise, in squared levels per pixel
 COARSE_FRACTION = 0.01  # sigma, as a fraction of the long side, at which a blurred image looks much like a sharp one
 FINE_PX = 2.0  # sigma at which ghosts of thin objects are visible
-# Each pair holds the ratios at which the sharp frames get weight 0 and weight 1. They trade detail against ghosting
-# (docs/decisions.md, "Border filling and deblurring").
+# Each pair holds the ratios at which the sharp frames get weight 0 and weight 1. They trade detail against ghosting.
 DISAGREEMENT_RAMP = 1.0, 0.5  # their difference over their contrast, both at the fine scale
 MISMATCH_RAMP = 0.6, 0.3  # difference from the blurred frame over contrast, at the coarse scale; less misses long blur
 SHARPNESS_RAMP = 1.1, 1.4  # their gradients over those of the blurred frame

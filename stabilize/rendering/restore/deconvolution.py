@@ -4,6 +4,9 @@ A tile of frame i has the spectrum Y_i = K_i X, where X is the sharp tile. Its b
 the exposure e, so K_i(f) = sinc(e v_i . f). Shake changes the velocity, so the frequencies that one frame has lost
 survive in another. The exposure is unknown, but with the right one K_0 Y_i = K_i Y_0: two frames agree once each has
 been given the other's blur. The same comparison rejects tiles that are occluded or misaligned.
+
+Weighted Fourier accumulation (Delbracio and Sapiro 2015) needs no kernel, but damages moving subjects. With a kernel,
+only the frequencies that blur has weakened are changed.
 """
 
 from __future__ import annotations

@@ -26,7 +26,7 @@ from stabilize.rendering.retiming.scene_motion import FLOW_MIN_PX
 REPEATS_MAX = 3  # as from 15 to 60 fps; an image that is displayed for longer is a still
 SPREAD_FRAMES = 5  # an inserted duplicate slows this many intervals on each side, by 10 % if it is alone
 PATCH_PX = 5  # the side of the patches of the overview over which differences are averaged
-SAME_LEVELS = 6.0  # the most by which an encoder changes a repeated patch, in 8-bit levels (docs/decisions.md)
+SAME_LEVELS = 6.0  # the most by which an encoder changes a repeated patch, in 8-bit levels; new frames differ by 20
 SAME_RATIO = 0.15  # the same limit, as a fraction of the differences between the frames before and after
 MOTION_FLOOR = 0.1  # the noise of the mean flow, in pixels of the overview
 

@@ -22,7 +22,7 @@ HALF_CONFIDENCE_PX = 0.5  # the forward-backward error at which a pixel's confid
 WEIGHT_FLOOR = 1e-3  # the weight of a pixel with wrong flow, which matters only where no other pixel arrives
 DENSITY_RAMP = 0.3, 0.7  # splatted density: below the first value a position is occluded, above the second visible
 OCCLUDED_WEIGHT = 0.1  # the weight of an image in which a position seems occluded
-CELL_PX = 2  # the side of the cells that are splatted: the flow has no finer detail (docs/decisions.md)
+CELL_PX = 2  # the side of the cells that are splatted: the flow has no finer detail
 
 
 @dataclass(frozen=True, slots=True)

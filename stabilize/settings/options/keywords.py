@@ -1,7 +1,7 @@
 """The keywords of the public functions, for type checkers and editors. A test compares them with the settings.
 
 Each is an option of the command with underscores for dashes. It takes the option's text, such as "10%" or "1:23", or a
-plain Python value. None is the same as leaving it out. `docs/settings.md` describes them.
+plain Python value. None is the same as leaving it out. `docs/reference/settings.md` describes them.
 """
 
 from collections.abc import Mapping, Sequence

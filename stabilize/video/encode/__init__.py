@@ -1,2 +1,1 @@
 """Choose a container and a codec, then encode and mux the output."""
-

@@ -1,6 +1,7 @@
 """Describe the output containers, and decide which tracks are copied, converted or left out.
 
-The descriptions are allow-lists, since one unsupported track makes the muxer fail. docs/files.md is built from them.
+The descriptions are allow-lists, since one unsupported track makes the muxer fail. The table of
+docs/reference/files.md is built from them.
 """
 
 from __future__ import annotations

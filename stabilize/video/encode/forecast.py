@@ -21,7 +21,7 @@ NS_PER_PX = {
     "libx264": {"veryfast": 30, "faster": 42, "fast": 56, "medium": 73, "slow": 120},
     "libx265": {"superfast": 130, "veryfast": 150, "faster": 150, "fast": 170, "medium": 240, "slow": 600},
 }
-OTHER_STAGES_NS_PER_PX = 20  # of an input pixel, for two decodes and the warp (docs/benchmarks/speed.md)
+OTHER_STAGES_NS_PER_PX = 20  # of an input pixel, for two decodes and the warp (docs/internals/benchmarks/speed.md)
 MOTION_S_PER_FRAME = 0.013  # CPU time of motion estimation and solving, at any frame size
 LONG_S = 120.0  # shorter encoding times get no note
 SPEED_UP_MIN = 1.5  # of a preset that is worth suggesting

@@ -1,4 +1,8 @@
-"""Resolve `encode.encoder`: try hardware encoders on a few frames of the real size and format, and choose one."""
+"""Resolve `encode.encoder`: try hardware encoders on a few frames of the real size and format, and choose one.
+
+FFmpeg lists encoders and formats that the installed device may lack. The codec and the pixel format are those that
+software would use, so that `--encoder auto` writes the same kind of file on every machine.
+"""
 
 from __future__ import annotations
 

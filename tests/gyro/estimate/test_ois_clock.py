@@ -1,6 +1,5 @@
 """The lens shift is placed at the right time: by stated frame times, despite repeated samples and rolling shutter."""
 
-
 from dataclasses import replace
 
 import numpy as np

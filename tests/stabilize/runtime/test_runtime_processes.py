@@ -122,9 +122,7 @@ def test_neither_a_child_nor_its_children_import_from_the_current_folder(tmp_pat
 def test_no_other_module_starts_processes():
     root = Path(__file__).parents[3]
     starts = re.compile(r"(import|from) (subprocess|multiprocessing)|ProcessPoolExecutor|os\.(fork|system|popen)")
-    files = (
-        file for name in ("stabilize", "gyro", "metrics") for file in (root / name).rglob("*.py")
-    )
+    files = (file for name in ("stabilize", "gyro", "metrics") for file in (root / name).rglob("*.py"))
     assert [file for file in files if starts.search(file.read_text("utf-8"))] == [
         root / "stabilize/runtime/processes.py"
     ]

@@ -1,4 +1,4 @@
-"""docs/saved-arrays.md lists exactly the arrays that are saved, and its example reads them correctly."""
+"""docs/reference/data-formats.md lists exactly the arrays that are saved, and its example reads them correctly."""
 
 import re
 from dataclasses import replace
@@ -18,7 +18,7 @@ from stabilize.storage.path_file import PATH_FORMATS, save_path
 from tests.stabilize.path.test_path_result_check import FRAMES, PX, SHIFT, motion_of
 from tests.stabilize.storage.test_storage_path_file import EVIDENCE, rotation_path, similarity_path
 
-PAGE = (Path(__file__).parents[3] / "docs" / "saved-arrays.md").read_text("utf-8")
+PAGE = (Path(__file__).parents[3] / "docs/reference/data-formats.md").read_text("utf-8")
 
 
 def assert_documented(file, headings, **sizes):

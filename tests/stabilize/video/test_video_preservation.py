@@ -1,6 +1,6 @@
 """What cameras put into a file is kept, converted or named as lost, in every container, as the documents say.
 
-The table in docs/files.md comes from the same descriptions of containers and encoders from which a run names losses.
+The table in docs/reference/files.md comes from the descriptions of formats from which a run names losses.
 `python -m tests.stabilize.video.test_video_preservation` writes it anew.
 """
 
@@ -26,7 +26,7 @@ from tests.products import every_value_once
 from tests.stabilize.video.camera_files import CODEC_NAMES, THINGS, Thing
 from tests.stabilize.video.transcoding import rewrite
 
-PAGE = Path(__file__).parents[3] / "docs" / "files.md"
+PAGE = Path(__file__).parents[3] / "docs/reference/files.md"
 TABLE = re.compile(r"(?<=<!-- table -->\n).*(?=\n<!-- end of table -->)", re.DOTALL)
 SUFFIXES = (".mp4", ".mov", ".mkv", ".webm", ".ts", ".avi", ".flv", ".3gp")
 

@@ -3,6 +3,9 @@
 Each frame is *rectified*, that is, its wobble is removed. Its neighbours are rectified too, and aligned with it by the
 camera's step. The optical flow between them is then small even where the camera moves fast, and shows every error of
 the camera path.
+
+Precision matters more than range here, so KLT leaves less acceleration than DIS or RAFT. The flow is not stored with
+the motion, because it takes 24 kB per frame.
 """
 
 from __future__ import annotations
