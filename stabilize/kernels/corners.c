@@ -35,7 +35,7 @@ NOT_INLINE void sum_bins(Array gray, int bin_row, int16_t *gradients, float *ten
 
 INLINE float of_window(const float *sums) { return sums[-1] + sums[0] + sums[1]; }
 
-/* The best of the columns from `first` to `end`, the first in the order of reading; they begin anew. */
+/* Find the best of the columns from `first` to `end`, the first in the order of reading, and reset their strengths. */
 INLINE void close_cell(float *strengths, const int32_t *places, int first, int end, float *best, int32_t *place) {
     *best = 0;
     for (int i = first; i < end; strengths[i++] = 0)

@@ -63,7 +63,7 @@ static inline int clamp(int value, int low, int high) { return value < low ? low
 #define BORDER 20 /* that its pictures have on each side: all of a window that just touches them, and of its registers */
 #define BLOCK 6 /* over which a corner's gradients are summed */
 #define CORNER_ROW(cols) (((cols) + 15) / 16 * 8) /* bins of two pixels, in whole vectors */
-#define AREA_TAPS(cols, out_cols) (((cols) / (out_cols) + 5) / 4 * 4) /* samples that one of the output can overlap */
+#define AREA_TAPS(cols, out_cols) (((cols) / (out_cols) + 5) / 4 * 4) /* input samples under one output sample, in fours */
 #define MEAN_SIDE_MAX 16 /* of a block whose sum has 16 bits */
 #define LEVELS_MAX 8 /* of a pyramid */
 #define TERMS_MAX 17 /* basis functions that are fitted with a homography: the longer side of a mesh */
@@ -71,7 +71,7 @@ static inline int clamp(int value, int low, int high) { return value < low ? low
 #define MOMENTS 5 /* that it computes */
 #define PUSH_PULL_SCRATCH(rows, cols, channels) ((size_t)((rows) + 16) * ((cols) + 16) * ((channels) + 1))
 
-enum { X, Y, RATIO2, FLOOR2, CORRELATION }; /* the measurement of a point on one level */
+enum { FOUND_X, FOUND_Y, RATIO2, FLOOR2, CORRELATION }; /* the measurement of a point on one level */
 
 typedef struct {
     const Array *prev, *next;
@@ -191,7 +191,7 @@ void median_residuals(Array prev, Array next, Array predicted, double half_width
                       double *scratch); /* 3 per match */
 void strongest_corners(Array gray, int margin, Array best, Array places, float *scratch); /* 18 CORNER_ROW zeros */
 void block_means(Array plane, Array out, uint16_t *scratch); /* a row */
-void area_means(Array plane, Array out, int deep, float *scratch); /* zeros: a row, and AREA_TAPS + 2 per column of `out` and 9 more */
+void area_means(Array plane, Array out, int deep, float *scratch); /* zeros: a row, and (AREA_TAPS + 2) (out.cols + 9) */
 void transfer_points(const double *H, Array points, Array out);
 void transfer_errors(const double *H, Array prev, Array next, double *out);
 void sample_grids(Array grids, int cols, Array points, double half_width, double half_height, Array out);

@@ -135,7 +135,7 @@ NOT_INLINE void measure(const Pyramids *images, int level, const float *point, f
     found[FLOOR2] = noise * noise / gradient2;
     found[RATIO2] = 2 * (power - moments[1]) / gradient2 + found[FLOOR2];
     found[CORRELATION] = moments[1] / power;
-    if (found[CORRELATION] > search->correlation_min && found[RATIO2] < search->ratio2_max) guess[0] = found[X], guess[1] = found[Y];
+    if (found[CORRELATION] > search->correlation_min && found[RATIO2] < search->ratio2_max) guess[0] = found[FOUND_X], guess[1] = found[FOUND_Y];
 }
 
 KERNEL void measure_levels(Pyramids images, Array points, const float *gain, Array guesses, Array out, Search search) {

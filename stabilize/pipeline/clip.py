@@ -33,7 +33,7 @@ from stabilize.rendering.renderer import FrameRenderer
 from stabilize.reporting.report import Report
 from stabilize.reporting.solution import Solution, timed
 from stabilize.runtime import heap, spool
-from stabilize.runtime.parallel import meanwhile
+from stabilize.runtime.parallel import run_meanwhile
 from stabilize.runtime.progress import RESUME, StageProgress
 from stabilize.settings.config import Config
 from stabilize.storage.checkpoints import CheckpointFolder
@@ -127,8 +127,9 @@ class Clip:
     def motion(self) -> Motion:
         """The visual motion. Raises InputError, MotionError."""
         networks.download_motion_weights(self.config, self.progress)  # first, because the cache's key includes them
-        # The analysis leaves a core idle until its first window of frames is tracked.
-        imports = meanwhile(_import_gyro_code) if self.logs is not None else nullcontext()
+        # The analysis leaves a core idle until its first window of frames is tracked. An executor may fork, and
+        # its child would wait forever for an import that was under way.
+        imports = run_meanwhile(_import_gyro_code) if self.logs is not None and self._workers is None else nullcontext()
         with timed(self._seconds, "analyse"), imports:
             if self._analysis is not None:
                 motion, notes = self._analysis(self._input, self.config, self.progress, self._needs_matches)

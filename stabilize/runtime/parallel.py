@@ -121,8 +121,11 @@ def prefetch(items: Iterator[T], depth: int, wait: bool = True) -> Iterator[Iter
 
 
 @contextmanager
-def meanwhile(prepare: Callable[[], object]) -> Iterator[None]:
-    """Call `prepare` in another thread during the context. It only saves time later, so its errors are ignored."""
+def run_meanwhile(prepare: Callable[[], object]) -> Iterator[None]:
+    """Call `prepare` in another thread during the context, and wait for it at the end.
+
+    It only saves time later, so its errors are ignored.
+    """
     with ThreadPoolExecutor(1, "stabilize-meanwhile") as pool:
         pool.submit(prepare)
         yield

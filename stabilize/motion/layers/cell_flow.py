@@ -43,16 +43,14 @@ def pair_cells(previous: View, view: View) -> Cells:
 
 def join_steps(pairs: Sequence[Cells], stride: int) -> Cells:
     """Return the steps (m, rows, cols) of `stride` pairs each. The last one may be extrapolated from fewer."""
-    # Joining the bytes is many times faster than stacking structured arrays.
-    cells = np.frombuffer(b"".join(pair.tobytes() for pair in pairs), CELL).reshape(len(pairs), *pairs[0].shape)
-    steps, step_of_pair = cells[::stride].copy(), np.arange(len(pairs)) // stride
-    is_in_step = np.asarray(np.arange(len(steps))[:, None] == step_of_pair, np.float32)
-    total_weight, total_flow, steps["change"] = (
-        np.tensordot(is_in_step, values, 1)
-        for values in (cells["weight"], cells["weight"] * cells["flow"], cells["change"])
-    )
+    # Joining the bytes is many times faster than stacking structured arrays. Zeros complete the last step.
+    missing = bytes(-len(pairs) % stride * pairs[0].nbytes)
+    data = b"".join([*(pair.tobytes() for pair in pairs), missing])
+    cells = np.frombuffer(data, CELL).reshape(-1, stride, *pairs[0].shape)
+    steps, total_weight = cells[:, 0].copy(), cells["weight"].sum(axis=1)
     # The error of a frame's position cancels between its two pairs, so the errors do not add up.
-    steps["flow"], steps["weight"] = total_flow * (stride / (total_weight + TINY)), total_weight / stride
+    steps["flow"] = (cells["weight"] * cells["flow"]).sum(axis=1) * (stride / (total_weight + TINY))
+    steps["weight"], steps["change"] = total_weight / stride, cells["change"].sum(axis=1)
     return steps
 
 

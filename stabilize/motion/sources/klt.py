@@ -15,7 +15,7 @@ from stabilize.motion.sources.picture import COARSE, COARSE_MIN_PX, Picture
 from stabilize.motion.tracking.lucas_kanade import FIRST_LEVEL, contrast_pyramid, track_points
 
 ALIGNED_LEVELS = 3  # between aligned frames, coarser pyramid levels gain nothing
-SHIFT_SEARCH_PX = 96  # largest side for the phase correlation, which is then as fine as the coarsest pyramid level
+SHIFT_SEARCH_PX = 96  # largest side for the phase correlation, whose result only starts the search
 
 
 def klt(pair: PicturePair, guesses: Float32 | None = None) -> PointMatches:
@@ -43,8 +43,16 @@ def common_shift(prev: Picture, next_: Picture, parameters: MotionParameters = P
     first, second, scale = prev.coarse - prev.mean, next_.coarse - next_.mean, COARSE
     while max(first.shape) > SHIFT_SEARCH_PX and min(first.shape) >= 2 * COARSE_MIN_PX:
         first, second, scale = _halve(first), _halve(second), 2 * scale
-    shift, response = cv2.phaseCorrelate(first, second, _hann_window(*first.shape))
+    shift, response = cv2.phaseCorrelate(_taper(first), _taper(second))
     return np.array(shift, np.float32) * (scale if response > parameters.tracking.phase_response_min else 0)
+
+
+def _taper(image: Float32) -> Float32:
+    """Apply a Hann window, and pad with zeros to an even DFT size. With an odd one, OpenCV is off by half a sample."""
+    rows, cols = image.shape
+    padded = np.zeros([2 * cv2.getOptimalDFTSize((side + 1) // 2) for side in image.shape], np.float32)
+    np.multiply(image, _hann_window(rows, cols), out=padded[:rows, :cols])
+    return padded
 
 
 def _halve(image: Float32) -> Float32:

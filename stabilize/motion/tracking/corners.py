@@ -100,6 +100,7 @@ def _strength(gray: UInt8, margin_px: int) -> Float32:
     """Return the Shi-Tomasi corner strength of each pixel in an even row and column, and 0 elsewhere and in the margin.
 
     A tracking window is far larger than that spacing, and the tensor can be summed in bins of 2x2 pixels first.
+    Its window is centred half a pixel to the right and below.
     """
     bin_rows, bin_cols = gray.shape[0] // 2, gray.shape[1] // 2
     even = np.s_[: 2 * bin_rows, : 2 * bin_cols]

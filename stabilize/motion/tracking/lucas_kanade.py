@@ -70,8 +70,9 @@ def track_points(
 ) -> tuple[Float32, Float32, Float32]:
     """Find points (k, 2) of one image in another, starting from `guesses` (k, 2).
 
-    `brightness` (k,) is the gray level around each point, and `first_level` the one that is tried first. Returns the
-    positions (k, 2), their weights (k,) from 0 (not found) to 1, and their standard errors (k,) in pixels.
+    `brightness` (k,) is the gray level around each point, and `first_level` the pyramid level that is tried first, at
+    least the middle one. Returns the positions (k, 2), their weights (k,) from 0 (not found) to 1, and their standard
+    errors (k,) in pixels.
     """
     points, guesses = np.ascontiguousarray(points, np.float32), np.ascontiguousarray(guesses, np.float32)
     gain = np.asarray(LOG_SCALE / (brightness + LOG_OFFSET), np.float32)

@@ -19,7 +19,7 @@ from stabilize.motion.fitting.models import errors, transfer
 from stabilize.motion.layers.subject import _group_motion
 from stabilize.motion.parameters import PARAMETERS
 from stabilize.motion.sources import PicturePair, PointMatches, prepare
-from stabilize.motion.sources.klt import klt
+from stabilize.motion.sources.klt import common_shift, klt
 from stabilize.motion.tracking.corners import Corners, corners
 from stabilize.motion.tracking.levels import combine_levels
 from stabilize.motion.tracking.lucas_kanade import contrast_pyramid, track_points
@@ -403,3 +403,28 @@ def test_a_lut_gives_the_samples_of_numpy(pix_fmt, siting, tables):
     for compiled, library in zip(*with_and_without(lambda: transform(Frame(0, layout, planes)).planes), strict=True):
         difference = np.abs(compiled.astype(int) - library)
         assert difference.max() <= 1 and difference.mean() < 0.05
+
+
+@pytest.mark.parametrize("shape", [(360, 640), (640, 360), (350, 640), (90, 160)])
+def test_the_global_shift_has_no_bias(shape):
+    scene = texture(shape[0] + 16, shape[1] + 24)
+    first, second = prepare(scene[16:, :-24].copy()), prepare(scene[:-16, 24:].copy())
+    np.testing.assert_allclose(common_shift(first, first), 0, atol=0.01)
+    np.testing.assert_allclose(common_shift(first, second), (-24, 16), atol=2)
+
+
+@built
+@pytest.mark.parametrize("is_aligned", [False, True])
+def test_skipping_coarse_levels_keeps_the_matches(is_aligned):
+    """The right half is blurred, so that its points need the coarse levels."""
+    scene = texture(240, 320)
+    scene[:, 160:] = cv2.GaussianBlur(scene, (0, 0), 8)[:, 160:]
+    moved = np.asarray(cv2.warpAffine(scene, np.array([[1, 0, 1.3], [0, 1, -0.6]]), (320, 240)), np.uint8)
+    pair = PicturePair(prepare(scene), prepare(moved), corners(scene, strength_min=0).points, is_aligned=is_aligned)
+    every_level = replace(PARAMETERS, lucas_kanade=replace(PARAMETERS.lucas_kanade, precise_ratio_px=0))
+    expected = klt(replace(pair, parameters=every_level))
+    for matches in with_and_without(lambda: klt(pair)):
+        found = (expected.weight > 0) & (matches.weight > 0)
+        assert found.sum() > 0.97 * np.count_nonzero(expected.weight)
+        deviation = np.hypot(*(matches.points - expected.points).T) / expected.error_px
+        assert np.quantile(deviation[found], 0.9) < 0.5
