@@ -264,6 +264,16 @@ def measure_recording(name: str, _: Path) -> list[dict[str, Any]]:
     return [result.as_dict() for group in _groups(cases) for result in measure(group)]
 
 
+def headline(results: Results) -> str:
+    """Write the number of passed cases and of silent failures, from the `Result.as_dict` of each recording."""
+    cases = [case for recording in results.values() for case in recording]
+    passed, silent = (sum(one[key] for one in cases) for key in ("passed", "silently_worse"))
+    return (
+        f"Of {len(cases)} clips with added disturbances, {passed} pass. In {silent} of the others, the run gives no "
+        f"warning although it adds over {CLEAN_MARGIN_PX:g} px of acceleration or {ALLOWED_PX:g} px of jerk."
+    )
+
+
 def pass_rates(results: Results) -> str:
     """Write the number of passed cases, in all and by disturbance, from the `Result.as_dict` of each recording."""
     cases = [case for recording in results.values() for case in recording]
@@ -272,13 +282,8 @@ def pass_rates(results: Results) -> str:
         own = [one for one in cases if name in one["case"]["disturbances"]]
         groups = ([one["passed"] for one in own if len(one["case"]["disturbances"]) == size] for size in (1, 2))
         rows.append([name.replace("_", " "), *(f"{sum(group)} of {len(group)}" for group in groups)])
-    passed, silent = (sum(one[key] for one in cases) for key in ("passed", "silently_worse"))
-    return (
-        f"Of {len(cases)} cases, {passed} pass. In {silent} of the others, the run gives no warning although it adds "
-        f"over {CLEAN_MARGIN_PX:g} px of acceleration or {ALLOWED_PX:g} px of jerk to the input."
-        f"{_describe_causes(cases)}\n\n"
-        f"{table({'disturbance': TEXT, 'passed alone': 0, 'passed in pairs': 0}, rows)}"
-    )
+    columns = {"disturbance": TEXT, "passed alone": 0, "passed in pairs": 0}
+    return f"{headline(results)}{_describe_causes(cases)}\n\n{table(columns, rows)}"
 
 
 def _describe_causes(cases: Sequence[dict[str, Any]]) -> str:
@@ -292,7 +297,8 @@ def _describe_causes(cases: Sequence[dict[str, Any]]) -> str:
     )
 
 
-STUDY = Study([Path(clip).stem for clip in CLIPS["held-out"]], measure_recording, {"robustness": pass_rates})
+BLOCKS = {"headline-robustness": headline, "robustness": pass_rates}
+STUDY = Study([Path(clip).stem for clip in CLIPS["held-out"]], measure_recording, BLOCKS)
 
 
 def apply_assignment(parameters: Any, assignment: str) -> Any:
