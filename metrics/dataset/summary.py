@@ -230,12 +230,6 @@ def terminal_table(outcomes: Sequence[Outcome], mode: str) -> Table:
     return _with_definitions(table, outcomes, mode)
 
 
-def informative_tables(tables: dict[str, Table]) -> tuple[Table, ...]:
-    """Return the tables that are not empty and do not repeat another."""
-    one_category = len(tables["categories"].rows) == len(tables["methods"].rows)
-    return tuple(table for name, table in tables.items() if table.rows and not (name == "categories" and one_category))
-
-
 def clip_table(outcomes: Sequence[Outcome], names: Sequence[str], mode: str) -> Table:
     """Return one row per clip and method; the row of a failed clip has the reason."""
     columns = sorted([*names, "failures"], key=ADDED_SCORES.__contains__)
@@ -262,10 +256,8 @@ def group_table(title: str, outcomes: Sequence[Outcome], names: Sequence[str], f
     groups: dict[tuple[str, ...], list[Outcome]] = {}
     for o in outcomes:
         groups.setdefault(tuple(getattr(o.job, field) for field in fields), []).append(o)
-    rows = [_group_row(group, groups[group], names) for group in sorted(groups)]
-    by_input = _one_per_input(outcomes)
-    of_inputs = [_means(by_input, name, "input") for name in names]
-    rows.append(_row((INPUT_ROW, *[""] * (len(fields) - 1)), of_inputs, names, by_input))
+    rows = [_row(group, groups[group], names, "value") for group in sorted(groups)]
+    rows.append(_row((INPUT_ROW, *[""] * (len(fields) - 1)), _one_per_input(outcomes), names, "input"))
     return Table(title, (*fields, "clips", *names), tuple(rows), MEANS_NOTES, keys=len(fields))
 
 
@@ -273,13 +265,9 @@ def _one_per_input(outcomes: Sequence[Outcome]) -> list[Outcome]:
     return list({(o.job.category, o.job.clip): o for o in outcomes if o.judgement}.values())
 
 
-def _group_row(group: tuple[str, ...], members: Sequence[Outcome], names: Sequence[str]) -> tuple[str, ...]:
-    return _row(group, [_means(members, name, "value") for name in names], names, members)
-
-
-def _row(group: tuple[str, ...], means: list[Mean], names: Sequence[str], members: Any) -> tuple[str, ...]:
+def _row(group: tuple[str, ...], members: Sequence[Outcome], names: Sequence[str], which: str) -> tuple[str, ...]:
     judged = sum(1 for o in members if o.judgement)
-    cells = [_interval(mean, _unit(members, name)) for mean, name in zip(means, names, strict=True)]
+    cells = [_interval(_means(members, name, which), _unit(members, name)) for name in names]
     return (*group, f"{judged}/{len(members)}", *cells)
 
 

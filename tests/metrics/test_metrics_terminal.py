@@ -17,7 +17,7 @@ from stabilize.metrics.__main__ import app
 from stabilize.metrics.dataset.layout import Job
 from stabilize.metrics.dataset.results import result_texts
 from stabilize.metrics.dataset.run import Outcome
-from stabilize.metrics.dataset.summary import TABLE_SCORES, informative_tables, summary_tables, terminal_table
+from stabilize.metrics.dataset.summary import TABLE_SCORES, terminal_table
 from stabilize.metrics.progress import progress
 from stabilize.metrics.tables import Table, print_table
 
@@ -73,17 +73,6 @@ def test_released_csv_columns_keep_their_positions() -> None:
         assert texts[released.name].startswith(released.read_text().splitlines()[0] + ",worst_jerk,")
     assert ",3/240,0.2500," in texts["robust_clips.csv"].splitlines()[1]
     assert "| 0.2500 | 3/240 |\n" in texts["robust.md"]
-
-
-@pytest.mark.slow
-def test_a_single_category_is_not_repeated() -> None:
-    two = [*outcomes(), Outcome(Job("method0", "run", "x", Path("i"), Path("o")), None, "broken")]
-    assert [t.title.split(" · ")[0] for t in informative_tables(summary_tables(outcomes(), "robust"))] == [
-        "Clips",
-        "By method",
-        "Win rates",
-    ]
-    assert len(informative_tables(summary_tables(two, "robust"))) == 4
 
 
 def is_printable(text: str) -> bool:
