@@ -1,4 +1,4 @@
-"""Compare steadiness, field of view and distortion with vid.stab on the corpus, at three settings of each."""
+"""Compare steadiness, field of view and distortion with vid.stab on the real clips, at three settings of each."""
 
 from __future__ import annotations
 
@@ -9,9 +9,10 @@ import numpy as np
 from numpy.typing import NDArray
 
 from ..judge import LONG_SIDE
+from ..peers import REAL_CLIPS
+from ..scenes import clip_file
 from ..study import TEXT, Results, Study, finite_median, table
 from .chart import Point, draw_chart
-from .corpus.clips import HELD_OUT, RESERVED, TUNING, cut_of
 from .versions import INPUT, Score, score_versions, write_ours, write_vidstab
 
 SMOOTHINGS = (10, 30, 60)  # of vid.stab, in frames
@@ -31,7 +32,7 @@ CHART = "shake-and-view.svg"
 
 def measure(clip: str, folder: Path) -> dict[str, Score]:
     """Score a clip as each program stabilises it at each setting."""
-    source = cut_of(clip)
+    source = clip_file(clip)
     outputs = {f"vid.stab {frames}": write_vidstab(source, folder, frames) for frames in SMOOTHINGS}
     outputs |= {f"stabilize {name}": write_ours(source, folder, *options) for name, options in CROP_LIMITS.items()}
     return score_versions(source, outputs)
@@ -79,22 +80,20 @@ def shake_ratio_at_equal_crop(clip: Results) -> float:
     return float(np.interp(cropping_ratio, *own) / np.interp(cropping_ratio, *peer))
 
 
-def _groups(results: Results) -> dict[str, Results]:
-    """Return the results of all clips and of the held-out ones, by their titles."""
-    held_out = {clip: versions for clip, versions in results.items() if clip in HELD_OUT}
-    return {f"all {len(results)} clips": results, f"{len(held_out)} held-out clips": held_out}
-
-
 def headline(results: Results) -> str:
     """Write the table of the README, and the comparison at equal crop."""
-    metrics = {"shake": "shake (%)", "acceleration": "acceleration (px)"}
-    metrics |= {"cropping_ratio": "cropping ratio", "distortion": "distortion"}
-    rows: list[list[str | float]] = []
-    for title, clips in _groups(results).items():
-        medians = zip(COMPARED, *(_medians(clips, metric) for metric in metrics), strict=True)
-        rows += [[title if program == "input" else "", program, *values] for program, *values in medians]
-    columns = {"median over": TEXT, "video": TEXT} | dict.fromkeys(metrics.values(), 2)
-    return f"{table(columns, rows)}\n\n{equal_crop(results)}"
+    rows = [[title, *_medians(results, metric)] for metric, title in METRICS.items()]
+    ratios = [shake_ratio_at_equal_crop(clip) for clip in results.values()]
+    shake, view, distortion = (_wins(results, metric, PEER, OURS) for metric in ("shake", *HIGHER_IS_BETTER))
+    return (
+        f"These are medians over [{len(results)} real clips](docs/benchmarks/quality.md), "
+        "which were also used during development.\n\n"
+        f"{table({'metric': TEXT} | dict.fromkeys(COMPARED, 2), rows)}\n\n"
+        f"vid.stab leaves less shake on {shake} clips, crops less on {view} and distorts less on {distortion}. "
+        "**At equal crop**, interpolated between each program's settings,\n"
+        f"we leave a median of {finite_median(ratios):.2f} times its shake, "
+        f"and lose on {sum(ratio > 1 for ratio in ratios)} clips."
+    )
 
 
 def summary(results: Results) -> str:
@@ -107,13 +106,25 @@ def summary(results: Results) -> str:
     return table({f"median over {len(results)} clips": TEXT} | dict.fromkeys(columns, 0), rows)
 
 
+def all_clips(results: Results) -> str:
+    """Write a row for each clip."""
+    columns: dict[str, list[str]] = {"clip": list(results)}
+    for metric in ("shake", "acceleration", *HIGHER_IS_BETTER):
+        for title, version in COMPARED.items():
+            if version != INPUT or metric not in HIGHER_IS_BETTER:
+                values = _values(results, version, metric)
+                columns[f"{metric.replace('_', ' ')}: {title}"] = [_format(metric, value) for value in values]
+    return table({title: TEXT if title == "clip" else 2 for title in columns}, zip(*columns.values(), strict=True))
+
+
 def equal_crop(results: Results) -> str:
-    """Write the comparison at equal crop."""
-    parts = []
-    for title, clips in _groups(results).items():
-        ratios = [shake_ratio_at_equal_crop(clip) for clip in clips.values()]
-        parts.append(f"{finite_median(ratios):.2f} on {title} (we lose on {sum(ratio > 1 for ratio in ratios)})")
-    return f"At equal crop, the median of our shake divided by vid.stab's is {', and '.join(parts)}."
+    """Write the comparison at equal crop, and name the clips that we lose."""
+    ratios = {clip: shake_ratio_at_equal_crop(versions) for clip, versions in results.items()}
+    lost = [f"`{clip}` ({ratio:.2f})" for clip, ratio in ratios.items() if ratio > 1]
+    return (
+        f"The median ratio is {finite_median(ratios.values()):.2f} over {len(ratios)} clips. "
+        f"vid.stab is steadier on {', '.join(lost) or 'none'}."
+    )
 
 
 def chart(results: Results) -> str:
@@ -129,10 +140,16 @@ def chart(results: Results) -> str:
     return draw_chart(f"Medians over {len(results)} real clips, at three settings of each program", curves)
 
 
+def _chart_link(folder: str) -> str:
+    return f"![Residual shake against cropping ratio, for stabilize and vid.stab]({folder}/images/{CHART})"
+
+
 BLOCKS = {
     "headline": headline,
+    "headline-chart": lambda _: _chart_link("docs"),
     "comparison": summary,
-    "comparison-held-out": lambda results: summary({clip: results[clip] for clip in results if clip in HELD_OUT}),
+    "comparison-chart": lambda _: _chart_link(".."),
+    "comparison-clips": all_clips,
     "equal-crop": equal_crop,
 }
-STUDY = Study(sorted((*TUNING, *RESERVED)), measure, BLOCKS, {CHART: chart})
+STUDY = Study(REAL_CLIPS, measure, BLOCKS, {CHART: chart})
