@@ -15,7 +15,6 @@ from stabilize.core import Float
 
 Range = tuple[float, float]
 STEP_S = 0.04  # interval at which the network rotates the virtual camera
-FRAME_S = 1 / 30
 FOCAL = 1.575  # a phone's focal length in units of half the long side, as DVS assumes
 DRIFT_HZ: Range = (0.05, 0.5)
 TREMOR_HZ: Range = (0.8, 12.0)
@@ -129,13 +128,6 @@ def varied_angles(rng: np.random.Generator, cameras: Cameras) -> Float:
         added += sometimes(SWING_FRACTION, SWING_DEG) * direction * np.tanh(time_s / sometimes(1, SWING_S)) / 2
     added[..., 2] *= ROLL_SHARE
     return np.asarray(sometimes(CALM_FRACTION, CALM_GAIN, 1.0) * (rate.cumsum(axis=1) + np.radians(added)))
-
-
-def view_paths(rng: np.random.Generator, count: int, frames: int) -> Float:
-    """Draw (count, frames, 3) viewing directions of synthetic cameras: x and y in units, roll in radians."""
-    cameras = make_cameras(rng, count, frames, FRAME_S)
-    angles = Rotation.from_quat(cameras.orientation.reshape(-1, 4)).inv().as_euler("YXZ").reshape(count, frames, 3)
-    return np.unwrap(angles, axis=1) * [FOCAL, FOCAL, 1]
 
 
 def log_uniform(rng: np.random.Generator, limits: Range, *shape: int) -> Float:

@@ -38,7 +38,8 @@ def read_snapshot(file: Path, network: str) -> Snapshot:
     """Read a training run to resume. Raises InputError if the file holds none, or one of another network."""
     content = _content(file)
     training = _training(content, file)
-    _check_network(content, file, network)
+    if training.network != network:
+        raise InputError(f"{file}: is a checkpoint of {training.network}, not of {network}")
     return Snapshot(tensors_of(content), training.optimiser, training.log, training.options)
 
 
@@ -58,17 +59,6 @@ def _training(content: dict[str, Any], file: Path) -> _Training:
 def read_weights(file: Path) -> Snapshot:
     """Read only the weights of any checkpoint. Raises InputError."""
     return Snapshot(tensors_of(_content(file)))
-
-
-def check_trained(file: Path, network: str) -> None:
-    """Raise InputError if a file holds no weights, or was trained for another network."""
-    _check_network(_content(file), file, network)
-
-
-def _check_network(content: dict[str, Any], file: Path, network: str) -> None:
-    training = content.get("training")
-    if isinstance(training, dict) and training.get("network") != network:
-        raise InputError(f"{file}: is a checkpoint of {training.get('network')}, not of {network}")
 
 
 def _content(file: Path) -> dict[str, Any]:

@@ -30,7 +30,6 @@ NAMES: Table = {
     "stabilize.nets.weights": renamed(by_hand="manual_instructions", is_here="has_published_file")
     | moved("stabilize.nets.weights.checkpoints", "Checkpoint checkpoint"),
     "stabilize.nets.weights.state_dict": renamed(loaded="load_weights"),
-    "stabilize.training.cameras": renamed(picture_paths="view_paths"),
     "stabilize.training.datasets": renamed(PictureSet="ImageDataset", picture_set="find_dataset"),
     "stabilize.training.datasets.ImageDataset": renamed(taught="train"),
     "stabilize.training.job.TrainingJob": renamed(
@@ -52,7 +51,7 @@ NAMES: Table = {
         for loss in ("follow", "angle", "smooth", "even", "visible", "picture", "barrier", "differences")
     },
     "stabilize.training.quaternions": renamed(rotated="rotate"),
-    "stabilize.training.scenes": renamed(exposed="jitter_exposure", filmed_pairs="real_pairs"),
+    "stabilize.training.scenes": renamed(filmed_pairs="real_pairs"),
     "stabilize.training.shots.Footage": renamed(taught="train"),
     "stabilize.training.task.Plan": renamed(rounds="steps", share="fraction_done"),
     "stabilize.training.task.Plan.fraction_done": renamed(rounds="steps"),

@@ -35,11 +35,6 @@ class Retention(NamedTuple):
     """A shorter `Note` for the summary of a run; "": `loss` is shown."""
 
 
-def losses(info: MediaInfo, container: Container, encoding: Encoding) -> list[str]:
-    """Return one sentence for each loss."""
-    return [fate.loss.message for fate in check_retention(info, container, encoding) if not fate.is_kept]
-
-
 def check_retention(info: MediaInfo, container: Container, encoding: Encoding) -> Iterator[Retention]:
     """Yield an entry for each property that the input has."""
     video, encoder, muxer = info.video, encoding.encoder, container.muxer

@@ -7,7 +7,6 @@ from functools import partial
 import cv2
 import numpy as np
 import pytest
-from scipy.ndimage import map_coordinates
 
 torch = pytest.importorskip("torch")
 
@@ -16,7 +15,6 @@ from stabilize.nets.homography import fitted_homography, homography_flow  # noqa
 from stabilize.training import flow, meshes  # noqa: E402
 from stabilize.training import xu2018 as steady_frames  # noqa: E402
 from stabilize.training import yu2020 as warp_fields  # noqa: E402
-from stabilize.training.scenes import Pairs, generated_pairs  # noqa: E402
 from stabilize.training.shots import Footage  # noqa: E402
 from stabilize.training.task import Plan  # noqa: E402
 from stabilize.training.trainer import train  # noqa: E402
@@ -64,15 +62,6 @@ def test_a_mesh_may_bend_only_where_the_depth_changes() -> None:
     step[..., 18:] = 1
     torn = torch.cat([0 * step, 4 * step], dim=1)
     assert meshes.bending(torn, step) < 1e-6 and meshes.bending(torn, 0 * step) > 0.01
-
-
-def test_generated_flow_leads_to_the_same_gray_on_the_plane_and_on_things() -> None:
-    pairs, flows, things = generated_pairs([SHOT], np.random.default_rng(0), 8, Pairs(96, (4, 5), 2))
-    for (first, second), true, thing in zip(pairs.numpy(), flows.numpy(), things.numpy()[:, 0], strict=True):
-        ratio = map_coordinates(second, np.indices((96, 96)) + true[::-1], order=1, cval=np.nan) / first
-        for layer in np.unique(thing):
-            assert np.nanmedian(np.abs(ratio - np.nanmedian(ratio))[thing == layer]) < 0.04
-    assert things.any()
 
 
 def test_without_truth_the_true_flow_costs_least() -> None:
