@@ -20,7 +20,6 @@ from stabilize.fusion.pair_motion import (
     PairMeasurements,
     bridged_steps,
     measure_pairs,
-    mesh_nodes,
     pairs_of_shot,
 )
 from stabilize.fusion.parameters import DEFAULT_FUSION, FusionParameters
@@ -30,6 +29,7 @@ from stabilize.geometry.frame_selection import originals, select_frames
 from stabilize.geometry.similarity import to_complex
 from stabilize.geometry.smoothing import in_frames
 from stabilize.geometry.subject import protect_subject
+from stabilize.geometry.visual_motion import mesh_nodes
 from stabilize.geometry.wobble import accumulate_wobble, limit_wobble, window_wobble
 from stabilize.runtime import spool
 from stabilize.settings import FuseConfig

@@ -18,7 +18,7 @@ from stabilize.fusion.rotation_from_motion import lens_of_settings
 from stabilize.geometry.grid import node_positions, sample
 from stabilize.geometry.lens_correction import LensCorrection, correct_lens
 from stabilize.geometry.rotation import UnitLens
-from stabilize.geometry.visual_motion import nodes_in_next_frame
+from stabilize.geometry.visual_motion import mesh_nodes, nodes_in_next_frame
 from stabilize.runtime import spool
 from stabilize.settings import GyroConfig
 from stabilize.text.messages import Message, Option
@@ -69,7 +69,7 @@ def correct_frames(
 
 def _undistort_motion(motion: Motion, correction: LensCorrection) -> Motion:
     """Return the motion between corrected frames. The homographies are kept, and the mesh absorbs the difference."""
-    nodes = node_positions(*motion.mesh_shape, motion.geometry.half_extent).reshape(-1, 2)
+    nodes = mesh_nodes(motion)
     mesh = spool.zeros(motion.mesh.shape, np.float16)
     for pairs in spool.chunks(len(mesh), mesh, motion.mesh, size=CHUNK_FRAMES):
         displacement = (nodes_in_next_frame(motion, pairs, nodes) - nodes).reshape(mesh[pairs].shape)
@@ -87,6 +87,6 @@ def _undistort_displacement(displacement: Float, correction: LensCorrection, geo
     """
     _, rows, cols, _ = displacement.shape
     nodes = node_positions(rows, cols, geometry.half_extent).reshape(-1, 2)
-    input_points = np.broadcast_to(correction.to_frame(nodes), (len(displacement), *nodes.shape))
+    input_points = correction.to_frame(nodes)
     next_input_points = input_points + sample(displacement, input_points, geometry.half_extent)
     return (correction.from_frame(next_input_points, nodes) - nodes).reshape(displacement.shape)

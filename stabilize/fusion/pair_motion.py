@@ -21,9 +21,8 @@ from stabilize.fusion.gyro.rotation_fields import RotationFields
 from stabilize.fusion.parameters import FusionParameters
 from stabilize.fusion.uncertainty import image_error
 from stabilize.geometry.crop import IDENTITY
-from stabilize.geometry.grid import node_positions
 from stabilize.geometry.similarity import nearest_similarity, to_real
-from stabilize.geometry.visual_motion import bridge_gaps, nodes_in_next_frame
+from stabilize.geometry.visual_motion import bridge_gaps, mesh_nodes, nodes_in_next_frame
 from stabilize.geometry.wobble import LOCAL_UNITS_MAX
 from stabilize.runtime import spool
 
@@ -88,11 +87,6 @@ def bridged_steps(motion: Motion, measurements: PairMeasurements, parameters: Fu
 def pairs_of_shot(shot: slice) -> slice:
     """Return the range of the pairs within a range of frames."""
     return slice(shot.start, max(shot.stop - 1, shot.start))
-
-
-def mesh_nodes(motion: Motion) -> Float:
-    """Return the positions (k, 2) of the mesh nodes, in the unit frame."""
-    return node_positions(*motion.mesh_shape, motion.geometry.half_extent).reshape(-1, 2)
 
 
 def _visual_chunks(motion: Motion) -> Iterator[tuple[slice, Float]]:

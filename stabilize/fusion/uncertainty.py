@@ -16,6 +16,7 @@ from stabilize.core import MATCH_PARTS, Float, Motion, MotionModel, PairStatus
 from stabilize.geometry.grid import node_positions
 from stabilize.geometry.parameters import PX
 from stabilize.geometry.smoothing import in_frames, running_maximum
+from stabilize.geometry.visual_motion import mesh_nodes
 from stabilize.runtime.parameter_class import parameter_class
 
 
@@ -90,7 +91,7 @@ def node_support(motion: Motion, pairs: slice, parameters: UncertaintyParameters
     The error of a node's motion is the pair's error divided by its support.
     """
     extent = motion.geometry.half_extent
-    nodes = node_positions(*motion.mesh_shape, extent).reshape(-1, 2)
+    nodes = mesh_nodes(motion)
     if motion.match_residual is None:
         return np.ones((pairs.stop - pairs.start, len(nodes)))
     # The analysis divides the frame into coarse regions, and stores a residual of NaN for those without a match.

@@ -103,6 +103,12 @@ def extents(points: Float) -> Float:
     return np.concatenate([high, -low], axis=1)
 
 
+def polygon_area(vertices: Float) -> Float:
+    """Return the areas (...) of polygons with vertices (..., k, 2), by the shoelace formula."""
+    x, y = np.moveaxis(vertices, -1, 0)
+    return np.asarray(np.abs(np.sum(x * np.roll(y, -1, axis=-1) - y * np.roll(x, -1, axis=-1), axis=-1)) / 2)
+
+
 def fraction_outside(geometry: FrameGeometry, pose: Float, margin: Margin = (0, 0)) -> Float:
     """Return the fraction (n,) of the output's area that lies outside the frame, for crop poses (n, 4).
 
@@ -117,9 +123,7 @@ def fraction_outside(geometry: FrameGeometry, pose: Float, margin: Margin = (0, 
         crossings = (np.array([-1, 1])[:, None] * frame_span - corners) / edges
     along = np.sort(np.nan_to_num(crossings).clip(0, 1).reshape(*corners.shape[:2], 4))
     points = np.concatenate([corners, corners + along[..., None] * edges], axis=2).clip(-frame_span, frame_span)
-    x, y = np.moveaxis(points.reshape(len(pose), -1, 2), 2, 0)
-    # The shoelace formula gives the area of the clamped polygon.
-    inside_area = np.abs(np.sum(x * np.roll(y, -1, axis=1) - y * np.roll(x, -1, axis=1), axis=1)) / 2
+    inside_area = polygon_area(points.reshape(len(pose), -1, 2))
     window_area = 4 * window_span.prod() * np.sum(pose[:, :2] ** 2, axis=1)
     return np.asarray((1 - inside_area / window_area).clip(0, 1))
 

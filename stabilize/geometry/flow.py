@@ -2,8 +2,11 @@
 
 from __future__ import annotations
 
+from typing import Any
+
 import cv2
 import numpy as np
+from numpy.typing import NDArray
 
 from stabilize.core import Float32, UInt8
 
@@ -17,6 +20,12 @@ def dense_flow(first: UInt8, second: UInt8, finest_scale: int = 1) -> Float32:
     search = cv2.DISOpticalFlow.create(cv2.DISOPTICAL_FLOW_PRESET_MEDIUM)
     search.setFinestScale(finest_scale)
     return np.asarray(search.calc(first, second, None), np.float32)  # type: ignore[call-overload]
+
+
+def warp_by_flow(image: NDArray[Any], flow: Float32) -> NDArray[Any]:
+    """Warp an image (h, w) backwards by a flow (h, w, 2), bilinearly and with replicated edges."""
+    y, x = np.indices(image.shape, np.float32)
+    return cv2.remap(image, x + flow[..., 0], y + flow[..., 1], cv2.INTER_LINEAR, borderMode=cv2.BORDER_REPLICATE)
 
 
 def forward_backward_error(forward: Float32, backward: Float32) -> Float32:

@@ -25,9 +25,11 @@ def node_positions(rows: int, cols: int, half_extent: tuple[float, float]) -> Fl
 def sample(values: Float | Float32 | Float16, points: Float, half_extent: tuple[float, float]) -> Float:
     """Interpolate each of n grids (n, rows, cols, 2) bilinearly at its points (n, p, 2), giving (n, p, 2).
 
-    A point outside the frame gets the value at the nearest edge.
+    Points (p, 2) apply to all grids. A point outside the frame gets the value at the nearest edge.
     """
     n, rows, cols, _ = values.shape
+    if points.ndim == 2:
+        points = np.broadcast_to(points, (n, *points.shape))
     if kernels.USED and points.size and len(points) == n:  # the compiled equivalent of the code below
         grids, positions = (np.require(array, np.float64, ["C", "A"]).reshape(n, -1) for array in (values, points))
         out = np.empty(points.shape)

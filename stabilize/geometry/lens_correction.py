@@ -16,7 +16,7 @@ import numpy as np
 from stabilize.core import Float, FrameGeometry
 from stabilize.core.checks import require
 from stabilize.errors import SolveError
-from stabilize.geometry.crop import border_points, half_span
+from stabilize.geometry.crop import border_points, half_span, polygon_area
 from stabilize.geometry.rotation import UnitLens
 from stabilize.text.messages import Message, Option
 
@@ -76,7 +76,7 @@ class LensCorrection:
     def width_share(self, geometry: FrameGeometry) -> float:
         """Return the retained fraction of the frame's width, defined as the square root of the area ratio."""
         border = border_points(half_span(geometry))
-        return float(np.sqrt(_polygon_area(self.to_frame(border)) / _polygon_area(border)))
+        return float(np.sqrt(polygon_area(self.to_frame(border)) / polygon_area(border)))
 
     def _newton_step(self, targets: Float, estimate: Float) -> Float:
         """Return the Newton step that solves `to_frame(estimate) = targets`; 0 if the Jacobian J is singular."""
@@ -117,9 +117,3 @@ def correct_lens(lens: UnitLens, geometry: FrameGeometry, share: float) -> LensC
         problem = "the undistorted image cannot fill the frame with this lens profile"
         raise SolveError(Message(f"{problem}: check ", Option("--lens")))
     return LensCorrection(lens, share, float(lens.focal * FOCAL_FACTORS[shortest]))
-
-
-def _polygon_area(polygon: Float) -> float:
-    """Return the area of a polygon with vertices (k, 2), by the shoelace formula."""
-    x, y = polygon.T
-    return float(abs(np.sum(x * np.roll(y, -1) - y * np.roll(x, -1))) / 2)

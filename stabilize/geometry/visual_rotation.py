@@ -12,11 +12,10 @@ import numpy as np
 from numpy.typing import NDArray
 
 from stabilize.core import Float, Float16, Motion
-from stabilize.geometry.grid import node_positions
 from stabilize.geometry.parameters import VisualRotationParameters
 from stabilize.geometry.rotation import BANDS, CameraRotation, UnitLens, nearest_rotations
 from stabilize.geometry.smoothing import in_frames
-from stabilize.geometry.visual_motion import bridge_gaps, nodes_in_next_frame
+from stabilize.geometry.visual_motion import bridge_gaps, mesh_nodes, nodes_in_next_frame
 from stabilize.geometry.wobble import LOCAL_UNITS_MAX, accumulate_wobble, limit_wobble
 from stabilize.runtime import spool
 from stabilize.settings import FuseConfig
@@ -78,7 +77,7 @@ def _pair_rotations(
     """
     from scipy.spatial.transform import Rotation  # imported on demand, to save memory in runs that do not need it
 
-    nodes = node_positions(*motion.mesh_shape, motion.geometry.half_extent).reshape(-1, 2)
+    nodes = mesh_nodes(motion)
     rays = lens.rays(nodes)
     rotvec = np.zeros((len(motion.H_next_prev), 3))
     for start in range(0, len(rotvec), CHUNK_PAIRS):

@@ -107,8 +107,7 @@ def _radii(
     distance = np.abs(neighbours - frames[:, None])[..., None]
     points, sources = ray_points(camera.geometry), np.unique(neighbours)
     # A ray leaves a neighbour close to that neighbour's own ray, so the wobble there is a good approximation.
-    source_points = np.tile(points, (len(sources), 1, 1))
-    wobble = complex_points(sample(camera.wobble[sources], source_points, camera.geometry.half_extent))
+    wobble = complex_points(sample(camera.wobble[sources], points, camera.geometry.half_extent))
     origin = to_neighbour[..., 1:] + wobble[np.searchsorted(sources, neighbours)]
     span = np.subtract.outer(half_span(camera.geometry), parameters.faded_edge * (distance > 0))
     enters, leaves = _cross_rectangle(origin, to_neighbour[..., :1] * complex_points(points), span)

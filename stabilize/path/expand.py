@@ -36,8 +36,7 @@ def _reach(path: SimilarityPath) -> Float:
         border = path.correction.from_frame(border[None], border)[0]
     reach = np.zeros(2)
     for chunk in spool.chunks(len(path.crop_pose), wobble, size=CHUNK_FRAMES):
-        at = np.broadcast_to(border, (chunk.stop - chunk.start, *border.shape))
-        rectified = at - sample(wobble[chunk], at, half_extent)
+        rectified = border - sample(wobble[chunk], border, half_extent)
         turn, shift = np.moveaxis(inverse(to_complex(path.crop_pose[chunk])), 1, 0)
         shown = turn[:, None] * complex_points(rectified) + shift[:, None]
         reach = np.maximum(reach, [np.abs(shown.real).max(), np.abs(shown.imag).max()])

@@ -14,7 +14,7 @@ from stabilize.core import Float, Motion, PairStatus, StablePath
 from stabilize.geometry.frame_rate import rate_factor
 from stabilize.geometry.grid import node_positions, sample
 from stabilize.geometry.similarity import Complex, complex_points, nearest_similarity
-from stabilize.geometry.visual_motion import apply_homographies, moved_points
+from stabilize.geometry.visual_motion import apply_homographies, mesh_nodes, moved_points
 from stabilize.path.similarity import SimilarityPath
 from stabilize.runtime import spool
 
@@ -137,9 +137,8 @@ def tracked_points(motion: Motion, pairs: slice, points: Float) -> Float:
 
 def _steps(motion: Motion, pairs: slice, output: Float, source: Float) -> Complex:
     """Return the steps (2, m, 2) of the input and the output."""
-    frame = node_positions(*motion.mesh_shape, motion.geometry.half_extent).reshape(-1, 2)
-    nodes = np.broadcast_to(frame, (len(source) - 1, *frame.shape))
-    before = nearest_similarity(moved_points(motion, pairs, nodes), frame)[0]
+    nodes = mesh_nodes(motion)
+    before = nearest_similarity(moved_points(motion, pairs, nodes), nodes)[0]
     left = _left(motion, pairs, output, source)
     after = nearest_similarity(output + np.stack([left.real, left.imag], axis=-1), output)[0]
     return np.array([before, after])

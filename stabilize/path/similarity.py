@@ -15,6 +15,7 @@ from stabilize.geometry.grid import sample
 from stabilize.geometry.lens_correction import LensCorrection
 from stabilize.geometry.similarity import Complex, compose, inverse, to_complex, to_real
 from stabilize.geometry.similarity_field import compiled_similarity_field
+from stabilize.geometry.smoothing import running_sum
 from stabilize.geometry.warp import finite_points, nodes_for, output_nodes, warp_field
 from stabilize.path.coverage import Coverage
 from stabilize.path.neighbours import frames_around
@@ -32,9 +33,9 @@ def largest_margin(geometry: FrameGeometry) -> tuple[int, int]:
 def poses_along(step: Float) -> Complex:
     """Poses (n, 2), rotation and shift, along steps (n-1, 4); without zoom, which would scale all that follows."""
     steps = inverse(to_complex(step))
-    turn = np.concatenate([[0.0], np.cumsum(np.angle(steps[:, 0]))])
+    turn = running_sum(np.angle(steps[:, 0]))
     shift = steps[:, 1] * np.exp(1j * turn[:-1])
-    return np.stack([np.exp(1j * turn), np.concatenate([[0.0], np.cumsum(shift)])], axis=1)
+    return np.stack([np.exp(1j * turn), running_sum(shift)], axis=1)
 
 
 @dataclass(frozen=True, slots=True)

@@ -12,7 +12,7 @@ import numpy as np
 from stabilize.core import Motion
 from stabilize.errors import MotionError, StabilizeError, UsageError
 from stabilize.files.reading import PathLike
-from stabilize.geometry.smoothing import high_pass, in_frames
+from stabilize.geometry.smoothing import high_pass, in_frames, running_sum
 from stabilize.motion.estimate import estimate_motion
 from stabilize.motion.layers.overlay_boxes import EXCERPT_FRAMES, Box, overlay_boxes
 from stabilize.motion.stream import picture_size
@@ -165,7 +165,7 @@ def _worst_moment_s(motion: Motion) -> float:
     """The middle of the second in which the picture is furthest from its own smooth path."""
     shift = motion.H_next_prev[:, :2, 2] * motion.measured[:, None]
     sigma = in_frames(0.5, motion.timeline.interval_s)
-    path = np.concatenate([np.zeros(1), np.cumsum(shift @ [1, 1j])])
+    path = running_sum(shift @ [1, 1j])
     window = max(round(1 / motion.timeline.interval_s), 1)
     shake = np.convolve(np.abs(high_pass(path, sigma)), np.ones(window), "same")
     return float(motion.timeline.time_s[int(np.argmax(shake))])

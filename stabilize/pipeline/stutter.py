@@ -67,9 +67,9 @@ def _object_speed(motion: Motion, pairs: Index, area: float) -> Float:
     if motion.match_residual is None:
         return speed
     rows, cols = motion.match_residual.shape[1:3]
-    centres = node_positions(rows, cols, (1 - 1 / cols, 1 - 1 / rows)).reshape(1, -1, 2)
+    centres = node_positions(rows, cols, (1 - 1 / cols, 1 - 1 / rows)).reshape(-1, 2)
     for chunk in spool.chunks(len(pairs), motion.mesh, motion.match_residual):
         matches = motion.match_residual[pairs[chunk]].reshape(-1, rows * cols, 2)
-        background = sample(motion.mesh[pairs[chunk]], np.broadcast_to(centres, matches.shape), (1, 1))
+        background = sample(motion.mesh[pairs[chunk]], centres, (1, 1))
         speed[chunk] = np.quantile(np.nan_to_num(np.linalg.norm(matches - background, axis=2)), 1 - area, axis=1)
     return speed

@@ -119,8 +119,7 @@ def _at_nodes_of_today(mesh: Float16, geometry: FrameGeometry) -> Float16:
     nodes = node_positions(*shape, geometry.half_extent).reshape(-1, 2)
     result = spool.zeros((len(mesh), *shape, 2), np.float16)
     for part in spool.chunks(len(mesh), result):
-        points = np.broadcast_to(nodes, (len(mesh[part]), *nodes.shape))
-        result[part] = sample(mesh[part], points, geometry.half_extent).reshape(result[part].shape)
+        result[part] = sample(mesh[part], nodes, geometry.half_extent).reshape(result[part].shape)
     return result
 
 

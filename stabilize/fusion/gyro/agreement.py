@@ -28,10 +28,9 @@ from stabilize.fusion.gyro.parameters import (
 from stabilize.fusion.gyro.rotation_fields import rotation_fields
 from stabilize.fusion.uncertainty import DEFAULT_UNCERTAINTY, UncertaintyParameters, image_error
 from stabilize.geometry.frame_rate import rate_factor
-from stabilize.geometry.grid import node_positions
 from stabilize.geometry.rotation import CameraRotation
 from stabilize.geometry.smoothing import gaussian_mean, in_frames, true_runs
-from stabilize.geometry.visual_motion import nodes_in_next_frame
+from stabilize.geometry.visual_motion import mesh_nodes, nodes_in_next_frame
 from stabilize.notes import gyro as gyro_notes
 from stabilize.notes.note import Note
 from stabilize.runtime import spool
@@ -100,7 +99,7 @@ def _squared_accelerations(
     """
     log_fields = rotation_fields(log, motion.mesh_shape)
     frame_count = len(motion.timeline)
-    nodes = node_positions(*motion.mesh_shape, motion.geometry.half_extent).reshape(-1, 2)
+    nodes = mesh_nodes(motion)
     visual, unexplained = np.zeros((2, frame_count))
     noise = np.full(frame_count, np.inf)  # the frames at both ends have too few pairs on one side
     pair_variance = np.where(log_fields.known, image_error(motion, uncertainty) ** 2, np.inf)

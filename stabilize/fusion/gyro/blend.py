@@ -27,10 +27,10 @@ from stabilize.core import Float, Motion
 from stabilize.fusion.gyro.rotation_fields import RotationFields
 from stabilize.fusion.uncertainty import DEFAULT_UNCERTAINTY, UncertaintyParameters, node_support
 from stabilize.geometry import banded
-from stabilize.geometry.grid import node_positions, sample
+from stabilize.geometry.grid import sample
 from stabilize.geometry.parameters import PX
 from stabilize.geometry.smoothing import gaussian_mean, in_frames, running_median
-from stabilize.geometry.visual_motion import moved_points, nodes_in_next_frame
+from stabilize.geometry.visual_motion import mesh_nodes, moved_points, nodes_in_next_frame
 from stabilize.runtime.parameter_class import parameter_class
 
 # Pairs that are further apart than this multiple of `parallax_memory_s` have no noticeable effect on each other.
@@ -102,7 +102,7 @@ def pair_fields(
 def _image_displacement(motion: Motion, rotation: RotationFields, pairs: slice) -> Float:
     """Return the displacement (m, k, 2) of the nodes that the image would show with a global shutter."""
     extent = motion.geometry.half_extent
-    nodes = node_positions(*motion.mesh_shape, extent).reshape(-1, 2)
+    nodes = mesh_nodes(motion)
     shutter = rotation.shutter(slice(pairs.start, pairs.stop + 1))
     if not shutter.any():
         return nodes_in_next_frame(motion, pairs, nodes) - nodes

@@ -17,7 +17,7 @@ from stabilize.fusion.gyro.parameters import (
     LogParameters,
 )
 from stabilize.geometry.rotation import CameraRotation, HorizonError
-from stabilize.geometry.smoothing import gaussian_mean, in_frames
+from stabilize.geometry.smoothing import gaussian_mean, in_frames, local_mean
 from stabilize.notes import gyro as gyro_notes
 from stabilize.notes.note import Note
 from stabilize.settings import PathConfig
@@ -74,7 +74,8 @@ def with_horizon_error(
     without_gaps = np.column_stack(
         [np.interp(frames, frames[is_known], values[is_known]) for values in (roll, variance)]
     )
-    slow_roll, slow_variance = _truncated_gaussian_mean(without_gaps, in_frames(horizon.error_sigma_s, interval_s)).T
+    # Unlike `gaussian_mean`, this does not repeat the first and last frame, which would overweight their shake.
+    slow_roll, slow_variance = local_mean(without_gaps, in_frames(horizon.error_sigma_s, interval_s)).T
 
     threshold_squared = horizon.significance_sigmas**2 * np.maximum(slow_variance - horizon.negligible_std_rad**2, 0)
     uncorrected = slow_roll * np.minimum(threshold_squared / np.maximum(slow_roll**2, 1e-12), 1)
@@ -118,16 +119,6 @@ def horizon_notes(
     worst = np.abs(error.roll_rad).argmax()
     std_deg, uncorrected_deg = np.degrees([error.std_rad[worst], abs(error.roll_rad[worst])])
     return (gyro_notes.horizon_uncertain(std_deg, uncorrected_deg),)
-
-
-def _truncated_gaussian_mean(values: Float, sigma_frames: float) -> Float:
-    """Smooth values (n, k) over time with a Gaussian window that is cut off and renormalised at both ends.
-
-    Repeating the first and last frame instead would give their shake too much weight.
-    """
-    weighted = np.pad(np.column_stack([values, np.ones(len(values))]), ((1, 1), (0, 0)))
-    sums = gaussian_mean(weighted, sigma_frames)[1:-1]
-    return np.asarray(sums[:, :-1] / sums[:, -1:])
 
 
 def _up_in_camera_axes(camera: CameraRotation) -> Float:

@@ -24,9 +24,8 @@ from stabilize.fusion.gyro.parameters import (
 )
 from stabilize.fusion.gyro.sphere_view import view_matches, without_optics
 from stabilize.fusion.uncertainty import DEFAULT_UNCERTAINTY, UncertaintyParameters, image_error, misleading_pairs
-from stabilize.geometry.grid import node_positions
 from stabilize.geometry.similarity import nearest_similarity
-from stabilize.geometry.visual_motion import nodes_in_next_frame
+from stabilize.geometry.visual_motion import mesh_nodes, nodes_in_next_frame
 from stabilize.gyro.errors import SyncError
 from stabilize.gyro.estimate import (
     LensShift,
@@ -185,7 +184,7 @@ def _image_motion_px(motion: Motion) -> Float:
     displacement by counterclockwise roll at half a unit from the centre.
     """
     displacement = np.empty((len(motion.mesh), 3))
-    nodes = node_positions(*motion.mesh_shape, motion.geometry.half_extent).reshape(-1, 2)
+    nodes = mesh_nodes(motion)
     for pairs in spool.chunks(len(displacement), motion.mesh):
         # The similarity is z -> scaled_rotation * z + shift, with points z = x + iy.
         scaled_rotation, shift = nearest_similarity(nodes_in_next_frame(motion, pairs, nodes), nodes)[0].T

@@ -144,5 +144,4 @@ def _trajectories(flow: Float32) -> tuple[Float32, tuple[float, float]]:
 
 def _resample(fields: Float32, nodes: Float, extent: Extent) -> Float:
     """Interpolate fields (m, rows, cols, 2) at the nodes (rows', cols', 2) of another mesh."""
-    points = np.broadcast_to(nodes.reshape(-1, 2), (len(fields), nodes.size // 2, 2))
-    return sample(fields, points, extent).reshape(-1, *nodes.shape)
+    return sample(fields, nodes.reshape(-1, 2), extent).reshape(-1, *nodes.shape)

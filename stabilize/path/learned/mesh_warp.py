@@ -102,7 +102,7 @@ def _split(camera: CameraPath, chunks: Iterator[Float]) -> tuple[Complex, Float1
             fine = (cells * -(-own_cells // cells) + 1).tolist()
             wobble = spool.zeros((frames, *fine, 2), np.float16)
         nodes = node_positions(wobble.shape[1], wobble.shape[2], extent).reshape(-1, 2)
-        source = nodes + sample(offsets, np.broadcast_to(nodes, (count, *nodes.shape)), extent)
+        source = nodes + sample(offsets, nodes, extent)
         nearest, residual = nearest_similarity(source, nodes)
         nearest[:, 0] = np.abs(nearest[:, 0]).clip(*SCALE_RANGE) * np.exp(1j * np.angle(nearest[:, 0]))
         shape, part = (count, *wobble.shape[1:]), slice(done, done + count)
@@ -136,7 +136,7 @@ def _with_wobble(camera: CameraPath, wobble: Float16) -> CameraPath:
         return sample(wobble[frames], points, extent) - sample(camera.wobble[frames], points, extent)
 
     for pairs in spool.chunks(len(step), wobble, camera.wobble, size=CHUNK_FRAMES):
-        start = nodes + change(pairs, np.broadcast_to(nodes, (len(step[pairs]), *nodes.shape)))
+        start = nodes + change(pairs, nodes)
         turn, shift = step[pairs].view(np.complex128).T[..., None]
         end = (turn * (start @ (1, 1j)) + shift)[..., None].view(np.float64)
         step[pairs] = to_real(nearest_similarity(end - change(slice(pairs.start + 1, pairs.stop + 1), end), nodes)[0])

@@ -181,7 +181,7 @@ def _virtual(shot: _Shot, config: PathConfig, time_s: Float, interval_s: float, 
         horizon = (effort - shot.parameters.levelling_effort).clip(0) / (1 - shot.parameters.levelling_effort)
         weight = (effort / shot.parameters.levelling_effort).clip(0, 1)
         target = _target(shot, config, time_s, interval_s, horizon)
-    return real * Rotation.from_rotvec(weight[:, None] * (real.inv() * target).as_rotvec())
+    return _towards(real, target, weight)
 
 
 def _target(shot: _Shot, config: PathConfig, time_s: Float, interval_s: float, horizon: Float) -> Rotation:

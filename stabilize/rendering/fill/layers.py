@@ -13,7 +13,7 @@ import cv2
 import numpy as np
 
 from stabilize import kernels
-from stabilize.core import Float32, UInt8, WarpField
+from stabilize.core import Float, Float32, UInt8, WarpField
 from stabilize.rendering.fill.push_pull import KNOWN, push_pull
 from stabilize.rendering.frames.matching import OVERVIEW_PX, SourceFrame
 from stabilize.rendering.warp.sampling import sample_nodes
@@ -172,10 +172,10 @@ def _compare_images(first: Float32, second: Float32, both: Float32, tolerance: T
     moments = _block_moments(first, second, both)
     overlap = moments[0]
     similarity, offset = push_pull(_compare_blocks(moments, tolerance.offset_max), overlap).transpose(2, 0, 1)
-    matches = _ramp(similarity, *SIMILARITY_RAMP)
+    matches = ramp(similarity, *SIMILARITY_RAMP)
     matching_fraction = np.vdot(matches, overlap) / max(overlap.sum(), BLOCK_NODES**-2)
-    partly_matches = tolerance.partial_confidence * _ramp(similarity, *PARTIAL_RAMP)
-    confidence = np.maximum(matches, partly_matches) * _ramp(matching_fraction, *OVERLAP_RAMP)
+    partly_matches = tolerance.partial_confidence * ramp(similarity, *PARTIAL_RAMP)
+    confidence = np.maximum(matches, partly_matches) * ramp(matching_fraction, *OVERLAP_RAMP)
     return _blocks_to_nodes(confidence, both.shape), _blocks_to_nodes(offset, both.shape)
 
 
@@ -200,7 +200,8 @@ def _displace(source_px: Float32, flow: Float32) -> WarpField:
     return WarpField(np.asarray(cv2.merge([source_px[..., 0], source_px[..., 1]]) + flow_px, np.float32))
 
 
-def _ramp(values: Float32, none: float, full: float) -> Float32:
+def ramp(values: Float | Float32, none: float, full: float) -> Float32:
+    """Map values linearly from 0 at `none` to 1 at `full`, and clip them to that range."""
     return np.asarray(((values - none) / (full - none)).clip(0, 1), np.float32)
 
 

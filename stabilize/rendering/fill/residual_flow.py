@@ -3,13 +3,12 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
-from typing import Any
 
 import cv2
 import numpy as np
-from numpy.typing import NDArray
 
 from stabilize.core import Float32, UInt8
+from stabilize.geometry.flow import warp_by_flow
 from stabilize.rendering.fill.layers import RESIDUAL_LEVELS
 from stabilize.rendering.fill.push_pull import push_pull
 
@@ -35,14 +34,9 @@ def build_flow_layers(views: Float32, steps: Sequence[int], *, chained: bool = F
         flow, confidence = _flow(mosaic, gray, covered * valid)
         layer[..., 4:6], layer[..., 6], layer[..., 7] = flow, confidence, step if chained else np.log(max(abs(step), 1))
         if chained:
-            new = (_warp(valid, flow) > VALID_MIN) & (covered == 0)
-            mosaic, covered = np.where(new, _warp(gray, flow), mosaic), covered + new
+            new = (warp_by_flow(valid, flow) > VALID_MIN) & (covered == 0)
+            mosaic, covered = np.where(new, warp_by_flow(gray, flow), mosaic), covered + new
     return layers
-
-
-def _warp(image: NDArray[Any], flow: Float32) -> NDArray[Any]:
-    y, x = np.indices(image.shape, np.float32)
-    return cv2.remap(image, x + flow[..., 0], y + flow[..., 1], cv2.INTER_LINEAR, borderMode=cv2.BORDER_REPLICATE)
 
 
 def _flow(first: UInt8, second: UInt8, both: Float32) -> tuple[Float32, Float32]:
@@ -56,7 +50,7 @@ def _flow(first: UInt8, second: UInt8, both: Float32) -> tuple[Float32, Float32]
     dis = cv2.DISOpticalFlow.create(cv2.DISOPTICAL_FLOW_PRESET_FAST)
     dis.setFinestScale(1)
     flow = dis.calc(first, second, None)  # type: ignore[call-overload]
-    residual = cv2.absdiff(_warp(second, flow), first).astype(np.float32) / RESIDUAL_LEVELS
+    residual = cv2.absdiff(warp_by_flow(second, flow), first).astype(np.float32) / RESIDUAL_LEVELS
     confidence = np.asarray(cv2.erode(both, np.ones((2 * GUARD_PX + 1,) * 2, np.uint8)) / (1 + residual**2), np.float32)
     return push_pull(flow, confidence), confidence
 

@@ -19,8 +19,9 @@ import cv2
 import numpy as np
 
 from stabilize.core import Float, Float32, StablePath
+from stabilize.geometry.flow import warp_by_flow
 from stabilize.rendering.compose import Composer
-from stabilize.rendering.fill.layers import Placement, locate_nodes, node_grid, resample_nodes
+from stabilize.rendering.fill.layers import Placement, locate_nodes, node_grid, ramp, resample_nodes
 from stabilize.rendering.frames.luma import add_to_plane, downscaled_luma, warped_luma
 from stabilize.rendering.frames.matching import SourceFrame
 from stabilize.rendering.frames.window import Window
@@ -133,7 +134,7 @@ def _sharpen(
     images = [warped_luma(side.source.frame, side.source_px, out, warp) for side in sides]
     flow = luma_flow(*images)
     flows = flow * np.float32(-fraction), flow * np.float32(1 - fraction)
-    warped = [_warp_by_flow(image, flow) for image, flow in zip(images, flows, strict=True)]
+    warped = [warp_by_flow(image, flow) for image, flow in zip(images, flows, strict=True)]
     weight = cv2.resize(_weight(blurred, *warped), own.seen.shape[::-1], interpolation=cv2.INTER_AREA)
     for one in (own, *sides):
         weight = weight * cv2.blur(cv2.erode(one.seen, EDGE), EDGE.shape)
@@ -142,18 +143,11 @@ def _sharpen(
         warp_and_blend(side.source.frame, _displace_nodes(side, flow), opacity, out, warp)
 
 
-def _warp_by_flow(values: Float32, flow: Float32) -> Float32:
-    """Warp an image (rows, cols) backwards by a flow (rows, cols, 2)."""
-    y, x = np.indices(values.shape, np.float32)
-    at = np.asarray(x + flow[..., 0], np.float32), np.asarray(y + flow[..., 1], np.float32)
-    return np.asarray(cv2.remap(values, *at, cv2.INTER_LINEAR, borderMode=cv2.BORDER_REPLICATE), np.float32)
-
-
 def _displace_nodes(side: Placement, flow: Float32) -> Float32:
     """Return the source positions (rows, cols, 2) of the nodes after a frame is warped by a flow."""
     rows, cols = side.seen.shape
     nodes = cv2.resize(flow, (cols, rows), interpolation=cv2.INTER_AREA) * np.float32(cols / flow.shape[1])
-    return np.dstack([_warp_by_flow(np.ascontiguousarray(axis), nodes) for axis in np.moveaxis(side.source_px, 2, 0)])
+    return np.dstack([warp_by_flow(np.ascontiguousarray(axis), nodes) for axis in np.moveaxis(side.source_px, 2, 0)])
 
 
 def _weight(own: Float32, before: Float32, after: Float32) -> Float32:
@@ -164,9 +158,7 @@ def _weight(own: Float32, before: Float32, after: Float32) -> Float32:
     mismatch = np.abs(_gaussian_blur(sharp - own, coarse_px)) / _contrast(sharp, 1.5 * coarse_px)
     sharpness_gain = np.sqrt(_local_energy(sharp, coarse_px) / _local_energy(own, coarse_px))
     return _gaussian_blur(
-        _ramp(disagreement, *DISAGREEMENT_RAMP)
-        * _ramp(mismatch, *MISMATCH_RAMP)
-        * _ramp(sharpness_gain, *SHARPNESS_RAMP),
+        ramp(disagreement, *DISAGREEMENT_RAMP) * ramp(mismatch, *MISMATCH_RAMP) * ramp(sharpness_gain, *SHARPNESS_RAMP),
         FINE_PX,
     )
 
@@ -175,10 +167,6 @@ def _contrast(image: Float | Float32, sigma: float) -> Float32:
     """Return the local standard deviation around each pixel, plus a noise floor."""
     variance = _gaussian_blur(image**2, sigma) - _gaussian_blur(image, sigma) ** 2
     return np.asarray(np.sqrt(variance.clip(0)) + NOISE_LEVELS, np.float32)
-
-
-def _ramp(values: Float | Float32, none: float, full: float) -> Float32:
-    return np.asarray(((values - none) / (full - none)).clip(0, 1), np.float32)
 
 
 def _gaussian_blur(values: Float | Float32, sigma: float) -> Float32:

@@ -15,6 +15,7 @@ import numpy as np
 
 from stabilize.core import Float32, UInt8
 from stabilize.geometry.flow import dense_flow, forward_backward_error
+from stabilize.rendering.fill.layers import ramp
 from stabilize.rendering.fill.push_pull import push_pull
 
 FLOW_MIN_PX = 12  # the shortest side of an image in which flow is measured; smaller ones get zero flow
@@ -70,7 +71,7 @@ def motion_at(motion: SceneMotion, share: float) -> Float32:
         [((1 - share) * forward[i] - share * backward[i]) / np.maximum(weight, WEIGHT_FLOOR**2) for i in (0, 1)]
     )
     first, second = (
-        near * (((count - DENSITY_RAMP[0]) / (DENSITY_RAMP[1] - DENSITY_RAMP[0])).clip(0, 1) + OCCLUDED_WEIGHT)
+        near * (ramp(count, *DENSITY_RAMP) + OCCLUDED_WEIGHT)
         for near, count in ((1 - share, forward[3]), (share, backward[3]))
     )
     return np.dstack([push_pull(flow, (forward[3] + backward[3]).clip(0, 1)), second / (first + second)]).astype(

@@ -10,7 +10,7 @@ import numpy as np
 from stabilize.core import Float, StablePath
 from stabilize.geometry.parameters import SkipParameters
 from stabilize.geometry.skipped_frames import skipped_pairs
-from stabilize.geometry.smoothing import gaussian_mean
+from stabilize.geometry.smoothing import gaussian_mean, running_sum
 from stabilize.rendering.frames.matching import SourceFrame
 from stabilize.rendering.retiming.duplicates import SPREAD_FRAMES, path_times_s
 
@@ -46,7 +46,7 @@ def skip_offsets_s(path: StablePath, parameters: SkipParameters) -> Float | None
 def _offsets(intervals: Float) -> Float:
     """Return how far (m+1,) frames with these intervals (m,) lie from an even spacing, in frames; 0 at both ends."""
     padding = 4 * SPREAD_FRAMES
-    times = np.pad(np.append(0, np.cumsum(intervals / intervals.mean())), padding, mode="reflect", reflect_type="odd")
+    times = np.pad(running_sum(intervals / intervals.mean()), padding, mode="reflect", reflect_type="odd")
     return np.pad((times - gaussian_mean(times, SPREAD_FRAMES))[padding + 1 : -padding - 1], 1)
 
 

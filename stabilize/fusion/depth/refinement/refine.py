@@ -232,8 +232,8 @@ def _shake_gain(step: Float, interval_s: float, parameters: CorrectionParameters
 
 def _upsample_mesh(values: Float, shape: tuple[int, ...]) -> Complex64:
     """Interpolate meshes (n, rows, cols, 2) on a finer grid of `shape`, and return them as x + iy."""
-    nodes = node_positions(shape[0], shape[1], (1, 1)).reshape(1, -1, 2)
-    fine = sample(values, np.broadcast_to(nodes, (len(values), *nodes.shape[1:])), (1, 1))
+    nodes = node_positions(shape[0], shape[1], (1, 1)).reshape(-1, 2)
+    fine = sample(values, nodes, (1, 1))
     return fine.astype(np.float32).view(np.complex64).reshape(-1, *shape)
 
 
