@@ -222,15 +222,16 @@ def _steady(jobs: list[Job], output: Path, quiet: bool, as_json: bool, logs: Pat
     from stabilize.batches.run import PAGE
     from stabilize.batches.run import batch as run_batch
 
-    jobs = _with_logs(jobs, logs, not (quiet or as_json))
+    shown = not (quiet or as_json)
+    jobs = _with_logs(jobs, logs, shown)
     counts, refused = {"done": 0, "kept": 0, "failed": 0}, 0
     timed: list[Result] = []
-    with _resume_note(jobs), _progress(len(jobs), not (quiet or as_json)) as (step, clip_done):
+    with _resume_note(jobs), _progress(len(jobs), shown) as (step, clip_done):
 
         def report(job: Job, stage: str, done: int, total: int) -> None:
-            if stage.startswith(RESUME) and not (quiet or as_json):
+            if stage.startswith(RESUME) and shown:
                 complain(f"{job.source}: {resume_message(stage, done, total)}")
-            elif stage.startswith(DOWNLOAD) and done == total == 0 and not (quiet or as_json):
+            elif stage.startswith(DOWNLOAD) and done == total == 0 and shown:
                 complain(download_message(stage))
             elif step:
                 step(job, stage, done, total)
@@ -242,7 +243,7 @@ def _steady(jobs: list[Job], output: Path, quiet: bool, as_json: bool, logs: Pat
                 timed.append(result)
             clip_done(result)
             _show(result, quiet, as_json)
-    if not (quiet or as_json):
+    if shown:
         if counts["done"]:
             say("The steadiness above is predicted; `stabilize score` measures it.")
         if timed:

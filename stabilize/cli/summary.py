@@ -92,7 +92,7 @@ def _motion_facts(motion: Motion, source: Path, target: Path) -> dict[str, Any]:
         "target": str(target),
         "frames": len(motion.timeline),
         "shots": len(motion.shots),
-        "unmeasured": sum(count for name, count in pairs.items() if name not in ("ok", "faint", "cut")),
+        "unmeasured": motion.unmeasured,
         "pairs": pairs,
     }
 

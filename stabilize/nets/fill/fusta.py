@@ -128,7 +128,7 @@ def rescale_flow(flow: Tensor, picture: Tensor) -> Tensor:
     return flow * (size / (size - 1))[:, None, None]
 
 
-class _Layers(nn.Module):
+class _Layers(nn.Sequential):
     def __init__(self, widths: tuple[int, ...], gated: bool) -> None:
         super().__init__()
         for i, (inputs, outputs) in enumerate(pairwise(widths)):
@@ -137,12 +137,8 @@ class _Layers(nn.Module):
     def forward(self, x: Tensor) -> Tensor:
         """Process large frames one at a time to save gigabytes. Training needs the whole batch for normalisation."""
         count = len(x) if self.training else max(AT_ONCE_PX // x[0, 0].numel(), 1)
-        return torch.cat([self._through(part.contiguous(memory_format=torch.channels_last)) for part in x.split(count)])
-
-    def _through(self, x: Tensor) -> Tensor:
-        for layer in self.children():
-            x = layer(x)
-        return x
+        layers = super().forward
+        return torch.cat([layers(part.contiguous(memory_format=torch.channels_last)) for part in x.split(count)])
 
 
 class _Block(nn.Module):
