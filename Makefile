@@ -67,7 +67,7 @@ samples: $(STAMP)  ## regenerate the sample clips, with their logs and ground tr
 site: $(STAMP)  ## build the documentation site into site/, without the network
 	$(PY) -m mkdocs build --quiet
 
-gallery: $(STAMP)  ## regenerate the animations and screenshots of the README and the gallery
+gallery: $(STAMP)  ## regenerate the animations and screenshots of the README and the manual
 	$(PY) -m benchmarks.gallery
 	$(PY) -m benchmarks.screenshots
 

@@ -1,12 +1,10 @@
-"""Make the shaky clip of the README's images: real footage, seen through a simulated phone camera.
+"""Make the shaky clip of the README's images: a photograph, seen through a simulated phone camera.
 
-The recording is a walk from GoPro's samples, which the camera has already stabilised; docs/images/LICENSE.txt has its
-licence. Its scene and parallax are real. The virtual camera adds rotation, rolling shutter and OIS, and logs them.
+The virtual camera adds rotation, rolling shutter and OIS, and logs them. docs/images/LICENSE.txt has the credit.
 """
 
 from __future__ import annotations
 
-from itertools import islice
 from pathlib import Path
 
 import av
@@ -18,10 +16,10 @@ from samples.camera import centre_px, lens_shift_px, line_times, project, rays
 from samples.catalogue import LATE_PHONE
 from samples.gyrolog import sample_log
 from samples.motion import camera_track, frame_times
-from tests.recordings import HOW_TO_GET, TEST_DATA
 
-RECORDING = TEST_DATA / "gyro" / "hero7_eis.mp4"
-FIRST_FRAME = 45
+PHOTOGRAPH = Path("/usr/share/backgrounds/picosdeeuropa_by_Aitzol_Berasategi.jpg")
+DEBIAN_PACKAGE = "lomiri-wallpapers-16.04"
+PHOTOGRAPH_WIDTH_PX = 880  # leaves room for the shake
 CAMERA = ClipSpec(
     "phone",
     duration_s=4,
@@ -37,7 +35,7 @@ CAMERA = ClipSpec(
 
 
 def virtual_view(image: np.ndarray, time_s: float) -> np.ndarray:
-    """Return what the virtual camera sees of a recorded frame. Each row has its own rotation and lens shift."""
+    """Return what the virtual camera sees of an image. Each row has its own rotation and lens shift."""
     row_times_s = line_times(CAMERA, time_s)
     xy_px = np.dstack(np.meshgrid(np.arange(CAMERA.width), np.arange(CAMERA.height))).astype(float)
     principal_points_px = centre_px(CAMERA) + lens_shift_px(CAMERA, row_times_s)[:, None]
@@ -46,21 +44,23 @@ def virtual_view(image: np.ndarray, time_s: float) -> np.ndarray:
     last_pixel = np.array(image.shape[1::-1]) - 1
     source_px = project(CAMERA.lens, world_rays, last_pixel / 2).astype(np.float32)
     if (source_px < 0).any() or (source_px > last_pixel).any():
-        raise ValueError(f"the virtual camera leaves the recording at {time_s:.2f} s: reduce its shake")
+        raise ValueError(f"the virtual camera leaves the photograph at {time_s:.2f} s: reduce its shake")
     return cv2.remap(image, source_px[..., 0], source_px[..., 1], cv2.INTER_CUBIC)
 
 
 def write_phone_clip(folder: Path) -> Path:
     """Write phone.mp4 and its gyro and OIS log, phone.csv. Return the video."""
-    if not RECORDING.is_file():
-        raise SystemExit(f"The images of the README need {RECORDING}: {HOW_TO_GET}.")
+    if not PHOTOGRAPH.is_file():
+        raise SystemExit(f"The images of the README need {PHOTOGRAPH}: install the Debian package {DEBIAN_PACKAGE}.")
+    original = np.asarray(cv2.imread(str(PHOTOGRAPH), cv2.IMREAD_COLOR_RGB))
+    scale = PHOTOGRAPH_WIDTH_PX / original.shape[1]
+    image = cv2.resize(original, None, fx=scale, fy=scale, interpolation=cv2.INTER_AREA)
     clip = folder / f"{CAMERA.name}.mp4"
-    with av.open(str(RECORDING)) as source, av.open(str(clip), "w") as out:
+    with av.open(str(clip), "w") as out:
         stream = out.add_stream("libx264", rate=round(CAMERA.fps), options={"crf": "14", "preset": "veryfast"})
         stream.width, stream.height, stream.pix_fmt = CAMERA.width, CAMERA.height, "yuv420p"
-        frames = islice(source.decode(video=0), FIRST_FRAME, None)
-        for time_s, frame in zip(frame_times(CAMERA), frames, strict=False):
-            view = virtual_view(frame.to_ndarray(format="rgb24"), time_s)
+        for time_s in frame_times(CAMERA):
+            view = virtual_view(image, time_s)
             out.mux(stream.encode(av.VideoFrame.from_ndarray(view, format="rgb24")))
         out.mux(stream.encode(None))
     log = sample_log(CAMERA)

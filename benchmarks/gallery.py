@@ -1,6 +1,6 @@
-"""Render the images of the README and the gallery, and write docs/gallery.md.
+"""Render the animations and images of the README and the manual.
 
-The README's images, `demo` and `stages`, need the test data. The other clips are synthetic (`samples`).
+The README's images, `demo` and `stages`, need a photograph (`footage.py`). The other clips are synthetic (`samples`).
 """
 
 from __future__ import annotations
@@ -28,7 +28,7 @@ from .footage import write_phone_clip
 from .stage_image import stage_image
 
 ROOT = Path(__file__).parents[1]
-CLIPS, IMAGES, PAGE = ROOT / "samples" / "clips", ROOT / "docs" / "images", ROOT / "docs/gallery.md"
+CLIPS, IMAGES = ROOT / "samples" / "clips", ROOT / "docs" / "images"
 SECONDS, QUALITY, GAP_PX = 4.0, 50, 8  # of an animation
 RATE_HZ, WIDTH_PX = 10, 320  # frame rate of an animation, and width of each video in it
 DEMO_RATE_HZ, DEMO_WIDTH_PX = 30, 288
@@ -39,52 +39,16 @@ class Entry:
     """An animation with the input on the left and the output on the right."""
 
     name: str
-    title: str
-    text: str
     clip: str
     options: tuple[str, ...] = ()
 
-    @property
-    def command(self) -> str:
-        return " ".join(("stabilize run", f"{self.clip}.mp4", *self.options, "-o", f"{self.name}_out.mp4"))
 
-
-HEAD = """# Gallery
-
-![A walk: the input, the default output and the full-frame output](images/demo.webp)
-
-This is real footage with simulated shake. The recording is `hero7.mp4` from GoPro's
-[gpmf-parser](https://github.com/gopro/gpmf-parser) (© 2017 GoPro, Inc., [MIT licence](images/LICENSE.txt)), which the
-camera had already stabilised. A virtual camera adds rotation, rolling shutter and OIS, and writes the gyro and OIS log
-that both runs use. The report of [`stabilize metrics`](metrics.md) compares the default output with the input:
-
-![The report: the main metrics of input and output, and both videos side by side](images/report.webp)
-
-The other animations show the input on the left and the output on the right. Their clips are synthetic, rendered by
-the `samples` package. To run the examples, prepare a folder in a clone of the project:
-
-```sh
-python -m samples person-45 --out out/gallery    # render the one clip that is not included
-cp samples/demo.mp4 samples/clips/*.mp4 samples/clips/*.csv out/gallery/
-cd out/gallery
-```
-"""
 ENTRIES = (
-    Entry("tripod", "Tripod mode", "All camera motion is removed, as in a locked-off shot.", "handheld", ("--tripod",)),
-    Entry(
-        *("full-frame", "Full frame", "Nothing is cropped. Missing borders are filled from neighbouring frames."),
-        *("demo", ("--full-frame",)),
-    ),
-    Entry(
-        *("expand", "Expanded canvas", "The output is larger than the input, so every frame is shown whole."),
-        *("demo", ("--frame", "expand", "--border", "black")),
-    ),
-    Entry("people", "A person in the foreground", "Both the person and the background are stabilised.", "person-45"),
-    Entry(
-        *("upright", "Reframing to vertical", "A 9:16 window moves within the wide frame to cancel the shake."),
-        *("demo", ("--aspect", "9:16")),
-    ),
-    Entry("shutter", "Rolling shutter", "Skew and wobble are corrected, here with the clip's gyro log.", "shutter"),
+    Entry("tripod", "handheld", ("--tripod",)),
+    Entry("expand", "demo", ("--frame", "expand", "--border", "black")),
+    Entry("people", "person-45"),
+    Entry("upright", "demo", ("--aspect", "9:16")),
+    Entry("shutter", "shutter"),
 )
 
 
@@ -142,7 +106,7 @@ def animation(videos: Mapping[str, Path], rate_hz: int = RATE_HZ, width_px: int 
 
 
 def entry_animation(entry: Entry, folder: Path) -> bytes:
-    """Return an animation of the gallery."""
+    """Return an animation of the manual."""
     source = clip_of(entry, folder)
     return animation({"Input": source, "Stabilised": stabilise(source, folder / "steady.mp4", *entry.options)})
 
@@ -163,14 +127,6 @@ def path_drawing() -> str:
     return render_svg(Chart([panel])).replace("<svg ", '<svg xmlns="http://www.w3.org/2000/svg" color="#777" ', 1)
 
 
-def page() -> str:
-    """docs/gallery.md."""
-    return HEAD + "".join(
-        f"\n## {one.title}\n\n{one.text}\n\n```sh\n{one.command}\n```\n\n![{one.title}](images/{one.name}.webp)\n"
-        for one in ENTRIES
-    )
-
-
 def main(words: Sequence[str] | None = None) -> int:
     renderers: dict[str, Callable[[Path], bytes]] = {entry.name: partial(entry_animation, entry) for entry in ENTRIES}
     renderers |= {"demo": demo_animation, "stages": lambda folder: stage_image(write_phone_clip(folder))}
@@ -183,7 +139,6 @@ def main(words: Sequence[str] | None = None) -> int:
             write_bytes(IMAGES / f"{name}.webp", renderers[name](Path(folder)), overwrite=True)
         print(IMAGES / f"{name}.webp")
     write_text(IMAGES / "path.svg", path_drawing(), overwrite=True)
-    write_text(PAGE, page(), overwrite=True)
     return 0
 
 

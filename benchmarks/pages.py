@@ -15,7 +15,10 @@ from .peers import ROOT
 from .records import load_record
 from .study import STUDIES, load_study
 
-PAGES = (Path("README.md"), *(page.relative_to(ROOT) for page in sorted((ROOT / "docs/benchmarks").glob("*.md"))))
+PAGES = (
+    Path("README.md"),
+    *(page.relative_to(ROOT) for page in sorted((ROOT / "docs/internals/benchmarks").glob("*.md"))),
+)
 BLOCK = re.compile(r"<!-- results: ([\w-]+) -->\n.*?<!-- end -->", re.DOTALL)
 SOURCE = "source"
 

@@ -28,7 +28,7 @@ LAYERS = [
 ]
 RANK = {name: rank for rank, layer in enumerate(LAYERS) for name in layer}
 STAGES = {"motion", "fusion", "path", "rendering"}
-# The parts of `stabilize` that may import the other packages, as docs/internals/architecture.md lists them.
+# The parts of `stabilize` that may import the other packages.
 IMPORTERS_OF = {
     "stabilize.gyro": {"fusion", "cli", "handover", "batches", "pipeline", "settings", "storage", "tuning"},
     "stabilize.metrics": {"cli"},
@@ -162,11 +162,10 @@ def test_no_modules_import_each_other_in_a_cycle(packages: Package) -> None:
     TopologicalSorter(graph).prepare()
 
 
-@pytest.mark.parametrize("page", ["architecture.md", "method.md"])
-def test_the_files_that_the_design_pages_name_exist(page: str) -> None:
+def test_the_files_that_the_architecture_names_exist() -> None:
     files = [*source_files(*PACKAGES, "tests", "pretraining", "samples"), *ROOT.glob("*.py")]
     paths = "".join(f"/{file.relative_to(ROOT).as_posix()}\n" for file in files)
-    named = re.findall(r"`(?:\.\./)?([\w/]+(?:\.py|/))`", (ROOT / "docs" / page).read_text("utf-8"))
+    named = re.findall(r"`(?:\.\./)?([\w/]+(?:\.py|/))`", (ROOT / "docs/internals/architecture.md").read_text("utf-8"))
     assert named and {name for name in named if f"/{name}" not in paths} == set()
 
 

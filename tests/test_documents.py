@@ -25,11 +25,7 @@ from tests.pasted import ROOT, blocks, run_page, write_stand_ins
 from tests.short_clips import write_small
 
 PAGES = [ROOT / "README.md", *sorted((ROOT / "docs").rglob("*.md"))]
-HOW_TO_PAGES = [
-    "index", "presets", "cropping", "high-quality",
-    "rolling-shutter", "reframing", "people", "slow-motion", "stereo", "overlays", "deblurring",
-    "chapters", "editors", "filters",
-]  # fmt: skip
+HOW_TO_PAGES = ["index", *(f"guide/{name}" for name in ("smoothing", "footage", "effects", "long-videos", "editors"))]
 
 
 def commands(page: Path) -> list[list[str]]:
@@ -102,7 +98,7 @@ def test_an_invalid_command_is_found(line: str, error: str, tmp_path: Path, monk
 @pytest.mark.slow
 def test_the_tutorial_runs(clips: Path) -> None:
     (clips / "handheld.csv").unlink()  # each run would synchronise it again; the gyro commands use `walk`
-    page = ROOT / "docs" / "tutorial.md"
+    page = ROOT / "docs/guide/tutorial.md"
     assert len(run_page(page, clips)) == len(commands(page))
 
 
@@ -110,23 +106,34 @@ def test_the_tutorial_runs(clips: Path) -> None:
 @pytest.mark.parametrize("name", HOW_TO_PAGES)
 def test_a_how_to_page_runs(name: str, tmp_path: Path) -> None:
     """None of them needs a gyro log, so a few frames are enough."""
-    if name == "editors":
+    if name == "guide/editors":
         pytest.importorskip("opentimelineio")
     page = ROOT / "docs" / f"{name}.md"
     for clip in ("walk.mp4", "clip.mp4", "dive.mp4", "GX010123.MP4", "GX020123.MP4"):
         if clip in page.read_text(encoding="utf-8"):
-            write_small("handheld", tmp_path / clip, 16 if name == "slow-motion" else 6, (128, 72))
+            write_small("handheld", tmp_path / clip, 16 if name == "guide/effects" else 6, (128, 72))
     mask = np.zeros((72, 128), np.uint8)
     mask[:8, :24] = 255
     cv2.imwrite(str(tmp_path / "mask.png"), mask)
     cv2.imwrite(str(tmp_path / "logo.png"), mask[:16, :32])
     (tmp_path / "grade.cube").write_text("LUT_1D_SIZE 2\n0 0 0\n1 0.9 0.8\n")
-    assert len(run_page(page, tmp_path)) == len(commands(page)) > 0
+    (tmp_path / "card").mkdir()
+    write_small("handheld", tmp_path / "card" / "a.mp4", 6, (128, 72))
+    local_commands = [words for words in commands(page) if "--scheduler" not in words]
+    assert run_page(page, tmp_path) == local_commands != []
+
+
+@pytest.mark.slow
+def test_the_page_on_inspection_runs(tmp_path: Path) -> None:
+    page = ROOT / "docs/guide/inspect.md"
+    write_small("handheld", tmp_path / "clip.mp4", 8, (128, 72))
+    assert run_page(page, tmp_path) == [words for words in commands(page) if words[0] != "tune"]
+    assert len(list(tmp_path.glob("flow/*.flo"))) == 7
 
 
 @pytest.mark.slow
 def test_the_python_page_runs(clips: Path) -> None:
-    script = "\n".join(text for kind, text in blocks(ROOT / "docs" / "python.md") if kind == "python")
+    script = "\n".join(text for kind, text in blocks(ROOT / "docs/guide/python.md") if kind == "python")
     done = subprocess.run(
         [sys.executable, "-"], input=script, capture_output=True, text=True, check=False, cwd=clips, timeout=1200
     )

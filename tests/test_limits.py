@@ -73,7 +73,7 @@ CONSTANTS = {
 
 def stated():
     """Row name -> the limit; sizes in bytes."""
-    rows = [line.strip("| ").split(" | ") for line in PAGE.read_text().splitlines() if line.startswith("|")][2:]
+    rows = [line.strip("| ").split(" | ") for line in PAGE.read_text("utf-8").splitlines() if line.startswith("|")][2:]
     return {
         f"{subject}: {quantity}": int(limit.replace(",", "")) * UNIT_BYTES.get(unit, 1)
         for subject, quantity, limit, unit in rows

@@ -157,7 +157,7 @@ def test_the_documented_commands_write_a_table_per_category(tmp_path, monkeypatc
     for root, names in (("NUS", NUS), ("DeepStab", DEEPSTAB), ("DVS", DVS), ("results/difrint", NUS[::2])):
         make(root, *names, video=video)
     make("clips", "a.mp4", video=video)
-    assert len(run_page(ROOT / "docs" / "datasets.md", tmp_path)) == 11
+    assert len(run_page(ROOT / "docs/guide/measuring.md", tmp_path)) == 12
     compared = list(csv.DictReader(Path("compared/scores/robust_clips.csv").read_text().splitlines()))
     assert {row["method"] for row in compared if float(row["worst_jerk"]) > 0} >= {"klt", "dis", "online"}
 

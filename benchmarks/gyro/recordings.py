@@ -100,7 +100,7 @@ def headline(results: Results) -> str:
     return (
         "A gyro log helps where the image cannot be tracked, as in darkness; "
         "elsewhere it usually adds little. "
-        f"In the median of [{len(results)} real recordings](docs/internals/benchmarks/quality.md),\n"
+        f"In the median of [{len(results)} real recordings](docs/internals/benchmarks/quality.md#gyro-logs),\n"
         f"it multiplies the acceleration of tracked points by {black:.2f} in a black second, "
         f"{blurred:.2f} in a blurred one and {whole:.2f} in intact video."
     )

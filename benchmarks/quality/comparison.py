@@ -86,7 +86,7 @@ def headline(results: Results) -> str:
     ratios = [shake_ratio_at_equal_crop(clip) for clip in results.values()]
     shake, view, distortion = (_wins(results, metric, PEER, OURS) for metric in ("shake", *HIGHER_IS_BETTER))
     return (
-        f"These are medians over [{len(results)} real clips](docs/benchmarks/quality.md), "
+        f"These are medians over [{len(results)} real clips](docs/internals/benchmarks/quality.md), "
         "which were also used during development.\n\n"
         f"{table({'metric': TEXT} | dict.fromkeys(COMPARED, 2), rows)}\n\n"
         f"vid.stab leaves less shake on {shake} clips, crops less on {view} and distorts less on {distortion}. "
@@ -148,7 +148,7 @@ BLOCKS = {
     "headline": headline,
     "headline-chart": lambda _: _chart_link("docs"),
     "comparison": summary,
-    "comparison-chart": lambda _: _chart_link(".."),
+    "comparison-chart": lambda _: _chart_link("../.."),
     "comparison-clips": all_clips,
     "equal-crop": equal_crop,
 }

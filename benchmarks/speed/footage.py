@@ -16,14 +16,16 @@ from ..peers import ROOT, call
 from ..study import TEXT, Results, Study, table
 from .runs import CASES, as_columns, measure, median_ratio
 
-RELEASE, RELEASE_COMMIT = "0.4.0", "7e37de3"
+RELEASE, RELEASE_COMMIT = "0.5.0", "0eb8903"
 ROUNDS = 2  # one in each order of the programs
 TITLES = {
     "640": "`roadrun` at 640 px, 240 frames",
     "640-full-frame": "the same with `--full-frame`",
-    "720p-full-frame": "`puppy` at 720p, 122 frames, with `--full-frame`",
-    "1080p-veryfast": "`selfie` enlarged to 1080p, 300 frames",
-    "4k-hevc": "`lawn` as 10-bit HEVC in 4K, 60 frames",
+    "640-high": "the same with `--quality high`",
+    "walk-veryfast": "`walk` at 640x360, 8 s, with its gyro log",
+    "portrait": "`rover` at 576x768, 14 s",
+    "60fps": "`snowboard` at 960x540 and 60 fps, 8 s",
+    "lawn": "`lawn` at 1080p, 164 frames",
 }
 
 
@@ -60,4 +62,15 @@ def footage_table(results: Results) -> str:
     return table({"clip": TEXT, **times, "CPU time ratio": 2, **memory}, rows)
 
 
-STUDY = Study(list(TITLES), measure_case, {"footage": footage_table}, timed=True)
+def headline(results: Results) -> str:
+    """Write the sentence of the README."""
+    formats = {"640": "at 640 px", "walk-veryfast": "at 640 px with a gyro log", "lawn": "at 1080p"}
+    ratios = [
+        f"{median_ratio(results[case], 'ours'):.1f} {title} (vid.stab: {median_ratio(results[case], 'vid.stab'):.1f})"
+        for case, title in formats.items()
+        if case in results
+    ]
+    return f"On short clips, a run's time over that of a plain transcode is {', '.join(ratios)}."
+
+
+STUDY = Study(list(TITLES), measure_case, {"headline-speed": headline, "footage": footage_table}, timed=True)

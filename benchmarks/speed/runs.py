@@ -220,18 +220,7 @@ def runs_table(results: Results) -> str:
     return table(columns | {"peak memory (MB)": 0, "transcode memory (MB)": 0}, rows)
 
 
-def headline(results: Results) -> str:
-    """Write the sentence of the README."""
-    cases = (("1080p", "ours"), ("1080p", "vid.stab"), ("walk", "ours"))
-    large, peer, small = (median_ratio(results[case], name) if case in results else math.nan for case, name in cases)
-    return (
-        f"On one 1080p clip, a default run takes {large:.1f} times as long as a plain transcode, and vid.stab "
-        f"{peer:.1f} times. A short clip at 360p with a gyro log\n"
-        f"takes {small:.1f} times ([speed](docs/internals/benchmarks/speed.md))."
-    )
-
-
-STUDY = Study(list(PUBLISHED), measure_published, {"headline-speed": headline, "speed": runs_table}, timed=True)
+STUDY = Study(list(PUBLISHED), measure_published, {"speed": runs_table}, timed=True)
 
 
 def main(arguments: Sequence[str]) -> int:

@@ -1,11 +1,11 @@
 # The contents of the API reference. `make reference` generates a page for each key from the docstrings.
 # An entry is the import path of a module, class or function. For a class, `only` or `without` selects the members.
-# Everything that is listed here becomes public API with the next release (docs/compatibility.md).
+# Everything that is listed here becomes public API with the next release (docs/reference/compatibility.md).
 
 stabilize:
   title: stabilize
   introduction: |
-    The [Python guide](../python.md) introduces these functions. The examples assume `import stabilize` and a folder with the files of `samples/clips`.
+    The [Python guide](../guide/python.md) introduces these functions. The examples assume `import stabilize` and a folder with the files of `samples/clips`.
   sections:
     Files and arrays:
       - stabilize.stabilize_video
@@ -48,7 +48,7 @@ stabilize:
 config:
   title: Settings
   introduction: |
-    [Settings](../settings.md) lists every field with its meaning, range and default.
+    [Settings](../reference/settings.md) lists every field with its meaning, range and default.
   sections:
     Configuration:
       - {path: stabilize.config.Config, only: []}
@@ -72,7 +72,7 @@ config:
 types:
   title: Data types and plug-ins
   introduction: |
-    These types pass between the stages. The dataclasses are frozen: use `dataclasses.replace` to change a field. The [Python guide](../python.md#plug-ins) has an example of each kind of plug-in.
+    These types pass between the stages. The dataclasses are frozen: use `dataclasses.replace` to change a field. The [Python guide](../guide/python.md#plug-ins) has an example of each kind of plug-in.
   sections:
     Motion:
       - stabilize.core.Motion
@@ -102,7 +102,7 @@ types:
 gyro:
   title: stabilize.gyro
   introduction: |
-    The package reads, synchronises and calibrates [gyroscope logs](../gyro-logs.md). To stabilise a video with a log, [`stabilize_video`](stabilize.md#stabilizestabilize_video) is enough.
+    The package reads, synchronises and calibrates [gyroscope logs](../reference/gyro-logs.md). To stabilise a video with a log, [`stabilize_video`](stabilize.md#stabilizestabilize_video) is enough.
 
     Import the main functions and types from the package itself, as in `from stabilize.gyro import read_log, integrate, synchronize, load_lens`, and the others from the modules below.
   sections:
@@ -120,7 +120,7 @@ gyro:
 metrics:
   title: stabilize.metrics
   introduction: |
-    The package measures video stabilised by any program. [Metrics](../metrics.md) defines the results.
+    The package measures video stabilised by any program. [Metrics](../reference/metrics.md) defines the results.
   sections:
     Functions and types:
       - stabilize.metrics

@@ -4,9 +4,7 @@ A rolling shutter stretches a shaking image along one axis, which in part change
 vibrates changes the scale itself. The uneven forward speed of a walk adds to that. All of these are much faster than
 a deliberate zoom, so a high-pass filter finds them. Slower changes that come back are left to `fusion.breathing`.
 
-One filter cannot serve both: during a walk the scale keeps growing and never comes back. Removing every fast change
-would put measurement errors into the image, so only those that reverse at once, or are small and well measured, are
-removed.
+One filter cannot serve both: during a walk the scale keeps growing and never comes back.
 """
 
 from __future__ import annotations

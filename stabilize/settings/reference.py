@@ -42,7 +42,7 @@ def _describe_accepted_values(entry: Entry) -> str:
     if entry.extra["choices"] or is_dataclass(entry.default):
         return ""  # the description lists the choices, and the members of a nested table have their own rows
     accepted = requirement(entry.hint).replace(KEY_FRAMES_TEXT, "keyframes")
-    return accepted.removesuffix(" without control characters")
+    return accepted.removeprefix("a number from ").removeprefix("one of ").removesuffix(" without control characters")
 
 
 def presets_table() -> str:

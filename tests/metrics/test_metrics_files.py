@@ -228,7 +228,7 @@ def test_every_error_has_a_documented_code() -> None:
     }
     unreadable = dict.fromkeys(("VideoReadError", "MismatchError", "DatasetError"), 3)
     assert codes == {"MetricsError": 1, "UsageError": 2, **unreadable, "OutputError": 4}
-    table = (ROOT / "docs" / "cli.md").read_text()
+    table = (ROOT / "docs/reference/cli.md").read_text()
     assert all(f"\n| {code} | " in table for code in codes.values())
 
 

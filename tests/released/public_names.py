@@ -63,7 +63,8 @@ def _in_reference() -> Found:
 
 
 def _in_pages() -> Found:
-    pages = [ROOT / "README.md", *(ROOT / "docs").glob("*.md"), *(ROOT / "docs").glob("*.ipynb")]
+    manual = (page for page in sorted((ROOT / "docs").rglob("*.md")) if page.parent.name != "api")
+    pages = [ROOT / "README.md", *manual, *(ROOT / "docs").glob("*.ipynb")]
     text = "\n".join(map(_text, pages))
     imports = re.findall(rf"from ({DOTTED}) import ([\w, ]+)", text)
     paths = {f"{module}.{name.strip()}" for module, names in imports for name in names.split(",")}

@@ -98,7 +98,7 @@ def test_help_costs_little_more_than_that_of_an_empty_application():
 def test_exit_codes_are_in_the_help_and_the_documentation(cli):
     from stabilize import errors
 
-    help_text, document = cli("--help").out, (ROOT / "docs" / "cli.md").read_text()
+    help_text, document = cli("--help").out, (ROOT / "docs/reference/cli.md").read_text()
     codes = {e.exit_code for e in vars(errors).values() if hasattr(e, "exit_code")} | {0, 70, 129, 130, 143}
     for code in codes:
         assert f"{code}" in help_text.split("Exit codes")[1]

@@ -50,6 +50,6 @@ def test_the_docs_list_exactly_the_kinds_that_exist():
         if isinstance(node, ast.Call) and getattr(node.func, "id", "") == "Note"
     ]
     kinds = {call.args[0].value for call in calls if isinstance(call.args[0], ast.Constant)}
-    table = (ROOT / "docs" / "messages.md").read_text(encoding="utf-8").partition("## Kinds")[2]
+    table = (ROOT / "docs/reference/messages.md").read_text(encoding="utf-8").partition("## Kinds")[2]
     first_cells = " ".join(re.findall(r"^\| (`.+?) \|", table, re.MULTILINE))
     assert set(re.findall(r"`(\w+)`", first_cells)) == kinds | {UNTYPED}

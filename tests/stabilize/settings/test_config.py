@@ -94,7 +94,7 @@ def _owner(name: str) -> object:
 
 
 def test_the_page_of_settings_is_up_to_date() -> None:
-    page = (Path(__file__).parents[3] / "docs" / "settings.md").read_text(encoding="utf-8")
+    page = (Path(__file__).parents[3] / "docs/reference/settings.md").read_text(encoding="utf-8")
     assert page == settings_page(), "run `make settings`"
 
 
