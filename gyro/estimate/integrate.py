@@ -9,6 +9,7 @@ import numpy as np
 from numpy.typing import NDArray
 from scipy.spatial.transform import Rotation, Slerp
 
+from stabilize.gyro.arrays import interpolate_vectors
 from stabilize.gyro.errors import LogError
 from stabilize.gyro.estimate.accel_axes import has_other_axes
 from stabilize.gyro.estimate.attitude import estimate_attitude
@@ -237,7 +238,7 @@ def _level_by_gravity(integrated: OrientationTrack, accel_m_s2: Float) -> Orient
     for first in range(0, len(rate), CHUNK_SAMPLES):
         part = slice(first, first + CHUNK_SAMPLES)
         R_world_body[part] = correction(integrated.time_s[part]) * R_world_body[part]
-        rate[part] -= np.stack([np.interp(integrated.time_s[part], knots, b) for b in bias.T], axis=1)
+        rate[part] -= interpolate_vectors(integrated.time_s[part], knots, bias)
     bias_rad_s = integrated.bias_rad_s + bias.mean(axis=0)
     return replace(integrated, bias_rad_s=bias_rad_s, gravity=True, step_rad=None, tilt_std=std)
 

@@ -95,7 +95,6 @@ class Fit:
     """(19, 19), zero for fixed parameters."""
     sigma_px: float
     """Robust standard deviation of one component of a residual."""
-    cost: float
     kind: MotionModel
     geometry: Normals
     focal_equations: Float
@@ -287,19 +286,12 @@ def _step_stretch(step: _Step, previous_step: tuple[Float, Float] | None) -> flo
 
 
 def _make_fit(obs: Observations, residuals: Residuals, prior: Prior, equations: _Equations | None) -> Fit:
-    """Evaluate the noise, cost and covariance at the optimum. Its normal `equations` are computed unless given."""
+    """Evaluate the noise and covariance at the optimum. Its normal `equations` are computed unless given."""
     sigma = noise_px(residuals.error_px)
     equations, i = equations or _normal_equations(obs, residuals, sigma, prior), INDEX["log_focal"]
     focal_equations = np.stack([-equations.gradient[i], equations.information[i]])
-    cost = _cost(residuals, sigma, prior)
     return Fit(
-        residuals.camera,
-        _covariance(equations, prior),
-        sigma,
-        cost,
-        residuals.kind,
-        residuals.geometry,
-        focal_equations,
+        residuals.camera, _covariance(equations, prior), sigma, residuals.kind, residuals.geometry, focal_equations
     )
 
 

@@ -12,6 +12,7 @@ from dataclasses import dataclass
 import numpy as np
 from numpy.typing import NDArray
 
+from stabilize.gyro.arrays import interpolate_vectors
 from stabilize.gyro.log import Float
 
 from .integrate import increments
@@ -108,10 +109,9 @@ def _blur_rotation(time_s: Float, rate_rad_s: Float) -> Float:
 
     For an exposure time T, that rotation is T^2 / 24 times the angular acceleration.
     """
-    rate_change = _rates_at(time_s + BLUR_REACH_S, time_s, rate_rad_s) - _rates_at(
-        time_s - BLUR_REACH_S, time_s, rate_rad_s
-    )
-    return np.asarray(BLUR_S**2 / 24 * rate_change / (2 * BLUR_REACH_S))
+    later = interpolate_vectors(time_s + BLUR_REACH_S, time_s, rate_rad_s)
+    earlier = interpolate_vectors(time_s - BLUR_REACH_S, time_s, rate_rad_s)
+    return np.asarray(BLUR_S**2 / 24 * (later - earlier) / (2 * BLUR_REACH_S))
 
 
 def blurred_rates(time_s: Float, rate_rad_s: Float, blur_s2: float) -> Float:
@@ -119,10 +119,5 @@ def blurred_rates(time_s: Float, rate_rad_s: Float, blur_s2: float) -> Float:
     if not blur_s2:
         return rate_rad_s
     reach_s = np.sqrt(2) * BLUR_REACH_S
-    later, earlier = (_rates_at(time_s + shift_s, time_s, rate_rad_s) for shift_s in (reach_s, -reach_s))
+    later, earlier = (interpolate_vectors(time_s + shift_s, time_s, rate_rad_s) for shift_s in (reach_s, -reach_s))
     return np.asarray(rate_rad_s + blur_s2 / 24 * (later - 2 * rate_rad_s + earlier) / reach_s**2)
-
-
-def _rates_at(t_s: Float, time_s: Float, rate_rad_s: Float) -> Float:
-    """Interpolate the rates (n, 3), sampled at `time_s`, linearly at the times `t_s`."""
-    return np.stack([np.interp(t_s, time_s, column) for column in rate_rad_s.T], axis=1)

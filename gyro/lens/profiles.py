@@ -94,10 +94,8 @@ def save_lens(
 
 def gyroflow_profile(lens: Lens, rms_px: float | None = None) -> dict[str, Any]:
     """Return a lens as Gyroflow has it in its profiles and projects."""
-    model = {"polynomial": "opencv_standard"}.get(lens.model, "opencv_fisheye")
+    model = "opencv_fisheye" if lens.model == "opencv_fisheye" else "opencv_standard"
     size = {"w": lens.width, "h": lens.height}
-    if lens.model == "pinhole":
-        model = "opencv_standard"
     return {
         "name": lens.name,
         "calibrator_version": OWN_VERSION,

@@ -7,11 +7,10 @@ from dataclasses import replace
 from functools import partial
 from pathlib import Path
 
-import numpy as np
-
+from stabilize.gyro.arrays import interpolate_vectors
 from stabilize.gyro.errors import LogError, NoMotionError
 from stabilize.gyro.locations import file_beside
-from stabilize.gyro.log import Float, GyroLog
+from stabilize.gyro.log import GyroLog
 from stabilize.gyro.readers.assemble import add_from_file, read_columns
 from stabilize.gyro.readers.columns import Columns, columns_by_name, columns_by_value, requested_columns
 from stabilize.gyro.readers.layout import NUMBERS_MIN, Head, TooManyColumnsError, inspect_head, read_head
@@ -92,5 +91,5 @@ def _with_accel(log: GyroLog, path: Path, *, program: Program, options: ReadOpti
     plain = ReadOptions(time_unit=options.time_unit)
     other = read_columns(path, "phone", head.form, replace(columns, gyro_scale=1.0), plain)
     times = other.time_s + (other.origin_s - log.origin_s)
-    accel: Float = np.stack([np.interp(log.time_s, times, column) for column in other.gyro_rad_s.T], axis=1)
+    accel = interpolate_vectors(log.time_s, times, other.gyro_rad_s)
     return replace(log, accel_m_s2=accel, notes=(*log.notes, f"acceleration from {path.name}, in m/s2"))

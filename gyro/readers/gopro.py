@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING
 
 import numpy as np
 
+from stabilize.gyro.arrays import interpolate_vectors
 from stabilize.gyro.axis_letters import letters_to_matrix
 from stabilize.gyro.errors import LogError, LogTooLongError, NoLogError
 from stabilize.gyro.log import Damage, Float, GyroLog, TooFewSamplesError
@@ -257,13 +258,12 @@ def _collect_stream(recording: Recording, stream: gpmf.Stream, start_s: float) -
             # Streams with one sample per frame have the stamp of the frame; TICK is coarser and that of writing.
             if key in _FRAME_KEYS and "STMP" in tags and recording.anchor_s is None:
                 recording.anchor_s = _stamp(tags) - start_s
-            series.add(values, first if first >= series.total else series.total, _stamp(tags), start_s)
+            series.add(values, max(first, series.total), _stamp(tags), start_s)
             recording.series[key] = series  # only now, so that a damaged stream leaves no empty series
     if "GYRO" in tags:
         recording.texts.setdefault("device", stream.device)
-        for key in ("ORIN", "TMPC", "SIUN"):
-            if key in tags:
-                recording.texts.setdefault(key, gpmf.text(tags[key]))
+        if "ORIN" in tags:
+            recording.texts.setdefault("ORIN", gpmf.text(tags["ORIN"]))
     if "SROT" in tags:
         recording.readout_ms.extend(gpmf.scaled(stream, "SROT").ravel().tolist())
 
@@ -341,7 +341,7 @@ def _accel(recording: Recording, time_s: Float) -> Float | None:
     accel_time_s = _times(recording.series["ACCL"], recording.anchor_s)[0]
     if not np.all(np.isfinite(accel_time_s)):
         return None
-    return np.stack([np.interp(time_s, accel_time_s, column) for column in values.T], axis=1)
+    return interpolate_vectors(time_s, accel_time_s, values)
 
 
 def _orin(recording: Recording) -> str | None:

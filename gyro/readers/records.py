@@ -10,6 +10,7 @@ from typing import Any
 import numpy as np
 
 from stabilize.files import read_text
+from stabilize.gyro.arrays import interpolate_vectors
 from stabilize.gyro.errors import NoLogError, NoMotionError, file_errors
 from stabilize.gyro.log import Float, GyroLog
 from stabilize.gyro.readers.assemble import build_log
@@ -90,7 +91,7 @@ def _accel(events: Events, clock: str, time: Float, program: Program | None) -> 
         length = float(np.median(np.linalg.norm(values[:, 1:], axis=1))) if len(values) > 1 else 0.0
         for scale in (1.0,) if program else (1.0, G_M_S2):
             if GRAVITY_G[0] < length * scale / G_M_S2 < GRAVITY_G[1]:
-                return np.stack([np.interp(time, values[:, 0], column) for column in values.T[1:]], axis=1) * scale
+                return interpolate_vectors(time, values[:, 0], values[:, 1:]) * scale
     return None
 
 

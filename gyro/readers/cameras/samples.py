@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-import ctypes
-import sys
 from dataclasses import replace
 from pathlib import Path
 
@@ -21,6 +19,7 @@ from stabilize.gyro.readers.options import G_M_S2, ReadOptions
 from stabilize.gyro.readers.orientation import LENGTH_TOLERANCE
 from stabilize.gyro.readers.table import table_of
 from stabilize.gyro.readers.units import plausible_readout
+from stabilize.runtime.memory import trim_heap
 
 LARGE_LOG_BYTES = 1 << 26  # size above which freed memory is released before the log is completed
 
@@ -115,16 +114,10 @@ def _build_from_streams(
         return log
     accel_columns, notes = table[: len(log.time_s), 4:], list(log.notes)
     if table.nbytes > LARGE_LOG_BYTES:
-        _release_freed_memory()
+        trim_heap()  # glibc would keep about 50 MB after decoding an hour of packets
     accel.interpolate(accel_columns[:, 0], out=accel_columns)
     accel_m_s2 = convert_accel(accel_columns, options, 1.0, notes)
     return replace(log, accel_m_s2=accel_m_s2, notes=tuple(notes))
-
-
-def _release_freed_memory() -> None:
-    """Return freed heap memory to the system. glibc would keep about 50 MB after decoding an hour of packets."""
-    if sys.platform == "linux" and (malloc_trim := getattr(ctypes.CDLL(None), "malloc_trim", None)):
-        malloc_trim(0)
 
 
 def _has_unit_length(quaternions: Series) -> NDArray[np.bool_]:

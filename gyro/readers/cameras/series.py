@@ -8,6 +8,7 @@ from dataclasses import dataclass, field
 import numpy as np
 from numpy.typing import NDArray
 
+from stabilize.gyro.arrays import interpolate_vectors
 from stabilize.gyro.log import Float
 from stabilize.gyro.readers import clock
 
@@ -31,13 +32,9 @@ class Series:
     def select(self, rows: NDArray[np.bool_] | clock.Index) -> Series:
         return Series(self.time_s[rows], self.values[rows])
 
-    def usable(self) -> Series:
-        """Return the samples that have plausible numbers and increasing times."""
-        return self.stream().usable().collect()
-
     def at(self, time_s: Float) -> Float:
         """Interpolate the values linearly; they are constant beyond the ends."""
-        return np.stack([np.interp(time_s, self.time_s, column) for column in self.values.T], axis=1)
+        return interpolate_vectors(time_s, self.time_s, self.values)
 
     def stream(self) -> SampleStream:
         """Return the samples as a stream, without copying them."""
