@@ -78,8 +78,6 @@ class Alignments:
     """Failed matches of input and output."""
     failed_T: int = 0
     """Failed matches of output frames."""
-    failed_T_in: int = 0
-    """Failed matches of input frames."""
     black_borders: list[float] = field(default_factory=list)
     """Fraction of each matched output frame that is a black border."""
 
@@ -144,51 +142,34 @@ def _match(tiles: bool, work: Work, item: tuple[Views | None, Views]) -> _Matche
     return _Matches(out.frame.t_s, B, T, T_in, matrices, border)
 
 
-def align(pairs: FramePairs, *, size: Size | None, reuse: bool, tiles: bool, work: Work | None = None) -> Alignments:
+def align(pairs: FramePairs, *, size: Size | None, tiles: bool, work: Work | None = None) -> Alignments:
     """Match every output frame with its input frame and with the next output frame.
 
-    `size`: both are resized to it (DVS: 640x480). `reuse`: after a failed match the last matrix is used, whether B or T
-    (DIFRINT, DVS); otherwise the frame or pair is left out (programs derived from FuSta). `tiles`: correlate tiles too.
+    After a failed match the last matched matrix is used, whether it is a B or a T, as in DIFRINT and DVS.
+    `size`: both are resized to it (DVS: 640x480). `tiles`: correlate tiles too.
     """
     work, result, last = work or Work(), Alignments(), None
     for found in work.map(partial(_match, tiles, work), with_previous(detect_views(pairs, size, work))):
         if result.frames:
-            last = _add_output_pair(result, found.T, last, reuse)
-            _add_input_pair(result, found.T_in, reuse)
+            if found.T is None:
+                result.failed_T += 1
+            else:
+                last = found.T
+            if last is not None:
+                result.T_next_prev.append(last)
+            # The input is compared with itself, so its last matrix is a B that is the identity.
+            result.T_in.append(np.eye(3) if found.T_in is None else found.T_in)
+        if found.B is None:
+            result.failed_B += 1
+        else:
+            last = found.B
+            result.measured_B.append(found.B)
+        if last is not None:
+            result.B_out_in.append(last)
+            result.t_s.append(found.t_s)
         if found.black_border is not None:
             result.black_borders.append(found.black_border)
         if found.tiles is not None:
             result.tiles.add(found.tiles)
-        last = _add_alignment(result, found.B, last, reuse, found.t_s)
         result.frames += 1
     return result
-
-
-def _add_alignment(result: Alignments, B: Matrix | None, last: Matrix | None, reuse: bool, t_s: float) -> Matrix | None:
-    if B is None:
-        result.failed_B += 1
-    else:
-        result.measured_B.append(B)
-    used = B if B is not None or not reuse else last
-    if used is not None:
-        result.B_out_in.append(used)
-        result.t_s.append(t_s)
-    return B if B is not None else last
-
-
-def _add_output_pair(result: Alignments, T: Matrix | None, last: Matrix | None, reuse: bool) -> Matrix | None:
-    if T is None:
-        result.failed_T += 1
-    used = T if T is not None or not reuse else last
-    if used is not None:
-        result.T_next_prev.append(used)
-    return T if T is not None else last
-
-
-def _add_input_pair(result: Alignments, T: Matrix | None, reuse: bool) -> None:
-    """The input is judged against itself: B is the identity, which is reused after a failed match."""
-    if T is None:
-        result.failed_T_in += 1
-        T = np.eye(3) if reuse else None
-    if T is not None:
-        result.T_in.append(T)

@@ -32,12 +32,10 @@ def singular_ratio(B: Matrix) -> float:
 
 
 def field_of_view(B: Matrix, size: tuple[int, int]) -> tuple[float, float]:
-    """Shares of width and height that are kept (DVS), from the corners TL, BL, TR, BR warped by B. Blind to zoom."""
+    """Shares of width and height that are kept (DVS), from the corners warped by B. Blind to zoom."""
     w, h = size
-    corners = np.array([[0, 0, 1], [0, h, 1], [w, 0, 1], [w, h, 1]], float) @ B.T
-    x, y = corners[:, 0] / corners[:, 2], corners[:, 1] / corners[:, 2]
-    lost_w = max(x[0], x[1], w - x[2], w - x[3], 0)
-    lost_h = max(y[0], y[2], h - y[1], h - y[3], 0)
+    left, right, top, bottom = _inner_edges(B, size)
+    lost_w, lost_h = max(left, w - right), max(top, h - bottom)
     return float(1 - lost_w / w), float(1 - lost_h / h)
 
 
@@ -50,13 +48,20 @@ def without_lowest(values: list[float]) -> NDArray[np.float64]:
 def inscribed_area(B: Matrix, size: tuple[int, int]) -> float:
     """Share of the frame in the upright rectangle between the warped corners, cropped to the frame's aspect (NNDVS)."""
     w, h = size
-    corners = np.array([[0, 0, 1], [w, 0, 1], [0, h, 1], [w, h, 1]], float) @ B.T
-    x, y = corners[:, 0] / corners[:, 2], corners[:, 1] / corners[:, 2]
-    left, right = max(x[0], x[2], 0), min(x[1], x[3], w)
-    top, bottom = max(y[0], y[1], 0), min(y[2], y[3], h)
+    left, right, top, bottom = _inner_edges(B, size)
     width, height = right - left, bottom - top
     if width > height * w / h:
         width = height * w / h
     else:
         height = width * h / w
     return float(width * height / (w * h))
+
+
+def _inner_edges(B: Matrix, size: tuple[int, int]) -> tuple[float, float, float, float]:
+    """Return the left, right, top and bottom of the upright rectangle inside the frame and its corners warped by B."""
+    w, h = size
+    corners = np.array([[0, 0, 1], [w, 0, 1], [0, h, 1], [w, h, 1]], float) @ B.T
+    x, y = corners[:, 0] / corners[:, 2], corners[:, 1] / corners[:, 2]
+    left, right = max(x[0], x[2], 0), min(x[1], x[3], w)
+    top, bottom = max(y[0], y[1], 0), min(y[2], y[3], h)
+    return left, right, top, bottom

@@ -38,7 +38,7 @@ class Program:
 def judge_program(mode: str, pairs: FramePairs, out: VideoInfo, ref: VideoInfo, work: Work | None = None) -> Judgement:
     """Scores of one of `PROGRAMS` over pairs of gray frames at their own size. B maps input to output."""
     program = PROGRAMS[mode]
-    alignments = align(pairs, size=program.size, reuse=True, tiles=program.tiles, work=work)
+    alignments = align(pairs, size=program.size, tiles=program.tiles, work=work)
     scores, columns = program.figures(alignments)
     scores += stability_scores(
         stability(accumulate(alignments.T_next_prev), program.angle),
