@@ -14,7 +14,7 @@ from numpy.typing import NDArray
 from stabilize.metrics.robust.groups import Groups, grouped
 from stabilize.metrics.robust.measure import Measured, Track
 from stabilize.metrics.robust.path import CUT, in_frames
-from stabilize.metrics.robust.series import Signal, gaussian
+from stabilize.metrics.robust.series import Signal, gaussian, true_runs
 from stabilize.metrics.video import Size
 
 MIN_SHARE = 0.04  # of the picture
@@ -88,8 +88,7 @@ def in_view(groups: Groups) -> Times:
     stays = speed < np.maximum(STAYS, STAYS_SHARE * passing)
     still = slow(np.hypot(groups.background[:, 0], groups.background[:, 1])) < STILL
     there = (slow(groups.share) > MIN_SHARE) & (still | stays)
-    edges = np.flatnonzero(np.diff(np.concatenate([[False], there, [False]]))).reshape(-1, 2)
-    times = ((float(groups.t_s[first]), float(groups.t_s[last])) for first, last in edges)
+    times = ((float(groups.t_s[first]), float(groups.t_s[last])) for first, last in true_runs(there))
     return tuple((first_s, last_s) for first_s, last_s in times if last_s - first_s >= MIN_S)
 
 

@@ -107,8 +107,6 @@ class Groups:
     """(N, 4) of the middle of the second group."""
     there: Signal
     """(N, 2) how the background would have moved that middle."""
-    middle: Signal
-    """(N, 2) where it is, from the frame's centre, in shares of the long side."""
 
 
 def grouped(t_s: Signal, moves: NDArray[np.float16], size: Size) -> Groups:
@@ -117,9 +115,9 @@ def grouped(t_s: Signal, moves: NDArray[np.float16], size: Size) -> Groups:
     parts = np.array_split(moves, -(-len(moves) // LONGEST))
     beliefs = [belief(part, size, sigma) for part in parts]
     steps = [_steps(part, of_part, size) for part, of_part in zip(parts, beliefs, strict=True)]
-    background, subject, there, middle = (np.concatenate(column) for column in zip(*steps, strict=True))
+    background, subject, there = (np.concatenate(column) for column in zip(*steps, strict=True))
     share = np.concatenate([(of_part > 0.5).mean(axis=1) for of_part in beliefs])
-    return Groups(t_s, share, background, subject, there, middle)
+    return Groups(t_s, share, background, subject, there)
 
 
 def belief(moves: NDArray[np.float16], size: Size, sigma: float) -> Cells:
@@ -172,5 +170,4 @@ def _steps(moves: NDArray[np.float16], belief: Cells, size: Size) -> tuple[Signa
         np.where(found[0], first[:, [0, 1, 3, 2]], np.nan),
         np.where(found[1], at_middle, np.nan),
         np.where(found[1], there, np.nan),
-        np.stack([x, y], axis=1),
     )

@@ -320,22 +320,19 @@ def _itf_scores(measured: Measured) -> list[Score]:
 
 
 def _overlap_scores(overlap: Overlap) -> list[Score]:
-    visible, empty, distortion, sharp = (
-        np.array(v, float) for v in (overlap.visible, overlap.empty, overlap.distortion, overlap.sharpness)
-    )
     margins = np.array(overlap.margins, float).reshape(-1, 4)
     finite = margins[np.isfinite(margins).all(axis=1)]
-    hit = (finite < EDGE_HIT_MARGIN).any(axis=1) if len(finite) else np.empty(0)
+    hit = (finite < EDGE_HIT_MARGIN).any(axis=1)
     rows: list[tuple[str, Better, float | None, float]] = [
-        ("visible", "higher", _mean(visible), 1.0),
-        ("visible_min", "higher", _reduced(visible, np.min), 1.0),
-        ("empty", "lower", _mean(empty), 0.0),
-        ("empty_max", "lower", _reduced(empty, np.max), 0.0),
+        ("visible", "higher", _mean(overlap.visible), 1.0),
+        ("visible_min", "higher", _reduced(overlap.visible, np.min), 1.0),
+        ("empty", "lower", _mean(overlap.empty), 0.0),
+        ("empty_max", "lower", _reduced(overlap.empty, np.max), 0.0),
         ("black_max", "lower", _reduced(overlap.black, np.max), 0.0),
         ("edge_hits", "lower", _mean(hit), 0.0),
-        ("distortion", "higher", _mean(distortion), 1.0),
-        ("distortion_min", "higher", _reduced(distortion, np.min), 1.0),
-        ("sharpness", "higher", _mean(sharp), 1.0),
+        ("distortion", "higher", _mean(overlap.distortion), 1.0),
+        ("distortion_min", "higher", _reduced(overlap.distortion, np.min), 1.0),
+        ("sharpness", "higher", _mean(overlap.sharpness), 1.0),
         *((f"crop_{edge}", "neither", _mean(margins[:, i]), 0.0) for i, edge in enumerate(EDGES)),
     ]
     return [_overlap_score(overlap, *row) for row in rows]

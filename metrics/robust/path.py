@@ -7,7 +7,7 @@ from dataclasses import dataclass
 import numpy as np
 from numpy.typing import NDArray
 
-from stabilize.metrics.robust.series import Signal, resampled
+from stabilize.metrics.robust.series import Signal, resampled, true_runs
 
 Mask = NDArray[np.bool_]
 
@@ -30,8 +30,6 @@ class Path:
 
     pieces: tuple[tuple[Signal, Signal], ...]
     """Times (N,) in s and positions (N, K) in shares of the long side, per piece."""
-    bridged: int
-    """Number of failed pairs inside the pieces."""
 
 
 @dataclass(frozen=True)
@@ -42,8 +40,6 @@ class Windows:
     """Bin frequencies, (F,)."""
     power: Signal
     """One-sided power per bin, (W, F, K): a sum over bins is a mean square."""
-    centre_s: Signal
-    """Centre of each window, (W,)."""
     short: bool
     """True if no piece is as long as a full window."""
 
@@ -69,8 +65,7 @@ def integrate(t_s: Signal, step: Signal) -> Path:
     split = _long_gaps(t_s, failed) | np.isinf(step).any(axis=1)
     speed = step / np.diff(t_s)[:, None]
     pieces = []
-    bridged = 0
-    for first, last in _runs(~split):  # pairs first..last-1 are continuous
+    for first, last in true_runs(~split):  # pairs first..last-1 are continuous
         inside = failed[first:last]
         if inside.all():
             continue
@@ -78,8 +73,7 @@ def integrate(t_s: Signal, step: Signal) -> Path:
         bridged_speed = _bridge(times, speed[first:last], inside)
         position = np.vstack([np.zeros(step.shape[1]), np.cumsum(bridged_speed * np.diff(times)[:, None], axis=0)])
         pieces.append((times, position))
-        bridged += int(inside.sum())
-    return Path(tuple(pieces), bridged)
+    return Path(tuple(pieces))
 
 
 def in_frames(seconds: float, t_s: Signal) -> float:
@@ -100,16 +94,11 @@ def _evened(t_s: Signal) -> Signal:
 def _long_gaps(t_s: Signal, failed: Mask) -> Mask:
     """Return the pairs that split the path: long failures, failures at an end of the video, and jumps in time."""
     split: Mask = np.diff(t_s) > 2 * MAX_BRIDGED_GAP_S
-    for first, last in _runs(failed):
+    for first, last in true_runs(failed):
         at_end = first == 0 or last == len(failed)
         if at_end or t_s[last] - t_s[first] > MAX_BRIDGED_GAP_S:
             split[first:last] = True
     return split
-
-
-def _runs(mask: Mask) -> list[tuple[int, int]]:
-    edges = np.flatnonzero(np.diff(np.concatenate([[0], mask.astype(np.int8), [0]])))
-    return [(int(a), int(b)) for a, b in edges.reshape(-1, 2)]
 
 
 def _bridge(t_s: Signal, speed: Signal, failed: Mask) -> Signal:
@@ -130,15 +119,14 @@ def windows(path: Path) -> Windows | None:
         return None
     length_s = min(WINDOW_S, np.floor(longest * RESAMPLE_HZ + 1e-6) / RESAMPLE_HZ)
     count = round(length_s * RESAMPLE_HZ)
-    power, centres = [], []
+    power = []
     hz = np.asarray(np.fft.rfftfreq(count, 1 / RESAMPLE_HZ), np.float64)
     for t, x in path.pieces:
         passed = _passed_by_spline(hz, 1 / float(np.median(np.diff(t))))
         starts = _starts(t[0], t[-1], length_s)
         even = resampled(t, x, starts[:, None] + np.arange(count) / RESAMPLE_HZ)
         power += [_spectrum(window) / passed[:, None] ** 2 for window in even]
-        centres += list(starts + length_s / 2)
-    return Windows(hz, np.array(power), np.array(centres), length_s < WINDOW_S)
+    return Windows(hz, np.array(power), length_s < WINDOW_S)
 
 
 def _starts(first_s: float, last_s: float, length_s: float) -> Signal:

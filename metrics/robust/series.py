@@ -33,3 +33,8 @@ def resampled(t_s: Signal, x: Signal, at_s: Signal) -> Signal:
     from scipy.interpolate import make_interp_spline
 
     return np.asarray(make_interp_spline(t_s, x, k=3 if len(t_s) >= 4 else 1)(at_s), np.float64)
+
+
+def true_runs(mask: NDArray[np.bool_]) -> NDArray[np.intp]:
+    """Return the start and stop indices (k, 2) of each run of consecutive true values in a mask (N,)."""
+    return np.flatnonzero(np.diff(mask, prepend=False, append=False)).reshape(-1, 2)

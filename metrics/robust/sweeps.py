@@ -7,7 +7,7 @@ from __future__ import annotations
 import numpy as np
 
 from stabilize.metrics.robust.path import CUT, in_frames
-from stabilize.metrics.robust.series import Signal, gaussian
+from stabilize.metrics.robust.series import Signal, gaussian, true_runs
 
 # Long sides a second: a sweep lasts for as long as the camera is quicker than the first, and is one if it reaches the
 # second, at which another view appears within half a second.
@@ -28,7 +28,7 @@ def sweeps(t_s: Signal, step: Signal) -> Times:
     speed = [np.interp(middle, middle[known], (step[known, k] / interval_s[known])) for k in range(2)]
     smooth = gaussian(np.column_stack(speed), in_frames(SMOOTH_S, t_s))
     pace = np.hypot(*smooth.T)
-    edges = np.flatnonzero(np.diff(np.concatenate([[False], pace > QUICK, [False]]))).reshape(-1, 2)
+    edges = true_runs(pace > QUICK)
     return tuple((float(t_s[a]) - EDGE_S, float(t_s[b]) + EDGE_S) for a, b in edges if pace[a:b].max() > PEAK)
 
 
