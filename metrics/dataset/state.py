@@ -5,7 +5,9 @@ from __future__ import annotations
 import hashlib
 import json
 from pathlib import Path
-from typing import Any
+from typing import Annotated, Any
+
+import msgspec
 
 from stabilize.files import ReadError, local_file, read_text, write_text
 from stabilize.files.errors import reason
@@ -15,19 +17,41 @@ from stabilize.metrics.model import SCHEMA, VERSION
 from stabilize.metrics.video import files_of
 
 MAX_CLIP_FILE_BYTES = 1 << 20  # typical files have some kilobytes
-NUMBER, TEXT = (int, float, type(None)), (str,)
-SCORE = {
-    "value": NUMBER,
-    "input": NUMBER,
-    "unit": TEXT,
-    "better": TEXT,
-    "failures": (int,),
-    "total": (int,),
-    "note": TEXT,
-}
-UNCERTAINTIES = dict.fromkeys(("uncertainty", "input_uncertainty"), NUMBER)  # which scores before version 11 lack
-VIDEO = {"path": TEXT, "width": (int,), "height": (int,), "fps": NUMBER, "frames": (int,), "duration_s": NUMBER}
-Shape = dict[str, tuple[type, ...]]
+_Number = Annotated[float, msgspec.Meta(gt=-1e300, lt=1e300)]  # finite, and small enough to be summed
+_Count = Annotated[int, msgspec.Meta(ge=-(2**53), le=2**53)]  # exact as a float
+
+
+class _Score(msgspec.Struct, forbid_unknown_fields=True):
+    value: _Number | None
+    input: _Number | None
+    unit: str
+    better: str
+    failures: _Count
+    total: _Count
+    note: str
+    uncertainty: _Number | None = None  # scores before version 11 lack the uncertainties
+    input_uncertainty: _Number | None = None
+
+
+class _Video(msgspec.Struct, forbid_unknown_fields=True):
+    path: str
+    width: _Count
+    height: _Count
+    fps: _Number | None
+    frames: _Count
+    duration_s: _Number | None
+
+
+class _Judgement(msgspec.Struct, forbid_unknown_fields=True):
+    """The structure of `Judgement.as_dict`. A stored result must have it, as it is passed on to tables and JSON."""
+
+    schema: int | str
+    version: int | str
+    mode: int | str
+    out: _Video
+    ref: _Video | None
+    scores: dict[str, _Score]
+    says: list[str]
 
 
 def fingerprint(job: Job, mode: str) -> str:
@@ -47,37 +71,11 @@ def fingerprint(job: Job, mode: str) -> str:
 def load(folder: Path, key: str) -> dict[str, Any] | None:
     """Return the stored judgement; None if there is none or the file is not valid."""
     try:
-        stored = json.loads(read_text(folder / f"{key}.json", MAX_CLIP_FILE_BYTES, "finished clip"))
-    except (ReadError, ValueError, RecursionError):
+        stored: dict[str, Any] = json.loads(read_text(folder / f"{key}.json", MAX_CLIP_FILE_BYTES, "finished clip"))
+        msgspec.convert(stored, _Judgement)
+    except (ReadError, ValueError, RecursionError, msgspec.ValidationError):
         return None
-    return stored if _is_judgement(stored) else None
-
-
-def _is_judgement(stored: Any) -> bool:
-    """Whether `stored` has exactly the structure of `Judgement.as_dict`: it is passed on to tables and JSON."""
-    if not isinstance(stored, dict) or stored.keys() != {"schema", "version", "mode", "out", "ref", "scores", "says"}:
-        return False
-    scores, says, ref = stored["scores"], stored["says"], stored["ref"]
-    return (
-        all(type(stored[name]) in (int, str) for name in ("schema", "version", "mode"))
-        and isinstance(scores, dict)
-        and all(_fits(score, SCORE) or _fits(score, SCORE | UNCERTAINTIES) for score in scores.values())
-        and isinstance(says, list)
-        and all(isinstance(text, str) for text in says)
-        and _fits(stored["out"], VIDEO)
-        and (ref is None or _fits(ref, VIDEO))
-    )
-
-
-def _fits(value: Any, shape: Shape) -> bool:
-    if not isinstance(value, dict) or value.keys() != shape.keys():
-        return False
-    return all(type(item) in shape[name] and _is_plain(item) for name, item in value.items())
-
-
-def _is_plain(item: Any) -> bool:
-    """Whether `item` is text, None, or a finite number of float range."""
-    return isinstance(item, str | None) or -1e300 < item < 1e300
+    return stored
 
 
 def store(folder: Path, key: str, judgement: dict[str, Any], inputs: tuple[Path, ...]) -> None:
