@@ -23,7 +23,7 @@ from stabilize.inspection.store import ArrayStore
 from stabilize.motion.fitting.models import transfer
 from stabilize.motion.layers.subject import is_fixed_to_frame
 from stabilize.motion.observation import FrameMotion
-from stabilize.motion.parameters import PARAMETERS, MotionParameters
+from stabilize.motion.parameters import PARAMETERS
 from stabilize.motion.tracking.view import RIDER_MAX, MaskReason
 
 INLIER_AGREEMENT_MIN = 0.5
@@ -82,11 +82,10 @@ class TrackRecorder:
 
     Args:
         geometry: Geometry of the analysed frames.
-        parameters: The thresholds of that analysis.
     """
 
-    def __init__(self, geometry: FrameGeometry, parameters: MotionParameters = PARAMETERS) -> None:
-        self._geometry, self._half_extent, self._parameters = geometry, geometry.half_extent, parameters
+    def __init__(self, geometry: FrameGeometry) -> None:
+        self._geometry, self._half_extent = geometry, geometry.half_extent
         self._store = ArrayStore()
 
     def __enter__(self) -> Self:
@@ -118,7 +117,7 @@ class TrackRecorder:
 
         cell_count = corners.grid[0] * corners.grid[1]
         cell_layer = np.full(cell_count, Layer.IGNORED, np.uint8)
-        cell_layer[fit.cell] = np.where(fit.background >= self._parameters.foreground, Layer.SCENE, Layer.MOVING)
+        cell_layer[fit.cell] = np.where(fit.background >= PARAMETERS.foreground, Layer.SCENE, Layer.MOVING)
         if fit.assignment is not None:
             cell_layer[fit.assignment.rider >= RIDER_MAX] = Layer.FIXED
         cell_is_inlier = np.zeros(cell_count, bool)
@@ -129,7 +128,7 @@ class TrackRecorder:
 
         cell = corners.cell[is_found]
         layer, is_inlier = cell_layer[cell], cell_is_inlier[cell]
-        is_fixed = is_fixed_to_frame(np.hypot(*(next_ - prev).T), np.hypot(*residual.T), self._parameters)
+        is_fixed = is_fixed_to_frame(np.hypot(*(next_ - prev).T), np.hypot(*residual.T), PARAMETERS)
         layer[is_fixed & (layer == Layer.MOVING) & (mask[cell] == 0)] = Layer.FIXED
         vectors = np.array([prev, next_, residual], np.float32)
         self._store.put(tracked.pts, [vectors, layer, is_inlier, mask.reshape(corners.grid)])
