@@ -7,6 +7,7 @@ from numpy.typing import NDArray
 
 from stabilize.core import Motion, PairStatus
 from stabilize.fusion.depth.structure.trajectory import Trajectory
+from stabilize.geometry.smoothing import true_runs
 from stabilize.handover.footage import Footage
 from stabilize.notes import handover as handover_notes
 from stabilize.notes.note import Note
@@ -49,8 +50,7 @@ def tracking_warnings(motion: Motion, logged: NDArray[np.bool_] | None) -> tuple
         is_visual &= ~(logged[:-1] & logged[1:])
     is_lost = is_visual & (motion.status != PairStatus.OK)
     is_weak = is_lost | (is_visual & (motion.coverage < COVERAGE_MIN))
-    runs = np.flatnonzero(np.diff(np.pad(is_weak, 1))).reshape(-1, 2).tolist()
-    untracked = [slice(start, stop + 1) for start, stop in runs if is_lost[start:stop].any()]
+    untracked = [slice(run.start, run.stop + 1) for run in true_runs(is_weak) if is_lost[run].any()]
     return (handover_notes.pose_untracked(motion.timeline.ranges_s(untracked)),) if untracked else ()
 
 
@@ -60,8 +60,8 @@ def trajectory_warnings(trajectory: Trajectory, motion: Motion) -> tuple[Note, .
         return (handover_notes.single_pose(),)
     timeline, unobserved, warnings = motion.timeline, [], []
     for shot in motion.shots:
-        is_weak = np.pad(trajectory.confidence[shot] < CONFIDENCE_MIN, 1)
-        for start, stop in (shot.start + np.flatnonzero(np.diff(is_weak)).reshape(-1, 2)).tolist():
+        for run in true_runs(trajectory.confidence[shot] < CONFIDENCE_MIN):
+            start, stop = shot.start + run.start, shot.start + run.stop
             if slice(start, stop) == shot or (stop - start) * timeline.interval_s >= REPORTED_S:
                 unobserved.append(slice(start, stop))
     if unobserved:
