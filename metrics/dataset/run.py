@@ -92,13 +92,14 @@ def score_dataset(
     mode: str | Sequence[str],
     folder: Path,
     workers: Workers,
+    tick: Callable[[int], None] | None = None,
     *,
     on_frames: Progress | None = None,
 ) -> tuple[Outcome, ...]:
     """Return outcomes in the order of `jobs`, each in one mode or several.
 
     Finished clips are stored in `folder` and not judged again.
-    `on_frames` is called with the measured and the total output frames.
+    `tick` is called with the number of finished jobs, and `on_frames` with the measured and the total output frames.
     """
     modes = (mode,) if isinstance(mode, str) else mode
     jobs = tuple(job.in_mode(name) for job in jobs for name in modes)
@@ -107,10 +108,15 @@ def score_dataset(
         for outcome in _outcomes(jobs, folder, workers, counts):
             done[outcome.job] = outcome
             counts.finish(outcome.job)
+            if tick is not None:
+                tick(len(done))
     return tuple(done[job] for job in jobs)
 
 
-def _outcomes(jobs: tuple[Job, ...], folder: Path, workers: Workers, counts: FrameCounts) -> Iterator[Outcome]:
+def _outcomes(
+    jobs: tuple[Job, ...], folder: Path, workers: Workers, counts: FrameCounts | None = None
+) -> Iterator[Outcome]:
+    counts = counts or FrameCounts(None)
     todo: dict[Job, _Content] = {}
     for job in jobs:
         try:

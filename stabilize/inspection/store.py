@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
+import json
 import os
-import pickle
 import tempfile
 import weakref
 from collections.abc import Iterator, Sequence
@@ -11,6 +11,7 @@ from contextlib import contextmanager, suppress
 from threading import Lock
 from typing import Any
 
+import numpy as np
 from numpy.typing import NDArray
 
 from stabilize.errors import OutputError
@@ -30,20 +31,21 @@ class ArrayStore:
 
     def put(self, pts: int, arrays: Sequence[NDArray[Any]]) -> None:
         """Store the arrays of a frame."""
+        header = json.dumps([(array.dtype.str, array.shape, array.nbytes) for array in arrays])
         with self._lock, self._disk_errors():
             offset = self._file.seek(0, os.SEEK_END)
-            pickle.dump(list(arrays), self._file)
+            self._file.writelines([f"{header}\n".encode(), *(array.tobytes() for array in arrays)])
             self._file.flush()
             self._offsets[pts] = offset
 
     def get(self, pts: int) -> list[NDArray[Any]] | None:
-        """Return a copy of the arrays of a frame, or None if it has none."""
+        """Return the read-only arrays of a frame, or None if it has none."""
         with self._lock:
             if pts not in self._offsets:
                 return None
             self._file.seek(self._offsets[pts])
-            arrays: list[NDArray[Any]] = pickle.load(self._file)  # noqa: S301  # only this object writes the file
-            return arrays
+            header = json.loads(self._file.readline())
+            return [np.frombuffer(self._file.read(size), dtype).reshape(shape) for dtype, shape, size in header]
 
     def close(self) -> None:
         """Forget all arrays and remove the file."""
