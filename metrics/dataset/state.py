@@ -14,7 +14,7 @@ from stabilize.files.errors import reason
 from stabilize.metrics.dataset.layout import Job
 from stabilize.metrics.errors import VideoReadError, file_errors
 from stabilize.metrics.model import SCHEMA, VERSION
-from stabilize.metrics.video import files_of
+from stabilize.metrics.video import image_files
 
 MAX_CLIP_FILE_BYTES = 1 << 20  # typical files have some kilobytes
 _Number = Annotated[float, msgspec.Meta(gt=-1e300, lt=1e300)]  # finite, and small enough to be summed
@@ -59,7 +59,7 @@ def fingerprint(job: Job, mode: str) -> str:
     digest = hashlib.sha256(f"{SCHEMA} {VERSION} {mode}".encode())
     if mode != "robust":  # earlier releases stored these without the retained area and the check of the protocol
         digest.update(b"protocol")
-    for path in (file for video in (job.ref, job.out) for file in files_of(video)):
+    for path in (file for video in (job.ref, job.out) for file in image_files(video) or (video,)):
         try:
             with file_errors(), local_file(path).open("rb") as file:
                 digest.update(hashlib.file_digest(file, "sha256").digest())

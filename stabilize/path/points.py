@@ -90,7 +90,7 @@ def _backward_map(path: StablePath, frame: int) -> Callable[[Float], Float]:
     geometry, whole = path.geometry, path.geometry.whole
     if geometry.is_sphere:
         raise UsageError("points cannot be mapped in 360-degree video")
-    if not 0 <= frame < len(path.timeline):
+    if not isinstance(frame, int | np.integer) or not 0 <= frame < len(path.timeline):
         raise UsageError(f"there is no frame {frame}: the path has the frames 0 to {len(path.timeline) - 1}")
     shown = whole if geometry.bars and geometry.bars.kept else geometry
     width, height = shown.width + 2 * path.margin[0], shown.height + 2 * path.margin[1]

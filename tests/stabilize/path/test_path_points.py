@@ -116,7 +116,7 @@ def test_the_two_directions_are_inverses_also_outside_the_crop(clips):
     back = stabilize.points_to_input(path, FRAME, stabilize.points_to_output(path, FRAME, points))
     np.testing.assert_allclose(back, points, atol=1e-3)
     assert stabilize.points_to_output(path, FRAME, np.empty((0, 2))).shape == (0, 2)
-    for frame, wrong in ((FRAMES, (1, 2)), (0, (1, 2, 3))):
+    for frame, wrong in ((FRAMES, (1, 2)), (0.5, (1, 2)), (0, (1, 2, 3))):
         with pytest.raises(UsageError):
             stabilize.points_to_output(path, frame, wrong)
 
