@@ -1,8 +1,5 @@
 """The frame rate at which a video fits its log, where the container states another: slow motion, or a recorder that
-writes a nominal rate.
-
-A short clip needs stronger evidence, because a few seconds can match a log by chance at a wrong rate.
-"""
+writes a nominal rate."""
 
 from __future__ import annotations
 

@@ -3,7 +3,8 @@
 The *cross structure tensor* is the symmetric part of the local mean of `g1 g2^T`, for the gradients g1 and g2 of the
 two frames. The measure is its smaller eigenvalue, divided by that of the ordinary structure tensor of the frame with
 the stronger corner. It is 1 where a corner has stayed in place, and about 0 where it has moved by a few pixels, even
-along one of its edges. A translucent overlay lies in between. An offset in brightness does not affect it.
+along one of its edges. A translucent overlay lies in between. An offset in brightness does not affect it. It does not
+use the estimated camera motion, so a wrong estimate cannot confirm itself.
 """
 
 from __future__ import annotations

@@ -3,7 +3,7 @@
 At a cut nothing of the previous frame is found again: not by the point tracker, not by a search over the shifts of a
 thumbnail, not a moment later, as after a flash, and, where there is doubt, not in its histogram.
 
-A dissolve or wipe is no cut, which would need a quick zoom between the crops of the two shots.
+A dissolve or wipe is not treated as a cut, because that would need a quick zoom between the crops of the two shots.
 """
 
 from __future__ import annotations

@@ -1,7 +1,7 @@
 """Export networks to ONNX for any or one frame size, in float32 or int8. `onnx_runtime` describes their interface.
 
-The graph is traced, because `torch.export` with dynamic sizes is many times slower. A trace can freeze a size, so each
-file is checked at a second one. The output layers of flow stay in float32, as int8 multiplies their error.
+The graph is traced, because `torch.export` with dynamic sizes is many times slower. A trace can freeze a size, so a
+graph of variable size is checked at a second one.
 """
 
 from __future__ import annotations

@@ -36,7 +36,7 @@ def log_refused(log: str, reason: str, *, is_expected: bool) -> Note:
 
 
 def scene_chosen_by_log() -> Note:
-    text = "two parts of the frame move differently, and the gyroscope log shows that the shaking one is the scene"
+    text = "two parts of the frame move differently, and the gyroscope log shows that the shaking one is the background"
     return Note("scene_from_gyro", "note", text, Message(Option("--scene", "shaking"), " saves the second analysis"))
 
 

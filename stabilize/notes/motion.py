@@ -18,7 +18,7 @@ UNMEASURABLE: dict[Unmeasurable, str] = {
     "interrupted": "tracking was lost too often to measure the shake",
     "texture": "too little texture to measure the shake",
     "inconsistent": "too little texture could be tracked consistently to measure the shake",
-    "ambiguous": "the shake depends on which layer is the scene",
+    "ambiguous": "the shake depends on which layer is the background",
 }
 USE_GYRO = Message("if you have a gyro log of the recording, pass it with ", Option("--gyro"))
 
@@ -62,13 +62,13 @@ def regions_too_small() -> Note:
         Message(
             Option("--ignore"), " and ", Option("--track-region"), " leave too little detail to track in most frames"
         ),
-        "make a larger part of the scene available for tracking (in a mask image, the option applies to the white "
+        "make a larger part of the background available for tracking (in a mask image, the option applies to the white "
         "pixels)",
     )
 
 
 def overlay_moves(*, can_pin: bool) -> Note:
-    """An overlay was left out of the tracking, and is warped with the scene."""
+    """An overlay was left out of the tracking, and is warped with the background."""
     text = "something fixed to the frame, such as text or a logo, was not tracked and now moves with the correction"
     remedy = Message("if it is opaque and has sharp edges, try ", Option("--pin-overlays", True))
     return Note("overlay", "note", text, remedy if can_pin else None)

@@ -44,10 +44,10 @@ def still_shakes(ranges_s: TimeRanges, option: str) -> Note:
 
 
 def other_layer_shakes(ranges_s: TimeRanges) -> Note:
-    """Two layers shake differently, and the one that was not stabilised could be the scene."""
-    text = f"two parts of the frame shake differently {describe_ranges(ranges_s)}, and either could be the scene"
+    """Two layers shake differently, and the one that was not stabilised could be the background."""
+    text = f"two parts of the frame shake differently {describe_ranges(ranges_s)}, and either could be the background"
     remedy = Message(
-        "`stabilize inspect VIDEO` shows which one was tracked; select the scene with ",
+        "`stabilize inspect VIDEO` shows which one was tracked; select the background with ",
         Option("--scene", "shaking"),
         " or ",
         Option("--track-region"),
@@ -83,9 +83,9 @@ def view_not_locked(ranges_s: TimeRanges, max_crop: float | None) -> Note:
 
 
 def scene_drifts(ranges_s: TimeRanges) -> Note:
-    """The view of `--tripod` is locked, but near and far parts of the scene move differently."""
+    """The view of `--tripod` is locked, but near and far parts of the background move differently."""
     text = Message(
-        "the scene drifts in the view of ",
+        "the background drifts in the view of ",
         Option("--tripod", True),
         f" {describe_ranges(ranges_s)}, probably because the camera travels",
     )

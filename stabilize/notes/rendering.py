@@ -43,7 +43,7 @@ def image_in_bars(start_s: float, end_s: float) -> Note:
 def faint_overlay() -> Note:
     text = Message(
         Option("--pin-overlays", True),
-        " cannot separate a faint or translucent overlay from the scene, so it moves with the scene",
+        " cannot separate a faint or translucent overlay from the background, so it moves with it",
     )
     remedy = "stabilise a copy without it, if there is one, and add it afterwards"
     return Note("faint_overlay", "warning", text, remedy=remedy)

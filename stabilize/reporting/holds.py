@@ -2,8 +2,6 @@
 
 The solver's own holds are not read: a crop limit can break one, and a path can be at rest without one. Rest has the
 same definition as in the package `metrics`, which measures it on pixels.
-
-Frames a third of a second apart are compared, because at a high frame rate a slow object passes for background.
 """
 
 from __future__ import annotations

@@ -20,7 +20,7 @@ LIVE_SETTINGS: dict[str, tuple[tuple[Any, ...], str]] = {
     "path.lens_correction": ((0,), "lens distortion is not corrected"),
     "path.horizon_deg": ((None,), NO_LOG),
     "render.deblur": ((False,), "deblurring needs future frames"),
-    "render.pin_overlays": ((False,), "filling the scene behind an overlay needs future frames"),
+    "render.pin_overlays": ((False,), "filling the background behind an overlay needs future frames"),
     "render.restore": ((None,), "restoration needs future frames"),
     "render.fill_net": ((None,), CROPPED),
     "render.uncropped": ((False,), CROPPED),

@@ -86,7 +86,7 @@ class MotionConfig(Settings):
         Literal["auto", "off"],
         about(
             "Detection of static overlays, such as timestamps, logos, subtitles and dashboards.",
-            choices={"auto": "detect them and exclude them from tracking", "off": "track them like the scene"},
+            choices={"auto": "detect them and exclude them from tracking", "off": "track them like the background"},
         ),
     ] = "auto"
     ignore: Annotated[
@@ -126,7 +126,7 @@ class MotionConfig(Settings):
     scene: Annotated[
         Literal["auto", "shaking"],
         about(
-            "Which part of the frame is the scene, if two parts move differently.",
+            "Which part of the frame is the background, if two parts move differently.",
             "--scene",
             choices={"auto": "decide from the whole shot", "shaking": "the one that shakes more, as from a cockpit"},
         ),

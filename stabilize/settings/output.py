@@ -199,7 +199,7 @@ class RenderConfig(Settings):
         about(
             "Keep burnt-in text, logos and dashboards fixed in the frame.",
             "--pin-overlays",
-            details="The scene behind them is filled from neighbouring frames.",
+            details="The area behind them is filled from neighbouring frames.",
         ),
     ] = False
     uncropped: Annotated[

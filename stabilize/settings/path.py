@@ -255,7 +255,7 @@ class PathConfig(Settings):
             metavar="TARGET",
             old_option="--steady",
             choices={
-                "auto": "both, as far as the subject gains more than the scene loses",
+                "auto": "both, as far as the subject gains more than the background loses",
                 "background": "only the background",
                 "subject": "only the person or object in the foreground",
             },

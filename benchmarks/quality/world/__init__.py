@@ -1,1 +1,1 @@
-"""Fit the classifier that chooses the world among two layers, on generated shots with known camera motion."""
+"""Train the layer classifier on shots with known camera motion."""

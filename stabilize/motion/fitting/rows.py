@@ -3,8 +3,6 @@
 A rolling shutter exposes each sensor row at a different time, so vibration shifts each row differently. The *row term*
 models that with one shift for each row of mesh nodes, interpolated linearly and fitted together with the homography.
 Points are complex numbers x + iy in the unit frame, and k is the number of matches.
-
-Its pattern must change from pair to pair, or any moving object that fills some rows would pass for vibration.
 """
 
 from __future__ import annotations

@@ -3,8 +3,7 @@
 Nothing here is a decision. After any change, train the classifier again: `python -m benchmarks.quality.world --save`.
 There are m steps (`layers.cell_flow`) and c cells, and lengths are pixels of the analysed frames.
 
-Evidence is collected per cell, because tracks merge or end under shake while a mount stays in its region. The coherence
-does not use the estimated camera motion, so a wrong estimate cannot confirm itself.
+Evidence is collected per cell, because tracks merge or end under shake while a mount stays in its region.
 """
 
 from __future__ import annotations

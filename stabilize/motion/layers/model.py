@@ -3,8 +3,7 @@
 A *layer* is a set of tracks that move together. Each cell of the tracking grid has at most one track, so the state is
 stored by cell, and an argument `cell` (k,) selects k tracks.
 
-Tracks at the top and the sides start as the likeliest background, which finds the scene behind a large person.
-Preferring the smoothest layer would favour a face or a cockpit.
+Tracks at the top and the sides start as the likeliest background, which finds it behind a large person.
 """
 
 from __future__ import annotations

@@ -6,8 +6,8 @@ gets a coarse one with a larger error and a smaller weight.
 The error model was fitted on real clips with added noise, blur and compression. Its variable is the *ratio* of the
 residual to the weakest gradient of a window, in pixels of the level. See "Tracking" in docs/internals/method.md.
 
-Still matches are distrusted only while the scene moves, or a large object would be followed whenever the camera stands
-still. A match has one standard error, since a covariance matrix gains little and couples x and y in every fit.
+Still matches are distrusted only while the background moves, or a large object would be followed whenever the camera
+stands still. A match has one standard error, since a covariance matrix gains little and couples x and y in every fit.
 """
 
 from __future__ import annotations

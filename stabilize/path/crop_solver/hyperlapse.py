@@ -6,8 +6,8 @@ their alignment. Each output slot gets exactly one frame, so the duration is exa
 
 The path contains only the selected frames, with their own pts and a time base divided by the speed-up factor.
 
-The spacing is nearly even, because a freer one can double the shake. Slow roll is not corrected, because parallax
-passes for it and would tilt the horizon.
+The spacing is nearly even, because a freer one can double the shake. Unless a log gives the horizon, slow roll is not
+corrected, because parallax passes for it and would tilt the horizon.
 """
 
 from __future__ import annotations

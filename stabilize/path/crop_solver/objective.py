@@ -16,9 +16,9 @@ therefore lowers the objective: this is iteratively reweighted least squares. Se
 
 A *placement* (n, 4) is the crop's scale, roll, x and y in each frame. Lengths are in units of half the long side.
 
-The jerk hardly changes the means of a benchmark, but without it a pan during a walk speeds up with each stride. The
-crop's scale is smoothed by itself, because smoothing the total magnification would pass every error of the measured
-zoom to the crop.
+The term of the third derivative (`jerk`) hardly changes the means of a benchmark, but without it a pan during a walk
+speeds up with each stride. The crop's scale is smoothed by itself, because smoothing the total magnification would pass
+every error of the measured zoom to the crop.
 """
 
 from __future__ import annotations

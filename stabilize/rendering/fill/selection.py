@@ -1,7 +1,7 @@
 """Find the neighbouring frames that may fill a border, and choose among them.
 
-The neighbour that covers most of the gap comes first, which is far more accurate than the nearest in time. The search
-gives up after a few rejections, because among many distant frames one matches a moving subject by chance.
+Neighbours are ranked by how much of the gap they cover, weighted by their nearness in time. That is far more accurate
+than either criterion alone.
 """
 
 from __future__ import annotations
