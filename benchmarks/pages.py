@@ -50,10 +50,11 @@ def fill_blocks(text: str, blocks: Mapping[str, str]) -> str:
 
 
 def describe_source(records: Mapping[str, Mapping[str, Any] | None]) -> str:
-    """Name the versions and machines of some studies, and the studies that have no results."""
+    """Name the versions of some studies, each with its latest run, and the studies that have no results."""
     sources = [record["source"] for record in records.values() if record]
-    runs = dict.fromkeys(f"version {one['version']} on {one['date']} ({one['machine']})" for one in sources)
-    text = f"Measured by `python -m benchmarks` with {' and '.join(runs)}."
+    by_date = sorted(sources, key=lambda source: source["date"])
+    latest = {one["version"]: f"version {one['version']} on {one['date']} ({one['machine']})" for one in by_date}
+    text = f"Measured by `python -m benchmarks` with {' and '.join(latest.values())}."
     if missing := [f"`{name}`" for name, record in records.items() if not record]:
         text += f" The figures of {', '.join(missing)} predate that version."
     return text
