@@ -137,7 +137,7 @@ def combine_levels(points: Float32, measured: Float32, by_level: Float32, out: F
     """Fill `out` (k, 4) from `measured` (levels * k, 5), as `motion.tracking.levels`; `model` is an `ErrorModel`."""
 
 def strongest_corners(gray: UInt8, best: Float32, places: NDArray[np.intc], margin_px: int, /) -> None:
-    """For each cell of a grid, write the `best` strength at an even pixel; if above 0, that pixel's index."""
+    """For each cell of a grid, write the `best` smallest eigenvalue over a `BLOCK`; if above 0, its pixel's index."""
 
 def block_means(plane: UInt8, out: UInt8, /) -> None:
     """Fill `out` with the rounded means of square blocks."""

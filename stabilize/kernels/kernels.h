@@ -61,8 +61,7 @@ static inline int clamp(int value, int low, int high) { return value < low ? low
 
 #define WINDOW 13 /* of Lucas-Kanade: with a pixel on each side for its gradient, a row fills a register */
 #define BORDER 20 /* that its pictures have on each side: all of a window that just touches them, and of its registers */
-#define BLOCK 6 /* over which a corner's gradients are summed */
-#define CORNER_ROW(cols) (((cols) + 15) / 16 * 8) /* bins of two pixels, in whole vectors */
+#define BLOCK 5 /* over which a corner's gradients are summed */
 #define AREA_TAPS(cols, out_cols) (((cols) / (out_cols) + 5) / 4 * 4) /* input samples under one output sample, in fours */
 #define MEAN_SIDE_MAX 16 /* of a block whose sum has 16 bits */
 #define LEVELS_MAX 8 /* of a pyramid */
@@ -189,7 +188,7 @@ int select_matches(Array points, const float *strength, Array found, const float
                    float *kept_weight, int *scratch); /* zeros: 1 per point and per row of `prev`, 2 per part */
 void median_residuals(Array prev, Array next, Array predicted, double half_width, double half_height, int cols, Array medians,
                       double *scratch); /* 3 per match */
-void strongest_corners(Array gray, int margin, Array best, Array places, float *scratch); /* 18 CORNER_ROW zeros */
+void strongest_corners(Array gray, int margin, Array best, Array places, void *scratch); /* 3 (BLOCK + 2) rows of zeros */
 void block_means(Array plane, Array out, uint16_t *scratch); /* a row */
 void area_means(Array plane, Array out, int deep, float *scratch); /* zeros: a row, and (AREA_TAPS + 2) (out.cols + 9) */
 void transfer_points(const double *H, Array points, Array out);

@@ -357,7 +357,7 @@ static PyObject *call_strongest_corners(PyObject *module, PyObject *arguments) {
     int fit = PyArg_ParseTuple(arguments, "OOOi", o, o + 1, o + 2, &margin) && hold(&given, "Bfi", 2);
     Array *a = given.arrays, gray = a[0], best = a[1], places = a[2];
     fit = fit && is_grid(best, gray) && has_shape(places, best.rows, best.cols) && margin > BLOCK / 2 &&
-          reserve(&given, 18 * CORNER_ROW(gray.cols), sizeof(float));
+          reserve(&given, 3 * (BLOCK + 2) * gray.cols, sizeof(int32_t));
     Py_BEGIN_ALLOW_THREADS
     if (fit) strongest_corners(gray, margin, best, places, given.scratch);
     Py_END_ALLOW_THREADS

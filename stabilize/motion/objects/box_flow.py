@@ -11,9 +11,9 @@ import numpy as np
 from stabilize.core import Float, UInt8
 from stabilize.motion.fitting.models import robust_weight
 from stabilize.motion.parameters import PARAMETERS, MotionParameters
+from stabilize.motion.tracking.corners import BLOCK_PX
 
 BORDER_PX = 20  # around the box, for the windows and for what the guess is wrong by
-BLOCK_PX = 5  # side of the structure tensor's window
 LUCAS_KANADE: dict[str, Any] = {"winSize": (11, 11), "maxLevel": 1, "criteria": (3, 15, 0.01)}
 
 

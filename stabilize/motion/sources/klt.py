@@ -11,11 +11,10 @@ import numpy as np
 from stabilize.core import Float32
 from stabilize.motion.parameters import PARAMETERS, MotionParameters
 from stabilize.motion.sources.contract import MotionSource, PicturePair, PointMatches
-from stabilize.motion.sources.picture import COARSE, COARSE_MIN_PX, Picture
+from stabilize.motion.sources.picture import COARSE, Picture
 from stabilize.motion.tracking.lucas_kanade import FIRST_LEVEL, contrast_pyramid, track_points
 
 ALIGNED_LEVELS = 3  # between aligned frames, coarser pyramid levels gain nothing
-SHIFT_SEARCH_PX = 96  # largest side for the phase correlation, whose result only starts the search
 
 
 def klt(pair: PicturePair, guesses: Float32 | None = None) -> PointMatches:
@@ -40,11 +39,8 @@ def klt(pair: PicturePair, guesses: Float32 | None = None) -> PointMatches:
 
 def common_shift(prev: Picture, next_: Picture, parameters: MotionParameters = PARAMETERS) -> Float32:
     """Return the global shift (x, y) in pixels by phase correlation; zero if none stands out."""
-    first, second, scale = prev.coarse - prev.mean, next_.coarse - next_.mean, COARSE
-    while max(first.shape) > SHIFT_SEARCH_PX and min(first.shape) >= 2 * COARSE_MIN_PX:
-        first, second, scale = _halve(first), _halve(second), 2 * scale
-    shift, response = cv2.phaseCorrelate(_taper(first), _taper(second))
-    return np.array(shift, np.float32) * (scale if response > parameters.tracking.phase_response_min else 0)
+    shift, response = cv2.phaseCorrelate(_taper(prev.coarse - prev.mean), _taper(next_.coarse - next_.mean))
+    return np.array(shift, np.float32) * (COARSE if response > parameters.tracking.phase_response_min else 0)
 
 
 def _taper(image: Float32) -> Float32:
@@ -53,10 +49,6 @@ def _taper(image: Float32) -> Float32:
     padded = np.zeros([2 * cv2.getOptimalDFTSize((side + 1) // 2) for side in image.shape], np.float32)
     np.multiply(image, _hann_window(rows, cols), out=padded[:rows, :cols])
     return padded
-
-
-def _halve(image: Float32) -> Float32:
-    return np.asarray(cv2.resize(image, None, fx=0.5, fy=0.5, interpolation=cv2.INTER_AREA), np.float32)
 
 
 @lru_cache(maxsize=4)

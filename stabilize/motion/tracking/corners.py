@@ -18,7 +18,7 @@ MARGIN_PX = 6  # border without corners, in which a Lucas-Kanade window would re
 MIN_EIGENVALUE = PARAMETERS.tracking.corner_strength_min  # the default, for callers outside the analysis
 # Strength of a clear corner, which defines the stored `Motion.texture`. A compressed plain sky reaches half of it.
 CLEAR_EIGENVALUE = 1e-4
-BLOCK_PX = 6  # side of the structure tensor's window; its smaller eigenvalue is the strength of a corner
+BLOCK_PX = 5  # side of the structure tensor's window; its smaller eigenvalue is the strength of a corner
 
 
 @dataclass(frozen=True, slots=True)
@@ -97,20 +97,8 @@ def _strongest(gray: UInt8, grid: tuple[int, int]) -> tuple[Float32, Float32]:
 
 
 def _strength(gray: UInt8, margin_px: int) -> Float32:
-    """Return the Shi-Tomasi corner strength of each pixel in an even row and column, and 0 elsewhere and in the margin.
-
-    A tracking window is far larger than that spacing, and the tensor can be summed in bins of 2x2 pixels first.
-    Its window is centred half a pixel to the right and below.
-    """
-    bin_rows, bin_cols = gray.shape[0] // 2, gray.shape[1] // 2
-    even = np.s_[: 2 * bin_rows, : 2 * bin_cols]
-    dx, dy = (cv2.Sobel(gray, cv2.CV_32F, axis, 1 - axis, scale=1 / (4 * 255))[even] for axis in (1, 0))
-    xx, xy, yy = (
-        cv2.blur(cv2.resize(product, (bin_cols, bin_rows), interpolation=cv2.INTER_AREA), (BLOCK_PX // 2,) * 2)
-        for product in (dx * dx, dx * dy, dy * dy)
-    )
-    strength = np.zeros(gray.shape, np.float32)
-    strength[even][::2, ::2] = (xx + yy - np.sqrt((xx - yy) ** 2 + 4 * xy**2)) / 2
+    """Return the Shi-Tomasi corner strength of each pixel, and 0 within `margin_px` of the border."""
+    strength = np.asarray(cv2.cornerMinEigenVal(gray, BLOCK_PX), np.float32)
     if margin_px:
         strength[:margin_px] = strength[-margin_px:] = 0
         strength[:, :margin_px] = strength[:, -margin_px:] = 0
