@@ -99,14 +99,14 @@ def measure_levels(
     by_level: Float32,
     guesses: Float32,
     out: Float32,
-    search: tuple[int, int, float, float, float, float, float, float],
+    search: tuple[int, float, float, float, float],
     /,
     *pyramids: _Level,
 ) -> None:
-    """Measure `points` (k, 2) into `out` (levels * k, 5), as `tracking.lucas_kanade._measure_levels`.
+    """Measure `points` (k, 2) into `out` (levels * k, 5), as `tracking.lucas_kanade._measure` on each level.
 
     `pyramids` are the levels of the first image, then those of the second. `by_level` holds the edge and the noise of
-    each. `search` is a `Search` of kernels.h. The rows of skipped levels are not written.
+    each. `search` is the number of iterations, the smallest step, the pixel locking, and the two limits of a guess.
     """
 
 # In the next five, corners are passed as points, cells and strengths, and matches as points, weights and errors.

@@ -70,17 +70,9 @@ static inline int clamp(int value, int low, int high) { return value < low ? low
 #define MOMENTS 5 /* that it computes */
 #define PUSH_PULL_SCRATCH(rows, cols, channels) ((size_t)((rows) + 16) * ((cols) + 16) * ((channels) + 1))
 
-enum { FOUND_X, FOUND_Y, RATIO2, FLOOR2, CORRELATION }; /* the measurement of a point on one level */
-
 typedef struct {
-    const Array *prev, *next;
-    Array by_level; /* the width of the ignored edge, and the noise floor */
-    int levels;
-} Pyramids;
-
-typedef struct {
-    int iterations, first_level;
-    float step_min, locking, correlation_min, ratio2_max, precise_correlation, precise_ratio2;
+    int iterations, edge;
+    float step_min, scale, locking, noise, correlation_min, ratio2_max;
 } Search;
 
 typedef struct {
@@ -178,7 +170,7 @@ void compare_images(Array first, Array second, Array both, Array out, Comparison
                     float *scratch); /* PUSH_PULL_SCRATCH for 3 channels, and `exposure_blocks` */
 void contrast_pyramid(Array gray, const int16_t *logarithm, const int *reach, const Array *out, int levels,
                       void *scratch); /* a padded row of 32 bits, and all levels without their borders */
-void measure_levels(Pyramids images, Array points, const float *gain, Array guesses, Array out, Search search);
+void refine_matches(Array prev, Array next, Array points, const float *gain, Array guesses, Array out, Search search);
 void combine_levels(Array points, Array measured, Array by_level, ErrorModel model, Array out);
 void clean_matches(Array points, Matches matches, float position_max, float error_max, Matches out);
 int continue_tracks(const ptrdiff_t *cell_before, Matches matches, Corners fresh, Tracking how, Corners out, ptrdiff_t *origin);

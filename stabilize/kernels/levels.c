@@ -1,10 +1,12 @@
 /* The loop of motion/tracking/levels.py, which explains it. */
 #include "kernels.h"
 
+enum { X, Y, RATIO2, FLOOR2, CORRELATION };
+
 INLINE float square(float value) { return value * value; }
 
 INLINE float stillness(const float *measured, const float *point, float reach_px) {
-    return 1 / (1 + square((square(measured[FOUND_X] - point[0]) + square(measured[FOUND_Y] - point[1])) / square(reach_px)));
+    return 1 / (1 + square((square(measured[X] - point[0]) + square(measured[Y] - point[1])) / square(reach_px)));
 }
 
 typedef struct {
@@ -54,12 +56,12 @@ KERNEL void combine_levels(Array points, Array measured, Array by_level, ErrorMo
         for (int level = 0; level <= best; level++) {
             const float *one = ROW(float, measured, level * count + i);
             if (!(weight[level] > 0)) continue;
-            float dx = one[FOUND_X] - chosen[FOUND_X], dy = one[FOUND_Y] - chosen[FOUND_Y];
+            float dx = one[X] - chosen[X], dy = one[Y] - chosen[Y];
             float pull = 1 / (error[level] * square(1 + (dx * dx + dy * dy) / square(2 * error[level])));
             x += pull * dx, y += pull * dy, total += pull;
         }
         float *found = ROW(float, out, i);
-        found[0] = chosen[FOUND_X] + x / (total + 1e-12f), found[1] = chosen[FOUND_Y] + y / (total + 1e-12f);
+        found[0] = chosen[X] + x / (total + 1e-12f), found[1] = chosen[Y] + y / (total + 1e-12f);
         found[2] = weight[best], found[3] = error[best];
     }
 }

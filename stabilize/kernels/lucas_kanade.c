@@ -1,4 +1,4 @@
-/* Pyramidal Lucas-Kanade, as in motion/tracking/lucas_kanade.py. Gradients are taken of the windows, not of the whole image. */
+/* One level of pyramidal Lucas-Kanade (Bouguet 2000). Gradients are taken of the windows, not of the whole picture. */
 #include "kernels.h"
 
 #define HALF (WINDOW / 2)
@@ -116,39 +116,24 @@ INLINE float sine(float turns) {
     return rough + 0.225f * (rough * fabsf(rough) - rough);
 }
 
-/* Measure a point on one level into `found` (5). A good result replaces the `guess`. */
-NOT_INLINE void measure(const Pyramids *images, int level, const float *point, float gain, float *guess, float *found,
-                        const Search *search) {
-    Array prev = images->prev[level], next = images->next[level];
-    const float *edge_and_noise = ROW(float, images->by_level, level);
-    float scale = (float)(1 << level), noise = gain * edge_and_noise[1], moments[4] = {0};
-    float here[2] = {point[0] / scale, point[1] / scale}, there[2] = {guess[0] / scale, guess[1] / scale};
-    if (touches(prev, here[0], here[1]) && touches(next, there[0], there[1])) {
-        Patch patch;
-        I16 levels[WINDOW];
-        read_patch(prev, here[0], here[1], there, (int)edge_and_noise[0], &patch);
-        if (descend(&patch, next, there, levels, search->iterations, search->step_min * (1 + level))) compare(&patch, levels, moments);
-    }
-    for (int axis = 0; axis < 2; axis++)
-        found[axis] = (there[axis] - search->locking * (sine(there[axis]) - sine(here[axis]))) * scale;
-    float power = sqrtf(moments[0] * moments[2]) + 1, gradient2 = moments[3] > 1 ? moments[3] : 1;
-    found[FLOOR2] = noise * noise / gradient2;
-    found[RATIO2] = 2 * (power - moments[1]) / gradient2 + found[FLOOR2];
-    found[CORRELATION] = moments[1] / power;
-    if (found[CORRELATION] > search->correlation_min && found[RATIO2] < search->ratio2_max) guess[0] = found[FOUND_X], guess[1] = found[FOUND_Y];
-}
-
-KERNEL void measure_levels(Pyramids images, Array points, const float *gain, Array guesses, Array out, Search search) {
+KERNEL void refine_matches(Array prev, Array next, Array points, const float *gain, Array guesses, Array out,
+                           Search search) {
     for (int i = 0; i < points.rows; i++) {
-        const float *point = ROW(float, points, i), *predicted = ROW(float, guesses, i);
-        float guess[2] = {predicted[0], predicted[1]};
-        int level = images.levels - 1;
-        if (level > search.first_level) {
-            float *first = ROW(float, out, search.first_level * points.rows + i);
-            measure(&images, search.first_level, point, gain[i], guess, first, &search);
-            if (first[RATIO2] < search.precise_ratio2 && first[CORRELATION] > search.precise_correlation) level = search.first_level - 1;
-            else guess[0] = predicted[0], guess[1] = predicted[1];
+        float *guess = ROW(float, guesses, i), *found = ROW(float, out, i), moments[4] = {0};
+        float here[2] = {ROW(float, points, i)[0] / search.scale, ROW(float, points, i)[1] / search.scale};
+        float there[2] = {guess[0] / search.scale, guess[1] / search.scale};
+        if (touches(prev, here[0], here[1]) && touches(next, there[0], there[1])) {
+            Patch patch;
+            I16 levels[WINDOW] = {0};
+            read_patch(prev, here[0], here[1], there, search.edge, &patch);
+            if (descend(&patch, next, there, levels, search.iterations, search.step_min)) compare(&patch, levels, moments);
         }
-        for (; level >= 0; level--) measure(&images, level, point, gain[i], guess, ROW(float, out, level * points.rows + i), &search);
+        for (int axis = 0; axis < 2; axis++)
+            found[axis] = (there[axis] - search.locking * (sine(there[axis]) - sine(here[axis]))) * search.scale;
+        float power = sqrtf(moments[0] * moments[2]) + 1, gradient2 = moments[3] > 1 ? moments[3] : 1;
+        found[3] = gain[i] * search.noise * gain[i] * search.noise / gradient2;
+        found[2] = 2 * (power - moments[1]) / gradient2 + found[3];
+        found[4] = moments[1] / power;
+        if (found[4] > search.correlation_min && found[2] < search.ratio2_max) guess[0] = found[0], guess[1] = found[1];
     }
 }

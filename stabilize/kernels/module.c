@@ -5,7 +5,7 @@
 #include "kernels.h"
 #include "processor.h"
 
-#define INTERFACE 15 /* as in __init__.py */
+#define INTERFACE 16 /* as in __init__.py */
 #define ARRAYS_MAX (5 + 2 * LEVELS_MAX)
 #define SIDE_MAX 32000 /* coordinates have 16 bits */
 
@@ -312,19 +312,24 @@ static PyObject *call_measure_levels(PyObject *module, PyObject *arguments) {
     PyObject **o = given.objects;
     Search s;
     char formats[ARRAYS_MAX + 1] = "fffff";
-    int images = parse_with_levels(arguments, 6, &given, 5, formats, "OOOOO(iiffffff)", o, o + 1, o + 2, o + 3, o + 4, &s.iterations,
-                                   &s.first_level, &s.step_min, &s.locking, &s.correlation_min, &s.ratio2_max,
-                                   &s.precise_correlation, &s.precise_ratio2);
+    int images = parse_with_levels(arguments, 6, &given, 5, formats, "OOOOO(iffff)", o, o + 1, o + 2, o + 3, o + 4, &s.iterations,
+                                   &s.step_min, &s.locking, &s.correlation_min, &s.ratio2_max);
     int levels = images / 2, fit = images && images % 2 == 0 && hold(&given, formats, 0);
     Array *a = given.arrays, points = a[0], gain = a[1], by_level = a[2], guesses = a[3], out = a[4];
     Array *prev = a + 5, *next = prev + levels;
-    fit = fit && s.first_level >= 0 && !given.views[4].readonly && are_matches(points, guesses, gain) &&
+    fit = fit && !given.views[3].readonly && !given.views[4].readonly && are_matches(points, guesses, gain) &&
           by_level.rows >= levels && by_level.cols == 2 && out.cols == 5 && out.rows == (int64_t)levels * points.rows;
     for (int level = 0; fit && level < levels; level++)
         fit = is_plane(prev[level]) && is_plane(next[level]) && ROW(float, by_level, level)[0] >= 0 &&
               ROW(float, by_level, level)[0] <= BORDER;
     Py_BEGIN_ALLOW_THREADS
-    if (fit) measure_levels((Pyramids){prev, next, by_level, levels}, points, ROW(float, gain, 0), guesses, out, s);
+    for (int level = levels - 1; fit && level >= 0; level--) {
+        Search on_level = s;
+        Array measured = {(char *)ROW(float, out, level * points.rows), out.stride, points.rows, out.cols};
+        on_level.edge = (int)ROW(float, by_level, level)[0], on_level.noise = ROW(float, by_level, level)[1];
+        on_level.scale = (float)(1 << level), on_level.step_min *= 1 + level;
+        refine_matches(prev[level], next[level], points, ROW(float, gain, 0), guesses, measured, on_level);
+    }
     Py_END_ALLOW_THREADS
     return release(&given, fit);
 }

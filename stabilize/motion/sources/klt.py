@@ -12,7 +12,7 @@ from stabilize.core import Float32
 from stabilize.motion.parameters import PARAMETERS, MotionParameters
 from stabilize.motion.sources.contract import MotionSource, PicturePair, PointMatches
 from stabilize.motion.sources.picture import COARSE, Picture
-from stabilize.motion.tracking.lucas_kanade import FIRST_LEVEL, contrast_pyramid, track_points
+from stabilize.motion.tracking.lucas_kanade import contrast_pyramid, track_points
 
 ALIGNED_LEVELS = 3  # between aligned frames, coarser pyramid levels gain nothing
 
@@ -24,17 +24,9 @@ def klt(pair: PicturePair, guesses: Float32 | None = None) -> PointMatches:
         guesses = pair.points if pair.is_aligned else pair.points + common_shift(pair.prev, pair.next, pair.parameters)
     col, row = (pair.points / COARSE).astype(np.intp).T
     brightness = pair.prev.coarse.take(row * pair.prev.coarse.shape[1] + col, mode="clip")
-    levels, first_level = (ALIGNED_LEVELS, 1) if pair.is_aligned else (len(first), FIRST_LEVEL)
-    found = track_points(
-        first[:levels],
-        second[:levels],
-        pair.points,
-        guesses,
-        brightness,
-        first_level=first_level,
-        parameters=pair.parameters,
-    )
-    return PointMatches(*found)
+    if pair.is_aligned:
+        first, second = first[:ALIGNED_LEVELS], second[:ALIGNED_LEVELS]
+    return PointMatches(*track_points(first, second, pair.points, guesses, brightness, parameters=pair.parameters))
 
 
 def common_shift(prev: Picture, next_: Picture, parameters: MotionParameters = PARAMETERS) -> Float32:

@@ -30,8 +30,7 @@ def combine_levels(points: Float32, measured: Float32, parameters: MotionParamet
     """Return x, y, weight and standard error (k, 4) of the matches of points (k, 2). Lengths are pixels of level 0.
 
     `measured` (levels, k, 5) holds each level's result: x, y, the squared ratio, the part of that square which is due
-    to the noise floor, and the normalised correlation of the two windows. A skipped level has zeros, and so no match.
-    The middle level must not be skipped.
+    to the noise floor, and the normalised correlation of the two windows.
     """
     thresholds = parameters.lucas_kanade
     constants = _level_constants(len(measured), thresholds)

@@ -1,10 +1,11 @@
 """Pyramidal Lucas-Kanade tracking (Bouguet 2000) on local contrast, with an error estimate for each match.
 
 Each pyramid level is the logarithm of the brightness minus its local mean, which changes little with exposure, flicker
-and stage lighting. Level 0 is the finest. A point is first measured on a middle level, from its predicted position. If
-that match is precise, the coarser levels could add nothing, and only the finer ones follow. Otherwise it is measured on
-every level. `tracking.levels` combines the results. The *ratio* of a window is its RMS residual divided by its weakest
-gradient. See "Tracking" in docs/internals/method.md.
+and stage lighting. Level 0 is the finest. A point is measured on every level, and `tracking.levels` combines the
+results. The *ratio* of a window is its RMS residual divided by its weakest gradient.
+
+Skipping the coarse levels of precise matches saves little, and makes the motion of dark footage less precise.
+See "Tracking" in docs/internals/method.md.
 """
 
 from __future__ import annotations
@@ -25,7 +26,6 @@ Pyramid = tuple[Level, ...]
 # (k, 2) of their positions in the second image. Positions are pixels of level 0.
 _Tracked = tuple[Float32, Float32, Float32]
 WINDOW_PX, BORDER_PX = 13, 20  # side of a tracking window, and padding around each level; both must match kernels.h
-FIRST_LEVEL = 2  # on which a point is tried first; it finds a point within about 15 px of its predicted position
 # Side of the box filter that estimates the illumination on each level. It must be small to remove bands of flicker.
 LIGHT_PX = 9, 9, 9, 9, 31
 _LIGHT_RADII = np.array(LIGHT_PX, np.intc) // 2
@@ -65,21 +65,23 @@ def track_points(
     guesses: Float32,
     brightness: Float32,
     *,
-    first_level: int = FIRST_LEVEL,
     parameters: MotionParameters = PARAMETERS,
 ) -> tuple[Float32, Float32, Float32]:
     """Find points (k, 2) of one image in another, starting from `guesses` (k, 2).
 
-    `brightness` (k,) is the gray level around each point, and `first_level` the pyramid level that is tried first, at
-    least the middle one. Returns the positions (k, 2), their weights (k,) from 0 (not found) to 1, and their standard
-    errors (k,) in pixels.
+    `brightness` (k,) is the gray level around each point. Returns the positions (k, 2), their weights (k,) from 0 (not
+    found) to 1, and their standard errors (k,) in pixels.
     """
-    points, guesses = np.ascontiguousarray(points, np.float32), np.ascontiguousarray(guesses, np.float32)
+    points, guesses = np.ascontiguousarray(points, np.float32), np.array(guesses, np.float32, order="C")
     gain = np.asarray(LOG_SCALE / (brightness + LOG_OFFSET), np.float32)
-    measured = np.zeros((len(first), len(points), 5), np.float32)  # a skipped level has no correlation, so no match
-    has_kernel = kernels.USED and max(first[0].shape) <= kernels.compiled.SIDE_MAX
-    measure = _measure_with_kernel if has_kernel else _measure_levels
-    measure((first, second), (points, gain, guesses), first_level, measured, parameters)
+    measured = np.empty((len(first), len(points), 5), np.float32)
+    if kernels.USED and max(first[0].shape) <= kernels.compiled.SIDE_MAX:
+        _measure_with_kernel(first, second, (points, gain, guesses), measured, parameters.lucas_kanade)
+    elif len(points):
+        for level in reversed(range(len(first))):
+            _measure(
+                first[level], second[level], level, (points, gain, guesses), measured[level], parameters=parameters
+            )
     matches = combine_levels(points, measured, parameters)
     found, (x, y, weight, error) = matches[:, :2], matches.T
     height, width = (side - 2 * BORDER_PX for side in first[0].shape)
@@ -95,43 +97,19 @@ def _guess_limits(thresholds: LucasKanadeParameters) -> tuple[float, float]:
 
 
 def _measure_with_kernel(
-    pyramids: tuple[Pyramid, Pyramid], tracked: _Tracked, first_level: int, out: Float32, parameters: MotionParameters
+    first: Pyramid, second: Pyramid, tracked: _Tracked, out: Float32, thresholds: LucasKanadeParameters
 ) -> None:
-    """Run the compiled version of `_measure_levels`."""
-    (first, second), (points, gain, guesses), thresholds = pyramids, tracked, parameters.lucas_kanade
+    """Run the compiled version of `_measure` on all levels, into `out` (levels, k, 5)."""
+    points, gain, guesses = tracked
     by_level = np.array(list(zip(EDGE_PX, thresholds.noise_levels, strict=False)), np.float32)
-    iteration = thresholds.iterations_max, first_level, thresholds.step_min_px, thresholds.pixel_locking_px
-    search = *iteration, *_guess_limits(thresholds), thresholds.correlation_min, thresholds.precise_ratio_px**2
+    search = thresholds.iterations_max, thresholds.step_min_px, thresholds.pixel_locking_px, *_guess_limits(thresholds)
     kernels.compiled.measure_levels(points, gain, by_level, guesses, out.reshape(-1, 5), search, *first, *second)
 
 
-def _measure_levels(
-    pyramids: tuple[Pyramid, Pyramid], tracked: _Tracked, first_level: int, out: Float32, parameters: MotionParameters
-) -> None:
-    """Track the points from coarse to fine into `out` (levels, k, 5), without the coarsest levels if possible."""
-    (first, second), (points, gain, predicted), thresholds = pyramids, tracked, parameters.lucas_kanade
-    guesses = predicted.copy()
-
-    def measure(level: int, chosen: NDArray[np.bool_]) -> None:
-        if chosen.any():
-            some = points[chosen], gain[chosen], guesses[chosen]
-            out[level, chosen], guesses[chosen] = _measure(first[level], second[level], level, some, parameters)
-
-    every = needs_coarse_levels = np.ones(len(points), bool)
-    if len(first) - 1 > first_level:
-        measure(first_level, every)
-        _, _, squared_ratio, _, correlation = out[first_level].T
-        is_precise = (squared_ratio < thresholds.precise_ratio_px**2) & (correlation > thresholds.correlation_min)
-        needs_coarse_levels = ~is_precise
-        guesses[needs_coarse_levels] = predicted[needs_coarse_levels]
-    for level in reversed(range(len(first))):
-        measure(level, every if level < first_level else needs_coarse_levels)
-
-
 def _measure(
-    prev: Level, next_: Level, level: int, tracked: _Tracked, parameters: MotionParameters
-) -> tuple[Float32, Float32]:
-    """Track the points on one level. Return the results (k, 5) for `combine_levels`, and the next guesses (k, 2)."""
+    prev: Level, next_: Level, level: int, tracked: _Tracked, out: Float32, *, parameters: MotionParameters
+) -> None:
+    """Track the points on one level into `out` (k, 5), for `combine_levels`. Good results replace the guesses."""
     thresholds = parameters.lucas_kanade
     (points, gain, guesses), scale = tracked, 2**level
     correlation_min, squared_ratio_max = _guess_limits(thresholds)
@@ -148,9 +126,9 @@ def _measure(
     squared_floor = (gain * thresholds.noise_levels[level]) ** 2 / squared_gradient
     correlation = product / energy
     squared_ratio = 2 * (energy - product) / squared_gradient + squared_floor
-    measured = np.column_stack([next_xy * scale, squared_ratio, squared_floor, correlation])
+    out[:] = np.column_stack([next_xy * scale, squared_ratio, squared_floor, correlation])
     is_good_guess = (correlation > correlation_min) & (squared_ratio < squared_ratio_max)
-    return measured, np.where(is_good_guess[:, None], measured[:, :2], guesses)
+    np.copyto(guesses, out[:, :2], where=is_good_guess[:, None])
 
 
 def _refine(

@@ -60,9 +60,6 @@ class LucasKanadeParameters:
     """
     noise_levels: tuple[float, ...] = (0.8, 0.55, 0.35, 0.2, 0.1)
     """Noise floor of each of the five pyramid levels, in gray levels. Encoders do not move fainter detail."""
-    precise_ratio_px: float = field(default=0.4, kw_only=True)
-    """Ratio on the level that is tried first, below which the coarser levels are skipped. At 0.6, dark footage already
-    loses precision."""
     correlation_min: float = 0.5
     """Smallest normalised correlation between the two windows of a match."""
     half_weight_ratio_px: float = 1.5
