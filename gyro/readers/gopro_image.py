@@ -14,6 +14,7 @@ from typing import TYPE_CHECKING
 
 import numpy as np
 
+from stabilize.gyro.arrays import interpolate_vectors
 from stabilize.gyro.log import Float, GyroLog
 from stabilize.gyro.readers.clock import gap_limit_s
 from stabilize.gyro.readers.options import G_M_S2
@@ -87,4 +88,4 @@ def _specific_force(body: GyroLog, motion: CameraMotion, time_s: Float, frame: n
         return np.asarray(-G_M_S2 * down[frame])
     if body.accel_m_s2 is None or body.R_cam_gyro is None:
         return None
-    return np.column_stack([np.interp(time_s, body.time_s, axis) for axis in body.R_cam_gyro @ body.accel_m_s2.T])
+    return interpolate_vectors(time_s, body.time_s, (body.R_cam_gyro @ body.accel_m_s2.T).T)
