@@ -3,18 +3,17 @@
 from __future__ import annotations
 
 import os
-from collections.abc import Iterable
+from collections.abc import Iterable, Iterator
 from contextlib import ExitStack, suppress
 from pathlib import Path
-from types import TracebackType
-from typing import Self
 
+from stabilize.files.contexts import GeneratorContext
 from stabilize.files.locks import IS_WINDOWS
 from stabilize.files.reading import PathLike
 from stabilize.files.writing import pending_file, provisional_file
 
 
-class Recording:
+class Recording(GeneratorContext):
     """A context manager around a file that another writer, such as a muxer, appends to.
 
     The file is temporary, like a `pending_file`, only while it holds nothing but its header. With the first content it
@@ -36,12 +35,21 @@ class Recording:
         self._head_bytes = 0
         self._head = b""
 
-    def __enter__(self) -> Self:
-        with ExitStack() as stack:
-            self.path = stack.enter_context(self._pending)
-            self._file = self.path.open("r+b", buffering=0)
-            self._unnamed = stack.pop_all()
-        return self
+    def _run(self) -> Iterator[None]:
+        with ExitStack() as self._unnamed:
+            self.path = self._unnamed.enter_context(self._pending)
+            with self.path.open("r+b", buffering=0) as self._file:
+                try:
+                    yield
+                except BaseException:
+                    if self.is_kept:
+                        with suppress(OSError):  # the first error is the one to report
+                            self._file.truncate(self._valid_bytes)
+                            self._file.seek(0)
+                            self._file.write(self._head)
+                    raise
+                if self.is_kept:
+                    os.fsync(self._file.fileno())
 
     def checkpoint(self) -> None:
         """Note that the file is valid up to its present end. The first call is for the header alone."""
@@ -56,18 +64,3 @@ class Recording:
         """Remember the start of the file, before the writer changes it to point to an index that may not fit."""
         self._file.seek(0)
         self._head = self._file.read(self._head_bytes)
-
-    def __exit__(
-        self, kind: type[BaseException] | None, error: BaseException | None, trace: TracebackType | None
-    ) -> None:
-        with self._file:
-            if not self.is_kept:
-                self._file.close()
-                self._unnamed.__exit__(kind, error, trace)
-            elif kind is None:
-                os.fsync(self._file.fileno())
-            else:
-                with suppress(OSError):  # the first error is the one to report
-                    self._file.truncate(self._valid_bytes)
-                    self._file.seek(0)
-                    self._file.write(self._head)

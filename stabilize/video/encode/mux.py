@@ -10,13 +10,13 @@ from datetime import timedelta
 from fractions import Fraction
 from functools import partial
 from pathlib import Path
-from types import TracebackType
-from typing import Any, Self
+from typing import Any
 
 import av
 
 from stabilize.errors import OutputError, file_errors
 from stabilize.files import check_target, pending_file
+from stabilize.files.contexts import GeneratorContext
 from stabilize.files.errors import DISK_FULL
 from stabilize.files.recording import Recording
 from stabilize.notes import output as output_notes
@@ -42,7 +42,7 @@ from stabilize.video.probe import MediaInfo
 from stabilize.video.tracks import FileTracks
 
 
-class OutputFile:
+class OutputFile(GeneratorContext):
     """An output file, as a context manager. Its video packets come from `encoder` or from one with the same settings.
 
     At the end of the context the file is completed and renamed; on an exception it is removed. The other tracks come
@@ -63,47 +63,57 @@ class OutputFile:
         self._notes = plan.warnings
         self._date = embedded_date(plan.info, plan.container, plan.encoding)
         self._packets = 0
-        self._copy: TrackCopy | None = None
+        self._track_notes: list[Note] = []
         self._recording: Recording | None = None
 
     @property
     def warnings(self) -> tuple[Note, ...]:
         """What was lost or converted so far."""
-        return (*self._notes, *(self._copy.warnings if self._copy else ()))
+        return (*self._notes, *self._track_notes)
 
     def dry_run(self) -> None:
         """Write a header to memory, so that a refusal by encoder or muxer comes before any work is done."""
-        with ExitStack() as stack:
-            stack.enter_context(output_errors(self.target))
+        with output_errors(self.target), ExitStack() as stack:
             self._open(stack, io.BytesIO())
         del self._output, self.encoder
-        self._copy = None
 
-    def __enter__(self) -> Self:
-        with output_errors(self.target), file_errors(), ExitStack() as stack:
-            files = self.target, [self._plan.info.path], self._plan.overwrite
-            if self._plan.is_recording:
-                self._recording = stack.enter_context(Recording(*files))
-            self._pending = self._recording.path if self._recording else stack.enter_context(pending_file(*files))
-            source, copy = self._open(stack, str(self._pending))
-            if self._recording:
-                self._recording.checkpoint()
-            if self._plan.info.is_part:
-                ends_s = (float(self._plan.info.pace.filmed(end_s)) for end_s in trim_range_s(self._plan.info))
-                copy.start(FileTracks(source.container, copy.indices, *ends_s))
-            elif isinstance(self._source, OpenInput):
-                source.tracks.indices = copy.indices
-                copy.start(source.tracks)
-            else:
-                copy.start(FileTracks(source.container, copy.indices))
-            stack.push(self._finish)
-            self._stack = stack.pop_all()
-        return self
+    def _run(self) -> Iterator[None]:
+        with ExitStack() as stack:
+            with self._errors():
+                pending = self._start(stack)
+            try:
+                yield  # the caller's own errors, such as read errors, are not converted
+            finally:
+                if self._recording:
+                    with self._errors():
+                        self._recording.save_head()
+            with self._errors(), stack:  # closing the stack renames the file, which may fail too
+                self._finish(self._recording.path if self._recording else pending)
+
+    def _start(self, stack: ExitStack) -> Path:
+        """Create the file, write its header, and connect the other tracks to their source. Returns its path."""
+        info = self._plan.info
+        files = self.target, [info.path], self._plan.overwrite
+        if self._plan.is_recording:
+            self._recording = stack.enter_context(Recording(*files))
+        pending = self._recording.path if self._recording else stack.enter_context(pending_file(*files))
+        source, copy = self._open(stack, str(pending))
+        self._copy, self._track_notes = copy, copy.warnings
+        if self._recording:
+            self._recording.checkpoint()
+        if info.is_part:
+            ends_s = (float(info.pace.filmed(end_s)) for end_s in trim_range_s(info))
+            copy.start(FileTracks(source.container, copy.indices, *ends_s))
+        elif isinstance(self._source, OpenInput):
+            source.tracks.indices = copy.indices
+            copy.start(source.tracks)
+        else:
+            copy.start(FileTracks(source.container, copy.indices))
+        return pending
 
     def _open(self, stack: ExitStack, file: Any) -> tuple[OpenInput, TrackCopy]:
         info, container = self._plan.info, self._plan.container
-        shared = self._source if isinstance(self._source, OpenInput) else None
-        source = shared or stack.enter_context(reopen(info))
+        source = self._source if isinstance(self._source, OpenInput) else stack.enter_context(reopen(info))
         is_late = self._plan.has_late_audio
         output = open_output(file, info, container, self._plan.is_recording, late_audio=is_late)
         self._output = stack.enter_context(output)
@@ -112,20 +122,11 @@ class OutputFile:
             self.encoder.stream.codec_context.max_b_frames = 0
         if source.container is not None:
             copy_tags(self._output, self.encoder.stream, source.container, info, container)
-        self._copy = TrackCopy(source.container, self._output, info, container, self._plan.is_recording)
+        copy = TrackCopy(source.container, self._output, info, container, self._plan.is_recording)
         self.encoder.open_device()
         with ordinary_scheduling(), self.encoder.allocation_errors():
             self._output.start_encoding()
-        return source, self._copy
-
-    def __exit__(
-        self, kind: type[BaseException] | None, error: BaseException | None, trace: TracebackType | None
-    ) -> None:
-        if kind is not None:  # the caller's own error, such as a read error
-            self._stack.__exit__(kind, error, trace)
-            return
-        with self._errors():
-            self._stack.__exit__(None, None, None)
+        return source, copy
 
     @contextmanager
     def _errors(self) -> Iterator[None]:
@@ -139,7 +140,6 @@ class OutputFile:
 
     def write(self, packets: Iterable[Any]) -> None:
         """Write video packets, in decoding order, and the packets of other tracks that belong before them."""
-        assert self._copy is not None
         info = self._plan.info
         with self._errors():
             for packet in packets:
@@ -157,24 +157,16 @@ class OutputFile:
         elapsed_s = float(pace.filmed(packet.pts * packet.time_base + origin_s) - pace.filmed(origin_s))
         return with_payload(packet, add_mdpm_date(bytes(packet), self._date + timedelta(seconds=elapsed_s)))
 
-    def _finish(
-        self, kind: type[BaseException] | None, error: BaseException | None, trace: TracebackType | None
-    ) -> None:
-        if self._recording:
-            self._recording.save_head()
-        if kind is not None:
-            return
+    def _finish(self, file: Path) -> None:
         if not self._packets:
             raise OutputError(f"{self.target}: not written, because there were no frames")
-        assert self._copy is not None
         self._copy.finish()
         self._output.close()
-        self._notes += tuple(output_notes.metadata_not_written(name) for name in self._complete())
+        self._notes += tuple(output_notes.metadata_not_written(name) for name in self._complete(file))
 
-    def _complete(self) -> Iterator[str]:
+    def _complete(self, file: Path) -> Iterator[str]:
         """Write what PyAV cannot pass to the muxer into the finished file. Yields what there is no room for."""
         info, container = self._plan.info, self._plan.container
-        file = self._recording.path if self._recording else self._pending
         aspect, light = info.video.sample_aspect_ratio, info.video.marks.ambient_light
         stereo = info.video.stereo
         of_display = aspect / Fraction(*stereo.counts) if stereo else aspect  # Matroska's display is that of one eye
@@ -195,7 +187,6 @@ class OutputFile:
                 add_tag(file, key, text)  # a failure loses nothing that the input had
 
     def _complete_sphere(self, file: Path) -> Iterator[str]:
-        assert self._copy is not None
         video, container = self._plan.info.video, self._plan.container
         view_deg = video.marks.initial_view_deg  # Matroska has it in a tag
         mark_sphere = partial(add_sphere, initial_view_deg=view_deg) if container.is_quicktime else set_sphere

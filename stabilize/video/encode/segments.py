@@ -11,11 +11,10 @@ import json
 import os
 import struct
 from collections.abc import Callable, Iterable, Iterator
-from contextlib import ExitStack, contextmanager
+from contextlib import contextmanager
 from dataclasses import asdict, dataclass, replace
 from pathlib import Path
-from types import TracebackType
-from typing import Any, BinaryIO, Self, get_args
+from typing import Any, BinaryIO, get_args
 
 import av
 import numpy as np
@@ -24,6 +23,7 @@ from numpy.typing import NDArray
 
 from stabilize.errors import InputError, UsageError, file_errors
 from stabilize.files import pending_file
+from stabilize.files.contexts import GeneratorContext
 from stabilize.files.reading import PathLike, local_file
 from stabilize.settings import EncodeConfig
 from stabilize.video.encode.encoder import FrameEncoder
@@ -60,7 +60,7 @@ class SegmentHead:
     """Codec configuration, in hexadecimal."""
 
 
-class SegmentWriter:
+class SegmentWriter(GeneratorContext):
     """Encodes consecutive frames of an output to a segment file, as a context manager.
 
     `plan` is that of the joined file. Frames are passed as to `VideoWriter`. Raises `OutputError` if the file cannot be
@@ -71,40 +71,28 @@ class SegmentWriter:
         self._segment = Path(os.path.abspath(segment))
         self._plan = plan
 
-    def __enter__(self) -> Self:
-        with ExitStack() as stack:
-            stack.enter_context(output_errors(self._segment))
-            stack.enter_context(file_errors())
-            source = self._plan.info.path
-            pending = pending_file(self._segment, [source], overwrite=True)  # a lost worker may have left it
-            self._file: BinaryIO = stack.enter_context(stack.enter_context(pending).open("wb"))
-            self._encoder = stack.enter_context(_open_encoder(self._plan))
-            head = json.dumps(asdict(_head(self._plan, self._encoder))).encode()
-            self._file.write(_MAGIC + head + b"\n")
-            stack.push(self._finish)
-            self._stack = stack.pop_all()
-        return self
-
-    def __exit__(
-        self, kind: type[BaseException] | None, error: BaseException | None, trace: TracebackType | None
-    ) -> None:
-        try:
-            self._stack.__exit__(kind, error, trace)
-        finally:
-            del self._encoder  # before that of the next segment opens: a device has few sessions
+    def _run(self) -> Iterator[None]:
+        with (
+            output_errors(self._segment),
+            file_errors(),
+            # A lost worker may have left the file.
+            pending_file(self._segment, [self._plan.info.path], overwrite=True) as pending,
+            pending.open("wb") as self._file,
+            _open_encoder(self._plan) as self._encoder,
+        ):
+            try:
+                head = json.dumps(asdict(_head(self._plan, self._encoder))).encode()
+                self._file.write(_MAGIC + head + b"\n")
+                yield
+                self._write_packets(self._encoder.finish() if self._encoder.frames else ())
+                self._file.write(_END)
+            finally:
+                del self._encoder  # before that of the next segment opens: a device has few sessions
 
     def write(self, frame: Frame) -> None:
         """Encode a frame. Raises `ValueError` like `VideoWriter.write`."""
         with output_errors(self._segment):
             self._write_packets(self._encoder.encode(frame))
-
-    def _finish(
-        self, kind: type[BaseException] | None, error: BaseException | None, trace: TracebackType | None
-    ) -> None:
-        if kind is None:
-            with output_errors(self._segment):
-                self._write_packets(self._encoder.finish() if self._encoder.frames else ())
-                self._file.write(_END)
 
     def _write_packets(self, packets: Iterable[Any]) -> None:
         for packet in packets:

@@ -2,11 +2,10 @@
 
 from __future__ import annotations
 
-from contextlib import ExitStack
+from collections.abc import Iterator
 from dataclasses import replace
-from types import TracebackType
-from typing import Self
 
+from stabilize.files.contexts import GeneratorContext
 from stabilize.files.reading import PathLike
 from stabilize.notes.note import Note
 from stabilize.settings import EncodeConfig
@@ -18,7 +17,7 @@ from stabilize.video.frame import Frame
 from stabilize.video.probe import MediaInfo, probe
 
 
-class VideoWriter:
+class VideoWriter(GeneratorContext):
     """Writes the processed frames of `source`, with its other tracks, to `target`. A context manager.
 
     At the end of the context the file is completed and renamed; on an exception it is removed. Frames have strictly
@@ -60,29 +59,17 @@ class VideoWriter:
         """Write a header to memory, so that a refusal by encoder or muxer comes before any work is done."""
         self._file.dry_run()
 
-    def __enter__(self) -> Self:
+    def _run(self) -> Iterator[None]:
         log_encoding(self.plan, self._config)
-        with ExitStack() as stack:
-            stack.enter_context(self._file)
-            stack.push(self._finish)
-            self._stack = stack.pop_all()
-        return self
-
-    def __exit__(
-        self, kind: type[BaseException] | None, error: BaseException | None, trace: TracebackType | None
-    ) -> None:
-        self._stack.__exit__(kind, error, trace)
+        with self._file:
+            yield
+            if self.frames:
+                with output_errors(self._file.target):
+                    packets = self._file.encoder.finish()
+                self._file.write(packets)
 
     def write(self, frame: Frame) -> None:
         """Encode a frame. Raises `ValueError` for a pts that does not increase or another frame size."""
         with output_errors(self._file.target):
             packets = self._file.encoder.encode(frame)
         self._file.write(packets)
-
-    def _finish(
-        self, kind: type[BaseException] | None, error: BaseException | None, trace: TracebackType | None
-    ) -> None:
-        if kind is None and self.frames:
-            with output_errors(self._file.target):
-                packets = self._file.encoder.finish()
-            self._file.write(packets)

@@ -6,7 +6,6 @@ import os
 from collections.abc import Iterator
 from contextlib import ExitStack, contextmanager
 from pathlib import Path
-from types import TracebackType
 from typing import Self
 
 from stabilize.notes import output as output_notes
@@ -37,14 +36,12 @@ class Y4mOutput:
             # Without a buffer, which could not be closed while a reader stalls.
             self._stream = stack.enter_context(os.fdopen(os.dup(1), "wb", buffering=0))
             write_all(self._stream, self._line + b"\n")
-            self._stack = stack.pop_all()
+            stack.pop_all()
         return self
 
-    def __exit__(
-        self, kind: type[BaseException] | None, error: BaseException | None, trace: TracebackType | None
-    ) -> None:
+    def __exit__(self, *_: object) -> None:
         with _pipe_errors():
-            self._stack.__exit__(kind, error, trace)
+            self._stream.close()
 
     def write(self, frame: Frame) -> None:
         if frame.layout.name.replace("yuvj", "yuv") != self._format:  # the same samples: the range is in the header
