@@ -13,11 +13,11 @@ from typing import BinaryIO
 from stabilize.errors import InputError
 from stabilize.files.reading import PathLike
 from stabilize.files.videos import is_mp4_truncated
+from stabilize.video.metadata.matroska import read_element
 from stabilize.video.y4m import FRAME, LINE_BYTES_MAX, parse_header, plain_frame
 
 _SEGMENT, _CUES = b"\x18\x53\x80\x67", b"\x1c\x53\xbb\x6b"
 _FRAME_ELEMENTS = (b"\x1f\x43\xb6\x75", b"\xa0", b"\xa3")  # Cluster, BlockGroup, SimpleBlock
-_EBML_HEADER_BYTES = 12  # the longest ID and size
 _RIFF_UNKNOWN_SIZE = 0xFFFFFFFF  # written to a pipe
 _TS_LAYOUTS = ((188, 0), (192, 4), (204, 0))  # packet size and position of the sync byte: plain, AVCHD, DVB
 _TS_SYNC, _TS_PACKETS_PROBED = b"G", 8
@@ -36,7 +36,7 @@ def is_truncated(path: PathLike, demuxer: str) -> bool:
 def _is_matroska_truncated(file: BinaryIO, size: int) -> bool:
     """Walk the elements up to the one that the file ends in. Live recordings have elements of unknown size."""
     is_short, position = False, 0
-    while element := _ebml_element(file, position):
+    while element := read_element(file, position):
         name, start, end = element
         if name == _SEGMENT and end is not None:
             if end <= size:
@@ -47,19 +47,6 @@ def _is_matroska_truncated(file: BinaryIO, size: int) -> bool:
         else:
             position = start if end is None else end
     return is_short
-
-
-def _ebml_element(file: BinaryIO, position: int) -> tuple[bytes, int, int | None] | None:
-    """Return an element's ID and its body's start and end (None if unknown); None if no header is there."""
-    file.seek(position)
-    header = file.read(_EBML_HEADER_BYTES)
-    name_bytes = 9 - header[0].bit_length() if header else len(header)
-    if name_bytes >= len(header) or not header[name_bytes]:
-        return None
-    size_bytes = 9 - header[name_bytes].bit_length()
-    unknown, start = (1 << 7 * size_bytes) - 1, position + name_bytes + size_bytes
-    length = int.from_bytes(header[name_bytes : name_bytes + size_bytes], "big") & unknown
-    return header[:name_bytes], start, None if length == unknown else start + length
 
 
 def _is_avi_truncated(file: BinaryIO, size: int) -> bool:

@@ -7,11 +7,13 @@ reserved by spaces after the name of the track.
 
 from __future__ import annotations
 
+import io
 import struct
 import zlib
 from collections.abc import Callable, Iterator
 from fractions import Fraction
 from pathlib import Path
+from typing import BinaryIO
 
 from stabilize.video.metadata.side_data import Pose
 
@@ -23,6 +25,7 @@ _EQUIRECTANGULAR, _NO_BOUNDS = (b"\x76\x71", b"\x01"), (b"\x76\x72", bytes(20))
 _POSE = b"\x76\x73", b"\x76\x74", b"\x76\x75"  # yaw, pitch, roll
 PROJECTION_ROOM = " " * 64
 _HEAD_BYTES = 1 << 22  # Tracks ends within these, unless a codec header is unusually large
+_HEADER_BYTES_MAX = 12  # of an element: the longest ID and size
 _DISPLAY_SIDE_MAX = 0xFFFF  # a display size is written with two bytes per side
 Elements = list[tuple[bytes, bytes]]  # (ID, body) of EBML elements
 
@@ -103,17 +106,25 @@ def _set_display_size(video: Elements, aspect: Fraction) -> bytes:
     return _encode([part for part in video if part[0] not in old] + new)
 
 
-def _iter_elements(data: bytes, start: int) -> Iterator[tuple[bytes, int, int]]:
-    """Yield (ID, start, end) of the bodies of consecutive elements."""
-    while start < len(data) and data[start]:
-        name_end = start + 9 - data[start].bit_length()
-        if name_end >= len(data) or not data[name_end]:
-            return
-        width = 9 - data[name_end].bit_length()
-        body = name_end + width
-        size = int.from_bytes(data[name_end:body], "big") & ((1 << 7 * width) - 1)
-        yield data[start:name_end], body, body + size
-        start = body + size
+def read_element(file: BinaryIO, position: int) -> tuple[bytes, int, int | None] | None:
+    """Return an EBML element's ID and its body's start and end (None if unknown); None if no header is there."""
+    file.seek(position)
+    header = file.read(_HEADER_BYTES_MAX)
+    name_bytes = 9 - header[0].bit_length() if header else 0
+    if name_bytes >= len(header) or not header[name_bytes]:
+        return None
+    size_bytes = 9 - header[name_bytes].bit_length()
+    unknown, start = (1 << 7 * size_bytes) - 1, position + name_bytes + size_bytes
+    length = int.from_bytes(header[name_bytes : name_bytes + size_bytes], "big") & unknown
+    return header[:name_bytes], start, None if length == unknown else start + length
+
+
+def _iter_elements(data: bytes, position: int) -> Iterator[tuple[bytes, int, int]]:
+    """Yield (ID, start, end) of the bodies of consecutive elements. One of unknown size extends to the end."""
+    while element := read_element(io.BytesIO(data), position):
+        name, start, end = element
+        position = end or len(data)
+        yield name, start, position
 
 
 def _children(body: bytes) -> Elements:

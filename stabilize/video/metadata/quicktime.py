@@ -6,6 +6,7 @@ The boxes of an audio track can also be read.
 
 from __future__ import annotations
 
+import io
 import math
 import os
 import struct
@@ -80,7 +81,8 @@ def add_sphere(path: Path, pose_deg: Pose, initial_view_deg: Pose = NO_POSE) -> 
 def _insert_spherical(box: bytes, entry: bytes) -> bytes:
     """Return the body of a video sample entry with a box of Spherical Video V2 in its place."""
     fields, boxes = entry[:_VIDEO_ENTRY_BYTES], entry[_VIDEO_ENTRY_BYTES:]
-    position = next((start for kind, start, _ in _boxes(boxes) if kind in _LAST_VIDEO_BOXES), len(boxes))
+    last = (body.start - _HEAD.size for kind, body in stored_boxes(io.BytesIO(boxes)) if kind in _LAST_VIDEO_BOXES)
+    position = next(last, len(boxes))
     return fields + boxes[:position] + box + boxes[position:]
 
 
@@ -89,9 +91,8 @@ def read_spherical_v1(path: Path) -> str:
     if not os.path.isfile(path):
         return ""
     with path.open("rb") as file:
-        movie = _find(file, range(os.fstat(file.fileno()).st_size), (b"moov",))
-        tracks = (body for kind, body in _stored_boxes(file, movie) if kind == b"trak")
-        bodies = (_read(file, body) for track in tracks for kind, body in _stored_boxes(file, track) if kind == b"uuid")
+        boxes = (box for track in _tracks(file) for box in stored_boxes(file, track))
+        bodies = (_read(file, body) for kind, body in boxes if kind == b"uuid")
         document = next((body for body in bodies if body.startswith(_SPHERICAL_V1_UUID)), b"")
     return document.removeprefix(_SPHERICAL_V1_UUID).decode(errors="replace")
 
@@ -117,22 +118,31 @@ def read_audio_box(path: Path, number: int, kind: bytes) -> bytes:
 
 def _audio_track(file: BinaryIO, number: int) -> tuple[int, range] | None:
     """Return the index of an audio track among all tracks, and the offsets of its body."""
-    movie = _find(file, range(os.fstat(file.fileno()).st_size), (b"moov",))
-    tracks = enumerate(body for kind, body in _stored_boxes(file, movie) if kind == b"trak")
+    tracks = enumerate(_tracks(file))
     audio = (track for track in tracks if _read(file, _find(file, track[1], (b"mdia", b"hdlr"))[8:12]) == b"soun")
     return next(islice(audio, number, None), None)
+
+
+def _tracks(file: BinaryIO) -> Iterator[range]:
+    """Yield the offsets of the body of each track."""
+    movie = next((body for kind, body in stored_boxes(file) if kind == b"moov"), range(0))
+    return (body for kind, body in stored_boxes(file, movie) if kind == b"trak")
 
 
 def _find(file: BinaryIO, body: range, place: tuple[bytes, ...]) -> range:
     """Return the offsets of the content of the first box at `place` within a body; empty if there is none."""
     for wanted in place:
-        found = (inner for kind, inner in _stored_boxes(file, body) if wanted in (kind, b""))
+        found = (inner for kind, inner in stored_boxes(file, body) if wanted in (kind, b""))
         body = next(found, range(0))[_FIELDS_BYTES.get(wanted, 0) :]
     return body
 
 
-def _stored_boxes(file: BinaryIO, rest: range) -> Iterator[tuple[bytes, range]]:
-    """Yield the kind and the offsets of the body of consecutive boxes, up to the first damaged one."""
+def stored_boxes(file: BinaryIO, within: range | None = None) -> Iterator[tuple[bytes, range]]:
+    """Yield the kind and the offsets of the body of consecutive boxes, up to the first damaged one.
+
+    `within` are the offsets of the box that holds them; by default they are those of the whole file.
+    """
+    rest = range(file.seek(0, os.SEEK_END)) if within is None else within
     for _ in range(_BOXES_MAX):
         head = _read(file, rest[:16])
         size = int.from_bytes(head[:4]) or len(rest)
@@ -154,16 +164,10 @@ def _add(path: Path, place: tuple[bytes, ...], new: bytes, track: int = 0) -> bo
 
 def _edit(path: Path, place: tuple[bytes, ...], edit: Callable[[bytes], bytes], track: int = 0) -> bool:
     with path.open("r+b") as file:
-        start = size = 0
-        kind = b""
-        while head := file.read(16):  # boxes up to the last one
-            start += size
-            size, kind = _HEAD.unpack_from(head)
-            size = struct.unpack_from(">Q", head, 8)[0] if size == 1 else size
-            file.seek(start + size)
+        *_, (kind, movie) = stored_boxes(file)
         if kind != b"moov":
             return False
-        file.seek(start)
+        start = file.seek(movie.start - _HEAD.size)
         changed = _with(file.read(), place, edit, track)
         file.seek(start)
         file.write(changed)
@@ -177,22 +181,13 @@ def _with(data: bytes, place: tuple[bytes, ...], edit: Callable[[bytes], bytes],
     """
     if not place:
         return edit(data)
-    matching = (box for box in _boxes(data) if place[0] in (box[0], b""))
+    matching = (box for box in stored_boxes(io.BytesIO(data)) if place[0] in (box[0], b""))
     if found := next(islice(matching, track if place[0] == b"trak" else 0, None), None):
-        kind, start, end = found
-        inside = start + 8 + _FIELDS_BYTES.get(kind, 0)
-        body = data[start + 8 : inside] + _with(data[inside:end], place[1:], edit, track)
-        return data[:start] + _box(kind, body) + data[end:]
+        kind, body = found
+        inside = body.start + _FIELDS_BYTES.get(kind, 0)
+        changed = data[body.start : inside] + _with(data[inside : body.stop], place[1:], edit, track)
+        return data[: body.start - _HEAD.size] + _box(kind, changed) + data[body.stop :]
     return data + _box(place[0], _with(b"", place[1:], edit))
-
-
-def _boxes(data: bytes) -> Iterator[tuple[bytes, int, int]]:
-    """Yield (kind, start, end) of consecutive boxes."""
-    start = 0
-    while start + 8 <= len(data):
-        size, kind = _HEAD.unpack_from(data, start)
-        yield kind, start, start + size
-        start += max(size, 8)
 
 
 def _box(kind: bytes, body: bytes) -> bytes:

@@ -7,10 +7,12 @@ in drop-frame recordings too. The `NonRealTimeMeta` document, in the file's top-
 from __future__ import annotations
 
 import re
-import struct
 from contextlib import suppress
 from fractions import Fraction
+from itertools import islice
 from pathlib import Path
+
+from stabilize.video.metadata.quicktime import stored_boxes
 
 _BOXES_MAX = 64  # top-level boxes that are examined; a camera writes about five
 _META_BYTES_MAX = 1 << 22  # the document has a few kB, but the box may also hold a thumbnail
@@ -46,20 +48,12 @@ def with_drop_frame_flag(timecode: str, rate: Fraction, path: Path) -> str:
 
 def _read_meta_box(path: Path) -> bytes:
     """Return the start of an MP4 file's top-level `meta` box; empty if there is none or the file is damaged."""
-    with suppress(OSError, struct.error):
+    with suppress(OSError):
         if not path.is_file():  # a pipe cannot be read twice
             return b""
-        start, file_size = 0, path.stat().st_size
         with path.open("rb") as file:
-            for _ in range(_BOXES_MAX):
-                file.seek(start)
-                size, kind = struct.unpack(">I4s", file.read(8))
-                if size == 1:  # a 64-bit size follows
-                    (size,) = struct.unpack(">Q", file.read(8))
-                end = start + size if size else file_size
-                if not file.tell() <= end <= file_size:
-                    break
+            for kind, body in islice(stored_boxes(file), _BOXES_MAX):
                 if kind == b"meta":
-                    return file.read(min(end - file.tell(), _META_BYTES_MAX))
-                start = end
+                    file.seek(body.start)
+                    return file.read(min(len(body), _META_BYTES_MAX))
     return b""
