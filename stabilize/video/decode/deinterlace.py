@@ -5,7 +5,7 @@ The filter needs both neighbours of a frame, so reading a range begins one frame
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator, Mapping
 from contextlib import suppress
 from dataclasses import dataclass
 from fractions import Fraction
@@ -42,27 +42,33 @@ def deinterlace_frames(
 
     Each output frame depends on its input frame and both neighbours; the very first has no previous one.
     """
+    mode = "send_field" if interlacing.per_field else "send_frame"
+    halves = 2 // interlacing.ticks  # the filter counts in half the time base of its input
+    for frame in filter_frames(frames, time_base, {"bwdif": f"mode={mode}:parity={interlacing.order}:deint=all"}):
+        frame.duration = (frame.duration or 0) // halves
+        yield frame.pts // halves, frame
+
+
+def filter_frames(
+    frames: Iterable[tuple[int, Any]], time_base: Fraction, filters: Mapping[str, str | None]
+) -> Iterator[Any]:
+    """Pass (pts, av.VideoFrame) through FFmpeg's `filters`, given with their options. The pixel format is kept."""
     graph: Any = None
     for pts, frame in frames:
-        graph = graph or _graph(frame, time_base, interlacing)
+        if graph is None:
+            graph = av.filter.Graph()
+            graph.link_nodes(
+                graph.add_buffer(width=frame.width, height=frame.height, format=frame.format, time_base=time_base),
+                *(graph.add(name, options) for name, options in filters.items()),
+                graph.add("format", f"pix_fmts={frame.format.name}"),  # bwdif has no formats with interleaved chroma
+                graph.add("buffersink"),
+            ).configure()
         frame.pts, frame.time_base = pts, time_base
         graph.vpush(frame)
-        yield from _pictures(graph, interlacing)
+        yield from pull_frames(graph)
     if graph is not None:
         graph.vpush(None)
-        yield from _pictures(graph, interlacing)
-
-
-def _graph(frame: Any, time_base: Fraction, interlacing: Interlacing) -> Any:
-    graph = av.filter.Graph()
-    mode = "send_field" if interlacing.per_field else "send_frame"
-    graph.link_nodes(
-        graph.add_buffer(width=frame.width, height=frame.height, format=frame.format, time_base=time_base),
-        graph.add("bwdif", f"mode={mode}:parity={interlacing.order}:deint=all"),
-        graph.add("format", f"pix_fmts={frame.format.name}"),  # it has no formats with interleaved chroma
-        graph.add("buffersink"),
-    ).configure()
-    return graph
+        yield from pull_frames(graph)
 
 
 def pull_frames(graph: Any) -> Iterator[Any]:
@@ -70,11 +76,3 @@ def pull_frames(graph: Any) -> Iterator[Any]:
     with suppress(av.BlockingIOError, av.EOFError):
         while True:
             yield graph.vpull()
-
-
-def _pictures(graph: Any, interlacing: Interlacing) -> Iterator[tuple[int, Any]]:
-    """Those that are ready; the filter counts in half the time base of its input."""
-    halves = 2 // interlacing.ticks
-    for picture in pull_frames(graph):
-        picture.duration = (picture.duration or 0) // halves
-        yield picture.pts // halves, picture

@@ -10,14 +10,14 @@ import logging
 from collections import Counter
 from dataclasses import replace
 from fractions import Fraction
-from typing import Any, cast
+from typing import cast
 
 import av
 
 from stabilize.core import UInt8
 from stabilize.notes import input as input_notes
 from stabilize.settings import DecodeConfig
-from stabilize.video.decode.deinterlace import Interlacing, Order, pull_frames
+from stabilize.video.decode.deinterlace import Interlacing, Order, filter_frames
 from stabilize.video.decode.trim import sample_frames
 from stabilize.video.probe import MediaInfo, VideoInfo
 
@@ -90,17 +90,6 @@ def _shown_order(info: MediaInfo) -> str:
 
 def _count(grays: list[UInt8], kind: str) -> int:
     """How many of these frames FFmpeg's filter idet takes for such."""
-    graph: Any = av.filter.Graph()
-    height, width = grays[0].shape
-    graph.link_nodes(
-        graph.add_buffer(width=width, height=height, format=av.VideoFormat("gray"), time_base=Fraction(1, 25)),
-        graph.add("idet"),
-        graph.add("metadata", f"mode=select:key=lavfi.idet.multiple.current_frame:value={kind}"),
-        graph.add("buffersink"),
-    ).configure()
-    for number, gray in enumerate(grays):
-        frame = av.VideoFrame.from_ndarray(gray, "gray")
-        frame.pts, frame.time_base = number, Fraction(1, 25)
-        graph.vpush(frame)
-    graph.vpush(None)
-    return sum(1 for _ in pull_frames(graph))
+    frames = (av.VideoFrame.from_ndarray(gray, "gray") for gray in grays)
+    filters = {"idet": None, "metadata": f"mode=select:key=lavfi.idet.multiple.current_frame:value={kind}"}
+    return sum(1 for _ in filter_frames(enumerate(frames), Fraction(1, 25), filters))
