@@ -42,17 +42,24 @@ class Outlet(io.RawIOBase):
 
     def write(self, data: object) -> int:
         view = memoryview(data)  # type: ignore[arg-type]
-        while self.failure is None:
+        if self.failure is None:
             try:
-                with pipe_errors():
-                    written = self._raw.write(view)
+                write_all(self._raw, view)
             except OSError as error:
                 self.failure = error
-            else:
-                if written is not None:
-                    return written
-                select.select([], [self], [])  # non-blocking and full
         return view.nbytes
+
+
+def write_all(stream: io.RawIOBase, data: bytes | memoryview) -> None:
+    """Write all data to a stream that may be non-blocking or accept partial writes."""
+    rest = memoryview(data)
+    while rest:
+        with pipe_errors():
+            written = stream.write(rest)
+        if written is None:  # non-blocking and full
+            select.select([], [stream], [])
+        else:
+            rest = rest[written:]
 
 
 @contextmanager

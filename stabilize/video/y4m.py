@@ -7,7 +7,6 @@ passed through unchanged, including its colour tags.
 from __future__ import annotations
 
 import re
-import select
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass
 from fractions import Fraction
@@ -19,7 +18,7 @@ from av.codec.codec import find_best_pix_fmt_of_list
 from stabilize.core import FrameGeometry
 from stabilize.errors import InputError
 from stabilize.files.videos import MAX_PIXELS, MAX_SIDE
-from stabilize.terminal.streams import pipe_errors
+from stabilize.terminal.streams import write_all
 from stabilize.video.frame import Frame, PixelLayout, Plane
 from stabilize.video.metadata.colour import FULL_RANGE, LIMITED_RANGE
 from stabilize.video.pixel_formats import LAYOUTS
@@ -141,18 +140,6 @@ def write_frame(stream: RawIOBase, frame: Frame) -> None:
     write_all(stream, FRAME + b"\n")
     for plane in frame.planes:
         write_all(stream, _bytes(np.ascontiguousarray(plane)))
-
-
-def write_all(stream: RawIOBase, data: bytes | memoryview) -> None:
-    """Write all data to a stream that may be non-blocking or accept partial writes."""
-    rest = memoryview(data)
-    while rest:
-        with pipe_errors():
-            written = stream.write(rest)
-        if written is None:
-            select.select([], [stream], [])
-        else:
-            rest = rest[written:]
 
 
 def _bytes(plane: Plane) -> memoryview:

@@ -10,6 +10,7 @@ from typing import Self
 
 from stabilize.notes import output as output_notes
 from stabilize.notes.note import Note
+from stabilize.terminal.streams import write_all
 from stabilize.video.buffers import convert_for_encoder, plane_views
 from stabilize.video.decode.open_input import OpenInput
 from stabilize.video.encode.mux import output_errors
@@ -17,7 +18,7 @@ from stabilize.video.frame import Frame
 from stabilize.video.metadata.colour import FULL_RANGE
 from stabilize.video.pixel_formats import LAYOUTS
 from stabilize.video.probe import MediaInfo
-from stabilize.video.y4m import Y4mHeader, header_of, nearest_format, resized_header, write_all, write_frame
+from stabilize.video.y4m import Y4mHeader, header_of, nearest_format, resized_header, write_frame
 
 
 class Y4mOutput:
