@@ -69,14 +69,13 @@ def convert_for_encoder(frame: Frame, pix_fmt: str, full_range: bool, target_ful
     layout = LAYOUTS[pix_fmt]
     same_range = full_range == target_full_range
     if frame.layout == layout and same_range:
-        return _reusable_buffer(frame) or _new_buffer(frame.planes, layout, frame.size)
+        return _buffer_of(frame)
     if len(frame.planes) == 1:
         return _with_neutral_chroma(frame, layout, full_range, target_full_range)
     if frame.layout.name.replace("yuvj", "yuv") == pix_fmt and same_range:
         return _new_buffer(frame.planes, layout, frame.size)
     ranges = ["JPEG" if full else "MPEG" for full in (full_range, target_full_range)]
-    source = _reusable_buffer(frame) or _new_buffer(frame.planes, frame.layout, frame.size)
-    return source.reformat(
+    return _buffer_of(frame).reformat(
         format=pix_fmt, interpolation="BICUBIC", threads=1, src_color_range=ranges[0], dst_color_range=ranges[1]
     )
 
@@ -102,13 +101,14 @@ def _black_and_white(bits: int, full_range: bool) -> tuple[int, int]:
     return (0, (1 << bits) - 1) if full_range else (16 << bits - 8, 235 << bits - 8)
 
 
-def _reusable_buffer(frame: Frame) -> Any:
-    """Return the av.VideoFrame behind a frame if the frame's planes are views of it, else None."""
+def _buffer_of(frame: Frame) -> Any:
+    """Return the av.VideoFrame behind a frame if the frame's planes are views of it, else a copy of them."""
     buffer = frame.buffer
-    if buffer is None or buffer.format.name != frame.layout.name or (buffer.width, buffer.height) != frame.size:
-        return None
-    pairs = zip(frame.planes, buffer.planes, strict=True)
-    return buffer if all(view.ctypes.data == plane.buffer_ptr for view, plane in pairs) else None
+    if buffer is not None and buffer.format.name == frame.layout.name and (buffer.width, buffer.height) == frame.size:
+        pairs = zip(frame.planes, buffer.planes, strict=True)
+        if all(view.ctypes.data == plane.buffer_ptr for view, plane in pairs):
+            return buffer
+    return _new_buffer(frame.planes, frame.layout, frame.size)
 
 
 def _new_buffer(planes: Any, layout: PixelLayout, size: tuple[int, int]) -> Any:

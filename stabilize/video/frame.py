@@ -44,6 +44,11 @@ class PixelLayout:
         return self.planes[-1].is_alpha
 
     @property
+    def chroma_shifts(self) -> tuple[int, int]:
+        """log2 of the horizontal and the vertical subsampling of chroma; 0 without chroma."""
+        return max((plane.width_shift, plane.height_shift) for plane in self.planes)
+
+    @property
     def dtype(self) -> np.dtype[Any]:
         """Type of the samples."""
         return np.dtype(np.uint8 if self.bits <= 8 else np.uint16)

@@ -6,8 +6,8 @@ import math
 import os
 import re
 import struct
+from collections import defaultdict
 from collections.abc import Iterator
-from contextlib import suppress
 from dataclasses import dataclass, field, replace
 from fractions import Fraction
 from pathlib import Path
@@ -32,9 +32,10 @@ from stabilize.video.decode.container import (
     is_cover,
     open_container,
     pick_video,
+    read_packets,
 )
 from stabilize.video.decode.deinterlace import Interlacing
-from stabilize.video.decode.timestamps import nominal_step, stated_rate
+from stabilize.video.decode.timestamps import stated_rate
 from stabilize.video.first_frame import display_rotation, frame_colour, may_show_bars
 from stabilize.video.frame import PixelLayout
 from stabilize.video.metadata.camera_date import camera_date_tags
@@ -253,26 +254,23 @@ class Sample:
 
 def describe(container: Any, stream: Any, path: PathLike, sample: Sample, size_bytes: int = 0) -> MediaInfo:
     """Describe an open container. Raises `InputError` for frames of an unusable size."""
-    descriptions = describe_streams(container)
+    file, descriptions = Path(path), defaultdict(StreamDescription, describe_streams(container))
     check_size(sample.decoded.width, sample.decoded.height, path)
     duration, demuxer = 0 if has_placeholder_length(stream) else container.duration or 0, container.format.name
-    video = _video_info(stream, sample, descriptions.get(stream.index, StreamDescription()))
-    video = replace(video, marks=with_spherical_v1(video.marks, _spherical_v1_document(stream, demuxer, Path(path))))
+    video = _video_info(stream, sample, descriptions[stream.index])
+    video = replace(video, marks=with_spherical_v1(video.marks, _spherical_v1_document(stream, demuxer, file)))
     return MediaInfo(
         path=Path(os.path.abspath(path)),
         container=demuxer,
         size_bytes=size_bytes,
         duration_s=duration / av.time_base if duration > 0 else 0.0,
         video=video,
-        tracks=tuple(
-            _track(s, descriptions.get(s.index, StreamDescription()).line, sample.starts_s, Path(path))
-            for s in container.streams
-        ),
+        tracks=tuple(_track(s, descriptions[s.index].line, sample.starts_s, file) for s in container.streams),
         chapters=tuple(_chapter(c) for c in container.chapters()),
-        metadata=camera_date_tags(container.metadata, Path(path), demuxer, video.codec, sample.key_frame),
+        metadata=camera_date_tags(container.metadata, file, demuxer, video.codec, sample.key_frame),
         origin=_origin(container, Fraction(stream.time_base), sample.tagged.pts or 0),
-        slow_motion_s=slow_motion_ranges(Path(path)),
-        timecode=start_timecode(container, stream, Path(path)),
+        slow_motion_s=slow_motion_ranges(file),
+        timecode=start_timecode(container, stream, file),
         may_start_with_bars=may_show_bars(sample.decoded),
     )
 
@@ -304,11 +302,14 @@ def _sample(container: Any, stream: Any, path: PathLike) -> Sample:
     size, key_frame = 0, b""
     starts_s: dict[int, Fraction] = {}
     for count, packet in enumerate(_packets(container, stream, starts_s), start=1):
-        key_frame = key_frame or (bytes(packet) if packet is not None and packet.is_keyframe else b"")
         tagged = tagged or _decode_first(default, packet)
         decoded = tagged if with_alpha is default else decoded or _decode_first(with_alpha, packet)
-        times += [packet.pts] if packet is not None and packet.pts is not None else []
-        size += packet.size if packet is not None else 0
+        if packet is not None:
+            size += packet.size
+            if packet.is_keyframe and not key_frame:
+                key_frame = bytes(packet)
+            if packet.pts is not None:
+                times.append(packet.pts)
         if decoded is not None and (count >= _SAMPLE_PACKETS or size > _SAMPLE_BYTES_MAX):
             times = sorted(times)[:-_REORDER_FRAMES_MAX]
             break
@@ -319,12 +320,11 @@ def _sample(container: Any, stream: Any, path: PathLike) -> Sample:
 
 def _packets(container: Any, stream: Any, starts_s: dict[int, Fraction]) -> Iterator[Any]:
     """Yield the packets of a stream, then None, and note where the others begin."""
-    with suppress(av.FFmpegError):  # truncated: use the packets before
-        for packet in container.demux():
-            if packet.size and packet.stream is stream:
-                yield packet
-            elif packet.size and packet.pts is not None:
-                starts_s.setdefault(packet.stream_index, packet.pts * Fraction(packet.time_base))
+    for packet in read_packets(container):
+        if packet.stream is stream:
+            yield packet
+        elif packet.pts is not None:
+            starts_s.setdefault(packet.stream_index, packet.pts * Fraction(packet.time_base))
     yield None
 
 
@@ -338,10 +338,11 @@ def _decode_first(decoder: Any, packet: Any) -> Any:
 def _video_info(stream: Any, sample: Sample, description: StreamDescription) -> VideoInfo:
     tagged, decoded = sample.tagged, sample.decoded
     side_data = frame_side_data(tagged)
-    matrix = side_data.get(SideData.DISPLAYMATRIX)
+    packed = side_data.get(SideData.DISPLAYMATRIX)
+    matrix = struct.unpack("=9i", packed) if packed else None
     # Convert to Fraction: arithmetic of PyAV 19's rationals rounds to 32 bits.
     time_base = Fraction(stream.time_base)
-    rate = Fraction(stated_rate(stream) or 1 / (nominal_step(stream) * time_base))
+    rate = Fraction(stated_rate(stream) or 1 / time_base)
     return VideoInfo(
         index=stream.index,
         codec=stream.codec_context.codec.canonical_name,
@@ -356,8 +357,8 @@ def _video_info(stream: Any, sample: Sample, description: StreamDescription) -> 
         frames=0 if has_placeholder_length(stream) else stream.frames or _frames_by_duration(stream, rate),
         start_s=float((stream.start_time or 0) * time_base),
         sample_aspect_ratio=Fraction(stream.sample_aspect_ratio or 1),
-        rotation=display_rotation(struct.unpack("=9i", matrix)) if matrix else 0,
-        display_matrix=struct.unpack("=9i", matrix) if matrix else None,
+        rotation=display_rotation(matrix) if matrix else 0,
+        display_matrix=matrix,
         colour=frame_colour(tagged, description.line, is_image=stream.codec_context.name in _IMAGE_CODECS),
         hdr=parse_hdr(side_data),
         interlaced=tagged.interlaced_frame,

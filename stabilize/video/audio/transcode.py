@@ -53,18 +53,18 @@ class AudioTranscoder:
         decoder = source.codec_context
         layout = _usable_layout(name, decoder) if rotation is None else "ambisonic 1" if codec == "opus" else "4.0"
         self.stream = output.add_stream(name, rate=_rate(name, decoder.sample_rate))
-        self.stream.codec_context.layout = layout
+        context = self.stream.codec_context
+        context.layout = layout
         if rotation is not None:
-            self.stream.codec_context.options = dict(_AMBISONIC_OPTIONS.get(codec, {}))
+            context.options = dict(_AMBISONIC_OPTIONS.get(codec, {}))
         self._rotation = rotation
-        if self.stream.codec_context.codec.lossy:
-            self.stream.codec_context.bit_rate = _BITS_PER_S * self.stream.codec_context.layout.nb_channels
-        self._rate = self.stream.codec_context.sample_rate
+        if context.codec.lossy:
+            context.bit_rate = _BITS_PER_S * context.layout.nb_channels
+        self._rate = context.sample_rate
         self._start_s = start_s
         self._samples = self._splice_samples = 0
         length_s = _LENGTH_S_MAX if math.isinf(stop_s) else Fraction(stop_s) - start_s
         self._samples_max = round(length_s * self._rate)
-        context = self.stream.codec_context
         self._paced = None if pace.is_as_filmed else AudioRetimer(pace, start_s, self._rate, pitch)
         self._format = context.format if self._paced is None and rotation is None else av.AudioFormat("fltp")
         self._width = 1 if self._format.is_planar else context.layout.nb_channels  # of a sample in an array

@@ -113,10 +113,13 @@ def _write(chapters: list[ChapterFile], prefixes: list[bytes], video: Path, prog
     if lost := [name for name in expected if found[name] != expected[name]]:
         raise InputError(f"{first.path}: its chapters cannot be joined without changing their {lost[0]}")
     zero_s = placements[0].start_s
-    spans = ((str(p.scan.chapter.info.path), float(p.start_s - zero_s), float(p.end_s - zero_s)) for p in placements)
+    joined = tuple(
+        JoinedChapter(str(one.scan.chapter.info.path), float(one.start_s - zero_s), float(one.end_s - zero_s))
+        for one in placements
+    )
     copy_newest_time([one.info.path for one in chapters], video)
     lossy = [one.index for one in first.tracks if one.index in spliced and not one.is_lossless]
-    write_manifest(video, Manifest(tuple(JoinedChapter(*span) for span in spans), tuple(_warnings(placements, lossy))))
+    write_manifest(video, Manifest(joined, tuple(_warnings(placements, lossy))))
 
 
 def _counter(progress: StageProgress | None, stage: str, total: int) -> Callable[[], None]:

@@ -52,5 +52,5 @@ def read_manifest(video: PathLike) -> Manifest:
         return Manifest()
     with file_errors():
         saved = json.loads(read_bytes(folder / NAME, BYTES_MAX, "chapter list"))
-    warnings = as_notes(entry if isinstance(entry, str) else Note(**entry) for entry in saved["warnings"])
+    warnings = tuple(Note(**entry) for entry in saved["warnings"])
     return Manifest(tuple(JoinedChapter(**entry) for entry in saved["chapters"]), warnings)

@@ -9,19 +9,17 @@ from __future__ import annotations
 import math
 import zlib
 from array import array
-from collections.abc import Callable, Iterator, Sequence
-from contextlib import suppress
+from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 from fractions import Fraction
 from itertools import pairwise
-from typing import Any
 
-import av
 import numpy as np
 from numpy.typing import NDArray
 
 from stabilize.errors import InputError
 from stabilize.video.chapters.compatibility import ChapterFile
+from stabilize.video.decode.container import read_packets
 from stabilize.video.decode.open_input import reopen
 from stabilize.video.decode.timestamps import nominal_step
 from stabilize.video.decode.truncation import is_truncated
@@ -94,12 +92,6 @@ def common_time_base(chapters: Sequence[ChapterFile]) -> Fraction:
     bases = {one.info.video.time_base for one in chapters}
     rate = math.lcm(*(base.denominator for base in bases))
     return Fraction(1, rate) if len(bases) > 1 and rate <= TICK_RATE_MAX else min(bases)
-
-
-def read_packets(container: Any) -> Iterator[Any]:
-    """Yield the non-empty packets of all streams, up to the end of the file or to damage."""
-    with suppress(av.FFmpegError):
-        yield from (packet for packet in container.demux() if packet.size)
 
 
 def scan_chapter(chapter: ChapterFile, time_base: Fraction, on_frame: Callable[[], None]) -> Scan:

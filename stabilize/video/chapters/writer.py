@@ -12,7 +12,8 @@ import av
 from stabilize.files.videos import METADATA_OPTIONS
 from stabilize.video.audio.transcode import AudioTranscoder
 from stabilize.video.chapters.compatibility import joined_container
-from stabilize.video.chapters.timeline import Placement, decoding_times, place_audio, read_packets
+from stabilize.video.chapters.timeline import Placement, decoding_times, place_audio
+from stabilize.video.decode.container import read_packets
 from stabilize.video.decode.open_input import reopen
 from stabilize.video.encode.containers import Container
 from stabilize.video.encode.remux import shift_packet

@@ -40,6 +40,7 @@ def with_bars(info: MediaInfo, config: DecodeConfig, part: PartConfig) -> MediaI
     video = info.video
     if config.active_area != "auto":
         bars = given_bars(config, video.geometry.whole, video.layout)
+        reason = "the settings turn off the detection of black bars"
         if bars and video.stereo is not None:
             raise UsageError(
                 Message(
@@ -49,14 +50,17 @@ def with_bars(info: MediaInfo, config: DecodeConfig, part: PartConfig) -> MediaI
                 )
             )
     elif video.stereo is not None:
-        bars = NO_BARS
+        bars, reason = NO_BARS, "stereo video is not searched for black bars"
     elif video.bars is not None:
         return info
     else:
         bars = _detected_bars(part_of(info, part))
+        reason = "black bars were detected" if bars else "no black bars were detected"
     result = within(info, bars)
     if result is not info:
-        _log_active_area(result, config)
+        logger.info(
+            "the active area is %s: %s", area_text(result.video.geometry) if bars else "the whole frame", reason
+        )
     return result
 
 
@@ -68,18 +72,6 @@ def _detected_bars(info: MediaInfo) -> Bars:
         return NO_BARS
     with closing(_sampled_frames(info)) as frames:
         return align_bars(detect_bars(frames), (video.width, video.height), video.layout)
-
-
-def _log_active_area(info: MediaInfo, config: DecodeConfig) -> None:
-    """Log which part of the frame is stabilised, and why."""
-    geometry = info.video.geometry
-    if config.active_area != "auto":
-        reason = "the settings turn off the detection of black bars"
-    elif info.video.stereo is not None:
-        reason = "stereo video is not searched for black bars"
-    else:
-        reason = "black bars were detected" if geometry.bars else "no black bars were detected"
-    logger.info("the active area is %s: %s", area_text(geometry) if geometry.bars else "the whole frame", reason)
 
 
 def within(info: MediaInfo, bars: Bars) -> MediaInfo:
@@ -137,7 +129,7 @@ def area_notes(geometry: FrameGeometry) -> tuple[Note, ...]:
 
 def align_bars(bars: Bars, size: tuple[int, int], layout: PixelLayout) -> Bars:
     """Shrink the active area of a frame (width, height) to whole chroma samples and even px; the rim grows as much."""
-    step = max(2, *(1 << max(plane.width_shift, plane.height_shift) for plane in layout.planes))
+    step = 1 << max(1, *layout.chroma_shifts)
     left, top, right, bottom = bars.sides
     more = -left % step, -top % step, right and (size[0] - right) % step, bottom and (size[1] - bottom) % step
     sides, rim = ([old + px for old, px in zip(values, more, strict=True)] for values in (bars.sides, bars.rim))

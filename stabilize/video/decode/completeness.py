@@ -52,7 +52,8 @@ class DecodeRecord:
 
     def __init__(self, demuxer: str, time_base: Any, positions: bool = True) -> None:
         self._has_index = demuxer.startswith(_INDEXED_DEMUXERS)
-        self._use_positions = positions and demuxer.startswith(_CONTIGUOUS_DEMUXERS)
+        self.needs_all_streams = positions and demuxer.startswith(_CONTIGUOUS_DEMUXERS)
+        """Whether `add_demuxed` needs the packets of all streams, for their positions in the file."""
         self._time_base = float(time_base)
         self.reset()
 
@@ -65,14 +66,9 @@ class DecodeRecord:
         self._end_byte: int | None = None
         self._next_unread_bytes = 0
 
-    @property
-    def needs_all_streams(self) -> bool:
-        """Whether `add_demuxed` needs the packets of all streams."""
-        return self._use_positions
-
     def add_demuxed(self, packet: Any) -> None:
         """Add a packet of any stream, in file order."""
-        if self._use_positions and packet.pos is not None:
+        if self.needs_all_streams and packet.pos is not None:
             if self._end_byte is not None:
                 self._next_unread_bytes = max(self._next_unread_bytes, packet.pos - self._end_byte)
             self._end_byte = max(self._end_byte or 0, packet.pos + packet.size)
@@ -118,9 +114,8 @@ class DecodeRecord:
         """Count the missing frames of a span. Call it when the decoder has returned all its frames."""
         if not self._has_times():
             return Missing(undecoded=self._undecoded_by_count()) if span == WHOLE else Missing()
-        packets, unread_bytes, frames, damage = map(
-            _to_array, (self._packet_pts, self._unread_bytes, self._frame_pts, self._damage_pts)
-        )
+        recorded = self._packet_pts, self._unread_bytes, self._frame_pts, self._damage_pts
+        packets, unread_bytes, frames, damage = (np.array(values, np.int64) for values in recorded)
         limit = _UNREAD_BYTES_MIN + _UNREAD_RATIO_MIN * np.median(unread_bytes) if len(unread_bytes) else 0
         after_unread = packets[unread_bytes > limit]
         packets, frames = (np.unique(times[span.contains_each(times)]) for times in (packets, frames))
@@ -145,10 +140,6 @@ class DecodeRecord:
         """Count without times. Two packets may make one interlaced frame."""
         undecoded = self._not_discarded - self._empty - self.frames_received
         return max(0, min(undecoded, self._failures) if self._interlaced else undecoded)
-
-
-def _to_array(values: array[int]) -> Times:
-    return np.frombuffer(values, np.int64) if values else np.zeros(0, np.int64)
 
 
 def count_undecoded(absent: Times, frames: Times, interlaced: bool) -> int:

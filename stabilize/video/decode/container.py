@@ -3,14 +3,13 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
-from contextlib import contextmanager
+from contextlib import suppress
 from typing import Any
 
 import av
 
 from stabilize.errors import file_errors
 from stabilize.files import videos
-from stabilize.files.reading import PathLike
 from stabilize.files.videos import is_cover
 
 __all__ = ["check_size", "decoder_of", "has_placeholder_length", "is_cover", "open_container", "pick_video"]
@@ -18,16 +17,15 @@ __all__ = ["check_size", "decoder_of", "has_placeholder_length", "is_cover", "op
 _DECODERS_WITH_ALPHA = {"vp8": "libvpx", "vp9": "libvpx-vp9"}
 _AVI_UNKNOWN_FRAMES = 1 << 30  # what FFmpeg declares when it writes to a pipe and cannot update the header
 
-_open_video = file_errors()(videos.open_video)
+open_container = file_errors()(videos.open_video)
 pick_video = file_errors()(videos.pick_video)
 check_size = file_errors()(videos.check_size)
 
 
-@contextmanager
-def open_container(path: PathLike) -> Iterator[Any]:
-    """Open a local video and close it at the end. Raises `InputError`."""
-    with _open_video(path) as container:
-        yield container
+def read_packets(container: Any, *streams: Any) -> Iterator[Any]:
+    """Yield the non-empty packets of some streams, by default of all, up to the end of the file or to damage."""
+    with suppress(av.FFmpegError):
+        yield from (packet for packet in container.demux(*streams) if packet.size)
 
 
 def has_placeholder_length(stream: Any) -> bool:

@@ -63,13 +63,13 @@ def read_rgb(source: Source, size: tuple[int, int], span: Span = WHOLE) -> Frame
     bars = _bars_of(source)
 
     def reduce(pts: int, frame: Any) -> tuple[int, UInt8]:
-        if frame_layout(frame).bits == 16:
-            area = to_packed(frame, "rgb48le")[bars.slices((frame.width, frame.height))]
-            return pts, _used_range_to_8_bits(cv2.resize(area, size, interpolation=cv2.INTER_AREA))
-        if bars:  # cropped before it is scaled, so that no black is mixed in
-            area = to_packed(frame, "rgb24")[bars.slices((frame.width, frame.height))]
-            return pts, np.asarray(cv2.resize(area, size, interpolation=cv2.INTER_AREA), np.uint8)
-        return pts, np.asarray(to_packed(frame, "rgb24", size), np.uint8)
+        is_deep = frame_layout(frame).bits == 16
+        if not (is_deep or bars):
+            return pts, to_packed(frame, "rgb24", size)
+        # Cropped before it is scaled, so that no black is mixed in.
+        area = to_packed(frame, "rgb48le" if is_deep else "rgb24")[bars.slices((frame.width, frame.height))]
+        small = cv2.resize(area, size, interpolation=cv2.INTER_AREA)
+        return pts, _used_range_to_8_bits(small) if is_deep else np.asarray(small, np.uint8)
 
     return FrameReader(source, reduce, {"skip_loop_filter": "noref"}, span)
 

@@ -63,13 +63,14 @@ def repair_times(
         if pts is not None and last is not None and last - (pts + offset) > _RESTART_FRAMES_MIN * step:
             offset = last + step * (len(waiting) + 1) - pts
             on_repair()
-        is_valid = pts is not None and (last is None or pts + offset > last + len(waiting))
-        if not is_valid:
+        end = None
+        if pts is not None and (last is None or pts + offset > last + len(waiting)):
+            end = pts + offset
+        else:
             waiting.append(item)
             on_repair()
             if len(waiting) < _LOOK_AHEAD_FRAMES:
                 continue
-        end = pts + offset if is_valid and pts is not None else None
         for interpolated, waited in _interpolate(last, end, waiting, step):
             last = interpolated
             yield interpolated, waited

@@ -3,17 +3,14 @@
 from __future__ import annotations
 
 import os
-from contextlib import suppress
 from functools import lru_cache
 from pathlib import Path
-
-import av
 
 from stabilize.errors import UsageError
 from stabilize.settings import EncodeConfig
 from stabilize.settings.output import BIT_RATE_MAX, BIT_RATE_MIN, parse_bit_rate
 from stabilize.text.messages import Message, Option
-from stabilize.video.decode.container import open_container
+from stabilize.video.decode.container import open_container, read_packets
 from stabilize.video.probe import MediaInfo
 
 _STEP_MAX_S = 10  # a longer step between packets is a discontinuity of the clock
@@ -49,11 +46,10 @@ def _measure_bit_rate(path: Path, index: int, _mtime_ns: int) -> int | None:
             return int(context.bit_rate)  # from the sample table; other headers have no rate, or a nominal one
         size = packets = steps = 0
         duration_s, last_s = 0.0, None
-        with suppress(av.FFmpegError):  # truncated: use the packets before
-            for packet in (packet for packet in container.demux(stream) if packet.size):
-                size, packets = size + packet.size, packets + 1
-                time_s = None if packet.dts is None else packet.dts * float(packet.time_base)
-                if time_s is not None and last_s is not None and 0 <= time_s - last_s < _STEP_MAX_S:
-                    duration_s, steps = duration_s + time_s - last_s, steps + 1
-                last_s = time_s
+        for packet in read_packets(container, stream):
+            size, packets = size + packet.size, packets + 1
+            time_s = None if packet.dts is None else packet.dts * float(packet.time_base)
+            if time_s is not None and last_s is not None and 0 <= time_s - last_s < _STEP_MAX_S:
+                duration_s, steps = duration_s + time_s - last_s, steps + 1
+            last_s = time_s
     return round(8 * size / packets * steps / duration_s) if duration_s else None

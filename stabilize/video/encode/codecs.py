@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import os
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 
 from av.codec import Codec
 from av.codec.codec import PixFmtLoss, find_best_pix_fmt_of_list
@@ -160,6 +160,11 @@ class Encoding:
     extradata: bytes = b""
     """The codec configuration that a hardware encoder gave in its trial; it depends on the device and its driver."""
 
+    def with_x264_param(self, param: str) -> Encoding:
+        """Return the encoding with one more of x264's own parameters, given as "name=value"."""
+        params = ":".join(filter(None, (self.options.get("x264-params"), param)))
+        return replace(self, options=self.options | {"x264-params": params})
+
 
 def choose_encoding(
     config: EncodeConfig, video: VideoInfo, container: Container, size: tuple[int, int], bit_rate: int | None = None
@@ -256,9 +261,7 @@ def pick_size(encoder: Encoder, layout: PixelLayout, size: tuple[int, int]) -> t
     """Return the encoded size: `size`, or without the last column or row where the encoder needs even sizes."""
     if not encoder.even_sizes:
         return size, None
-    across, down = (
-        max(shifts) for shifts in zip(*((p.width_shift, p.height_shift) for p in layout.planes), strict=True)
-    )
+    across, down = layout.chroma_shifts
     even = (size[0] >> across << across, size[1] >> down << down)
     if min(even) == 0:
         raise UsageError(f"{encoder.codec} cannot encode frames of {size[0]}x{size[1]}; choose another codec")

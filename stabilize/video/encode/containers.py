@@ -122,18 +122,13 @@ _MP4 = Container(
     sound=("aac", "alac"),
     text="mov_text",
 )
-_MOV = Container(
-    "mov",
-    frozenset({"h264", "hevc", "prores"}),
-    _MP4_AUDIO - {"vorbis", "opus", "flac"} | _MOV_PCM | {"amr_nb"},
-    frozenset({"mov_text", "eia_608"}),
-    _TELEMETRY,
-    chapters=True,
-    rotation=True,
-    negative_times=True,
-    tags=_ALL_TAGS,
-    sound=("aac", "alac"),
-    text="mov_text",
+_MOV = replace(
+    _MP4,
+    muxer="mov",
+    video=frozenset({"h264", "hevc", "prores"}),
+    audio=_MP4_AUDIO - {"vorbis", "opus", "flac"} | _MOV_PCM | {"amr_nb"},
+    subtitle=frozenset({"mov_text", "eia_608"}),
+    covers=False,
 )
 _MKV = Container(
     "matroska",
@@ -151,17 +146,14 @@ _MKV = Container(
     sound=("aac", "flac"),
     text="subrip",
 )
-_WEBM = Container(
-    "webm",
-    frozenset({"av1", "vp9"}),
-    frozenset({"opus", "vorbis"}),
-    frozenset({"webvtt"}),
-    chapters=True,
-    rotation=True,
-    time_base=_MILLISECOND,
-    tags=_ALL_TAGS,
-    sitings=frozenset({"left", "center", "topleft", "top"}),
-    separate_alpha=True,
+_WEBM = replace(
+    _MKV,
+    muxer="webm",
+    video=frozenset({"av1", "vp9"}),
+    audio=frozenset({"opus", "vorbis"}),
+    subtitle=frozenset({"webvtt"}),
+    attachments=False,
+    covers=False,
     sound=("opus", "opus"),
     text="webvtt",
 )
@@ -257,17 +249,14 @@ def refusal(track: Track, container: Container) -> str | None:
     if track.kind == "attachment":
         return None if container.attachments else f"{container.muxer} cannot hold attachments"
     if track.kind == "data":
-        return _data_refusal(track, container)
+        is_supported = is_regenerated(track, container) or track.tag in container.data
+        return (
+            None if is_supported else f"copying {track.tag or track.codec} data to {container.muxer} is not supported"
+        )
     if track.ambisonics and track.ambisonics.is_in_bitstream and container.muxer == "mpegts":
         return "mpegts cannot hold ambisonic opus audio"
     allowed = {"audio": container.audio, "subtitle": container.subtitle}.get(track.kind, frozenset())
     return None if track.codec in allowed else f"{container.muxer} cannot hold {track.codec} {track.kind}"
-
-
-def _data_refusal(track: Track, container: Container) -> str | None:
-    if is_regenerated(track, container) or track.tag in container.data:
-        return None
-    return f"copying {track.tag or track.codec} data to {container.muxer} is not supported"
 
 
 def is_regenerated(track: Track, container: Container) -> bool:

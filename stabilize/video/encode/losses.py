@@ -126,7 +126,7 @@ def _colours(video: VideoInfo, container: Container, encoding: Encoding) -> Iter
         yield Retention("colours", "colour" in tags, loss)
     if colour.matrix != UNSPECIFIED:
         yield Retention("colour matrix", "matrix" in tags, output_notes.colour_matrix_lost(colour.matrix_name, output))
-    if any(plane.height_shift for plane in LAYOUTS[encoding.pix_fmt].planes):
+    if LAYOUTS[encoding.pix_fmt].chroma_shifts[1]:
         stored = encoder.sitings | container.sitings | {_DEFAULT_SITING, "unspecified"}
         loss = output_notes.chroma_siting_lost(colour.chroma_location, output)
         yield Retention("chroma siting", colour.chroma_location in stored, loss)

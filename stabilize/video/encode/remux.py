@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import math
+from collections import Counter
 from collections.abc import Iterable
 from fractions import Fraction
 from typing import Any
@@ -19,7 +20,7 @@ from stabilize.video.encode.streams import output_tags
 from stabilize.video.encode.subtitles import SubtitleConverter
 from stabilize.video.probe import MediaInfo, Track
 from stabilize.video.speed import TimeMap
-from stabilize.video.tracks import TrackPackets
+from stabilize.video.tracks import PassedTracks, TrackPackets
 
 FINE_TICKS = 1000  # per tick of a retimed track
 _COVER_TYPES = {"mjpeg": (".jpg", "image/jpeg"), "png": (".png", "image/png")}
@@ -47,9 +48,9 @@ class TrackCopy:
         self._is_fragmented = recording and container.is_quicktime
         self._is_late = container.early_header
         self._adts: dict[int, Any] = {}
-        self._failed_packets: dict[int, int] = {}
+        self._failed_packets: Counter[int] = Counter()
         self._targets: dict[int, Any] = {}
-        self._packets: TrackPackets | None = None
+        self._packets: TrackPackets = PassedTracks()  # empty until `start`
         self._start_s, self._stop_s = trim_range_s(info)
         self._covers = {track.index for track in info.tracks if track.is_cover}
         self._audio: dict[int, AudioTranscoder] = {}
@@ -68,8 +69,9 @@ class TrackCopy:
     @property
     def indices(self) -> frozenset[int]:
         """Indices of the tracks whose packets are copied."""
-        kinds = {track.index: track.kind for track in self._info.tracks}
-        return frozenset(index for index in self._targets if kinds[index] != "attachment")
+        return frozenset(
+            self._targets.keys() & {track.index for track in self._info.tracks if track.kind != "attachment"}
+        )
 
     def start(self, packets: TrackPackets) -> None:
         """Set the source of the packets."""
@@ -133,22 +135,20 @@ class TrackCopy:
         if packet is not None:
             self._output.add_attachment(tags.get("filename", f"cover{suffix}"), kind, bytes(packet))
 
-    def copy_until(self, time_s: Fraction) -> None:
-        """Copy all packets up to a time. Raises FFmpeg's error for a full disk."""
-        self._copy_due(time_s)
+    def copy_until(self, time_s: Fraction | None) -> None:
+        """Copy all packets up to a time; None: all that are left. Raises FFmpeg's error for a full disk."""
+        for packet in self._packets.take_until(time_s):
+            self._copy(packet)
 
     def finish(self) -> None:
         """Copy the remaining packets, after the source has been read to its end. Raises like `copy_until`."""
-        self._copy_due(None)
-        if self._packets is not None and self._packets.is_cut_short:
+        self.copy_until(None)
+        if self._packets.is_cut_short:
             self.warnings.append(output_notes.tracks_end_early())
         for converter in self._audio.values():
             self._write_audio(converter.finish())
-        self._report_failures()
-
-    def _copy_due(self, time_s: Fraction | None) -> None:
-        for packet in self._packets.take_until(time_s) if self._packets is not None else ():
-            self._copy(packet)
+        for index, count in sorted(self._failed_packets.items()):
+            self.warnings.append(output_notes.packets_not_copied(index, count))
 
     def _copy(self, packet: Any) -> None:
         index = packet.stream_index
@@ -157,9 +157,9 @@ class TrackCopy:
             return
         if not self._info.pace.is_as_filmed:
             stretch_packet(packet, self._info.pace)
-        if self._info.is_part and index not in self._covers and not self._fit_into_part(packet):
-            return
         if index not in self._covers:
+            if self._info.is_part and not self._fit_into_part(packet):
+                return
             shift_packet(packet, self._info.origin_s)
         if not self._keep_negative and packet.pts is not None and packet.pts < 0:
             return  # encoder priming: if copied, the muxer would shift all other tracks
@@ -175,7 +175,7 @@ class TrackCopy:
                 written.stream = self._targets[index]
                 self._output.mux(written)
         except (av.ArgumentError, av.InvalidDataError):
-            self._failed_packets[index] = self._failed_packets.get(index, 0) + 1
+            self._failed_packets[index] += 1
 
     def _write_audio(self, packets: Iterable[Any]) -> None:
         for packet in packets:
@@ -195,11 +195,6 @@ class TrackCopy:
             packet.pts = packet.dts = math.ceil(shown_s[0] / packet.time_base)
             packet.duration = max(math.floor((shown_s[1] - shown_s[0]) / packet.time_base), 1)
         return True
-
-    def _report_failures(self) -> None:
-        for index, count in sorted(self._failed_packets.items()):
-            self.warnings.append(output_notes.packets_not_copied(index, count))
-        self._failed_packets.clear()
 
 
 def trim_range_s(info: MediaInfo) -> tuple[Fraction, Fraction | float]:

@@ -11,8 +11,9 @@ import json
 import os
 import struct
 from collections.abc import Callable, Iterable, Iterator
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from dataclasses import asdict, dataclass, replace
+from itertools import pairwise
 from pathlib import Path
 from typing import Any, BinaryIO, get_args
 
@@ -160,12 +161,9 @@ def _check_head(file: SegmentFile, expected: SegmentHead) -> None:
 
 
 def _check_order(files: list[SegmentFile]) -> None:
-    last = None
-    for file in files:
-        pts = file.times[:, 0]
-        if last is not None and len(pts) and pts.min() <= last:
+    for before, file in pairwise(file for file in files if len(file.times)):
+        if file.times[:, 0].min() <= before.times[:, 0].max():
             raise UsageError(f"{file.path}: begins before the end of the previous segment; give the segments in order")
-        last = pts.max() if len(pts) else last
 
 
 def _joined_times(files: list[SegmentFile]) -> NDArray[np.int64]:
@@ -198,9 +196,7 @@ def _open_encoder(plan: OutputPlan) -> Iterator[FrameEncoder]:
     """Open the encoder of a plan without a file."""
     if plan.encoding.encoder.library == "libx264":
         # With AVX-512, x264's output otherwise depends on what the process did before, so a resumed run would differ.
-        options = plan.encoding.options
-        params = ":".join(filter(None, (options.get("x264-params"), "cpu-independent=1")))
-        plan = replace(plan, encoding=replace(plan.encoding, options={**options, "x264-params": params}))
+        plan = replace(plan, encoding=plan.encoding.with_x264_param("cpu-independent=1"))
     with open_output(io.BytesIO(), plan.info, plan.container) as output:
         encoder = FrameEncoder(output, plan)
         encoder.open_device(same_headers=True)
@@ -246,14 +242,10 @@ class SegmentFile:
                 yield packet
 
     def _read_head(self, file: BinaryIO) -> SegmentHead:
-        try:
-            magic, line = file.readline(len(_MAGIC)), file.readline(_HEAD_BYTES_MAX)
-            head = SegmentHead(**json.loads(line)) if magic == _MAGIC else None
-        except (ValueError, TypeError):
-            head = None
-        if head is None:
-            raise InputError(f"{self.path}: is not a segment written by `SegmentWriter`")
-        return head
+        if file.readline(len(_MAGIC)) == _MAGIC:
+            with suppress(ValueError, TypeError):
+                return SegmentHead(**json.loads(file.readline(_HEAD_BYTES_MAX)))
+        raise InputError(f"{self.path}: is not a segment written by `SegmentWriter`")
 
     def _read_side_data(self, file: BinaryIO) -> PacketSideData:
         kind, size = _SIDE_DATA.unpack(self._read(file, _SIDE_DATA.size))

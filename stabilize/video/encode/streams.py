@@ -107,8 +107,7 @@ def open_output(
     options = _muxer_options(info, container)
     if recording:
         options |= _recording_options(container, options.get("movflags", ""), late_audio)
-    muxer = container.muxer
-    output = av.open(file, "w", format=muxer, container_options=options, **METADATA_OPTIONS)
+    output = av.open(file, "w", format=container.muxer, container_options=options, **METADATA_OPTIONS)
     try:
         yield output
     finally:
@@ -160,7 +159,7 @@ def add_video(output: Any, video: VideoInfo, container: Container, encoding: Enc
     context.thread_count = encoding.threads
     # PyAV's default is SLICE, with which x264 divides every frame: slower, and larger files.
     context.thread_type = "AUTO"
-    if encoder.codec == "hevc" and container.muxer in ("mp4", "mov"):
+    if encoder.codec == "hevc" and container.is_quicktime:
         context.codec_tag = "hvc1"  # Apple's players do not open hev1
     if container.muxer in ("avi", "nut"):
         context.max_b_frames = 0  # AVI has no presentation times, NUT no negative decoding times

@@ -52,16 +52,14 @@ def start_timecode(container: Any, video: Any, path: Path | None = None) -> str:
 
 def shift_time_tags(tags: Mapping[str, str], late_s: Fraction, rate: Fraction) -> dict[str, str]:
     """Return tags with their dates and timecode advanced by `late_s` seconds; `rate` is in frames/s."""
+    moved = dict(tags)
     if not late_s:
-        return dict(tags)
-    moved = {}
+        return moved
     for key, text in tags.items():
         if key.lower() in _DATES:
             moved[key] = shift_date(text, late_s)
         elif key.lower() == "timecode":
             moved[key] = shift_timecode(text, math.ceil(late_s * rate - _TICK), round(rate))
-        else:
-            moved[key] = text
     return moved
 
 

@@ -43,8 +43,8 @@ def _obstacle(video: VideoInfo, kind: str, packing: Packing) -> str:
         return f"has the unsupported stereo layout '{kind}'; convert it to side by side with FFmpeg's stereo3d filter"
     if video.geometry.lies_on_its_side:
         return f"has a rotation tag of {video.rotation} degrees; apply the rotation first: ffmpeg -i IN OUT"
-    side, planes = video.width if packing.side_by_side else video.height, video.layout.planes
-    multiple = 2 << max(plane.width_shift if packing.side_by_side else plane.height_shift for plane in planes)
+    across, down = video.layout.chroma_shifts
+    side, multiple = (video.width, 2 << across) if packing.side_by_side else (video.height, 2 << down)
     if side % multiple:
         return f"cannot be split into two {video.pix_fmt} views: scale its {side} px to a multiple of {multiple}"
     return ""
@@ -73,8 +73,7 @@ def add_frame_packing(encoding: Encoding, packing: Packing | None) -> Encoding:
     """Add the frame packing SEI, which television sets read, to an H.264 encoding of a stereo video."""
     if packing is None or not _codec_holds(encoding, packing):
         return encoding
-    params = encoding.options.get("x264-params"), f"frame-packing={3 if packing.side_by_side else 4}"
-    return replace(encoding, options={**encoding.options, "x264-params": ":".join(filter(None, params))})
+    return encoding.with_x264_param(f"frame-packing={3 if packing.side_by_side else 4}")
 
 
 def can_store_layout(container: Container, encoding: Encoding, packing: Packing) -> bool:
