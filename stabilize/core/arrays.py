@@ -9,7 +9,7 @@ from __future__ import annotations
 import numpy as np
 from numpy.typing import NDArray
 
-from stabilize.core.checks import require
+from stabilize.core.checks import require, require_all
 from stabilize.runtime.spool import chunks
 
 Float = NDArray[np.float64]
@@ -28,9 +28,5 @@ def check_mesh(mesh: Float16, name: str, count: int) -> None:
     require(has_mesh_shape, f"{name} must be ({count}, rows, cols, 2), not {mesh.shape}")
     fewest, most = sorted(mesh.shape[1:3])
     require(fewest >= 2 and most <= MESH_NODES_MAX, f"{name} must have 2 to {MESH_NODES_MAX} nodes per side")
-    require(_all_within(mesh, MESH_UNITS_MAX), f"{name} must be finite, and within {MESH_UNITS_MAX:g} units")
-
-
-def _all_within(fields: Float16, limit: float) -> bool:
-    """Return whether all values lie within ±`limit`. The array may be on disk, so it is read in chunks."""
-    return all(bool((np.abs(fields[part]) <= limit).all()) for part in chunks(len(fields), fields))
+    for part in chunks(count, mesh):  # the array may be on disk
+        require_all(np.abs(mesh[part]) <= MESH_UNITS_MAX, f"{name} must be finite, and within {MESH_UNITS_MAX:g} units")

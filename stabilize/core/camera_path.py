@@ -8,7 +8,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from stabilize.core.arrays import Float, Float16, Float32, check_mesh
-from stabilize.core.checks import check_array, check_shots, require
+from stabilize.core.checks import check_array, check_shots, require, require_all
 from stabilize.core.geometry import FrameGeometry
 from stabilize.core.pickling import accepts_older_pickles
 from stabilize.core.subject import Subject
@@ -73,8 +73,8 @@ class CameraPath:
         pairs = max(frames - 1, 0)
         check_array(self.step, "step", np.float64, (pairs, 4))
         check_mesh(self.wobble, "wobble", frames)
-        require(bool(np.isfinite(self.step).all()), "step must be finite")
-        require(bool(np.hypot(self.step[:, 0], self.step[:, 1]).all()), "a step must have a scale above 0")
+        require_all(np.isfinite(self.step), "step must be finite")
+        require_all(np.hypot(self.step[:, 0], self.step[:, 1]), "a step must have a scale above 0")
         require(self.level is None or self.level.shape == (frames,), f"level must be ({frames},)")
         check_shots(self.shots, frames)
         for name, length in (("error", pairs), ("duplicate", pairs), ("mismatch", frames)):

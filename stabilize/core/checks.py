@@ -14,6 +14,11 @@ def require(condition: bool, message: str) -> None:
         raise ValueError(message)
 
 
+def require_all(conditions: NDArray[np.generic], message: str) -> None:
+    """Raise ValueError with the message unless every element of an array is true."""
+    require(bool(conditions.all()), message)
+
+
 def check_array(array: NDArray[np.generic], name: str, dtype: DTypeLike, shape: tuple[int, ...]) -> None:
     """Raise ValueError if an array has another type or shape."""
     require(array.dtype == dtype, f"{name} must hold {np.dtype(dtype)}, not {array.dtype}")

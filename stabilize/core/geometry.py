@@ -9,12 +9,11 @@ from dataclasses import dataclass, replace
 from typing import Literal
 
 import numpy as np
-from numpy.typing import NDArray
 
+from stabilize.core.arrays import Float
 from stabilize.core.checks import require
 from stabilize.core.pickling import accepts_older_pickles
 
-Float = NDArray[np.float64]
 Sides = tuple[int, int, int, int]  # px at the left, top, right and bottom
 Projection = Literal["equirect"]
 SIDE_PX_MAX = 1 << 16  # largest width or height of a frame

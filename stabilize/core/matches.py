@@ -7,7 +7,7 @@ from dataclasses import dataclass
 import numpy as np
 from numpy.typing import NDArray
 
-from stabilize.core.checks import check_array, require
+from stabilize.core.checks import check_array, require, require_all
 
 COORDINATE_UNITS_MAX = 16.0  # largest valid coordinate; a generous limit, as those inside the frame are at most 1
 
@@ -33,8 +33,8 @@ class Matches:
         for name, most in (("prev_unit", COORDINATE_UNITS_MAX), ("next_unit", COORDINATE_UNITS_MAX), ("weight", 1.0)):
             values = getattr(self, name)
             check_array(values, name, np.float32, (m,) if name == "weight" else (m, 2))
-            require(bool((np.abs(values) <= most).all()), f"{name} must be finite, and at most {most:g}")
-        require(bool((self.weight > 0).all()), "weight must be above 0")
+            require_all(np.abs(values) <= most, f"{name} must be finite, and at most {most:g}")
+        require_all(self.weight > 0, "weight must be above 0")
 
     def __len__(self) -> int:
         return len(self.pair)

@@ -13,7 +13,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from stabilize.core.arrays import Float, Float16, Float32, UInt8, check_mesh
-from stabilize.core.checks import check_array, require
+from stabilize.core.checks import check_array, require, require_all
 from stabilize.core.geometry import FrameGeometry
 from stabilize.core.matches import Matches, no_matches
 from stabilize.core.pickling import accepts_older_pickles
@@ -37,9 +37,10 @@ def is_plausible_motion(H_next_prev: Float) -> NDArray[np.bool_]:
         return np.ones(len(H_next_prev), bool)
     corners = np.array([[-1, -1, 1], [1, -1, 1], [-1, 1, 1], [1, 1, 1.0]]).T
     with np.errstate(all="ignore"):  # values that are not finite fail the comparisons
-        mapped_corners = H_next_prev / H_next_prev[:, 2:, 2:] @ corners
+        normalised = H_next_prev / H_next_prev[:, 2:, 2:]
+        mapped_corners = normalised @ corners
         largest_shift = np.abs(mapped_corners[:, :2] / mapped_corners[:, 2:] - corners[:2]).max(axis=(1, 2))
-        determinant = np.linalg.det(H_next_prev / H_next_prev[:, 2:, 2:])
+        determinant = np.linalg.det(normalised)
         area_ratio = determinant[:, None] / mapped_corners[:, 2] ** 3  # Jacobian determinant at each corner
     unfolded = (area_ratio > AREA_RATIO_MIN) & (area_ratio < AREA_RATIO_MAX) & (mapped_corners[:, 2] > 0)
     return np.asarray(unfolded.all(axis=1) & (largest_shift < SHIFT_UNITS_MAX))
@@ -188,26 +189,26 @@ class Motion:
         for name in PAIR_FRACTIONS:
             if (values := getattr(self, name)) is not None:
                 check_array(values, name, np.float32, (pairs,))
-                require(bool(((values >= 0) & (values <= 1)).all()), f"{name} must be 0 to 1")
+                require_all((values >= 0) & (values <= 1), f"{name} must be 0 to 1")
         if self.match_residual is not None:
             check_array(self.match_residual, "match_residual", np.float16, (pairs, *MATCH_PARTS, 2))
-            require(not _any_infinite(self.match_residual), "match_residual must not be infinite")
+            for part in chunks(pairs, self.match_residual):  # the array may be on disk
+                require_all(~np.isinf(self.match_residual[part]), "match_residual must not be infinite")
         self._check_values()
 
     def _check_values(self) -> None:
         """Raise ValueError if a value is out of range, or if a pair's status contradicts its model."""
         for kind, name in ((PairStatus, "status"), (MotionModel, "model")):
             highest = max(kind)
-            require(bool((getattr(self, name) <= highest).all()), f"{name} must be a {kind.__name__}, 0 to {highest}")
-        contradiction = self.measured == (self.model == MotionModel.NONE)
-        require(
-            not contradiction.any(),
+            require_all(getattr(self, name) <= highest, f"{name} must be a {kind.__name__}, 0 to {highest}")
+        require_all(
+            self.measured == (self.model != MotionModel.NONE),
             "status and model contradict each other: a pair must have a model if and only if it was measured",
         )
         for name, most in (("coverage", 1), ("residual", np.inf), ("sharpness", np.inf)):
             values = getattr(self, name)
             valid = np.isfinite(values) & (values >= 0) & (values <= most)
-            require(bool(valid.all()), f"{name} must be finite, and 0 to {most}")
+            require_all(valid, f"{name} must be finite, and 0 to {most}")
         wrong = np.flatnonzero(~is_plausible_motion(self.H_next_prev)).tolist()
         require(not wrong, f"H_next_prev of pair {wrong[:1]} is not a plausible camera motion")
 
@@ -229,14 +230,9 @@ class Motion:
     @property
     def support(self) -> float:
         """Median `coverage` of the pairs with an estimate; 1 if there are none."""
-        return min(float(np.median(self.coverage[self.measured])), 1.0) if self.measured.any() else 1.0
+        return float(np.median(self.coverage[self.measured])) if self.measured.any() else 1.0
 
     @property
     def shots(self) -> list[slice]:
         """Frame ranges between cuts."""
         return shots_of(self.status)
-
-
-def _any_infinite(fields: Float16) -> bool:
-    """Return whether any value is infinite; NaN is not. The array may be on disk, so it is read in chunks."""
-    return any(bool(np.isinf(fields[part]).any()) for part in chunks(len(fields), fields))

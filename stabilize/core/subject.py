@@ -7,7 +7,7 @@ from dataclasses import dataclass
 import numpy as np
 
 from stabilize.core.arrays import Float, UInt8
-from stabilize.core.checks import check_array, require
+from stabilize.core.checks import check_array, require_all
 
 
 @dataclass(frozen=True, slots=True)
@@ -33,7 +33,7 @@ class Subject:
         pairs = max(frames - 1, 0)
         for name, shape in (("step", (pairs, 4)), ("centre", (frames, 2)), ("share", (frames,)), ("weight", (pairs,))):
             check_array(getattr(self, name), name, np.float64, shape)
-            require(bool(np.isfinite(getattr(self, name)).all()), f"{name} must be finite")
+            require_all(np.isfinite(getattr(self, name)), f"{name} must be finite")
         for name in ("share", "weight"):
-            require(bool(((getattr(self, name) >= 0) & (getattr(self, name) <= 1)).all()), f"{name} must be 0 to 1")
-        require(bool(np.hypot(self.step[:, 0], self.step[:, 1]).all()), "a step must have a scale above 0")
+            require_all((getattr(self, name) >= 0) & (getattr(self, name) <= 1), f"{name} must be 0 to 1")
+        require_all(np.hypot(self.step[:, 0], self.step[:, 1]), "a step must have a scale above 0")

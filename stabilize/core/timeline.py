@@ -10,7 +10,7 @@ from math import floor
 import numpy as np
 from numpy.typing import NDArray
 
-from stabilize.core.checks import require
+from stabilize.core.checks import require, require_all
 from stabilize.core.pickling import accepts_older_pickles
 from stabilize.core.source import SourceVideo
 from stabilize.notes.note import describe_ranges
@@ -40,7 +40,7 @@ class Timeline:
         require(self.time_base > 0, "time_base must be positive")
         parts = self.time_base.numerator, self.time_base.denominator
         require(max(parts) <= TIME_BASE_MAX, "time_base must be a ratio of two 32-bit integers")
-        require(bool(np.all(self.pts[1:] > self.pts[:-1])), "pts must increase strictly")
+        require_all(self.pts[1:] > self.pts[:-1], "pts must increase strictly")
         ends = self.pts[[0, -1]].tolist() if len(self.pts) else [0, 0]
         require(ends[1] - ends[0] < PTS_RANGE_MAX, "pts must lie within 2^62 of each other")
 

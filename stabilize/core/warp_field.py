@@ -7,7 +7,7 @@ from dataclasses import dataclass
 import numpy as np
 
 from stabilize.core.arrays import Float, Float32
-from stabilize.core.checks import require
+from stabilize.core.checks import require, require_all
 
 
 def field_nodes(count: int, length: int) -> Float:
@@ -31,7 +31,7 @@ class WarpField:
     def __post_init__(self) -> None:
         require(self.source_px.ndim == 3 and self.source_px.shape[2] == 2, "source_px must be (rows, cols, 2)")
         require(min(self.source_px.shape[:2]) >= 2, "a field needs at least two nodes along either side")
-        require(bool(np.isfinite(self.source_px).all()), "a field must be finite")
+        require_all(np.isfinite(self.source_px), "a field must be finite")
 
 
 @dataclass(frozen=True, slots=True)
