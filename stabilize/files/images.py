@@ -6,6 +6,7 @@ import os
 import re
 from collections.abc import Iterable
 from dataclasses import dataclass, replace
+from itertools import pairwise
 from pathlib import Path
 
 from stabilize.files.errors import ReadError
@@ -48,7 +49,7 @@ class ImageSequence:
     @property
     def missing(self) -> int:
         """How many numbers are missing, given the most common step between them."""
-        steps = [b - a for a, b in zip(self.numbers, self.numbers[1:], strict=False)]
+        steps = [b - a for a, b in pairwise(self.numbers)]
         usual = max(set(steps), key=steps.count, default=1)
         return sum(max(step // usual - 1, 0) for step in steps)
 
@@ -112,11 +113,9 @@ def expand_pattern(pattern: Path) -> ImageSequence | None:
     """Return the existing images that match a pattern; None if there are none."""
     before, after = (re.escape(part) for part in PLACEHOLDER.sub("\0", pattern.name).split("\0"))
     name = re.compile(f"{before}(\\d{{1,18}}){after}", re.ASCII | re.DOTALL)
-    folder = pattern.parent
-    found = (
-        {file: match for file in folder.iterdir() if (match := name.fullmatch(file.name))} if folder.is_dir() else {}
-    )
-    return _in_order(pattern, [(int(match[1]), file) for file, match in found.items()]) if found else None
+    files = pattern.parent.iterdir() if pattern.parent.is_dir() else ()
+    found = [(int(match[1]), file) for file in files if (match := name.fullmatch(file.name))]
+    return _in_order(pattern, found) if found else None
 
 
 def images_of_pattern(pattern: Path) -> ImageSequence | None:

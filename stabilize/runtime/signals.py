@@ -38,7 +38,7 @@ class _Signalled(Interrupted):
 
     def __del__(self) -> None:
         if not self.is_handled:
-            _raise_later(_RAISE_AGAIN_S)
+            _set_timer(_RAISE_AGAIN_S)
 
 
 def catch() -> None:
@@ -66,8 +66,8 @@ def asking(end: Callable[[], None]) -> Iterator[None]:
     finally:
         if _asked:
             _asked.clear()
-        elif hasattr(signal, "setitimer"):
-            signal.setitimer(signal.ITIMER_REAL, 0)
+        else:
+            _set_timer(0)
 
 
 def received() -> int | None:
@@ -99,7 +99,7 @@ def _stop(number: int, frame: FrameType | None) -> None:
         if not _asked:
             raise _Signalled(number)
         _asked.pop()()
-        _raise_later(_ENOUGH_S)
+        _set_timer(_ENOUGH_S)
 
 
 def _unraisable(unraisable: sys.UnraisableHookArgs) -> None:
@@ -107,7 +107,8 @@ def _unraisable(unraisable: sys.UnraisableHookArgs) -> None:
         sys.__unraisablehook__(unraisable)
 
 
-def _raise_later(delay_s: float) -> None:
+def _set_timer(delay_s: float) -> None:
+    """Raise the last signal's exception again after a delay, where the system can; 0 cancels that."""
     if hasattr(signal, "setitimer"):
         signal.setitimer(signal.ITIMER_REAL, delay_s)
 
@@ -117,4 +118,4 @@ def _raise_again(number: int, frame: FrameType | None) -> None:
     # Compiled code may have replaced the exception by another one, whose clean-up must finish.
     if sys.exception() is None or time.monotonic() - received_s > _REPEAT_MIN_S:
         raise _Signalled(last)
-    _raise_later(_RAISE_AGAIN_S)
+    _set_timer(_RAISE_AGAIN_S)

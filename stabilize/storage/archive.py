@@ -7,7 +7,6 @@ from __future__ import annotations
 
 import io
 import json
-import os
 import re
 import struct
 import zipfile
@@ -25,6 +24,7 @@ from numpy.typing import NDArray
 from stabilize.core.checks import require
 from stabilize.errors import MotionError, OutputError, file_errors
 from stabilize.files import ReadError, local_file, pending_file
+from stabilize.files.reading import PathLike
 from stabilize.runtime import spool
 
 FRAMES_MAX = 1 << 23  # 77 hours at 30 frames/s: 6 GB of meshes, in a temporary file
@@ -117,7 +117,7 @@ class Archive:
             for part in spool.chunks(len(array), array):
                 size = array[part].nbytes  # in pieces, because zipfile passes a read on to the `_BoundedFile`
                 data = b"".join(file.read(min(size - at, READ_BYTES_MAX)) for at in range(0, size, READ_BYTES_MAX))
-                require(len(data) == array[part].nbytes, f"{name} is truncated")
+                require(len(data) == size, f"{name} is truncated")
                 array[part] = np.frombuffer(data, dtype).reshape(array[part].shape)
             require(not file.read(1), f"{name} has more data than its shape needs")  # also verifies the checksum
         return array
@@ -128,7 +128,7 @@ class Archive:
 
 
 @contextmanager
-def read_archive(path: str | os.PathLike[str], kind: FileKind) -> Iterator[Archive]:
+def read_archive(path: PathLike, kind: FileKind) -> Iterator[Archive]:
     """Open an archive. Raises MotionError, also within the context, if it is damaged or of another type."""
     try:
         with _BoundedFile(local_file(path)) as file, zipfile.ZipFile(file) as archive:
@@ -142,7 +142,7 @@ def read_archive(path: str | os.PathLike[str], kind: FileKind) -> Iterator[Archi
         raise MotionError(f"{path}: is not {kind.name} ({reason}); {kind.advice}") from error
 
 
-def is_of_kind(path: str | os.PathLike[str], kind: FileKind) -> bool:
+def is_of_kind(path: PathLike, kind: FileKind) -> bool:
     """Return whether a file is an archive with the marker of a format. Its content may still be damaged."""
     try:
         with _BoundedFile(local_file(path)) as file, zipfile.ZipFile(file) as archive:
@@ -154,7 +154,7 @@ def is_of_kind(path: str | os.PathLike[str], kind: FileKind) -> bool:
 
 
 def write_archive(
-    path: str | os.PathLike[str],
+    path: PathLike,
     kind: FileKind,
     header: Mapping[str, Any],
     arrays: Mapping[str, NDArray[Any]],

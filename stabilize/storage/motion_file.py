@@ -7,6 +7,7 @@ import re
 from contextlib import suppress
 from dataclasses import asdict, dataclass, fields
 from fractions import Fraction
+from functools import partial
 from pathlib import Path
 from typing import Any
 
@@ -50,7 +51,7 @@ class Fingerprint:
     """Hash of the size and the first and last MiB, in hexadecimal."""
 
 
-def fingerprint(path: str | os.PathLike[str], size_bytes: int | None = None) -> Fingerprint:
+def fingerprint(path: PathLike, size_bytes: int | None = None) -> Fingerprint:
     """Compute the fingerprint of a file, or of its first `size_bytes`.
 
     Raises InputError unless it is a readable, regular, non-empty file.
@@ -139,22 +140,10 @@ def _schema_5(archive: Archive) -> None:
     archive.add("match_residual", NO_MATCH_RESIDUAL)
 
 
-def _schema_6(archive: Archive) -> None:
-    """Migrate from schema 5, which recorded neither texture nor overlays."""
-    for name in ("texture", "overlay"):
+def _add_fractions(names: tuple[str, ...], archive: Archive) -> None:
+    """Migrate from a schema that did not record these `PAIR_FRACTIONS`."""
+    for name in names:
         archive.add(name, NO_FRACTIONS)
-
-
-def _schema_7(archive: Archive) -> None:
-    """Migrate from schema 6, which recorded no errors, duplicate frames or transitions."""
-    for name in ("error", "duplicate", "transition"):
-        archive.add(name, NO_FRACTIONS)
-
-
-def _schema_8(archive: Archive) -> None:
-    """Migrate from schema 7, which did not record where the layers are ambiguous."""
-    archive.add("ambiguity", NO_FRACTIONS)
-    archive.add("rattle", NO_FRACTIONS)
 
 
 MOTION = FileKind(
@@ -162,13 +151,19 @@ MOTION = FileKind(
     "a motion file saved by `stabilize analyse`",
     "analyse the video again",
     "H_next_prev",
-    {1: _schema_2, 2: _schema_3, 3: _schema_4, 4: _schema_5, 5: _schema_6, 6: _schema_7, 7: _schema_8},
+    {
+        1: _schema_2,
+        2: _schema_3,
+        3: _schema_4,
+        4: _schema_5,
+        5: partial(_add_fractions, ("texture", "overlay")),
+        6: partial(_add_fractions, ("error", "duplicate", "transition")),
+        7: partial(_add_fractions, ("ambiguity", "rattle")),
+    },
 )
 
 
-def save_motion(
-    motion: Motion, path: str | os.PathLike[str], source: Fingerprint | None = None, *, overwrite: bool = True
-) -> None:
+def save_motion(motion: Motion, path: PathLike, source: Fingerprint | None = None, *, overwrite: bool = True) -> None:
     """Save a motion atomically. Raises OutputError, also if the file exists and `overwrite` is false."""
     arrays = {name: getattr(motion, name) for name in MOTION_ARRAYS}
     arrays |= {f"matches_{name}": getattr(motion.matches, name) for name in MATCH_ARRAYS}

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import hashlib
 import json
-import os
 from collections.abc import Callable, Mapping
 from dataclasses import asdict, dataclass, replace
 from itertools import pairwise
@@ -16,6 +15,7 @@ from numpy.typing import NDArray
 
 from stabilize.core import MESH_NODES_MAX, CameraPath, FrameGeometry, StablePath, Timeline
 from stabilize.core.checks import require
+from stabilize.files.reading import PathLike
 from stabilize.geometry.lens_correction import LensCorrection
 from stabilize.geometry.rotation import BANDS, CameraRotation
 from stabilize.motion.fitting.mesh import mesh_shape
@@ -67,7 +67,7 @@ class _PathFormat:
     """Class of the path."""
     arrays: Callable[[Any], Arrays]
     """Arrays to store, from a path."""
-    facts: Callable[[Any], Mapping[str, Any]]
+    facts: Callable[[Any], dict[str, Any]]
     """Header fields to store, from a path."""
     specs: Callable[[int, FrameGeometry, Any], Mapping[str, tuple[type, Shape]]]
     """Types and shapes of the arrays, from the number of frames, the geometry and the header fields."""
@@ -78,7 +78,7 @@ class _PathFormat:
 def save_path(
     path: SolvedPath,
     evidence: Evidence,
-    target: str | os.PathLike[str],
+    target: PathLike,
     source: Fingerprint | None = None,
     *,
     overwrite: bool = True,
@@ -89,7 +89,7 @@ def save_path(
         "kind": name,
         "evidence": asdict(replace(evidence, notes=(), holds_s=())),
         "notes": _limit_notes(evidence.notes),
-        name: dict(fmt.facts(path)),
+        name: fmt.facts(path),
     }
     arrays: Arrays = {
         "pts": path.timeline.pts,
@@ -107,14 +107,14 @@ def path_digest(path: StablePath) -> str | None:
     if fmt is None:
         return None
     digest = hashlib.sha256(repr((path.timeline.time_base, path.geometry, path.shots)).encode())
-    digest.update(json.dumps(dict(fmt.facts(path))).encode())
+    digest.update(json.dumps(fmt.facts(path)).encode())
     for array in (path.timeline.pts, *fmt.arrays(path).values()):
         for part in spool.chunks(len(array), array):
             digest.update(array[part].tobytes())
     return digest.hexdigest()
 
 
-def load_path(file: str | os.PathLike[str]) -> tuple[SolvedPath, Evidence, Fingerprint | None]:
+def load_path(file: PathLike) -> tuple[SolvedPath, Evidence, Fingerprint | None]:
     """Load a path, its evidence, and the fingerprint of its source video.
 
     Raises MotionError if the file is not a valid path.
