@@ -8,13 +8,13 @@ from typing import TYPE_CHECKING
 import numpy as np
 
 from stabilize.gyro.arrays import Float as Float  # noqa: PLC0414
+from stabilize.gyro.arrays import is_increasing
 from stabilize.gyro.errors import NoLogError
 
 if TYPE_CHECKING:
     from stabilize.gyro.lens import Lens
 
 OIS_COUNTS_PER_FRAME = (4032.0, 2272.0)  # across the width and the height of the frame, as in the DVS dataset
-_CHECKED_ROWS = 1 << 16  # timestamps compared at once, so that checking a long log needs no further memory
 
 
 @dataclass(frozen=True, slots=True)
@@ -152,8 +152,7 @@ class GyroLog:
             raise ValueError("time_s must be (n,) and gyro_rad_s (n, 3)")
         if self.accel_m_s2 is not None and self.accel_m_s2.shape != (n, 3):
             raise ValueError("accel_m_s2 must be (n, 3)")
-        chunks = (self.time_s[start : start + _CHECKED_ROWS + 1] for start in range(0, n, _CHECKED_ROWS))
-        if not all(np.all(chunk[1:] > chunk[:-1]) for chunk in chunks):
+        if not is_increasing(self.time_s):
             raise ValueError("time_s must increase strictly")
         if self.R_cam_gyro is not None and self.R_cam_gyro.shape != (3, 3):
             raise ValueError("R_cam_gyro must be (3, 3)")

@@ -13,14 +13,13 @@ from dataclasses import dataclass
 import numpy as np
 from scipy.spatial.transform import Rotation
 
-from stabilize.gyro.log import Float
+from stabilize.gyro.arrays import Float, cross, rms_length
 
 from .model import Observations, undistort
 from .outliers import winsorised
 from .smoothing import running_mean
 from .solve import Fit, free_rotation_noise_ratio
 from .turning import GyroSpline
-from .vectors import cross
 from .visual import pair_rotations
 from .zoom import focal_change
 
@@ -99,7 +98,7 @@ def measure_evidence(obs: Observations, log: GyroSpline, fit: Fit, interval_s: f
     focal_px, matches = obs.focal_px * float(np.exp(fit.camera.log_focal)), int(obs.pairs.matches.sum())
     # Standard error of a pair's visual rotation: the angular noise along two axes, averaged over the pair's matches.
     noise_rad = fit.sigma_px / focal_px * np.sqrt(2 * len(obs.pairs) / matches)
-    visual_rms_rad, logged_rms_rad = _rms_length(visual), _rms_length(logged)
+    visual_rms_rad, logged_rms_rad = rms_length(visual), rms_length(logged)
     orientation_error_rad = np.cumsum(residual - residual.mean(axis=0), axis=0)
     return Evidence(
         correlation=correlation,
@@ -111,7 +110,7 @@ def measure_evidence(obs: Observations, log: GyroSpline, fit: Fit, interval_s: f
         log_deg_s=float(np.rad2deg(logged_rms_rad / interval_s)),
         noise_px=fit.sigma_px,
         flow_px=focal_px * pitch_yaw_rms_rad,
-        turn_error_deg=float(np.rad2deg(_rms_length(orientation_error_rad))),
+        turn_error_deg=float(np.rad2deg(rms_length(orientation_error_rad))),
         signal=float(logged_rms_rad / max(noise_rad, 1e-12)),
         steadied=is_stabilized,
         zoomed=1.0 if is_stabilized or correlation < CORRELATION_MIN else focal_change(obs, log, fit),
@@ -209,8 +208,8 @@ def _relative_shake_gain(visual: Float, log: Float, frames: int, sigmas: float =
 def _damps_roll(visual: Float, log: Float, frames: int, interval_s: float) -> bool:
     """Return whether the log's rotation (pairs, 3) has a clear fast roll, of which the video shows much less."""
     visual_shake, log_shake = (rotation - running_mean(rotation, frames) for rotation in (visual, log))
-    roll_min = max(np.radians(LOG_RATE_MIN_DEG_S) * interval_s, ROLL_FRACTION_MIN * _rms_length(log_shake))
-    has_roll = _rms_length(log_shake[:, 2:]) > roll_min
+    roll_min = max(np.radians(LOG_RATE_MIN_DEG_S) * interval_s, ROLL_FRACTION_MIN * rms_length(log_shake))
+    has_roll = rms_length(log_shake[:, 2:]) > roll_min
     return bool(has_roll and _gain(visual_shake[:, 2:], log_shake[:, 2:], GAIN_SIGMAS) < ROLL_GAIN_MIN)
 
 
@@ -232,8 +231,3 @@ def _explained_fraction(signal: Float, residual: Float) -> float:
     energy = np.sum(residual**2, axis=1)
     is_inlier = energy <= np.quantile(energy, 0.95)
     return float(1 - energy[is_inlier].sum() / max(np.sum(signal[is_inlier] ** 2), 1e-300))
-
-
-def _rms_length(vectors: Float) -> float:
-    """Return the root mean square of the lengths of vectors (n, 3)."""
-    return float(np.sqrt(np.mean(np.sum(vectors**2, axis=1))))

@@ -17,12 +17,12 @@ import numpy as np
 from numpy.typing import NDArray
 from scipy.spatial.transform import Rotation
 
-from stabilize.gyro.log import Float
+from stabilize.gyro.arrays import Float, cross, positions_in_blocks
 
 from .ois_model import LensDrive, OisModel, simulation_times
 from .tracks import Int, Pairs, Tracks
 from .turning import GyroSpline, matrices, multiply
-from .vectors import cross, dot, rotate, rotate_back, unit
+from .vectors import dot, rotate, rotate_back, unit
 
 # The order of the 19 unknowns in parameter vectors, Jacobians and covariances. Here "log_" means logarithm.
 PARAMETERS = (
@@ -138,10 +138,8 @@ class Observations:
     def subsample_matches(self, matches_max: int) -> Observations:
         """Return at most `matches_max` matches of each pair."""
         counts = self.pairs.matches
-        first_match = np.cumsum(counts) - counts
-        index_in_pair = np.arange(self.time_s.shape[1]) - self.pairs.spread(first_match)
         stride = -(-counts // matches_max)  # division that rounds up
-        kept = index_in_pair % self.pairs.spread(stride) == 0
+        kept = positions_in_blocks(counts) % self.pairs.spread(stride) == 0
         return replace(self._select_matches(kept), pairs=Pairs(-(-counts // stride)))
 
     def _select_matches(self, matches: NDArray[np.bool_]) -> Observations:

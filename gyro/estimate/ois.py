@@ -12,6 +12,7 @@ from dataclasses import dataclass, fields, replace
 
 import numpy as np
 
+from stabilize.gyro.arrays import rms_length
 from stabilize.gyro.log import OIS_COUNTS_PER_FRAME, Float, GyroLog, OisLog
 
 from .problem import SyncSettings
@@ -107,8 +108,7 @@ def _shift_from_counts(time_s: Float, counts: Float, width: int, height: int) ->
     time_s, counts = merge_repeated_samples(time_s, counts)
     px_per_count = np.array([width, height]) / OIS_COUNTS_PER_FRAME
     shift_px = counts * px_per_count
-    rms_px = float(np.sqrt(np.mean(np.sum(shift_px**2, axis=1))))
-    return LensShift(time_s, shift_px, helps=True, gain=1.0, spread=1.0, rms_px=rms_px)
+    return LensShift(time_s, shift_px, helps=True, gain=1.0, spread=1.0, rms_px=rms_length(shift_px))
 
 
 def remove_lens_shift(tracks: Tracks, lens: LensShift, sync: SyncResult) -> Tracks:

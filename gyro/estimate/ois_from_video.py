@@ -12,6 +12,7 @@ from dataclasses import replace
 
 import numpy as np
 
+from stabilize.gyro.arrays import interpolate_vectors, rms_length
 from stabilize.gyro.log import Float, GyroLog
 
 from .integrate import integrals
@@ -57,7 +58,7 @@ def estimate_shift(tracks: Tracks, log: GyroLog, sync: SyncResult, settings: Syn
     residual = _residual_shift(obs, spline, with_ois, tracks, has_parallax=sync.has_parallax)
     shift_px = sync.focal_px * predicted_rad + residual.at(time_s)
     in_video = slice(*np.searchsorted(time_s, tracks.time_s[[0, -1]]))
-    rms_px = float(np.sqrt(np.mean(np.sum(shift_px[in_video] ** 2, axis=1))))
+    rms_px = rms_length(shift_px[in_video])
     before_px, after_px = (noise_px(residual_px(normals(obs, spline, one), None)) for one in (camera, with_ois))
     gain = 1 - after_px / before_px
     logger.info("OIS is estimated: RMS shift %.2f px; its model removes %.0f %% of the residual", rms_px, 100 * gain)
@@ -109,8 +110,7 @@ def with_lens_motion(log: GyroLog, sync: SyncResult, frame_s: Float) -> GyroLog:
     if sync.ois_model is None:
         return log
     time_s, shift_rad = predict_shift(log, sync, frame_s)
-    sample_s = sync.video_time(log.time_s)
-    velocity = np.column_stack([np.interp(sample_s, time_s, np.gradient(axis, time_s)) for axis in shift_rad.T])
+    velocity = interpolate_vectors(sync.video_time(log.time_s), time_s, np.gradient(shift_rad, time_s, axis=0))
     cancelled = sync.R_cam_gyro.inv().apply(velocity @ SHIFT_PER_ROTATION) * (-1 if sync.improper else 1)
     return replace(log, gyro_rad_s=log.gyro_rad_s - cancelled)
 

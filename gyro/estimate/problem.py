@@ -13,6 +13,7 @@ import numpy as np
 from scipy.spatial.transform import Rotation
 
 from stabilize._compat.old_names import positional_fields
+from stabilize.gyro.arrays import positions_in_blocks
 from stabilize.gyro.errors import SyncError
 from stabilize.gyro.lens import Lens, resize_lens, undistort
 from stabilize.gyro.log import Float, GyroLog
@@ -138,15 +139,12 @@ class NormalizedMatches:
 def normalize_points(tracks: Tracks, settings: SyncSettings) -> NormalizedMatches:
     """Convert matches to normalised camera coordinates, and rank those of each pair in a seeded random order."""
     normalized = _normalize_coordinates(tracks, settings)
-    pairs = len(tracks.time_s) - 1
     usable = np.asarray(np.isfinite(normalized).all(axis=(0, 2)))
     # The random key is below 1, so sorting by pair + key shuffles only within each pair. Unusable matches come last.
     key = np.where(usable, np.random.default_rng(settings.seed).random(len(usable)), 1.0) / 2
-    count = np.bincount(tracks.pair, minlength=pairs)
-    first_of_pair = np.repeat(np.cumsum(count) - count, count)
     rank = np.empty(len(usable), np.int64)
-    rank[np.argsort(tracks.pair + key)] = np.arange(len(usable)) - first_of_pair
-    matches = np.bincount(tracks.pair[usable], minlength=pairs)
+    rank[np.argsort(tracks.pair + key)] = positions_in_blocks(np.bincount(tracks.pair))
+    matches = np.bincount(tracks.pair[usable], minlength=len(tracks.time_s) - 1)
     return NormalizedMatches(
         tracks, normalized, settings.prior_focal_px(tracks), matches, np.where(usable, rank, np.iinfo(int).max)
     )

@@ -17,7 +17,7 @@ from enum import StrEnum
 import numpy as np
 from numpy.typing import NDArray
 
-from stabilize.gyro.log import Float
+from stabilize.gyro.arrays import Float, cross
 
 from .model import INDEX, Camera, Normals, Observations, normals, normals_from_rotations, residual_derivatives
 from .translation import (
@@ -30,7 +30,7 @@ from .translation import (
     tangents,
 )
 from .turning import GyroSpline
-from .vectors import cross, dot, unit
+from .vectors import dot, unit
 
 DIRECTION_REFINEMENTS = 2  # Gauss-Newton steps per evaluation
 DIRECTION_STEP_MAX_RAD = 0.3  # largest change of a direction in one step

@@ -6,7 +6,7 @@ from dataclasses import replace
 
 import numpy as np
 
-from stabilize.gyro.arrays import interpolate_vectors
+from stabilize.gyro.arrays import interpolate_vectors, positions_in_blocks
 from stabilize.gyro.log import GyroLog
 
 RATE_MIN_HZ = 150.0
@@ -25,7 +25,7 @@ def with_more_samples(log: GyroLog) -> GyroLog:
 
     counts = np.where((step > STEP_MIN * np.median(step)) & (step < GAP_MIN_STEPS * np.median(step)), parts, 1)
     left = np.repeat(np.arange(len(step)), counts)
-    share = (np.arange(len(left)) - np.repeat(np.cumsum(counts) - counts, counts)) / counts[left]
+    share = positions_in_blocks(counts) / counts[left]
     time_s = np.append(log.time_s[left] + share * step[left], log.time_s[-1])
     rate = interpolate_vectors(time_s, log.time_s, log.gyro_rad_s)
     # A spline through two samples that nearly coincide swings far out, so it leaves out the second one.

@@ -14,10 +14,10 @@ from __future__ import annotations
 import numpy as np
 from numpy.typing import NDArray
 
-from stabilize.gyro.log import Float
+from stabilize.gyro.arrays import Float, cross
 
 from .tracks import Pairs
-from .vectors import cross, dot, unit
+from .vectors import dot, unit
 
 EPIPOLE_SINE_MIN = 0.1  # sine of the angle to the epipole below which a match carries little information
 IRLS_ITERATIONS = 8

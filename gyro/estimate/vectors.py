@@ -13,15 +13,6 @@ def dot(a: Float, b: Float) -> Float:
     return np.asarray(np.einsum("i...,i...->...", a, b))
 
 
-def cross(a: Float, b: Float) -> Float:
-    """Return the cross products (3, ...)."""
-    out = np.empty(np.broadcast_shapes(a.shape, b.shape))
-    for i, (j, k) in enumerate(((1, 2), (2, 0), (0, 1))):
-        np.multiply(a[j], b[k], out=out[i])
-        out[i] -= a[k] * b[j]
-    return out
-
-
 def unit(a: Float) -> Float:
     """Return vectors (3, ...) at length 1."""
     return np.asarray(a / np.sqrt(dot(a, a)))

@@ -4,12 +4,12 @@ from __future__ import annotations
 
 import numpy as np
 
-from stabilize.gyro.log import Float
+from stabilize.gyro.arrays import Float, cross
 
 from .model import components_first, undistort
 from .tracks import Int, Pairs
 from .translation import UPPER
-from .vectors import cross, dot
+from .vectors import dot
 
 IRLS_ITERATIONS = 8
 

@@ -12,7 +12,7 @@ from itertools import pairwise
 import numpy as np
 from numpy.lib.stride_tricks import sliding_window_view
 
-from stabilize.gyro.log import Float
+from stabilize.gyro.arrays import Float, is_increasing
 from stabilize.gyro.readers import clock
 from stabilize.gyro.readers.clock import Index
 
@@ -110,7 +110,7 @@ def _recovered(arrival: Float, values: Float) -> Float | None:
         times[first:stop], steady = _regular_clock(arrival[first:stop], block)
         catches_up += steady * (stop - first)
     _keep_increasing(times, period / 10)
-    if not (np.all(times[1:] > times[:-1]) and np.abs(times - arrival).max() > CORRECTION_MIN * period):
+    if not (is_increasing(times) and np.abs(times - arrival).max() > CORRECTION_MIN * period):
         return None
     # Samples that were polled at irregular times can have the same timestamps. Only their values tell.
     margin = SMOOTHER_BY if catches_up > len(times) / 2 else 1 / SMOOTHER_BY

@@ -9,6 +9,7 @@ from pathlib import Path
 
 import numpy as np
 
+from stabilize.gyro.arrays import is_increasing
 from stabilize.gyro.errors import GyroError, LogError
 from stabilize.gyro.log import Damage, Float, GyroLog
 from stabilize.gyro.readers import arrival, clock, units
@@ -147,7 +148,7 @@ def _usable_rows(all_s: Float, rows: clock.Rows) -> clock.Rows:
     """Return those of the increasing rows that belong to one span and differ in seconds, not only in counts."""
     time_s = all_s[rows]
     span = clock.plausible_rows(time_s)
-    if len(time_s[span]) == len(time_s) and clock.is_increasing(time_s):
+    if len(time_s[span]) == len(time_s) and is_increasing(time_s):
         return rows
     usable = np.zeros(len(time_s), bool)
     usable[span] = np.append(True, time_s[span][1:] > time_s[span][:-1])
@@ -205,7 +206,7 @@ def time_finding(counts: Float, columns: Columns, options: ReadOptions) -> units
 
 def _increasing_rows(path: Path, counts: Float) -> clock.Rows:
     """Return the rows whose times increase. Raises LogError where they are fewer than half."""
-    if len(counts) > 1 and clock.is_increasing(counts):
+    if len(counts) > 1 and is_increasing(counts):
         return slice(None)
     rows = clock.increasing_rows(counts)
     if len(rows) < max(2, len(counts) / 2):

@@ -8,6 +8,7 @@ from collections.abc import Iterator
 import numpy as np
 from numpy.typing import NDArray
 
+from stabilize.gyro.arrays import is_increasing
 from stabilize.gyro.errors import LogError
 from stabilize.gyro.log import Damage, Float
 from stabilize.text.messages import Message, Option
@@ -49,11 +50,6 @@ def typical_steps(time: Float) -> Float:
         return np.diff(time)
     starts = np.linspace(0, len(time) - WINDOW_STEPS - 1, STEP_WINDOWS).astype(int)
     return np.concatenate([np.diff(time[start : start + WINDOW_STEPS + 1]) for start in starts])
-
-
-def is_increasing(time: Float) -> bool:
-    """Return whether times (n,) increase strictly."""
-    return all(np.all(time[rows][1:] > time[rows][:-1]) for rows in row_chunks(len(time), overlap=1))
 
 
 def spread_ties(time: Float) -> Float:

@@ -14,8 +14,7 @@ from typing import IO, Any
 import numpy as np
 from numpy.typing import NDArray
 
-from stabilize.gyro.log import Float
-from stabilize.gyro.readers.cameras.packed import positions_in_blocks
+from stabilize.gyro.arrays import Float, positions_in_blocks
 from stabilize.gyro.readers.cameras.series import SampleStream, Series
 from stabilize.gyro.readers.clock import Index
 from stabilize.gyro.readers.table import check_sample_count

@@ -13,9 +13,10 @@ from pathlib import Path
 import numpy as np
 from numpy.typing import NDArray
 
+from stabilize.gyro.arrays import positions_in_blocks
 from stabilize.gyro.log import Damage, Float, GyroLog
 from stabilize.gyro.readers.cameras.blocks import ArraySpool
-from stabilize.gyro.readers.cameras.packed import PackedBytes, packet_batches, positions_in_blocks
+from stabilize.gyro.readers.cameras.packed import PackedBytes, packet_batches
 from stabilize.gyro.readers.cameras.samples import empty_log, with_damage, with_frame_times, with_samples
 from stabilize.gyro.readers.cameras.series import VALUE_MAX, SampleStream, Series
 from stabilize.gyro.readers.cameras.tracks import has_track, open_track

@@ -31,12 +31,6 @@ class PackedBytes:
         return windows[offsets].view(dtype).reshape(-1, count)
 
 
-def positions_in_blocks(counts: Index) -> Index:
-    """Number the items of consecutive blocks within their block: counts of [2, 3] give [0, 1, 0, 1, 2]."""
-    block_starts = np.cumsum(counts) - counts
-    return np.asarray(np.arange(counts.sum()) - np.repeat(block_starts, counts))
-
-
 def packet_batches(
     packets: Iterable[tuple[float, bytes]], first_count: int | None = None
 ) -> Iterator[tuple[Float, list[bytes]]]:

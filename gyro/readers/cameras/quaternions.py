@@ -7,7 +7,7 @@ from __future__ import annotations
 
 import numpy as np
 
-from stabilize.gyro.log import Float
+from stabilize.gyro.arrays import Float, cross
 from stabilize.gyro.readers.cameras.series import SampleStream, Series, derivative
 
 
@@ -29,19 +29,14 @@ def rotate_into_body(quaternions: Float, world_vector: Float) -> Float:
     """Return a world vector (3,) in the sensor's axes (n, 3), for quaternions (n, 4) of about unit length."""
     scalar, axis, vector = quaternions.T[0], quaternions.T[1:], world_vector[:, None]
     squared_length = np.sum(quaternions**2, axis=1)
-    cross = _cross(axis, vector)
-    return np.asarray(vector + 2 / squared_length * (_cross(axis, cross) - scalar * cross)).T
+    across = cross(axis, vector)
+    return np.asarray(vector + 2 / squared_length * (cross(axis, across) - scalar * across)).T
 
 
 def _relative_rotation_vectors(first: Float, second: Float) -> Float:
     """Return the rotation vectors (3, n) of conj(first) * second, for quaternions (4, n) of any length and sign."""
     scalar = np.sum(first * second, axis=0)
-    axis = first[0] * second[1:] - second[0] * first[1:] - _cross(first[1:], second[1:])
+    axis = first[0] * second[1:] - second[0] * first[1:] - cross(first[1:], second[1:])
     axis_length = np.linalg.norm(axis, axis=0)
     angle_rad = np.copysign(2 * np.arctan2(axis_length, np.abs(scalar)), scalar)
     return np.asarray(axis * (angle_rad / np.where(axis_length > 0, axis_length, 1.0)))
-
-
-def _cross(a: Float, b: Float) -> Float:
-    """Return the cross products of columns (3, n). Unlike with `numpy.cross`, each component stays contiguous."""
-    return np.stack([a[1] * b[2] - a[2] * b[1], a[2] * b[0] - a[0] * b[2], a[0] * b[1] - a[1] * b[0]])

@@ -8,8 +8,7 @@ from dataclasses import dataclass, field
 import numpy as np
 from numpy.typing import NDArray
 
-from stabilize.gyro.arrays import interpolate_vectors
-from stabilize.gyro.log import Float
+from stabilize.gyro.arrays import Float, interpolate_vectors, is_increasing
 from stabilize.gyro.readers import clock
 
 VALUE_MAX = 1e8  # of a time in seconds or a sensor's value; anything larger is damage
@@ -101,7 +100,7 @@ class SampleStream:
             is_plausible[rows] = (np.abs(chunk.time_s) < VALUE_MAX) & np.all(np.abs(chunk.values) < VALUE_MAX, axis=1)
         plausible = self.select(is_plausible)
         time_s = time_s if plausible is self else time_s[is_plausible]
-        if clock.is_increasing(time_s):
+        if is_increasing(time_s):
             return plausible
         spread_s = clock.spread_ties(time_s)
         in_order = np.zeros(len(time_s), bool)

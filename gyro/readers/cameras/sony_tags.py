@@ -10,9 +10,9 @@ from typing import Any
 import numpy as np
 from numpy.typing import NDArray
 
+from stabilize.gyro.arrays import Float, positions_in_blocks
 from stabilize.gyro.errors import LogError
-from stabilize.gyro.log import Float
-from stabilize.gyro.readers.cameras.packed import PackedBytes, positions_in_blocks
+from stabilize.gyro.readers.cameras.packed import PackedBytes
 from stabilize.gyro.readers.clock import Index
 
 TAGS_MAX = 1000  # of one frame, which has about 100

@@ -18,6 +18,8 @@ NAMES: Table = {
         "shake_walk": Today("vibration_walk"),
         "shake_jitter": Today("vibration_tremor"),
     },
+    "stabilize.gyro.estimate.vectors": moved("stabilize.gyro.arrays", "cross"),
+    "stabilize.gyro.readers.cameras.packed": moved("stabilize.gyro.arrays", "positions_in_blocks"),
     "stabilize.gyro.readers.cameras.samples": moved("stabilize.gyro.readers.cameras.series", "derivative"),
     "stabilize.gyro.readers": moved("stabilize.gyro.log", "GyroLog")
     | moved("stabilize.gyro.errors", "GyroError InputError LogError NoLogError UsageError")
