@@ -53,33 +53,26 @@ class OrientationTrack:
         Between samples the rotation vector from the left sample is a cubic that meets the right sample and the
         measured rates at both (Hermite). A 10 Hz shake in a 100 Hz log is interpolated to 1e-4 rad, by slerp to 1e-3.
         """
-        left, local = self._local_rotvec(t_s)
-        return self.R_world_body[left] * Rotation.from_rotvec(local)
+        t = np.clip(np.asarray(t_s, float), self.time_s[0], self.time_s[-1])
+        left = np.clip(np.searchsorted(self.time_s, t, side="right") - 1, 0, len(self.time_s) - 2)
+        dt = self.time_s[left + 1] - self.time_s[left]
+        s = ((t - self.time_s[left]) / dt)[:, None]
+        step = self._step_rotvecs(left)
+        slope0, slope1 = self._slopes(left, dt, step)
+        since_left = step * s**2 * (3 - 2 * s) + slope0 * s * (1 - s) ** 2 - slope1 * s**2 * (1 - s)
+        return self.R_world_body[left] * Rotation.from_rotvec(since_left)
 
     def matrices(self, t_s: Float) -> Float:
         """Return the result of `evaluate` as (m, 3, 3) matrices."""
         return np.asarray(self.evaluate(t_s).as_matrix())
 
-    def _local_rotvec(self, t_s: Float) -> tuple[NDArray[np.intp], Float]:
-        """Return the sample before each time, and the rotation vector (m, 3) from it to the time."""
-        t = np.clip(np.asarray(t_s, float), self.time_s[0], self.time_s[-1])
-        left = self._sample_before(t)
-        dt = self.time_s[left + 1] - self.time_s[left]
-        s = ((t - self.time_s[left]) / dt)[:, None]
-        step = self._step_rotvecs(left)
-        slope0, slope1 = self._slopes(left, dt, step)
-        return left, step * s**2 * (3 - 2 * s) + slope0 * s * (1 - s) ** 2 - slope1 * s**2 * (1 - s)
-
     def _step_rotvecs(self, left: NDArray[np.intp]) -> Float:
-        """Return the rotation vectors (m, 3) from samples to the next ones, each computed once where times are
-        dense."""
+        """Return the rotation vectors (m, 3) from samples to the next ones, each computed only once."""
         if self.step_rad is not None:
             return self.step_rad[left]
-        span = _index_span(left)
-        dense = span.stop - span.start < len(left)
-        wanted = np.arange(span.start, span.stop) if dense else left
-        step = (self.R_world_body[wanted].inv() * self.R_world_body[wanted + 1]).as_rotvec()
-        return np.asarray(step[left - span.start] if dense else step)
+        distinct, inverse = np.unique(left, return_inverse=True)
+        step = (self.R_world_body[distinct].inv() * self.R_world_body[distinct + 1]).as_rotvec()
+        return np.asarray(step[inverse])
 
     def rate(self, t_s: Float) -> Float:
         """Return the body rate (m, 3) in rad/s at log times, linear between samples, zero beyond the ends."""
@@ -90,9 +83,6 @@ class OrientationTrack:
         t = np.asarray(t_s, float)
         return np.asarray((t >= self.time_s[0]) & (t <= self.time_s[-1]) & ~in_gaps(self.gaps_s, t))
 
-    def _sample_before(self, t: Float) -> NDArray[np.intp]:
-        return np.clip(np.searchsorted(self.time_s, t, side="right") - 1, 0, len(self.time_s) - 2)
-
     def _slopes(self, left: NDArray[np.intp], dt: Float, step: Float) -> tuple[Float, Float]:
         """Return the derivatives of the rotation vector at both ends, per interval; across a gap the mean slope."""
         width = np.where(dt > GAP_MIN_S, 0.0, dt)[:, None]
@@ -101,10 +91,6 @@ class OrientationTrack:
         slope1 = rate1 + np.cross(step, rate1) / 2
         wide = width == 0
         return np.where(wide, step, rate0), np.where(wide, step, slope1)
-
-
-def _index_span(index: NDArray[np.intp]) -> slice:
-    return slice(int(index.min()), int(index.max()) + 1) if len(index) else slice(0, 0)
 
 
 def integrate(log: GyroLog, bias_rad_s: Float | None = None, use_accel: bool = True) -> OrientationTrack:
@@ -166,11 +152,9 @@ def in_gaps(gaps_s: Float, t_s: Float, margin_s: float = 0.0) -> NDArray[np.bool
     """Return which times (m,) lie strictly inside one of the spans (k, 2), widened by `margin_s`. The spans ascend by
     their start and may overlap. A damaged log can have as many gaps as samples, so there is no loop over them.
     """
-    if not len(gaps_s):
-        return np.zeros(len(t_s), bool)
-    furthest = np.maximum.accumulate(gaps_s[:, 1])
+    furthest = np.maximum.accumulate(np.append(-np.inf, gaps_s[:, 1]))  # the latest end of the first 0, 1, ... gaps
     before = np.searchsorted(gaps_s[:, 0], t_s + margin_s, side="left")  # gaps that have started by then
-    return np.asarray((before > 0) & (t_s - margin_s < furthest[np.maximum(before - 1, 0)]))
+    return np.asarray(t_s - margin_s < furthest[before])
 
 
 def increments(time_s: Float, rate_rad_s: Float) -> Float:
@@ -181,10 +165,8 @@ def increments(time_s: Float, rate_rad_s: Float) -> Float:
     """
     step = np.empty((len(time_s) - 1, 3))
     for first in range(0, len(step), CHUNK_SAMPLES):
-        last = min(first + CHUNK_SAMPLES, len(step))
-        low, high = max(first - 1, 0), min(last + 2, len(time_s))
-        part = _increments(time_s[low:high], rate_rad_s[low:high])
-        step[first:last] = part[first - low : last - low]
+        near = slice(max(first - 1, 0), first + CHUNK_SAMPLES + 2)  # the slopes need a sample beyond each end
+        step[first:][:CHUNK_SAMPLES] = _increments(time_s[near], rate_rad_s[near])[first - near.start :][:CHUNK_SAMPLES]
     return step
 
 
@@ -194,19 +176,11 @@ def _increments(time_s: Float, rate_rad_s: Float) -> Float:
     if len(time_s) < 3:
         return mean
     smooth = np.where(dt > GAP_MIN_S, 0.0, dt)
-    slope = _rate_slopes(dt, rate_rad_s)
+    # The chord between a sample's neighbours spans the step that its slope corrects, so the correction is at most a
+    # twelfth of that step times the change of the rate. A parabola, as of `np.gradient(rate, time)`, has no such bound.
+    slope = np.gradient(rate_rad_s, axis=0) / np.gradient(time_s)[:, None]
     coning = np.cross(rate_rad_s[:-1], rate_rad_s[1:])
     return np.asarray(mean + smooth**2 / 12 * (slope[:-1] - slope[1:] + coning))
-
-
-def _rate_slopes(dt: Float, rate_rad_s: Float) -> Float:
-    """Return the slopes (n, 3) of rates at steps `dt` (n-1, 1), by the chord between each sample's neighbours.
-
-    A chord spans the step that its slope corrects, so the correction is at most a twelfth of that step times the change
-    of the rate, for any spacing. A parabola through three samples has no such bound beside a tiny step.
-    """
-    change = np.diff(rate_rad_s, axis=0)
-    return np.concatenate([change[:1] / dt[:1], (change[:-1] + change[1:]) / (dt[:-1] + dt[1:]), change[-1:] / dt[-1:]])
 
 
 def integrals(time_s: Float, values: Float, start_s: Float, end_s: Float) -> Float:

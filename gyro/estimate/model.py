@@ -20,8 +20,9 @@ from scipy.spatial.transform import Rotation
 from stabilize.gyro.arrays import Float, cross, positions_in_blocks
 
 from .ois_model import LensDrive, OisModel, simulation_times
+from .quaternions import multiply
 from .tracks import Int, Pairs, Tracks
-from .turning import GyroSpline, matrices, multiply
+from .turning import GyroSpline, matrices
 from .vectors import dot, rotate, rotate_back, unit
 
 # The order of the 19 unknowns in parameter vectors, Jacobians and covariances. Here "log_" means logarithm.

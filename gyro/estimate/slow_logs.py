@@ -23,13 +23,15 @@ def with_more_samples(log: GyroLog) -> GyroLog:
         return log
     from scipy.interpolate import make_interp_spline  # loaded on demand: it takes time
 
-    counts = np.where((step > STEP_MIN * np.median(step)) & (step < GAP_MIN_STEPS * np.median(step)), parts, 1)
+    usual_s = np.median(step)
+    is_apart = step > STEP_MIN * usual_s
+    counts = np.where(is_apart & (step < GAP_MIN_STEPS * usual_s), parts, 1)
     left = np.repeat(np.arange(len(step)), counts)
     share = positions_in_blocks(counts) / counts[left]
     time_s = np.append(log.time_s[left] + share * step[left], log.time_s[-1])
     rate = interpolate_vectors(time_s, log.time_s, log.gyro_rad_s)
     # A spline through two samples that nearly coincide swings far out, so it leaves out the second one.
-    apart = np.append(True, step > STEP_MIN * np.median(step))
+    apart = np.append(True, is_apart)
     if apart.sum() > SPLINE_ORDER:
         added = share > 0
         spline = make_interp_spline(log.time_s[apart], log.gyro_rad_s[apart], SPLINE_ORDER)

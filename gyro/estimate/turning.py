@@ -12,11 +12,10 @@ from dataclasses import dataclass
 import numpy as np
 from numpy.typing import NDArray
 
-from stabilize.gyro.arrays import interpolate_vectors
-from stabilize.gyro.log import Float
+from stabilize.gyro.arrays import Float, interpolate_vectors
 
 from .integrate import increments
-from .quaternions import running_quaternions
+from .quaternions import multiply, running_quaternions
 
 BLUR_S = 1 / 30  # exposure time at which `Camera.blur` is 1
 # Half the span of the central difference for the angular acceleration. With the factor sqrt(3/40), the approximation in
@@ -79,20 +78,6 @@ def integrate_to_spline(time_s: Float, rate_rad_s: Float) -> GyroSpline:
     integral = np.vstack([np.zeros(3), np.cumsum(step_rad, axis=0)])
     samples = np.hstack([rate_rad_s, integral, _blur_rotation(time_s, rate_rad_s)]).T
     return GyroSpline(time_s, cubic, np.array([samples[:, :-1], np.diff(samples)]))
-
-
-def multiply(a: Float, b: Float) -> Float:
-    """Return the products (4, ...) of quaternions x, y, z, w."""
-    ax, ay, az, aw = a
-    bx, by, bz, bw = b
-    return np.array(
-        [
-            aw * bx + ax * bw + ay * bz - az * by,
-            aw * by - ax * bz + ay * bw + az * bx,
-            aw * bz + ax * by - ay * bx + az * bw,
-            aw * bw - ax * bx - ay * by - az * bz,
-        ]
-    )
 
 
 def matrices(quat: Float) -> Float:
