@@ -102,13 +102,13 @@ def compare(frames: Tracks, log: GyroLog, settings: SyncSettings) -> Match:
     reason = _stabilized_reason(log, settings)
     if not refused:
         raise SyncError(f"{log.source}: {reason}") if log.camera_stabilization else errors[0]
+    sync = refused[0].sync
     if log.camera_stabilization:
-        return replace(refused[0], sync=replace(refused[0].sync, refusal=f"contradictory: {reason}"))
-    if _is_short(log, tracks):
+        sync = replace(sync, refusal=f"contradictory: {reason}")
+    elif _is_short(log, tracks):
         durations = f"the log lasts only {np.ptp(log.time_s):.1f} s and the video {np.ptp(tracks.time_s):.1f} s"
-        refusal = f"{refused[0].sync.refusal}; {durations}, so trim the video to the logged part"
-        return replace(refused[0], sync=replace(refused[0].sync, refusal=refusal))
-    return refused[0]
+        sync = replace(sync, refusal=f"{sync.refusal}; {durations}, so trim the video to the logged part")
+    return replace(refused[0], sync=sync)
 
 
 def _stabilized_reason(log: GyroLog, settings: SyncSettings) -> str:

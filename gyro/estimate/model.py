@@ -341,8 +341,7 @@ def residual_derivatives(
     J[INDEX["drift"]] = J[INDEX["offset_s"]] * (obs.time_s.mean(axis=0) - camera.mid_s)
     J[ROTATION] -= np.tensordot(camera.R_cam_gyro.as_matrix(), per_body_rotation.sum(axis=1), 1)
     J[BIAS] = -np.einsum("ierm,em->irm", per_body_rotation, rotations.since_middle_s)
-    for name, line in (("readout_rows_s", obs.line[0]), ("readout_columns_s", obs.line[1])):
-        J[INDEX[name]] = np.einsum("erm,em->rm", per_second, line)
+    J[READOUT] = np.einsum("erm,aem->arm", per_second, obs.line)
     for name, rotation in (("blur", rotations.blur), ("log_scale", rotations.rotation_rad)):
         J[INDEX[name]] += np.einsum("ierm,iem->rm", per_body_rotation, rotation)
     return J

@@ -75,7 +75,6 @@ def detect_ois(sample: Observations, problem: Problem, rotation: Fit, translatio
 
 def has_gain(fit: Fit, gain_min: float, sigmas: float = GAIN_SIGMAS) -> bool:
     """Return whether the gain is significant. With little rotation, it keeps its prior's mean and deviation."""
-    gain, index = fit.camera.ois.gain, INDEX["ois_gain"]
-    gain_std = GAIN_STD_INFLATION * float(np.sqrt(fit.covariance[index, index]))
+    gain, gain_std = fit.camera.ois.gain, GAIN_STD_INFLATION * float(fit.std[INDEX["ois_gain"]])
     logger.debug("the gain of OIS is %.2f +- %.2f, at a residual noise of %.3f px", gain, gain_std, fit.sigma_px)
     return gain >= max(gain_min, sigmas * gain_std)

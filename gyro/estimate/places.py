@@ -154,9 +154,9 @@ def _clock_errors(found: Sequence[Sequence[Place]]) -> dict[Clock, _ClockError]:
     errors = {}
     for clock, values in votes.items():
         near = np.abs(np.subtract.outer(values, values)) <= CLOCK_TOLERANCE_S
-        most = int(near.sum(axis=0).argmax())
-        if near[most].sum() > 1:
-            errors[clock] = _ClockError(float(np.median(np.array(values)[near[most]])), int(near[most].sum()))
+        agreeing = np.array(values)[near[near.sum(axis=0).argmax()]]
+        if len(agreeing) > 1:
+            errors[clock] = _ClockError(float(np.median(agreeing)), len(agreeing))
     return errors
 
 

@@ -97,7 +97,7 @@ class SyncSettings:
     def prior_focal_px(self, tracks: Tracks) -> float:
         """Return the initial focal length: of the lens, of the settings, or of a common wide camera."""
         if self.lens is not None:
-            return float(_lens_at_frame_size(self.lens, tracks).K[0, 0])
+            return float(resize_lens(self.lens, tracks.width, tracks.height).K[0, 0])
         return self.focal_px or _DEFAULT_FOCAL_PER_LONG_SIDE * max(tracks.width, tracks.height)
 
 
@@ -156,17 +156,12 @@ def visual_rates(points: NormalizedMatches) -> tuple[Float, Float]:
     return camera_rates(points.tracks.time_s, points.tracks.pair[is_selected], points.normalized[:, is_selected])
 
 
-def _lens_at_frame_size(lens: Lens, tracks: Tracks) -> Lens:
-    size = tracks.width, tracks.height
-    return lens if (lens.width, lens.height) == size else resize_lens(lens, *size)
-
-
 def _normalize_coordinates(tracks: Tracks, settings: SyncSettings) -> Float:
     """Return both ends (2, m, 2) of the matches in normalised coordinates; NaN outside a known lens's field of view."""
     ends_px = np.stack([tracks.prev_px, tracks.next_px])
     if settings.lens is None:
         return np.asarray((ends_px - tracks.centre_px) / settings.prior_focal_px(tracks))
-    lens = _lens_at_frame_size(settings.lens, tracks)
+    lens = resize_lens(settings.lens, tracks.width, tracks.height)
     return undistort(lens, (ends_px - lens.K[:2, 2]) / (lens.K[0, 0], lens.K[1, 1]))
 
 
@@ -234,10 +229,8 @@ def _mount_candidates(log: GyroLog, seed: Seed, settings: SyncSettings) -> tuple
         return [Rotation.from_matrix(sign * stated)], True
     permutations = [axes for axes in rank_axes(seed.covariance) if axes.improper == seed.improper]
     score_min = max(AXIS_ALIGNED_SCORE_MIN, permutations[0].share - SCORE_TOLERANCE)
-    best = [axes for axes in permutations if axes.share > score_min]
-    if best:
-        return [Rotation.from_matrix(sign * axes.matrix) for axes in best], False
-    return [seed.R_cam_gyro], False
+    best = [Rotation.from_matrix(sign * axes.matrix) for axes in permutations if axes.share > score_min]
+    return best or [seed.R_cam_gyro], False
 
 
 def _prior_std(settings: SyncSettings, stated: bool) -> Float:

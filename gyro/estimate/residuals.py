@@ -190,13 +190,13 @@ def _fit_shifts(obs: Observations, displacement: Float, sigma: float, start: Flo
 
 def _refine_directions(obs: Observations, residuals: Residuals, sigma: float) -> Float:
     """Return the directions after one Gauss-Newton step on the cost that the solver minimises."""
-    assert residuals.pair_direction is not None and residuals.direction is not None
-    pair_direction, error_px = residuals.pair_direction, residuals.error_px
-    J = _direction_jacobian(obs, residuals.geometry, tangents(pair_direction), residuals.direction, error_px)[:, 0]
+    J_pair = pair_jacobian(obs, residuals)
+    assert residuals.pair_direction is not None and J_pair is not None
+    J, error_px = J_pair[:, 0], residuals.error_px
     weight = loss_weight(error_px[0] ** 2, sigma)
     hessian = obs.pairs.sum(weight * J[:, None] * J)
     gradient = obs.pairs.sum(weight * error_px * J)
-    return _step_directions(pair_direction, -solve_pairs(hessian, gradient, DIRECTION_DAMPING))
+    return _step_directions(residuals.pair_direction, -solve_pairs(hessian, gradient, DIRECTION_DAMPING))
 
 
 def _step_directions(pair_direction: Float, step: Float) -> Float:
@@ -269,19 +269,11 @@ def pair_jacobian(obs: Observations, residuals: Residuals) -> Float | None:
         return np.broadcast_to(-np.eye(2)[:, :, None], (2, *residuals.error_px.shape))
     if residuals.pair_direction is None or residuals.direction is None:
         return None
-    return _direction_jacobian(
-        obs, residuals.geometry, tangents(residuals.pair_direction), residuals.direction, residuals.error_px
-    )
-
-
-def _direction_jacobian(obs: Observations, geometry: Normals, basis: Float, direction: Float, error_px: Float) -> Float:
-    """Return the derivatives (2, 1, k) of the Sampson distances as the directions move along `basis` (3, 2, pairs).
-
-    The distance is (normal . direction) / std, where std is the standard deviation of the numerator for one pixel of
-    noise. Both depend on the direction, hence the quotient rule.
-    """
-    basis = obs.pairs.spread(basis)
+    # The Sampson distance is (normal . direction) / std, where std is the standard deviation of the numerator for one
+    # pixel of noise. Both change as the direction moves along its tangents, hence the quotient rule.
+    geometry, direction = residuals.geometry, residuals.direction
+    basis = obs.pairs.spread(tangents(residuals.pair_direction))
     std = normal_std(geometry.normal_per_px, direction)
     numerator_change = dot(geometry.normal[:, None], basis) / std
     relative_std_change = dot(covariance_product(geometry.normal_per_px, direction)[:, None], basis) / std**2
-    return np.asarray((numerator_change - error_px * relative_std_change)[:, None])
+    return np.asarray((numerator_change - residuals.error_px * relative_std_change)[:, None])

@@ -13,7 +13,7 @@ from stabilize.gyro.log import Float
 
 from .axes import nearest_axes
 from .evidence import ELECTRONIC, ZOOM_MIN, Evidence, refusal_reason
-from .model import INDEX, PARAMETERS
+from .model import INDEX, PARAMETERS, READOUT
 from .ois_model import OisModel
 from .problem import Problem
 from .residuals import MotionModel
@@ -117,11 +117,11 @@ def make_result(problem: Problem, fit: Fit, evidence: Evidence, parallax: float)
     """
     camera = fit.camera
     std = _standard_errors(fit, evidence, parallax)
-    rows, columns = (fit.covariance[INDEX[name], INDEX[name]] > 0 for name in ("readout_rows_s", "readout_columns_s"))
+    rows, columns = fit.std[READOUT] > 0
     columns = columns and not rows
     focal_px = problem.obs.focal_px * float(np.exp(camera.log_focal))
     names = _named_std(std, columns, focal_px)
-    names["offset_s"] = float(np.hypot(_first_frame_offset_std(fit, std), problem.clock_std_s))
+    names["offset_s"] = float(np.hypot(_first_frame_offset_std(fit), problem.clock_std_s))
     # OIS hides most of what measures the focal length, so even its reported error may exceed that of the prior.
     is_focal_lost = fit.has_ois and std[INDEX["log_focal"]] > problem.prior.std[INDEX["log_focal"]]
     unobservable = _unobservable(problem, fit, is_focal_lost=is_focal_lost or zooms(evidence))
@@ -167,7 +167,7 @@ def self_calibrated_lens(result: SyncResult, width: int, height: int) -> Lens:
     r_d = np.linspace(0.02, 1, 60) * corner
     r = r_d / np.maximum(1 + result.k1 * r_d**2, 0.05)
     basis = np.stack([r**3, r**5, r**7], axis=1)
-    k1, k2, k3 = np.linalg.lstsq(basis, r_d - r, rcond=None)[0] if result.k1 else (0.0, 0.0, 0.0)
+    k1, k2, k3 = np.linalg.lstsq(basis, r_d - r)[0] if result.k1 else (0.0, 0.0, 0.0)
     plain = simple_lens(width, height, result.focal_px)
     return Lens(width, height, plain.K, "polynomial", (float(k1), float(k2), 0.0, 0.0, float(k3)))
 
@@ -178,7 +178,7 @@ def _standard_errors(fit: Fit, evidence: Evidence, parallax: float) -> Float:
     That of the focal length also covers two biases: translation hidden in the noise, and the lever arm between the axis
     of rotation and the lens, which makes every rotation translate the camera too.
     """
-    std = STD_INFLATION[fit.kind] * np.sqrt(np.diag(fit.covariance))
+    std = STD_INFLATION[fit.kind] * fit.std
     i = INDEX["log_focal"]
     hidden = HIDDEN_TRANSLATION_SIGMAS * fit.sigma_px / max(evidence.flow_px, 1e-6) / (1 + 10 * max(parallax, 0.0))
     lever = LEVER_FOCAL_REL_STD / (1 + max(parallax, 0.0) / LEVER_PARALLAX)
@@ -196,8 +196,7 @@ def _named_std(std: Float, columns: bool, focal_px: float) -> dict[str, float]:
 
 def _unobservable(problem: Problem, fit: Fit, *, is_focal_lost: bool) -> tuple[str, ...]:
     """Name the values that were fixed or hardly improve on their prior, and the focal length if it is lost."""
-    prior_std = problem.prior.std
-    std = np.sqrt(np.diag(fit.covariance))
+    prior_std, std = problem.prior.std, fit.std
     names = (
         PUBLIC_NAMES.get(name, name)
         for i, name in enumerate(REPORTED)
@@ -235,10 +234,8 @@ def _notes(unobservable: tuple[str, ...], evidence: Evidence, has_ois: bool) -> 
     return tuple(notes)
 
 
-def _first_frame_offset_std(fit: Fit, std: Float) -> float:
+def _first_frame_offset_std(fit: Fit) -> float:
     """Return the standard error of the offset at the first frame: that of the middle, propagated along the drift."""
-    i, j = INDEX["offset_s"], INDEX["drift"]
-    scale = std / np.maximum(np.sqrt(np.diag(fit.covariance)), 1e-300)
-    mixed = fit.covariance[i, j] * scale[i] * scale[j]
-    variance = std[i] ** 2 + fit.camera.mid_s**2 * std[j] ** 2 - 2 * fit.camera.mid_s * mixed
-    return float(np.sqrt(max(variance, 0.0)))
+    i, j, mid_s = INDEX["offset_s"], INDEX["drift"], fit.camera.mid_s
+    variance = fit.covariance[i, i] + mid_s**2 * fit.covariance[j, j] - 2 * mid_s * fit.covariance[i, j]
+    return STD_INFLATION[fit.kind] * float(np.sqrt(max(variance, 0.0)))

@@ -119,7 +119,6 @@ def _slope(shown: Float, logged: Float) -> tuple[float, float]:
     """Return the slope of the picture's rates over the log's, both (k, n), and its standard error."""
     shown, logged = shown - np.median(shown, axis=0), logged - np.median(logged, axis=0)
     good = np.ones(len(shown), bool)
-    slope = 0.0
     for _ in range(5):
         slope = float(np.sum(shown[good] * logged[good]) / max(float(np.sum(logged[good] ** 2)), 1e-300))
         error = np.sum((shown - slope * logged) ** 2, axis=1)

@@ -265,8 +265,7 @@ def _cross_covariances(log_rate: Float, window: _Window, first_lag: int, lags: i
     size = min(odd << ((length - 1) // odd).bit_length() for odd in (1, 3, 5, 9))  # a length with small prime factors
     low, high = np.clip((start, start + length), 0, len(log_rate))
     segment = np.zeros((3, size))
-    if high > low:
-        segment[:, low - start : high - start] = log_rate[low:high].T
+    segment[:, low - start : high - start] = log_rate[low:high].T
     kernel = np.conj(rfft(window.rate.T, size))
     return np.asarray(irfft(kernel[:, None] * rfft(segment), size)).reshape(9, size)[:, :lags]
 

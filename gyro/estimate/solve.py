@@ -71,7 +71,7 @@ class Prior:
     @property
     def information(self) -> Float:
         """(19,) inverse prior variances; zero for parameters that are fixed or unconstrained."""
-        return np.where(self.free, 1 / np.where(self.free, self.std, 1.0) ** 2, 0.0)
+        return 1 / np.where(self.free, self.std, np.inf) ** 2
 
     def deviation(self, camera: Camera) -> Float:
         """Return the deviation (19,) from the mean."""
@@ -104,6 +104,11 @@ class Fit:
     def has_ois(self) -> bool:
         """Whether a stabilising lens was fitted."""
         return bool(self.camera.ois.gain)
+
+    @property
+    def std(self) -> Float:
+        """(19,) standard errors, before `STD_INFLATION`; zero for fixed parameters."""
+        return np.sqrt(np.diag(self.covariance))
 
 
 @dataclass(frozen=True, slots=True)
@@ -290,19 +295,11 @@ def _make_fit(obs: Observations, residuals: Residuals, prior: Prior, equations: 
     sigma = noise_px(residuals.error_px)
     equations, i = equations or _normal_equations(obs, residuals, sigma, prior), INDEX["log_focal"]
     focal_equations = np.stack([-equations.gradient[i], equations.information[i]])
-    return Fit(
-        residuals.camera, _covariance(equations, prior), sigma, residuals.kind, residuals.geometry, focal_equations
+    covariance, free_block = np.zeros_like(equations.H), np.ix_(prior.free, prior.free)
+    covariance[free_block] = sandwich_covariance(
+        equations.H[free_block], equations.gradient[prior.free], np.diag(prior.information[prior.free])
     )
-
-
-def _covariance(equations: _Equations, prior: Prior) -> Float:
-    """Return the covariance (19, 19) of the camera parameters, which is zero for the fixed ones."""
-    free = prior.free
-    covariance = np.zeros((len(PARAMETERS), len(PARAMETERS)))
-    covariance[np.ix_(free, free)] = sandwich_covariance(
-        equations.H[np.ix_(free, free)], equations.gradient[free], np.diag(prior.information[free])
-    )
-    return covariance
+    return Fit(residuals.camera, covariance, sigma, residuals.kind, residuals.geometry, focal_equations)
 
 
 def sandwich_covariance(hessian: Float, pair_gradient: Float, prior_information: Float) -> Float:

@@ -15,15 +15,13 @@ from scipy.spatial.transform import Rotation
 from stabilize.gyro.errors import SyncError
 from stabilize.gyro.log import Float, GyroLog
 
-from .evidence import EXPLAINED_SHARE_MIN, LOG_RATE_MIN_DEG_S, measure_evidence, shake_frames
+from .evidence import EXPLAINED_SHARE_MIN, LOG_RATE_MIN_DEG_S, shake_frames
 from .integrate import integrals
 from .problem import NormalizedMatches, SyncSettings, make_problems, normalize_points, visual_rates
-from .residuals import MotionModel
 from .result import SyncResult, make_result
 from .seed import Seed
 from .smoothing import running_mean
-from .solve import solve
-from .stated import PAIRS_MIN, assumed_sync, with_wide_lens
+from .stated import PAIRS_MIN, assumed_sync, fit_from_prior, with_wide_lens
 from .tracks import Tracks
 
 # An editor that copies the tracks of a recording can move them against each other by some frames.
@@ -50,17 +48,15 @@ def image_sync(tracks: Tracks, log: GyroLog, offset_s: float, settings: SyncSett
         problem = make_problems(points, log, seed, settings, PAIRS_MIN)[0]
     except SyncError:
         return _accepted(assumed_sync(tracks, seed, settings))
-    prior = problem.prior.fixed("offset_s", "blur")
-    fit = solve(problem.obs, problem.log, prior.mean, prior, kind=MotionModel.TRANSLATION)
-    evidence = measure_evidence(problem.obs, problem.log, fit, tracks.interval_s, 0.0)
+    problem = replace(problem, prior=problem.prior.fixed("offset_s", "blur"))
+    fit, evidence = fit_from_prior(problem)
     if evidence.explained < EXPLAINED_SHARE_MIN:  # parallax would drive the focal length anywhere
-        prior = prior.fixed("log_focal", "k1")
-        fit = solve(problem.obs, problem.log, prior.mean, prior, kind=MotionModel.TRANSLATION, iterations=1)
-        evidence = measure_evidence(problem.obs, problem.log, fit, tracks.interval_s, 0.0)
+        problem = replace(problem, prior=problem.prior.fixed("log_focal", "k1"))
+        fit, evidence = fit_from_prior(problem, iterations=1)
     if evidence.explained_shake < EXPLAINED_SHAKE_MIN and evidence.log_deg_s >= LOG_RATE_MIN_DEG_S:
         return None
     evidence = replace(evidence, correlation=seed.score, steadied=False)
-    return _accepted(make_result(replace(problem, prior=prior), fit, evidence, 0.0))
+    return _accepted(make_result(problem, fit, evidence, 0.0))
 
 
 def _accepted(sync: SyncResult) -> SyncResult:

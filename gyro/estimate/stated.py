@@ -16,11 +16,11 @@ from stabilize.gyro.log import GyroLog
 from .axes import nearest_axes
 from .evidence import Evidence, measure_evidence
 from .model import INDEX
-from .problem import SyncSettings, make_problems, normalize_points
+from .problem import Problem, SyncSettings, make_problems, normalize_points
 from .residuals import MotionModel
 from .result import SyncResult, make_result
 from .seed import Seed
-from .solve import solve
+from .solve import ITERATIONS_MAX, Fit, solve
 from .tracks import Tracks
 
 # Synchronised recordings of HERO5 to HERO7 show their frames 8 to 13 ms before the timestamp.
@@ -86,11 +86,16 @@ def with_wide_lens(settings: SyncSettings, tracks: Tracks) -> SyncSettings:
 
 def _refined(tracks: Tracks, log: GyroLog, seed: Seed, settings: SyncSettings) -> SyncResult:
     problem = make_problems(normalize_points(tracks, settings), log, seed, settings, PAIRS_MIN)[0]
-    std = problem.prior.fixed("drift", "readout_columns_s", "blur").std
-    std[INDEX["offset_s"]] = OFFSET_STD_S
-    problem = replace(problem, prior=replace(problem.prior, std=std))
-    fit = solve(problem.obs, problem.log, problem.prior.mean, problem.prior, kind=MotionModel.TRANSLATION)
-    return make_result(problem, fit, measure_evidence(problem.obs, problem.log, fit, tracks.interval_s, 0.0), 0.0)
+    problem = replace(problem, prior=problem.prior.fixed("drift", "readout_columns_s", "blur"))
+    problem.prior.std[INDEX["offset_s"]] = OFFSET_STD_S
+    return make_result(problem, *fit_from_prior(problem), 0.0)
+
+
+def fit_from_prior(problem: Problem, iterations: int = ITERATIONS_MAX) -> tuple[Fit, Evidence]:
+    """Fit the translation model, starting from what the camera states. The evidence has no correlation."""
+    obs, log, prior = problem.obs, problem.log, problem.prior
+    fit = solve(obs, log, prior.mean, prior, kind=MotionModel.TRANSLATION, iterations=iterations)
+    return fit, measure_evidence(obs, log, fit, obs.interval_s, 0.0)
 
 
 def assumed_sync(tracks: Tracks, seed: Seed, settings: SyncSettings) -> SyncResult:

@@ -109,8 +109,9 @@ def synchronize(tracks: Tracks, log: GyroLog, settings: SyncSettings | None = No
     best = int(np.argmin([_start_cost(*one) for one in zip(problems, coarse, strict=True)]))
     chosen = problems[best]
     uncorrelated = chosen.seed.score < CORRELATION_MIN
-    if uncorrelated:
-        fit, parallax = _fit_one_step(chosen, coarse[best]), 0.0
+    if uncorrelated:  # one iteration, only to have numbers to report with the refusal
+        fit = solve(chosen.obs, chosen.log, coarse[best].camera, chosen.prior, kind=MotionModel.ROTATION, iterations=1)
+        parallax = 0.0
     else:
         chosen, fit, parallax = _fit_full(chosen, coarse[best])
     evidence = measure_evidence(chosen.obs, chosen.log, fit, tracks.interval_s, chosen.seed.score)
@@ -136,12 +137,15 @@ def _refit_stabilized_video(
 ) -> tuple[Problem, Fit, Evidence]:
     """Repeat the fit without self-calibration, for a video that appears to be stabilised in the camera.
 
-    The first fit is kept if the stabilisation is in doubt and only that fit would be accepted.
+    Stabilisation attenuates fast motion, which a free fit would explain by a wrong lens. So focal length, distortion,
+    readout time and blur stay at their priors. The first fit is kept if the stabilisation is in doubt and only that fit
+    would be accepted.
     """
-    interval_s = problem.obs.interval_s
-    prior_lens_problem, prior_lens_fit = _refit_with_prior_lens(problem, fit)
+    prior, assumed, interval_s = problem.prior.fixed(*LENS_PARAMETERS), problem.prior.mean, problem.obs.interval_s
+    start = replace(fit.camera, log_focal=assumed.log_focal, readout_s=assumed.readout_s, k1=assumed.k1, blur=0.0)
+    prior_lens_fit = solve(problem.obs, problem.log, start, prior, kind=MotionModel.TRANSLATION)
     prior_lens_evidence = measure_evidence(problem.obs, problem.log, prior_lens_fit, interval_s, problem.seed.score)
-    stabilized = prior_lens_problem, prior_lens_fit, replace(prior_lens_evidence, steadied=True)
+    stabilized = replace(problem, prior=prior), prior_lens_fit, replace(prior_lens_evidence, steadied=True)
     if is_clearly_stabilized(problem.obs, fit, interval_s) or make_result(*stabilized, parallax).accepted:
         return stabilized
     unstabilized = problem, fit, replace(evidence, steadied=False)
@@ -168,9 +172,7 @@ def search_offsets(rates: tuple[Float, Float], step_s: float, log: GyroLog, sett
 def _fit_coarse(problem: Problem) -> Fit:
     """Fit the rotation model to a small sample of the matches, so that seeds can be compared by their noise."""
     prior = problem.prior.fixed("readout_columns_s", "k1", "blur")
-    std = prior.std.copy()
-    std[INDEX["log_focal"]] = min(std[INDEX["log_focal"]], COARSE_LOG_FOCAL_STD)
-    prior = replace(prior, std=std)
+    prior.std[INDEX["log_focal"]] = min(prior.std[INDEX["log_focal"]], COARSE_LOG_FOCAL_STD)
     sample = problem.obs.subsample_pairs(SAMPLE_PAIRS).subsample_matches(COARSE_MATCHES)
     return solve(sample, problem.log, problem.prior.mean, prior, kind=MotionModel.ROTATION, accuracy=ROUGH)
 
@@ -200,21 +202,6 @@ def _rival_correlation(problems: list[Problem], coarse: list[Fit], best: int, fi
                 continue
         highest = score
     return highest
-
-
-def _refit_with_prior_lens(problem: Problem, fit: Fit) -> tuple[Problem, Fit]:
-    """Fix focal length, distortion, readout time and blur at their priors, and return the new problem and its fit.
-
-    In-camera stabilisation attenuates fast motion, which a free fit would explain by a wrong lens.
-    """
-    prior, assumed = problem.prior.fixed(*LENS_PARAMETERS), problem.prior.mean
-    camera = replace(fit.camera, log_focal=assumed.log_focal, readout_s=assumed.readout_s, k1=assumed.k1, blur=0.0)
-    return replace(problem, prior=prior), solve(problem.obs, problem.log, camera, prior, kind=MotionModel.TRANSLATION)
-
-
-def _fit_one_step(problem: Problem, start: Fit) -> Fit:
-    """Run one iteration for a log whose correlation is too low, only to have numbers to report with the refusal."""
-    return solve(problem.obs, problem.log, start.camera, problem.prior, kind=MotionModel.ROTATION, iterations=1)
 
 
 def _fit_full(problem: Problem, start: Fit) -> tuple[Problem, Fit, float]:
@@ -256,8 +243,7 @@ def _select_readout_axis(problem: Problem, fit: Fit) -> Fit:
     Rows are preferred because column readout is rare, and errors of the model can resemble a little of it.
     """
     rows = _fit_with_readout_axis(problem, fit, 0)
-    std = float(np.sqrt(fit.covariance[INDEX[READOUTS[1]], INDEX[READOUTS[1]]]))
-    if abs(fit.camera.readout_s[1]) < COLUMN_READOUT_SIGMAS_MIN * std:
+    if abs(fit.camera.readout_s[1]) < COLUMN_READOUT_SIGMAS_MIN * fit.std[INDEX[READOUTS[1]]]:
         return rows
     columns = _fit_with_readout_axis(problem, fit, 1)
     return columns if columns.sigma_px < COLUMN_NOISE_RATIO_MAX * rows.sigma_px else rows
