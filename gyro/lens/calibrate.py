@@ -86,9 +86,7 @@ def calibrate(
             views.append(corners)
     if len(views) < MIN_VIEWS:
         raise LensError(_too_few_views(len(views), detected, total, pattern))
-    views = [
-        views[i] for i in np.unique(np.linspace(0, len(views) - 1, min(len(views), MAX_VIEWS)).round().astype(int))
-    ]
+    views = [views[i] for i in np.linspace(0, len(views) - 1, min(len(views), MAX_VIEWS)).round().astype(int)]
     try:
         fit = _fit_fisheye if model == "opencv_fisheye" else _fit_polynomial
         lens, rms, errors = fit(_board(pattern), views, size)
@@ -110,13 +108,11 @@ def _too_few_views(views: int, detected: int, total: int, pattern: tuple[int, in
 
 
 def _gray_images(source: Path | str | Iterable[Path]) -> Iterator[Gray]:
-    """Yield the gray images of a folder, a list of files, or a video."""
+    """Iterate over the gray images of a folder, a list of files, or a video."""
     files = source_files(source)
     if isinstance(source, str | Path) and files == [Path(source)] and files[0].suffix.lower() not in IMAGE_ENDINGS:
-        yield from _video_frames(files[0])
-        return
-    for path in files:
-        yield _read_image(path)
+        return _video_frames(files[0])
+    return map(_read_image, files)
 
 
 def source_files(source: Path | str | Iterable[Path]) -> list[Path]:
@@ -186,8 +182,8 @@ def _find_corners(gray: Gray, pattern: tuple[int, int]) -> Float | None:
 
 def _board(pattern: tuple[int, int]) -> Float:
     """Return the corners (n, 3) of the flat board with squares of length one."""
-    columns, rows = np.meshgrid(np.arange(pattern[0]), np.arange(pattern[1]))
-    return np.stack([columns.ravel(), rows.ravel(), np.zeros(columns.size)], axis=1).astype(float)
+    columns, rows = pattern
+    return np.array([(x, y, 0) for y in range(rows) for x in range(columns)], float)
 
 
 def _fit_polynomial(board: Float, views: list[Float], size: tuple[int, int]) -> tuple[Lens, float, dict[str, float]]:
@@ -198,8 +194,8 @@ def _fit_polynomial(board: Float, views: list[Float], size: tuple[int, int]) -> 
     fit = cv2.calibrateCameraExtended(points, images, size, np.eye(3), np.zeros((5, 1)))
     rms, K, d, deviations = fit[0], np.asarray(fit[1], float), np.asarray(fit[2], float), np.asarray(fit[5], float)
     names = ("fx", "fy", "cx", "cy", "k1", "k2", "p1", "p2", "k3")
-    errors = dict(zip(names, (float(s) for s in deviations.ravel()), strict=False))
-    return Lens(*size, K, "polynomial", tuple(float(c) for c in d.ravel()[:5]), "calibrated"), float(rms), errors
+    errors = dict(zip(names, deviations.ravel().tolist(), strict=False))
+    return Lens(*size, K, "polynomial", tuple(d.ravel().tolist()), "calibrated"), float(rms), errors
 
 
 def _fit_fisheye(board: Float, views: list[Float], size: tuple[int, int]) -> tuple[Lens, float, dict[str, float]]:
@@ -212,7 +208,7 @@ def _fit_fisheye(board: Float, views: list[Float], size: tuple[int, int]) -> tup
     images = [v.reshape(1, -1, 2) for v in views]
     fit = cv2.fisheye.calibrate(points, images, size, np.eye(3), np.zeros((4, 1)), flags=flags, criteria=stop)
     rms, K, d = fit[0], np.asarray(fit[1], float), np.asarray(fit[2], float)
-    lens = Lens(*size, K, "opencv_fisheye", tuple(float(c) for c in d.ravel()), "calibrated")
+    lens = Lens(*size, K, "opencv_fisheye", tuple(d.ravel().tolist()), "calibrated")
     return lens, float(rms), _fisheye_errors(board, views, lens, list(zip(fit[3], fit[4], strict=True)))
 
 

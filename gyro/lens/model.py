@@ -124,8 +124,8 @@ def resize_lens(lens: Lens, width: int, height: int) -> Lens:
     s = width / lens.width
     K = lens.K.copy()
     K[:2, :2] *= s
-    K[0, 2] = (lens.K[0, 2] + 0.5) * s - 0.5
-    K[1, 2] = (lens.K[1, 2] + 0.5) * s - 0.5 + (height - lens.height * s) / 2
+    K[:2, 2] = (K[:2, 2] + 0.5) * s - 0.5
+    K[1, 2] += (height - lens.height * s) / 2
     return replace(lens, width=width, height=height, K=K)
 
 
@@ -154,7 +154,7 @@ def project(lens: Lens, rays: Float) -> Float:
         radius = np.hypot(rays[..., 0], rays[..., 1])
         theta = np.arctan2(radius, z)
         theta_d = np.where(theta < _theta_limit(lens.coefficients), _fisheye(lens.coefficients, theta), np.nan)
-        xy = rays[..., :2] * (theta_d / np.where(radius > 0, radius, 1))[..., None]
+        xy = _at_radius(rays[..., :2], radius, theta_d)
     else:
         front = np.where(z > 0, z, np.nan)
         xy = distort(lens, rays[..., :2] / front[..., None])
@@ -175,7 +175,7 @@ def unproject(lens: Lens, pixels: Float) -> Float:
     if lens.model == "opencv_fisheye":
         theta_d = np.hypot(xy[..., 0], xy[..., 1])
         theta = _fisheye_inverse(lens.coefficients, theta_d)
-        side = xy * (np.sin(theta) / np.where(theta_d > 0, theta_d, 1))[..., None]
+        side = _at_radius(xy, theta_d, np.sin(theta))
         return np.concatenate([side, np.cos(theta)[..., None]], axis=-1)
     plain = undistort(lens, xy)
     rays = np.concatenate([plain, np.ones_like(plain[..., :1])], axis=-1)
@@ -199,9 +199,7 @@ def distort(lens: Lens, xy: Float) -> Float:
         return xy.copy()
     if lens.model == "opencv_fisheye":
         radius = np.hypot(xy[..., 0], xy[..., 1])
-        theta = np.arctan(radius)
-        scale = np.where(radius > 0, _fisheye(lens.coefficients, theta) / np.where(radius > 0, radius, 1), 1.0)
-        return np.asarray(xy * scale[..., None])
+        return _at_radius(xy, radius, _fisheye(lens.coefficients, np.arctan(radius)))
     return _brown_conrady(lens.coefficients, xy)
 
 
@@ -222,7 +220,7 @@ def undistort(lens: Lens, xy: Float) -> Float:
         theta_d = np.hypot(xy[..., 0], xy[..., 1])
         theta = _fisheye_inverse(lens.coefficients, theta_d)
         theta = np.where(theta < np.pi / 2, theta, np.nan)
-        return np.asarray(xy * np.where(theta_d > 0, np.tan(theta) / np.where(theta_d > 0, theta_d, 1), 1.0)[..., None])
+        return _at_radius(xy, theta_d, np.tan(theta))
     return _newton(lens, xy)
 
 
@@ -253,6 +251,11 @@ def distort_jacobian(lens: Lens, xy: Float) -> Float:
     J[..., 1, 0] += 2 * p1 * x + 2 * p2 * y
     J[..., 1, 1] += 6 * p1 * y + 2 * p2 * x
     return J
+
+
+def _at_radius(xy: Float, radius: Float, new_radius: Float) -> Float:
+    """Move points (..., 2) from their distances (...) from the centre to new ones. The centre stays in place."""
+    return np.asarray(xy * (new_radius / np.where(radius > 0, radius, 1))[..., None])
 
 
 def _radial_jacobian(xy: Float, scale: Float, slope: Float) -> Float:
@@ -319,7 +322,7 @@ def _theta_limit(k: tuple[float, ...]) -> float:
     powers = [0.0 if abs(c) < 1e-12 else c for c in (9 * k[3], 7 * k[2], 5 * k[1], 3 * k[0])]
     t2 = np.roots([*powers, 1.0])
     real = t2[(np.abs(t2.imag) < 1e-12) & (t2.real > 0)].real
-    return float(min(np.sqrt(real.min()), np.pi)) if real.size else float(np.pi)
+    return float(np.sqrt(real).min(initial=np.pi))
 
 
 def _fisheye_inverse(k: tuple[float, ...], theta_d: Float) -> Float:

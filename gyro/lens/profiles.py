@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import json
-import math
 from collections.abc import Iterable
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
@@ -11,7 +10,6 @@ from typing import TYPE_CHECKING, Any
 import numpy as np
 
 from stabilize.files import read_text, write_text
-from stabilize.gyro.arrays import Float
 from stabilize.gyro.errors import GyroError, LensError, file_errors
 from stabilize.gyro.lens.model import MAX_SIDE, Lens
 from stabilize.gyro.lens.modes import VideoMode, mode_for
@@ -126,12 +124,16 @@ def _from_gyroflow(profile: dict[str, Any], stem: str) -> Lens:
             "without a profile, an approximate lens is estimated from the video"
         )
     params = profile["fisheye_params"]
-    K = _matrix(params["camera_matrix"])
+    K = np.array(params["camera_matrix"], float)
+    if K.shape != (3, 3):
+        raise LensError(f"the camera matrix has shape {K.shape} instead of (3, 3)")
     sx, sy = (_positive(profile.get(f"input_{way}_stretch") or 1.0) for way in ("horizontal", "vertical"))
     size = profile["calib_dimension"]
     K[:2, :2] /= _positive(profile.get("crop") or 1.0, "crop")
     if not profile.get("asymmetrical", profile.get("calibrator_version") == OWN_VERSION):
         K[:2, 2] = (size["w"] - 1) / 2, (size["h"] - 1) / 2
+    K[[0, 1], [0, 1]] /= sx, sy
+    K[:2, 2] = (K[:2, 2] + 0.5) / (sx, sy) - 0.5  # a stretch scales pixel edges, not centres
     name = str(profile.get("distortion_model") or "")
     if name not in _GYROFLOW_MODELS:
         raise LensError(
@@ -142,7 +144,7 @@ def _from_gyroflow(profile: dict[str, Any], stem: str) -> Lens:
     return Lens(
         width=_frame_side(size["w"] / sx),
         height=_frame_side(size["h"] / sy),
-        K=_unstretched(K, sx, sy),
+        K=K,
         model=model,
         coefficients=coefficients,
         name=str(profile.get("name") or stem)[:MESSAGE_TEXT_MAX],
@@ -156,14 +158,6 @@ def _readout_s(profile: dict[str, Any]) -> float | None:
         return 0.0
     readout_s = float(profile.get("frame_readout_time") or 0) / 1000
     return (-abs(readout_s) if profile.get("frame_readout_direction") == "BottomToTop" else readout_s) or None
-
-
-def _unstretched(K: Float, sx: float, sy: float) -> Float:
-    """Return the intrinsics before a stretch, which scales pixel edges, not centres."""
-    K = K.copy()
-    K[0, 0], K[1, 1] = K[0, 0] / sx, K[1, 1] / sy
-    K[0, 2], K[1, 2] = (K[0, 2] + 0.5) / sx - 0.5, (K[1, 2] + 0.5) / sy - 0.5
-    return K
 
 
 def _from_calibration_tool(keys: dict[str, Value], stem: str) -> Lens:
@@ -225,15 +219,8 @@ def _floats(value: Value) -> list[float]:
     return [value]
 
 
-def _matrix(rows: list[list[float]]) -> Float:
-    matrix = np.array(rows, dtype=float)
-    if matrix.shape != (3, 3):
-        raise LensError(f"the camera matrix has shape {matrix.shape} instead of (3, 3)")
-    return matrix
-
-
 def _positive(value: float, what: str = "stretch") -> float:
-    if not (math.isfinite(float(value)) and 0.01 < float(value) < 100):
+    if not 0.01 < float(value) < 100:
         raise LensError(f"a {what} of {value} is out of range")
     return float(value)
 
