@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Iterator
 from itertools import islice
 from pathlib import Path
 
@@ -30,14 +29,18 @@ def sniff(head: bytes, path: Path) -> bool:
 
 def read(path: Path, options: ReadOptions) -> GyroLog:
     """Read the rates of the first sensor: us, rad/s, m/s2. Raises NoLogError where the log has none."""
-    delimiter = _delimiter(path)
     names: dict[str, list[str]] = {}
     first: dict[str, list[str]] = {}
-    for cells in islice(_rows(path, delimiter), SCAN_LINES):
-        if cells[0] == "FMT" and len(cells) > _NAMES_FROM:
-            names.setdefault(cells[3], [cells[3], *cells[_NAMES_FROM:]])
-        elif cells[0] in names and len(cells) >= len(names[cells[0]]):  # whole: its names come before a row
-            first.setdefault(cells[0], cells)
+    with open_text(path) as file:
+        found = _FORMAT_ROW.search(file.read(HEAD_BYTES).encode())
+        delimiter = found[1].decode() if found else ","  # a comma, unless a spreadsheet has saved the log
+        file.seek(0)
+        for line in islice(iter(lambda: file.readline(MAX_LINE_BYTES), ""), SCAN_LINES):
+            cells = split_cells(line, delimiter)
+            if cells[0] == "FMT" and len(cells) > _NAMES_FROM:
+                names.setdefault(cells[3], [cells[3], *cells[_NAMES_FROM:]])
+            elif cells[0] in names and len(cells) >= len(names[cells[0]]):  # whole: its names come before a row
+                first.setdefault(cells[0], cells)
     kind = next((kind for kind in KINDS if kind in first), None)
     columns = columns_by_name(names[kind], None, _UNITS) if kind else None
     if kind is None or columns is None:
@@ -49,16 +52,3 @@ def read(path: Path, options: ReadOptions) -> GyroLog:
         sensor = names[kind].index("I")
         marks.append((sensor, first[kind][sensor]))
     return read_columns(path, "ardupilot", TextForm(delimiter, marks=tuple(marks)), columns, options, mixed=True)
-
-
-def _delimiter(path: Path) -> str:
-    """Return the delimiter: a comma, unless a spreadsheet has saved the log."""
-    with open_text(path) as file:
-        found = _FORMAT_ROW.search(file.read(HEAD_BYTES).encode())
-    return found[1].decode() if found else ","
-
-
-def _rows(path: Path, delimiter: str) -> Iterator[list[str]]:
-    with open_text(path) as file:
-        while line := file.readline(MAX_LINE_BYTES):
-            yield split_cells(line, delimiter)

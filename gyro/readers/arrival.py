@@ -69,8 +69,7 @@ def _may_catch_up(stamps: Float) -> bool:
 
 def _rough_period(stamps: Float) -> float:
     """Return the sample period over spans that are longer than bunches: most steps may lie within them."""
-    span = min(BLOCK_MAX, len(stamps) // 8)
-    return float(np.median(np.diff(stamps[::span]))) / span
+    return clock.median_period(stamps, min(BLOCK_MAX, len(stamps) // 8))
 
 
 def _is_coarse(stamps: Float) -> bool:
@@ -104,7 +103,7 @@ def _ordered_rows(stamps: Float, repeated: Index) -> Index | slice:
 def _recovered(arrival: Float, values: Float) -> Float | None:
     """Return the regular clock (n,) of ordered arrival times (n,), where it explains the values (n, k) better."""
     block = _block_length(arrival)
-    period = float(np.median(np.diff(arrival[::block]))) / block
+    period = clock.median_period(arrival, block)
     times, catches_up = np.empty(len(arrival)), 0
     for first, stop in pairwise([0, *_rate_changes(arrival, block), len(arrival)]):
         times[first:stop], steady = _regular_clock(arrival[first:stop], block)
@@ -176,7 +175,7 @@ def _regular_clock(arrival: Float, block: int) -> tuple[Float, bool]:
 
 def _lateness(arrival: Float, block: int) -> tuple[Float, float]:
     """Return how late samples (n,) are against a regular clock that skips the gaps, and the period of that clock."""
-    period = float(np.median(np.diff(arrival[::block]))) / block
+    period = clock.median_period(arrival, block)
     lateness = arrival - arrival[len(arrival) // 2] - np.arange(len(arrival)) * period
     for _ in range(2):
         at, level = _floor(lateness, block)

@@ -138,10 +138,15 @@ def _timeline(
     note = "" if counts is stamps else "the clock is coarser than the sample rate: equal timestamps were spread evenly"
     rows = _increasing_rows(path, counts)
     unit = time_finding(counts[rows], columns, options)
-    all_s, origin_s = _seconds(counts, unit.scale, out=stamps)
+    first = float(np.min(counts))
+    origin = 0.0 if abs(first * unit.scale) < _EPOCH_FROM_S else first
+    all_s = np.subtract(counts, origin, out=stamps)  # before scaling, so that an epoch costs no digits
+    all_s *= unit.scale
     rows = _usable_rows(all_s, rows)
-    _check_enough(path, len(counts) if isinstance(rows, slice) else len(rows), len(counts))
-    return all_s, origin_s, rows, unit, note if recovered is None else arrival.NOTE
+    kept, total = len(all_s[rows]), len(all_s)
+    if kept < max(2, total / 2):
+        raise LogError(f"{path.name}: the clock jumps so often that only {kept} of {total} rows are continuous")
+    return all_s, origin * unit.scale, rows, unit, note if recovered is None else arrival.NOTE
 
 
 def _usable_rows(all_s: Float, rows: clock.Rows) -> clock.Rows:
@@ -219,11 +224,6 @@ def _increasing_rows(path: Path, counts: Float) -> clock.Rows:
     return rows
 
 
-def _check_enough(path: Path, rows: int, total: int) -> None:
-    if rows < max(2, total / 2):
-        raise LogError(f"{path.name}: the clock jumps so often that only {rows} of {total} rows are continuous")
-
-
 def _plausible_rates(path: Path, gyro_rad_s: Float) -> clock.Rows:
     """Return the rows with plausible rates. Raises LogError where fewer than half are."""
     plausible = rows_within(gyro_rad_s, units.RATE_MAX_RAD_S)
@@ -250,15 +250,6 @@ def _unit_finding(
     return units.UnitFinding(
         scale, f"{what} in {name} ({'as requested' if requested is not None else 'stated in the file'})"
     )
-
-
-def _seconds(counts: Float, scale: float, out: Float) -> tuple[Float, float]:
-    """Return times in seconds and their origin. An epoch is subtracted before scaling, so that no digits are lost."""
-    first = float(np.min(counts))
-    origin = 0.0 if abs(first * scale) < _EPOCH_FROM_S else first
-    np.subtract(counts, origin, out=out)
-    out *= scale
-    return out, origin * scale
 
 
 def convert_accel(accel: Float, options: ReadOptions, stated_scale: float | None, notes: list[str]) -> Float | None:

@@ -61,9 +61,8 @@ def moment(cell: str) -> float | None:
     hour = int(part["hour"])
     if part["half"]:
         hour = hour % 12 + 12 * (part["half"] in "pP")
-    zone_min = int(part["zone"] or 0) * 60 + int(part["zone_minute"] or 0) * (
-        -1 if (part["zone"] or "")[:1] == "-" else 1
-    )
+    zone = part["zone"] or "+00"
+    zone_min = 60 * int(zone) + int(zone[0] + (part["zone_minute"] or "00"))  # the sign is that of the minutes too
     seconds = float(f"{part['second']}.{part['part'] or 0}")
     seconds += 60 * (60 * hour + int(part["minute"]))
     if not part["year"]:

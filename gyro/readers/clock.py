@@ -52,6 +52,11 @@ def typical_steps(time: Float) -> Float:
     return np.concatenate([np.diff(time[start : start + WINDOW_STEPS + 1]) for start in starts])
 
 
+def median_period(time: Float, span: int) -> float:
+    """Return the sample period of times (n,), measured over spans of `span` samples, within which they may bunch."""
+    return float(np.median(np.diff(time[::span]))) / span
+
+
 def spread_ties(time: Float) -> Float:
     """Spread runs of equal times, of a clock coarser than the sample rate, evenly up to the next time.
 
@@ -85,7 +90,7 @@ def common_error(time: Float) -> float:
     equal = float(np.mean(step == 0))
     if equal > EQUAL_TIMES_MIN_SHARE:
         return float(np.mean(step) / np.sqrt(12))
-    return float(np.diff(lengths).min(initial=lengths[-1]) / np.sqrt(3)) if len(lengths) > 1 else 0.0
+    return float(np.diff(lengths).min() / np.sqrt(3)) if len(lengths) > 1 else 0.0
 
 
 def restart_rows(table: Float) -> Index:
@@ -207,8 +212,8 @@ def dropped_rows(time: Float, rows: Rows) -> tuple[Index, NDArray[np.bool_]]:
     is_dropped[rows] = False
     dropped = np.flatnonzero(is_dropped)
     place = np.searchsorted(rows, dropped)
-    earlier = rows[np.maximum(place - 1, 0)]
-    later = rows[np.minimum(place, len(rows) - 1)]
+    earlier = rows.take(place - 1, mode="clip")
+    later = rows.take(place, mode="clip")
     return dropped, (time[dropped] == time[earlier]) | (time[dropped] == time[later])
 
 

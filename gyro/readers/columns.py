@@ -47,7 +47,7 @@ def requested_columns(wanted: tuple[str, ...], header: list[str], program: Progr
     accel = (places[4], places[5], places[6]) if len(places) == 7 else None
     gyro = (places[1], places[2], places[3])
     columns = Columns(places[0], gyro, accel, note=f"columns as requested: {', '.join(wanted)}")
-    return _with_program(_with_units(columns, [read_label(name) for name in header]), program)
+    return _with_units(columns, [read_label(name) for name in header], program)
 
 
 def _column_index(entry: str, names: list[str]) -> int:
@@ -82,19 +82,17 @@ def columns_by_name(
     turned = _group(labels, "orientation", 4)
     orientation = (turned[0], turned[1], turned[2], turned[3]) if turned else None
     source = gyro or orientation
-    time = _time(labels, sample, labels[source[0]].stem) if source else None
     if source is None:
         return None
+    time = _time(labels, sample, labels[source[0]].stem)
     if time is None:
-        raise LogError(
-            Message("no column increases like a timestamp; name the columns with ", Option("--gyro-columns"))
-        )
+        raise _detection_error("no column increases like a timestamp")
     accel = _triple(labels, "accel")
     names = [header[i] for i in (time, *source, *(accel or ()))]
     columns = Columns(
         time, gyro or (-1, -1, -1), accel, note=f"columns by name: {', '.join(names)}", orientation=orientation
     )
-    return _with_program(_with_units(columns, labels), program)
+    return _with_units(columns, labels, program)
 
 
 def _triple(labels: list[Label], quantity: Quantity) -> Triple | None:
@@ -144,24 +142,19 @@ def _unevenness(time: Float) -> float:
     return float(np.round(np.mean(np.abs(step - np.median(step))) / max(float(np.mean(step)), 1e-300)))
 
 
-def _with_units(columns: Columns, labels: list[Label]) -> Columns:
-    def scale(column: int) -> float | None:
-        return labels[column].scale if 0 <= column < len(labels) else None
-
-    accel = scale(columns.accel[0]) if columns.accel else None
-    return replace(columns, time_scale=scale(columns.time), gyro_scale=scale(columns.gyro[0]), accel_scale=accel)
-
-
-def _with_program(columns: Columns, program: Program | None) -> Columns:
-    """Return the columns with the program's units where the header states none."""
+def _with_units(columns: Columns, labels: list[Label], program: Program | None) -> Columns:
+    """Return the columns with the units that their names state, or else with the program's."""
+    scales = {column: label.scale for column, label in enumerate(labels)}
+    time, gyro = scales.get(columns.time), scales.get(columns.gyro[0])
+    accel = scales.get(columns.accel[0]) if columns.accel else None
     if program is None:
-        return columns
+        return replace(columns, time_scale=time, gyro_scale=gyro, accel_scale=accel)
     return replace(
         columns,
-        gyro_units=() if columns.gyro_scale else program.gyro_units,
-        time_scale=columns.time_scale or program.time,
-        gyro_scale=columns.gyro_scale or program.gyro,
-        accel_scale=columns.accel_scale or program.accel,
+        gyro_units=() if gyro else program.gyro_units,
+        time_scale=time or program.time,
+        gyro_scale=gyro or program.gyro,
+        accel_scale=accel or program.accel,
         note=Message(f"{program.name}: ", columns.note),
     )
 
@@ -188,22 +181,17 @@ def columns_by_value(header: list[str], sample: Float) -> Columns:
     counters = [i for i in rising if _counts_rows(sample[:, i])]
     times = [i for i in rising if i not in counters] or counters
     if not times:
-        raise LogError(
-            Message("no column increases like a timestamp; name the columns with ", Option("--gyro-columns"))
-        )
+        raise _detection_error("no column increases like a timestamp")
     rest = [i for i in numeric if i != times[0] and i not in counters and not _is_second_clock(sample, i, times[0])]
     rest = [i for i in rest if not labels[i].quantity]
     triples = [(rest[i], rest[i + 1], rest[i + 2]) for i in range(0, len(rest) - 2, 3)]
     if len(rest) not in (3, 6) or not all(_alike([header[i] for i in one if i < len(header)]) for one in triples):
-        raise LogError(_unclear(header, len(rest)))
+        raise _detection_error(_unclear(header, len(rest)))
     if len(triples) == 1:
         if _is_gravity(sample, triples[0]):
             raise LogError("the three data columns hold acceleration, not angular rates; give the gyroscope's file")
         return Columns(times[0], triples[0], note=_guess_note("time, gyro", times[0], *rest))
-    first, second = triples
-    gyro, accel = (
-        (second, first) if _length_variation(sample, first) < _length_variation(sample, second) else (first, second)
-    )
+    gyro, accel = sorted(triples, key=lambda triple: -_length_variation(sample, triple))
     return Columns(times[0], gyro, accel, note=_guess_note("time, gyro, accel", times[0], *gyro, *accel))
 
 
@@ -216,16 +204,14 @@ def _alike(names: list[str]) -> bool:
 
 def _unclear(header: list[str], count: int) -> str:
     if not header:
-        return Message(
-            f"cannot identify the {count} unnamed columns besides the time; name the columns with ",
-            Option("--gyro-columns"),
-        )
+        return f"cannot identify the {count} unnamed columns besides the time"
     names = ", ".join(header)
     shown = names if len(names) <= 200 else names[:200] + " ..."
-    return Message(
-        f"cannot identify the three gyroscope columns by name ({shown}); name the columns with ",
-        Option("--gyro-columns"),
-    )
+    return f"cannot identify the three gyroscope columns by name ({shown})"
+
+
+def _detection_error(problem: str) -> LogError:
+    return LogError(Message(f"{problem}; name the columns with ", Option("--gyro-columns")))
 
 
 def _is_second_clock(sample: Float, column: int, time: int) -> bool:

@@ -64,13 +64,12 @@ def find_columns(head: Head, path: Path, options: ReadOptions, program: Program 
 
 def _read_columns(path: Path, name: str, head: Head, columns: Columns, options: ReadOptions) -> GyroLog:
     """Read the rates; from the orientation where there are none, or only zeros."""
-    if columns.orientation is None:
-        return read_columns(path, name, head.form, columns, options)
     if columns.gyro[0] >= 0:
         try:
             return read_columns(path, name, head.form, columns, options)
         except NoMotionError:
-            pass
+            if columns.orientation is None:
+                raise
     return read_orientation(path, name, head.form, columns, options)
 
 

@@ -10,17 +10,18 @@ from stabilize.gyro.readers.options import ACCEL_UNITS, GYRO_UNITS, TIME_UNITS
 
 Quantity = Literal["time", "gyro", "accel", "orientation", "other", ""]
 
-_RATES = {"dps": "deg/s", "mdps": "mdeg/s", "rads": "rad/s", "degs": "deg/s"}
-_TIMES = {"millis": "ms", "micros": "us", "nanos": "ns"}
-_ACCELS = {"m/s/s": "m/s2", "m/s/2": "m/s2", "mps2": "m/s2", "m/s^2": "m/s2"}
-_UNITS: dict[str, tuple[Quantity, float]] = {
-    **{name: ("gyro", GYRO_UNITS[unit]) for name, unit in (_RATES | {u: u for u in GYRO_UNITS}).items()},
-    **{name: ("time", TIME_UNITS[unit]) for name, unit in (_TIMES | {u: u for u in TIME_UNITS}).items()},
-    **{name: ("accel", ACCEL_UNITS[unit]) for name, unit in (_ACCELS | {u: u for u in ACCEL_UNITS}).items()},
-    **dict.fromkeys(
-        ("rad", "deg", "rad/s2", "deg/s2", "m/s", "m", "ut", "hz", "%", "c", "degc", "hpa"), ("other", 1.0)
-    ),
+_SCALES: dict[Quantity, dict[str, float]] = {
+    "gyro": GYRO_UNITS,
+    "time": TIME_UNITS,
+    "accel": ACCEL_UNITS,
+    "other": dict.fromkeys(("rad", "deg", "rad/s2", "deg/s2", "m/s", "m", "ut", "hz", "%", "c", "degc", "hpa"), 1.0),
 }
+_UNITS = {unit: (quantity, scale) for quantity, scales in _SCALES.items() for unit, scale in scales.items()}
+_SYNONYMS = {
+    "dps": "deg/s", "mdps": "mdeg/s", "rads": "rad/s", "degs": "deg/s",
+    "millis": "ms", "micros": "us", "nanos": "ns",
+    "m/s/s": "m/s2", "m/s/2": "m/s2", "mps2": "m/s2",
+}  # fmt: skip
 # Other spellings in the order in which they are replaced
 _SPELLINGS = (
     (r"²", "2"), (r"[µμ]", "u"), (r"[°º]", "deg"), (r"deg(rees?|\.)", "deg"), (r"radians?", "rad"), (r"\bper\b", "/"),
@@ -31,9 +32,11 @@ _SPELLINGS = (
 _BRACKETS = re.compile(r"[(\[{]([^()\[\]{}]*)[)\]}]")
 _WORDS = re.compile(r"[A-ZΩ]+(?![a-zω])|[A-ZΩ]?[a-zµμω]+|\d+")
 _TIME = re.compile(r"t|ts|cts|.*time|.*timestamp.*|epoch|elapsed|(milli|micro|nano)?seconds|millis|micros|nanos")
-_GYRO = re.compile(r"g[iy]r.*|omega|ω|ang(ular)?(vel|rate).*|.*rot(ation)?rate")
-_ACCEL = re.compile(r"acc.*")
-_ORIENTATION = re.compile(r"q|quat.*")
+_SENSORS: dict[Quantity, re.Pattern[str]] = {
+    "orientation": re.compile(r"q|quat.*"),
+    "gyro": re.compile(r"g[iy]r.*|omega|ω|ang(ular)?(vel|rate).*|.*rot(ation)?rate"),
+    "accel": re.compile(r"acc.*"),
+}
 # Estimates and corrections beside the sensor's own values, and what a controller wants
 _OTHER = re.compile(
     r"bias|mag.*|user.*|lin|linear.*|temp|temperature|std.*|cov.*|grav.*|uncal.*|setpoint|des|desired|target|err.*|angle|noise|accuracy|.*(user|magnet|gravity|bias|uncal).*"
@@ -63,7 +66,7 @@ def read_unit(text: str) -> tuple[Quantity, float] | None:
     text = text.strip().lower()
     for pattern, spelling in _SPELLINGS:
         text = re.sub(pattern, spelling, text)
-    return _UNITS.get(text)
+    return _UNITS.get(_SYNONYMS.get(text, text))
 
 
 def read_label(name: str) -> Label:
@@ -87,9 +90,8 @@ def read_label(name: str) -> Label:
 def _axis_in_brackets(match: re.Match[str]) -> str:
     """`[0]` and `(X)` name an axis; anything else in brackets is a unit or a remark."""
     text = match[1].strip().lower()
-    if match[0][0] == "[" and text in ("0", "1", "2", "3"):
-        return f" {text} "
-    return f" {text} " if text in ("x", "y", "z", "w") else " "
+    is_index = match[0][0] == "[" and text in ("0", "1", "2", "3")
+    return f" {text} " if is_index or text in ("x", "y", "z", "w") else " "
 
 
 def _split_unit(words: list[str]) -> tuple[list[str], tuple[Quantity, float] | None]:
@@ -111,7 +113,7 @@ def _split_axis(words: list[str]) -> tuple[list[str], str | None]:
         if word in _TURNS:
             return words[:i] + words[i + 1 :], "xyz"[_TURNS.index(word)]
     if len(words) > 1 and words[-1] in ("0", "1", "2", "3"):
-        letters = "wxyz" if _ORIENTATION.fullmatch(words[-2]) else "xyz"
+        letters = "wxyz" if _SENSORS["orientation"].fullmatch(words[-2]) else "xyz"
         if int(words[-1]) < len(letters):
             return words[:-1], letters[int(words[-1])]
     return words, None
@@ -127,10 +129,5 @@ def _quantity(words: list[str], has_axis: bool) -> Quantity:
 
 
 def _sensor(words: list[str]) -> Quantity:
-    kinds: tuple[tuple[Quantity, re.Pattern[str]], ...] = (
-        ("orientation", _ORIENTATION),
-        ("gyro", _GYRO),
-        ("accel", _ACCEL),
-    )
     names = (*words, "".join(words))
-    return next((quantity for quantity, pattern in kinds if any(map(pattern.fullmatch, names))), "")
+    return next((quantity for quantity, pattern in _SENSORS.items() if any(map(pattern.fullmatch, names))), "")

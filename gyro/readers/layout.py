@@ -62,13 +62,13 @@ def inspect_head(text: str, name: str, whole: bool = True, numbers_min: int = NU
     """
     lines = text.split("\n")
     lines = lines if whole or len(lines) == 1 else lines[:-1]
-    form, first = _form(lines, numbers_min)
+    form = _form(lines, numbers_min)
     if form is None:
         count = "four" if numbers_min == NUMBERS_MIN else numbers_min
         reason = lone_header(text) or f"no line with {count} numbers in its first {HEAD_BYTES >> 10} KiB"
         raise LogError(f"{name}: {reason}")
-    rows = lines[first : first + SAMPLE_ROWS]
-    form = _with_gyro_mark(rows, replace(form, skip=first))
+    rows = lines[form.skip :][:SAMPLE_ROWS]
+    form = _with_gyro_mark(rows, form)
     cells = [split_cells(row[:MAX_LINE_BYTES], form.delimiter) for row in rows if row.strip() and form.reads(row)]
     width = max(map(len, cells))
     if width > MAX_COLUMNS:
@@ -78,25 +78,25 @@ def inspect_head(text: str, name: str, whole: bool = True, numbers_min: int = NU
         )
     units = _cell_units(cells, form)
     form = replace(form, clocks=_clocks(cells), units=tuple(sorted(set(units.values()))))
-    header, above = _header(lines[:first], form, cells[0])
+    header, above = _header(lines[: form.skip], form, cells[0])
     if units:
         header = [*header, *[""] * (width - len(header))]
         header = [_with_unit(name, units.get(i, "")) for i, name in enumerate(header)]
     return Head(form, header, _sample(cells, width, form), _metadata(above, form))
 
 
-def _form(lines: list[str], numbers_min: int) -> tuple[TextForm | None, int]:
-    """Return the form that finds the most rows of numbers, and the first of these lines."""
-    best: tuple[tuple[int, int], TextForm | None, int] = ((0, 0), None, 0)
+def _form(lines: list[str], numbers_min: int) -> TextForm | None:
+    """Return the form that finds the most rows of numbers. It skips the lines before the first of these."""
+    best, best_score = None, (0, 0)
     for form in _possible_forms("\n".join(lines)):
-        if form.delimiter is None and best[1] is not None:
+        if form.delimiter is None and best is not None:
             break
         rows = list(islice(_rows_of_numbers(lines, form, numbers_min), SAMPLE_ROWS))
         score = len(rows), sum(numbers for _, _, numbers in rows)
-        if score > best[0]:
+        if score > best_score:
             width = Counter(cells for _, cells, _ in rows).most_common(1)[0][0]
-            best = score, form, next(i for i, cells, _ in rows if cells == width)
-    return best[1:]
+            best, best_score = replace(form, skip=next(i for i, cells, _ in rows if cells == width)), score
+    return best
 
 
 def _possible_forms(text: str) -> Iterator[TextForm]:

@@ -149,7 +149,10 @@ def read_table(
         bad.extend(b if len(bad) + i < REASONS_MAX else BadLine(b.line, "") for i, b in enumerate(broken))
         start, good = good, good + len(chunk)
         unmarked += sum(bool(row.strip()) for row in text.split("\n")) - len(chunk) - len(broken) if form.marks else 0
-        _check_size(path, good, bad)
+        if good > MAX_ROWS:
+            raise LogTooLongError(f"{path.name}: more than {MAX_ROWS} rows; cut the log to the length of the video")
+        if len(bad) > max(REASONS_MAX, good):
+            raise _mostly_bad(path, bad)
         if good > len(line):
             # Joining chunks would need the memory twice. Space that is never written to costs none.
             room = min(math.ceil(1.25 * good / progress), MAX_ROWS)
@@ -171,13 +174,6 @@ def _enlarged(array: NDArray[Any], length: int) -> NDArray[Any]:
     larger = np.empty((*array.shape[:-1], length), array.dtype)
     larger[..., : array.shape[-1]] = array
     return larger
-
-
-def _check_size(path: Path, good: int, bad: list[BadLine]) -> None:
-    if good > MAX_ROWS:
-        raise LogTooLongError(f"{path.name}: more than {MAX_ROWS} rows; cut the log to the length of the video")
-    if len(bad) > max(REASONS_MAX, good):
-        raise _mostly_bad(path, bad)
 
 
 def _mostly_bad(path: Path, bad: list[BadLine]) -> LogError:
@@ -216,14 +212,31 @@ def _parse_chunk(  # noqa: PLR0917
     if form.marks:
         line = line[[form.reads(row) for row in rows]]
         rows = [rows[i] for i in line - first]
+    return _parse_rows(rows, line, form, columns, required)
+
+
+def _parse_rows(
+    rows: list[str], line: NDArray[np.int64], form: TextForm, columns: tuple[int, ...], required: int
+) -> tuple[Float, NDArray[np.int64], list[BadLine]]:
+    """Return the values and line numbers of the good rows, and the bad lines."""
     rows, delimiter = form.plain(rows)
     parse = partial(_parse_block, delimiter=delimiter, columns=columns, clocks=form.clocks)
     values = parse(rows)
     bad: list[BadLine] = []
     if values is None:
-        values, line, bad = _parse_lines(rows, line, parse, partial(_parse_line, delimiter, columns, required))
-    if not len(values):
-        return np.zeros((0, len(columns))), line, bad
+        values, is_parsed = np.empty((len(rows), len(columns))), np.zeros(len(rows), bool)
+        for start in range(0, len(rows), _BLOCK):
+            part = slice(start, start + _BLOCK)
+            if (block := parse(rows[part])) is not None:
+                values[part], is_parsed[part] = block, True
+            elif any(map(str.strip, rows[part])):
+                for i, row in enumerate(rows[part], start):
+                    parsed = _parse_line(delimiter, columns, required, row)
+                    if not isinstance(parsed, str):
+                        values[i], is_parsed[i] = parsed, True
+                    elif parsed:
+                        bad.append(BadLine(int(line[i]), parsed))
+        values, line = values[is_parsed], line[is_parsed]
     valid = np.all(np.abs(values[:, :required]) < _VALUE_MAX, axis=1)
     bad += [BadLine(int(n), "a value is not a finite number") for n in line[~valid]]
     return values[valid], line[valid], sorted(bad, key=lambda b: b.line)
@@ -273,36 +286,6 @@ def _seconds(cell: str) -> float:
     if seconds is None:
         raise ValueError(cell)
     return seconds
-
-
-def _parse_lines(
-    rows: list[str],
-    line: NDArray[np.int64],
-    parse_block: Callable[[list[str]], Float | None],
-    parse_line: Callable[[str], list[float] | str],
-) -> tuple[Float, NDArray[np.int64], list[BadLine]]:
-    values: list[Float] = []
-    lines: list[NDArray[np.int64]] = []
-    bad: list[BadLine] = []
-    for start in range(0, len(rows), _BLOCK):
-        part = rows[start : start + _BLOCK]
-        if not any(map(str.strip, part)):
-            continue
-        block = parse_block(part)
-        number = line[start : start + _BLOCK]
-        if block is None:
-            parsed = [parse_line(text) for text in part]
-            bad += [BadLine(int(n), p) for n, p in zip(number, parsed, strict=True) if isinstance(p, str) and p]
-            valid = [not isinstance(p, str) for p in parsed]
-            if not any(valid):
-                continue
-            block = np.array([p for p in parsed if not isinstance(p, str)], float)
-            number = number[valid]
-        values.append(block)
-        lines.append(number)
-    if not values:
-        return np.zeros((0, 0)), np.zeros(0, np.int64), bad
-    return np.concatenate(values), np.concatenate(lines), bad
 
 
 def _parse_line(delimiter: str | None, columns: tuple[int, ...], required: int, text: str) -> list[float] | str:

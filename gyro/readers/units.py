@@ -9,7 +9,7 @@ import numpy as np
 
 from stabilize.gyro.errors import LogError
 from stabilize.gyro.log import Float
-from stabilize.gyro.readers.clock import row_chunks
+from stabilize.gyro.readers.clock import median_period, row_chunks
 from stabilize.gyro.readers.options import ACCEL_UNITS, COUNT_UNITS, G_M_S2, GYRO_UNITS, TIME_UNITS
 from stabilize.text.messages import Message, Option
 
@@ -50,7 +50,7 @@ def time_unit(time: Float) -> UnitFinding:
     Sample rates span a factor of 1000, as do the units, so exactly one unit fits each step.
     """
     span = int(np.clip(len(time) // 8, 1, BUNCH_SAMPLES))
-    step = float(np.median(np.diff(time[::span]))) / span if len(time) > 1 else 0.0
+    step = median_period(time, span) if len(time) > 1 else 0.0
     for name, scale in TIME_UNITS.items():
         if EPOCH_S[0] <= time[0] * scale <= EPOCH_S[1] and step * scale <= EPOCH_STEP_MAX_S:
             return UnitFinding(scale, f"time in {name} since 1970")
@@ -130,10 +130,7 @@ def gravity_slope(time_s: Float, gyro: Float, accel: Float) -> tuple[float, floa
 
 def _lengths(vectors: Float) -> Float:
     """Return the lengths (n,) of vectors (n, 3), without temporary arrays of their size."""
-    lengths = np.empty(len(vectors))
-    for rows in row_chunks(len(vectors)):
-        lengths[rows] = np.linalg.norm(vectors[rows], axis=1)
-    return lengths
+    return np.asarray(np.sqrt(np.einsum("ij,ij->i", vectors, vectors)))
 
 
 def _regress_changes(predicted: Float, measured: Float, lag: int) -> tuple[float, float]:
@@ -153,20 +150,8 @@ def _gyro_unit_by_size(gyro: Float, counts: bool) -> UnitFinding:
     fast = float(np.percentile(_lengths(gyro), 95))
     possible = tuple({**GYRO_UNITS, **(COUNT_UNITS | _ST_UNITS | _DECIMAL_UNITS if counts else {})}.items())
     if counts and float(np.max(np.abs(gyro))) > 4000:
-        return UnitFinding(
-            math.radians(2000 / 32768),
-            Message(
-                "gyro in raw counts, assumed to be 16 bits for +-2000 deg/s (guess; override with ",
-                Option("--gyro-units"),
-                ")",
-            ),
-            possible,
-        )
-    name = "deg/s" if fast > 2.5 else "rad/s"
-    return UnitFinding(
-        GYRO_UNITS[name],
-        Message(
-            f"gyro in {name} (guess from the values, 95 % below {fast:.3g}; override with ", Option("--gyro-units"), ")"
-        ),
-        possible,
-    )
+        scale, guess = math.radians(2000 / 32768), "raw counts, assumed to be 16 bits for +-2000 deg/s (guess"
+    else:
+        name = "deg/s" if fast > 2.5 else "rad/s"
+        scale, guess = GYRO_UNITS[name], f"{name} (guess from the values, 95 % below {fast:.3g}"
+    return UnitFinding(scale, Message(f"gyro in {guess}; override with ", Option("--gyro-units"), ")"), possible)
