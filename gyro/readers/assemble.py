@@ -40,8 +40,12 @@ def read_columns(
         return log
     total = len(table.line) + len(table.bad) + table.unmarked
     note = f"only the rows marked {form.marks[0][1]!r} were read; {table.unmarked} of {total} rows were skipped"
-    warnings = (*log.warnings, note) if table.unmarked > UNMARKED_MAX * total else log.warnings
-    return replace(log, notes=(*log.notes, note), warnings=warnings)
+    return with_note(log, note, is_warning=table.unmarked > UNMARKED_MAX * total)
+
+
+def with_note(log: GyroLog, note: str, *, is_warning: bool = False) -> GyroLog:
+    """Return the log with a further note, which is always shown if it is a warning."""
+    return replace(log, notes=(*log.notes, note), warnings=(*log.warnings, note) if is_warning else log.warnings)
 
 
 def add_from_file(log: GyroLog, path: Path, add: Callable[[GyroLog, Path], GyroLog]) -> GyroLog:
@@ -50,7 +54,7 @@ def add_from_file(log: GyroLog, path: Path, add: Callable[[GyroLog, Path], GyroL
     try:
         return add(log, path)
     except GyroError as error:
-        return replace(log, notes=(*log.notes, Message("not used: ", error)))
+        return with_note(log, Message("not used: ", error))
 
 
 def build_log(

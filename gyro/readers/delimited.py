@@ -11,7 +11,7 @@ from stabilize.gyro.arrays import interpolate_vectors
 from stabilize.gyro.errors import LogError, NoMotionError
 from stabilize.gyro.locations import file_beside
 from stabilize.gyro.log import GyroLog
-from stabilize.gyro.readers.assemble import add_from_file, read_columns
+from stabilize.gyro.readers.assemble import add_from_file, read_columns, with_note
 from stabilize.gyro.readers.columns import Columns, columns_by_name, columns_by_value, requested_columns
 from stabilize.gyro.readers.layout import NUMBERS_MIN, Head, TooManyColumnsError, inspect_head, read_head
 from stabilize.gyro.readers.ois_table import with_ois_columns
@@ -91,4 +91,4 @@ def _with_accel(log: GyroLog, path: Path, *, program: Program, options: ReadOpti
     other = read_columns(path, "phone", head.form, replace(columns, gyro_scale=1.0), plain)
     times = other.time_s + (other.origin_s - log.origin_s)
     accel = interpolate_vectors(log.time_s, times, other.gyro_rad_s)
-    return replace(log, accel_m_s2=accel, notes=(*log.notes, f"acceleration from {path.name}, in m/s2"))
+    return with_note(replace(log, accel_m_s2=accel), f"acceleration from {path.name}, in m/s2")

@@ -17,7 +17,7 @@ from stabilize.gyro.errors import LogError, file_errors
 from stabilize.gyro.lens.model import simple_lens
 from stabilize.gyro.locations import DVS_LOG_START, file_beside, is_text_name, only_text_file
 from stabilize.gyro.log import Float, GyroLog, OisLog
-from stabilize.gyro.readers.assemble import add_from_file, read_columns
+from stabilize.gyro.readers.assemble import add_from_file, read_columns, with_note
 from stabilize.gyro.readers.cells import number
 from stabilize.gyro.readers.columns import Columns
 from stabilize.gyro.readers.options import ReadOptions
@@ -94,7 +94,7 @@ def _with_ois(log: GyroLog, path: Path) -> GyroLog:
     ois = OisLog(_seconds(values[rows, 0], log.origin_s), values[rows, 1:3])
     if len(ois.time_s) < 2 or not np.all(np.abs(ois.shift) < SHIFT_MAX_COUNTS):
         raise LogError(f"{path.name}: too few lens shift samples ({len(ois.time_s)}), or some are out of range")
-    return replace(log, ois=ois, notes=(*log.notes, f"lens shift from {path.name}"))
+    return with_note(replace(log, ois=ois), f"lens shift from {path.name}")
 
 
 def _with_frames(log: GyroLog, path: Path) -> GyroLog:
@@ -129,7 +129,7 @@ def _with_lens(log: GyroLog, path: Path) -> GyroLog:
     except (ValueError, TypeError, KeyError, ArithmeticError, RecursionError) as error:
         raise LogError(f"{path.name}: states no field of view (fov)") from error
     lens = simple_lens(*FRAME_SIZE, focal_px)
-    return replace(log, camera_lens=lens, notes=(*log.notes, f"focal length from {path.name}"))
+    return with_note(replace(log, camera_lens=lens), f"focal length from {path.name}")
 
 
 def _seconds(nanoseconds: Float, origin_s: float) -> Float:

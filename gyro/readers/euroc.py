@@ -2,14 +2,13 @@
 
 from __future__ import annotations
 
-from dataclasses import replace
 from pathlib import Path
 
 from stabilize.files import read_text
 from stabilize.gyro.errors import LogError, file_errors
 from stabilize.gyro.locations import file_beside
 from stabilize.gyro.log import GyroLog
-from stabilize.gyro.readers.assemble import add_from_file, read_columns
+from stabilize.gyro.readers.assemble import add_from_file, read_columns, with_note
 from stabilize.gyro.readers.columns import Columns
 from stabilize.gyro.readers.options import ReadOptions
 from stabilize.gyro.readers.table import TextForm
@@ -42,4 +41,4 @@ def _with_notes(log: GyroLog, sensor: Path) -> GyroLog:
     density = keys.get("gyroscope_noise_density")
     noise = f", gyro noise {density:.3g} rad/s/sqrt(Hz)" if isinstance(density, float) else ""
     note = f"sensor.yaml: {keys.get('comment', 'IMU')}, {keys.get('rate_hz', '?')} Hz{noise}"
-    return replace(log, notes=(*log.notes, note))
+    return with_note(log, note)

@@ -12,6 +12,7 @@ import numpy as np
 from stabilize.gyro.errors import InputError, LogError
 from stabilize.gyro.log import GyroLog, RawOis
 from stabilize.gyro.readers import dvs, units
+from stabilize.gyro.readers.assemble import with_note
 from stabilize.gyro.readers.columns import Columns
 from stabilize.gyro.readers.labels import read_label
 from stabilize.gyro.readers.layout import Head, read_head
@@ -54,8 +55,7 @@ def with_ois_columns(log: GyroLog, head: Head, gyro_columns: Columns, options: R
             columns = replace(columns, seconds_per_count=scale)
         return _with_samples(log, path, head, columns, options.samples_wanted)
     except LogError as error:
-        warning = Message("the OIS columns were not used: ", error)
-        return replace(log, notes=(*log.notes, warning), warnings=(*log.warnings, warning))
+        return with_note(log, Message("the OIS columns were not used: ", error), is_warning=True)
 
 
 def select_ois(log: GyroLog, choice: str | None) -> GyroLog:
@@ -144,4 +144,4 @@ def _with_samples(log: GyroLog, path: Path, head: Head, columns: _OisColumns, ro
     unit = "pixels of the video" if columns.is_in_pixels else "a unit that is estimated from the video"
     note = f"{len(time_s)} OIS samples from {path.name}, in {unit}"
     samples = RawOis(time_s, position, columns.is_in_pixels, source=str(path))
-    return replace(log, ois=None, raw_ois=samples, notes=(*log.notes, note))
+    return with_note(replace(log, ois=None, raw_ois=samples), note)

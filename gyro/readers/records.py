@@ -13,7 +13,7 @@ from stabilize.files import read_text
 from stabilize.gyro.arrays import interpolate_vectors
 from stabilize.gyro.errors import NoLogError, NoMotionError, file_errors
 from stabilize.gyro.log import Float, GyroLog
-from stabilize.gyro.readers.assemble import build_log
+from stabilize.gyro.readers.assemble import build_log, with_note
 from stabilize.gyro.readers.cells import value
 from stabilize.gyro.readers.columns import Columns, columns_by_name, requested_columns
 from stabilize.gyro.readers.json_events import ACCELEROMETERS, GYROSCOPES, Events, Record, read_events
@@ -62,7 +62,7 @@ def read(path: Path, options: ReadOptions) -> GyroLog:
         columns = replace(columns, accel=(len(header), len(header) + 1, len(header) + 2), accel_scale=1.0)
     log = _log(path, values, columns, options)
     if events.errors:
-        log = replace(log, notes=(*log.notes, "the file is damaged or cut off: only complete records were read"))
+        log = with_note(log, "the file is damaged or cut off: only complete records were read")
     return log
 
 

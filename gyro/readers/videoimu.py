@@ -20,7 +20,7 @@ from stabilize.gyro.lens.model import Lens, simple_lens
 from stabilize.gyro.locations import VIDEOIMU_LOG, VIDEOIMU_STEM
 from stabilize.gyro.log import OIS_COUNTS_PER_FRAME, Float, GyroLog, OisLog
 from stabilize.gyro.readers import clock
-from stabilize.gyro.readers.assemble import build_log
+from stabilize.gyro.readers.assemble import build_log, with_note
 from stabilize.gyro.readers.columns import Columns
 from stabilize.gyro.readers.options import ReadOptions
 from stabilize.gyro.readers.protobuf import Message, fields
@@ -70,8 +70,7 @@ def read(path: Path, options: ReadOptions) -> GyroLog:
     columns = Columns(0, (1, 2, 3), (4, 5, 6), 1e-9, 1.0, 1.0, "VideoIMUCapture: the phone's bias estimates removed")
     log = build_log(path, "videoimu", table_of(values, 4, path), columns, options)
     if capture.damage:
-        warning = f"only its first {len(imu)} samples were read{capture.damage}"
-        log = replace(log, notes=(*log.notes, warning), warnings=(*log.warnings, warning))
+        log = with_note(log, f"only its first {len(imu)} samples were read{capture.damage}", is_warning=True)
     frames = _rows(capture.frames, 4)
     log = _with_frames(log, frames, capture.camera)
     return _with_camera(log, capture, frames[:, 3]) if capture.camera.parts else log
@@ -128,7 +127,7 @@ def _with_frames(log: GyroLog, frames: Float, camera: Message) -> GyroLog:
     time_s = (frames[:, 0] + frames[:, 1] / 2) * 1e-9 + (sensor_s or 0) / 2 - log.origin_s
     time_s = time_s[clock.increasing_rows(time_s)]
     if time_s[0] > log.time_s[-1] or time_s[-1] < log.time_s[0]:
-        return replace(log, notes=(*log.notes, "the frame times are not on the gyroscope's clock: not used"))
+        return with_note(log, "the frame times are not on the gyroscope's clock: not used")
     return replace(log, frame_time_s=time_s, first_frame_s=float(time_s[0]))
 
 
