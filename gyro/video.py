@@ -9,7 +9,7 @@ from typing import Any
 
 import av
 
-from stabilize.files.videos import open_video, pick_video
+from stabilize.files.videos import is_cover, open_video, pick_video
 from stabilize.gyro.errors import InputError, file_errors
 
 
@@ -32,3 +32,11 @@ def video_stream(container: Any, path: Path | str) -> Any:
     stream = pick_video(container, path)
     stream.codec_context.thread_type = "SLICE"
     return stream
+
+
+def select_tracks(container: Any, tracks: list[Any]) -> Any:
+    """Make a container skip the packets of all other tracks. Return its first video stream, or None."""
+    for stream in container.streams:
+        if stream not in tracks:
+            stream.discard = av.stream.Discard.all  # or an hour of video would be read
+    return next((s for s in container.streams.video if not is_cover(s) and s.codec_context is not None), None)

@@ -8,15 +8,16 @@ from itertools import islice
 from pathlib import Path
 
 from stabilize.gyro.errors import InputError
-from stabilize.gyro.readers import archive, dvs, videoimu
+from stabilize.gyro.locations import VIDEOIMU_LOG
+from stabilize.gyro.readers import archive, dvs
 
 FOLDERS_MAX = 10_000  # that are searched below one
-_EXPECTED = f"{archive.GYROSCOPE}, {videoimu.LOG_NAME} or {dvs.GYRO_START}_*.txt"
+_EXPECTED = f"{archive.GYROSCOPE}, {VIDEOIMU_LOG} or {dvs.GYRO_START}_*.txt"
 
 
 def folder_log(folder: Path) -> Path | None:
     """Return the log in the folder of one recording; None where it is not such a folder."""
-    named = (folder / name for name in (archive.GYROSCOPE, videoimu.LOG_NAME))
+    named = (folder / name for name in (archive.GYROSCOPE, VIDEOIMU_LOG))
     return next(filter(os.path.isfile, named), None) or dvs.clip_log(folder)
 
 

@@ -169,10 +169,17 @@ def read(path: Path, options: ReadOptions) -> GyroLog:
 
 def _header_log(path: Path, header: Header) -> GyroLog:
     """Return a log without samples that has what the header states."""
-    log = GyroLog(str(path), "gpmf", np.zeros(0), np.zeros((0, 3)), camera_lens=header.lens)
     readout_s, readout_notes = _video_readout([], header)
-    log = replace(log, notes=(*header.lens_data, *header.notes, *readout_notes))
-    return replace(log, readout_s=readout_s, camera=camera_name("GoPro", header.model) if header.model else None)
+    return GyroLog(
+        str(path),
+        "gpmf",
+        np.zeros(0),
+        np.zeros((0, 3)),
+        readout_s=readout_s,
+        notes=(*header.lens_data, *header.notes, *readout_notes),
+        camera_lens=header.lens,
+        camera=camera_name("GoPro", header.model) if header.model else None,
+    )
 
 
 def _video_readout(track_ms: list[float], header: Header) -> tuple[float | None, tuple[str, ...]]:

@@ -42,19 +42,22 @@ class Payload:
 
 def video_payloads(path: Path) -> Iterator[Payload]:
     """Yield the packets of the GPMF track of a local video. Raises InputError where it cannot be opened."""
-    from av.stream import Discard
-
-    from stabilize.files.videos import is_cover
-    from stabilize.gyro.video import video_container
+    from stabilize.gyro.video import select_tracks, video_container
 
     with video_container(path, _EXACT_EDITS) as container:
         tracks = [s for s in container.streams if s.type == "data" and "MET" in s.metadata.get("handler_name", "")]
-        for stream in container.streams:
-            if stream not in tracks:
-                stream.discard = Discard.all  # or an hour of video would be read
-        videos = (s for s in container.streams.video if not is_cover(s) and s.codec_context is not None)
-        video, lead_s = next(((_video_track(one), _lead_s(one)) for one in videos), (None, 0.0))
-        yield from _packets(container.demux(tracks), video, lead_s) if tracks else ()
+        stream = select_tracks(container, tracks)
+        video, lead_s = (None, 0.0) if stream is None else (_video_track(stream), _lead_s(stream))
+        total = 0
+        for packet in container.demux(tracks) if tracks else ():
+            data = bytes(packet)
+            total += len(data)
+            if total > MAX_TRACK_BYTES:
+                raise LogError(f"more than {MAX_TRACK_BYTES >> 20} MiB of GPMF")
+            if data.startswith(b"DEVC"):
+                yield Payload(
+                    data, None if packet.pts is None else float(packet.pts * packet.time_base) - lead_s, video
+                )
 
 
 def _video_track(stream: Any) -> VideoTrack:
@@ -67,18 +70,6 @@ def _lead_s(stream: Any) -> float:
     """Return the time from an edit to the first frame that it shows. A decoder gives that frame the time 0."""
     start, rate = (stream.start_time or 0) * stream.time_base, stream.average_rate
     return float(start + math.ceil(-start * rate) / rate) if start < 0 and rate else 0.0
-
-
-def _packets(packets: Iterator[object], video: VideoTrack | None, lead_s: float) -> Iterator[Payload]:
-    total = 0
-    for packet in packets:
-        data = bytes(packet)  # type: ignore[call-overload]
-        total += len(data)
-        if total > MAX_TRACK_BYTES:
-            raise LogError(f"more than {MAX_TRACK_BYTES >> 20} MiB of GPMF")
-        if data.startswith(b"DEVC"):
-            pts, base = packet.pts, packet.time_base  # type: ignore[attr-defined]
-            yield Payload(data, None if pts is None else float(pts * base) - lead_s, video)
 
 
 def raw_payloads(path: Path) -> Iterator[Payload]:

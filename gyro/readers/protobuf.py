@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import struct
 from collections.abc import Iterator
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from itertools import islice
 
 from stabilize.gyro.errors import LogError
@@ -45,13 +45,13 @@ def _varint(data: bytes, place: int) -> tuple[int, int]:
 class Message:
     """The fields of a message. One that is absent or of another type has the default of proto3: zero, or empty."""
 
-    integers: dict[int, int]
-    parts: dict[int, list[bytes]]
+    integers: dict[int, int] = field(default_factory=dict)
+    parts: dict[int, list[bytes]] = field(default_factory=dict)
 
     @classmethod
     def parse(cls, data: bytes) -> Message:
         """Parse the first FIELDS_MAX fields. Raises LogError where they are damaged."""
-        message = cls({}, {})
+        message = cls()
         for number, value in islice(fields(data), FIELDS_MAX):
             if isinstance(value, int):
                 message.integers[number] = value
@@ -79,7 +79,7 @@ class Message:
         try:
             return Message.parse(self.parts.get(number, [b""])[0])
         except LogError:
-            return Message({}, {})
+            return Message()
 
     def messages(self, number: int) -> list[Message]:
         return [Message.parse(data) for data in self.parts.get(number, ())]

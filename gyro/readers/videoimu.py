@@ -17,7 +17,6 @@ import numpy as np
 from stabilize.files import read_bytes
 from stabilize.gyro.errors import LensError, LogError, NoLogError, file_errors
 from stabilize.gyro.lens.model import Lens, simple_lens
-from stabilize.gyro.locations import VIDEOIMU_LOG, VIDEOIMU_STEM
 from stabilize.gyro.log import OIS_COUNTS_PER_FRAME, Float, GyroLog, OisLog
 from stabilize.gyro.readers import clock
 from stabilize.gyro.readers.assemble import build_log, with_note
@@ -27,7 +26,6 @@ from stabilize.gyro.readers.protobuf import Message, fields
 from stabilize.gyro.readers.table import table_of
 from stabilize.gyro.readers.units import plausible_readout
 
-LOG_NAME, VIDEO_STEM = VIDEOIMU_LOG, VIDEOIMU_STEM
 MAX_BYTES = 1 << 27  # four hours at the app's 100 Hz
 MESSAGE_BYTES_MIN = 16  # in the mean: a sample with a time and three rates has more
 SHIFT_MAX = 0.1  # of the frame's long side, a few times what a lens can do
@@ -42,7 +40,7 @@ _BACK_CAMERA_DEG = 90  # its sensor orientation
 class _Capture:
     """The content of a file, row after row."""
 
-    camera: Message = field(default_factory=lambda: Message({}, {}))
+    camera: Message = field(default_factory=Message)
     imu: array[float] = field(default_factory=lambda: array("d"))
     """Time, rates, their bias, acceleration, its bias."""
     frames: array[float] = field(default_factory=lambda: array("d"))

@@ -32,12 +32,13 @@ class ArraySpool:
 
     def __init__(self) -> None:
         self._file: IO[bytes] | None = None
-        self._total_bytes = 0
+        self._total_bytes = self.row_count = 0
         # For each group: its bytes or their offset in the file, and the type, shape and size of each array
         self._groups: list[tuple[bytes | int, _Layouts]] = []
 
     def append(self, *arrays: NDArray[Any]) -> None:
-        """Store a group."""
+        """Store a group. The rows of its first array are added to `row_count`."""
+        self.row_count += len(arrays[0])
         data = b"".join(array.tobytes() for array in arrays)
         self._total_bytes += len(data)
         offset = self._write(data) if self._total_bytes > MEMORY_BYTES_MAX else None
@@ -68,6 +69,14 @@ class ArraySpool:
     def concatenate(self) -> Float:
         """Return the rows of all groups, each of which must be one array (k, columns)."""
         return np.concatenate([rows for (rows,) in self])
+
+    def stream(self, channels: int) -> SampleStream:
+        """Return the samples of all groups, each of which must be times (k,) and values (k, channels), with k > 0."""
+
+        def chunks() -> Iterator[Series]:
+            return (Series(time_s, raw.astype(np.float64, order="F")) for time_s, raw in self)
+
+        return SampleStream(self.row_count, channels, chunks)
 
 
 def _discard(file: IO[bytes]) -> None:

@@ -6,7 +6,6 @@ Its time is that of its packet. The y axis of the orientations' world points dow
 
 from __future__ import annotations
 
-from collections.abc import Iterator
 from dataclasses import replace
 from pathlib import Path
 
@@ -18,7 +17,7 @@ from stabilize.gyro.log import Damage, Float, GyroLog
 from stabilize.gyro.readers.cameras.blocks import ArraySpool
 from stabilize.gyro.readers.cameras.packed import PackedBytes, packet_batches
 from stabilize.gyro.readers.cameras.samples import empty_log, with_damage, with_frame_times, with_samples
-from stabilize.gyro.readers.cameras.series import VALUE_MAX, SampleStream, Series
+from stabilize.gyro.readers.cameras.series import VALUE_MAX
 from stabilize.gyro.readers.cameras.tracks import has_track, open_track
 from stabilize.gyro.readers.clock import Index
 from stabilize.gyro.readers.options import ReadOptions
@@ -34,26 +33,6 @@ _RECORD_WORDS = np.array([4, 3, 4, 4, 4, 7, 15, 4, 0])
 _DOWN = np.array([0.0, 1, 0])
 
 
-class _Records:
-    """The records of one type, each with `channels` values of `dtype`."""
-
-    def __init__(self, dtype: str, channels: int) -> None:
-        self._dtype, self._channels, self._spool = dtype, channels, ArraySpool()
-        self.count = 0
-
-    def add(self, packed: PackedBytes, offsets: Index, time_s: Float) -> None:
-        """Store the records at some byte offsets (n,), with their times (n,)."""
-        if len(offsets):
-            self._spool.append(time_s, packed.read(offsets + _WORD_BYTES, self._dtype, self._channels))
-            self.count += len(offsets)
-
-    def stream(self) -> SampleStream:
-        def chunks() -> Iterator[Series]:
-            return (Series(time_s, raw.astype(np.float64, order="F")) for time_s, raw in self._spool)
-
-        return SampleStream(self.count, self._channels, chunks)
-
-
 def sniff(head: bytes, path: Path) -> bool:
     return has_track(head, path, b"camm")
 
@@ -61,7 +40,7 @@ def sniff(head: bytes, path: Path) -> bool:
 @np.errstate(all="ignore")  # damaged numbers overflow, and then fail the checks
 def read(path: Path, options: ReadOptions) -> GyroLog:
     """Read the angular rates, or else the orientations. Raises NoLogError where the track has neither."""
-    records = {kind: _Records(*layout) for kind, layout in _LAYOUTS.items()}
+    records = {kind: ArraySpool() for kind in _LAYOUTS}
     damage: list[Damage] = []
     packets = 0
     with open_track(path, b"camm", every=True) as track:
@@ -69,16 +48,17 @@ def read(path: Path, options: ReadOptions) -> GyroLog:
             packets += len(contents)
             is_cut_off = _collect(records, PackedBytes(contents), packet_s)
             damage += [Damage(0, time_s, "a record is cut off") for time_s in packet_s[is_cut_off].tolist()]
-            sample_count = sum(one.count for one in records.values())
+            sample_count = sum(one.row_count for one in records.values())
             check_sample_count(sample_count, path.name)
             if sample_count >= options.samples_wanted:
                 break
-    orientation, gyro, accel = (records[kind].stream() for kind in (_ORIENTATION, _GYRO, _ACCEL))
+    orientation, gyro, accel = (records[kind].stream(channels=3) for kind in (_ORIENTATION, _GYRO, _ACCEL))
     is_zeroed = _zeroed_records(orientation.collect().values, has_rates=len(gyro) > len(orientation))
     zeroed_s = orientation.select(is_zeroed).collect().time_s
     damage += [Damage(0, time_s, "a record contains only zeros") for time_s in zeroed_s.tolist()]
     orientation = orientation.select(~is_zeroed)
-    exposure = records[_EXPOSURE].stream().collect()  # exposure and readout time in ns, at the start of the first line
+    # Exposure and readout time in ns, at the start of the first line
+    exposure = records[_EXPOSURE].stream(channels=2).collect()
     log = empty_log(
         path, "camm", track.camera, float(np.median(exposure.values[:, 1])) * 1e-9 if len(exposure) else None
     )
@@ -89,7 +69,7 @@ def read(path: Path, options: ReadOptions) -> GyroLog:
     return with_samples(with_damage(log, damage, packets), rotation, accel, options, down=_DOWN)
 
 
-def _collect(records: dict[int, _Records], packed: PackedBytes, packet_s: Float) -> NDArray[np.bool_]:
+def _collect(records: dict[int, ArraySpool], packed: PackedBytes, packet_s: Float) -> NDArray[np.bool_]:
     """Add the records of a batch of packets, and return which packets (n,) are cut off in their first record.
 
     Some cameras write several records into a packet, or pad it with zeros. Every word is therefore decoded as a
@@ -109,7 +89,8 @@ def _collect(records: dict[int, _Records], packed: PackedBytes, packet_s: Float)
     headers = _follow_chains(first_words, successors)
     for kind, stored in records.items():
         own = headers[is_record[headers] & (kinds[headers] == kind)]
-        stored.add(packed, offsets[own], packet_s[packet[own]])
+        if len(own):
+            stored.append(packet_s[packet[own]], packed.read(offsets[own] + _WORD_BYTES, *_LAYOUTS[kind]))
     is_cut_off = np.ones(len(word_counts), bool)
     is_cut_off[packet[first_words]] = ~is_record[first_words] & (kinds[first_words] < len(_LAYOUTS))
     return is_cut_off

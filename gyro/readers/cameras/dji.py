@@ -68,8 +68,8 @@ class _Recording:
     """Orientations at a high rate. The offset of a block is the number of samples by which it precedes its frame."""
     frames: ArraySpool = field(default_factory=ArraySpool)
     """Rows of packet time, frame time, orientation, acceleration and digital zoom."""
-    clip: Message = field(default_factory=lambda: Message({}, {}))
-    stream: Message = field(default_factory=lambda: Message({}, {}))
+    clip: Message = field(default_factory=Message)
+    stream: Message = field(default_factory=Message)
     schema: _Schema = field(default_factory=_Schema)
     origin_us: int | None = None
     has_motion: bool = False

@@ -53,7 +53,8 @@ def read(path: Path, options: ReadOptions) -> GyroLog:
         raise LogError(f"{path.name}: the settings in its Insta360 trailer are missing or damaged") from None
     in_counts, first = bool(settings.integer(_IN_COUNTS)), float(settings.integer(_FIRST_FRAME))
     tick_s = 1e-6 if in_counts else 1e-3
-    exposures = _rows(records, _EXPOSURES, _EXPOSURE)
+    data = records.get(_EXPOSURES, b"")  # a camera may leave a stray byte after its rows
+    exposures = np.frombuffer(data, _EXPOSURE, len(data) // _EXPOSURE.itemsize)
     log = replace(_stated(path, settings), origin_s=first * tick_s)
     if first:  # a photo has none
         exposures = exposures[exposures["t"] >= first]
@@ -89,12 +90,6 @@ def _imu_stream(path: Path, settings: Message, tick_s: float, samples_wanted: fl
                 yield Series((samples["t"] - first_tick) * tick_s - delay_s, values)
 
     return SampleStream(count, 6, chunks)
-
-
-def _rows(records: dict[int, bytes], kind: int, dtype: np.dtype[np.void]) -> np.ndarray:
-    """Return the complete rows of a record; a camera may leave a stray byte after them."""
-    data = records.get(kind, b"")
-    return np.frombuffer(data, dtype, len(data) // dtype.itemsize)
 
 
 def _stated(path: Path, settings: Message) -> GyroLog:

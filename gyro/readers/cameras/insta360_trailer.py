@@ -37,10 +37,10 @@ def locate_records(path: Path) -> dict[int, tuple[int, int]]:
         size, length = os.fstat(file.fileno()).st_size, _trailer_bytes(file)
         if length is None:
             raise NoLogError(f"{path.name}: has no Insta360 trailer")
-        records = list(_places(file, max(size - length, 0), size - _FOOTER.size))
+        records = dict(_places(file, max(size - length, 0), size - _FOOTER.size))
     if not records:
         raise LogError(f"{path.name}: its Insta360 trailer is damaged")
-    return {kind: (offset, record_bytes) for kind, offset, record_bytes in records}
+    return records
 
 
 def read_records(path: Path, limits: dict[int, int]) -> dict[int, bytes]:
@@ -65,7 +65,7 @@ def _trailer_bytes(file: BinaryIO) -> int | None:
     return int(_FOOTER.unpack(footer)[0]) if len(footer) == _FOOTER.size and footer.endswith(SIGNATURE) else None
 
 
-def _places(file: BinaryIO, start: int, stop: int) -> Iterator[tuple[int, int, int]]:
+def _places(file: BinaryIO, start: int, stop: int) -> Iterator[tuple[int, tuple[int, int]]]:
     """Yield type, start and length of the records between two places in the file, up to one that does not fit."""
     end = stop
     for count in range(RECORDS_MAX):
@@ -77,11 +77,11 @@ def _places(file: BinaryIO, start: int, stop: int) -> Iterator[tuple[int, int, i
         if end < start:
             return
         if kind != _INDEX:
-            yield kind, end, length
+            yield kind, (end, length)
         elif count == 0:
             file.seek(end)
             entries = _ENTRY.iter_unpack(file.read(min(length // _ENTRY.size, RECORDS_MAX) * _ENTRY.size))
-            listed = [(kind, start + at, size) for kind, size, at in entries if kind and start + at + size <= stop]
+            listed = [(kind, (start + at, size)) for kind, size, at in entries if kind and start + at + size <= stop]
             if listed:
                 yield from listed
                 return

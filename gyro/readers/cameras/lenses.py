@@ -31,7 +31,7 @@ def fitted_lens(
     widest = float(angle_rad.max())
     exponents = 1 + 2 * np.arange(min(int(widest / ANGLE_PER_TERM_RAD) + 2, 5))
     powers = (angle_rad[:, None] / widest) ** exponents
-    factors = np.linalg.lstsq(powers, radius_px, rcond=None)[0]
+    factors = np.linalg.lstsq(powers, radius_px)[0]
     if factors[0] <= 0 or np.abs(powers @ factors - radius_px).max() > error_max * radius_px.max():
         return None
     factors = np.pad(factors / widest**exponents, (0, 5 - len(factors)))

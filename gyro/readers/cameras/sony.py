@@ -64,7 +64,6 @@ class _Recording:
     """Rows of packet time, frame time, focal length, and the capture area's centre and size."""
     tables: dict[int, ArraySpool] = field(default_factory=lambda: {tag: ArraySpool() for tag in _TABLES})
     """Packet times (k,), times (k,) and raw values (k, 3)."""
-    table_rows: dict[int, int] = field(default_factory=lambda: dict.fromkeys(_TABLES, 0))
     corrects_skew: bool = False
     damage: list[Damage] = field(default_factory=list)
     packets: int = 0
@@ -108,7 +107,7 @@ def _parse(path: Path, track: DataTrack, is_mxf: bool, samples_wanted: float) ->
     for packet_s, frames in packet_batches(sets, PROBED_FRAMES):
         recording.packets += len(frames)
         _collect(recording, TagBatch(frames), packet_s)
-        check_sample_count(max(recording.table_rows.values()), path.name)
+        check_sample_count(max(table.row_count for table in recording.tables.values()), path.name)
         lacks_gyro = recording.packets >= PROBED_FRAMES and not recording.has_gyro
         if lacks_gyro or recording.sensors[_GYRO].sample_count >= samples_wanted:
             break
@@ -140,7 +139,6 @@ def _collect(recording: _Recording, tags: TagBatch, packet_s: Float) -> None:
         packet = np.repeat(np.flatnonzero(is_used), counts[is_used])
         if len(rows):
             recording.tables[tag].append(packet_s[packet], rows[:, 0] / ticks_per_s[packet], rows[:, 1:])
-            recording.table_rows[tag] += len(rows)
     for sensor, (all_rows, counts) in samples.items():
         rows = all_rows.compress(np.repeat(is_used, counts), axis=0)
         recording.sensors[sensor].add(rows, counts * is_used, packet_s, *conversions[sensor])
@@ -222,7 +220,7 @@ def _table_stream(recording: _Recording, tag: int, pace: float, axes: slice) -> 
         for packet_s, offset_s, raw in recording.tables[tag]:
             yield Series(packet_s * pace + offset_s, raw.astype(np.float64, order="F"))
 
-    usable = SampleStream(recording.table_rows[tag], 3, chunks).usable()
+    usable = SampleStream(recording.tables[tag].row_count, 3, chunks).usable()
     return usable.map_vectors(lambda values: values[:, axes], channels=axes.stop - axes.start)
 
 
@@ -246,10 +244,9 @@ def _with_sensor_roll(
     optical_axis, roll_rates = log.R_cam_gyro[2], ArraySpool()
     for chunk in Series(roll.time_s, derivative(roll)).stream().chunks():
         roll_rates.append(chunk.time_s, chunk.values)
-    roll_stream = SampleStream(len(roll), 1, lambda: (Series(*arrays) for arrays in roll_rates))
 
     def chunks() -> Iterator[Series]:
-        roll_rate = roll_stream.collect()  # in memory only during this pass
+        roll_rate = roll_rates.stream(channels=1).collect()  # in memory only during this pass
         for chunk in gyro.chunks():
             yield Series(chunk.time_s, chunk.values + roll_rate.at(chunk.time_s) * optical_axis)
 

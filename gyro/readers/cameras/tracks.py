@@ -60,10 +60,7 @@ def open_track(path: Path, code: bytes | None, *, every: bool = False) -> Iterat
 
     Raises InputError where the file cannot be decoded, LogError where the packets exceed the limits.
     """
-    from av.stream import Discard
-
-    from stabilize.files.videos import is_cover
-    from stabilize.gyro.video import video_container
+    from stabilize.gyro.video import select_tracks, video_container
 
     ids = None if code is None else track_ids(path, code)
     count_max = MAX_ROWS if every else MAX_FRAMES
@@ -75,10 +72,7 @@ def open_track(path: Path, code: bytes | None, *, every: bool = False) -> Iterat
             container = stack.enter_context(video_container(path))
         tracks = [s for s in container.streams if s.type == "data" and (ids is None or s.id in ids)]
         tracks = tracks if every else tracks[:1]
-        for stream in container.streams:
-            if stream not in tracks:
-                stream.discard = Discard.all  # or an hour of video would be read
-        video = next((s for s in container.streams.video if not is_cover(s) and s.codec_context is not None), None)
+        video = select_tracks(container, tracks)
         frame_size = (video.codec_context.width, video.codec_context.height) if video else (0, 0)
         tags = {key: value for owner in (*tracks, container) for key, value in owner.metadata.items()}
         if table and tracks:
