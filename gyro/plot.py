@@ -18,6 +18,7 @@ from stabilize.gyro.estimate.diagnostics import lens_shift, median_residual_px, 
 from stabilize.gyro.estimate.integrate import integrals
 from stabilize.gyro.estimate.ois import LensShift, remove_lens_shift
 from stabilize.gyro.estimate.ois_model import OisModel
+from stabilize.gyro.estimate.result import signed_mount
 from stabilize.gyro.log import Float
 
 ENDINGS = (".png", ".jpg", ".jpeg")
@@ -126,8 +127,7 @@ def log_rates(match: Match, time_s: Float, interval_s: Float | None = None) -> F
     log, result = match.log, match.sync
     if interval_s is None:
         interval_s = np.full(len(time_s), match.tracks.interval_s)
-    sign = -1.0 if result.improper else 1.0
-    camera_rad_s = sign * result.R_cam_gyro.apply(log.gyro_rad_s - result.bias_rad_s)
+    camera_rad_s = (log.gyro_rad_s - result.bias_rad_s) @ signed_mount(result).T
     start_s, end_s = (result.log_time(time_s + side * interval_s / 2) for side in (-1, 1))
     return integrals(log.time_s, camera_rad_s, start_s, end_s) / interval_s[:, None]
 

@@ -25,7 +25,7 @@ from .ois import synchronize_with_ois
 from .ois_calibration import synchronize_with_raw_ois
 from .ois_from_video import with_lens_motion
 from .problem import PAIRS_MIN, SyncSettings, normalize_points, visual_rates
-from .result import SyncResult
+from .result import SyncResult, signed_mount
 from .scale import in_other_unit, in_unit_of_video
 from .seed import OVERLAP_FRACTION_MIN
 from .stabilized import image_sync
@@ -227,8 +227,8 @@ def _search_frame_rate(tracks: Tracks, log: GyroLog, settings: SyncSettings) -> 
         return None
     scale, seed = found
     scaled = replace(tracks, time_s=tracks.time_s * scale)
-    mount = seed.R_cam_gyro.as_matrix() * (-1 if seed.improper else 1)
-    capture_s = capture_times(scaled, log, Alignment(seed.offset_s - seed.drift * seed.mid_s, seed.drift, mount))
+    alignment = Alignment(seed.offset_s - seed.drift * seed.mid_s, seed.drift, signed_mount(seed))
+    capture_s = capture_times(scaled, log, alignment)
     if capture_s is None and scale == 1:
         return None
     match = _synchronize_in_best_unit(scaled if capture_s is None else replace(scaled, time_s=capture_s), log, settings)
@@ -242,9 +242,8 @@ def _search_frame_rate(tracks: Tracks, log: GyroLog, settings: SyncSettings) -> 
 def _with_capture_times(match: Match) -> Match:
     """Synchronise again where the log shows that frames were dropped or stamped unevenly."""
     sync = match.sync
-    mount = sync.R_cam_gyro.as_matrix() * (-1 if sync.improper else 1)
     shown = with_lens_motion(match.log, sync, match.tracks.time_s)
-    capture_s = capture_times(match.tracks, shown, Alignment(sync.offset_s, sync.drift, mount))
+    capture_s = capture_times(match.tracks, shown, Alignment(sync.offset_s, sync.drift, signed_mount(sync)))
     if capture_s is None:
         return match
     tracks = replace(match.tracks, time_s=capture_s)

@@ -21,7 +21,7 @@ from .ois import LensShift
 from .ois_model import SHIFT_PER_ROTATION, LensDrive, OisModel, simulation_times
 from .problem import SyncSettings, integrate_during, normalize_points, observe_during
 from .residuals import MotionModel, evaluate, residual_px
-from .result import SyncResult
+from .result import SyncResult, signed_mount
 from .slow_logs import with_more_samples
 from .smoothing import running_mean
 from .tracks import Tracks
@@ -100,8 +100,8 @@ def predict_shift(log: GyroLog, sync: SyncResult, frame_s: Float) -> tuple[Float
     """Return video times (k,) around the frames, and the shift (k, 2) in focal lengths that the OIS model predicts."""
     time_s, log = simulation_times(frame_s), with_more_samples(log)
     log_s = sync.log_time(time_s)
-    step_rad = sync.R_cam_gyro.apply(integrals(log.time_s, log.gyro_rad_s, log_s[:-1], log_s[1:]))
-    drive = LensDrive(time_s, (-1 if sync.improper else 1) * step_rad.T)
+    step_rad = integrals(log.time_s, log.gyro_rad_s, log_s[:-1], log_s[1:])
+    drive = LensDrive(time_s, signed_mount(sync) @ step_rad.T)
     return time_s, drive.shift(sync.ois_model or OisModel(), time_s).T
 
 
@@ -111,7 +111,7 @@ def with_lens_motion(log: GyroLog, sync: SyncResult, frame_s: Float) -> GyroLog:
         return log
     time_s, shift_rad = predict_shift(log, sync, frame_s)
     velocity = interpolate_vectors(sync.video_time(log.time_s), time_s, np.gradient(shift_rad, time_s, axis=0))
-    cancelled = sync.R_cam_gyro.inv().apply(velocity @ SHIFT_PER_ROTATION) * (-1 if sync.improper else 1)
+    cancelled = velocity @ SHIFT_PER_ROTATION @ signed_mount(sync)
     return replace(log, gyro_rad_s=log.gyro_rad_s - cancelled)
 
 

@@ -7,7 +7,7 @@ from dataclasses import replace
 from stabilize.gyro.log import GyroLog
 
 from .integrate import OrientationTrack, integrate, level_if_consistent
-from .result import SyncResult
+from .result import SyncResult, signed_mount
 from .slow_logs import with_more_samples
 from .turning import blurred_rates
 
@@ -26,9 +26,9 @@ def camera_orientation(log: GyroLog, sync: SyncResult, use_accel: bool = True) -
     Returns:
         A track whose `evaluate(t_video_s)` gives `R_world_cam`.
     """
-    sign, log = -1 if sync.improper else 1, with_more_samples(log)
-    rate = sync.R_cam_gyro.apply(sign * (log.gyro_rad_s - sync.bias_rad_s))
-    accel = None if log.accel_m_s2 is None else sync.R_cam_gyro.apply(sign * log.accel_m_s2)
+    mount, log = signed_mount(sync), with_more_samples(log)
+    rate = (log.gyro_rad_s - sync.bias_rad_s) @ mount.T
+    accel = None if log.accel_m_s2 is None else log.accel_m_s2 @ mount.T
     rate = blurred_rates(log.time_s, rate, sync.blur_s2)
     time_s, gaps_s = sync.video_time(log.time_s), sync.video_time(log.gaps_s)
     track = integrate(replace(log, time_s=time_s, gyro_rad_s=rate, accel_m_s2=None, gaps_s=gaps_s))

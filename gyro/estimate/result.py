@@ -17,6 +17,7 @@ from .model import INDEX, PARAMETERS, READOUT
 from .ois_model import OisModel
 from .problem import Problem
 from .residuals import MotionModel
+from .seed import Seed
 from .solve import STD_INFLATION, Fit
 from .turning import BLUR_S
 
@@ -108,6 +109,11 @@ class SyncResult:
     def video_time(self, t_log_s: Float) -> Float:
         """Convert log times to video times, in seconds."""
         return np.asarray((np.asarray(t_log_s) - self.offset_s) / (1 + self.drift))
+
+
+def signed_mount(estimate: SyncResult | Seed) -> Float:
+    """Return the orthogonal matrix (3, 3) from the log's axes to the camera's. A mirrored log has a reflection."""
+    return np.asarray(estimate.R_cam_gyro.as_matrix() * (-1 if estimate.improper else 1))
 
 
 def make_result(problem: Problem, fit: Fit, evidence: Evidence, parallax: float) -> SyncResult:

@@ -12,6 +12,7 @@ from stabilize.gyro.log import Float, GyroLog
 from .evidence import CORRELATION_MIN
 from .integrate import integrals
 from .problem import SyncSettings, normalize_points, visual_rates
+from .result import signed_mount
 from .seed import Seed
 from .sync import search_offsets, synchronize
 from .tracks import Tracks
@@ -112,7 +113,7 @@ def _log_rates(log: GyroLog, seed: Seed, time_s: Float, step_s: float) -> Float:
     """Return the log's mean rates (k, 3) between the frames, in camera axes."""
     at = time_s + seed.offset_s + seed.drift * (time_s - seed.mid_s)
     rate = integrals(log.time_s, log.gyro_rad_s, at - step_s / 2, at + step_s / 2) / step_s
-    return np.asarray(seed.R_cam_gyro.apply(-rate if seed.improper else rate))
+    return np.asarray(rate @ signed_mount(seed).T)
 
 
 def _slope(shown: Float, logged: Float) -> tuple[float, float]:
