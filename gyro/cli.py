@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING, Annotated
 
 import typer
 
-from stabilize.gyro.errors import file_errors
+from stabilize.gyro.errors import UsageError, file_errors
 from stabilize.gyro.info_rows import info_lines
 from stabilize.terminal import printing
 
@@ -301,10 +301,10 @@ def calibrate(
     inputs = source_files(views)
     check_output(output, inputs, overwrite)
     calibration = calibrate_lens(views, board, "opencv_fisheye" if fisheye else "polynomial")
-    K, names = calibration.lens.K, list(calibration.standard_errors)
+    K = calibration.lens.K
     values = [K[0, 0], K[1, 1], K[0, 2], K[1, 2], *calibration.lens.coefficients]
-    for name, value in zip(names, values, strict=True):
-        say(f"{name:>3}  {value:.5g} +- {calibration.standard_errors[name]:.2g}")
+    for (name, std), value in zip(calibration.standard_errors.items(), values, strict=True):
+        say(f"{name:>3}  {value:.5g} +- {std:.2g}")
     say(f"rms  {calibration.rms_px:.3f} px over {calibration.views_used} of {calibration.views_total} views")
     save_lens(calibration.lens, output, calibration.rms_px, inputs, overwrite)
     say(output)
@@ -312,8 +312,6 @@ def calibrate(
 
 def _board(pattern: str) -> tuple[int, int]:
     """Parse inner corners, columns x rows. Raises UsageError."""
-    from stabilize.gyro.errors import UsageError
-
     sides = pattern.lower().split("x")
     if len(sides) != 2 or not all(side.isascii() and side.isdecimal() for side in sides):
         raise UsageError(f"--pattern {pattern!r}: give columns x rows of inner corners, for example 9x6")

@@ -15,6 +15,7 @@ from itertools import chain
 import numpy as np
 from numpy.lib.stride_tricks import sliding_window_view
 
+from stabilize.gyro.arrays import is_increasing
 from stabilize.gyro.log import Float, GyroLog
 
 from .smoothing import running_mean
@@ -121,7 +122,7 @@ def _clocks(shown: Float, stamps: Float, angles: _Angles, noise: Float, evened: 
     if evened or jumps.any():
         rate, start_s = np.polyfit(base, path_s, 1)  # A constant drift belongs to the log's clock.
         clocks.append(_Clock(base, _Angles((angles.time_s - start_s) / rate, angles.angle), cost))
-    return [clock for clock in clocks if (np.diff(clock.time_s) > 0).all()]
+    return [clock for clock in clocks if is_increasing(clock.time_s)]
 
 
 def _converted_clocks(stamps: Float, angles: _Angles, interval_s: float) -> Iterator[_Clock]:
@@ -131,7 +132,7 @@ def _converted_clocks(stamps: Float, angles: _Angles, interval_s: float) -> Iter
         if 1 < ratio < CONVERSION_RATIO_MAX and abs(ratio - round(ratio)) > WHOLE_RATIO_TOLERANCE:
             for phase in (np.arange(PHASES) + 0.5) / PHASES:
                 time_s = (np.floor(stamps * rate_hz + phase) - phase + 0.5) / rate_hz
-                if (np.diff(time_s) > 0).all():
+                if is_increasing(time_s):
                     yield _Clock(time_s, angles, JUMP_COST)
 
 

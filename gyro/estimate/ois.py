@@ -159,8 +159,7 @@ def synchronize_with_ois(tracks: Tracks, log: GyroLog, settings: SyncSettings | 
     if log.ois is None:
         return synchronize(tracks, log, settings)
     sync = _synchronize_by_frame_times(tracks, log, log.ois, settings)
-    if sync is None:
-        sync = _synchronize_by_alternation(tracks, log, log.ois, settings)
+    sync = sync or _synchronize_by_alternation(tracks, log, log.ois, settings)
     return _with_gyro_delay(sync, tracks, log)
 
 

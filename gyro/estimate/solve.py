@@ -71,7 +71,7 @@ class Prior:
     @property
     def information(self) -> Float:
         """(19,) inverse prior variances; zero for parameters that are fixed or unconstrained."""
-        return 1 / np.where(self.free, self.std, np.inf) ** 2
+        return np.asarray(1 / np.where(self.free, self.std, np.inf) ** 2)
 
     def deviation(self, camera: Camera) -> Float:
         """Return the deviation (19,) from the mean."""
@@ -108,7 +108,7 @@ class Fit:
     @property
     def std(self) -> Float:
         """(19,) standard errors, before `STD_INFLATION`; zero for fixed parameters."""
-        return np.sqrt(np.diag(self.covariance))
+        return np.asarray(np.sqrt(np.diag(self.covariance)))
 
 
 @dataclass(frozen=True, slots=True)

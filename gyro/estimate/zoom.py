@@ -38,12 +38,12 @@ def focal_change(obs: Observations, log: GyroSpline, fit: Fit) -> float:
         for start, stop in pairwise(edges)
     ]
     first, middle, last = (third.camera.log_focal for third in thirds)
-    variance = sum(third.covariance[INDEX["log_focal"], INDEX["log_focal"]] for third in (thirds[0], thirds[2]))
+    std_of_change = np.hypot(thirds[0].std, thirds[2].std)[INDEX["log_focal"]]
     is_monotonic = min(first, last) < middle < max(first, last)
     # A zoom also scales the image. Without that confirmation, the errors must allow for the bias of parallax.
     is_confirmed = _image_expansion(obs) * (last - first) > 0
     inflation = 1.0 if is_confirmed else STD_INFLATION[fit.kind]
-    is_significant = abs(last - first) > SIGMAS_MIN * inflation * np.sqrt(variance)
+    is_significant = abs(last - first) > SIGMAS_MIN * inflation * std_of_change
     return float(np.exp(last - first)) if is_monotonic and is_significant else 1.0
 
 

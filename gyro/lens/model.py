@@ -58,11 +58,7 @@ class Lens:
             )
         side = max(self.width, self.height)
         focal = np.diag(self.K)[:2] / side
-        if (
-            np.any(focal < 1 / FOCAL_RATIO_MAX)
-            or np.any(focal > FOCAL_RATIO_MAX)
-            or np.any(np.abs(self.K) > FOCAL_RATIO_MAX * side)
-        ):
+        if focal.min() < 1 / FOCAL_RATIO_MAX or np.abs(self.K).max() > FOCAL_RATIO_MAX * side:
             raise LensError(
                 f"focal lengths of {self.K[0, 0]:.4g} and {self.K[1, 1]:.4g} pixels are out of range for frames of "
                 f"{side} pixels"

@@ -11,9 +11,7 @@ from stabilize.gyro.readers import dvs, programs
 from stabilize.gyro.readers.folders import folder_logs
 
 # (end of the log's name, end of the name of a file that is read with it)
-_ENDINGS = tuple(
-    dict.fromkeys(pair for program in (*programs.PROGRAMS, programs.OPEN_CAMERA) for pair in program.accel_files)
-)
+_ENDINGS = [pair for program in (*programs.PROGRAMS, programs.OPEN_CAMERA) for pair in program.accel_files]
 
 
 def log_files(log: Path | str) -> Iterator[Path]:

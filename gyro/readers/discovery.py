@@ -174,8 +174,8 @@ def _embedded_candidates(video: Path, has_data_track: bool, *, preview: bool = F
         # The optional telemetry-parser package also reads MP4 files whose log is not in a data track. The first test
         # is whether that package is installed, and the second whether the file is an MP4.
         can_try_parser = telemetry.sniff(b"\0", video) and gopro.sniff(read_head(video), video)
-        log = read_with_telemetry_parser(video, ReadOptions()) if can_try_parser else None
-        yield from (Candidate(log),) if log is not None else ()
+        if can_try_parser and (log := read_with_telemetry_parser(video, ReadOptions())):
+            yield Candidate(log)
         return
     try:
         yield Candidate(replace(read_log(video, ReadOptions(preview=preview)), embedded=True))

@@ -42,14 +42,10 @@ def select_log(folder: Path, video: Path | None = None) -> Path:
     if not logs:
         raise InputError(f"{folder}: not a regular file, nor a folder that contains {_EXPECTED}")
     named = [log for log in logs if video is not None and os.path.isfile(log.parent / video.name)]
-    same = [log for log in named if video is not None and _same_file(log.parent / video.name, video)]
+    same = [log for log in named if video and os.path.isfile(video) and video.samefile(log.parent / video.name)]
     found = same or named or logs
     if len(found) > 1:
         raise InputError(
             f"{folder}: contains the logs of {len(logs)} recordings; give the folder of one, such as {found[0].parent}"
         )
     return found[0]
-
-
-def _same_file(one: Path, other: Path) -> bool:
-    return os.path.isfile(other) and os.path.samefile(one, other)

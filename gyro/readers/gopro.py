@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING
 
 import numpy as np
 
-from stabilize.gyro.arrays import interpolate_vectors
+from stabilize.gyro.arrays import interpolate_vectors, is_increasing
 from stabilize.gyro.axis_letters import letters_to_matrix
 from stabilize.gyro.errors import LogError, LogTooLongError, NoLogError
 from stabilize.gyro.log import Damage, Float, GyroLog, TooFewSamplesError
@@ -296,11 +296,11 @@ def _times(series: Series, anchor_s: float | None) -> tuple[Float, str]:
     """
     first, video = np.array(series.first, float), np.array(series.video_s)
     number, stamp = series.numbers(), np.array(series.stamp_s)
-    if len(first) < 2 or not np.all(np.diff(first) > 0):
+    if len(first) < 2 or not is_increasing(first):
         return video[0] + (number - number[0]) * (
             PAYLOAD_S / len(series.blocks[0])
         ), "one payload, assumed to last 1.001 s (guess)"
-    if np.all(np.isfinite(stamp)) and np.all(np.diff(stamp) > 0):
+    if np.all(np.isfinite(stamp)) and is_increasing(stamp):
         camera_s = sample_times(number, first, stamp, TIMESTAMP_WINDOW)
         if anchor_s is not None:
             return camera_s - anchor_s, "timing from the camera's timestamps, relative to the first frame"

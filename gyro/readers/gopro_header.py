@@ -76,8 +76,13 @@ def read_header(path: Path, video: VideoTrack | None = None) -> Header:
     stated: dict[str, gpmf.Element] = {}
     for device in devices:
         stated = device | stated
-    header = Header(_number(stated, "SROT"), stabilization=_stabilization(stated, path), model=_text(stated, "MINF"))
-    header = replace(header, lens_mode=_lens_mode(stated), stabilization_mode=_stabilization_mode(stated))
+    header = Header(
+        _number(stated, "SROT"),
+        stabilization=_stabilization(stated, path),
+        model=_text(stated, "MINF"),
+        lens_mode=_lens_mode(stated),
+        stabilization_mode=_stabilization_mode(stated),
+    )
     size = _numbers(stated, "VRES")
     lenses = [device for device in devices if "POLY" in device]
     if len(size) != 2 or not lenses:

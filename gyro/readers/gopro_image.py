@@ -14,7 +14,7 @@ from typing import TYPE_CHECKING
 
 import numpy as np
 
-from stabilize.gyro.arrays import interpolate_vectors
+from stabilize.gyro.arrays import interpolate_vectors, is_increasing
 from stabilize.gyro.log import Float, GyroLog
 from stabilize.gyro.readers.clock import gap_limit_s
 from stabilize.gyro.readers.options import G_M_S2
@@ -59,7 +59,7 @@ def image_log(body: GyroLog, motion: CameraMotion) -> GyroLog | None:
     place = np.arange(-half, 2 * half * len(frame_s) - half + 1) / (2 * half)
     padded_s = np.concatenate([frame_s[:1] - interval_s, frame_s, frame_s[-1:] + interval_s])
     time_s = np.interp(place, np.arange(-1, len(frame_s) + 1), padded_s)
-    if not np.all(np.diff(time_s) > 0):
+    if not is_increasing(time_s):
         return None
     gaps = np.flatnonzero(step_s > gap_limit_s(step_s))
     nearest = np.rint(place).astype(np.intp).clip(0, len(frame_s) - 1)

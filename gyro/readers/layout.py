@@ -87,7 +87,8 @@ def inspect_head(text: str, name: str, whole: bool = True, numbers_min: int = NU
 
 def _form(lines: list[str], numbers_min: int) -> TextForm | None:
     """Return the form that finds the most rows of numbers. It skips the lines before the first of these."""
-    best, best_score = None, (0, 0)
+    best: TextForm | None = None
+    best_score = 0, 0
     for form in _possible_forms("\n".join(lines)):
         if form.delimiter is None and best is not None:
             break

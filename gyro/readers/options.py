@@ -73,6 +73,6 @@ def unit_scale(unit: str, units: dict[str, float]) -> float:
         scale = float(unit)
     except ValueError:
         scale = math.nan
-    if not (math.isfinite(scale) and scale > 0):
+    if not 0 < scale < math.inf:
         raise UsageError(f"unknown unit {unit!r}: give one of {', '.join(units)}, or a number (SI units per count)")
     return scale

@@ -28,7 +28,7 @@ class Series:
     def __len__(self) -> int:
         return len(self.time_s)
 
-    def select(self, rows: NDArray[np.bool_] | clock.Index) -> Series:
+    def select(self, rows: NDArray[np.bool_] | clock.Rows) -> Series:
         return Series(self.time_s[rows], self.values[rows])
 
     def at(self, time_s: Float) -> Float:
@@ -39,7 +39,7 @@ class Series:
         """Return the samples as a stream, without copying them."""
 
         def chunks() -> Iterator[Series]:
-            return (Series(self.time_s[rows], self.values[rows]) for rows in clock.row_chunks(len(self)))
+            return map(self.select, clock.row_chunks(len(self)))
 
         return SampleStream(len(self), self.values.shape[1], chunks)
 
