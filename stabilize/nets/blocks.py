@@ -14,6 +14,13 @@ CONTRAST = 8.0  # scales image differences to about 1, like the features of a ne
 YUV_RGB = ((0.2126, 0.7152, 0.0722), (-0.1146, -0.3854, 0.5), (0.5, -0.4542, -0.0458))  # BT.709
 
 
+def padded_conv(
+    inputs: int, outputs: int, kernel: int = 3, stride: int = 1, *, dilation: int = 1, bias: bool = True
+) -> nn.Conv2d:
+    """Return a convolution whose zero padding keeps the size of the image, if the kernel is odd and the stride 1."""
+    return nn.Conv2d(inputs, outputs, kernel, stride, dilation * (kernel - 1) // 2, dilation, bias=bias)
+
+
 def convolution(inputs: int, outputs: int, stride: int = 1) -> nn.Module:
     """Return a 3 x 3 convolution with a leaky ReLU and Kaiming initialisation (He et al. 2015)."""
     layer = leaky_conv(inputs, outputs, 3, stride)
@@ -23,8 +30,12 @@ def convolution(inputs: int, outputs: int, stride: int = 1) -> nn.Module:
 
 def leaky_conv(inputs: int, outputs: int, kernel: int = 3, stride: int = 1, dilation: int = 1) -> nn.Module:
     """Return a padded convolution followed by a leaky ReLU, as in FlowNet and PWC-Net."""
-    layer = nn.Conv2d(inputs, outputs, kernel, stride, dilation * (kernel // 2), dilation)
-    return nn.Sequential(layer, nn.LeakyReLU(SLOPE))
+    return nn.Sequential(padded_conv(inputs, outputs, kernel, stride, dilation=dilation), nn.LeakyReLU(SLOPE))
+
+
+def leaky(x: Tensor) -> Tensor:
+    """Apply the leaky ReLU of `leaky_conv`."""
+    return functional.leaky_relu(x, SLOPE)
 
 
 def named(name: str, *layers: nn.Module) -> nn.Module:
@@ -42,13 +53,31 @@ def zeroed(layer: nn.Module) -> nn.Module:
 def enlarging(inputs: int, outputs: int, shuffle: bool) -> nn.Module:
     """Return a convolution that upsamples by 2, with pixel shuffle (Shi et al. 2016) or bilinearly."""
     if shuffle:
-        return nn.Sequential(nn.Conv2d(inputs, 4 * outputs, 3, padding=1), nn.PixelShuffle(2))
-    return nn.Sequential(nn.Upsample(scale_factor=2, mode="bilinear"), nn.Conv2d(inputs, outputs, 3, padding=1))
+        return nn.Sequential(padded_conv(inputs, 4 * outputs), nn.PixelShuffle(2))
+    return nn.Sequential(nn.Upsample(scale_factor=2, mode="bilinear"), padded_conv(inputs, outputs))
+
+
+def resize_bilinear(x: Tensor, factor: float) -> Tensor:
+    """Resize images (b, c, h, w) by a factor, with aligned edges and without antialiasing."""
+    return functional.interpolate(x, scale_factor=factor, mode="bilinear")
+
+
+def average_pyramid(x: Tensor, count: int) -> list[Tensor]:
+    """Return `count` levels from fine to coarse: the images (b, c, h, w), then each level halved by average pooling."""
+    levels = [x]
+    while len(levels) < count:
+        levels.append(functional.avg_pool2d(levels[-1], 2))
+    return levels
+
+
+def channels_last(x: Tensor) -> Tensor:
+    """Return images (b, c, h, w) in the memory layout in which a CPU convolves them about twice as fast."""
+    return x.contiguous(memory_format=torch.channels_last)
 
 
 def detail(pictures: Tensor) -> Tensor:
     """High-pass filter images (b, c, h, w) with even sides, and scale the result to about 1."""
-    smooth = functional.interpolate(functional.avg_pool2d(pictures, 2), scale_factor=2, mode="bilinear")
+    smooth = resize_bilinear(functional.avg_pool2d(pictures, 2), 2)
     return 2 * CONTRAST * (pictures - smooth)
 
 
@@ -61,7 +90,7 @@ class UNet(nn.Module):
         self.first = convolution(inputs, width)
         self.down = nn.ModuleList(nn.Sequential(convolution(a, b, 2), convolution(b, b)) for a, b in pairwise(widths))
         self.up = nn.ModuleList(enlarging(a, b, shuffle) for a, b in pairwise(widths[::-1]))
-        self.last = zeroed(nn.Conv2d(width, outputs, 3, padding=1))
+        self.last = zeroed(padded_conv(width, outputs))
 
     def forward(self, x: Tensor) -> Tensor:
         levels = [self.first(x)]
@@ -69,7 +98,7 @@ class UNet(nn.Module):
             levels.append(down(levels[-1]))
         x = levels.pop()
         for up in self.up:
-            x = functional.leaky_relu(up(x) + levels.pop(), SLOPE)
+            x = leaky(up(x) + levels.pop())
         return self.last(x)
 
 

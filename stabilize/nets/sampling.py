@@ -10,6 +10,8 @@ from kornia.geometry import create_meshgrid, normalize_pixel_coordinates
 from torch import Tensor
 from torch.nn import functional
 
+from stabilize.nets.blocks import resize_bilinear
+
 NOTHING = 1e-7  # added to the splatting weight of each pixel
 Outside = Literal["zeros", "border"]  # padding mode: zeros or the nearest pixel
 
@@ -20,15 +22,15 @@ def pixel_grid(like: Tensor) -> Tensor:
     return create_meshgrid(height, width, False, like.device, like.dtype).permute(0, 3, 1, 2).contiguous()
 
 
-def read(picture: Tensor, at: Tensor, outside: Outside = "zeros") -> Tensor:
-    """Sample images (b, c, h, w) bilinearly at pixel coordinates (b, k, m, 2), giving (b, c, k, m)."""
+def read(picture: Tensor, at: Tensor, outside: Outside = "zeros", mode: str = "bilinear") -> Tensor:
+    """Sample images (b, c, h, w) at pixel coordinates (b, k, m, 2), giving (b, c, k, m)."""
     grid = normalize_pixel_coordinates(at, *picture.shape[-2:])
-    return functional.grid_sample(picture, grid, padding_mode=outside, align_corners=True)
+    return functional.grid_sample(picture, grid, mode, outside, align_corners=True)
 
 
-def warped(picture: Tensor, flow: Tensor, outside: Outside = "zeros") -> Tensor:
+def warped(picture: Tensor, flow: Tensor, outside: Outside = "zeros", mode: str = "bilinear") -> Tensor:
     """Backward-warp images (b, c, h, w) by a flow (b, 2, h, w) in px."""
-    return read(picture, (pixel_grid(flow) + flow).permute(0, 2, 3, 1), outside)
+    return read(picture, (pixel_grid(flow) + flow).permute(0, 2, 3, 1), outside, mode)
 
 
 def flow_between(there: Tensor, back: Tensor, time: float) -> tuple[Tensor, Tensor]:
@@ -70,7 +72,7 @@ def enlarged(flow: Tensor, factor: int) -> Tensor:
 
 def resized_flow(flow: Tensor, factor: int) -> Tensor:
     """Upsample and rescale a flow bilinearly with aligned edges, for pyramids made by average pooling."""
-    return factor * functional.interpolate(flow, scale_factor=factor, mode="bilinear")
+    return factor * resize_bilinear(flow, factor)
 
 
 def enlarged_by_weights(flow: Tensor, weights: Tensor, factor: int) -> Tensor:

@@ -12,7 +12,7 @@ import torch
 from torch import Tensor, nn
 from torch.nn import functional
 
-from stabilize.nets.blocks import zeroed
+from stabilize.nets.blocks import channels_last, padded_conv, zeroed
 from stabilize.nets.fill.neighbours import blend_neighbours, prior_log_weight, warp_layers
 from stabilize.nets.sampling import pixel_grid, read, splatted, warped
 from stabilize.nets.weights.state_dict import State, load_weights
@@ -138,7 +138,7 @@ class _Layers(nn.Sequential):
         """Process large frames one at a time to save gigabytes. Training needs the whole batch for normalisation."""
         count = len(x) if self.training else max(AT_ONCE_PX // x[0, 0].numel(), 1)
         layers = super().forward
-        return torch.cat([layers(part.contiguous(memory_format=torch.channels_last)) for part in x.split(count)])
+        return torch.cat([layers(channels_last(part)) for part in x.split(count)])
 
 
 class _Block(nn.Module):
@@ -146,7 +146,7 @@ class _Block(nn.Module):
 
     def __init__(self, inputs: int, outputs: int, gated: bool, scaled: str | None) -> None:
         super().__init__()
-        convolution = _GatedConvolution if gated else _convolution
+        convolution = _GatedConvolution if gated else padded_conv
         size = () if scaled is None else (_SIZES[scaled],)
         first = nn.BatchNorm2d(inputs), nn.ReLU(), convolution(inputs, outputs, 3)
         second = nn.BatchNorm2d(outputs), nn.ReLU(), convolution(outputs, outputs, 3)
@@ -163,7 +163,7 @@ class _GatedConvolution(nn.Module):
 
     def __init__(self, inputs: int, outputs: int, kernel: int) -> None:
         super().__init__()
-        self.conv2d, self.mask_conv2d = (_convolution(inputs, outputs, kernel) for _ in range(2))
+        self.conv2d, self.mask_conv2d = (padded_conv(inputs, outputs, kernel) for _ in range(2))
 
     def forward(self, x: Tensor) -> Tensor:
         return self.conv2d(x) * torch.sigmoid(self.mask_conv2d(x))
@@ -183,7 +183,3 @@ def fusta(state: State) -> Fusta:
 def small_fusta(state: State) -> SmallFusta:
     """Build the network from weights saved by `stabilize train fill`."""
     return load_weights(SmallFusta(len(state.get("spatialFeatureNetwork.layer7.ch_a.5.bias", ())) or WIDTH_MIN), state)
-
-
-def _convolution(inputs: int, outputs: int, kernel: int) -> nn.Module:
-    return nn.Conv2d(inputs, outputs, kernel, padding=kernel // 2)

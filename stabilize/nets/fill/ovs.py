@@ -18,10 +18,10 @@ from torch import Tensor, nn
 from torch.nn import functional
 
 from stabilize.core import Float32
-from stabilize.nets.blocks import CONTRAST, InYuv, UNet, detail
+from stabilize.nets.blocks import CONTRAST, InYuv, UNet, channels_last, detail, resize_bilinear
 from stabilize.nets.devices import device_lock
 from stabilize.nets.fill.neighbours import CHANNELS, FLOW_UNIT_PX, WHOLE, blend_neighbours, prior_log_weight
-from stabilize.nets.sampling import pixel_grid, warped
+from stabilize.nets.sampling import warped
 from stabilize.nets.weights.state_dict import State, load_weights
 
 REDUCTION = 4  # downsampling factor at which flow is propagated
@@ -70,7 +70,8 @@ class TwoBandOvs(nn.Module):
         """Fill the frame, and also return what is needed to sample its detail at a higher resolution."""
         count, own, others = layers.shape[1] - 1, layers[:, :1], layers[:, 1:].flatten(0, 1)
         flow, trust, gain = self._predict(layers)
-        pictures, seen = _warp_bicubic(others[:, :4], flow).unflatten(0, (-1, count)).split([3, 1], dim=2)
+        moved = warped(others[:, :4], flow, "border", "bicubic")  # Bilinear would lose a fifth of the gradient energy.
+        pictures, seen = moved.unflatten(0, (-1, count)).split([3, 1], dim=2)
         shown = (seen > WHOLE) & (own[:, :, 3:4] == 0)
         low, high = _weights(trust.unflatten(0, (-1, count)), shown).split(1, dim=2)
         smooth = (low * (pictures * gain.unflatten(0, (-1, count)) - own[:, :, :3])).sum(dim=1)
@@ -85,7 +86,7 @@ class TwoBandOvs(nn.Module):
         measured = known * inside
         residual = flow - _extrapolate(flow, measured)
         features = [_consensus_features(layers, cells), *_flow_features(flow, residual, seen, step)]
-        stacked = torch.cat(features, dim=2).flatten(0, 1).contiguous(memory_format=torch.channels_last)
+        stacked = channels_last(torch.cat(features, dim=2).flatten(0, 1))
         found = self.fields(stacked).float().contiguous().unflatten(0, (-1, flow.shape[1]))
         affinity, change, source, precision, gates, trust, gain = found.split(OUTPUTS, dim=2)
 
@@ -102,7 +103,7 @@ class TwoBandOvs(nn.Module):
         low = low + prior_log_weight(log_distance(step.flatten(0, 1)))
         trust = torch.cat([low, DETAIL_SHARPNESS * low + high], dim=1)
         fields = flow.flatten(0, 1) + change, trust, 1 + GAIN_MAX * torch.tanh(gain.flatten(0, 1) / 8)
-        return [functional.interpolate(field, scale_factor=REDUCTION, mode="bilinear") for field in fields]
+        return [resize_bilinear(field, REDUCTION) for field in fields]
 
 
 def is_two_band(network: nn.Module) -> bool:
@@ -171,13 +172,6 @@ def _weights(trust: Tensor, shown: Tensor) -> Tensor:
     return torch.cat([trust, torch.zeros_like(trust[:, :1])], dim=1).softmax(dim=1)[:, :-1]
 
 
-def _warp_bicubic(pictures: Tensor, flow: Tensor) -> Tensor:
-    """Warp like `warped`. Bilinear sampling would lose a fifth of the gradient energy."""
-    size = flow.new_tensor([pictures.shape[-1], pictures.shape[-2]])
-    at = (2 * (pixel_grid(flow) + flow).permute(0, 2, 3, 1) + 1) / size - 1
-    return functional.grid_sample(pictures, at, "bicubic", "border", align_corners=False)
-
-
 def _low_pass(pictures: Tensor) -> Tensor:
     """Blur by two 5 x 5 box filters, which approximate a Gaussian with a sigma of 2 px."""
     for _ in range(2):
@@ -244,13 +238,13 @@ class Ovs(nn.Module):
     def forward(self, layers: Tensor) -> Tensor:
         count = layers.shape[1] - 1
         others = layers[:, 1:].flatten(0, 1)
-        _, _, flow, known, away = functional.avg_pool2d(others, REDUCTION).split(CHANNELS, dim=1)
+        _, _, flow, known, away = _cells(others).split(CHANNELS, dim=1)
         found = self.affinity(_affinity_features(layers[:, 0].repeat_interleave(count, dim=0), others)).float()
         affinity, change, kept, trust = found.split([AROUND, 2, 1, 1], dim=1)
         start = torch.cat([2 * torch.sigmoid(kept) * flow + change, trust], dim=1)
         spread = propagate(start, affinity.softmax(dim=1), known)
         spread = torch.cat([spread[:, :2], spread[:, 2:] + trust + prior_log_weight(away)], dim=1)
-        flow, trust = functional.interpolate(spread, scale_factor=REDUCTION, mode="bilinear").split([2, 1], dim=1)
+        flow, trust = resize_bilinear(spread, REDUCTION).split([2, 1], dim=1)
         moved = torch.cat([warped(others[:, :4], flow, "border"), trust], dim=1)
         return blend_neighbours(layers[:, 0], *moved.unflatten(0, (-1, count)).split([3, 1, 1], dim=2))
 
@@ -262,7 +256,7 @@ def _affinity_features(own: Tensor, other: Tensor) -> Tensor:
     edges = detail(torch.stack([picture.mean(dim=1), own[:, :3].mean(dim=1)], dim=1)).abs()
     misfit = 2 * off.abs().mean(dim=1, keepdim=True) * own[:, 3:4]
     stacked = [2 * picture - 1, off, edges, misfit, own[:, 3:4], seen, known, away - 1, flow / FLOW_UNIT_PX]
-    small = torch.cat([functional.avg_pool2d(part, REDUCTION) for part in stacked], dim=1)
+    small = torch.cat([_cells(part) for part in stacked], dim=1)
     return torch.cat([small[:, :-2], small[:, -2:].tanh(), small[:, -2:].abs().log1p()], dim=1)
 
 

@@ -6,6 +6,8 @@ from collections.abc import Callable, Sequence
 
 from torch import Tensor, nn
 
+from stabilize.nets.blocks import padded_conv
+
 Norm = Callable[[int], nn.Module]
 
 
@@ -14,7 +16,7 @@ class Residual(nn.Module):
 
     def __init__(self, inputs: int, outputs: int, stride: int, norm: Norm, bias: bool = True) -> None:
         super().__init__()
-        self.conv1 = nn.Conv2d(inputs, outputs, 3, stride, padding=1, bias=bias)
+        self.conv1 = padded_conv(inputs, outputs, 3, stride, bias=bias)
         self.conv2 = nn.Conv2d(outputs, outputs, 3, padding=1, bias=bias)
         self.norm1, self.norm2 = norm(outputs), norm(outputs)
         self.downsample = _shortcut(inputs, outputs, stride, norm)
@@ -33,7 +35,7 @@ class Bottleneck(nn.Module):
         super().__init__()
         inner = outputs // 4
         self.conv1 = nn.Conv2d(inputs, inner, 1, bias=bias)
-        self.conv2 = nn.Conv2d(inner, inner, 3, stride, padding=1, bias=bias)
+        self.conv2 = padded_conv(inner, inner, 3, stride, bias=bias)
         self.conv3 = nn.Conv2d(inner, outputs, 1, bias=bias)
         self.norm1, self.norm2, self.norm3 = norm(inner), norm(inner), norm(outputs)
         self.downsample = _shortcut(inputs, outputs, stride, norm)
@@ -67,7 +69,7 @@ class Encoder(nn.Module):
     ) -> None:
         """`widths` and `strides` are the channels and the downsampling factors of the three stages."""
         super().__init__()
-        self.conv1 = nn.Conv2d(3, widths[0], 7, stride=2, padding=3, bias=bias)
+        self.conv1 = padded_conv(3, widths[0], 7, stride=2, bias=bias)
         self.norm1 = norm(widths[0])
         inputs = (widths[0], *widths[:-1])
         self.layer1, self.layer2, self.layer3 = (

@@ -12,7 +12,7 @@ import torch
 from torch import Tensor, nn
 from torch.nn import functional
 
-from stabilize.nets.blocks import leaky_conv
+from stabilize.nets.blocks import SLOPE, leaky, leaky_conv, padded_conv
 from stabilize.nets.sampling import cost_volume, warped
 from stabilize.nets.weights.state_dict import State, load_weights
 
@@ -31,7 +31,6 @@ COMPARED = "conv3"  # the FlowNetC layer whose features are correlated
 REACH, STEP = 20, 2  # correlation radius and stride, in px of that layer
 REDIRECTED = 32  # channels of the first image that bypass the correlation
 FLOW_UNIT_PX = 20.0  # unit of the flow inside the networks
-SLOPE = 0.1
 LEVELS = 4  # scale factor between the finest level of most networks and the image
 
 
@@ -50,15 +49,15 @@ class Refinement(nn.Module):
             level, inputs = level + stride - 1, outputs
             widths[level] = inputs
         self.coarsest = level
-        self.add_module(f"predict_flow{level}", _estimate(inputs))
+        self.add_module(f"predict_flow{level}", padded_conv(inputs, 2))
         for coarser, finer in pairwise(range(level, finest - 1, -1)):
             width = REFINED[finer]
             self.add_module(f"upsampled_flow{coarser}_to_{finer}", nn.ConvTranspose2d(2, 2, 4, 2, 1, bias=bias))
             self.add_module(f"deconv{finer}", _enlargement(inputs, width))
             inputs = widths[finer] + width + 2
             if smooth:
-                self.add_module(f"inter_conv{finer}", nn.Sequential(nn.Conv2d(inputs, width, 3, padding=1)))
-            self.add_module(f"predict_flow{finer}", _estimate(width if smooth else inputs))
+                self.add_module(f"inter_conv{finer}", nn.Sequential(padded_conv(inputs, width)))
+            self.add_module(f"predict_flow{finer}", padded_conv(width if smooth else inputs, 2))
 
     def forward(self, x: Tensor) -> Tensor:
         """(b, inputs, h, w) -> (b, 2, h, w) / 2^finest: flow in the network's own unit."""
@@ -113,7 +112,7 @@ class FlowNetC(Refinement):
         count = self.layers.index(COMPARED) + 1
         first, second = (self.features(picture, self.layers[:count]) for picture in x.split(3, dim=1))
         level = max(first)
-        costs = functional.leaky_relu(cost_volume(first[level], second[level], REACH, STEP), SLOPE)
+        costs = leaky(cost_volume(first[level], second[level], REACH, STEP))
         compared = torch.cat([self.conv_redir(first[level]), costs], dim=1)
         return self.refined(first | self.features(compared, self.layers[count:], level))
 
@@ -192,7 +191,3 @@ def _length(vectors: Tensor) -> Tensor:
 
 def _enlargement(inputs: int, outputs: int) -> nn.Module:
     return nn.Sequential(nn.ConvTranspose2d(inputs, outputs, 4, 2, 1), nn.LeakyReLU(SLOPE))
-
-
-def _estimate(inputs: int) -> nn.Module:
-    return nn.Conv2d(inputs, 2, 3, padding=1)

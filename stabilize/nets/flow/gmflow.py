@@ -11,6 +11,7 @@ import torch
 from torch import Tensor, nn
 from torch.nn import functional
 
+from stabilize.nets.blocks import padded_conv
 from stabilize.nets.flow.encoder import Encoder
 from stabilize.nets.sampling import cost_volume, enlarged, enlarged_by_weights, pixel_grid, warped
 from stabilize.nets.weights.state_dict import State, load_weights
@@ -38,9 +39,7 @@ class GmFlow(nn.Module):
         self.backbone = Backbone()
         self.transformer = Transformer()
         self.feature_flow_attn = Propagation()
-        self.upsampler = nn.Sequential(
-            nn.Conv2d(2 + CHANNELS, 256, 3, padding=1), nn.ReLU(), nn.Conv2d(256, 9 * FACTOR**2, 1)
-        )
+        self.upsampler = nn.Sequential(padded_conv(2 + CHANNELS, 256), nn.ReLU(), nn.Conv2d(256, 9 * FACTOR**2, 1))
 
     def encode(self, picture: Tensor) -> tuple[Tensor, Tensor]:
         """Return features at 1/8 and 1/4 of the size of RGB images (b, 3, h, w), from 0 to 255."""
@@ -67,7 +66,7 @@ class Backbone(Encoder):
 
     def __init__(self) -> None:
         super().__init__((64, 96, CHANNELS), CHANNELS, nn.InstanceNorm2d, strides=(1, 2, 1), bias=False)
-        self.trident_conv = nn.Conv2d(CHANNELS, CHANNELS, 3, padding=1, bias=False)
+        self.trident_conv = padded_conv(CHANNELS, CHANNELS, bias=False)
 
     def scales(self, x: Tensor) -> tuple[Tensor, Tensor]:
         """(b, 3, h, w) -> features at an eighth and at a quarter of the size."""

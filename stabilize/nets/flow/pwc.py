@@ -6,9 +6,8 @@ from collections.abc import Sequence
 
 import torch
 from torch import Tensor, nn
-from torch.nn import functional
 
-from stabilize.nets.blocks import leaky_conv
+from stabilize.nets.blocks import leaky, leaky_conv, padded_conv
 from stabilize.nets.sampling import cost_volume, enlarged, warped
 from stabilize.nets.weights.state_dict import State, load_weights
 
@@ -19,7 +18,6 @@ CONTEXT = {1: (128, 1), 2: (128, 2), 3: (128, 4), 4: (96, 8), 5: (64, 16), 6: (3
 REACH = 4  # search radius of the cost volume, in px of a level
 FLOW_UNIT_PX = 20.0  # unit of the flow inside the network
 FINEST = 2
-SLOPE = 0.1
 SEEN_MIN = 0.9999  # fraction of a warped pixel that must lie inside the image, as in the authors' code
 
 
@@ -42,14 +40,14 @@ class Pwc(nn.Module):
             for i, width in enumerate(DENSE):
                 self.add_module(f"conv{level}_{i}", leaky_conv(inputs, width))
                 inputs += width
-            self.add_module(f"predict_flow{level}", nn.Conv2d(inputs, 2, 3, padding=1))
+            self.add_module(f"predict_flow{level}", padded_conv(inputs, 2))
             if level > FINEST:
                 self.add_module(f"deconv{level}", nn.ConvTranspose2d(2, 2, 4, 2, padding=1))
                 self.add_module(f"upfeat{level}", nn.ConvTranspose2d(inputs, 2, 4, 2, padding=1))
         for i, (width, dilation) in CONTEXT.items():
             self.add_module(f"dc_conv{i}", leaky_conv(inputs, width, dilation=dilation))
             inputs = width
-        self.dc_conv7 = nn.Conv2d(inputs, 2, 3, padding=1)
+        self.dc_conv7 = padded_conv(inputs, 2)
 
     def encode(self, picture: Tensor) -> list[Tensor]:
         """Return the features at levels 1 to 6 of RGB images (b, 3, h, w), from 0 to 255."""
@@ -121,7 +119,7 @@ def convert_keys(state: State) -> State:
 
 
 def _correlate(first: Tensor, second: Tensor) -> Tensor:
-    return functional.leaky_relu(cost_volume(first, second, REACH), SLOPE)
+    return leaky(cost_volume(first, second, REACH))
 
 
 def masked_warp(picture: Tensor, flow: Tensor, seen_min: float) -> Tensor:

@@ -20,6 +20,7 @@ import torch
 from torch import Tensor, nn
 from torch.nn import functional
 
+from stabilize.nets.blocks import average_pyramid, channels_last, padded_conv
 from stabilize.nets.sampling import cost_volume, pixel_grid, read, warped
 
 LEVELS = 6  # the coarsest follows shifts of about 100 px
@@ -37,15 +38,15 @@ MEMORY = 7  # channels that a level passes on to the next
 def _conv(
     inputs: int, outputs: int, size: int = 3, *, stride: int = 1, dilation: int = 1, gain: float = 1
 ) -> nn.Conv2d:
-    layer = nn.Conv2d(inputs, outputs, size, stride, dilation * (size - 1) // 2, dilation)
+    layer = padded_conv(inputs, outputs, size, stride, dilation=dilation)
     nn.init.normal_(layer.weight, std=gain / (inputs * size * size) ** 0.5)
     nn.init.zeros_(layer.get_parameter("bias"))
     return layer
 
 
 def _stacked(*maps: Tensor) -> Tensor:
-    """Concatenate the inputs of a convolution in channels-last order, which is about twice as fast on a CPU."""
-    return torch.cat(maps, dim=1).contiguous(memory_format=torch.channels_last)
+    """Concatenate the inputs of a convolution."""
+    return channels_last(torch.cat(maps, dim=1))
 
 
 def _unit(features: Tensor) -> Tensor:
@@ -109,10 +110,7 @@ class Encoder(nn.Module):
         self.second.weight.data -= self.second.weight.data.mean(dim=1, keepdim=True)
 
     def forward(self, gray: Tensor, levels: int) -> list[Tensor]:
-        grays = [gray]
-        while len(grays) < levels:
-            grays.append(functional.avg_pool2d(grays[-1], 2))
-        return [self._encode_level(one).float().contiguous() for one in grays[::-1]]
+        return [self._encode_level(one).float().contiguous() for one in average_pyramid(gray, levels)[::-1]]
 
     def _encode_level(self, gray: Tensor) -> Tensor:
         blocks = functional.pixel_unshuffle(gray, STRIDE)

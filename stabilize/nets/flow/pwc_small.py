@@ -15,6 +15,7 @@ import torch
 from torch import Tensor, nn
 from torch.nn import functional
 
+from stabilize.nets.blocks import average_pyramid, padded_conv, resize_bilinear
 from stabilize.nets.flow.pwc_fine import PwcFine
 from stabilize.nets.sampling import cost_volume, resized_flow, warped
 from stabilize.nets.weights.state_dict import State, load_weights
@@ -37,7 +38,7 @@ class Pyramid(nn.Module):
             nn.ReLU(),
             nn.Conv2d(FEATURES, FEATURES, 4, 2, 1, bias=False),
             nn.ReLU(),
-            nn.Conv2d(FEATURES, FEATURES, 3, padding=1, bias=False),
+            padded_conv(FEATURES, FEATURES, bias=False),
         )
         # Filters with a mean make all features alike, and the cost volume flat.
         for weight in self.parameters():
@@ -46,17 +47,16 @@ class Pyramid(nn.Module):
 
     def forward(self, gray: Tensor) -> list[Tensor]:
         levels = []
-        for _ in range(self.levels):
-            features = self.layers(_contrast(gray)).float()
+        for image in average_pyramid(gray, self.levels):
+            features = self.layers(_contrast(image)).float()
             levels.append(features * ((features * features).mean(dim=1, keepdim=True) + 1e-5).rsqrt())
-            gray = functional.avg_pool2d(gray, 2)
         return levels[::-1]
 
 
 def _contrast(gray: Tensor) -> Tensor:
     """Return the local contrast, from -1 to 1, which is nearly invariant to illumination."""
     around = local_mean(functional.avg_pool2d(gray, STRIDE))
-    detail = gray - functional.interpolate(around, scale_factor=STRIDE, mode="bilinear")
+    detail = gray - resize_bilinear(around, STRIDE)
     return detail / (detail.abs() + 4 * NOISE_LEVELS)
 
 
@@ -71,13 +71,13 @@ class Decoder(nn.Module):
     def __init__(self, hints: int, outputs: int) -> None:
         super().__init__()
         self.layers = nn.Sequential(
-            nn.Conv2d((2 * REACH + 1) ** 2 + hints, HIDDEN, 3, padding=1),
+            padded_conv((2 * REACH + 1) ** 2 + hints, HIDDEN),
             nn.ReLU(),
-            nn.Conv2d(HIDDEN, HIDDEN, 3, padding=1),
+            padded_conv(HIDDEN, HIDDEN),
             nn.ReLU(),
-            nn.Conv2d(HIDDEN, HIDDEN // 2, 3, padding=1),
+            padded_conv(HIDDEN, HIDDEN // 2),
             nn.ReLU(),
-            nn.Conv2d(HIDDEN // 2, outputs, 3, padding=1),
+            padded_conv(HIDDEN // 2, outputs),
         )
 
     def forward(self, first: Tensor, second: Tensor, *hints: Tensor) -> Tensor:

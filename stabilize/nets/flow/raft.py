@@ -8,8 +8,8 @@ from dataclasses import dataclass
 
 import torch
 from torch import Tensor, nn
-from torch.nn import functional
 
+from stabilize.nets.blocks import average_pyramid, padded_conv
 from stabilize.nets.flow.encoder import Bottleneck, Encoder, Residual
 from stabilize.nets.sampling import enlarged, enlarged_by_weights, pixel_grid, read
 from stabilize.nets.weights.state_dict import State, load_weights
@@ -90,9 +90,7 @@ class Correlation:
     def __init__(self, first: Tensor, second: Tensor, radius: int) -> None:
         """Take two feature maps (b, c, h, w) and the lookup radius."""
         c = first.shape[1]
-        self._levels = [second]
-        for _ in range(LEVELS - 1):
-            self._levels.append(functional.avg_pool2d(self._levels[-1], 2))
+        self._levels = average_pyramid(second, LEVELS)
         side = torch.arange(-radius, radius + 1, dtype=first.dtype, device=first.device)
         self._window = torch.stack(torch.meshgrid(side, side, indexing="ij"), dim=-1)  # x varies along the first axis
         self._blocks = _in_blocks(first.flatten(2).transpose(1, 2) / c**0.5)
@@ -157,8 +155,8 @@ class FlowHead(nn.Module):
 
     def __init__(self, hidden: int, inner: int) -> None:
         super().__init__()
-        self.conv1 = nn.Conv2d(hidden, inner, 3, padding=1)
-        self.conv2 = nn.Conv2d(inner, 2, 3, padding=1)
+        self.conv1 = padded_conv(hidden, inner)
+        self.conv2 = padded_conv(inner, 2)
 
     def forward(self, state: Tensor) -> Tensor:
         """Return the update (b, 2, h, w)."""
@@ -172,10 +170,10 @@ class MotionEncoder(nn.Module):
         """`correlations` lists the input and output channels of that branch; the others are output channels."""
         super().__init__()
         self.convc1 = nn.Conv2d(correlations[0], correlations[1], 1)
-        self.convc2 = nn.Conv2d(correlations[1], correlations[2], 3, padding=1) if len(correlations) > 2 else None
-        self.convf1 = nn.Conv2d(2, flows[0], 7, padding=3)
-        self.convf2 = nn.Conv2d(*flows, 3, padding=1)
-        self.conv = nn.Conv2d(correlations[-1] + flows[1], outputs, 3, padding=1)
+        self.convc2 = padded_conv(correlations[1], correlations[2]) if len(correlations) > 2 else None
+        self.convf1 = padded_conv(2, flows[0], 7)
+        self.convf2 = padded_conv(*flows)
+        self.conv = padded_conv(correlations[-1] + flows[1], outputs)
 
     def forward(self, correlation: Tensor, flow: Tensor) -> Tensor:
         """Return motion features (b, outputs + 2, h, w)."""
@@ -222,9 +220,7 @@ class LargeUpdate(Update):
         self.encoder = MotionEncoder((_correlations(size), 256, 192), (128, 64), 126)
         self.gru = ConvGru(size.hidden, 128 + size.context, {"1": (1, 5), "2": (5, 1)})
         self.flow_head = FlowHead(size.hidden, 256)
-        self.mask = nn.Sequential(
-            nn.Conv2d(size.hidden, 256, 3, padding=1), nn.ReLU(), nn.Conv2d(256, 9 * REDUCTION**2, 1)
-        )
+        self.mask = nn.Sequential(padded_conv(size.hidden, 256), nn.ReLU(), nn.Conv2d(256, 9 * REDUCTION**2, 1))
 
     def enlarged(self, flow: Tensor, state: Tensor) -> Tensor:
         """Upsample the flow to the image size (b, 2, h, w)."""

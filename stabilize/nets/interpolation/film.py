@@ -15,7 +15,7 @@ from kornia.geometry import normalize_pixel_coordinates
 from torch import Tensor, nn
 from torch.nn import functional
 
-from stabilize.nets.blocks import CONTRAST, zeroed
+from stabilize.nets.blocks import CONTRAST, average_pyramid, channels_last, padded_conv, resize_bilinear, zeroed
 from stabilize.nets.sampling import pixel_grid, resized_flow, warped
 from stabilize.nets.weights.state_dict import State, load_weights
 
@@ -46,7 +46,7 @@ class Film(nn.Module):
         self.fuse.begin_with_mean(width)
 
     def forward(self, frames: Tensor) -> Tensor:
-        pictures = _pyramid(torch.cat(frames.unbind(1)), self.scales)
+        pictures = average_pyramid(channels_last(torch.cat(frames.unbind(1))), self.scales)
         features = self.extract["extract_sublevels"](pictures)
         return self.fuse(pictures, features, self.predict_flow(features))
 
@@ -67,22 +67,14 @@ class SmallFilm(nn.Module):
 
     def forward(self, frames: Tensor) -> Tensor:
         both = torch.cat(frames.unbind(1))
-        pictures = _pyramid(functional.avg_pool2d(both, 2), SMALL_SCALES)
+        pictures = average_pyramid(channels_last(functional.avg_pool2d(both, 2)), SMALL_SCALES)
         features = self.extract(pictures)
         flows = self.predict_flow(features)
         changes, logit, residual = self.fuse(pictures, features, flows).float().split(FUSED_CHANNELS, dim=1)
         half = resized_flow(_swapped(flows[0]) / 2 + torch.cat(changes.chunk(2, dim=1)), 2)
         first, second = _warp_bicubic(both, half).chunk(2)
-        weight, residual = (functional.interpolate(x, scale_factor=2, mode="bilinear") for x in (logit, residual))
+        weight, residual = (resize_bilinear(x, 2) for x in (logit, residual))
         return first + weight.sigmoid() * (second - first) + residual / (4 * CONTRAST)
-
-
-def _pyramid(pictures: Tensor, scales: int) -> list[Tensor]:
-    """Halve images by average pooling, as the published weights expect."""
-    levels = [pictures.contiguous(memory_format=torch.channels_last)]
-    while len(levels) < scales:
-        levels.append(functional.avg_pool2d(levels[-1], 2))
-    return levels
 
 
 def _warp_bicubic(pictures: Tensor, flow: Tensor) -> Tensor:
@@ -96,7 +88,7 @@ class _Layer(nn.Module):
 
     def __init__(self, inputs: int, outputs: int, kernel: int = 3, *, linear: bool = False) -> None:
         super().__init__()
-        self.conv = nn.Conv2d(inputs, outputs, kernel, padding=(kernel - 1) // 2)
+        self.conv = padded_conv(inputs, outputs, kernel)
         self.even, self.linear = kernel == 2, linear
         nn.init.kaiming_normal_(zeroed(self.conv).get_parameter("weight"), SLOPE)
 
@@ -165,7 +157,7 @@ class _Flow(nn.Module):
         changes = [self._predictor] * (len(features) - len(self._predictors) - 1) + list(self._predictors)
         flows = [self._predictor(features[-1], _swapped(features[-1])).float()]
         for change, own in zip(changes, features[-2::-1], strict=True):
-            flow = 2 * functional.interpolate(flows[-1], scale_factor=2, mode="bilinear")
+            flow = resized_flow(flows[-1], 2)
             flows.append(flow + change(own, warped(_swapped(own), flow, "border")))
         return flows[::-1]
 
@@ -189,7 +181,7 @@ class _MatchingChange(nn.Module):
         level = logs.mean(dim=1, keepdim=True)  # removing it makes the costs independent of the contrast
         roughness = flow - functional.avg_pool2d(flow, 3, 1, 1, count_include_pad=False)
         x = torch.cat([own, 2 * (logs - level), level / 2 + 1, 2 * roughness], dim=1)
-        change = self.convs(x.contiguous(memory_format=torch.channels_last))
+        change = self.convs(channels_last(x))
         # Training patches rarely move by a whole pixel of the coarsest scale. The layers overshoot on frames that do.
         return flow + (change if self.training else change.clamp(-CHANGE_MAX_PX, CHANGE_MAX_PX))
 
@@ -236,11 +228,11 @@ class _Fusion(nn.Module):
             half = _swapped(flows[scale]) / 2  # a frame is read along the flow that leads to it
             seen = warped(torch.cat([pictures[scale], features[scale]], dim=1), half, "border")
             aligned.append(torch.cat([*seen.chunk(2), *half.chunk(2)], dim=1))
-        x = aligned.pop().contiguous(memory_format=torch.channels_last)
+        x = channels_last(aligned.pop())
         for level in self.convs:
             up, first, second = level.children()
             x = functional.pixel_shuffle(up(x), 2) if self.shuffle else up(functional.interpolate(x, scale_factor=2))
-            x = second(first(torch.cat([aligned.pop(), x], dim=1).contiguous(memory_format=torch.channels_last)))
+            x = second(first(channels_last(torch.cat([aligned.pop(), x], dim=1))))
         return self.output_conv(x)
 
 

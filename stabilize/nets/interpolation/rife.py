@@ -9,6 +9,7 @@ from torch import Tensor, nn
 from torch.nn import functional
 
 from stabilize.errors import InputError
+from stabilize.nets.blocks import padded_conv, resize_bilinear
 from stabilize.nets.sampling import warped
 from stabilize.nets.weights.state_dict import State, load_weights
 
@@ -63,17 +64,17 @@ class _Block(nn.Module):
 
     def forward(self, x: Tensor, flow: Tensor | None, reduction: float) -> tuple[Tensor, Tensor, Tensor]:
         """Return the flow update, the mask logit and the hints, computed at 1 / `reduction` of the size."""
-        x = _resized(x, 1 / reduction)
+        x = resize_bilinear(x, 1 / reduction)
         if flow is not None:
-            x = torch.cat([x, _resized(flow, 1 / reduction) / reduction], dim=1)
-        y = _resized(self.lastconv(self.convblock(self.conv0(x))), reduction)
+            x = torch.cat([x, resize_bilinear(flow, 1 / reduction) / reduction], dim=1)
+        y = resize_bilinear(self.lastconv(self.convblock(self.conv0(x))), reduction)
         return y[:, :4] * reduction, y[:, 4:5], y[:, 5:]
 
 
 class _Residual(nn.Module):
     def __init__(self, width: int) -> None:
         super().__init__()
-        self.conv = nn.Conv2d(width, width, 3, padding=1)
+        self.conv = padded_conv(width, width)
         self.beta = nn.Parameter(torch.ones(1, width, 1, 1))
 
     def forward(self, x: Tensor) -> Tensor:
@@ -85,9 +86,9 @@ class _Encoder(nn.Module):
 
     def __init__(self, codes: int) -> None:
         super().__init__()
-        self.cnn0 = nn.Conv2d(3, 16, 3, 2, 1)
-        self.cnn1 = nn.Conv2d(16, 16, 3, 1, 1)
-        self.cnn2 = nn.Conv2d(16, 16, 3, 1, 1)
+        self.cnn0 = padded_conv(3, 16, stride=2)
+        self.cnn1 = padded_conv(16, 16)
+        self.cnn2 = padded_conv(16, 16)
         self.cnn3 = nn.ConvTranspose2d(16, codes, 4, 2, 1)
 
     def forward(self, x: Tensor) -> Tensor:
@@ -117,9 +118,5 @@ def _by_kind(pair: Sequence[Tensor]) -> list[Tensor]:
     return [one[:, :3] for one in pair] + [one[:, 3:] for one in pair]
 
 
-def _resized(x: Tensor, factor: float) -> Tensor:
-    return functional.interpolate(x, scale_factor=factor, mode="bilinear", align_corners=False)
-
-
 def _strided_conv(inputs: int, outputs: int) -> nn.Module:
-    return nn.Sequential(nn.Conv2d(inputs, outputs, 3, 2, 1), nn.LeakyReLU(SLOPE))
+    return nn.Sequential(padded_conv(inputs, outputs, stride=2), nn.LeakyReLU(SLOPE))

@@ -8,13 +8,12 @@ import torch
 from torch import Tensor, nn
 from torch.nn import functional
 
-from stabilize.nets.blocks import leaky_conv, named
+from stabilize.nets.blocks import enlarging, leaky, leaky_conv, named, padded_conv
 from stabilize.nets.sampling import flow_between, warped_narrowly
 from stabilize.nets.weights.state_dict import State, load_weights
 
 WIDTH = 32  # channels at full size, doubled at each coarser level
 MULTIPLE = 32  # both frame dimensions must be multiples of this
-SLOPE = 0.1
 
 
 class Rrin(nn.Module):
@@ -46,16 +45,16 @@ class _UNet(nn.Module):
         super().__init__()
         widths = [WIDTH << i for i in range(depth)]
         self.down_path = nn.ModuleList(_block(a, b) for a, b in pairwise((inputs, *widths)))
-        self.midconv = nn.Conv2d(widths[-1], widths[-1], 3, padding=1)
+        self.midconv = padded_conv(widths[-1], widths[-1])
         self.up_path = nn.ModuleList(_Up(a, b) for a, b in pairwise(reversed(widths)))
-        self.last = nn.Conv2d(WIDTH, outputs, 3, padding=1)
+        self.last = padded_conv(WIDTH, outputs)
 
     def forward(self, x: Tensor) -> Tensor:
         levels: list[Tensor] = []
         for block in self.down_path:
             x = block(functional.avg_pool2d(x, 2) if levels else x)
             levels.append(x)
-        x = functional.leaky_relu(self.midconv(levels.pop()), SLOPE)
+        x = leaky(self.midconv(levels.pop()))
         for up in self.up_path:
             x = up(x, levels.pop())
         return self.last(x)
@@ -68,8 +67,7 @@ def _block(inputs: int, outputs: int) -> nn.Module:
 class _Up(nn.Module):
     def __init__(self, inputs: int, outputs: int) -> None:
         super().__init__()
-        larger = nn.Upsample(scale_factor=2, mode="bilinear", align_corners=False)
-        self.up = nn.Sequential(larger, nn.Conv2d(inputs, outputs, 3, padding=1))
+        self.up = enlarging(inputs, outputs, shuffle=False)
         self.conv_block = _block(inputs, outputs)
 
     def forward(self, x: Tensor, skipped: Tensor) -> Tensor:

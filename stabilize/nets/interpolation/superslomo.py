@@ -9,13 +9,13 @@ import torch
 from torch import Tensor, nn
 from torch.nn import functional
 
+from stabilize.nets.blocks import leaky, padded_conv, resize_bilinear
 from stabilize.nets.sampling import flow_between, warped_narrowly
 from stabilize.nets.weights.state_dict import State, load_weights
 
 MEAN = (0.429, 0.431, 0.397)  # of the colours, RGB
 WIDTHS = (32, 64, 128, 256, 512, 512)  # channels at each size, from the whole to 1 / 32
 MULTIPLE = 32  # both frame dimensions must be multiples of this
-SLOPE = 0.1
 
 
 class SuperSloMo(nn.Module):
@@ -42,40 +42,36 @@ class SuperSloMo(nn.Module):
 class _UNet(nn.Module):
     def __init__(self, inputs: int, outputs: int) -> None:
         super().__init__()
-        self.conv1, self.conv2 = nn.Conv2d(inputs, 32, 7, padding=3), nn.Conv2d(32, 32, 7, padding=3)
+        self.conv1, self.conv2 = padded_conv(inputs, 32, 7), padded_conv(32, 32, 7)
         for i in range(1, len(WIDTHS)):
             self.add_module(f"down{i}", _Pair(WIDTHS[i - 1], WIDTHS[i], WIDTHS[i], 5 if i == 1 else 3))
             width = WIDTHS[-1 - i]
             self.add_module(f"up{i}", _Pair(WIDTHS[-i], width, 2 * width, 3))
-        self.conv3 = nn.Conv2d(32, outputs, 3, padding=1)
+        self.conv3 = padded_conv(32, outputs)
 
     def forward(self, x: Tensor) -> Tensor:
-        x = _leaky(self.conv2(_leaky(self.conv1(x))))
+        x = leaky(self.conv2(leaky(self.conv1(x))))
         skipped = []
         for i in range(1, len(WIDTHS)):
             skipped.append(x)
             x = self.get_submodule(f"down{i}")(functional.avg_pool2d(x, 2))
         for i in range(1, len(WIDTHS)):
-            larger = functional.interpolate(x, scale_factor=2, mode="bilinear")
+            larger = resize_bilinear(x, 2)
             x = self.get_submodule(f"up{i}")(larger, skipped.pop())
-        return _leaky(self.conv3(x))
+        return leaky(self.conv3(x))
 
 
 class _Pair(nn.Module):
     def __init__(self, inputs: int, outputs: int, between: int, kernel: int) -> None:
         super().__init__()
-        self.conv1 = nn.Conv2d(inputs, outputs, kernel, padding=kernel // 2)
-        self.conv2 = nn.Conv2d(between, outputs, kernel, padding=kernel // 2)
+        self.conv1 = padded_conv(inputs, outputs, kernel)
+        self.conv2 = padded_conv(between, outputs, kernel)
 
     def forward(self, x: Tensor, *skipped: Tensor) -> Tensor:
-        return _leaky(self.conv2(torch.cat([_leaky(self.conv1(x)), *skipped], dim=1)))
+        return leaky(self.conv2(torch.cat([leaky(self.conv1(x)), *skipped], dim=1)))
 
 
 def superslomo(flow: State, change: State) -> SuperSloMo:
     """Build the network from the two state dicts of the published checkpoint."""
     parts = ("flow", flow), ("change", change)
     return load_weights(SuperSloMo(), {f"{part}.{name}": t for part, state in parts for name, t in state.items()})
-
-
-def _leaky(x: Tensor) -> Tensor:
-    return functional.leaky_relu(x, SLOPE)

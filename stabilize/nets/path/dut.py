@@ -10,6 +10,7 @@ import torch
 from torch import Tensor, nn
 from torch.nn import functional
 
+from stabilize.nets.blocks import leaky, padded_conv
 from stabilize.nets.weights.state_dict import State, load_weights
 
 SCALES = range(3, 22, 2)  # receptive field of each layer, in px
@@ -28,7 +29,6 @@ ITERATIONS = 50
 SEEN_FRAMES = 6  # temporal receptive field on each side of a frame
 REACH_FRAMES = SEEN_FRAMES + ITERATIONS * max(TAPS)  # on each side, beyond which frames do not affect a smoothed one
 PART_FRAMES = 256  # frames whose kernels are predicted at once
-SLOPE = 0.1
 
 
 class Keypoints(nn.Module):
@@ -37,7 +37,7 @@ class Keypoints(nn.Module):
     def __init__(self) -> None:
         super().__init__()
         for i, scale in enumerate(SCALES, 1):
-            self.add_module(f"conv{i}", nn.Conv2d(WIDTH if i > 1 else 1, WIDTH, 3, padding=1))
+            self.add_module(f"conv{i}", padded_conv(WIDTH if i > 1 else 1, WIDTH))
             self.add_module(f"insnorm{i}", nn.InstanceNorm2d(WIDTH, affine=True))
             self.add_module(f"conv_s{scale}", nn.Conv2d(WIDTH, 1, 1))
             self.add_module(f"insnorm_s{scale}", nn.InstanceNorm2d(1, affine=True))
@@ -193,5 +193,5 @@ def _project(points: Tensor, H: Tensor) -> Tensor:
 
 def _through(x: Tensor, *layers: nn.Module) -> Tensor:
     for layer in layers:
-        x = functional.leaky_relu(layer(x), SLOPE)
+        x = leaky(layer(x))
     return x

@@ -20,7 +20,7 @@ from torch import Tensor, nn
 from torch.nn import functional
 
 from stabilize.core import Float
-from stabilize.nets.blocks import named
+from stabilize.nets.blocks import named, padded_conv
 from stabilize.nets.weights.state_dict import State, load_weights
 
 TURNS = 23  # input quaternions per step: 21 of the real camera and 2 of the virtual one
@@ -148,7 +148,7 @@ def _net_for(state: State) -> RotationNet:
 
 
 def _convolution(inputs: int, outputs: int) -> nn.Module:
-    return named("double_conv", nn.Conv2d(inputs, outputs, 3, padding=1), nn.ReLU())
+    return named("double_conv", padded_conv(inputs, outputs), nn.ReLU())
 
 
 class FlowCode(nn.Module):

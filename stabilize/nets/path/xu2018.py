@@ -14,6 +14,7 @@ import torch
 from torch import Tensor, nn
 from torch.nn import functional
 
+from stabilize.nets.blocks import average_pyramid, zeroed
 from stabilize.nets.flow.pwc_small import STRIDE, Decoder, Pyramid
 from stabilize.nets.homography import fitted_homography, homography_flow
 from stabilize.nets.sampling import warped
@@ -46,7 +47,7 @@ class Encoder(Pyramid):
 
     def forward(self, gray: Tensor) -> list[Tensor]:
         """Return the features of frames (b, 1, h, w), from coarse to fine."""
-        return [self.level(image) for image in _image_pyramid(gray)]
+        return [self.level(image) for image in average_pyramid(gray, LEVELS)[::-1]]
 
     def level(self, image: Tensor) -> Tensor:
         """Return the features of one level of the image pyramid."""
@@ -66,9 +67,7 @@ class Regressor(nn.Module):
         terms = len(FEATURE_SCALES)
         self.projection = nn.Linear(terms, HIDDEN, bias=False)
         self.embedding = nn.Parameter(0.5 * torch.randn(len(AFFINE_BASIS), HIDDEN))
-        self.hidden, self.gains = nn.Linear(HIDDEN, HIDDEN), nn.Linear(HIDDEN, terms)
-        for weight in self.gains.parameters():
-            nn.init.zeros_(weight)
+        self.hidden, self.gains = nn.Linear(HIDDEN, HIDDEN), zeroed(nn.Linear(HIDDEN, terms))
 
     def forward(self, aligned: Tensor, before: Tensor) -> Tensor:
         """Map alignments (b, 6, 5) and the previous warp (b, 6) to the warp (b, 6), all as fractions of the crop."""
@@ -106,7 +105,7 @@ class Xu2018(nn.Module):
     def align(self, frame: Tensor, past: Sequence[Tensor], guess: Tensor) -> tuple[Tensor, list[Tensor]]:
         """Refine the warps (b, 5, 3, 3) that make a frame look like each past output. Also return the flows."""
         warps, flows = guess.flatten(0, 1), []
-        for stable, image in zip(past, _image_pyramid(frame), strict=True):
+        for stable, image in zip(past, average_pyramid(frame, LEVELS)[::-1], strict=True):
             known = homography_flow(warps.detach(), stable)
             if self.regressor is None:
                 features = warped(self.pyramid.level(image).repeat_interleave(PAST, dim=0), known)
@@ -145,10 +144,6 @@ class Xu2018(nn.Module):
                 warp = identity + (self._warp(aligned, warp, frame) - identity).clamp(-AWAY_MAX, AWAY_MAX)
             past.extendleft([self.pyramid(warp_frames(frame, warp))] * (1 if past else PAST))
             yield warp[0]
-
-
-def _image_pyramid(frames: Tensor) -> list[Tensor]:
-    return [functional.avg_pool2d(frames, 1 << level) for level in reversed(range(LEVELS))]
 
 
 def affine_parameters(warps: Tensor) -> Tensor:

@@ -11,13 +11,13 @@ import torch
 from torch import Tensor, nn
 from torch.nn import functional
 
+from stabilize.nets.blocks import leaky, padded_conv, resize_bilinear
 from stabilize.nets.sampling import pixel_grid, read
 from stabilize.nets.weights.state_dict import State, load_weights
 
 GROUPS = 8  # deformable groups: channels that share offsets
 TAPS = 9  # of a convolution of 3 x 3 pixels
 SHOWN_WIDTH = 64  # channels at the output resolution
-SLOPE = 0.1
 MULTIPLE = 16  # both frame dimensions must be multiples of this for deblurring; upscaling needs only 4
 
 
@@ -45,22 +45,22 @@ class Edvr(nn.Module):
         if version.deblurs:
             self.predeblur, self.conv_1x1 = _Deblurring(width), nn.Conv2d(width, width, 1)
         else:
-            self.conv_first = _convolution(3, width)
+            self.conv_first = padded_conv(3, width)
         self.feature_extraction = nn.Sequential(*(_Residual(width) for _ in range(version.extracting)))
-        self.conv_l2_1, self.conv_l3_1 = (_convolution(width, width, 2) for _ in range(2))
-        self.conv_l2_2, self.conv_l3_2 = (_convolution(width, width) for _ in range(2))
+        self.conv_l2_1, self.conv_l3_1 = (padded_conv(width, width, stride=2) for _ in range(2))
+        self.conv_l2_2, self.conv_l3_2 = (padded_conv(width, width) for _ in range(2))
         self.pcd_align = _Alignment(width)
         self.fusion = _Fusion(width, version.frames)
         self.reconstruction = nn.Sequential(*(_Residual(width) for _ in range(version.reconstructing)))
-        self.upconv1, self.upconv2 = _convolution(width, 4 * width), _convolution(width, 4 * SHOWN_WIDTH)
-        self.conv_hr, self.conv_last = _convolution(SHOWN_WIDTH, SHOWN_WIDTH), _convolution(SHOWN_WIDTH, 3)
+        self.upconv1, self.upconv2 = padded_conv(width, 4 * width), padded_conv(width, 4 * SHOWN_WIDTH)
+        self.conv_hr, self.conv_last = padded_conv(SHOWN_WIDTH, SHOWN_WIDTH), padded_conv(SHOWN_WIDTH, 3)
 
     def forward(self, frames: Tensor) -> Tensor:
         x = self.reconstruction(self.fusion(self.aligned(frames)))
         for enlarging in (self.upconv1, self.upconv2):
-            x = _leaky(functional.pixel_shuffle(enlarging(x), 2))
+            x = leaky(functional.pixel_shuffle(enlarging(x), 2))
         middle = frames[:, frames.shape[1] // 2]
-        return self.conv_last(_leaky(self.conv_hr(x))) + (middle if self.version.deblurs else _enlarged(middle, 4))
+        return self.conv_last(leaky(self.conv_hr(x))) + (middle if self.version.deblurs else resize_bilinear(middle, 4))
 
     def aligned(self, frames: Tensor) -> Tensor:
         """Return the features (b, n, width, h', w') of all frames, aligned to the middle one."""
@@ -71,16 +71,16 @@ class Edvr(nn.Module):
 
     def _levels(self, x: Tensor) -> list[Tensor]:
         """Features of each frame, of whole, half and quarter size."""
-        x = self.conv_1x1(self.predeblur(x)) if self.version.deblurs else _leaky(self.conv_first(x))
+        x = self.conv_1x1(self.predeblur(x)) if self.version.deblurs else leaky(self.conv_first(x))
         first = self.feature_extraction(x)
-        second = _leaky(self.conv_l2_2(_leaky(self.conv_l2_1(first))))
-        return [first, second, _leaky(self.conv_l3_2(_leaky(self.conv_l3_1(second))))]
+        second = leaky(self.conv_l2_2(leaky(self.conv_l2_1(first))))
+        return [first, second, leaky(self.conv_l3_2(leaky(self.conv_l3_1(second))))]
 
 
 class _Residual(nn.Module):
     def __init__(self, width: int) -> None:
         super().__init__()
-        self.conv1, self.conv2 = (_convolution(width, width) for _ in range(2))
+        self.conv1, self.conv2 = (padded_conv(width, width) for _ in range(2))
 
     def forward(self, x: Tensor) -> Tensor:
         return x + self.conv2(functional.relu(self.conv1(x)))
@@ -91,21 +91,21 @@ class _Deblurring(nn.Module):
 
     def __init__(self, width: int) -> None:
         super().__init__()
-        self.conv_first = _convolution(3, width)
-        self.stride_conv_hr1, self.stride_conv_hr2 = (_convolution(width, width, 2) for _ in range(2))
-        self.stride_conv_l2, self.stride_conv_l3 = (_convolution(width, width, 2) for _ in range(2))
+        self.conv_first = padded_conv(3, width)
+        self.stride_conv_hr1, self.stride_conv_hr2 = (padded_conv(width, width, stride=2) for _ in range(2))
+        self.stride_conv_l2, self.stride_conv_l3 = (padded_conv(width, width, stride=2) for _ in range(2))
         self.resblock_l3, self.resblock_l2_1, self.resblock_l2_2 = (_Residual(width) for _ in range(3))
         self.resblock_l1 = nn.ModuleList(_Residual(width) for _ in range(5))
 
     def forward(self, x: Tensor) -> Tensor:
-        first = _leaky(self.conv_first(x))
+        first = leaky(self.conv_first(x))
         for reducing in (self.stride_conv_hr1, self.stride_conv_hr2):
-            first = _leaky(reducing(first))
-        second = _leaky(self.stride_conv_l2(first))
-        third = self.resblock_l3(_leaky(self.stride_conv_l3(second)))
-        second = self.resblock_l2_2(self.resblock_l2_1(second) + _enlarged(third))
+            first = leaky(reducing(first))
+        second = leaky(self.stride_conv_l2(first))
+        third = self.resblock_l3(leaky(self.stride_conv_l3(second)))
+        second = self.resblock_l2_2(self.resblock_l2_1(second) + resize_bilinear(third, 2))
         for i, block in enumerate(self.resblock_l1):
-            first = block(first + _enlarged(second) if i == 2 else first)
+            first = block(first + resize_bilinear(second, 2) if i == 2 else first)
         return first
 
 
@@ -116,7 +116,7 @@ class _DeformableConv(nn.Module):
         super().__init__()
         self.weight = nn.Parameter(torch.zeros(width, width, 3, 3))
         self.bias = nn.Parameter(torch.zeros(width))
-        self.conv_offset = _convolution(width, 3 * GROUPS * TAPS)
+        self.conv_offset = padded_conv(width, 3 * GROUPS * TAPS)
 
     def forward(self, x: Tensor, hints: Tensor) -> Tensor:
         b, width, height, length = x.shape
@@ -136,14 +136,14 @@ class _Alignment(nn.Module):
     def __init__(self, width: int) -> None:
         super().__init__()
         twice, levels = 2 * width, ("l1", "l2", "l3")
-        self.offset_conv1 = nn.ModuleDict({level: _convolution(twice, width) for level in levels})
+        self.offset_conv1 = nn.ModuleDict({level: padded_conv(twice, width) for level in levels})
         self.offset_conv2 = nn.ModuleDict(
-            {level: _convolution(width if level == "l3" else twice, width) for level in levels}
+            {level: padded_conv(width if level == "l3" else twice, width) for level in levels}
         )
-        self.offset_conv3 = nn.ModuleDict({level: _convolution(width, width) for level in levels[:2]})
+        self.offset_conv3 = nn.ModuleDict({level: padded_conv(width, width) for level in levels[:2]})
         self.dcn_pack = nn.ModuleDict({level: _DeformableConv(width) for level in levels})
-        self.feat_conv = nn.ModuleDict({level: _convolution(twice, width) for level in levels[:2]})
-        self.cas_offset_conv1, self.cas_offset_conv2 = _convolution(twice, width), _convolution(width, width)
+        self.feat_conv = nn.ModuleDict({level: padded_conv(twice, width) for level in levels[:2]})
+        self.cas_offset_conv1, self.cas_offset_conv2 = padded_conv(twice, width), padded_conv(width, width)
         self.cas_dcnpack = _DeformableConv(width)
 
     def forward(self, levels: list[Tensor], middle: list[Tensor]) -> Tensor:
@@ -151,19 +151,19 @@ class _Alignment(nn.Module):
         moved, hints = self._coarsest(levels[2], middle[2])
         for i in (1, 0):
             name = f"l{i + 1}"
-            found = _leaky(self.offset_conv1[name](torch.cat([levels[i], middle[i]], dim=1)))
-            hints = _leaky(self.offset_conv2[name](torch.cat([found, 2 * _enlarged(hints)], dim=1)))
-            hints = _leaky(self.offset_conv3[name](hints))
+            found = leaky(self.offset_conv1[name](torch.cat([levels[i], middle[i]], dim=1)))
+            hints = leaky(self.offset_conv2[name](torch.cat([found, 2 * resize_bilinear(hints, 2)], dim=1)))
+            hints = leaky(self.offset_conv3[name](hints))
             seen = self.dcn_pack[name](levels[i], hints)
-            moved = self.feat_conv[name](torch.cat([seen, _enlarged(moved)], dim=1))
-            moved = _leaky(moved) if i else moved
-        hints = _leaky(self.cas_offset_conv1(torch.cat([moved, middle[0]], dim=1)))
-        return _leaky(self.cas_dcnpack(moved, _leaky(self.cas_offset_conv2(hints))))
+            moved = self.feat_conv[name](torch.cat([seen, resize_bilinear(moved, 2)], dim=1))
+            moved = leaky(moved) if i else moved
+        hints = leaky(self.cas_offset_conv1(torch.cat([moved, middle[0]], dim=1)))
+        return leaky(self.cas_dcnpack(moved, leaky(self.cas_offset_conv2(hints))))
 
     def _coarsest(self, level: Tensor, middle: Tensor) -> tuple[Tensor, Tensor]:
-        hints = _leaky(self.offset_conv1["l3"](torch.cat([level, middle], dim=1)))
-        hints = _leaky(self.offset_conv2["l3"](hints))
-        return _leaky(self.dcn_pack["l3"](level, hints)), hints
+        hints = leaky(self.offset_conv1["l3"](torch.cat([level, middle], dim=1)))
+        hints = leaky(self.offset_conv2["l3"](hints))
+        return leaky(self.dcn_pack["l3"](level, hints)), hints
 
 
 class _Fusion(nn.Module):
@@ -171,13 +171,13 @@ class _Fusion(nn.Module):
 
     def __init__(self, width: int, frames: int) -> None:
         super().__init__()
-        self.temporal_attn1, self.temporal_attn2 = (_convolution(width, width) for _ in range(2))
+        self.temporal_attn1, self.temporal_attn2 = (padded_conv(width, width) for _ in range(2))
         all_frames = frames * width
         self.feat_fusion, self.spatial_attn1 = (nn.Conv2d(all_frames, width, 1) for _ in range(2))
         self.spatial_attn2, self.spatial_attn4 = nn.Conv2d(2 * width, width, 1), nn.Conv2d(width, width, 1)
-        self.spatial_attn3, self.spatial_attn5 = (_convolution(width, width) for _ in range(2))
+        self.spatial_attn3, self.spatial_attn5 = (padded_conv(width, width) for _ in range(2))
         self.spatial_attn_l1 = nn.Conv2d(width, width, 1)
-        self.spatial_attn_l2, self.spatial_attn_l3 = _convolution(2 * width, width), _convolution(width, width)
+        self.spatial_attn_l2, self.spatial_attn_l3 = padded_conv(2 * width, width), padded_conv(width, width)
         self.spatial_attn_add1, self.spatial_attn_add2 = (nn.Conv2d(width, width, 1) for _ in range(2))
 
     def forward(self, aligned: Tensor) -> Tensor:
@@ -187,12 +187,12 @@ class _Fusion(nn.Module):
         each = self.temporal_attn2(aligned.flatten(0, 1)).unflatten(0, (-1, count))
         alike = torch.sigmoid((each * middle[:, None]).sum(dim=2, keepdim=True))
         known = (aligned * alike).flatten(1, 2)
-        around = _leaky(self.spatial_attn2(_pooled(_leaky(self.spatial_attn1(known)))))
-        wider = _leaky(self.spatial_attn_l2(_pooled(_leaky(self.spatial_attn_l1(around)))))
-        around = _leaky(self.spatial_attn3(around)) + _enlarged(_leaky(self.spatial_attn_l3(wider)))
-        share = self.spatial_attn5(_enlarged(_leaky(self.spatial_attn4(around))))
-        added = self.spatial_attn_add2(_leaky(self.spatial_attn_add1(share)))
-        return 2 * _leaky(self.feat_fusion(known)) * torch.sigmoid(share) + added
+        around = leaky(self.spatial_attn2(_pooled(leaky(self.spatial_attn1(known)))))
+        wider = leaky(self.spatial_attn_l2(_pooled(leaky(self.spatial_attn_l1(around)))))
+        around = leaky(self.spatial_attn3(around)) + resize_bilinear(leaky(self.spatial_attn_l3(wider)), 2)
+        share = self.spatial_attn5(resize_bilinear(leaky(self.spatial_attn4(around)), 2))
+        added = self.spatial_attn_add2(leaky(self.spatial_attn_add1(share)))
+        return 2 * leaky(self.feat_fusion(known)) * torch.sigmoid(share) + added
 
 
 def edvr(state: State) -> Edvr:
@@ -204,18 +204,6 @@ def edvr(state: State) -> Edvr:
         len({name.split(".")[1] for name in state if name.startswith(part)}) for part in ("feature_ext", "reconstr")
     )
     return load_weights(Edvr(Version(width, frames, before, after, "conv_1x1.bias" in state)), state)
-
-
-def _convolution(inputs: int, outputs: int, stride: int = 1) -> nn.Conv2d:
-    return nn.Conv2d(inputs, outputs, 3, stride, 1)
-
-
-def _leaky(x: Tensor) -> Tensor:
-    return functional.leaky_relu(x, SLOPE)
-
-
-def _enlarged(x: Tensor, factor: int = 2) -> Tensor:
-    return functional.interpolate(x, scale_factor=factor, mode="bilinear", align_corners=False)
 
 
 def _pooled(x: Tensor) -> Tensor:

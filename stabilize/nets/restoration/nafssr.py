@@ -12,7 +12,7 @@ import torch
 from torch import Tensor, nn
 from torch.nn import functional
 
-from stabilize.nets.blocks import named
+from stabilize.nets.blocks import named, padded_conv, resize_bilinear
 from stabilize.nets.weights.state_dict import State, load_weights
 
 SURROUND_PX = 45, 135  # height and width of the local pooling window (Chu et al., ECCV 2022)
@@ -25,13 +25,13 @@ class Nafssr(nn.Module):
     def __init__(self, width: int, blocks: int, factor: int) -> None:
         super().__init__()
         self.factor = factor
-        self.intro = nn.Conv2d(3, width, 3, padding=1)
+        self.intro = padded_conv(3, width)
         self.body = nn.Sequential(*(_stage(width) for _ in range(blocks)))
-        self.up = nn.Sequential(nn.Conv2d(width, 3 * factor**2, 3, padding=1), nn.PixelShuffle(factor))
+        self.up = nn.Sequential(padded_conv(width, 3 * factor**2), nn.PixelShuffle(factor))
 
     def forward(self, eyes: Tensor) -> Tensor:
         x = self.body(self.intro(eyes))
-        return self.up(x) + functional.interpolate(eyes, scale_factor=self.factor, mode="bilinear")
+        return self.up(x) + resize_bilinear(eyes, self.factor)
 
 
 def _stage(width: int) -> nn.Module:

@@ -10,7 +10,17 @@ import torch
 from torch import Tensor, nn
 from torch.nn import functional
 
-from stabilize.nets.blocks import CONTRAST, UNet, convolution, detail, enlarging, zeroed
+from stabilize.nets.blocks import (
+    CONTRAST,
+    UNet,
+    channels_last,
+    convolution,
+    detail,
+    enlarging,
+    padded_conv,
+    resize_bilinear,
+    zeroed,
+)
 from stabilize.nets.sampling import pixel_grid
 from stabilize.nets.weights.state_dict import State, load_weights
 
@@ -28,19 +38,18 @@ class Sttn(nn.Module):
         super().__init__()
         self.pair = nn.Sequential(convolution(6, width // 4, 2), convolution(width // 4, width // 4, 2))
         self.flow = UNet(len(OTHERS) * (width // 4), 3 * len(OTHERS), width // 2, shuffle)
-        self.trust = nn.Sequential(convolution(4, 16), convolution(16, 16), zeroed(nn.Conv2d(16, 1, 3, padding=1)))
+        self.trust = nn.Sequential(convolution(4, 16), convolution(16, 16), zeroed(padded_conv(16, 1)))
         self.first = nn.Conv2d(9, width, 4, 2, 1)
         nn.init.kaiming_normal_(self.first.weight)
         self.blocks = nn.ModuleList(
-            nn.Sequential(convolution(width, width), zeroed(nn.Conv2d(width, width, 3, padding=1)))
-            for _ in range(RESIDUALS)
+            nn.Sequential(convolution(width, width), zeroed(padded_conv(width, width))) for _ in range(RESIDUALS)
         )
         self.last = zeroed(enlarging(width, 3, shuffle))
 
     def forward(self, frames: Tensor) -> Tensor:
         middle = frames[:, FRAMES // 2]
         mixed = self._mixed(middle, sample_trilinear(frames, self._flow(middle, frames[:, list(OTHERS)])))
-        x = self.first(_channels_last(torch.cat([detail(mixed), CONTRAST * (mixed - middle), mixed - 0.5], dim=1)))
+        x = self.first(channels_last(torch.cat([detail(mixed), CONTRAST * (mixed - middle), mixed - 0.5], dim=1)))
         for block in self.blocks:
             x = x + block(x)
         return mixed + self.last(x) / (4 * CONTRAST)
@@ -48,8 +57,8 @@ class Sttn(nn.Module):
     def _flow(self, middle: Tensor, others: Tensor) -> Tensor:
         """Predict (b, 4, 3, h, w): the x and y offsets in px and the frame index for each pixel of the middle frame."""
         pairs = torch.cat([CONTRAST * (others - middle[:, None]), detail(middle)[:, None].expand_as(others)], dim=2)
-        features = self.pair(_channels_last(pairs.flatten(0, 1))).unflatten(0, (-1, len(OTHERS))).flatten(1, 2)
-        flow = functional.interpolate(self.flow(_channels_last(features)).float(), scale_factor=4, mode="bilinear")
+        features = self.pair(channels_last(pairs.flatten(0, 1))).unflatten(0, (-1, len(OTHERS))).flatten(1, 2)
+        flow = resize_bilinear(self.flow(channels_last(features)).float(), 4)
         start = flow.new_tensor([(0, 0, frame) for frame in OTHERS])[..., None, None]
         return start + flow.unflatten(1, (-1, 3)) * flow.new_tensor(FLOW_UNITS)[:, None, None]
 
@@ -62,13 +71,8 @@ class Sttn(nn.Module):
         energy = torch.cat([energy, functional.avg_pool2d(off, 4).square()], dim=1)
         trust = self.trust((energy + 1e-3).log() / 2 + 1.5).unflatten(0, (-1, len(OTHERS)))[:, :, 0] - 2
         shares = torch.cat([trust, torch.zeros_like(trust[:, :1])], dim=1).float().softmax(dim=1)[:, :-1]
-        shares = functional.interpolate(shares, scale_factor=4, mode="bilinear")
+        shares = resize_bilinear(shares, 4)
         return middle + (shares[:, :, None] * (others - middle[:, None])).sum(dim=1)
-
-
-def _channels_last(x: Tensor) -> Tensor:
-    """Choose the memory layout in which a CPU convolves fastest."""
-    return x.contiguous(memory_format=torch.channels_last)
 
 
 def sample_trilinear(frames: Tensor, flow: Tensor) -> Tensor:
