@@ -11,6 +11,7 @@ from torch.nn import functional
 
 SLOPE = 0.1
 CONTRAST = 8.0  # scales image differences to about 1, like the features of a newly initialised network
+IMAGENET_MEAN, IMAGENET_DEVIATION = (0.485, 0.456, 0.406), (0.229, 0.224, 0.225)
 YUV_RGB = ((0.2126, 0.7152, 0.0722), (-0.1146, -0.3854, 0.5), (0.5, -0.4542, -0.0458))  # BT.709
 
 
@@ -73,6 +74,12 @@ def average_pyramid(x: Tensor, count: int) -> list[Tensor]:
 def channels_last(x: Tensor) -> Tensor:
     """Return images (b, c, h, w) in the memory layout in which a CPU convolves them about twice as fast."""
     return x.contiguous(memory_format=torch.channels_last)
+
+
+def normalise_imagenet(pictures: Tensor) -> Tensor:
+    """Normalise RGB images (b, 3, h, w), from 0 to 1, by the statistics of ImageNet."""
+    mean, deviation = pictures.new_tensor([IMAGENET_MEAN, IMAGENET_DEVIATION])[..., None, None]
+    return (pictures - mean) / deviation
 
 
 def detail(pictures: Tensor) -> Tensor:

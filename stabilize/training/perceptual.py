@@ -7,17 +7,16 @@ from collections.abc import Iterator, Sequence
 from pathlib import Path
 
 import torch
-from kornia.enhance import normalize
 from kornia.geometry import build_laplacian_pyramid
 from torch import Tensor
 from torch.nn import functional
 
 from stabilize.errors import InputError
+from stabilize.nets.blocks import normalise_imagenet
 from stabilize.nets.weights.state_dict import State
 from stabilize.training.checkpoint_file import read_weights
 
 LEVELS = 4  # band-pass levels of the Laplacian pyramid
-MEAN, DEVIATION = (0.485, 0.456, 0.406), (0.229, 0.224, 0.225)  # ImageNet statistics
 STAGES = 4  # classifier stages whose features are compared; each halves the size
 
 
@@ -53,8 +52,7 @@ class Classifier:
     def __call__(self, pictures: Tensor) -> list[Tensor]:
         """Return the features (b, c, h', w') of each stage."""
         self._state = {name: tensor.to(pictures.device) for name, tensor in self._state.items()}
-        normalised = normalize(pictures, pictures.new_tensor(MEAN), pictures.new_tensor(DEVIATION))
-        return [x.float() for x in self._stages(self._state, normalised)]
+        return [x.float() for x in self._stages(self._state, normalise_imagenet(pictures))]
 
 
 def _vgg(state: State, x: Tensor) -> Iterator[Tensor]:

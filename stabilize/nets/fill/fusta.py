@@ -146,7 +146,7 @@ class _Block(nn.Module):
 
     def __init__(self, inputs: int, outputs: int, gated: bool, scaled: str | None) -> None:
         super().__init__()
-        convolution = _GatedConvolution if gated else padded_conv
+        convolution: Callable[..., nn.Module] = _GatedConvolution if gated else padded_conv
         size = () if scaled is None else (_SIZES[scaled],)
         first = nn.BatchNorm2d(inputs), nn.ReLU(), convolution(inputs, outputs, 3)
         second = nn.BatchNorm2d(outputs), nn.ReLU(), convolution(outputs, outputs, 3)

@@ -88,7 +88,7 @@ class CaUdhn(nn.Module):
         """Predict homographies (b, 3, 3) from pixels of the second images to pixels of the first."""
         rows, cols = patch
         ends = [(x, y) for x in (cols.start, cols.stop) for y in (rows.start, rows.stop)]  # upper left, then lower left
-        corners = first.new_tensor([ends[0], ends[1], ends[3], ends[2]])
+        corners = first.new_tensor(ends)[[0, 1, 3, 2]]
         return get_perspective_transform(corners.expand(len(first), 4, 2), corners + self.offsets(first, second))
 
 

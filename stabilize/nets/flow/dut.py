@@ -10,6 +10,7 @@ from dataclasses import dataclass
 import cv2
 import numpy as np
 import torch
+from kornia.color import rgb_to_grayscale
 from torch import Tensor, nn
 
 from stabilize.nets.flow.pwc import pwc
@@ -17,7 +18,6 @@ from stabilize.nets.path.dut import CELL_PX, POINTS, keypoints, mesh_motion, pro
 from stabilize.nets.sampling import pixel_grid, read
 from stabilize.nets.weights.state_dict import State
 
-GRAY = (0.299, 0.587, 0.114)  # weights of red, green and blue
 INLIER_PX = 3.0
 
 
@@ -43,7 +43,7 @@ class DutFlow(nn.Module):
 
     def encode(self, picture: Tensor) -> Encoded:
         """Encode an RGB image (1, 3, h, w), from 0 to 255."""
-        gray = (picture * picture.new_tensor(GRAY)[:, None, None]).sum(dim=1, keepdim=True) / 255
+        gray = rgb_to_grayscale(picture) / 255
         best = select_peaks(self.keypoints(gray)).flatten().topk(POINTS).indices
         width = picture.shape[3]
         return Encoded(self.pwc.encode(picture), torch.stack([best % width, best // width], dim=1).to(picture))

@@ -11,14 +11,13 @@ import torch
 from torch import Tensor, nn
 from torch.nn import functional
 
-from stabilize.nets.blocks import padded_conv
+from stabilize.nets.blocks import normalise_imagenet, padded_conv
 from stabilize.nets.flow.encoder import Encoder
 from stabilize.nets.sampling import cost_volume, enlarged, enlarged_by_weights, pixel_grid, warped
 from stabilize.nets.weights.state_dict import State, load_weights
 
 CHANNELS = 128
 LAYERS = 6  # of the transformer
-MEAN, DEVIATION = (0.485, 0.456, 0.406), (0.229, 0.224, 0.225)  # ImageNet statistics, RGB from 0 to 1
 FINE_WINDOWS = 8  # attention windows per side at the finer scale
 SEARCH_PX = 4  # matching radius at the finer scale
 SPREAD_PX = 1  # propagation radius at the finer scale
@@ -43,8 +42,7 @@ class GmFlow(nn.Module):
 
     def encode(self, picture: Tensor) -> tuple[Tensor, Tensor]:
         """Return features at 1/8 and 1/4 of the size of RGB images (b, 3, h, w), from 0 to 255."""
-        mean, deviation = (picture.new_tensor(values)[:, None, None] for values in (MEAN, DEVIATION))
-        return self.backbone.scales((picture / 255 - mean) / deviation)
+        return self.backbone.scales(normalise_imagenet(picture / 255))
 
     def flow(self, first: tuple[Tensor, Tensor], second: tuple[Tensor, Tensor]) -> Tensor:
         """Return the flow (b, 2, h, w), in px, from the first images to the second."""
@@ -217,5 +215,5 @@ def _match_nearby(first: Tensor, second: Tensor) -> Tensor:
     inside = cost_volume(torch.ones_like(first[:1, :1]), torch.ones_like(first[:1, :1]), SEARCH_PX) > 0
     share = alike.masked_fill(~inside, OUTSIDE).softmax(dim=1)
     side = torch.arange(-SEARCH_PX, SEARCH_PX + 1, dtype=first.dtype, device=first.device)
-    y, x = torch.meshgrid(side, side, indexing="ij")
-    return torch.einsum("bnhw,nc->bchw", share, torch.stack([x.flatten(), y.flatten()], dim=1))
+    offsets = torch.cartesian_prod(side, side).flip(1)  # x, y in row-major order
+    return torch.einsum("bnhw,nc->bchw", share, offsets)

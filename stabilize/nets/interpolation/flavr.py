@@ -53,9 +53,10 @@ class _Encoder(nn.Module):
             self.add_module(f"layer{i + 1}", nn.Sequential(*blocks))
 
     def forward(self, x: Tensor) -> list[Tensor]:
-        levels = [self.stem(x)]
-        for i in range(len(WIDTHS)):
-            levels.append(self.get_submodule(f"layer{i + 1}")(levels[-1]))
+        levels = []
+        for layer in self.children():
+            x = layer(x)
+            levels.append(x)
         return levels
 
 

@@ -7,6 +7,7 @@ kernels for its vertices.
 from __future__ import annotations
 
 import torch
+from kornia.geometry import transform_points
 from torch import Tensor, nn
 from torch.nn import functional
 
@@ -111,9 +112,10 @@ def mesh_motion(network: Propagation, points: Tensor, flow: Tensor, H: Tensor, s
     vertices = mesh(*size).to(points)
     flat = vertices.reshape(-1, 2)
     distance = (points + flow)[None] - flat[:, None]
-    residual = (_project(points, H) - points - flow) / RESIDUAL_UNIT_PX
+    points_by_H, vertices_by_H = (transform_points(H[None], one[None])[0] for one in (points, flat))
+    residual = (points_by_H - points - flow) / RESIDUAL_UNIT_PX
     away = network(distance.mT / size[1], residual.T[None]) * RESIDUAL_UNIT_PX
-    motion = (_project(flat, H) - flat - away).T.reshape(1, 2, *vertices.shape[:2])
+    motion = (vertices_by_H - flat - away).T.reshape(1, 2, *vertices.shape[:2])
     around = functional.pad(motion, (MEDIAN // 2,) * 4, mode="reflect")
     return around.unfold(2, MEDIAN, 1).unfold(3, MEDIAN, 1).flatten(4).median(dim=4).values[0]
 
@@ -183,12 +185,6 @@ def propagation(state: State) -> Propagation:
 def smoother(state: State) -> Smoother:
     """Build the smoothing network from its published state dict."""
     return load_weights(Smoother(), state)
-
-
-def _project(points: Tensor, H: Tensor) -> Tensor:
-    """Apply a homography to points (k, 2)."""
-    x = torch.cat([points, torch.ones_like(points[:, :1])], dim=1) @ H.T
-    return x[:, :2] / x[:, 2:]
 
 
 def _through(x: Tensor, *layers: nn.Module) -> Tensor:

@@ -11,7 +11,7 @@ the width, and differs in what they see:
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Iterable
 from typing import NamedTuple
 
 import numpy as np
@@ -50,14 +50,20 @@ class RotationNet(nn.Module):
 
     def forward(self, turns: Tensor, memory: Memory | None) -> tuple[Tensor, Memory]:
         """Advance one step from features (batch, inputs) and the previous LSTM state, which is None at first."""
-        state, value = [], turns
-        for i, layer in enumerate(self.rnns):
-            state.append(layer.get_submodule("LSTM")(value, None if memory is None else memory[i]))
-            value = state[-1][0]
+        value, state = _step_layers((layer.get_submodule("LSTM") for layer in self.rnns), turns, memory)
         value = self.fcs[1](functional.relu(self.fcs[0](value))).float()
         length = value.norm(dim=1, keepdim=True)
         none = value.new_tensor([0.0, 0.0, 0.0, 1.0])
-        return torch.where(length > LENGTH_MIN, value / length.clamp(min=LENGTH_MIN), none), tuple(state)
+        return torch.where(length > LENGTH_MIN, value / length.clamp(min=LENGTH_MIN), none), state
+
+
+def _step_layers(cells: Iterable[nn.Module], value: Tensor, memory: Memory | None) -> tuple[Tensor, Memory]:
+    """Advance stacked LSTM cells by one step. Return the output of the last one, and the new state."""
+    state = []
+    for i, cell in enumerate(cells):
+        state.append(cell(value, None if memory is None else memory[i]))
+        value = state[-1][0]
+    return value, tuple(state)
 
 
 class Window(NamedTuple):
@@ -93,15 +99,12 @@ class NarrowNet(nn.Module):
         steps = torch.arange(-WINDOW_STEPS, WINDOW_STEPS + 1, device=window.poses.device)
         poses = window.poses.mT - window.velocity[..., None] * steps  # if the virtual camera kept its velocity
         inputs = _axis_inputs(window, poses, mirrored=not self.training)
-        state, value = [], inputs
-        for i, layer in enumerate(self.rnns):
-            state.append(layer(value, None if memory is None else memory[i]))
-            value = state[-1][0]
+        value, state = _step_layers(self.rnns, inputs, memory)
         value = self.output(functional.silu(self.hidden(torch.cat([value, inputs], dim=1)))).float()
         value = ACCELERATION_UNIT * value.clamp(-OUTPUT_MAX, OUTPUT_MAX).sinh().view(-1, 3)
         if not self.training:
             value = (value[: len(poses)] - value[len(poses) :]) / 2
-        return value + LOST_GAIN * functional.softshrink(poses[..., WINDOW_STEPS + 1], LOST_MARGINS), tuple(state)
+        return value + LOST_GAIN * functional.softshrink(poses[..., WINDOW_STEPS + 1], LOST_MARGINS), state
 
 
 def _axis_inputs(window: Window, poses: Tensor, mirrored: bool) -> Tensor:
@@ -136,9 +139,12 @@ class NarrowDvs:
     def __call__(self, *window: Float) -> Float:
         """Return the acceleration (3,) from the fields of `Window`, without their batch axis."""
         with torch.inference_mode():
-            tensors = (torch.tensor(part, dtype=torch.float32)[None] for part in window)
-            acceleration, self._memory = self.net(Window(*tensors), self._memory)
+            acceleration, self._memory = self.net(Window(*map(_as_batch, window)), self._memory)
             return np.asarray(acceleration[0].double().numpy())
+
+
+def _as_batch(values: Float) -> Tensor:
+    return torch.tensor(values, dtype=torch.float32)[None]
 
 
 def _net_for(state: State) -> RotationNet:
@@ -185,10 +191,10 @@ class Dvs:
         With `needs_shift`, `flow` gives instead the image shift (2,) per step that rotation does not explain.
         """
         with torch.inference_mode():
-            value = torch.tensor(turns, dtype=torch.float32)[None]
+            value = _as_batch(turns)
             if self.flow_encoder is not None:
-                value = torch.cat([value, self.flow_encoder(torch.tensor(flow(), dtype=torch.float32)[None])], dim=1)
+                value = torch.cat([value, self.flow_encoder(_as_batch(flow()))], dim=1)
             elif self.needs_shift:
-                value = torch.cat([value, torch.tensor(flow(), dtype=torch.float32)[None]], dim=1)
+                value = torch.cat([value, _as_batch(flow())], dim=1)
             turn, self._memory = self.net(value, self._memory)
             return np.asarray(turn[0].double().numpy())

@@ -10,6 +10,7 @@ from collections.abc import Iterable, Iterator
 from itertools import pairwise, product
 
 import torch
+from kornia.geometry import convert_points_to_homogeneous, create_meshgrid
 from torch import Tensor, nn
 from torch.nn import functional
 
@@ -104,21 +105,18 @@ def stabnet(state: State) -> StabNet:
 
 def even_mesh(like: Tensor) -> Tensor:
     """Return the x and y coordinates (5, 5, 2) of a regular mesh, from -1 to 1."""
-    along = torch.linspace(-1, 1, VERTICES, dtype=like.dtype, device=like.device)
-    return torch.stack(torch.meshgrid(along, along, indexing="xy"), dim=-1)
+    return create_meshgrid(VERTICES, VERTICES, device=like.device, dtype=like.dtype)[0]
 
 
 def sampling_grid(vertices: Tensor) -> tuple[Tensor, Tensor]:
     """Return the source x and y (b, 288, 512), -1 to 1, of each output pixel, using one homography per mesh cell."""
-    x, y = (torch.linspace(-1, 1, side, dtype=vertices.dtype, device=vertices.device) for side in SIZE[::-1])
-    pixels = torch.stack([*torch.meshgrid(x, y, indexing="xy"), torch.ones(SIZE).to(vertices)])
+    pixels = convert_points_to_homogeneous(create_meshgrid(*SIZE, device=vertices.device, dtype=vertices.dtype)[0])
     regular, found = even_mesh(vertices), vertices.new_empty(len(vertices), 2, *SIZE)
     rows, cols = (side // (VERTICES - 1) for side in SIZE)
     for i, j in product(range(VERTICES - 1), repeat=2):
-        corners = ((i, j), (i, j + 1), (i + 1, j), (i + 1, j + 1))
-        points, moved = (torch.stack([mesh[..., a, b, :] for a, b in corners], dim=-2) for mesh in (regular, vertices))
+        points, moved = (mesh[..., i : i + 2, j : j + 2, :].flatten(-3, -2) for mesh in (regular, vertices))
         cell = slice(i * rows, (i + 1) * rows), slice(j * cols, (j + 1) * cols)
-        there = torch.einsum("bij,jhw->bihw", homography_between(points, moved, REGULAR), pixels[:, *cell])
+        there = torch.einsum("bij,hwj->bihw", homography_between(points, moved, REGULAR), pixels[cell])
         found[:, :, *cell] = there[:, :2] / there[:, 2:]
     return found[:, 0], found[:, 1]
 

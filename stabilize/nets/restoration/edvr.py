@@ -148,7 +148,9 @@ class _Alignment(nn.Module):
 
     def forward(self, levels: list[Tensor], middle: list[Tensor]) -> Tensor:
         """Align features at three scales, largest first."""
-        moved, hints = self._coarsest(levels[2], middle[2])
+        hints = leaky(self.offset_conv1["l3"](torch.cat([levels[2], middle[2]], dim=1)))
+        hints = leaky(self.offset_conv2["l3"](hints))
+        moved = leaky(self.dcn_pack["l3"](levels[2], hints))
         for i in (1, 0):
             name = f"l{i + 1}"
             found = leaky(self.offset_conv1[name](torch.cat([levels[i], middle[i]], dim=1)))
@@ -159,11 +161,6 @@ class _Alignment(nn.Module):
             moved = leaky(moved) if i else moved
         hints = leaky(self.cas_offset_conv1(torch.cat([moved, middle[0]], dim=1)))
         return leaky(self.cas_dcnpack(moved, leaky(self.cas_offset_conv2(hints))))
-
-    def _coarsest(self, level: Tensor, middle: Tensor) -> tuple[Tensor, Tensor]:
-        hints = leaky(self.offset_conv1["l3"](torch.cat([level, middle], dim=1)))
-        hints = leaky(self.offset_conv2["l3"](hints))
-        return leaky(self.dcn_pack["l3"](level, hints)), hints
 
 
 class _Fusion(nn.Module):

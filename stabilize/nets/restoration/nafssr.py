@@ -79,16 +79,14 @@ class _CrossAttention(nn.Module):
         return torch.cat([left + self.beta * from_right, right + self.gamma * from_left])
 
 
-class _Norm(nn.Module):
+class _Norm(nn.LayerNorm):
     """Layer normalisation over the channels of each pixel."""
 
     def __init__(self, width: int) -> None:
-        super().__init__()
-        self.weight, self.bias = nn.Parameter(torch.ones(width)), nn.Parameter(torch.zeros(width))
+        super().__init__(width, eps=1e-6)
 
     def forward(self, x: Tensor) -> Tensor:
-        variance, mean = torch.var_mean(x, dim=1, keepdim=True, correction=0)
-        return (x - mean) / (variance + 1e-6).sqrt() * self.weight[:, None, None] + self.bias[:, None, None]
+        return super().forward(x.permute(0, 2, 3, 1)).permute(0, 3, 1, 2)
 
 
 def _gated(x: Tensor) -> Tensor:

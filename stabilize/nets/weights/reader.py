@@ -22,8 +22,8 @@ if TYPE_CHECKING:
 ZIP_ERRORS = (zipfile.BadZipFile, zlib.error, lzma.LZMAError, EOFError, RuntimeError, ValueError, OSError)
 # What torch raises on files that are no checkpoints, and on pickles that would call a function.
 PICKLE_ERRORS = (
-    *(pickle.UnpicklingError, struct.error, RuntimeError, ValueError, EOFError, LookupError, TypeError),
-    *(AttributeError, AssertionError, ArithmeticError, MemoryError, OSError, ImportError, *ZIP_ERRORS),
+    *(pickle.UnpicklingError, struct.error, LookupError, TypeError, AttributeError, AssertionError),
+    *(ArithmeticError, MemoryError, ImportError, *ZIP_ERRORS),
 )
 
 
