@@ -12,6 +12,7 @@ import numpy as np
 from scipy.spatial.transform import Rotation
 
 from stabilize.core import Float
+from stabilize.geometry.smoothing import gaussian_mean
 
 Range = tuple[float, float]
 STEP_S = 0.04  # interval at which the network rotates the virtual camera
@@ -159,7 +160,5 @@ def _pans(rng: np.random.Generator, rate_deg_s: Float, steps: int, step_s: float
     rates = rate_deg_s * rng.uniform(-1, 1, (count, stretches)) * (rng.uniform(size=(count, stretches)) < PAN_SHARE)
     at = (step_s * np.arange(steps)[None, :, None] > ends_s[:, None]).sum(axis=2)
     rate = np.take_along_axis(rates, at.clip(max=stretches - 1), axis=1)
-    reach = round(3 * PAN_EASE_S / step_s)
-    bell = np.exp(-0.5 * (np.arange(-reach, reach + 1) * step_s / PAN_EASE_S) ** 2)
-    eased = np.stack([np.convolve(np.pad(row, reach, mode="edge"), bell / bell.sum(), "valid") for row in rate])
+    eased = gaussian_mean(rate.T, PAN_EASE_S / step_s).T
     return np.asarray(np.cumsum(eased * step_s, axis=1))

@@ -13,12 +13,20 @@ from stabilize.core import Float, Float32, UInt8
 from stabilize.errors import InputError
 from stabilize.training.datasets import Scene
 from stabilize.training.degradations import degrade, to_uint8
-from stabilize.training.patches import Example, estimate_motions, random_corner, random_window, sample_patches
+from stabilize.training.patches import (
+    Example,
+    estimate_motions,
+    random_corner,
+    random_window,
+    sample_patches,
+    translation,
+)
 
 SPEED_FRACTIONS = 0.002, 0.06  # log-uniform range of the added motion per frame, relative to the patch size
 CUT_OUTS_MAX = 2
 CUT_OUT_FRACTIONS = 0.05, 0.5  # range of their radii, relative to the patch size
-IN_ORDER = [1, 2, 0, 3, 4]  # sorts five frames by time, if the middle one is first
+OFFSETS = np.array([0, -2, -1, 1, 2])  # of five frames from the middle one, which comes first
+IN_ORDER = OFFSETS.argsort()
 TARGET_DOWNSCALING = 1.0, 1.6  # makes the ground truth sharper than the clip
 SHAKE_PX = 4
 MISALIGNMENT_PX = 0.4  # mean motion per frame that the stabiliser leaves, as parallax does
@@ -68,7 +76,7 @@ def _paste_cut_out(views: Float32, frame: UInt8, motion: Float, rng: Generator) 
 def restore_example(scene: Scene, rng: Generator, side_px: int) -> Example:
     """Draw five degraded frames: the dataset's blurred ones, or else as `degradations.degrade` makes them."""
     count = len(scene.sharp)
-    indices = (rng.integers(count) + np.array([0, -2, -1, 1, 2])).clip(0, count - 1).tolist()
+    indices = (rng.integers(count) + OFFSETS).clip(0, count - 1).tolist()
     if scene.blurred is None:
         return _degraded_example(scene.sharp[indices], rng, side_px)
     frames, true = scene.blurred[indices], scene.sharp[indices[:1]]
@@ -85,27 +93,21 @@ def _degraded_example(frames: UInt8, rng: Generator, side_px: int) -> Example:
     """
     wide_px, zoom = side_px + 2 * SHAKE_PX, rng.uniform(*TARGET_DOWNSCALING)
     window = random_window(frames, rng, round(zoom * wide_px)) @ np.diag([zoom, zoom, 1])
-    shake = np.stack([_translation(shift) for shift in rng.uniform(0, 2 * SHAKE_PX, (len(frames), 2))])
-    misalignment = _steady_motion(rng, wide_px, rng.exponential(MISALIGNMENT_PX), np.array([0, -2, -1, 1, 2]))
-    places = estimate_motions(frames) @ window @ misalignment @ np.linalg.inv(shake) @ _translation(SHAKE_PX)
+    shake = np.stack([translation(shift) for shift in rng.uniform(0, 2 * SHAKE_PX, (len(frames), 2))])
+    misalignment = _steady_motion(rng, wide_px, rng.exponential(MISALIGNMENT_PX), OFFSETS)
+    places = estimate_motions(frames) @ window @ misalignment @ np.linalg.inv(shake) @ translation(SHAKE_PX)
     sharp = _recolour(sample_patches(frames, places, wide_px), rng)[IN_ORDER]
     degraded = degrade(sharp, rng)
-    to_degraded = _translation(-0.5) @ np.diag([*[degraded.shape[1] / wide_px] * 2, 1]) @ _translation(0.5)
+    to_degraded = translation(-0.5) @ np.diag([*[degraded.shape[1] / wide_px] * 2, 1]) @ translation(0.5)
     given = sample_patches(degraded, to_degraded @ shake[IN_ORDER], side_px)
     return Example(given, sample_patches(to_uint8(sharp[2:3]), shake[:1], side_px))
-
-
-def _translation(shift_px: Float | float) -> Float:
-    matrix = np.eye(3)
-    matrix[:2, 2] = shift_px
-    return matrix
 
 
 def _steady_motion(rng: Generator, side_px: int, speed_px: float, times: Float) -> Float:
     """Draw affine maps (n, 3, 3) of a patch that moves and deforms at a constant rate; the identity at time 0."""
     rate = np.zeros((3, 3))
     rate[:2] = speed_px * rng.standard_normal((2, 3)) * (DEFORMATION / side_px, DEFORMATION / side_px, 1)
-    return np.asarray(np.eye(3) + times[:, None, None] * rate @ _translation(-side_px / 2))
+    return np.asarray(np.eye(3) + times[:, None, None] * rate @ translation(-side_px / 2))
 
 
 def _recolour(patches: Float32, rng: Generator) -> Float32:

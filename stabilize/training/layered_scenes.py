@@ -5,6 +5,8 @@ Unlike `scenes`, they have many objects, thin structures, holes, plain surfaces,
 
 from __future__ import annotations
 
+from functools import cache, partial
+
 import cv2
 import numpy as np
 import torch
@@ -25,31 +27,27 @@ class Materials:
 
     def __init__(self, shots: Shots | None, seeds: range) -> None:
         """Two thirds of the textures are patches of `shots`, if there are any."""
-        self._shots, self._seeds = shots, seeds
-        self._textures: dict[int, Float32] = {}
-        self._shapes: dict[int, Float32] = {}
+        self._seeds, self._texture, self._shape = seeds, cache(partial(_texture, shots)), cache(_shape)
 
     def texture(self, rng: np.random.Generator) -> Float32:
         """Draw a square gray image with a mean of 0."""
-        seed = self._seeds[rng.integers(len(self._seeds))]
-        if seed not in self._textures:
-            own = np.random.default_rng(seed)
-            texture = _patch(self._shots, own) if self._shots and seed % 3 else _painting(own)
-            self._textures[seed] = texture - texture.mean()
-        return self._textures[seed]
+        return self._texture(rng.choice(self._seeds))
 
     def shape(self, rng: np.random.Generator) -> Float32:
         """Draw an opacity map (SHAPE_PX, SHAPE_PX), from 0 to 1."""
-        seed = self._seeds[rng.integers(len(self._seeds))]
-        if seed not in self._shapes:
-            self._shapes[seed] = _shape(np.random.default_rng(seed))
-        return self._shapes[seed]
+        return self._shape(rng.choice(self._seeds))
 
 
 def split_materials(footage: Footage | None) -> tuple[Materials, Materials]:
     """Return the materials for training and for validation, which share no texture or shape."""
     train, held_out = (footage.train, footage.held_out) if footage else (None, None)
     return Materials(train, TRAINING_SEEDS), Materials(held_out, VALIDATION_SEEDS)
+
+
+def _texture(shots: Shots | None, seed: int) -> Float32:
+    rng = np.random.default_rng(seed)
+    texture = _patch(shots, rng) if shots and seed % 3 else _painting(rng)
+    return texture - texture.mean()
 
 
 def _patch(shots: Shots, rng: np.random.Generator) -> Float32:
@@ -78,8 +76,9 @@ def _fractal(rng: np.random.Generator, side_px: int, slope: float) -> Float:
     return np.asarray(total / total.std())
 
 
-def _shape(rng: np.random.Generator) -> Float32:
+def _shape(seed: int) -> Float32:
     """Return a polygon, a ragged blob with holes, or a bundle of sticks."""
+    rng = np.random.default_rng(seed)
     mask, kind = np.zeros((SHAPE_PX, SHAPE_PX), np.uint8), rng.random()
     if kind < 0.55:
         corners = rng.integers(3, 9)

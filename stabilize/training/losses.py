@@ -11,6 +11,7 @@ from dataclasses import dataclass
 
 import torch
 from torch import Tensor
+from torch.nn import functional
 
 from stabilize.training.cameras import FOCAL
 from stabilize.training.quaternions import conjugate, product, rotate
@@ -90,7 +91,8 @@ def picture(rollout: Rollout) -> Tensor:
     """Penalise visual motion in the output, including the optical flow that rotation does not explain."""
     points = _grid(rollout.turn)
     before = _project(rollout.away_before, points)
-    after = _project(rollout.away, rotate(rollout.real_turn[:, :, None], points) + _flat(rollout.shift))
+    shift = functional.pad(rollout.shift, (0, 1))[:, :, None]
+    after = _project(rollout.away, rotate(rollout.real_turn[:, :, None], points) + shift)
     return 0.1 * ((after - before) / 2).square().sum(-1).mean(-1).clamp(max=1).mean()
 
 
@@ -119,7 +121,7 @@ LOSSES: Mapping[str, Loss] = {
 def corners(turn: Tensor, share: float) -> Tensor:
     """Return the corners (..., 4, 2) of a window scaled by `share` after a rotation; the frame spans -1 to 1."""
     signs = turn.new_tensor([[-1, -1], [1, -1], [1, 1], [-1, 1]]) * turn.new_tensor([1, HALF_HEIGHT]) * share / FOCAL
-    return _project(turn, torch.cat([signs, torch.ones_like(signs[:, :1])], dim=1))
+    return _project(turn, functional.pad(signs, (0, 1), value=1))
 
 
 def _project(turn: Tensor, rays: Tensor) -> Tensor:
@@ -130,9 +132,5 @@ def _project(turn: Tensor, rays: Tensor) -> Tensor:
 
 def _grid(like: Tensor) -> Tensor:
     """Return a grid of rays (12, 3) that covers the frame."""
-    x, y = torch.meshgrid(torch.linspace(-0.8, 0.8, 4), torch.linspace(-0.8, 0.8, 3) * HALF_HEIGHT, indexing="xy")
-    return torch.stack([x.flatten() / FOCAL, y.flatten() / FOCAL, torch.ones(12)], dim=1).to(like)
-
-
-def _flat(shift: Tensor) -> Tensor:
-    return torch.cat([shift, torch.zeros_like(shift[..., :1])], dim=-1)[:, :, None]
+    points = torch.cartesian_prod(torch.linspace(-0.8, 0.8, 4), torch.linspace(-0.8, 0.8, 3) * HALF_HEIGHT)
+    return functional.pad(points / FOCAL, (0, 1), value=1).to(like)

@@ -33,11 +33,18 @@ Draw = Callable[[Scene, Generator, int], Example]
 """draw(scene, rng, side in px)."""
 
 
+def translation(shift_px: Float | float) -> Float:
+    """Return the affine map (3, 3) of a shift (x, y), or of the same shift along both axes."""
+    matrix = np.eye(3)
+    matrix[:2, 2] = shift_px
+    return matrix
+
+
 def random_corner(frames: UInt8, rng: Generator, side_px: int) -> Float:
     """Draw a translation (3, 3) from patch to frame pixels, preferring a position with contrast."""
     tried = rng.integers([max(side - side_px, 0) + 1 for side in frames.shape[1:3]], size=(PLACES_TRIED, 2))
-    top, left = max(tried, key=lambda at: frames[0, at[0] : at[0] + side_px : 4, at[1] : at[1] + side_px : 4, 1].std())
-    return np.array([[1.0, 0, left], [0, 1, top], [0, 0, 1]])
+    corner = max(tried, key=lambda at: frames[0, at[0] : at[0] + side_px : 4, at[1] : at[1] + side_px : 4, 1].std())
+    return translation(corner[::-1])
 
 
 def random_window(frames: UInt8, rng: Generator, side_px: int) -> Float:

@@ -114,12 +114,14 @@ def _read_scenes(job: TrainingJob, read: Callable[..., Footage], note: Say) -> I
     if not job.data:
         raise UsageError(f"{job.net} needs training data: give videos or a dataset")
     found = {source: find_dataset(source) for source in job.data}
+    train: list[Scene] = []
+    held_out: list[Scene] = []
     for source, one in found.items():
         _check_dataset(source, one, stereo=KINDS[job.net].job == "stereo")
         if one:
             note(f"{source}: {one.layout}, {len(one.train)} training scenes, {len(one.held_out)} held out")
-    train = [scene for one in found.values() if one for scene in one.train]
-    held_out = [scene for one in found.values() if one for scene in one.held_out]
+            train += one.train
+            held_out += one.held_out
     if clips := [source for source, one in found.items() if one is None]:
         footage = read(clips, SCENE_FRAMES_MIN)
         train += map(Scene, footage.train)

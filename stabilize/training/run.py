@@ -59,7 +59,10 @@ def train_network(
         require_package("tensorboard", "logging to TensorBoard")
     start = None
     if job.resume:
-        job, start = _resumed(job, warn, explicit)
+        from stabilize.training.checkpoint_file import read_snapshot
+
+        start = read_snapshot(job.output, weights_name(job.net))
+        job = with_stored_options(job, start.options, warn, explicit)
     _check_files(job)  # before PyTorch is imported, which takes seconds
     from stabilize.nets.weights.state_dict import UnusableWeightsError
     from stabilize.training.checkpoint_file import read_weights
@@ -87,14 +90,6 @@ def train_network(
     if start and len(start.log) == len(result.log) and not launched_as().rank:
         warn(f"warning: {job.output}: training had already ended; raise --steps or --minutes, which are totals")
     return task, result
-
-
-def _resumed(job: TrainingJob, warn: Say, explicit: Collection[str]) -> tuple[TrainingJob, Snapshot]:
-    """Read the checkpoint to resume, and complete the job with its options."""
-    from stabilize.training.checkpoint_file import read_snapshot
-
-    start = read_snapshot(job.output, weights_name(job.net))
-    return with_stored_options(job, start.options, warn, explicit), start
 
 
 def _check_files(job: TrainingJob) -> None:

@@ -17,7 +17,6 @@ from functools import partial
 import cv2
 import numpy as np
 import torch
-from cv2.typing import MatLike
 from torch import Tensor, nn
 from torch.nn import functional
 
@@ -38,8 +37,8 @@ from stabilize.training.cameras import log_uniform
 from stabilize.training.flow import level_error
 from stabilize.training.mesh_motion import mesh_flows, residual_shake
 from stabilize.training.photometric import charbonnier
-from stabilize.training.scenes import textures
-from stabilize.training.shots import Footage, Shots, draw_frames
+from stabilize.training.scenes import gray_frames, textures
+from stabilize.training.shots import Footage, Shots
 from stabilize.training.task import HELD_OUT_SEED, Batch, Task
 
 LOSS_WEIGHTS: Mapping[str, float] = {
@@ -115,17 +114,16 @@ def _affine_motion(flows: Float, half_extent: Float) -> Float:
 
 def _textures(shots: Shots, rng: np.random.Generator) -> Float32:
     """Draw six copies of a gray patch, each with its own blur, exposure and noise."""
-    patches = (draw_frames(shots, rng, 1, (TEXTURE_PX, TEXTURE_PX))[0] for _ in range(TEXTURE_TRIES))
-    gray = max((cv2.cvtColor(patch, cv2.COLOR_RGB2GRAY) for patch in patches), key=_detail)
-    gray = np.rot90(gray, int(rng.integers(4))).astype(np.float32, order="C")
+    patches = (gray_frames(shots, rng, 1, TEXTURE_PX)[0] for _ in range(TEXTURE_TRIES))
+    gray = np.rot90(max(patches, key=_detail), int(rng.integers(4))).copy()
     blurred = [cv2.GaussianBlur(gray, (5, 5), x, sigmaY=y) for x, y in 0.1 + rng.exponential(0.25, (PAST + 1, 2))]
     noise = rng.uniform(0, 2) * rng.standard_normal((PAST + 1, *gray.shape), np.float32)
     return np.asarray(np.stack(blurred) * rng.normal(1, 0.02, (PAST + 1, 1, 1)) + noise, np.float32)
 
 
-def _detail(gray: MatLike) -> float:
+def _detail(gray: Float32) -> float:
     """Return the mean gradient in the middle of a texture, where it is rendered."""
-    middle = gray[SIDE_PX // 2 : -SIDE_PX // 2, SIDE_PX // 2 : -SIDE_PX // 2].astype(np.float32)
+    middle = gray[SIDE_PX // 2 : -SIDE_PX // 2, SIDE_PX // 2 : -SIDE_PX // 2]
     return float(sum(np.abs(np.diff(middle, axis=axis)).mean() for axis in (0, 1)))
 
 
