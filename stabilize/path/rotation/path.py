@@ -116,8 +116,7 @@ class RotationPath:
         zoom = (1 - fraction) * self.zoom[before] + fraction * self.zoom[after]
         R_source_virtual = Rotation.from_rotvec(self.camera.orientation[source]).inv() * virtual
         rays = self.correction.rays(output_nodes(self.geometry)[None] / zoom)
-        turn_back = np.broadcast_to(R_source_virtual.as_rotvec(), rays.shape)
-        source_units = self.camera.project(slice(source, source + 1), rotate_rays(turn_back, rays))
+        source_units = self.camera.project(slice(source, source + 1), rotate_rays(R_source_virtual.as_rotvec(), rays))
         return warp_field(finite_points(source_units[0]), self.geometry)
 
 

@@ -14,7 +14,6 @@ import logging
 from collections.abc import Callable
 from dataclasses import dataclass
 from functools import partial
-from itertools import pairwise
 
 import numpy as np
 from numpy.typing import NDArray
@@ -31,6 +30,7 @@ from stabilize.path.parameters import DEFAULT_PARAMETERS, PathParameters
 from stabilize.path.rotation.parameters import RotationParameters
 from stabilize.path.rotation.path import RotationPath
 from stabilize.path.shot_names import describe_shot
+from stabilize.runtime import spool
 from stabilize.runtime.progress import SolverProgress
 from stabilize.settings import AxisStrength, PathConfig
 from stabilize.settings.keyframes import values_at
@@ -80,9 +80,8 @@ class _Shot:
         span = half_span(self.geometry) - SAFETY_UNITS
         back = (self.real.inv() * virtual).as_rotvec()
         out = np.empty(len(zoom))
-        for start in range(0, len(zoom), CHUNK_FRAMES):
-            part = slice(start, start + CHUNK_FRAMES)
-            frames = slice(self.frames.start + start, min(self.frames.start + start + CHUNK_FRAMES, self.frames.stop))
+        for part in spool.chunks(len(zoom), size=CHUNK_FRAMES):
+            frames = slice(self.frames.start + part.start, self.frames.start + part.stop)
             zooms, kind = np.unique(zoom[part], return_inverse=True)  # mostly few, and the rays of a lens take time
             rays = self.correction.rays(border / zooms[:, None, None])[kind]
             source_units = self.camera.project(frames, rotate_rays(back[part, None], rays))
@@ -147,8 +146,9 @@ def solve_rotation(
     )
 
 
-def _towards(real: Rotation, target: Rotation, effort: Float) -> Rotation:
-    return real * Rotation.from_rotvec(effort[:, None] * (real.inv() * target).as_rotvec())
+def _towards(real: Rotation, target: Rotation, fraction: Float) -> Rotation:
+    """Turn by a fraction (n,) of the way to the target, or by one fraction (n, 3) for each axis."""
+    return real * Rotation.from_rotvec(fraction.reshape(len(real), -1) * (real.inv() * target).as_rotvec())
 
 
 def _notes(rotation: CameraRotation, time_s: Float, parameters: RotationParameters) -> tuple[str, ...]:
@@ -174,47 +174,33 @@ def _virtual(shot: _Shot, config: PathConfig, time_s: Float, interval_s: float, 
 
     In between, the smoothing time is shorter. A blend of both ends would keep a fraction of the shake instead.
     """
-    real, still = shot.real, np.ones(len(time_s))
+    real, levelling_effort = shot.real, shot.parameters.levelling_effort
+    matrices = real.as_matrix()
     if config.tripod:
-        weight, target = effort, _target(shot, config, time_s, interval_s, still)
+        weight, mean = effort, np.broadcast_to(matrices.mean(axis=0), matrices.shape)
     else:
-        horizon = (effort - shot.parameters.levelling_effort).clip(0) / (1 - shot.parameters.levelling_effort)
-        weight = (effort / shot.parameters.levelling_effort).clip(0, 1)
-        target = _target(shot, config, time_s, interval_s, horizon)
+        horizon = (effort - levelling_effort).clip(0) / (1 - levelling_effort)
+        weight = (effort / levelling_effort).clip(0, 1)
+        mean = _varying_mean(matrices, horizon * values_at(config.smoothness_s, time_s) / interval_s)
+    smooth = Rotation.from_matrix(nearest_rotations(mean))
+    target = _towards(real, smooth, axis_strengths(config.strength, shot.geometry, time_s))
+    if config.horizon_deg is not None and shot.camera.gravity:
+        limit_rad, error = np.radians(values_at(config.horizon_deg, time_s)), shot.camera.horizon_error
+        error_rad = np.zeros(len(time_s)) if error is None else error.roll_rad[shot.frames]
+        target = target * _levelling(target, limit_rad, error_rad, shot.parameters)
     return _towards(real, target, weight)
 
 
-def _target(shot: _Shot, config: PathConfig, time_s: Float, interval_s: float, horizon: Float) -> Rotation:
-    """Return the smoothed and levelled orientations, regardless of the crop. `horizon` (n,) scales the smoothing."""
-    real = shot.real
-    matrices = real.as_matrix()
-    if config.tripod:
-        smooth = Rotation.from_matrix(nearest_rotations(np.broadcast_to(matrices.mean(axis=0), matrices.shape)))
-    else:
-        smooth = _smooth(matrices, horizon * values_at(config.smoothness_s, time_s) / interval_s)
-    fraction = axis_strengths(config.strength, shot.geometry, time_s)
-    virtual = real * Rotation.from_rotvec(fraction * (real.inv() * smooth).as_rotvec())
-    if config.horizon_deg is None or not shot.camera.gravity:
-        return virtual
-    error = shot.camera.horizon_error
-    error_rad = np.zeros(len(time_s)) if error is None else error.roll_rad[shot.frames]
-    return virtual * _levelling(virtual, np.radians(values_at(config.horizon_deg, time_s)), error_rad, shot.parameters)
-
-
-def _smooth(matrices: Float, sigma: Float) -> Rotation:
-    """Return the chordal Gaussian means of rotation matrices (n, 3, 3) over `sigma` (n,) frames."""
+def _varying_mean(matrices: Float, sigma: Float) -> Float:
+    """Return the Gaussian means of matrices (n, 3, 3) over `sigma` (n,) frames, blended from a few fixed widths."""
     sigma = np.maximum(sigma, SIGMA_FRAMES_MIN)
-    lowest, highest = float(sigma.min()), float(sigma.max())
-    if lowest == highest:
-        return Rotation.from_matrix(nearest_rotations(gaussian_mean(matrices, in_frames(lowest, 1.0))))
-    levels = np.geomspace(lowest, highest, 2 + int(np.log(highest / lowest) / np.log(SIGMA_RATIO)))
+    lowest, highest = sigma.min(), sigma.max()
+    levels = np.unique(np.geomspace(lowest, highest, 2 + int(np.log(highest / lowest) / np.log(SIGMA_RATIO))))
     mean = np.zeros_like(matrices)
-    for lower, upper in pairwise(levels):
-        fraction = (np.log(sigma / lower) / np.log(upper / lower)).clip(0, 1)[:, None, None]
-        start, end = (gaussian_mean(matrices, in_frames(level, 1.0)) for level in (lower, upper))
-        between = ((sigma >= lower) & (sigma <= upper))[:, None, None]
-        mean = np.where(between, (1 - fraction) * start + fraction * end, mean)
-    return Rotation.from_matrix(nearest_rotations(mean))
+    for level in levels:
+        weight = np.interp(np.log(sigma), np.log(levels), levels == level)
+        mean += weight[:, None, None] * gaussian_mean(matrices, in_frames(level, 1.0))
+    return mean
 
 
 def axis_strengths(strength: AxisStrength, geometry: FrameGeometry, time_s: Float) -> Float:
@@ -232,9 +218,8 @@ def _levelling(virtual: Rotation, limit: Float, error: Float, parameters: Rotati
     lean = -up[:, 1] + 1j * up[:, 0]
     quarter_turns = np.round(np.angle(lean.mean()) / (np.pi / 2))
     roll = np.angle(lean * np.exp(-0.5j * np.pi * quarter_turns)) - error
-    up_min, up_full = parameters.levelling_range
-    weight = ((np.abs(lean) - up_min) / (up_full - up_min)).clip(0, 1)
-    return Rotation.from_rotvec(np.column_stack([0 * roll, 0 * roll, weight * (roll - roll.clip(-limit, limit))]))
+    weight = np.interp(np.abs(lean), parameters.levelling_range, (0, 1))
+    return Rotation.from_rotvec(np.outer(weight * (roll - roll.clip(-limit, limit)), (0, 0, 1)))
 
 
 def _turn_into_frame(shot: _Shot, virtual: Callable[[Float], Rotation]) -> Rotation:
