@@ -10,9 +10,9 @@ from dataclasses import replace
 import numpy as np
 
 from stabilize.core import Float
-from stabilize.geometry.crop import CHUNK_FRAMES, border_points
+from stabilize.geometry.crop import CHUNK_FRAMES, border_points, place
 from stabilize.geometry.grid import sample
-from stabilize.geometry.similarity import complex_points, inverse, to_complex
+from stabilize.geometry.similarity import inverse, to_complex, to_real
 from stabilize.geometry.warp import ALIGNED_PX, nodes_for
 from stabilize.path.similarity import SimilarityPath, largest_margin
 from stabilize.runtime import spool
@@ -37,7 +37,6 @@ def _reach(path: SimilarityPath) -> Float:
     reach = np.zeros(2)
     for chunk in spool.chunks(len(path.crop_pose), wobble, size=CHUNK_FRAMES):
         rectified = border - sample(wobble[chunk], border, half_extent)
-        turn, shift = np.moveaxis(inverse(to_complex(path.crop_pose[chunk])), 1, 0)
-        shown = turn[:, None] * complex_points(rectified) + shift[:, None]
-        reach = np.maximum(reach, [np.abs(shown.real).max(), np.abs(shown.imag).max()])
+        shown = place(rectified, to_real(inverse(to_complex(path.crop_pose[chunk]))))
+        reach = np.maximum(reach, np.abs(shown).max(axis=(0, 1)))
     return reach

@@ -11,6 +11,7 @@ from numpy.typing import NDArray
 
 from stabilize.core import Float, StablePath
 from stabilize.geometry.capture_time import intervals_from_shifts
+from stabilize.geometry.crop import edge_middles
 from stabilize.geometry.parameters import CaptureTimeParameters
 from stabilize.geometry.similarity import Complex, compose, inverse
 from stabilize.path.residual import Residual
@@ -148,15 +149,12 @@ def shake_in_runs(runs: list[slice], path: SolvedPath, steps: Complex) -> Shake:
 
 def in_output(shake: Shake, path: SolvedPath) -> Shake:
     """Refer a shake to the long side of the output, which differs from the input's if the output has a margin."""
-    scale = max(path.geometry.half_extent) / output_half_long_side(path)
-    return replace(shake, shift_percent=shake.shift_percent * scale)
+    return replace(shake, shift_percent=shake.shift_percent / output_half_long_side(path))
 
 
 def output_half_long_side(path: SolvedPath) -> float:
     """Return half of the long side of the output, including its margin, in units."""
-    geometry = path.geometry
-    extent = np.array(geometry.half_extent) * (1 + 2 * np.array(path.margin) / (geometry.width, geometry.height))
-    return float(extent.max())
+    return float(edge_middles(path.geometry, path.margin).max())
 
 
 def shake_along(path: SolvedPath) -> tuple[Float, Float]:

@@ -6,7 +6,6 @@ This bounds the memory of one solve. A shot of up to about 110 s is a single win
 from __future__ import annotations
 
 from collections.abc import Callable
-from concurrent.futures import ThreadPoolExecutor
 
 import numpy as np
 
@@ -14,7 +13,7 @@ from stabilize.core import Float
 from stabilize.geometry.frame_rate import REFERENCE_INTERVAL_S, rate_factor
 from stabilize.geometry.smoothing import smoothstep
 from stabilize.runtime import heap
-from stabilize.runtime.parallel import cores
+from stabilize.runtime.parallel import cores, map_in_order
 
 # Distance between the starts of two windows. Larger windows exceed the CPU cache and need more solver iterations.
 WINDOW_FRAMES = 3000
@@ -38,8 +37,7 @@ def map_windows(function: Callable[[slice], Float], windows: list[slice]) -> lis
         heap.trim()  # Return freed memory to the system; otherwise each window would enlarge the process.
         return result
 
-    with ThreadPoolExecutor(max_workers=min(cores(), len(windows))) as pool:
-        return list(pool.map(call, windows))
+    return list(map_in_order(call, windows, cores()))
 
 
 def cross_fade(parts: list[Float]) -> Float:

@@ -131,7 +131,8 @@ def picture_flow(camera: CameraPath, pair: int) -> Float:
     """
     rows, cols = camera.wobble.shape[1:3]
     nodes = node_positions(rows, cols, camera.geometry.half_extent)
-    forward, backward = camera.step[pair : pair + 1], to_real(inverse(to_complex(camera.step[pair : pair + 1])))
+    forward = camera.step[pair : pair + 1]
+    backward = to_real(inverse(to_complex(forward)))
     before, after = (camera.wobble[frame].astype(np.float64) for frame in (pair, pair + 1))
     there = place(nodes - before, forward) + after - nodes
     back = place(nodes - after, backward) + before - nodes

@@ -50,5 +50,5 @@ def _virtual_at(
         return real(np.array([at_s]))[0]
     if times[place] == at_s:
         return virtual[place]
-    ends = [place - 1, place]
-    return Slerp([times[i] for i in ends], Rotation.concatenate([virtual[i] for i in ends]))([at_s])[0]
+    ends = slice(place - 1, place + 1)
+    return Slerp(times[ends], Rotation.concatenate(virtual[ends]))(at_s)

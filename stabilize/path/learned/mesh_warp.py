@@ -136,9 +136,7 @@ def _with_wobble(camera: CameraPath, wobble: Float16) -> CameraPath:
         return sample(wobble[frames], points, extent) - sample(camera.wobble[frames], points, extent)
 
     for pairs in spool.chunks(len(step), wobble, camera.wobble, size=CHUNK_FRAMES):
-        start = nodes + change(pairs, nodes)
-        turn, shift = step[pairs].view(np.complex128).T[..., None]
-        end = (turn * (start @ (1, 1j)) + shift)[..., None].view(np.float64)
+        end = place(nodes + change(pairs, nodes), step[pairs])
         step[pairs] = to_real(nearest_similarity(end - change(slice(pairs.start + 1, pairs.stop + 1), end), nodes)[0])
     return replace(camera, step=step, wobble=wobble)
 

@@ -218,7 +218,8 @@ class Planner:
             limit_weight=(interval_s / control.limit_s) ** 4,
             intended_velocity=intended,
         )
-        planned = (offset - plan_axis(problem)).clip(-np.append(limit, room[1:]), np.append(limit, room[1:]))
+        bound = np.append(limit, room[1:])
+        planned = (offset - plan_axis(problem)).clip(-bound, bound)
         self._offset[axis] = planned[0]
         self._velocity[axis] = (offset[0] - planned[0]) / (prediction.intervals[0] * interval_s) if self._age else 0
         return np.asarray(planned)

@@ -41,14 +41,11 @@ def _free_target(prediction: Prediction, config: PathConfig, parameters: Control
     """Return the target of a crop that may be anywhere in its room, and returns to the centre during moves."""
     assert not isinstance(config.smoothness_s, tuple)
     centre, anywhere = np.zeros(len(prediction.intervals)), np.full(len(prediction.intervals), np.inf)
+    return_s = parameters.tripod_return_s if config.tripod else parameters.return_s * config.smoothness_s
+    target = AxisTarget(centre, centre, anywhere, return_s, parameters.hold_s, parameters.softness_max)
     if config.tripod:
-        held = AxisTarget(
-            centre, centre, anywhere, parameters.tripod_return_s, parameters.hold_s, parameters.softness_max
-        )
-        return replace(held, softness_max=parameters.tripod_softness_max, carry=parameters.tripod_carry)
-    return_s = parameters.return_s * config.smoothness_s
-    free = AxisTarget(centre, centre, anywhere, return_s, parameters.hold_s, parameters.softness_max)
-    return replace(free, follows_intent=True)
+        return replace(target, softness_max=parameters.tripod_softness_max, carry=parameters.tripod_carry)
+    return replace(target, follows_intent=True)
 
 
 def known_level(camera: CameraPath, position: int, config: PathConfig) -> Float | None:

@@ -33,7 +33,7 @@ def with_subject(camera: CameraPath, config: PathConfig, *, parameters: SubjectP
     step, interval_s = camera.step.copy(), camera.timeline.interval_s
     present = _presence(subject, interval_s, parameters)
     for shot in camera.shots:
-        pairs = slice(shot.start, max(shot.stop - 1, shot.start))
+        pairs = slice(shot.start, shot.stop - 1)
         if not present[pairs].any():
             continue
         background, centre = to_complex(camera.step[pairs]), subject.centre[pairs]
