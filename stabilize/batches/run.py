@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from concurrent.futures import Future
 from contextlib import ExitStack
-from dataclasses import dataclass, field, replace
+from dataclasses import dataclass, field
 from functools import partial
 from pathlib import Path
 from queue import SimpleQueue
@@ -23,7 +23,6 @@ from stabilize.errors import ClusterError, OutputError, StabilizeError, UsageErr
 from stabilize.files.collisions import File, check_distinct
 from stabilize.files.images import is_pattern
 from stabilize.files.writing import check_target, write_text
-from stabilize.notes.note import Note, as_notes, merge_notes
 from stabilize.pipeline.networks import download_motion_weights, download_render_weights
 from stabilize.reporting.report import Report
 from stabilize.reporting.summary import verdict
@@ -246,16 +245,9 @@ def _handle_event(event: Event, ledger: Ledger, running: Running, progress: Clip
     clip, error = running.pop(event), event.exception()
     # A worker that was lost too often, or one that has another version
     outcome = event.result() if error is None else JobResult("failed", None, f"{clip.job.source}: {error}")
-    if outcome.report is not None and clip.job.notes:
-        outcome = outcome._replace(report=_with_notes(outcome.report, clip.job.notes))
     report = None if outcome.report is None else outcome.report.record()
     summary = "" if outcome.report is None else verdict(outcome.report)
     facts = {"seconds": outcome.seconds, "verdict": summary, "report": report, "error": outcome.error}
     usage: dict[str, Any] = {"peak_memory_bytes": outcome.peak_memory_bytes, "resumed": outcome.resumed}
     ledger.write(clip.job, clip.key, outcome.status, **facts, **usage, footage=clip.footage)
     return Result(clip.job, outcome.status, outcome.seconds, outcome.report, summary, outcome.error, **usage)
-
-
-def _with_notes(report: Report, notes: Sequence[Note]) -> Report:
-    all_notes = as_notes((*notes, *(report.notes or report.warnings)))
-    return replace(report, notes=all_notes, warnings=merge_notes(all_notes))

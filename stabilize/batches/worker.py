@@ -15,7 +15,6 @@ from concurrent.futures import wait
 from contextlib import ExitStack
 from dataclasses import replace
 from functools import partial
-from pathlib import Path
 from typing import Literal, NamedTuple
 
 from stabilize.batches.idle_processes import IdleProcesses
@@ -26,6 +25,7 @@ from stabilize.files import check_target
 from stabilize.files.images import sequence_at
 from stabilize.files.leftovers import remove_abandoned, remove_own, temporary_folder
 from stabilize.files.writing import before_rename
+from stabilize.notes.note import as_notes, merge_notes
 from stabilize.reporting.report import Report
 from stabilize.runtime import heap, signals
 from stabilize.runtime.child import send_event
@@ -157,24 +157,20 @@ def _stabilize(job: Job, progress: StageProgress) -> Report:
     if matches_receipt(job.target):  # a cluster repeats the job of a worker that was lost before it could report
         job = allow_overwrite(job)
 
-    def write(source: Path) -> Report:
+    video, notes, parent = job.source, job.notes, job.target.absolute().parent
+    with file_errors(), ExitStack() as stack:
+        if images := sequence_at(job.source):
+            from stabilize.video.image_sequence import sequence_warnings, write_sequence_video
+
+            video = stack.enter_context(temporary_folder(parent)) / f"{images.stem}.mov"
+            write_sequence_video(images, job.config.decode.fps, video)
+            notes += sequence_warnings(images)
+        elif job.later_chapters:
+            from stabilize.video.chapters.joining import join
+
+            check_target(job.target, job.videos, job.config.encode.overwrite)  # before the chapters are copied
+            video = stack.enter_context(join(job.videos, parent, progress=progress))
         with before_rename(job.target, partial(write_receipt, job.target)):
-            return stabilize_video(source, job.target, job.config, progress, job.gyro)
-
-    with file_errors():
-        images = sequence_at(job.source)
-    if images:
-        from stabilize.video.image_sequence import sequence_warnings, write_sequence_video
-
-        with file_errors(), temporary_folder(job.target.absolute().parent) as folder:
-            write_sequence_video(images, job.config.decode.fps, folder / f"{images.stem}.mov")
-            report = write(folder / f"{images.stem}.mov")
-        return replace(report, source=str(job.source), warnings=(*sequence_warnings(images), *report.warnings))
-    if not job.later_chapters:
-        return write(job.source)
-    from stabilize.video.chapters.joining import join
-
-    with file_errors():  # before the chapters are copied
-        check_target(job.target, job.videos, job.config.encode.overwrite)
-    with join(job.videos, job.target.absolute().parent, progress=progress) as video:
-        return write(video)
+            report = stabilize_video(video, job.target, job.config, progress, job.gyro)
+    notes, source = as_notes((*notes, *report.notes)), str(job.source) if images else report.source
+    return replace(report, source=source, notes=notes, warnings=merge_notes(notes))

@@ -162,7 +162,7 @@ def _with_absolute_paths(job: Job) -> Job:
     gyro = None if job.gyro is None else _absolute(job.gyro)
     config = with_absolute_files(job.config)
     source, *later = map(_absolute, job.videos)
-    return Job(source, _absolute(job.target), config, gyro, tuple(later))
+    return Job(source, _absolute(job.target), config, gyro, tuple(later), notes=job.notes)
 
 
 def _absolute(path: Path) -> Path:
