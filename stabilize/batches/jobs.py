@@ -222,9 +222,10 @@ def _jobs(source: Path, folder: Path, config: Config, home: Path | None, note: N
     if source.suffix.lower() == LIST_SUFFIX:
         yield from _listed(source, folder, config, home, note)
     elif os.path.isdir(source):  # (Path's own raises OSError where a name is too long)
-        videos = _without_results(source, list(_videos(source, folder)), note)
+        folders = list(_folders(source, folder))
+        videos = _without_results(source, [video for here in folders for video in videos_in(here)], note)
         # Beside videos, numbered images are usually photos.
-        for video in videos or filter(is_sequence_folder, _folders(source, folder)):
+        for video in videos or filter(is_sequence_folder, folders):
             yield Job(video, _target(video, home or source, folder, config), config)
     elif os.path.exists(source) or is_pattern(source):
         yield Job(source, _target(source, home or source.parent, folder, config), config)
@@ -232,11 +233,10 @@ def _jobs(source: Path, folder: Path, config: Config, home: Path | None, note: N
         raise InputError(f"{source}: no such file or folder")
 
 
-def _videos(root: Path, without: Path) -> Iterator[Path]:
-    """Yield the videos in all `_folders`."""
-    for here in _folders(root, without):
-        named = (file for file in folder_entries(here) if file.suffix.lower() in VIDEO_SUFFIXES)
-        yield from (file for file in named if not file.name.startswith(".") and not os.path.isdir(file))
+def videos_in(folder: Path) -> list[Path]:
+    """Return the videos directly in a folder, in order, except hidden ones."""
+    named = (file for file in folder_entries(folder) if file.suffix.lower() in VIDEO_SUFFIXES)
+    return [file for file in named if not file.name.startswith(".") and not os.path.isdir(file)]
 
 
 def _folders(root: Path, without: Path) -> Iterator[Path]:
@@ -246,7 +246,7 @@ def _folders(root: Path, without: Path) -> Iterator[Path]:
         if LEDGER in names and here != root:
             folders.clear()
             continue
-        folders[:] = sorted(f for f in folders if not f.startswith(".") and not _same(here / f, without))
+        folders[:] = sorted(f for f in folders if not f.startswith(".") and (here / f).resolve() != without.resolve())
         yield here
 
 
@@ -257,10 +257,6 @@ def _without_results(root: Path, videos: list[Path], note: NoteCallback | None) 
     if dataset and skipped and note:
         note(notes.dataset_videos_skipped(root, dataset.name, len(skipped), min(skipped).relative_to(root)))
     return [video for video in videos if video not in skipped]
-
-
-def _same(one: Path, other: Path) -> bool:
-    return one.resolve() == other.resolve()
 
 
 def _target(video: Path, home: Path, folder: Path, config: Config) -> Path:

@@ -46,18 +46,18 @@ class Ledger:
         self._file = file
         self._folder = folder
         file.seek(0)
-        records = [record for line in file if (record := _parse_record(line))]
+        lines = file.readlines()
+        records = [record for line in lines if (record := _parse_record(line))]
         self._last = {record["target"]: record for record in records}
         self._finished = {record["target"]: record for record in records if record["status"] == DONE}
-        if file.tell() and not _ends_with_newline(file):
+        if lines and not lines[-1].endswith(b"\n"):
             file.write(b"\n")
         for name in list(self._last):
             self._recover(name)
 
     def records(self) -> list[dict[str, Any]]:
         """Return the last record of each clip, except for finished clips whose output was removed."""
-        done = {name for name, record in self._last.items() if record["status"] == DONE}
-        return [record for name, record in self._last.items() if name not in done or (self._folder / name).exists()]
+        return [one for name, one in self._last.items() if one["status"] != DONE or (self._folder / name).exists()]
 
     def _name(self, job: Job) -> str:
         return output_name(job.target, self._folder)
@@ -138,11 +138,6 @@ def _parse_record(line: bytes) -> dict[str, Any] | None:
         return record if known and complete and isinstance(record["time_s"], float) else None
     except (ValueError, TypeError, KeyError, msgspec.ValidationError):
         return None
-
-
-def _ends_with_newline(file: BinaryIO) -> bool:
-    file.seek(-1, os.SEEK_END)
-    return file.read(1) == b"\n"
 
 
 @contextmanager

@@ -63,16 +63,12 @@ def search_warnings(sources: Sequence[Path], chapters: Sequence[Path], quiet: bo
 
 def _expand(source: Path) -> list[Path]:
     """Return a file itself, or the videos directly in a folder if they can be one recording."""
-    from stabilize.batches.jobs import VIDEO_SUFFIXES
+    from stabilize.batches.jobs import videos_in
     from stabilize.video.chapters.detection import continues, describe_break, is_same_series, name_order
 
     if not os.path.isdir(source):
         return [source]
-    names = sorted(next(os.walk(source), ("", [], []))[2])
-    videos = (
-        source / name for name in names if not name.startswith(".") and Path(name).suffix.lower() in VIDEO_SUFFIXES
-    )
-    files = sorted((file for file in videos if not file.stem.endswith(OUTPUT_STEMS)), key=name_order)
+    files = sorted((file for file in videos_in(source) if not file.stem.endswith(OUTPUT_STEMS)), key=name_order)
     if not files:
         raise InputError(f"{source}: no videos in this folder; give the folder that holds the chapters")
     for first, second in pairwise(files):
