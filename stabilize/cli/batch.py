@@ -15,12 +15,11 @@ import typer
 from stabilize.cli.arguments import Json, Overwrite, Quiet, Scheduler
 from stabilize.cli.capabilities import suggest_kernels
 from stabilize.cli.options import Choices, with_settings_options
-from stabilize.cli.progress import download_message, on_terminal, progress, resume_message
+from stabilize.cli.progress import announce, bar_display, on_terminal, progress
 from stabilize.cli.tune import Browser, Port, check_libraries, tune_batch
 from stabilize.errors import StabilizeError, UsageError
 from stabilize.notes import files as notes
 from stabilize.notes.note import as_notes
-from stabilize.runtime.progress import DOWNLOAD, RESUME
 from stabilize.runtime.signals import Interrupted
 from stabilize.terminal.printing import complain, say, say_json
 from stabilize.text.escaping import clean
@@ -37,13 +36,11 @@ INPUT_LOSSES = ("sequence_gaps", "unused_images")  # the kinds of warning that a
 DEFAULT_FOLDER = "stabilized"
 Sources = Annotated[
     list[Path] | None,
-    typer.Argument(metavar="SRC...", help="Videos, folders (recursive) or clip lists (.csv).", show_default=False),
+    typer.Argument(metavar="SRC...", help="Videos, folders (recursive) or clip lists (.csv)."),
 ]
 Folder = Annotated[
     Path | None,
-    typer.Option(
-        "--output", "-o", metavar="FOLDER", help=f"Output folder (default: {DEFAULT_FOLDER}).", show_default=False
-    ),
+    typer.Option("--output", "-o", metavar="FOLDER", help=f"Output folder (default: {DEFAULT_FOLDER})."),
 ]
 AtOnce = Annotated[
     int | None,
@@ -60,16 +57,12 @@ MaxMemory = Annotated[
         metavar="GB",
         min=0.1,
         help="Memory limit for all parallel clips together (default: most of the RAM).",
-        show_default=False,
     ),
 ]
 Logs = Annotated[
     Path | None,
     typer.Option(
-        "--logs",
-        metavar="FOLDER",
-        help="Folder of gyro logs; each clip gets the log that matches its motion.",
-        show_default=False,
+        "--logs", metavar="FOLDER", help="Folder of gyro logs; each clip gets the log that matches its motion."
     ),
 ]
 Watch = Annotated[bool, typer.Option("--watch", help="Keep watching the folders and process new clips, until Ctrl-C.")]
@@ -229,11 +222,7 @@ def _steady(jobs: list[Job], output: Path, quiet: bool, as_json: bool, logs: Pat
     with _resume_note(jobs), _progress(len(jobs), shown) as (step, clip_done):
 
         def report(job: Job, stage: str, done: int, total: int) -> None:
-            if stage.startswith(RESUME) and shown:
-                complain(f"{job.source}: {resume_message(stage, done, total)}")
-            elif stage.startswith(DOWNLOAD) and done == total == 0 and shown:
-                complain(download_message(stage))
-            elif step:
+            if shown and not announce(stage, done, total, f"{job.source}: ") and step:
                 step(job, stage, done, total)
 
         for result in run_batch(jobs, output, progress=report, **limits):
@@ -318,12 +307,8 @@ def _progress(clips: int, shown: bool) -> Iterator[tuple[ClipProgress | None, Ca
     if not (shown and on_terminal()):
         yield None, lambda _: None
         return
-    from rich.console import Console
-    from rich.progress import BarColumn, MofNCompleteColumn, Progress, TextColumn, TimeRemainingColumn
-
-    columns = (TextColumn("{task.description}", markup=False), BarColumn(), MofNCompleteColumn(), TimeRemainingColumn())
     bars: dict[Path, TaskID] = {}
-    with Progress(*columns, console=Console(stderr=True), refresh_per_second=5, transient=True) as display:
+    with bar_display("{task.description}") as display:
         overall = display.add_task("clips", total=clips)
 
         def step(job: Job, stage: str, done: int, total: int) -> None:

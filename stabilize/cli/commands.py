@@ -28,6 +28,7 @@ from stabilize.cli.arguments import (
 from stabilize.cli.capabilities import suggest_kernels
 from stabilize.cli.inputs import base_name, find_sequence, source_files, video_file
 from stabilize.cli.options import Choices, with_settings_options
+from stabilize.cli.progress import progress
 from stabilize.errors import UsageError, file_errors
 from stabilize.files import check_files
 from stabilize.runtime.parallel import prepare_process
@@ -54,7 +55,6 @@ def analyse(
     with file_errors():
         check_files([choices.file, *source_files(source, pictures, config)], [target], overwrite)
     opened = context.with_resource(video_file(source, pictures, target, config))
-    from stabilize.cli.progress import progress
     from stabilize.cli.summary import show_motion
     from stabilize.pipeline.analysis import measure
     from stabilize.pipeline.networks import motion_weights, substitution_notes
@@ -92,7 +92,6 @@ def solve(
     config = choices.resolve()
     if motion is None:
         raise UsageError("the motion file is missing (MOTION); `stabilize analyze` writes one")
-    from stabilize.cli.progress import progress
     from stabilize.cli.summary import show_path
     from stabilize.pipeline import solve_motion
     from stabilize.pipeline.networks import solver_weights

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from stabilize.cli.progress import duration
+from stabilize.cli.progress import duration, progress
 from stabilize.terminal.printing import complain
 
 if TYPE_CHECKING:
@@ -38,7 +38,6 @@ def _say_slow_encoder(plan: RunPlan) -> None:
 
 
 def _say_network_costs(plan: RunPlan) -> None:
-    from stabilize.cli.progress import progress
     from stabilize.pipeline.networks import download_render_weights
     from stabilize.rendering.network_costs import network_costs
 

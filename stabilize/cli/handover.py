@@ -36,7 +36,6 @@ Outputs = Annotated[
         help="File to write; can be repeated. The extension selects the format: .mlt (Shotcut, Kdenlive), .nk (Nuke), "
         ".jsx (After Effects), .py (Blender), .otio (OpenTimelineIO), .gyroflow or .gcsv (Gyroflow), .trf (vid.stab), "
         ".csv or .json (camera path), .tum (3-D camera trajectory), NAME.%04d.exr or .png (STmaps).",
-        show_default=False,
     ),
 ]
 Inverse = Annotated[bool, typer.Option("--inverse", help="Write STmaps that restore the original camera motion.")]
@@ -47,7 +46,6 @@ Trf = Annotated[
         metavar="text|binary",
         case_sensitive=False,
         help="Write the measured motion to the .trf, as vidstabdetect does, instead of the corrections.",
-        show_default=False,
     ),
 ]
 
@@ -78,7 +76,6 @@ def handover(
     from stabilize.handover.footage import Footage
     from stabilize.handover.formats import ExportRequest, check_export, export_files, whole_frame_targets
     from stabilize.notes.note import notes_json
-    from stabilize.notes.path import without_suggestions
     from stabilize.pipeline.source import select_video
     from stabilize.storage.input_files import run_inputs
 
@@ -99,7 +96,7 @@ def handover(
         return
     for result in () if quiet else results:
         _show_result(result)
-    show_warnings(without_suggestions(footage.notes) if quiet else footage.notes)
+    show_warnings(footage.notes, quiet)
 
 
 def _show_result(result: ExportResult) -> None:

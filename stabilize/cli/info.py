@@ -54,10 +54,10 @@ def plan(source: Source, target: Path, config: Config, frame_numbers: Sequence[i
     elif config.render.no_enlarge and run.border == "crop":
         output = replace(output, warnings=(*output.warnings, output_notes.smaller_than_shown()))
     tracks = tuple(check_tracks(output.info, output.container))
-    if info.video.projection is not None:  # presets and overlays concern the crop of flat video
-        return Plan(info, output, tracks, camera=camera_facts(info, config.gyro))
-    overlays = tuple(detected_overlays(info))
-    return Plan(info, output, tracks, proposed_preset(info, overlays), camera_facts(info, config.gyro), overlays)
+    is_flat = info.video.projection is None  # presets and overlays concern the crop of flat video
+    overlays = tuple(detected_overlays(info)) if is_flat else ()
+    preset = proposed_preset(info, overlays) if is_flat else None
+    return Plan(info, output, tracks, preset, camera_facts(info, config.gyro), overlays)
 
 
 def as_dict(plan: Plan) -> dict[str, Any]:

@@ -13,6 +13,7 @@ from stabilize.errors import file_errors
 from stabilize.files import local_file
 from stabilize.files.collisions import STDIN, File
 from stabilize.files.leftovers import temporary_folder
+from stabilize.files.reading import PathLike
 
 if TYPE_CHECKING:
     from stabilize.files.images import ImageSequence
@@ -69,7 +70,9 @@ def base_name(source: Path, pictures: ImageSequence | None) -> Path:
     return place.with_suffix(".mp4") if os.path.isdir(source) else place / f"{pictures.stem}.mp4"
 
 
-def source_files(source: Path, pictures: ImageSequence | None, config: Config, gyro: Path | None = None) -> list[File]:
+def source_files(
+    source: Path, pictures: ImageSequence | None, config: Config, gyro: PathLike | None = None
+) -> list[File]:
     """Return all files that are read for a video, an image sequence or standard input."""
     from stabilize.storage.input_files import run_inputs
 

@@ -76,7 +76,6 @@ def inspect(
     from stabilize.inspection.request import InspectionRequest
     from stabilize.inspection.run import write_inspection
     from stabilize.notes.note import notes_json
-    from stabilize.notes.path import without_suggestions
     from stabilize.pipeline.request import Request
 
     sequence = find_sequence([source])
@@ -103,4 +102,4 @@ def inspect(
         say(f"{result.target}: {', '.join(result.panels)} {extent}")
         if save_flow is not None:
             say(f"{save_flow}: {result.flow_files} .flo {'file' if result.flow_files == 1 else 'files'} written")
-    show_warnings(without_suggestions(notes) if quiet else notes)
+    show_warnings(notes, quiet)

@@ -6,16 +6,15 @@ import os
 import sys
 import time
 from collections.abc import Callable, Iterator
-from contextlib import contextmanager
+from contextlib import contextmanager, nullcontext
 from typing import TYPE_CHECKING
 
-from stabilize.runtime.progress import DOWNLOAD, RESUME
+from stabilize.runtime.progress import DOWNLOAD, RESUME, StageProgress
 from stabilize.terminal.printing import complain
 
 if TYPE_CHECKING:
-    from rich.progress import TaskID
+    from rich.progress import Progress, TaskID
 
-    from stabilize.runtime.progress import StageProgress
 
 LINE_INTERVAL_S = 5.0
 
@@ -25,30 +24,28 @@ def progress(shown: bool, unit: str = "frames") -> Iterator[StageProgress | None
     """A callback for the stages, None if no progress is shown. It counts in `unit`."""
     if not shown:
         yield None
-    elif on_terminal():
-        with bar(unit) as report:
-            yield _announcing(report)
+        return
+    with bar(unit) if on_terminal() else nullcontext(Lines(unit=unit)) as report:
+
+        def step(stage: str, done: int, total: int) -> None:
+            if not announce(stage, done, total):
+                report(stage, done, total)
+
+        yield step
+
+
+def announce(stage: str, done: int, total: int, prefix: str = "") -> bool:
+    """Print a line that stays if a progress call resumes a run or starts a download, and return whether it does.
+
+    `prefix` names the run that resumes.
+    """
+    if stage.startswith(RESUME):
+        complain(prefix + resume_message(stage, done, total))
+    elif stage.startswith(DOWNLOAD) and done == total == 0:
+        complain(f"downloading the weights {stage.removeprefix(DOWNLOAD)}")
     else:
-        yield _announcing(Lines(unit=unit))
-
-
-def _announcing(report: StageProgress) -> StageProgress:
-    """Add a line that stays, where a run resumes or starts a download."""
-
-    def announce(stage: str, done: int, total: int) -> None:
-        if stage.startswith(RESUME):
-            complain(resume_message(stage, done, total))
-        elif stage.startswith(DOWNLOAD) and done == total == 0:
-            complain(download_message(stage))
-        else:
-            report(stage, done, total)
-
-    return announce
-
-
-def download_message(stage: str) -> str:
-    """Return the line for the first progress call of a stage that starts with DOWNLOAD."""
-    return f"downloading the weights {stage.removeprefix(DOWNLOAD)}"
+        return False
+    return True
 
 
 def resume_message(stage: str, done: int, total: int) -> str:
@@ -63,16 +60,28 @@ def on_terminal() -> bool:
     return sys.stderr.isatty() and os.environ.get("TERM") != "dumb"
 
 
-@contextmanager
-def bar(unit: str) -> Iterator[StageProgress]:
-    """One bar per stage, with the speed and the remaining time."""
+def bar_display(label: str, *details: str) -> Progress:
+    """Return a display of bars that vanishes at its end. The arguments are format strings of a `task` of rich."""
     from rich.console import Console
     from rich.progress import BarColumn, MofNCompleteColumn, Progress, TextColumn, TimeRemainingColumn
 
-    speed = TextColumn("{task.fields[speed]}", justify="right")
-    columns = (TextColumn("{task.description:<8}"), BarColumn(), MofNCompleteColumn(), speed, TimeRemainingColumn())
+    return Progress(
+        TextColumn(label, markup=False),
+        BarColumn(),
+        MofNCompleteColumn(),
+        *(TextColumn(detail, justify="right") for detail in details),
+        TimeRemainingColumn(),
+        console=Console(stderr=True),
+        refresh_per_second=5,
+        transient=True,
+    )
+
+
+@contextmanager
+def bar(unit: str) -> Iterator[StageProgress]:
+    """One bar per stage, with the speed and the remaining time."""
     tasks: dict[str, TaskID] = {}
-    with Progress(*columns, console=Console(stderr=True), refresh_per_second=5, transient=True) as shown:
+    with bar_display("{task.description:<8}", "{task.fields[speed]}") as shown:
 
         def report(stage: str, done: int, total: int) -> None:
             if stage not in tasks:

@@ -30,7 +30,7 @@ from stabilize.cli.chapters import Join, find_chapters, joined_video, search_war
 from stabilize.cli.forecast import say_forecast
 from stabilize.cli.inputs import PIPE, Input, base_name, describe, find_sequence, source_files, video_file
 from stabilize.cli.options import Choices, with_settings_options
-from stabilize.cli.progress import duration
+from stabilize.cli.progress import duration, progress
 from stabilize.errors import InputError, UsageError, file_errors
 from stabilize.files.collisions import File
 from stabilize.files.leftovers import temporary_folder
@@ -100,21 +100,28 @@ def run(
     """Stabilise a video, keeping its audio, subtitles and metadata where possible. Rolling shutter (jello) is
     corrected. With a gyro log, OIS is modelled too.
     """
-    config = choices.resolve()
+    config, sources, silent = choices.resolve(), sources or [], quiet or as_json
     source = require_video(sources[0] if sources else None)
-    silent = quiet or as_json
-    chapters = find_chapters(sources or [], silent) if join else []
-    warnings = search_warnings(sources or [], chapters, silent) if join else ()
-    source, pictures = (chapters[0], None) if join else (source, find_sequence(sources or []))
+    chapters = find_chapters(sources, silent) if join else []
+    warnings = search_warnings(sources, chapters, silent) if join else ()
+    source, pictures = (chapters[0], None) if join else (source, find_sequence(sources))
     from stabilize.pipeline.plan import plan_run
     from stabilize.pipeline.request import Request
 
-    target = None if output is None else Path(output)
-    request = Request(target, gyro=gyro, mask=mask, compare=compare, workers=workers, scheduler=scheduler)
-    request = replace(request, cached=cached, preview=preview is not None, local_workers=scheduler is None)
-    request = replace(request, named=choices.named)
-    if not join and pictures is None and (len(sources or ()) > 1 or os.path.isdir(source)):
-        _run_several(sources or [], config, request, choices.file, quiet=quiet, as_json=as_json)
+    request = Request(
+        None if output is None else Path(output),
+        gyro=gyro,
+        mask=mask,
+        compare=compare,
+        workers=workers,
+        scheduler=scheduler,
+        cached=cached,
+        preview=preview is not None,
+        named=choices.named,
+        local_workers=scheduler is None,
+    )
+    if not join and pictures is None and (len(sources) > 1 or os.path.isdir(source)):
+        _run_several(sources, config, request, choices.file, quiet=quiet, as_json=as_json)
         return
     if not names_file(output):
         name = output_file(output, _default_output(source, pictures, config, request))
@@ -154,9 +161,8 @@ def open_source(
     check_rules(config if pictures else with_output_rate(config), request)
     if str(source) != PIPE:
         base_name(source, pictures)  # a missing video is reported before anything about the outputs
-    gyro = None if request.gyro is None else Path(request.gyro)
     others = [*others, *(file for chapter in chapters[1:] for file in source_files(chapter, None, config))]
-    check_outputs([*others, *source_files(source, pictures, config, gyro)], request, config.encode.overwrite)
+    check_outputs([*others, *source_files(source, pictures, config, request.gyro)], request, config.encode.overwrite)
     for line in () if pictures is None or quiet else describe(pictures, config):
         complain(line)
     prepare_process()
@@ -182,7 +188,6 @@ def write_clip(
 
     `motion` or `solution` is a saved one. `source` names the input in the report, in place of a temporary file.
     """
-    from stabilize.cli.progress import progress
     from stabilize.cli.summary import show_report
     from stabilize.pipeline.clip import Clip
 

@@ -7,17 +7,17 @@ from collections.abc import Iterable
 from contextlib import nullcontext, redirect_stdout
 from dataclasses import asdict
 from pathlib import Path
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING
 
 from stabilize.cli.inputs import PIPE
 from stabilize.cli.text import say_table
+from stabilize.core import Motion, PairStatus
 from stabilize.notes.note import as_notes, merge_notes, notes_json
 from stabilize.notes.path import without_suggestions
 from stabilize.reporting.summary import evidence_rows, frames_text, verdict
 from stabilize.terminal.printing import complain, say, say_json
 
 if TYPE_CHECKING:
-    from stabilize.core import Motion
     from stabilize.reporting.report import Report
     from stabilize.reporting.solution import Solution
 
@@ -38,17 +38,18 @@ def show_report(report: Report, quiet: bool, as_json: bool) -> None:
     with redirect_stdout(sys.stderr) if report.target == PIPE else nullcontext():
         if as_json:
             say_json({"verdict": summary} | report.record())
-        elif quiet or report.target == PIPE:
-            if not quiet:
-                say(f"stabilize: {summary}")
-            show_warnings(without_suggestions(report.notes or report.warnings) if quiet else report.warnings)
+        elif quiet:
+            show_warnings(report.notes or report.warnings, quiet)
+        elif report.target == PIPE:
+            say(f"stabilize: {summary}")
+            show_warnings(report.warnings)
         else:
             say_table(report.target, _rows(report, summary))
 
 
-def show_warnings(warnings: Iterable[str]) -> None:
-    """Print warnings and notes on stderr."""
-    for label, text in warning_rows(warnings):
+def show_warnings(warnings: Iterable[str], quiet: bool = False) -> None:
+    """Print warnings and notes on stderr; with `quiet`, without the options that they only suggest."""
+    for label, text in warning_rows(without_suggestions(warnings) if quiet else warnings):
         complain(f"{label}: {text}")
 
 
@@ -70,31 +71,27 @@ def show_motion(  # noqa: PLR0917
     """Print the summary of an analysis."""
     from stabilize.reporting.analysis import analysis_rows, summarize_analysis  # imported late: `run` does not need it
 
-    facts = _motion_facts(motion, source, target) | {"weights": list(weights)} | notes_json(warnings)
+    statuses = motion.status.tolist()
+    pairs = {status.name.lower(): statuses.count(status) for status in PairStatus if status in statuses}
+    frames, shots = len(motion.timeline), len(motion.shots)
     if as_json:
-        say_json(facts | asdict(summarize_analysis(motion)))
+        facts = {
+            "source": source,
+            "target": target,
+            "frames": frames,
+            "shots": shots,
+            "unmeasured": motion.unmeasured,
+            "pairs": pairs,
+            "weights": weights,
+        }
+        say_json(facts | notes_json(warnings) | asdict(summarize_analysis(motion)))
     elif quiet:
         show_warnings(warnings)
     else:
-        rows = [("frames", frames_text(facts["frames"], facts["shots"], facts["unmeasured"]))]
-        rows += [("frame pairs", ", ".join(f"{count} {PAIR_LABELS[name]}" for name, count in facts["pairs"].items()))]
+        rows = [("frames", frames_text(frames, shots, motion.unmeasured))]
+        rows += [("frame pairs", ", ".join(f"{count} {PAIR_LABELS[name]}" for name, count in pairs.items()))]
         rows += analysis_rows(summarize_analysis(motion))
         say_table(str(target), rows + _weights_rows(weights) + warning_rows(warnings))
-
-
-def _motion_facts(motion: Motion, source: Path, target: Path) -> dict[str, Any]:
-    from stabilize.core import PairStatus
-
-    statuses = motion.status.tolist()
-    pairs = {status.name.lower(): statuses.count(status) for status in PairStatus if status in statuses}
-    return {
-        "source": str(source),
-        "target": str(target),
-        "frames": len(motion.timeline),
-        "shots": len(motion.shots),
-        "unmeasured": motion.unmeasured,
-        "pairs": pairs,
-    }
 
 
 def show_path(
@@ -109,7 +106,7 @@ def show_path(
         facts = summary | counts | {"margin": path.margin} | facts
         say_json(facts | {"weights": list(weights), "seconds": solution.seconds} | notes_json(evidence.notes))
     elif quiet:
-        show_warnings(without_suggestions(evidence.notes))
+        show_warnings(evidence.notes, quiet)
     else:
         rows = [*evidence_rows(evidence, verdict(evidence), **counts), *_margin_rows(path.margin)]
         rows += [*_weights_rows(weights), ("seconds", seconds_line(solution.seconds, counts["frames"]))]

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Iterable, Sequence
 from math import ceil
 
 from stabilize.notes.note import Note, TimeRanges, as_notes, describe_ranges
@@ -18,7 +18,7 @@ AT_LIMIT_FRAMES = 0.5  # fraction of the frames at the crop limit from which the
 MAX_CROP_FACTOR, MAX_CROP_LEAST, MAX_CROP_MOST = 1.5, 0.1, 0.6  # of the next crop limit to try
 
 
-def without_suggestions(messages: Sequence[str]) -> list[Note]:
+def without_suggestions(messages: Iterable[str]) -> list[Note]:
     """Return the messages that report something, without the options that they only suggest."""
     return [
         Note(note.kind, note.severity, note.text, None, note.ranges_s) if note.kind in WITH_SUGGESTION else note
