@@ -5,7 +5,7 @@ from __future__ import annotations
 import os
 from difflib import get_close_matches
 from functools import cache
-from importlib.util import find_spec
+from importlib import import_module
 from itertools import pairwise
 from typing import Annotated, Any
 
@@ -32,10 +32,10 @@ class LazyGroup(Group):
     """A group that lists `COMMANDS` without importing them."""
 
     def list_commands(self, ctx: Any) -> list[str]:
-        return [name for name in NAMES if _exists(name)]
+        return list(NAMES)
 
     def get_command(self, ctx: Any, cmd_name: str) -> Any:
-        if _exists(cmd_name):
+        if cmd_name in NAMES:
             return Command(cmd_name, help=COMMANDS[NAMES[cmd_name]].summary, hidden=cmd_name not in COMMANDS)
         return None
 
@@ -47,10 +47,10 @@ class LazyGroup(Group):
     def resolve_command(self, ctx: Any, args: list[str]) -> Any:
         if args[:1] == ["export"] and _names_video(args):  # `export` itself takes a network
             args = ["handover", *args[1:]]
-        if args and _exists(args[0]):
+        if args and args[0] in NAMES:
             return args[0], _load(args[0]), args[1:]
         if args and not args[0].startswith("-"):
-            ctx.fail(f"no such command: {args[0]}{_suggestion(args[0], self.list_commands(ctx))}")
+            ctx.fail(f"no such command: {args[0]}{_suggestion(args[0])}")
         return super().resolve_command(ctx, args)
 
 
@@ -65,22 +65,16 @@ def _names_video(words: list[str]) -> bool:
     return bool(suffixes & VIDEO_SUFFIXES)
 
 
-def _suggestion(word: str, names: list[str]) -> str:
+def _suggestion(word: str) -> str:
     """For an unknown command: a similar one, or `run` if it is the name of a file."""
     if os.path.isfile(word) or os.path.splitext(word)[1]:
         return f"; to stabilise a video: stabilize run {quote(word)}"
-    similar = get_close_matches(word.lower(), [*names, *SYNONYMS], n=1)
+    similar = get_close_matches(word.lower(), [*NAMES, *SYNONYMS], n=1)
     return f"; did you mean: stabilize {SYNONYMS.get(similar[0], similar[0])}" if similar else ""
-
-
-def _exists(name: str) -> bool:
-    return name in NAMES and find_spec(COMMANDS[NAMES[name]].target.partition(".")[0]) is not None
 
 
 @cache
 def _load(name: str) -> Any:
-    from importlib import import_module
-
     page = COMMANDS[NAMES[name]]
     module, _, attribute = page.target.partition(":")
     target = getattr(import_module(module), attribute)
@@ -121,12 +115,6 @@ def _root(
 @cache
 def command() -> Any:
     """Build the application; returns the click command."""
-    app = typer.Typer(
-        cls=LazyGroup,
-        no_args_is_help=True,
-        epilog=EPILOG,
-        pretty_exceptions_enable=False,
-        context_settings=HELP_NAMES,
-    )
+    app = typer.Typer(cls=LazyGroup, epilog=EPILOG, context_settings=HELP_NAMES)
     app.callback()(_root)
     return typer.main.get_command(app)

@@ -46,26 +46,20 @@ def _parse_net(text: str) -> str:
 
 Net = Annotated[
     str,
-    typer.Argument(
-        metavar="NET", parser=_parse_net, help=f"A checkpoint FILE.pth, or one of {SHOWN}.", show_default=False
-    ),
+    typer.Argument(metavar="NET", parser=_parse_net, help=f"A checkpoint FILE.pth, or one of {SHOWN}."),
 ]
 Output = Annotated[
     Path | None,
-    typer.Option("--output", "-o", metavar="FILE", help="Output file (default: NET.onnx).", show_default=False),
+    typer.Option("--output", "-o", metavar="FILE", help="Output file (default: NET.onnx)."),
 ]
 Int8 = Annotated[bool, typer.Option("--int8", help="Quantise the convolutions to int8, calibrated on --clip.")]
 Clip = Annotated[
     Path | None,
-    typer.Option(
-        "--clip", metavar="VIDEO", help="Typical video, or a folder, for calibration and testing.", show_default=False
-    ),
+    typer.Option("--clip", metavar="VIDEO", help="Typical video, or a folder, for calibration and testing."),
 ]
 Size = Annotated[
     str | None,
-    typer.Option(
-        "--size", metavar="WxH", help="Write a static graph for this frame size (default: any).", show_default=False
-    ),
+    typer.Option("--size", metavar="WxH", help="Write a static graph for this frame size (default: any)."),
 ]
 Opset = Annotated[
     int, typer.Option("--opset", metavar="N", min=OPSET_MIN, max=OPSET_MAX, help="Version of the ONNX operator set.")
@@ -106,7 +100,11 @@ def export(
     file = Path(net) if net.lower().endswith(CHECKPOINT_SUFFIXES) else None
     if file is None and net not in EXPORTABLE:
         raise UsageError(f"{net!r} cannot be exported; choose one of {SHOWN}, or give a checkpoint FILE.pth")
-    _check(net, int8, clip)
+    if int8 and clip is None and net != "dvs":
+        raise UsageError("--int8 needs real frames for calibration: give a typical video with --clip")
+    require_torch("export")
+    for package in ("onnx", "onnxruntime"):
+        require_package(package, "export")
     for warning in deprecation_warnings(net):
         complain(f"warning: {warning}")
     from stabilize.nets.weights import stored_files
@@ -164,14 +162,6 @@ def _parse_size(text: str) -> tuple[int, int]:
     if not match or not all(0 < int(side) <= STATIC_SIDE_MAX_PX for side in match.groups()):
         raise UsageError(f"--size {text}: give WIDTHxHEIGHT, such as 640x360, with sides of 1 to {STATIC_SIDE_MAX_PX}")
     return int(match[2]), int(match[1])
-
-
-def _check(net: str, int8: bool, clip: Path | None) -> None:
-    if int8 and clip is None and net != "dvs":
-        raise UsageError("--int8 needs real frames for calibration: give a typical video with --clip")
-    require_torch("export")
-    for package in ("onnx", "onnxruntime"):
-        require_package(package, "export")
 
 
 def _export_frames(

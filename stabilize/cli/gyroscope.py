@@ -11,8 +11,10 @@ from typing import TYPE_CHECKING, Annotated
 
 import typer
 
+from stabilize.cli.progress import progress
 from stabilize.gyro import cli as logs
 from stabilize.gyro.cli import AccelOpt, ColumnsOpt, FormatOpt, LogArg, OverwriteOpt, TimeOpt, UnitOpt
+from stabilize.gyro.errors import LogError, SyncError, UsageError, file_errors
 from stabilize.terminal.shell import quote
 
 # The library is imported inside the functions, so that --help is fast.
@@ -27,13 +29,13 @@ if TYPE_CHECKING:
     from stabilize.runtime.progress import StageProgress
     from stabilize.video.probe import MediaInfo
 
-app = typer.Typer(no_args_is_help=True, help="Inspect, synchronise and export gyroscope logs.")
+app = typer.Typer(help="Inspect, synchronise and export gyroscope logs.")
 app.command()(logs.info)
 
 
 @app.command()
 def sync(  # noqa: PLR0917
-    video: Annotated[Path, typer.Argument(help="Input video.", show_default=False)],
+    video: Annotated[Path, typer.Argument(help="Input video.")],
     log: Annotated[
         Path | None, typer.Argument(help="Gyroscope log. Default: the one beside or embedded in the video.")
     ] = None,
@@ -75,7 +77,6 @@ def sync(  # noqa: PLR0917
     The exit code is 1 if the log does not match the video.
     """
     from stabilize.fusion.gyro.find import with_selected_ois
-    from stabilize.gyro.errors import UsageError
     from stabilize.gyro.lens.library import folder_profiles
     from stabilize.gyro.readers import Candidate, find_logs, read_log, side_files
     from stabilize.gyro.readers.companions import log_files
@@ -121,8 +122,6 @@ def sync(  # noqa: PLR0917
     if not match.sync.accepted:
         raise typer.Exit(1)
     if save_ois and not ois_file:
-        from stabilize.gyro.errors import SyncError
-
         raise SyncError(f"{save_ois} was not written: no OIS was logged or found in the video")
 
 
@@ -140,8 +139,6 @@ def _save_lens_shift(match: Match, target: Path, inputs: Iterable[Path | str], o
 
 def _named_log(argument: Path | None, option: Path | None) -> Path | None:
     """Return the log that was given after the video or with --gyro."""
-    from stabilize.gyro.errors import UsageError
-
     if argument is not None and option is not None:
         raise UsageError(f"two logs were given, {argument} and {option}: name only one")
     return argument or option
@@ -169,21 +166,21 @@ def export(  # noqa: PLR0917
 
     Orientations are written as CSV or JSON, with the fields t_s, qw, qx, qy and qz.
     """
-    from stabilize.gyro.errors import UsageError
     from stabilize.gyro.export import write_gcsv, write_path
     from stabilize.gyro.lens.library import folder_profiles
     from stabilize.gyro.readers import read_log
     from stabilize.gyro.readers.companions import log_files
 
-    if output.suffix.lower() not in (".gcsv", ".csv", ".json"):
+    suffix = output.suffix.lower()
+    if suffix not in (".gcsv", ".csv", ".json"):
         raise UsageError(f"{output}: unsupported output format; use .gcsv, .csv or .json")
-    if video is not None and output.suffix.lower() == ".gcsv":
+    if video is not None and suffix == ".gcsv":
         command = f"stabilize handover {quote(video)} --gyro {quote(log)} -o {quote(output)}"
         raise UsageError(f"--video applies only to .csv and .json; for a .gcsv on the video's clock, run: {command}")
     inputs = [*log_files(log), *([video, *folder_profiles(None)] if video else [])]
     logs.check_output(output, inputs, overwrite)
     gyro_log = read_log(log, logs.read_options(columns, gyro_units, accel_units, time_unit, log_format))
-    if output.suffix.lower() == ".gcsv":
+    if suffix == ".gcsv":
         write_gcsv(gyro_log, output, inputs, overwrite)
     else:
         time_s, R_world_cam = logs.orientation_path(gyro_log) if video is None else _video_path(gyro_log, video)
@@ -207,10 +204,8 @@ def match(
     """
     from stabilize.batches.jobs import clips
     from stabilize.batches.logs import list_of_logs
-    from stabilize.cli.progress import progress
     from stabilize.files import write_bytes
     from stabilize.fusion.gyro.folder import find_folder_logs, logs_at_risk
-    from stabilize.gyro.errors import file_errors
     from stabilize.settings.config import Config
 
     videos = [job.source for job in clips(sources, Path(), Config())]
@@ -221,11 +216,11 @@ def match(
     if output is not None:
         with file_errors():
             write_bytes(output, os.fsencode(list_of_logs(videos, found, output.parent)), overwrite=overwrite)
+    pairs = zip(videos, found, strict=True)
     if as_json:
-        facts = [{} if one is None else asdict(one) for one in found]
-        logs.say_json([{"video": video, "log": None} | fact for video, fact in zip(videos, facts, strict=True)])
+        logs.say_json([{"video": video} | (asdict(one) if one else {"log": None}) for video, one in pairs])
         return
-    for video, one in zip(videos, found, strict=True):
+    for video, one in pairs:
         logs.say(f"{video}: {_found(one)}")
 
 
@@ -239,7 +234,6 @@ def _found(one: FoundLog | None) -> str:
 
 def _video_path(log: GyroLog, video: Path) -> tuple[Float, Rotation]:
     """Times and orientations of the frames of a video. Raises SyncError if the log does not agree with it."""
-    from stabilize.gyro.errors import SyncError
     from stabilize.gyro.estimate import camera_orientation
     from stabilize.gyro.readers import Candidate
 
@@ -260,7 +254,6 @@ def _sync_and_remove_ois(
     quiet: bool,
 ) -> tuple[Match, tuple[str, ...]]:
     """Synchronise a log and write the OIS-free video, which must not be one of the `other_files`."""
-    from stabilize.cli.progress import progress
     from stabilize.fusion.gyro.match import motion_tracks
     from stabilize.notes.note import as_notes
     from stabilize.pipeline.ois_free import plan_ois_free, write_ois_free
@@ -292,7 +285,6 @@ def _match_video(
 
     Raises LogError if there is none, InputError if the video cannot be read.
     """
-    from stabilize.gyro.errors import LogError
     from stabilize.gyro.estimate import check_priors, match_logs
 
     check_priors(focal_px, lens)

@@ -10,7 +10,6 @@ import re
 import shutil
 import textwrap
 from collections.abc import Iterable, Iterator
-from enum import Enum
 from inspect import cleandoc
 from typing import Annotated, Any
 
@@ -97,10 +96,7 @@ def _grouped(options: list[Any], is_large: bool) -> dict[str, list[Any]]:
         title: [remaining.pop(name) for name in names.split() if name in remaining]
         for title, names in (OPTION_GROUPS.items() if is_large else ())
     }
-    groups: dict[str, list[Any]] = {OWN_GROUP: []}
-    for option in remaining.values():
-        groups.setdefault(option.rich_help_panel or OWN_GROUP, []).append(option)
-    return groups | {title: groups.get(title, []) + members for title, members in shared.items()}
+    return {OWN_GROUP: list(remaining.values())} | shared
 
 
 def _is_everyday(option: Any, command: str) -> bool:
@@ -140,11 +136,11 @@ def _label(option: Any, context: Any) -> str:
 
 def _text(parameter: Any, is_short: bool) -> str:
     summary, _, details = (_TYPER_TEXTS.get(parameter.opts[0]) or parameter.help or "").partition("\n")
-    default = parameter.show_default if isinstance(parameter.show_default, str) else parameter.default
+    default = parameter.default
     if isinstance(default, bool):
         default = (parameter.opts if default else parameter.secondary_opts)[0] if parameter.secondary_opts else None
     if parameter.show_default and default is not None:
-        summary = with_default(summary, str(default.value if isinstance(default, Enum) else default))
+        summary = with_default(summary, str(default))
     if parameter.required and parameter.param_type_name == "option":
         summary += " Required."
     return summary if is_short or not details else f"{summary}\n{details}"
@@ -177,6 +173,11 @@ def _paragraphs(text: str, width: int) -> str:
     return "\n\n".join(one if re.search("^ ", one, re.M) else "\n".join(_wrap(one, width)) for one in paragraphs)
 
 
+def _options_by_name(command: Any) -> dict[str, Any]:
+    options = (one for one in command.params if one.param_type_name == "option")
+    return {name: one for one in options for name in (*one.opts, *one.secondary_opts)}
+
+
 class _PlainHelp:
     """Replaces Typer's help, whose boxes leave little room for text, and keeps aliases out of the completion."""
 
@@ -184,8 +185,7 @@ class _PlainHelp:
         formatter.write(help_page(ctx, full=False))
 
     def shell_complete(self, ctx: Any, incomplete: str) -> list[Any]:
-        options = [one for one in ctx.command.params if one.param_type_name == "option"]
-        aliases = {name for one in options for name in (*one.opts, *one.secondary_opts) if name not in shown_names(one)}
+        aliases = {name for name, one in _options_by_name(ctx.command).items() if name not in shown_names(one)}
         return [item for item in super().shell_complete(ctx, incomplete) if item.value not in aliases]  # type: ignore[misc]
 
 
@@ -195,8 +195,7 @@ class Command(_PlainHelp, VerboseCommand):
     def parse_args(self, ctx: Any, args: list[str]) -> list[str]:
         if ctx.resilient_parsing:  # tab completion
             return super().parse_args(ctx, args)
-        options: list[Any] = [one for one in self.params if one.param_type_name == "option"]
-        by_name = {name: one for one in options for name in (*one.opts, *one.secondary_opts)}
+        by_name = _options_by_name(self)
         typed_words = tuple(args)  # the parser consumes its list
         if "--set" in by_name:
             # Imported late: it loads the settings, which `stabilize --help` does not need.

@@ -35,7 +35,6 @@ SourceName = Annotated[
         metavar="SOURCE",
         help="A camera (v4l2:/dev/video0, avfoundation:0 or dshow:video=NAME), a stream URL (rtsp, udp, http, ...), "
         "a file, or `-` for standard input.",
-        show_default=False,
     ),
 ]
 Sink = Annotated[str, typer.Option("--output", "-o", metavar="OUT", help="A file, or `-` for Y4M on standard output.")]

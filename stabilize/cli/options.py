@@ -22,7 +22,8 @@ from stabilize.settings.options.choices import keyword_of, options, section_of
 from stabilize.settings.overrides import with_settings
 from stabilize.settings.presets import PRESETS, preset_values
 from stabilize.settings.reference import schema_text
-from stabilize.settings.schema import PLUGIN_NAME, kinds
+from stabilize.settings.schema import is_plugin_or_file, kinds
+from stabilize.terminal.printing import say
 
 MAX_INLINE_CHOICES = 3
 
@@ -50,7 +51,7 @@ def _annotation(entry: Entry) -> Any:
         return _option(list[str] if extra["separator"] else str, names, text, metavar=extra["metavar"])
     values = typing.get_args(literal)
     needs_own_parser = any(extra[key] for key in ("plugins", "suffix", "deprecated", "aliases"))
-    parser = partial(_parse_choice, values, extra) if needs_own_parser else None
+    parser = partial(_parse_choice, values, entry) if needs_own_parser else None
     metavar = extra["metavar"] or ("|".join(values) if len(values) <= MAX_INLINE_CHOICES else "NAME")
 
     def complete(incomplete: str) -> list[str]:
@@ -70,14 +71,13 @@ def _help_text(entry: Entry) -> str:
     return "\n".join(filter(None, [summary, f"{extra['details']} {unset}".strip(), *choices]))
 
 
-def _parse_choice(names: tuple[str, ...], extra: dict[str, Any], text: str) -> str:
+def _parse_choice(names: tuple[str, ...], entry: Entry, text: str) -> str:
     """Accept a built-in name in any letter case, and a file or a plug-in if the setting allows it."""
+    extra = entry.extra
     suffix, hidden, name = extra["suffix"], extra["deprecated"], extra["aliases"].get(text.lower(), text.lower())
     if name in names:
         return str(name)
-    is_file = suffix and text.lower().endswith(suffix)
-    is_plugin = extra["plugins"] and PLUGIN_NAME.fullmatch(text)
-    if is_file or is_plugin:
+    if is_plugin_or_file(text, entry.hint):
         return text
     accepted = [", ".join(repr(name) for name in names if name not in hidden)]
     if suffix:
@@ -145,10 +145,10 @@ def with_settings_options(
             choices = Choices.of(given, arguments.pop("config"), defaults)
             del arguments["help_all"]  # its callback has handled it
             print_config, print_schema = arguments.pop("print_config"), arguments.pop("print_schema")
-            if print_config:
-                _print(to_toml(choices.resolve()))
-            elif print_schema:
-                _print(schema_text())
+            if print_config or print_schema:
+                text = to_toml(choices.resolve()) if print_config else schema_text()
+                for line in text.splitlines():
+                    say(line)
             else:
                 command(choices=choices, **arguments)
 
@@ -181,10 +181,3 @@ def _parameters(annotations: dict[str, Any]) -> list[inspect.Parameter]:
         inspect.Parameter(name, kind, default=False if typing.get_args(a)[0] is bool else None, annotation=a)
         for name, a in annotations.items()
     ]
-
-
-def _print(text: str) -> None:
-    from stabilize.terminal.printing import say
-
-    for line in text.splitlines():
-        say(line)

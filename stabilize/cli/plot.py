@@ -14,9 +14,7 @@ from stabilize.terminal.printing import say
 
 Paths = Annotated[
     list[Path],
-    typer.Argument(
-        metavar="FILE.npz...", help="Path files from `solve`, or motion files from `analyze`.", show_default=False
-    ),
+    typer.Argument(metavar="FILE.npz...", help="Path files from `solve`, or motion files from `analyze`."),
 ]
 Page = Annotated[
     Path | None,
@@ -25,7 +23,6 @@ Page = Annotated[
         "-o",
         metavar="OUT",
         help="An .html page, or an image such as .png (default: a page named after the first file).",
-        show_default=False,
     ),
 ]
 

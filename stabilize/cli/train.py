@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING, Annotated, Any, Literal, get_args
 import typer
 
 from stabilize.cli.arguments import Json, Overwrite, Quiet
-from stabilize.cli.help import HELP_NAMES, Command, Group, examples
+from stabilize.cli.help import examples
 from stabilize.cli.progress import duration, progress
 from stabilize.errors import UsageError
 from stabilize.nets.devices import launched_as, require_torch
@@ -35,9 +35,7 @@ FRAME_COMMANDS = {
 """Command -> what its networks do, their names, and the options of `run` that select one."""
 OLD_COMMANDS = {"interpolation": "between"}
 
-app = typer.Typer(
-    cls=Group, no_args_is_help=True, context_settings=HELP_NAMES, help="Train neural networks on your own footage."
-)
+app = typer.Typer(help="Train neural networks on your own footage.")
 _option, _argument = partial(typer.Option, show_default=False), partial(typer.Argument, show_default=False)
 _number = partial(_option, metavar="N")
 Clips = Annotated[list[Path] | None, _argument(metavar="CLIPS...", help="Videos, or folders of videos.")]
@@ -229,9 +227,9 @@ def _add_frame_command(name: str, purpose: str, networks: tuple[str, ...], use: 
         _train(use, networks, net=net, data=data or (), teacher=teacher, **options)
 
     summary = f"Train a network that {purpose}: {shown}."
-    app.command(name, cls=Command, help=summary, epilog=epilog)(command)
+    app.command(name, help=summary, epilog=epilog)(command)
     if name in OLD_COMMANDS:
-        app.command(OLD_COMMANDS[name], cls=Command, help=summary, epilog=epilog, hidden=True)(command)
+        app.command(OLD_COMMANDS[name], help=summary, epilog=epilog, hidden=True)(command)
 
 
 for _name, _description in FRAME_COMMANDS.items():
@@ -239,7 +237,6 @@ for _name, _description in FRAME_COMMANDS.items():
 
 
 @app.command(
-    cls=Command,
     epilog=examples(
         "stabilize train flow -o flow.pth --minutes 10",
         "stabilize train flow clips/ -o mine.pth --init flow.pth --loss truth=0",
@@ -251,7 +248,7 @@ def flow(clips: Clips = None, net: FlowNet = "pwc-small", **options: Any) -> Non
     _train("--flow", get_args(FlowName), net=net, data=clips or (), **options)
 
 
-@app.command(cls=Command, epilog=examples("stabilize train homography clips/ -o mesh.pth --minutes 10"))
+@app.command(epilog=examples("stabilize train homography clips/ -o mesh.pth --minutes 10"))
 @_with_common_options
 def homography(clips: Clips = None, **options: Any) -> None:
     """Train the mesh homography network of `--flow multigrid`."""
@@ -259,7 +256,6 @@ def homography(clips: Clips = None, **options: Any) -> None:
 
 
 @app.command(
-    cls=Command,
     epilog=examples(
         "stabilize train path -o mine.pth",
         "stabilize train path -o mine.pth --logs logs --loss velocity=0.05",

@@ -11,7 +11,7 @@ from typing import Annotated
 import typer
 
 from stabilize.cli.arguments import Quiet
-from stabilize.cli.help import HELP_NAMES, Command, Group, examples
+from stabilize.cli.help import examples
 from stabilize.cli.progress import progress
 from stabilize.cli.text import say_table
 from stabilize.errors import InputError, UsageError
@@ -27,17 +27,12 @@ from stabilize.terminal.printing import complain, say, say_json
 KB = 1000
 Name = Annotated[
     str,
-    typer.Argument(
-        metavar="NAME", parser=str.lower, help="Name from `stabilize weights list --all`.", show_default=False
-    ),
+    typer.Argument(metavar="NAME", parser=str.lower, help="Name from `stabilize weights list --all`."),
 ]
 Json = Annotated[bool, typer.Option("--json", help="Print JSON instead of a table.")]
 
 app = typer.Typer(
-    cls=Group,
-    no_args_is_help=True,
     help="Download, import, verify and remove neural network weights.",
-    context_settings=HELP_NAMES,
     epilog=examples(
         "stabilize weights list",
         "stabilize weights fetch raft-small",
@@ -46,7 +41,7 @@ app = typer.Typer(
 )
 
 
-@app.command("list", cls=Command)
+@app.command("list")
 def list_weights(
     as_json: Json = False,
     show_all: Annotated[bool, typer.Option("--all", help="List every checkpoint, with its size and licence.")] = False,
@@ -90,7 +85,7 @@ def _licence(entry: Checkpoint) -> str:
     return entry.licence if entry.commercial else f"{entry.licence} (not for commercial use)"
 
 
-@app.command(cls=Command)
+@app.command()
 def fetch(
     name: Name,
     accept_licence: Annotated[
@@ -118,12 +113,10 @@ def _noting_backups(entry: Checkpoint) -> Iterator[None]:
         complain(f"note: the previous {entry.name} is kept as {backup}")
 
 
-@app.command("import", cls=Command)
+@app.command("import")
 def import_weights(
     name: Name,
-    file: Annotated[
-        Path, typer.Argument(metavar="FILE", help="Checkpoint, or an archive that contains it.", show_default=False)
-    ],
+    file: Annotated[Path, typer.Argument(metavar="FILE", help="Checkpoint, or an archive that contains it.")],
 ) -> None:
     """Install weights from a local file, after checking that they fit their network."""
     entry = checkpoint(name)
@@ -135,7 +128,7 @@ def import_weights(
     say(weights.path_of(name))
 
 
-@app.command(cls=Command)
+@app.command()
 def remove(name: Name) -> None:
     """Uninstall weights. Those that cannot be fetched again are kept as a backup."""
     entry = checkpoint(name)
@@ -146,11 +139,11 @@ def remove(name: Name) -> None:
         say(f"{entry.network} now uses {weights.weights_for(entry.network)}")
 
 
-@app.command(cls=Command)
+@app.command()
 def verify(
     name: Annotated[
         str | None,
-        typer.Argument(metavar="NAME", parser=str.lower, help="Weights to check (default: all).", show_default=False),
+        typer.Argument(metavar="NAME", parser=str.lower, help="Weights to check (default: all)."),
     ] = None,
     as_json: Json = False,
 ) -> None:
@@ -179,7 +172,7 @@ def _state(entry: Checkpoint) -> str:
     return "intact" if difference is None else f"intact, but not the published file: {difference}"
 
 
-@app.command("path", cls=Command)
+@app.command("path")
 def path_of(name: Name) -> None:
     """Print the path of installed weights; exit with code 2 if they are missing."""
     say(weights.path_of(name))

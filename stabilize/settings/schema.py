@@ -113,7 +113,7 @@ def checked(value: Any, hint: Any, name: str, typed: str | None = None) -> Any:
     """
     if isinstance(value, Settings):
         return value  # checked on construction
-    if isinstance(value, str) and _is_plugin_or_file(value, hint):
+    if isinstance(value, str) and is_plugin_or_file(value, hint):
         return value
     meant = value
     if isinstance(value, str) and not _accepts(hint, value):
@@ -187,7 +187,8 @@ def _extra(hint: Any) -> dict[str, Any]:
     return (description(hint).extra or {}) if is_described(hint) else {}
 
 
-def _is_plugin_or_file(value: str, hint: Any) -> bool:
+def is_plugin_or_file(value: str, hint: Any) -> bool:
+    """Return whether a text names a plug-in or a file that a setting accepts in place of its choices."""
     extra = _extra(hint)
     is_file = extra.get("suffix") and value.lower().endswith(extra["suffix"])
     return bool(is_file or (extra.get("plugins") and PLUGIN_NAME.fullmatch(value)))
