@@ -8,6 +8,7 @@ from typing import Annotated, Literal
 from msgspec import Meta
 
 from stabilize._compat.old_names import positional_fields
+from stabilize.settings.parsing import parse_clock
 from stabilize.settings.regions import SEPARATOR, parse_regions
 from stabilize.settings.schema import Settings, about
 from stabilize.settings.values import DEVICES, NETWORK_SUFFIXES, Device, FlowName, Point, Text
@@ -43,7 +44,8 @@ class MotionConfig(Settings):
     """
 
     long_side: Annotated[
-        Annotated[int, Meta(ge=64, le=4096)],
+        int,
+        Meta(ge=64, le=4096),
         about("Long side to which frames are downscaled for the analysis.", unit="px"),
     ] = 640
     flow: Annotated[
@@ -143,7 +145,7 @@ class MotionConfig(Settings):
         if self.subject is None:
             return None
         place, _, clock = self.subject.partition("@")
-        time_s = sum(float(part or 0) * 60.0**power for power, part in enumerate(reversed(clock.split(":"))))
+        time_s = parse_clock(clock or "0")
         x_px, y_px, *size = map(float, place.split(","))
         if not size:
             return SubjectPoint(x_px, y_px, time_s)
@@ -232,6 +234,7 @@ class GyroConfig(Settings):
         ),
     ] = None
     nudge_ms: Annotated[
-        Annotated[float, Meta(ge=-100, le=100)],
+        float,
+        Meta(ge=-100, le=100),
         about("Milliseconds to add to the estimated sync offset between log and video.", "--gyro-nudge", "ms", "MS"),
     ] = 0.0

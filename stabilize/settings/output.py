@@ -109,7 +109,8 @@ class RenderConfig(Settings):
         ),
     ] = None
     scale: Annotated[
-        Annotated[float, Meta(ge=0.02, le=8)],
+        float,
+        Meta(ge=0.02, le=8),
         about("Scale the output by this factor.", "--scale", metavar="FACTOR"),
     ] = 1.0
     size: Annotated[
@@ -124,7 +125,8 @@ class RenderConfig(Settings):
         ),
     ] = None
     slow: Annotated[
-        Annotated[float, Meta(ge=1, le=100)],
+        float,
+        Meta(ge=1, le=100),
         about("Slow down by this factor, with frame interpolation.", "--slow", metavar="FACTOR"),
     ] = 1.0
     speed: Annotated[
@@ -330,7 +332,7 @@ class EncodeConfig(Settings):
         ),
     ] = None
     overwrite: Annotated[bool, about("Replace an existing output.")] = False
-    threads: Annotated[Annotated[int, Meta(ge=0, le=64)], about("Number of encoder threads; 0 is automatic.")] = 0
+    threads: Annotated[int, Meta(ge=0, le=64), about("Number of encoder threads; 0 is automatic.")] = 0
     bitrate: Annotated[
         _BitRateText | int | None,
         about(

@@ -78,7 +78,8 @@ class FuseConfig(Settings):
     ] = True
     dense: Annotated[bool, about("With high quality, remove the jitter that optical flow still shows.")] = True
     wobble_s: Annotated[
-        Annotated[float, Meta(ge=0, le=5)],
+        float,
+        Meta(ge=0, le=5),
         about(
             "Time scale of the wobble correction.",
             unit="s",
@@ -87,7 +88,8 @@ class FuseConfig(Settings):
         ),
     ] = 0.3
     wobble_limit: Annotated[
-        Annotated[float, Meta(ge=0, le=0.2)],
+        float,
+        Meta(ge=0, le=0.2),
         about(
             "Largest wobble correction of a point, as a fraction of half the long side of the frame. "
             "--tripod may correct perspective by up to four times as much."
@@ -148,7 +150,8 @@ class PathConfig(Settings):
         ),
     ] = "l1"
     look_ahead: Annotated[
-        Annotated[int, Meta(ge=0, le=300)],
+        int,
+        Meta(ge=0, le=300),
         about(
             "Future frames that the online solver sees; more is smoother but adds latency.",
             "--look-ahead",

@@ -25,7 +25,8 @@ class PartConfig(Settings):
     """
 
     start_s: Annotated[
-        Annotated[float, Meta(ge=0, le=1e6)],
+        float,
+        Meta(ge=0, le=1e6),
         about("Start time, in seconds or as MM:SS.", "--start", "s", "TIME"),
     ] = 0.0
     end_s: Annotated[

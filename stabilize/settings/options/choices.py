@@ -20,7 +20,7 @@ from stabilize.errors import UsageError
 from stabilize.settings.config import Config, entries
 from stabilize.settings.config_file import load_config
 from stabilize.settings.entry import Entry
-from stabilize.settings.overrides import malformed_assignment_error, nested, updated, with_settings
+from stabilize.settings.overrides import malformed_assignment_error, nested, updated, with_overwrite, with_settings
 from stabilize.settings.parsing import parse_clock, parse_option
 from stabilize.settings.presets import with_preset
 from stabilize.settings.schema import SettingError, checked
@@ -150,7 +150,7 @@ class Choices:
             config = _with_option(config, options()[name], value)
         config = with_settings(config, self.settings)
         config = config if self.duration is None else _with_duration(config, self.duration)
-        return updated(config, {"encode": {"overwrite": True}}) if self.overwrite else config
+        return with_overwrite(config) if self.overwrite else config
 
 
 def section_of(name: str) -> str:
@@ -221,9 +221,9 @@ def _to_builtin_types(value: Any) -> Any:
 
 def _with_duration(config: Config, given: str | float) -> Config:
     """Return a copy of a config whose time range (`part`) ends the given duration after its start."""
-    value = parse_clock(given) if isinstance(given, str) else _to_builtin_types(given)
-    duration_s = checked(value, options()["end"].hint, "--duration", typed=given if isinstance(given, str) else None)
-    return _with_option(config, options()["end"], config.part.start_s + duration_s)
+    end, text = options()["end"], given if isinstance(given, str) else None
+    value = _to_builtin_types(given) if text is None else parse_clock(text)
+    return _with_option(config, end, config.part.start_s + checked(value, end.hint, "--duration", typed=text))
 
 
 def _is_auto_smoothness(entry: Entry, text: str) -> bool:
