@@ -220,19 +220,19 @@ class Clip:
                 if self.progress:
                     self.progress(RESUME + "compare", 0, report.frames)
             else:
-                report = self._write_output(rendering, warnings, stack)
+                report = self._write_output(target, rendering, warnings, stack)
                 if has_comparison and self._folder is not None:
                     save_output_checkpoint(plan, self._folder, report)
             if has_comparison:
                 sinks.write_comparison(plan, self.progress)
         return report
 
-    def _write_output(self, rendering: Rendering | None, warnings: Sequence[str], stack: ExitStack) -> Report:
+    def _write_output(
+        self, target: PathLike, rendering: Rendering | None, warnings: Sequence[str], stack: ExitStack
+    ) -> Report:
         """Write all but the comparison. The checkpoints are removed with the `stack`."""
-        plan, target = self.plan, self.plan.request.target
-        assert target is not None
         with reopen(self.info) as self._input:  # the analysis reads on from the same open file
-            sinks.check_sinks(plan, self._input)
+            sinks.check_sinks(self.plan, self._input)
             networks.download_render_weights(self.config, self.progress)  # a failure should precede the analysis
             stack.enter_context(self._resumable())
             solution = self.solution
@@ -294,14 +294,13 @@ class Clip:
                 frames, notes = self._render_in_one_pass(path)
                 notes += one_pass_notes(self.config.render) if self._workers else ()
             else:
-                frames = self._frame_count(path)
                 workers = None if self._workers is None else (self._workers, self.solution)
                 frames, notes = render_in_segments(
                     self.plan,
                     path,
                     segments,
                     self._folder,
-                    frames=frames,
+                    frames=self._frame_count(path),
                     progress=self.progress,
                     workers=workers,
                     on_invented=self._keep_invented,

@@ -91,8 +91,9 @@ def complete_stage(
     """
     done, warnings = _usable(checkpoints), list[str]()
     worker_notes: tuple[Note, ...] = ()
+    earlier = frames * len(done) // checkpoints.count
     if done and progress:
-        progress(RESUME + checkpoints.stage, frames * len(done) // checkpoints.count, frames)
+        progress(RESUME + checkpoints.stage, earlier, frames)
     on_frame = _stage_progress(progress, checkpoints.stage, frames) if progress else None
     missing = [number for number in range(checkpoints.count) if number not in done]
     can_seek = not any(defects.has_repaired_pts for defects in done.values())
@@ -106,7 +107,6 @@ def complete_stage(
         ranges = _ranges(missing, math.ceil(len(missing) / workers.count))
         warnings, worker_notes = _run_on_workers(checkpoints, task, ranges, frames, workers.executor, on_frame)
     elif can_seek and min(helpers, len(missing)) > 1:
-        earlier = frames * len(done) // checkpoints.count
         work = [partial(task, numbers, True) for numbers in _shortest_ranges(missing, helpers)]
         logger.info("%d helper processes share the %d remaining parts", len(work), len(missing))
         run_in_helpers(work, (lambda count: on_frame(earlier + count)) if on_frame else None)

@@ -138,11 +138,11 @@ def write_comparison(plan: RunPlan, progress: StageProgress | None) -> None:
     with_bars = plans_bars(video, path, render)
     eye = source_region(video, with_bars)
     if video.projection is not None:
-        size, aspect = sphere_output_size(video, render), 1 if render.view else video.sample_aspect_ratio
+        size = sphere_output_size(video, render)
     else:
         size = packed_size(scaled_size(eye, render, planned_window(eye, path, render)), video.stereo)
-        aspect = video.sample_aspect_ratio
     if plan.filters is not None and plan.filters.input_size != plan.size:  # fill the half, in the output's pixel aspect
+        aspect = 1 if render.view else video.sample_aspect_ratio
         width = size[0] * float(aspect / plan.output.video.sample_aspect_ratio)
         scale = min(plan.size[0] / width, plan.size[1] / size[1])
         size = round(width * scale), round(size[1] * scale)

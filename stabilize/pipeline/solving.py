@@ -144,21 +144,21 @@ def final_path(
     """Solve the path, with the finer corrections of high quality if the settings ask for them. Raises like `solve`."""
     if motion.geometry.is_sphere:
         return solve_with(motion, gyro, config, progress, parameters=parameters).path
-    if config.fuse.quality != "standard":
+    refine = None
+    if config.fuse.quality == "high":
         check_quality(config, None if video is None else video.video.stereo is not None)
-    if config.fuse.quality == "standard" or video is None:
-        return solved_path(motion, gyro, config, progress, video, parameters=parameters)
-    from stabilize.pipeline.refining import refine_camera  # imported late: it loads SciPy
+        assert video is not None
+        from stabilize.pipeline.refining import refine_camera  # imported late: it loads SciPy
 
-    refine = partial(
-        refine_camera,
-        motion=motion,
-        rotation=gyro,
-        config=config,
-        video=video,
-        progress=progress,
-        parameters=parameters.fusion.depth,
-    )
+        refine = partial(
+            refine_camera,
+            motion=motion,
+            rotation=gyro,
+            config=config,
+            video=video,
+            progress=progress,
+            parameters=parameters.fusion.depth,
+        )
     return solved_path(motion, gyro, config, progress, video, refine=refine, parameters=parameters)
 
 

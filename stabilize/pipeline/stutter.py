@@ -33,21 +33,18 @@ def stutter_notes(
 ) -> tuple[Note, ...]:
     """Return a note if something visibly stops or jumps at duplicate frames, or else at skipped ones."""
     timeline, last = motion.timeline, len(motion.timeline) - 1
+    # In a very small video, less than a pixel is tracking noise.
+    visible = max(parameters.visible_stutter, 1 / motion.geometry.half_long_px)
     for is_uneven, note in (cadence.is_duplicate, duplicates_stutter), (cadence.is_skip, skips_stutter):
         # Each of these pairs comes before an uneven one, and shows the motion that is missing or added there.
         pairs = np.flatnonzero(is_uneven[1:] & ~is_uneven[:-1] & motion.measured[:-1])
         of_background = np.abs(residual.step_after[pairs + 1, 1] - residual.step_after[pairs, 1])
         of_objects = _object_speed(motion, pairs, parameters.stutter_area_min)
         stutter = np.fmax.reduce([of_background, of_objects, _subject_speed(motion, pairs)])
-        if len(frames := pairs[stutter > _visible_stutter(motion, parameters)] + 2):
+        if len(frames := pairs[stutter > visible] + 2):
             fps = last / timeline.time_at(last) if video is None else float(video.video.average_rate)
             return (note(len(frames), timeline.time_at(frames[0]), fps),)
     return ()
-
-
-def _visible_stutter(motion: Motion, parameters: DuplicateParameters) -> float:
-    """Return the smallest stutter that counts, in units. In a very small video, less than a pixel is tracking noise."""
-    return max(parameters.visible_stutter, 1 / motion.geometry.half_long_px)
 
 
 def _subject_speed(motion: Motion, pairs: Index) -> Float:

@@ -5,11 +5,11 @@ from __future__ import annotations
 import numpy as np
 from numpy.typing import NDArray
 
-from stabilize.core import Motion, PairStatus
+from stabilize.core import Motion, PairStatus, Timeline
 from stabilize.geometry.rotation import CameraRotation
 from stabilize.geometry.smoothing import gaussian_mean, in_frames, true_runs
 from stabilize.notes.motion import blank, mostly_untracked, overlay_moves, regions_too_small, untracked
-from stabilize.notes.note import Note
+from stabilize.notes.note import Note, TimeRanges
 from stabilize.notes.path import other_layer_shakes
 from stabilize.reporting.tracking import UNTRACKED_MAX, ambiguous_runs, known_pairs
 from stabilize.settings import MotionConfig
@@ -26,21 +26,20 @@ def untracked_warnings(motion: Motion, rotation: CameraRotation | None, config: 
         return (regions_too_small(),)
     lost, timeline = ~known_pairs(motion, rotation) & (motion.status != PairStatus.CUT), motion.timeline
     if lost.any() and lost.mean() >= UNTRACKED_MAX:
-        return (mostly_untracked(float(lost.mean()), timeline.ranges_s(_frame_ranges(lost, timeline.interval_s))),)
+        return (mostly_untracked(float(lost.mean()), _lost_ranges_s(lost, timeline)),)
 
     def lasting(pairs: NDArray[np.bool_]) -> list[tuple[float, float]]:
-        ranges_s = timeline.ranges_s(_frame_ranges(pairs, timeline.interval_s))
-        return [(start, end) for start, end in ranges_s if end - start >= DURATION_S_MIN]
+        return [(start, end) for start, end in _lost_ranges_s(pairs, timeline) if end - start >= DURATION_S_MIN]
 
     is_blank = np.isin(motion.status, (PairStatus.DARK, PairStatus.TEXTURELESS))
     found = (untracked, lasting(lost & ~is_blank)), (blank, lasting(lost & is_blank))
     return tuple(note(ranges_s) for note, ranges_s in found if ranges_s)
 
 
-def _frame_ranges(lost: NDArray[np.bool_], interval_s: float) -> list[slice]:
-    """Return the frame ranges in which most pairs (n-1,) are lost."""
-    mostly = gaussian_mean(lost.astype(np.float64), in_frames(WINDOW_S, interval_s)) > UNTRACKED_MAX
-    return [slice(pairs.start, pairs.stop + 1) for pairs in true_runs(mostly)]
+def _lost_ranges_s(lost: NDArray[np.bool_], timeline: Timeline) -> TimeRanges:
+    """Return the time ranges in which most pairs (n-1,) are lost."""
+    mostly = gaussian_mean(lost.astype(np.float64), in_frames(WINDOW_S, timeline.interval_s)) > UNTRACKED_MAX
+    return timeline.ranges_s([slice(pairs.start, pairs.stop + 1) for pairs in true_runs(mostly)])
 
 
 def ambiguity_warnings(

@@ -12,7 +12,7 @@ from stabilize.fusion.camera_path import camera_path
 from stabilize.fusion.parameters import DEFAULT_FUSION
 from stabilize.geometry.crop import IDENTITY
 from stabilize.notes.motion import UNMEASURABLE, Unmeasurable
-from stabilize.path.measure import Shake
+from stabilize.path.measure import Shake, SolvedPath
 from stabilize.path.residual import residual_motion
 from stabilize.path.similarity import SimilarityPath
 from stabilize.reporting.evidence import evidence
@@ -48,25 +48,21 @@ class AnalysisSummary:
 
 def unstabilised_solution(motion: Motion) -> Solution:
     """Return the path that follows the input's camera, so that a motion can be measured and drawn like any path."""
+    frames, tracking = len(motion.timeline), tracking_of(motion, None, motion.timeline)
+    path: SolvedPath
     if motion.geometry.is_sphere:
-        return _unstabilised_sphere(motion)
-    frames = len(motion.timeline)
-    camera = camera_path(motion, FuseConfig(), hold_duplicates=True)
-    path = SimilarityPath(camera, np.tile(IDENTITY, (frames, 1)))
-    residual, tracking = residual_motion(motion, path), tracking_of(motion, None, motion.timeline)
+        from stabilize.fusion.sphere import sphere_camera  # imported late: these load SciPy
+        from stabilize.path.rotation.sphere_path import SpherePath
+
+        camera = sphere_camera(motion, None, DEFAULT_FUSION.sphere)
+        path = SpherePath(camera.timeline, camera.geometry, camera.shots, camera.orientation, camera.orientation)
+        residual = None
+    else:
+        path = SimilarityPath(camera_path(motion, FuseConfig(), hold_duplicates=True), np.tile(IDENTITY, (frames, 1)))
+        residual = residual_motion(motion, path)
     statistics = evidence(
         path, np.zeros(frames), motion.unmeasured, False, (), tracking.support, residual=residual, tracking=tracking
     )
-    return Solution(path, statistics, {})
-
-
-def _unstabilised_sphere(motion: Motion) -> Solution:
-    from stabilize.fusion.sphere import sphere_camera  # imported late: these load SciPy
-    from stabilize.path.rotation.sphere_path import SpherePath
-
-    camera, tracking = sphere_camera(motion, None, DEFAULT_FUSION.sphere), tracking_of(motion, None, motion.timeline)
-    path = SpherePath(camera.timeline, camera.geometry, camera.shots, camera.orientation, camera.orientation)
-    statistics = evidence(path, path.crop, motion.unmeasured, False, (), tracking.support, tracking=tracking)
     return Solution(path, statistics, {})
 
 
