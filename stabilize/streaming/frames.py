@@ -17,7 +17,7 @@ from typing import NamedTuple
 
 import numpy as np
 
-from stabilize.core import Float, FrameGeometry, Timeline, UInt8
+from stabilize.core import Float, FrameGeometry, UInt8
 from stabilize.core.geometry import Bars
 from stabilize.errors import UsageError
 from stabilize.motion.sources import NETWORKS, SOURCES
@@ -129,9 +129,9 @@ def steady_frames(
         )
     one_by_one = replace(source, needs=replace(source.needs, batch=1))
     rest = iter(frames)
-    first = next(rest, None)
-    for (own_size, _), part in groupby(() if first is None else chain([first], rest), _numbered(time_base)):
-        assert first is not None
+    if (first := next(rest, None)) is None:
+        return
+    for (own_size, _), part in groupby(chain([first], rest), _numbered(time_base)):
         whole = FrameGeometry(*own_size, pixel_aspect, rotation)
         geometry = whole.inside(given_bars(config.decode, whole, first.layout) if bars is None else bars)
         with_bars = keeps_bars(reframed_geometry(geometry, config.path), config.render)
@@ -140,13 +140,14 @@ def steady_frames(
         shown = geometry if size is None else scaled_geometry(geometry, framing.area_size)
         waiting: deque[_Waiting] = deque()  # the first stage appends to it, the third takes them out
         views = _views(part, gray, picture_size(geometry, config.motion), waiting, framing)
-        start = Timeline(np.array([first.pts if first else 0], np.int64), time_base)
         tracking = tracker_parameters(geometry, config.motion)
         follow = partial(follow_views, source=one_by_one, device=config.motion.device, parameters=tracking)
         with (
             prefetch(views, 1, wait=False) as prepared,
             prefetch(follow(prepared), 1, wait=False) as followed,
-            prefetch(_decided(followed, waiting, geometry, start, config, turn_of), 1, wait=False) as decided,
+            prefetch(
+                _decided(followed, waiting, geometry, time_base, first.pts, config, turn_of), 1, wait=False
+            ) as decided,
         ):
             for frame, steady in decided:
                 path = steady.path(shown, time_base, config.path.width_over_height)
@@ -180,27 +181,25 @@ def _decided(  # noqa: PLR0917
     views: Iterable[View],
     waiting: deque[_Waiting],
     geometry: FrameGeometry,
-    start: Timeline,
+    time_base: Fraction,
+    first_pts: int,
     config: Config,
     turn_of: TurnOf | None,
 ) -> Iterator[tuple[_Waiting, SteadyFrame]]:
-    """Frames and how they are shown; `start` is the time of the very first, from which key frames count."""
-    time_base = start.time_base
-    look_ahead, ahead = frames_ahead(config), 0
+    """Frames and how they are shown; `first_pts` is that of the very first, from which key frames count."""
+    look_ahead = frames_ahead(config)
     stream = MotionStream(
         geometry, time_base, config.motion, look_ahead_max=split_look_ahead(config.path.look_ahead).motion
     )
     turns = None if turn_of is None or config.gyro.focal_px is None else Turns(geometry, config.gyro.focal_px)
-    path = OnlinePath(geometry, time_base, config, None if turns is None else turns.part, int(start.pts[0]))
-    for view in views:
+    path = OnlinePath(geometry, time_base, config, None if turns is None else turns.part, first_pts)
+    for index, view in enumerate(views):
         if turns and turn_of:
             turns.add(turn_of(view.pts))
         path.announce(view.pts)
         for known in stream.push(view):
             path.add(known)
-        ahead += 1
-        if ahead > look_ahead:
-            ahead -= 1
+        if index >= look_ahead:
             yield waiting.popleft(), path.next()
     for known in stream.finish():
         path.add(known)

@@ -8,13 +8,14 @@ from __future__ import annotations
 import warnings
 from collections.abc import Mapping
 from dataclasses import replace
-from typing import Any
+from typing import Any, cast
 
 from stabilize.notes import live as live_notes
 from stabilize.notes.note import Note
 from stabilize.pipeline.rules import unsupported_live_settings
 from stabilize.runtime.callers import level_of_caller
 from stabilize.settings.config import Config
+from stabilize.settings.overrides import updated
 
 # Those that `live` accepted before 0.3.0. It refuses the other unsupported settings, as every release has.
 IGNORED_LIVE = {
@@ -65,4 +66,4 @@ def _reset(config: Config, ignored: Mapping[str, Note]) -> Config:
         warnings.warn(note, UserWarning, stacklevel=level_of_caller())
         section, field = name.split(".")
         defaults.setdefault(section, {})[field] = getattr(getattr(Config(), section), field)
-    return replace(config, **{name: replace(getattr(config, name), **values) for name, values in defaults.items()})
+    return cast(Config, updated(config, defaults))

@@ -88,8 +88,7 @@ def first_frame(packets: LivePackets, stream: Any, name: str) -> Sample:
     """Decode the first frame, to say what it is. Raises InputError where there is none."""
     decoder = stream.codec_context
     decoder.thread_type = "SLICE"  # threads for whole frames would each hold one back
-    seen = (packet for packet in packets.look_ahead() if packet.stream_index == stream.index)
-    for packet in chain(seen, (None,)):
+    for packet in chain(packets.first_packets(stream), (None,)):
         with suppress(av.FFmpegError):  # begun in the middle, or damaged
             frame = next(iter(decoder.decode(packet)), None)
             if frame is not None:

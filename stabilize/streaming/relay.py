@@ -61,9 +61,9 @@ def relay(feed: Feed, target: PathLike, config: Config, report: Callable[[Passed
     info = opened.input.info
     log_input(info)
     # Bars are detected only in a complete file: the first frames of a stream say too little about the later ones.
-    is_given = config.decode.active_area != "auto"
-    info = with_bars(info, config.effective_decode, config.part) if is_given or info.size_bytes else info
-    if config.render.remove_bars and not (is_given or info.size_bytes):
+    if config.decode.active_area != "auto" or info.size_bytes:
+        info = with_bars(info, config.effective_decode, config.part)
+    elif config.render.remove_bars:
         raise UsageError(
             Message(
                 Option("--remove-bars", True),

@@ -9,6 +9,7 @@ from dataclasses import dataclass, field, replace
 from fractions import Fraction
 from functools import partial
 from pathlib import Path
+from types import SimpleNamespace
 from typing import Any
 
 import av
@@ -138,22 +139,13 @@ def _stdin(hwaccel: HwAccel) -> Opened:
         frames = read_y4m(stream, header, lambda: warnings.append(live_notes.last_frame_incomplete()))
         return Opened(OpenInput(with_hwaccel(raw_info(header), hwaccel), None), frames, header, lambda: tuple(warnings))
     name = "standard input"
-    return _stream(partial(_open, name, _Pipe(stream), None, {"format_whitelist": DEMUXERS}), name, hwaccel)
-
-
-class _Pipe:
-    """Standard input for FFmpeg: what is there is read at once, instead of waiting for more."""
-
-    def __init__(self, stream: Any) -> None:
-        self._stream = stream
-
-    def read(self, size: int) -> bytes:
-        return bytes(self._stream.read1(size))
+    pipe = SimpleNamespace(read=stream.read1)  # FFmpeg gets what is there at once, instead of waiting for more
+    return _stream(partial(_open, name, pipe, None, {"format_whitelist": DEMUXERS}), name, hwaccel)
 
 
 def _camera(name: str, kind: str, place: str, options: dict[str, str], hwaccel: HwAccel) -> Opened:
-    if not any(kind in names.split(",") for names in av.formats_available):
-        here = [camera for camera in CAMERAS if any(camera in names.split(",") for names in av.formats_available)]
+    here = [camera for camera in CAMERAS if any(camera in names.split(",") for names in av.formats_available)]
+    if kind not in here:
         raise InputError(
             f"{name}: the installed FFmpeg libraries do not support {kind}; supported camera inputs: "
             f"{', '.join(here) or 'none'}"
