@@ -35,7 +35,7 @@ from stabilize.pipeline.sinks import check_sinks, require_networks
 from stabilize.rendering.fill.mask import mask_writer
 from stabilize.rendering.renderer import FrameRenderer
 from stabilize.runtime.progress import FrameProgress, SolverProgress
-from stabilize.settings import Border, EncodeConfig, PathConfig, RenderConfig
+from stabilize.settings import Border, DecodeConfig, EncodeConfig, PathConfig, RenderConfig
 from stabilize.settings.config import Config
 from stabilize.settings.keyframes import settings_at
 from stabilize.video.decode.open_input import OpenInput
@@ -56,7 +56,12 @@ def render_video(
     progress: FrameProgress | None = None,
 ) -> tuple[str, ...]:
     step = None if progress is None else lambda stage, done, total: progress(done)
-    return render(info, path, target, _config_of(info, render=config, encode=encode), step, mask=mask)
+    packing = info.video.stereo  # the settings must keep this layout
+    decode = DecodeConfig(
+        stereo="off" if packing is None else "sbs" if packing.side_by_side else "tab",
+        eyes="half" if packing is not None and packing.squeezed else "full",
+    )
+    return render(info, path, target, Config(render=config, encode=encode, decode=decode), step, mask=mask)
 
 
 def render_part(
@@ -104,15 +109,6 @@ def check_networks(config: RenderConfig, border: Border | None = None, video: Vi
 
 def check_eyes(config: RenderConfig, video: VideoInfo) -> None:
     check_rules(Config(render=config), Request(purpose="render"), stereo=video.stereo is not None)
-
-
-def _config_of(info: MediaInfo, **sections: RenderConfig | EncodeConfig) -> Config:
-    """Return settings that keep the stereo layout that `info` has."""
-    packing = info.video.stereo
-    stereo = "off" if packing is None else "sbs" if packing.side_by_side else "tab"
-    eyes = "half" if packing is not None and packing.squeezed else "full"
-    config = replace(Config(), **sections)  # type: ignore[arg-type]
-    return replace(config, decode=replace(config.decode, stereo=stereo, eyes=eyes))  # type: ignore[arg-type]
 
 
 def solve_dut(camera: CameraPath, config: PathConfig, progress: SolverProgress | None = None) -> SimilarityPath:

@@ -61,6 +61,14 @@ class _SubmoduleImporter:
         _substitute_module(module.__name__, share_folder(module.__spec__.loader_state))
 
 
+def stand_in(running_as: str, name: str) -> None:
+    """Act as the top-level module `name`, whose `__name__` tells whether it is imported or run as a program."""
+    if running_as == "__main__":
+        run_as_program(name)
+    else:
+        replace_module(running_as)
+
+
 def replace_module(name: str) -> None:
     """Replace the top-level module `name`, while it is being imported, by the user's module or else by our package."""
     _imported_names.add(name)

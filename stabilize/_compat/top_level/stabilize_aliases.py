@@ -1,8 +1,5 @@
 """A released name of `stabilize._compat`. A user's own module of this name takes precedence."""
 
-from _stabilize_old_imports import replace_module, run_as_program
+from _stabilize_old_imports import stand_in
 
-if __name__ == "__main__":
-    run_as_program("stabilize_aliases")
-else:
-    replace_module(__name__)
+stand_in(__name__, "stabilize_aliases")
