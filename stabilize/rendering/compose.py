@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from typing import cast
 
 from stabilize.core import Float32, StablePath, WarpField
@@ -14,6 +14,18 @@ from stabilize.rendering.retiming.schedule import Slot
 from stabilize.rendering.warp.backends import Warp
 from stabilize.settings import Border
 from stabilize.video.frame import Frame
+
+
+@dataclass(frozen=True, slots=True)
+class Composed:
+    """An output frame that a composer has filled: the arguments and the result of `Composer.fill`."""
+
+    window: Window
+    slot: Slot
+    path: StablePath
+    out: Frame
+    warp: Warp
+    weights: Float32 | None
 
 
 @dataclass(frozen=True, slots=True)
@@ -40,6 +52,20 @@ class Composer:
             return self.before, self.after, None
         reach = fill_reach(path.timeline.interval_s)
         return max(self.before, NEAR_STEPS[-1]), max(self.after, reach.after), reach
+
+    def then(self, step: Callable[[Composed], None], reach: int = 0) -> Composer:
+        """Return a composer that also runs `step` on each frame. That needs `reach` source frames on either side."""
+
+        def fill(window: Window, slot: Slot, path: StablePath, out: Frame, warp: Warp) -> Float32 | None:
+            weights = self.fill(window, slot, path, out, warp)
+            step(Composed(window, slot, path, out, warp, weights))
+            return weights
+
+        return replace(self, fill=fill, before=max(self.before, reach), after=max(self.after, reach))
+
+    def with_windows(self, change: Callable[[Window], Window]) -> Composer:
+        """Return a composer that fills each frame from `change(window)`."""
+        return replace(self, fill=lambda window, *others: self.fill(change(window), *others))
 
 
 @dataclass(frozen=True, slots=True)

@@ -19,7 +19,7 @@ import numpy as np
 
 from stabilize.core import Float32, StablePath, WarpField
 from stabilize.geometry.flow import dense_flow, forward_backward_error
-from stabilize.rendering.compose import Composer, with_fields
+from stabilize.rendering.compose import Composed, Composer, with_fields
 from stabilize.rendering.fill.layers import node_grid, resample_nodes
 from stabilize.rendering.fill.push_pull import push_pull
 from stabilize.rendering.frames.luma import downscaled_luma
@@ -100,13 +100,12 @@ def with_stereo_restoration(composer: Composer, packing: Packing, device: Device
 
     network, lock = load_frame_network("nafssr", device), Lock()  # one frame at a time: each takes all cores
 
-    def fill(window: Window, slot: Slot, path: StablePath, out: Frame, warp: Warp) -> None:
-        composer.fill(window, slot, path, out, warp)
-        eyes, levels = packing.eyes(out), signal_levels(window.centre.frame)
+    def restore(composed: Composed) -> None:
+        eyes, levels = packing.eyes(composed.out), signal_levels(composed.window.centre.frame)
         images = [frame_to_rgb(eye, levels, eye.size) for eye in eyes]
         with lock:
             result = network(np.stack(images))
         for eye, before, after in zip(eyes, images, np.dsplit(result, 2), strict=True):
             add_difference(eye, rgb_to_frame(before, levels, eye), rgb_to_frame(after, levels, eye))
 
-    return replace(composer, fill=fill)
+    return composer.then(restore)

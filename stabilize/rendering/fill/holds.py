@@ -19,11 +19,7 @@ from stabilize.geometry.fill_reach import MOSAIC_SECTION_S, fill_reach
 from stabilize.rendering.compose import Composer
 from stabilize.rendering.fill.layers import EDGE_PX, alignment_grid, resample_nodes
 from stabilize.rendering.frames.matching import SourceFrame
-from stabilize.rendering.frames.window import Window
-from stabilize.rendering.retiming.schedule import Slot
-from stabilize.rendering.warp.backends import Warp
 from stabilize.runtime.parallel import Shared
-from stabilize.video.frame import Frame
 
 HOLD_SPEED_MAX = 0.01  # mean speed of the output's view in a hold, in long sides per second
 MOSAIC_FRAMES_MAX = 4  # one for each corner; they stay in memory during the hold
@@ -50,10 +46,7 @@ def with_hold_mosaics(
         hold = next((hold for hold in plan if index in hold), None)
         return () if hold is None else decoded.get(hold, lambda: tuple(decode(plan[hold])))
 
-    def fill(window: Window, slot: Slot, path: StablePath, out: Frame, warp: Warp) -> Float32 | None:
-        return composer.fill(replace(window, mosaic=mosaic_of(window.centre.index)), slot, path, out, warp)
-
-    return replace(composer, fill=fill)
+    return composer.with_windows(lambda window: replace(window, mosaic=mosaic_of(window.centre.index)))
 
 
 def plan_mosaics(path: StablePath, section: range) -> dict[range, list[int]]:

@@ -2,19 +2,14 @@
 
 from __future__ import annotations
 
-from dataclasses import replace
 from threading import Lock
 
 import cv2
 import numpy as np
 
 from stabilize.core import Float32, StablePath
-from stabilize.rendering.compose import Composer
+from stabilize.rendering.compose import Composed, Composer
 from stabilize.rendering.fill.mask import WEIGHT_MIN
-from stabilize.rendering.frames.window import Window
-from stabilize.rendering.retiming.schedule import Slot
-from stabilize.rendering.warp.backends import Warp
-from stabilize.video.frame import Frame
 
 
 class InventedArea:
@@ -28,14 +23,13 @@ class InventedArea:
     def measure(self, composer: Composer) -> Composer:
         """Wrap the composer of one view so that its frames are measured."""
 
-        def fill(window: Window, slot: Slot, path: StablePath, out: Frame, warp: Warp) -> Float32 | None:
-            weights, index = composer.fill(window, slot, path, out, warp), window.centre.index
+        def record(composed: Composed) -> None:
+            weights, index = composed.weights, composed.window.centre.index
             fraction = 0.0 if weights is None else invented_fraction(weights[..., 1])
             with self._lock:
                 self.fractions[index] = np.fmax(self.fractions[index], fraction)
-            return weights
 
-        return replace(composer, fill=fill) if self._is_filled else composer
+        return composer.then(record) if self._is_filled else composer
 
 
 def invented_fraction(coverage: Float32) -> float:

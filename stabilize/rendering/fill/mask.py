@@ -10,13 +10,10 @@ from dataclasses import replace
 
 import numpy as np
 
-from stabilize.core import Float32, StablePath, UInt8, WarpField
+from stabilize.core import Float32, UInt8, WarpField
 from stabilize.errors import UsageError
 from stabilize.files.reading import PathLike
-from stabilize.rendering.compose import Composer
-from stabilize.rendering.frames.window import Window
-from stabilize.rendering.retiming.schedule import Slot
-from stabilize.rendering.warp.backends import Warp
+from stabilize.rendering.compose import Composed, Composer
 from stabilize.rendering.warp.tiles import nodes_to_pixels
 from stabilize.settings import EncodeConfig
 from stabilize.video.encode.containers import container_of
@@ -47,17 +44,15 @@ def mask_writer(info: MediaInfo, target: PathLike, size: tuple[int, int], overwr
 def with_masks(composer: Composer, masks: dict[int, Frame]) -> Composer:
     """Wrap a composer so that it stores the mask of each output frame in `masks`, keyed by PTS."""
 
-    def fill(window: Window, slot: Slot, path: StablePath, out: Frame, warp: Warp) -> Float32 | None:
-        weights = composer.fill(window, slot, path, out, warp)
-        if weights is None:
-            field = path.field(window.centre.index, slot.time_s)
-            levels = _mask_from_field(field, window.centre.frame.size, out.size)
+    def store_mask(composed: Composed) -> None:
+        centre, slot, size = composed.window.centre, composed.slot, composed.out.size
+        if composed.weights is None:
+            levels = _mask_from_field(composed.path.field(centre.index, slot.time_s), centre.frame.size, size)
         else:
-            levels = _mask_from_weights(weights, out.size)
+            levels = _mask_from_weights(composed.weights, size)
         masks[slot.pts] = Frame(slot.pts, LAYOUTS["gray"], (levels,), slot.duration)
-        return weights
 
-    return replace(composer, fill=fill)
+    return composer.then(store_mask)
 
 
 def _mask_from_weights(weights: Float32, size: tuple[int, int]) -> UInt8:

@@ -6,18 +6,18 @@ The area that the warped frame covers keeps its full resolution. The networks ge
 from __future__ import annotations
 
 from collections.abc import Callable, Sequence
-from dataclasses import dataclass, replace
+from dataclasses import dataclass
 from functools import partial
 from threading import Lock
 
 import cv2
 import numpy as np
 
-from stabilize.core import Float32, StablePath
+from stabilize.core import Float32
 from stabilize.nets.devices import device_of
 from stabilize.nets.weights import load, weights_for
 from stabilize.nets.weights.first_use import provide_weights
-from stabilize.rendering.compose import Composer
+from stabilize.rendering.compose import Composed, Composer
 from stabilize.rendering.fill.detail import DetailSource, add_detail
 from stabilize.rendering.fill.layers import alignment_grid, locate_nodes
 from stabilize.rendering.fill.residual_flow import build_flow_layers
@@ -25,12 +25,8 @@ from stabilize.rendering.fill.selection import NEW_FRACTION_MIN, Neighbour, best
 from stabilize.rendering.frames.matching import SourceFrame
 from stabilize.rendering.frames.network_view import NetworkView, run_network
 from stabilize.rendering.frames.rgb import frame_to_rgb, rgb_to_frame, signal_levels
-from stabilize.rendering.frames.window import Window
-from stabilize.rendering.retiming.schedule import Slot
-from stabilize.rendering.warp.backends import Warp
 from stabilize.rendering.warp.tiles import corners_px, warp_and_blend
 from stabilize.settings import Device, FillNet
-from stabilize.video.frame import Frame
 
 LONG_SIDE_PX = 640  # the limit of the long side of a network's input, about the size of its training frames
 MULTIPLE = 8  # FuSta needs sides that are multiples of this, in px
@@ -61,22 +57,21 @@ def with_inpainter(composer: Composer, complete: Inpainter, multiple: int = 1) -
     """Wrap a composer so that `complete` fills the borders, from frames whose sides are multiples of `multiple`."""
     lock = Lock()  # one frame at a time: each takes all cores, and much memory
 
-    def fill(window: Window, slot: Slot, path: StablePath, out: Frame, warp: Warp) -> Float32 | None:
-        weights = composer.fill(window, slot, path, out, warp)
-        if weights is not None:
-            frame = window.centre.frame
-            levels, size = signal_levels(frame), network_input_size(frame.size, multiple)
-            image = frame_to_rgb(out, levels, _with_margin(size, frame.size, out.size, multiple))
-            with lock:
-                result = complete(NetworkView(window, slot, path, levels, size, image))
-            filled = result if isinstance(result, FillResult) else FillResult(result)
-            synthesised, border = rgb_to_frame(filled.picture, levels, out), 1 - weights[..., 0]
-            warp_and_blend(synthesised, corners_px(synthesised.size), border, out, warp)
-            if filled.sources and size != frame.size:
-                add_detail(filled.sources, synthesised.size, border, out, warp)
-        return weights
+    def inpaint_border(composed: Composed) -> None:
+        if composed.weights is None:
+            return
+        frame, out = composed.window.centre.frame, composed.out
+        levels, size = signal_levels(frame), network_input_size(frame.size, multiple)
+        image = frame_to_rgb(out, levels, _with_margin(size, frame.size, out.size, multiple))
+        with lock:
+            result = complete(NetworkView(composed.window, composed.slot, composed.path, levels, size, image))
+        filled = result if isinstance(result, FillResult) else FillResult(result)
+        synthesised, border = rgb_to_frame(filled.picture, levels, out), 1 - composed.weights[..., 0]
+        warp_and_blend(synthesised, corners_px(synthesised.size), border, out, composed.warp)
+        if filled.sources and size != frame.size:
+            add_detail(filled.sources, synthesised.size, border, out, composed.warp)
 
-    return replace(composer, fill=fill)
+    return composer.then(inpaint_border)
 
 
 def network_input_size(size: tuple[int, int], multiple: int = 1) -> tuple[int, int]:
@@ -185,8 +180,7 @@ def _load_fusta(device: Device) -> Inpainter:
     network, flow = fusta(load(weights_for("fusta"))).to(device_of(device)), FlowEstimator("raft", device)
 
     def inpaint(view: NetworkView) -> Float32:
-        window, last = view.window, len(view.window.frames) - 1
-        chosen = [min(max(window.position + step, 0), last) for step in FUSED_STEPS]  # the ends of a shot repeat
+        window, chosen = view.window, view.window.positions(FUSED_STEPS)
         images = {i: view.frame(window.frames[i]) for i in chosen}
         images_8bit = {i: np.rint(image * 255).astype(np.uint8) for i, image in images.items()}
         flows = {i: flow(images_8bit[window.position], other) for i, other in images_8bit.items()}

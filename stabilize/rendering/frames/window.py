@@ -36,6 +36,10 @@ class Window:
         """Return the frame with this index on the timeline, or else the next one in the window, or else its last."""
         return self.frames[bisect_left(self.frames, index, hi=len(self.frames) - 1, key=lambda source: source.index)]
 
+    def positions(self, offsets: Iterable[int]) -> list[int]:
+        """Return the indices in `frames` at these offsets from the centre. The ends of a shot repeat."""
+        return [min(max(self.position + offset, 0), len(self.frames) - 1) for offset in offsets]
+
 
 def sliding_windows(
     sources: Iterable[SourceFrame],

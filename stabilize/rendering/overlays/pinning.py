@@ -15,18 +15,14 @@ import numpy as np
 from stabilize.core import Float32, StablePath, UInt8
 from stabilize.notes import rendering as rendering_notes
 from stabilize.notes.note import Note
-from stabilize.rendering.compose import Composer
+from stabilize.rendering.compose import Composed, Composer
 from stabilize.rendering.fill.layers import align_neighbour, alignment_grid, locate_nodes, luma_at_nodes, resample_nodes
 from stabilize.rendering.fill.neighbours import LAYERS_MAX, inpaint_remainder
 from stabilize.rendering.fill.selection import NEW_FRACTION_MIN, find_candidates
 from stabilize.rendering.frames.matching import SourceFrame
-from stabilize.rendering.frames.window import Window
 from stabilize.rendering.overlays.mattes import Mattes, ReadFrames
 from stabilize.rendering.overlays.shapes import dilate_matte, matte_size
-from stabilize.rendering.retiming.schedule import Slot
-from stabilize.rendering.warp.backends import Warp
 from stabilize.rendering.warp.tiles import blend_frame, corners_px, warp_and_blend
-from stabilize.video.frame import Frame
 
 FRINGE_PX = 2  # the margin around an overlay, in matte px, that chroma, ringing and the interpolation kernel reach
 SAMPLES = 2000  # the number of missing nodes at which neighbours are compared before they are chosen
@@ -45,20 +41,18 @@ def with_pinned_overlays(composer: Composer, path: StablePath, read: ReadFrames)
         small = cv2.resize(hidden, source.overview.shape[::-1], interpolation=cv2.INTER_AREA)
         return np.asarray(small == 0, np.float32)
 
-    def fill(window: Window, slot: Slot, path: StablePath, out: Frame, warp: Warp) -> Float32 | None:
-        window = replace(window, scene_mask=scene_mask)
-        weights = composer.fill(window, slot, path, out, warp)
-        frame, matte = window.centre.frame, mattes.of(window.centre)
-        pinned[window.centre.index] = -1 if matte is None else 1
+    def pin(composed: Composed) -> None:
+        centre, out = composed.window.centre, composed.out
+        frame, matte = centre.frame, mattes.of(centre)
+        pinned[centre.index] = -1 if matte is None else 1
         if matte is None:
-            return weights
+            return
         opacity = np.asarray(cv2.blur(np.pad(matte, (0, 1), "edge").astype(np.float32), (2, 2)), np.float32)  # at nodes
-        _erase_overlay(window, slot, path, out, warp, mattes, opacity)
+        _erase_overlay(composed, mattes, opacity)
         if frame.size == out.size:
             blend_frame(frame, opacity, out)
         else:
-            warp_and_blend(frame, corners_px(frame.size), opacity, out, warp)
-        return weights
+            warp_and_blend(frame, corners_px(frame.size), opacity, out, composed.warp)
 
     def warnings() -> tuple[Note, ...]:
         if 2 * sum(mattes.has_faint.values()) > len(mattes.has_faint):
@@ -68,13 +62,13 @@ def with_pinned_overlays(composer: Composer, path: StablePath, read: ReadFrames)
         first, last = (path.timeline.time_at(int(index)) for index in np.flatnonzero(pinned)[[0, -1]])
         return (rendering_notes.no_overlay(first, last),)
 
-    return replace(composer, fill=fill, warnings=warnings, uses_neighbours=True)
+    composer = composer.then(pin).with_windows(lambda window: replace(window, scene_mask=scene_mask))
+    return replace(composer, warnings=warnings, uses_neighbours=True)
 
 
-def _erase_overlay(  # noqa: PLR0917
-    window: Window, slot: Slot, path: StablePath, out: Frame, warp: Warp, mattes: Mattes, covered: Float32
-) -> None:
+def _erase_overlay(composed: Composed, mattes: Mattes, covered: Float32) -> None:
     """Replace the displaced overlay by the scene, except where it will be `covered` (rows, cols; the matte's nodes)."""
+    window, slot, path, out, warp = composed.window, composed.slot, composed.path, composed.out, composed.warp
     centre, grid = window.centre, (covered.shape[0], covered.shape[1])
     field, size = path.field(centre.index, slot.time_s), centre.frame.size
     border = cv2.BORDER_CONSTANT if path.border == "black" else cv2.BORDER_REFLECT

@@ -13,21 +13,18 @@ has less detail.
 from __future__ import annotations
 
 from collections.abc import Sequence
-from dataclasses import replace
 
 import cv2
 import numpy as np
 
-from stabilize.core import Float, Float32, StablePath
+from stabilize.core import Float, Float32
 from stabilize.geometry.flow import warp_by_flow
-from stabilize.rendering.compose import Composer
+from stabilize.rendering.compose import Composed, Composer
 from stabilize.rendering.fill.layers import Placement, locate_nodes, node_grid, ramp, resample_nodes
 from stabilize.rendering.frames.luma import add_to_plane, downscaled_luma, warped_luma
 from stabilize.rendering.frames.matching import SourceFrame
-from stabilize.rendering.frames.window import Window
 from stabilize.rendering.restore.burst import align_burst, luma_flow
 from stabilize.rendering.restore.deconvolution import DeconvolutionParameters, blur_correction
-from stabilize.rendering.retiming.schedule import Slot
 from stabilize.rendering.warp.backends import Warp
 from stabilize.rendering.warp.tiles import warp_and_blend
 from stabilize.video.frame import Frame
@@ -66,35 +63,35 @@ def with_deblurring(
             energies[source.index] = _energy(source.frame)
         return float(energies[source.index])
 
-    def fill(window: Window, slot: Slot, path: StablePath, out: Frame, warp: Warp) -> Float32 | None:
-        weights = composer.fill(window, slot, path, out, warp)
+    def deblur(composed: Composed) -> None:
+        window, out = composed.window, composed.out
         blurred = downscaled_luma(out)  # before deconvolution, which would make the transfer look unnecessary
-        _deconvolve(window, slot, path, out, parameters)
+        _deconvolve(composed, blurred.shape, parameters)
         first = max(0, window.position - reach)
         near = window.frames[first : window.position + reach + 1]
         trio = find_sharp_neighbours([energy(source) for source in near], window.position - first, rate_factor)
         if trio is not None:
-            fields = [(near[k], path.field(near[k].index, slot.time_s)) for k in trio]
+            fields = [(near[k], composed.path.field(near[k].index, composed.slot.time_s)) for k in trio]
             before, own, after = (locate_nodes(source, field, node_grid(out.size)) for source, field in fields)
             # Interpolate by frame count: timestamps are often uneven although the capture times are not.
-            _sharpen(own, (before, after), (trio[1] - trio[0]) / (trio[2] - trio[0]), out, warp, blurred=blurred)
-        return weights
+            _sharpen(
+                own, (before, after), (trio[1] - trio[0]) / (trio[2] - trio[0]), out, composed.warp, blurred=blurred
+            )
 
-    before, after = max(composer.before, reach), max(composer.after, reach)
-    return replace(composer, fill=fill, before=before, after=after)
+    return composer.then(deblur, reach)
 
 
-def _deconvolve(window: Window, slot: Slot, path: StablePath, out: Frame, parameters: DeconvolutionParameters) -> None:
-    """Remove the blur that the image motion explains from the luma of an output frame, in place."""
+def _deconvolve(composed: Composed, shape: tuple[int, int], parameters: DeconvolutionParameters) -> None:
+    """Remove the blur that the image motion explains from an output's luma, in place, working at (rows, cols)."""
+    window, out = composed.window, composed.out
     position = min(window.position, BURST_REACH_FRAMES)
     near = window.frames[window.position - position : window.position + BURST_REACH_FRAMES + 1]
-    fields = [path.field(source.index, slot.time_s) for source in near]
+    fields = [composed.path.field(source.index, composed.slot.time_s) for source in near]
     adjacent_px = [resample_nodes(field.source_px, (3, 3)) for field in fields[max(0, position - 1) : position + 2]]
     step_px = np.linalg.norm(np.diff(adjacent_px, axis=0), axis=-1).max(initial=0)
-    rows, cols = downscaled_luma(out).shape
-    if step_px < STILL_FRACTION * max(window.centre.frame.size) or min(rows, cols) < BURST_MIN_PX:
+    if step_px < STILL_FRACTION * max(window.centre.frame.size) or min(shape) < BURST_MIN_PX:
         return
-    burst = align_burst([source.frame for source in near], fields, position, (rows, cols))
+    burst = align_burst([source.frame for source in near], fields, position, shape)
     correction = blur_correction(burst, parameters)
     if correction is not None:
         change = cv2.resize(correction * (out.layout.max_value / 255), out.size, interpolation=cv2.INTER_CUBIC)

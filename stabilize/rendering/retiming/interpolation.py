@@ -152,9 +152,9 @@ def _network_interpolator(name: Between, device: Device) -> tuple[Interpolator, 
         ]
         first, second = (frame_to_rgb(frame, levels, out.size) for frame in frames)
         window, size = moment.sides[0], moment.sides[0].centre.frame.size
-        view, last = NetworkView(window, moment.slot, moment.path, levels, size, first), len(window.frames) - 1
+        view = NetworkView(window, moment.slot, moment.path, levels, size, first)
         own = {window.position: first, window.position + 1: second}
-        around = (min(max(window.position + k, 0), last) for k in range(1 - network.reach, network.reach + 1))
+        around = window.positions(range(1 - network.reach, network.reach + 1))
         inputs = [own[i] if i in own else view.with_frame(window.frames[i]) for i in around]
         with lock:
             result = network(inputs, moment.share)

@@ -2,6 +2,9 @@
 
 from __future__ import annotations
 
+import sys
+from types import SimpleNamespace
+
 import numpy as np
 import pytest
 
@@ -21,7 +24,8 @@ def test_the_network_sees_five_frames_that_stand_still(monkeypatch: pytest.Monke
         return np.asarray(frames[2])
 
     path, warp = shaky(5), open_backend(RenderConfig(), "left")
-    monkeypatch.setitem(restore.NETWORKS, "edvr", lambda device: network)
+    loader = SimpleNamespace(load_frame_network=lambda name, device: network)  # the real module needs PyTorch
+    monkeypatch.setitem(sys.modules, "stabilize.nets.frame_network", loader)
     composer = restore.with_restoration(COMPOSERS["crop"], "edvr", "cpu")
     usual = list(output_frames(filmed(path), path, warp, COMPOSERS["crop"]))
     found = list(output_frames(filmed(path), path, warp, composer))
