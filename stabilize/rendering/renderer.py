@@ -7,7 +7,6 @@ from collections import deque
 from collections.abc import Callable, Generator, Iterable, Iterator, Sequence
 from contextlib import closing
 from dataclasses import replace
-from functools import partial
 from typing import TypeVar
 
 from stabilize import kernels
@@ -22,7 +21,7 @@ from stabilize.rendering.fill.invented import InventedArea
 from stabilize.rendering.fill.mask import OWN, with_masks
 from stabilize.rendering.frames.matching import FrameMatcher, SourceFrame
 from stabilize.rendering.frames.window import Window, frames_ahead, sliding_windows
-from stabilize.rendering.overlays.bars import ActiveAreas, BarLayout, inside_bars, padded_mask
+from stabilize.rendering.overlays.bars import ActiveAreas, inside_bars, padded_mask
 from stabilize.rendering.retiming.duplicates import drop_duplicates, frames_needed
 from stabilize.rendering.retiming.schedule import (
     Schedule,
@@ -53,7 +52,6 @@ from stabilize.video.metadata.stereo import one_eye
 from stabilize.video.probe import MediaInfo
 from stabilize.video.retiming import retimed
 from stabilize.video.span import WHOLE, Span
-from stabilize.video.stereo_packing import packed_size
 
 logger = logging.getLogger(__name__)
 
@@ -125,16 +123,16 @@ class FrameRenderer:
         self, part: slice | None, source: OpenInput | None, seek: bool, keep: Callable[[SourceFrame], T]
     ) -> Generator[tuple[T, Frame]]:
         """Yield each output frame with what `keep` returns for its input frame."""
-        info, path, config, framing = self.info, self.path, self._config, self._framing
+        info, path, config = self.info, self.path, self._config
         size, filters = self._warped_size, self._filters
         backend = open_backend(config, info.video.colour.chroma_location)
         warp = with_view(backend, parse_view(config.view), stabilised_pose(info, path))
-        composer = _composer(info, path, config, framing, masks=self._masks, invented=self.invented)
+        composer = self._composer()
         schedule = _schedule(self.output, path, config)
         if part is None:
             own, around, reading = WHOLE, WHOLE, read_frames(source or info, form=self._form)
         else:
-            own, around = _spans(info, path, part, composer, config)
+            own, around = self._spans(part, composer)
             reading = read_frames(info, around if seek else replace(around, start=info.span.start), self._form)
         kept: deque[T] = deque()
 
@@ -144,7 +142,7 @@ class FrameRenderer:
             return slots
 
         with prefetch(reading, FRAMES_AHEAD) as decoded:
-            matching, sources = _sources(decoded, info, path, config, framing, around)
+            matching, sources = self._sources(decoded, around)
             if self._skip_offsets_s is not None:
                 sources = at_capture_times(sources, self._skip_offsets_s)
             self._input = reading, matching
@@ -177,25 +175,68 @@ class FrameRenderer:
             return stereo.joined(eyes)
         return eyes[0] if self._framing is None else padded_mask(eyes[0], self._framing.output_bars, OWN)
 
+    def _spans(self, part: slice, composer: Composer) -> tuple[Span, Span]:
+        """Return the timestamps of a part of the path, and those of all frames that are needed to render it."""
+        pts, span = self.path.timeline.pts, self.info.span
+        before, after, reach = composer.extent(self.path)
+        before = max(before, reach.before if reach else 1)  # at least one, for what changes at the border
+        after = frames_ahead(after)
+        if self._config.has_new_pictures:
+            before, after = frames_needed(before), frames_needed(after)
+        first, beyond = part.start - before, part.stop + after
+        around = Span(
+            int(pts[first]) if first > 0 else span.start, int(pts[beyond]) + 1 if beyond < len(pts) else span.stop
+        )
+        if part.start == part.stop:
+            return Span(0, 0), around
+        start, stop = (None if index in {0, len(pts)} else int(pts[index]) for index in (part.start, part.stop))
+        return Span(start, stop), around
 
-def _spans(
-    info: MediaInfo, path: StablePath, part: slice, composer: Composer, config: RenderConfig
-) -> tuple[Span, Span]:
-    """Return the timestamps of a part of the path, and those of all frames that are needed to render it."""
-    pts = path.timeline.pts
-    before, after, reach = composer.extent(path)
-    before = max(before, reach.before if reach else 1)  # at least one, for what changes at the border
-    after = frames_ahead(after)
-    if config.has_new_pictures:
-        before, after = frames_needed(before), frames_needed(after)
-    first, beyond = part.start - before, part.stop + after
-    around = Span(
-        int(pts[first]) if first > 0 else info.span.start, int(pts[beyond]) + 1 if beyond < len(pts) else info.span.stop
-    )
-    if part.start == part.stop:
-        return Span(0, 0), around
-    start, stop = (None if index in {0, len(pts)} else int(pts[index]) for index in (part.start, part.stop))
-    return Span(start, stop), around
+    def _sources(
+        self, frames: Iterable[Frame], needed: Span = WHOLE
+    ) -> tuple[FrameMatcher | ActiveAreas, Iterable[SourceFrame]]:
+        """Return the matcher that places decoded frames on the path, and the source frames for the composer."""
+        path, config = self.path, self._config
+        frames = frames if config.hyperlapse is None else chosen_frames(frames, path.timeline)
+        matching = FrameMatcher(frames, path.timeline, str(self.info.path))
+        checked = matching if self._framing is None else ActiveAreas(matching, self._framing, config.pin_overlays)
+        sources = (source for source in checked if needed.contains(source.frame.pts))
+        return checked, drop_duplicates(sources, path.shots, path) if config.has_new_pictures else sources
+
+    def _read_again(self, first: int, last: int) -> Generator[SourceFrame]:
+        """Yield the source frames from one index to another, from a separate decoder."""
+        pts = self.path.timeline.pts
+        span = Span(int(pts[first]) if first else self.info.span.start, int(pts[last]) + 1)
+        with read_frames(self.info, span, self._form) as reading:
+            yield from self._sources(reading)[1]
+
+    def _composer(self) -> Composer:
+        """Return the composer of whole frames. It stores each eye's masks, if they are wanted."""
+        path, config, stereo = self.path, self._config, self.info.video.stereo
+        restores_stereo = config.restore == "nafssr"
+        eye_config = replace(config, restore=None) if restores_stereo else config
+        eyes = [_eye_composer(path, eye_config) for _ in range(2 if stereo else 1)]  # each caches data of its frames
+        if stereo is None:
+            eyes = [self._with_hold_mosaics(eyes[0])]
+        if config.pin_overlays:
+            from stabilize.rendering.overlays.pinning import with_pinned_overlays
+
+            eyes = [with_pinned_overlays(eyes[0], path, self._read_again)]
+        eyes = [self.invented.measure(eye) for eye in eyes]
+        eyes = list(map(with_masks, eyes, self._masks)) or eyes
+        if stereo is None:
+            return eyes[0] if self._framing is None else inside_bars(eyes[0], self._framing)
+        from stabilize.rendering.stereo import stereo_composer, with_stereo_restoration
+
+        composer = self._with_hold_mosaics(stereo_composer(eyes, stereo))
+        return with_stereo_restoration(composer, stereo, config.device) if restores_stereo else composer
+
+    def _with_hold_mosaics(self, composer: Composer) -> Composer:
+        if self.path.border != "fill":
+            return composer
+        from stabilize.rendering.fill.holds import with_hold_mosaics  # imported late: most runs crop
+
+        return with_hold_mosaics(composer, self.path, self._read_again)
 
 
 def _rate_warnings(output: MediaInfo, path: StablePath, config: RenderConfig) -> tuple[Note, ...]:
@@ -229,35 +270,9 @@ def _analysed_input(info: MediaInfo, path: StablePath, config: RenderConfig) -> 
     return info
 
 
-def _sources(  # noqa: PLR0917
-    frames: Iterable[Frame],
-    info: MediaInfo,
-    path: StablePath,
-    config: RenderConfig,
-    framing: BarLayout | None,
-    needed: Span = WHOLE,
-) -> tuple[FrameMatcher | ActiveAreas, Iterable[SourceFrame]]:
-    """Return the matcher that places decoded frames on the path, and the source frames for the composer."""
-    frames = frames if config.hyperlapse is None else chosen_frames(frames, path.timeline)
-    matching = FrameMatcher(frames, path.timeline, str(info.path))
-    checked = matching if framing is None else ActiveAreas(matching, framing, config.pin_overlays)
-    sources = (source for source in checked if needed.contains(source.frame.pts))
-    return checked, drop_duplicates(sources, path.shots, path) if config.has_new_pictures else sources
-
-
 def chosen_frames(frames: Iterable[Frame], timeline: Timeline) -> Iterator[Frame]:
     """Yield only the frames that a hyperlapse has on its timeline."""
     return (frame for frame in frames if timeline.pts[timeline.nearest(frame.pts)] == frame.pts)
-
-
-def _read_again(  # noqa: PLR0917
-    info: MediaInfo, path: StablePath, config: RenderConfig, framing: BarLayout | None, first: int, last: int
-) -> Generator[SourceFrame]:
-    """Yield the source frames from one index to another, from a separate decoder."""
-    pts, size = path.timeline.pts, packed_size((path.geometry.width, path.geometry.height), info.video.stereo)
-    form = None if framing or size == (info.video.width, info.video.height) else (*size, info.video.layout)
-    with read_frames(info, Span(int(pts[first]) if first else info.span.start, int(pts[last]) + 1), form) as reading:
-        yield from _sources(reading, info, path, config, framing)[1]
 
 
 def _schedule(output: MediaInfo, path: StablePath, config: RenderConfig) -> Schedule:
@@ -271,46 +286,6 @@ def _schedule(output: MediaInfo, path: StablePath, config: RenderConfig) -> Sche
         else constant_rate_schedule
     )
     return schedule(output, path.timeline)
-
-
-def _composer(
-    info: MediaInfo,
-    path: StablePath,
-    config: RenderConfig,
-    framing: BarLayout | None,
-    *,
-    masks: Sequence[dict[int, Frame]],
-    invented: InventedArea,
-) -> Composer:
-    """Return the composer of whole frames. It stores each eye's masks in `masks`, if that is not empty."""
-    stereo, restores_stereo = info.video.stereo, config.restore == "nafssr"
-    eye_config = replace(config, restore=None) if restores_stereo else config
-    eyes = [_eye_composer(path, eye_config) for _ in range(2 if stereo else 1)]  # each caches data of its own frames
-    read_again = partial(_read_again, info, path, config, framing)
-    if stereo is None:
-        eyes = [_with_hold_mosaics(eyes[0], path, read_again)]
-    if config.pin_overlays:
-        from stabilize.rendering.overlays.pinning import with_pinned_overlays
-
-        eyes = [with_pinned_overlays(eyes[0], path, read_again)]
-    eyes = [invented.measure(eye) for eye in eyes]
-    eyes = list(map(with_masks, eyes, masks)) or eyes
-    if stereo is None:
-        return eyes[0] if framing is None else inside_bars(eyes[0], framing)
-    from stabilize.rendering.stereo import stereo_composer, with_stereo_restoration
-
-    composer = _with_hold_mosaics(stereo_composer(eyes, stereo), path, read_again)
-    return with_stereo_restoration(composer, stereo, config.device) if restores_stereo else composer
-
-
-def _with_hold_mosaics(
-    composer: Composer, path: StablePath, read_again: Callable[[int, int], Generator[SourceFrame]]
-) -> Composer:
-    if path.border != "fill":
-        return composer
-    from stabilize.rendering.fill.holds import with_hold_mosaics  # imported late: most runs crop
-
-    return with_hold_mosaics(composer, path, read_again)
 
 
 def _eye_composer(path: StablePath, config: RenderConfig) -> Composer:
