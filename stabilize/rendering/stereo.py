@@ -12,7 +12,7 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 from dataclasses import dataclass, replace
-from functools import cached_property, partial
+from functools import cached_property
 from threading import Lock
 
 import numpy as np
@@ -29,7 +29,7 @@ from stabilize.rendering.frames.window import Window
 from stabilize.rendering.retiming.scene_motion import FLOW_MIN_PX
 from stabilize.rendering.retiming.schedule import Slot
 from stabilize.rendering.warp.backends import Warp
-from stabilize.rendering.warp.extrapolated_field import sample_grid
+from stabilize.rendering.warp.extrapolated_field import sample_scaled
 from stabilize.settings import Device
 from stabilize.video.frame import Frame
 from stabilize.video.stereo_packing import Packing
@@ -67,8 +67,7 @@ def stereo_composer(composers: Sequence[Composer], packing: Packing) -> Composer
         return _Eyes([replace(source, frame=eye) for eye in packing.eyes(source.frame)])
 
     def fill(window: Window, slot: Slot, path: StablePath, out: Frame, warp: Warp) -> None:
-        frames = [source.derived.get(_Eyes, partial(split_eyes, source)) for source in window.frames]
-        mosaic = [source.derived.get(_Eyes, partial(split_eyes, source)) for source in window.mosaic]
+        frames, mosaic = ([source.cached(split_eyes) for source in part] for part in (window.frames, window.mosaic))
         for eye, (composer, eye_out) in enumerate(zip(composers, packing.eyes(out), strict=True)):
             eye_frames, eye_mosaic = (tuple(frame.sources[eye] for frame in part) for part in (frames, mosaic))
             eye_window = Window(eye_frames, window.position, None, mosaic=eye_mosaic)
@@ -89,9 +88,7 @@ def _cancel_vertical_disparity(field: WarpField, disparity: Float32, size: tuple
     along = np.gradient(field.source_px, axis=1)  # a step along a row of the output, in the frame
     correction = along / max(np.linalg.norm(along.mean(axis=(0, 1))), np.float32(1e-6)) - np.array([1, 0], np.float32)
     source_px, correction = (resample_nodes(values, node_grid(size)) for values in (field.source_px, correction))
-    scale = np.array(disparity.shape[1::-1], np.float32) / np.array(size, np.float32)
-    x, y = np.moveaxis((source_px + np.float32(0.5)) * scale - np.float32(0.5), 2, 0)
-    return WarpField(source_px + sample_grid(disparity, x, y) * np.float32(0.5) * correction)
+    return WarpField(source_px + sample_scaled(disparity, source_px, size) * np.float32(0.5) * correction)
 
 
 def with_stereo_restoration(composer: Composer, packing: Packing, device: Device) -> Composer:

@@ -9,7 +9,6 @@ from __future__ import annotations
 from collections.abc import Sequence
 from dataclasses import dataclass
 
-import cv2
 import numpy as np
 
 from stabilize.core import Float32, WarpField
@@ -17,6 +16,7 @@ from stabilize.rendering.fill.layers import resample_nodes
 from stabilize.rendering.frames.matching import SourceFrame
 from stabilize.rendering.frames.rgb import add_difference
 from stabilize.rendering.warp.backends import Warp
+from stabilize.rendering.warp.size import resize_frame
 from stabilize.rendering.warp.tiles import corners_px, resample, warp_and_blend
 from stabilize.video.frame import Frame
 
@@ -56,11 +56,8 @@ def add_detail(
 
 def _low_pass(frame: Frame, size: tuple[int, int], border: Float32, warp: Warp) -> Frame:
     """Return a copy whose `border` has only the resolution of `size` (width, height)."""
-    shapes = (frame.layout.plane_shape(index, *size) for index in range(len(frame.planes)))
-    planes = zip(frame.planes, shapes, strict=True)
-    small = tuple(cv2.resize(plane, shape[1::-1], interpolation=cv2.INTER_AREA) for plane, shape in planes)
     soft = _copy(frame)
-    warp_and_blend(Frame(frame.pts, frame.layout, small), corners_px(size), border, soft, warp)
+    warp_and_blend(resize_frame(frame, size), corners_px(size), border, soft, warp)
     return soft
 
 

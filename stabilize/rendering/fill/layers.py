@@ -13,12 +13,11 @@ import cv2
 import numpy as np
 
 from stabilize import kernels
-from stabilize.core import Float, Float32, UInt8, WarpField
+from stabilize.core import Float, Float32, WarpField
 from stabilize.rendering.fill.push_pull import KNOWN, push_pull
 from stabilize.rendering.frames.matching import OVERVIEW_PX, SourceFrame
 from stabilize.rendering.warp.sampling import sample_nodes
 from stabilize.rendering.warp.tiles import resample
-from stabilize.video.frame import Plane
 
 NODES_LONG_SIDE = OVERVIEW_PX
 EDGE_PX = 1.0  # the ignored margin of a frame whose outermost pixels are dark or mixed with a border
@@ -64,13 +63,6 @@ class Placement:
     """A mask of the frame's overview that is 1 where nodes count as visible; None means all 1."""
 
 
-@dataclass(frozen=True, slots=True)
-class _EdgeMargin:
-    """The result of `edge_margin_px`, as a frame caches it."""
-
-    width_px: float
-
-
 def node_grid(size: tuple[int, int]) -> tuple[int, int]:
     """Return the rows and columns of the node grid that spans a frame of (width, height) from edge to edge."""
     scale = (NODES_LONG_SIDE - 1) / max(size)
@@ -85,16 +77,16 @@ def alignment_grid(size: tuple[int, int]) -> tuple[int, int]:
 
 def edge_margin_px(source: SourceFrame) -> float:
     """Return how far inside the centres of a frame's outermost pixels its usable area begins."""
-    margin: _EdgeMargin = source.derived.get(_EdgeMargin, lambda: _measure_edge(source.frame.planes[0]))
-    return margin.width_px
+    return source.cached(_measure_edge)
 
 
-def _measure_edge(luma: Plane) -> _EdgeMargin:
+def _measure_edge(source: SourceFrame) -> float:
+    luma = source.frame.planes[0]
     lines = [side[:3].sum(axis=1).tolist() for side in (luma, luma[::-1], luma.T, luma.T[::-1])]
     step = max(abs(sums[0] - sums[-1]) / max(sums[-1], 1) for sums in lines)
     # If the seam is narrower than a pixel, the outermost pixel may share a wholly inpainted chroma sample.
     clean_edge_px = CLEAN_EDGE_PX if max(luma.shape) >= NODES_LONG_SIDE else 0.0
-    return _EdgeMargin(float(np.interp(step, EDGE_STEPS, (clean_edge_px, EDGE_PX))))
+    return float(np.interp(step, EDGE_STEPS, (clean_edge_px, EDGE_PX)))
 
 
 def locate_nodes(
@@ -230,7 +222,7 @@ def _dense_flow(first: Float32, second: Float32) -> Float32:
     """Return the DIS flow (rows, cols, 2) between two small images in 8-bit levels, at their full resolution."""
     rows, cols = first.shape
     padding = 0, max(0, NODES_MIN - rows), 0, max(0, NODES_MIN - cols)
-    before, after = (cv2.copyMakeBorder(_gray(one), *padding, cv2.BORDER_WRAP) for one in (first, second))
+    before, after = (cv2.copyMakeBorder(cv2.convertScaleAbs(one), *padding, cv2.BORDER_WRAP) for one in (first, second))
     if getattr(_of_thread, "shape", None) != before.shape:
         dis = cv2.DISOpticalFlow.create(cv2.DISOPTICAL_FLOW_PRESET_FAST)
         _of_thread.dis, _of_thread.shape = dis, before.shape
@@ -275,7 +267,3 @@ def sample_bilinear(values: Float32, x: Float32, y: Float32, scale: float = 1.0,
         return out
     x, y = (one * np.float32(scale) + np.float32(offset) for one in (x, y))
     return sample_nodes(values, x, y)
-
-
-def _gray(levels: Float32) -> UInt8:
-    return np.asarray(cv2.convertScaleAbs(levels), np.uint8)

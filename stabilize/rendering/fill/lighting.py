@@ -5,9 +5,6 @@ Without this, a blank sky is rejected as misaligned whenever the exposure drifts
 
 from __future__ import annotations
 
-from dataclasses import dataclass
-from functools import partial
-
 import cv2
 import numpy as np
 
@@ -16,6 +13,7 @@ from stabilize.core import Float32
 from stabilize.rendering.fill.layers import ALIGNMENT_CELLS, Placement, sample_bilinear
 from stabilize.rendering.fill.push_pull import push_pull
 from stabilize.rendering.frames.luma import add_to_plane
+from stabilize.rendering.frames.matching import SourceFrame
 from stabilize.rendering.warp.tiles import covering_tiles
 from stabilize.video.frame import Frame, Plane
 
@@ -23,18 +21,10 @@ TINT_RAMP_LEVELS = 3.0, 6.0  # mean difference in chroma, in 8-bit levels, over 
 TINT_WINDOW_NODES = 3  # side of the area over which that difference is averaged
 
 
-@dataclass(frozen=True, slots=True)
-class _SmallChroma:
-    """The chroma channels of a frame in 8-bit levels, with `ALIGNMENT_CELLS` samples along the long side."""
-
-    channels: list[Float32]
-
-
 def chroma_at_nodes(at: Placement) -> Float32:
     """Return a frame's chroma at the nodes (channels, rows, cols), in 8-bit levels. A gray frame has no channels."""
-    small = at.source.derived.get(_SmallChroma, partial(_reduce_chroma, at.source.frame))
     x, y, scale = at.source_px[..., 0], at.source_px[..., 1], ALIGNMENT_CELLS / max(at.source.frame.size)
-    sampled = [sample_bilinear(channel, x, y, scale, (scale - 1) / 2) for channel in small.channels]
+    sampled = [sample_bilinear(channel, x, y, scale, (scale - 1) / 2) for channel in at.source.cached(_reduce_chroma)]
     return np.array(sampled, np.float32).reshape(-1, *x.shape)
 
 
@@ -70,8 +60,10 @@ def _channels(frame: Frame) -> list[Plane]:
     return [channel for plane in planes for channel in np.atleast_3d(plane).transpose(2, 0, 1)]
 
 
-def _reduce_chroma(frame: Frame) -> _SmallChroma:
+def _reduce_chroma(source: SourceFrame) -> list[Float32]:
+    """Return the chroma channels of a frame in 8-bit levels, with `ALIGNMENT_CELLS` samples along the long side."""
+    frame = source.frame
     cols, rows = (max(2, round(ALIGNMENT_CELLS * side / max(frame.size))) for side in frame.size)
     doubled = (cv2.resize(channel, (2 * cols, 2 * rows)) for channel in _channels(frame)[1:])  # faster than averaging
     to_levels = np.float32(255 / frame.layout.max_value)
-    return _SmallChroma([np.asarray(cv2.resize(one, (cols, rows)), np.float32) * to_levels for one in doubled])
+    return [np.asarray(cv2.resize(one, (cols, rows)), np.float32) * to_levels for one in doubled]

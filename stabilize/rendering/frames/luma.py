@@ -27,10 +27,14 @@ def warped_luma(source: Frame, source_px: Float32, out: Frame, warp: Warp, long_
 
 def downscaled_luma(frame: Frame, long_side_px: int = LONG_SIDE_PX) -> Float32:
     """Return the luma (rows, cols) in 8-bit levels, downscaled by an integer factor to at most `long_side_px`."""
-    plane, factor = frame.planes[0], -(-max(frame.size) // long_side_px)
-    size = max(1, frame.size[0] // factor), max(1, frame.size[1] // factor)
-    small = cv2.resize(plane, size, interpolation=cv2.INTER_AREA) if factor > 1 else plane
+    small = cv2.resize(frame.planes[0], downscaled_size(frame.size, long_side_px), interpolation=cv2.INTER_AREA)
     return np.asarray(small * np.float32(255 / frame.layout.max_value), np.float32)
+
+
+def downscaled_size(size: tuple[int, int], long_side_px: int) -> tuple[int, int]:
+    """Return the (width, height) of the `downscaled_luma` of a frame of this size."""
+    factor = -(-max(size) // long_side_px)
+    return max(size[0] // factor, 1), max(size[1] // factor, 1)
 
 
 def add_to_plane(samples: Plane, change: Float32, layout: PixelLayout) -> None:

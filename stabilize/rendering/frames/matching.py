@@ -6,10 +6,10 @@ Such a frame is warped like its nearest neighbour, so that a long run does not f
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator
+from collections.abc import Callable, Hashable, Iterable, Iterator
 from dataclasses import dataclass, field
-from functools import cached_property
-from typing import Any
+from functools import cached_property, partial
+from typing import Any, TypeVar, cast
 
 import cv2
 import numpy as np
@@ -23,6 +23,7 @@ from stabilize.video.analysed_video import BEYOND_S
 from stabilize.video.decode.downscale import downscale_plane
 from stabilize.video.frame import Frame
 
+T = TypeVar("T")
 # If more frames than this number plus this fraction have no timestamp on the timeline, the video is another one.
 UNMATCHED_FRAMES, UNMATCHED_FRACTION = 30, 0.1
 OVERVIEW_PX = 241  # smallest long side of the downscaled copy on which frames are compared, unless a frame is smaller
@@ -47,10 +48,14 @@ class SourceFrame:
 
     They differ where the path stands still during the frame's duplicates (`rendering.retiming.duplicates`).
     """
-    derived: Shared[type, Any] = field(
+    derived: Shared[Hashable, Any] = field(
         default_factory=lambda: Shared(DERIVED_MAX), init=False, repr=False, compare=False
     )
-    """What composers have computed from this frame alone, by its type. It is freed with the frame."""
+    """What composers have computed from this frame alone, by its type or function. It is freed with the frame."""
+
+    def cached(self, compute: Callable[[SourceFrame], T]) -> T:
+        """Return `compute(self)`, which is kept in `derived`."""
+        return cast(T, self.derived.get(compute, partial(compute, self)))
 
     @cached_property
     def overview(self) -> Float32:

@@ -15,6 +15,7 @@ from stabilize.rendering.frames.matching import SourceFrame
 from stabilize.rendering.frames.rgb import Levels, frame_to_rgb
 from stabilize.rendering.frames.window import Window
 from stabilize.rendering.retiming.schedule import Slot
+from stabilize.rendering.warp.sampling import rescale_px
 from stabilize.rendering.warp.tiles import nodes_to_pixels
 from stabilize.settings import Device
 
@@ -38,11 +39,8 @@ class NetworkView:
 
     def source_px(self, source: SourceFrame) -> Float32:
         """Return the position (h, w, 2) of each output pixel in the scaled source frame."""
-        scale = np.array(self.size, np.float32) / np.array(source.frame.size, np.float32)
-        positions = nodes_to_pixels(
-            self.path.field(source.index, self.slot.time_s).source_px, self.picture.shape[1::-1]
-        )
-        return np.asarray((positions + np.float32(0.5)) * scale - np.float32(0.5), np.float32)
+        field = self.path.field(source.index, self.slot.time_s)
+        return rescale_px(nodes_to_pixels(field.source_px, self.picture.shape[1::-1]), source.frame.size, self.size)
 
     def shown(self, source: SourceFrame) -> Float32:
         """Warp a source frame to the output. Return (h, w, 4): RGB, and a mask that is 1 where it is valid."""

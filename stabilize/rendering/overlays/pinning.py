@@ -22,6 +22,8 @@ from stabilize.rendering.fill.selection import NEW_FRACTION_MIN, find_candidates
 from stabilize.rendering.frames.matching import SourceFrame
 from stabilize.rendering.overlays.mattes import Mattes, ReadFrames
 from stabilize.rendering.overlays.shapes import dilate_matte, matte_size
+from stabilize.rendering.warp.extrapolated_field import sample_grid
+from stabilize.rendering.warp.sampling import rescale_px
 from stabilize.rendering.warp.tiles import blend_frame, corners_px, warp_and_blend
 
 FRINGE_PX = 2  # the margin around an overlay, in matte px, that chroma, ringing and the interpolation kernel reach
@@ -113,7 +115,7 @@ def _shows_scene(matte: UInt8 | None, size: tuple[int, int], source_px: Float32,
     """
     reduced = matte_size(size)
     hidden = np.zeros(reduced[::-1], np.float32) if matte is None else dilate_matte(matte, FRINGE_PX).astype(np.float32)
-    x, y = ((source_px[..., k] + np.float32(0.5)) * np.float32(reduced[k] / size[k]) - np.float32(0.5) for k in (0, 1))
+    x, y = np.moveaxis(rescale_px(source_px, size, reduced), 2, 0)
     mode, beyond = (cv2.BORDER_CONSTANT, 1.0) if border is None else (border, 0.0)
     return np.asarray(1 - cv2.remap(hidden, x, y, cv2.INTER_LINEAR, borderMode=mode, borderValue=beyond), np.float32)
 
@@ -124,4 +126,4 @@ def _sample_at_nodes(values: Float32, rows: np.ndarray, cols: np.ndarray, grid: 
         (at * (coarse - 1) / (fine - 1)).astype(np.float32)[None]
         for at, coarse, fine in zip((rows, cols), values.shape[:2], grid, strict=True)
     )
-    return np.dstack([cv2.remap(values[..., k].copy(), x, y, cv2.INTER_LINEAR) for k in range(values.shape[2])])
+    return sample_grid(values, x, y)

@@ -22,6 +22,7 @@ from numpy.typing import NDArray
 
 from stabilize.core import Float32, UInt8
 from stabilize.geometry.coherence import BLOCK_PX, SOBEL_GAIN, Gradients, coherence
+from stabilize.rendering.frames.luma import downscaled_luma, downscaled_size
 from stabilize.video.frame import Frame
 
 Mask = NDArray[np.bool_]
@@ -46,8 +47,7 @@ class Edges:
     """The luma of a frame, downscaled by an integer factor, and its gradients."""
 
     def __init__(self, frame: Frame) -> None:
-        small = cv2.resize(frame.planes[0], matte_size(frame.size), interpolation=cv2.INTER_AREA)
-        self.gray = np.asarray(cv2.convertScaleAbs(small, alpha=255 / frame.layout.max_value), np.uint8)
+        self.gray = np.asarray(cv2.convertScaleAbs(downscaled_luma(frame, LONG_SIDE_PX)), np.uint8)
         self.blocks = Gradients(self.gray)
 
     @cached_property
@@ -108,8 +108,7 @@ class Shape:
 
 def matte_size(size: tuple[int, int]) -> tuple[int, int]:
     """Return the (width, height) at which overlays are detected in frames of this size."""
-    factor = -(-max(size) // LONG_SIDE_PX)
-    return max(size[0] // factor, 1), max(size[1] // factor, 1)
+    return downscaled_size(size, LONG_SIDE_PX)
 
 
 def find_shapes(frames: Sequence[Edges], moved: Mask) -> list[Shape]:

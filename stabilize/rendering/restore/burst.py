@@ -10,8 +10,10 @@ import numpy as np
 from numpy.typing import NDArray
 
 from stabilize.core import Float32, WarpField
+from stabilize.geometry.flow import warp_by_flow
 from stabilize.rendering.fill.layers import resample_nodes
 from stabilize.rendering.frames.luma import downscaled_luma
+from stabilize.rendering.warp.sampling import rescale_px
 from stabilize.video.frame import Frame
 
 FLOW_MIN_PX = 32  # OpenCV's flow can crash on a long image with a shorter side than this
@@ -39,8 +41,7 @@ def align_burst(frames: Sequence[Frame], fields: Sequence[WarpField], position: 
     The flow adds parallax and the motion of objects, so a subject that the camera follows has no velocity.
     """
     lumas = [downscaled_luma(frame) for frame in frames]
-    scale = np.divide(lumas[0].shape[::-1], frames[0].size, dtype=np.float32)
-    maps = [resample_nodes((field.source_px + 0.5) * scale - 0.5, shape) for field in fields]
+    maps = [resample_nodes(rescale_px(one.source_px, frames[0].size, lumas[0].shape[::-1]), shape) for one in fields]
     own = _remap(lumas[position], maps[position], cv2.INTER_CUBIC)
     visible = _inside(maps[position], lumas[position])
     box_px = round(FLOW_SMOOTHING_FRACTION * max(shape)) | 1
@@ -52,7 +53,7 @@ def align_burst(frames: Sequence[Frame], fields: Sequence[WarpField], position: 
     for index, luma in enumerate(lumas):
         if index != position:
             flow = cv2.blur(luma_flow(own, warp(luma, maps[index], cv2.INTER_LINEAR)), (box_px, box_px))
-            maps[index] = _displace(maps[index], np.asarray(flow, np.float32))
+            maps[index] = displace_map(maps[index], np.asarray(flow, np.float32))
             images[index] = warp(luma, maps[index], cv2.INTER_CUBIC)
     return Burst(np.stack(images), _velocity(maps, position), position, visible.astype(np.float32))
 
@@ -66,11 +67,9 @@ def luma_flow(first: Float32, second: Float32) -> Float32:
     return np.asarray(dis.calc(*grays, None), np.float32)  # type: ignore[call-overload]
 
 
-def _displace(source_px: Float32, flow: Float32) -> Float32:
+def displace_map(source_px: Float32, flow: Float32) -> Float32:
     """Return a backward map (rows, cols, 2) sampled at the ends of a flow. Its planes are contiguous."""
-    y, x = np.indices(flow.shape[:2], np.float32)
-    ends = np.moveaxis(np.stack([x + flow[..., 0], y + flow[..., 1]]), 0, 2)
-    return np.moveaxis(np.stack([_remap(source_px[..., axis], ends, cv2.INTER_LINEAR) for axis in (0, 1)]), 0, 2)
+    return np.moveaxis(np.stack([warp_by_flow(source_px[..., axis], flow) for axis in (0, 1)]), 0, 2)
 
 
 def _velocity(maps: Sequence[Float32], position: int) -> Float32:

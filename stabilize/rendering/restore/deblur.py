@@ -23,7 +23,7 @@ from stabilize.rendering.compose import Composed, Composer
 from stabilize.rendering.fill.layers import Placement, locate_nodes, node_grid, ramp, resample_nodes
 from stabilize.rendering.frames.luma import add_to_plane, downscaled_luma, warped_luma
 from stabilize.rendering.frames.matching import SourceFrame
-from stabilize.rendering.restore.burst import align_burst, luma_flow
+from stabilize.rendering.restore.burst import align_burst, displace_map, luma_flow
 from stabilize.rendering.restore.deconvolution import DeconvolutionParameters, blur_correction
 from stabilize.rendering.warp.backends import Warp
 from stabilize.rendering.warp.tiles import warp_and_blend
@@ -144,7 +144,7 @@ def _displace_nodes(side: Placement, flow: Float32) -> Float32:
     """Return the source positions (rows, cols, 2) of the nodes after a frame is warped by a flow."""
     rows, cols = side.seen.shape
     nodes = cv2.resize(flow, (cols, rows), interpolation=cv2.INTER_AREA) * np.float32(cols / flow.shape[1])
-    return np.dstack([warp_by_flow(np.ascontiguousarray(axis), nodes) for axis in np.moveaxis(side.source_px, 2, 0)])
+    return displace_map(side.source_px, nodes)
 
 
 def _weight(own: Float32, before: Float32, after: Float32) -> Float32:

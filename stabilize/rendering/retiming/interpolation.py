@@ -24,7 +24,7 @@ from stabilize.rendering.retiming.duplicates import path_time_between, path_time
 from stabilize.rendering.retiming.scene_motion import SceneMotion, estimate_scene_motion, motion_at
 from stabilize.rendering.retiming.schedule import Slot
 from stabilize.rendering.warp.backends import Warp
-from stabilize.rendering.warp.extrapolated_field import ExtrapolatedField, sample_grid
+from stabilize.rendering.warp.extrapolated_field import ExtrapolatedField, sample_scaled
 from stabilize.rendering.warp.tiles import blend_frame, nodes_to_pixels
 from stabilize.runtime.parallel import Shared
 from stabilize.settings import Between, Device, RenderConfig
@@ -123,17 +123,13 @@ def _warp_luma(source: SourceFrame, field: WarpField, size: tuple[int, int]) -> 
     """Return a frame's luma, warped into a downscaled image of the output, in 8-bit levels."""
     small, factor = downscaled_luma(source.frame, FLOW_PX), max(1.0, max(size) / FLOW_PX)
     grid = nodes_to_pixels(field.source_px, (max(1, round(size[0] / factor)), max(1, round(size[1] / factor))))
-    scale = np.array(small.shape[::-1], np.float32) / np.array(source.frame.size, np.float32)
-    x, y = np.moveaxis((grid + np.float32(0.5)) * scale - np.float32(0.5), 2, 0)
-    return np.asarray(sample_grid(small[..., None], x, y)[..., 0].clip(0, 255), np.uint8)
+    return np.asarray(sample_scaled(small[..., None], grid, source.frame.size)[..., 0].clip(0, 255), np.uint8)
 
 
 def _sample_motion(motion: Float32, output_px: Float32, size: tuple[int, int]) -> tuple[Float32, Float32]:
     """Sample the result of `motion_at` at positions in an output of (width, height). Return flow in px and weight."""
-    rows, cols = motion.shape[:2]
-    px_per_sample = np.array(size, np.float32) / np.array([cols, rows], np.float32)
-    x, y = np.moveaxis((output_px + np.float32(0.5)) / px_per_sample - np.float32(0.5), 2, 0)
-    sampled = sample_grid(motion, x, y)
+    px_per_sample = np.divide(size, motion.shape[1::-1], dtype=np.float32)
+    sampled = sample_scaled(motion, output_px, size)
     return np.asarray(sampled[..., :2] * px_per_sample, np.float32), sampled[..., 2]
 
 

@@ -8,7 +8,7 @@ from typing import Self
 import numpy as np
 
 from stabilize.core import Float32, WarpField, field_nodes
-from stabilize.rendering.warp.sampling import sample_nodes
+from stabilize.rendering.warp.sampling import rescale_px, sample_nodes
 
 INVERSE_ITERATIONS = (
     3  # fixed-point iterations of the inverse; the residual's slope is a few percent, so each gains a digit
@@ -62,6 +62,11 @@ def sample_grid(values: Float32, x: Float32, y: Float32) -> Float32:
     """Sample a grid (rows, cols, channels) bilinearly at x and y, clamped at its edges."""
     channels = np.moveaxis(values, 2, 0)  # one at a time: with several, OpenCV rounds the coordinates
     return np.dstack([sample_nodes(np.ascontiguousarray(channel), x, y) for channel in channels])
+
+
+def sample_scaled(image: Float32, points_px: Float32, size: tuple[int, int]) -> Float32:
+    """Sample a scaled image (h, w, channels) of a frame of (width, height) at positions (rows, cols, 2) in it."""
+    return sample_grid(image, *np.moveaxis(rescale_px(points_px, size, image.shape[1::-1]), 2, 0))
 
 
 def _homogeneous(points: Float32) -> Float32:

@@ -66,6 +66,11 @@ def sample_nodes(values: Float32, x: Float32, y: Float32) -> Float32:
     return np.asarray(map_coordinates(values, np.array([y, x]), order=1, mode="nearest"), np.float32)
 
 
+def rescale_px(points_px: Float32, size: tuple[int, ...], new_size: tuple[int, ...]) -> Float32:
+    """Convert positions (..., 2) in an image of (width, height) to those in the same image at another size."""
+    return np.asarray((points_px + 0.5) * np.divide(new_size, size, dtype=np.float32) - 0.5)
+
+
 def bicubic(source: Plane, bands: Iterable[Band], out: Plane) -> None:
     """Sample with Keys' cubic kernel, a = -0.75."""
     for rows, x, y in bands:
