@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from functools import cache
 from typing import Any
 
@@ -11,13 +11,14 @@ import numpy as np
 from numpy.typing import NDArray
 
 from stabilize.core import Float, FrameGeometry, UInt8
+from stabilize.rendering.filters.ycbcr import samples_from_rgb
 from stabilize.video.decode.downscale import downscale_plane
 from stabilize.video.frame import Frame, PixelLayout, Plane
-from stabilize.video.metadata.colour import FULL_RANGE, Colour
+from stabilize.video.metadata.colour import MATRIX_CODES, Colour
 
 Size = tuple[int, int]  # (width, height) in px
-BT601_WEIGHTS = 0.299, 0.114  # of red and blue in the luma; as in FFmpeg, they also apply to untagged video
-LUMA_WEIGHTS = {"bt709": (0.2126, 0.0722), "bt2020nc": (0.2627, 0.0593), "bt2020c": (0.2627, 0.0593)}
+# The matrix with which a video's own is shown. As in FFmpeg, BT.601 applies to all others and to untagged video.
+SHOWN_MATRICES = {"bt709": "bt709", "bt2020nc": "bt2020nc", "bt2020c": "bt2020nc"}
 ROTATIONS = {90: cv2.ROTATE_90_CLOCKWISE, 180: cv2.ROTATE_180, 270: cv2.ROTATE_90_COUNTERCLOCKWISE}
 
 
@@ -96,10 +97,7 @@ def _resized(plane: Plane, size: Size) -> Plane:
 @cache
 def _yuv_to_rgb(layout: PixelLayout, colour: Colour) -> Float:
     """Return the affine map (3, 4) from samples (Y, Cb, Cr) to 8-bit RGB levels."""
-    red, blue = LUMA_WEIGHTS.get(colour.matrix_name, BT601_WEIGHTS)
-    luma = np.array([red, 1 - red - blue, blue])
-    yuv_from_rgb = np.array([luma, ((0, 0, 1) - luma) / (2 - 2 * blue), ((1, 0, 0) - luma) / (2 - 2 * red)])
-    black, spans = (0, (255, 255, 255)) if colour.range == FULL_RANGE else (16, (219, 224, 224))
-    rgb_from_levels = 255 * np.linalg.inv(yuv_from_rgb) / spans
-    samples_per_level = 1 << (layout.bits + layout.lsb_shift - 8)
-    return np.column_stack([rgb_from_levels / samples_per_level, -rgb_from_levels @ np.array([black, 128, 128])])
+    matrix = MATRIX_CODES[SHOWN_MATRICES.get(colour.matrix_name, "smpte170m")]
+    rgb_from_samples = 255 * np.linalg.inv(samples_from_rgb(replace(colour, matrix=matrix), 8))[:3]
+    rgb_from_samples[:, :3] /= 1 << (layout.bits + layout.lsb_shift - 8)
+    return np.asarray(rgb_from_samples, np.float64)

@@ -31,6 +31,15 @@ def with_assumed_matrix(colour: Colour, size: tuple[int, int]) -> Colour:
     return replace(colour, matrix=matrix, range=colour.range or LIMITED_RANGE)
 
 
+def ycbcr_from_rgb(matrix_name: str) -> Float:
+    """Return the (3, 3) matrix from RGB to Y from 0 to 1, and Cb and Cr from -0.5 to 0.5."""
+    red, blue = LUMA_WEIGHTS[matrix_name]
+    luma = np.array([red, 1 - red - blue, blue])
+    blue_difference = (np.array([0, 0, 1]) - luma) / (2 * (1 - blue))
+    red_difference = (np.array([1, 0, 0]) - luma) / (2 * (1 - red))
+    return np.array([luma, blue_difference, red_difference])
+
+
 def samples_from_rgb(colour: Colour, bits: int) -> Float:
     """Return the (4, 4) matrix from (R, G, B, 1) to (Y, Cb, Cr, 1). Raises UsageError for a nonlinear encoding."""
     if colour.matrix_name not in LUMA_WEIGHTS:
@@ -38,14 +47,10 @@ def samples_from_rgb(colour: Colour, bits: int) -> Float:
             f"the colours of a video with the matrix {colour.matrix_name} cannot be converted: "
             f"convert it to one of {', '.join(LUMA_WEIGHTS)} first"
         )
-    red, blue = LUMA_WEIGHTS[colour.matrix_name]
-    luma = np.array([red, 1 - red - blue, blue])
-    blue_difference = (np.array([0, 0, 1]) - luma) / (2 * (1 - blue))
-    red_difference = (np.array([1, 0, 0]) - luma) / (2 * (1 - red))
     level = 1 << bits - 8  # one 8-bit level, in samples
     is_full = colour.range == FULL_RANGE
     spans = np.full(3, (1 << bits) - 1) if is_full else level * np.array([219, 224, 224])
     matrix = np.eye(4)
-    matrix[:3, :3] = spans[:, None] * np.array([luma, blue_difference, red_difference])
+    matrix[:3, :3] = spans[:, None] * ycbcr_from_rgb(colour.matrix_name)
     matrix[:3, 3] = level * np.array([0 if is_full else 16, 128, 128])
     return matrix

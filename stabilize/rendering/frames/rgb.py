@@ -9,11 +9,11 @@ import numpy as np
 
 from stabilize.core import Float32
 from stabilize.rendering.fill.borders import black_levels
+from stabilize.rendering.filters.ycbcr import ycbcr_from_rgb
 from stabilize.video.frame import Frame, PixelLayout
 
-# The luma coefficients of BT.709. For a video with another matrix, the intermediate RGB colours are slightly off.
-LUMA = np.array([0.2126, 0.7152, 0.0722], np.float32)
-BLUE, RED = 2 * (1 - LUMA[2]), 2 * (1 - LUMA[0])  # range of the colour differences
+# For a video with another matrix, the intermediate RGB colours are slightly off.
+YCBCR_FROM_RGB = ycbcr_from_rgb("bt709")
 
 
 @dataclass(frozen=True, slots=True)
@@ -42,23 +42,17 @@ def signal_levels(frame: Frame) -> Levels:
 
 def frame_to_rgb(frame: Frame, levels: Levels, size: tuple[int, int]) -> Float32:
     """Convert a frame to an RGB image (h, w, 3) from 0 to 1, resized to (width, height)."""
-    coloured = (plane for plane, part in zip(frame.planes, levels.layout.planes, strict=True) if not part.is_alpha)
-    planes = np.dstack([cv2.resize(plane, size, interpolation=cv2.INTER_AREA) for plane in coloured])
-    luma = (planes[..., :1] - np.float32(levels.black)) / np.float32(levels.luma)
-    if planes.shape[2] == 1:
-        return np.asarray(np.repeat(luma, 3, axis=2).clip(0, 1), np.float32)
-    blue, red = np.moveaxis((planes[..., 1:] - np.float32(levels.neutral)) / np.float32(levels.chroma), 2, 0)
-    r, b = luma[..., 0] + RED * red, luma[..., 0] + BLUE * blue
-    g = (luma[..., 0] - LUMA[0] * r - LUMA[2] * b) / LUMA[1]
-    return np.asarray(np.dstack([r, g, b]).clip(0, 1), np.float32)
+    samples = np.dstack([cv2.resize(plane, size, interpolation=cv2.INTER_AREA) for plane in frame.planes[:3]])
+    (matrix, black), channels = _encoding(levels), samples.shape[2]  # a gray frame has only the first
+    rgb = (samples - black[:channels]) @ np.linalg.inv(matrix).T[:channels]
+    return np.asarray(rgb.clip(0, 1), np.float32)
 
 
 def rgb_to_frame(rgb: Float32, levels: Levels, like: Frame) -> Frame:
     """Convert an RGB image (h, w, 3) to a frame of the same size. Any alpha plane is taken from `like`."""
     height, width = rgb.shape[:2]
-    luma = rgb @ LUMA
-    blue, red = (rgb[..., 2] - luma) / BLUE, (rgb[..., 0] - luma) / RED
-    samples = [luma * levels.luma + levels.black, *(one * levels.chroma + levels.neutral for one in (blue, red))]
+    matrix, black = _encoding(levels)
+    samples = [rgb @ weights + level for weights, level in zip(matrix, black, strict=True)]
     planes, unit = [], 1 << levels.layout.lsb_shift
     for i, (part, old) in enumerate(zip(levels.layout.planes, like.planes, strict=True)):
         new = old if part.is_alpha else np.dstack([samples.pop(0) for _ in range(part.channels)])
@@ -67,6 +61,12 @@ def rgb_to_frame(rgb: Float32, levels: Levels, like: Frame) -> Frame:
         codes = (np.rint(small / unit) * unit).clip(0, levels.layout.max_value)
         planes.append(codes.astype(old.dtype).reshape(shape))
     return Frame(like.pts, levels.layout, tuple(planes))
+
+
+def _encoding(levels: Levels) -> tuple[Float32, Float32]:
+    """Return the matrix (3, 3) from RGB to samples (Y, Cb, Cr), and the samples (3,) of black that are added."""
+    matrix = np.diag([levels.luma, levels.chroma, levels.chroma]) @ YCBCR_FROM_RGB
+    return matrix.astype(np.float32), np.array([levels.black, levels.neutral, levels.neutral], np.float32)
 
 
 def add_difference(out: Frame, before: Frame, after: Frame) -> None:

@@ -10,7 +10,6 @@ import pytest
 
 from stabilize.rendering.compose import COMPOSERS
 from stabilize.rendering.frames.matching import SourceFrame
-from stabilize.rendering.frames.rgb import LUMA
 from stabilize.rendering.renderer import output_frames
 from stabilize.rendering.retiming.interpolation import with_interpolation
 from stabilize.rendering.retiming.schedule import Slot
@@ -108,5 +107,7 @@ def test_a_network_sees_all_frames_in_the_place_of_the_output(monkeypatch: pytes
     made = next(output_frames(sources, path, warp, composer, lambda source, following: [slot]))
     ((frames, time),) = seen
     assert time == pytest.approx(0.25) and len(frames) == 2 * reach
-    assert all(np.abs((one - frames[0]) @ LUMA)[INNER, INNER].max() < 0.02 for one in frames)
+    assert all(
+        np.abs((one - frames[0]) @ np.float32([0.2126, 0.7152, 0.0722]))[INNER, INNER].max() < 0.02 for one in frames
+    )
     assert np.abs(made.planes[0].astype(int) - picture((0, 0)).planes[0])[INNER, INNER].max() <= 3
