@@ -25,6 +25,7 @@ from stabilize.video.encode.writer import VideoWriter
 from stabilize.video.frame import Frame
 from stabilize.video.metadata.colour import FULL_RANGE
 from stabilize.video.probe import MediaInfo, VideoInfo, probe
+from stabilize.video.stereo_packing import Packing, packed_size
 
 FRAMES_AHEAD = 4  # frames of each video that are decoded in advance
 INPUT_FIRST = (0, 270)  # display rotations at which the first stored half appears on the left
@@ -54,9 +55,10 @@ def write_side_by_side(  # noqa: PLR0917
     """
     stabilised = replace(probe(output), is_named_in_output=False)
     video = stabilised.video
-    half, axis = (_even(video.width), _even(video.height)), 0 if video.geometry.lies_on_its_side else 1
+    half = _even(video.width), _even(video.height)
+    packing = Packing(not video.geometry.lies_on_its_side, right_first=video.rotation not in INPUT_FIRST)
     inner = half if size is None else _fit_within(half, size)
-    both = (half[0] * (1 + axis), half[1] * (2 - axis))
+    both = packed_size(half, packing)
     black = 0 if video.colour.range == FULL_RANGE else 16 << video.layout.bits - 8
     bars = info.video.bars or NO_BARS
     read_size = (info.video.width, info.video.height) if bars else inner
@@ -69,9 +71,9 @@ def write_side_by_side(  # noqa: PLR0917
     ):
         for done, (left, right) in enumerate(zip(before, after, strict=False), start=1):
             out = new_frame(right.layout, *both, right.pts, right.duration)
-            offsets = (0, half[axis == 0]) if video.rotation in INPUT_FIRST else (half[axis == 0], 0)
-            for frame, offset in zip((_input_image(left, info, inner, render), right), offsets, strict=True):
-                _paste_centred(frame, out, half, (offset * axis, offset * (1 - axis)), black)
+            out_left, out_right = packing.eyes(out)
+            _paste_centred(_input_image(left, info, inner, render), out_left, black)
+            _paste_centred(right, out_right, black)
             writer.write(out)
             if progress:
                 progress(done)
@@ -113,15 +115,11 @@ def _even(side: int) -> int:
     return max(side // 2 * 2, 2)
 
 
-def _paste_centred(frame: Frame, out: Frame, half: Size, corner: Size, black: int) -> None:
-    """Copy a frame into the centre of its half of the output, which begins at `corner` (x, y) in px."""
+def _paste_centred(frame: Frame, out: Frame, black: int) -> None:
+    """Copy a frame into the centre of its half of the output."""
     for index, (plane, source) in enumerate(zip(out.planes, frame.planes, strict=True)):
-        layout = out.layout.planes[index]
-        x, y = corner[0] >> layout.width_shift, corner[1] >> layout.height_shift
-        width, height = half[0] >> layout.width_shift, half[1] >> layout.height_shift
-        part = plane[y : y + height, x : x + width]
         rows, cols = source.shape[:2]
-        top, left = (height - rows) // 2, (width - cols) // 2
-        if part.shape != source.shape:
-            part[:] = black if index == 0 or layout.is_alpha else 1 << out.layout.bits - 1
-        np.copyto(part[top : top + rows, left : left + cols], source)
+        top, left = (plane.shape[0] - rows) // 2, (plane.shape[1] - cols) // 2
+        if plane.shape != source.shape:
+            plane[:] = black if index == 0 or out.layout.planes[index].is_alpha else 1 << out.layout.bits - 1
+        np.copyto(plane[top : top + rows, left : left + cols], source)

@@ -12,7 +12,7 @@ import cv2
 import numpy as np
 from numpy.typing import NDArray
 
-from stabilize.core import WarpField
+from stabilize.core import Float, WarpField
 from stabilize.video.frame import Frame, Plane
 from stabilize.video.metadata.colour import FULL_RANGE
 
@@ -73,10 +73,15 @@ def black_levels(frame: Frame) -> tuple[int, ...]:
     return tuple(level << layout.lsb_shift for level in levels)
 
 
+def overhang_px(field: WarpField, size: Size) -> Float:
+    """Return how far (x, y) a field reaches beyond the pixels of a frame of this size; negative if it stays inside."""
+    centre = (np.array(size) - 1) / 2
+    return np.asarray(np.abs(field.source_px - centre).max(axis=(0, 1)) - np.array(size) / 2)
+
+
 def _padding(field: WarpField, size: Size) -> Size:
     """Return the padding (columns, rows) per side that the field needs, limited to about the frame's own size."""
-    centre = (np.array(size) - 1) / 2
-    beyond = np.abs(field.source_px - centre).max(axis=(0, 1)) - np.array(size) / 2
+    beyond = overhang_px(field, size)
     needed = np.where(beyond > 0, -(-(np.minimum(beyond, size) + KERNEL_PX) // ALIGNED_PX) * ALIGNED_PX, 0)
     return int(needed[0]), int(needed[1])
 
@@ -111,4 +116,4 @@ def _gaussian_blur(plane: Plane, sigma: float) -> Plane:
 def _distance_outside(length: int, added: int) -> NDArray[np.float32]:
     """Return the distance of each sample of a padded line from the original line; 0 inside it."""
     position = np.arange(-added, length + added, dtype=np.float32)
-    return np.asarray(np.maximum(np.maximum(-position, position - (length - 1)), 0))
+    return np.asarray(np.abs(position - position.clip(0, length - 1)))

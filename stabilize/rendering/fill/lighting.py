@@ -10,7 +10,7 @@ import numpy as np
 
 from stabilize import kernels
 from stabilize.core import Float32
-from stabilize.rendering.fill.layers import ALIGNMENT_CELLS, Placement, sample_bilinear
+from stabilize.rendering.fill.layers import ALIGNMENT_CELLS, Placement, ramp, sample_bilinear
 from stabilize.rendering.fill.push_pull import push_pull
 from stabilize.rendering.frames.luma import add_to_plane
 from stabilize.rendering.frames.matching import SourceFrame
@@ -37,7 +37,7 @@ def measure_tint(neighbour: Placement, own: Placement, own_chroma: Float32, conf
     mean_levels = np.vdot(np.abs(difference).sum(axis=0), overlap) / max(overlap.sum(), 1)
     if mean_levels <= TINT_RAMP_LEVELS[0]:
         return None
-    strength = np.float32(np.interp(mean_levels, TINT_RAMP_LEVELS, (0, 1)))
+    strength = ramp(mean_levels, *TINT_RAMP_LEVELS)
     continued = push_pull(strength * difference.transpose(1, 2, 0), overlap)
     return np.asarray(cv2.blur(continued, (TINT_WINDOW_NODES,) * 2), np.float32).transpose(2, 0, 1)
 
@@ -56,8 +56,7 @@ def add_levels(out: Frame, channel: int, levels: Float32) -> None:
 
 def _channels(frame: Frame) -> list[Plane]:
     """Return views (rows, cols) of luma and of each chroma channel, also if those are interleaved."""
-    planes = frame.planes[:-1] if frame.layout.has_alpha else frame.planes
-    return [channel for plane in planes for channel in np.atleast_3d(plane).transpose(2, 0, 1)]
+    return [channel for plane in frame.planes[:3] for channel in np.atleast_3d(plane).transpose(2, 0, 1)]
 
 
 def _reduce_chroma(source: SourceFrame) -> list[Float32]:

@@ -17,6 +17,7 @@ import numpy as np
 
 from stabilize.core import Float32, StablePath, WarpField
 from stabilize.geometry.frame_rate import rate_factor
+from stabilize.rendering.fill.borders import overhang_px
 from stabilize.rendering.fill.gap import Gap, depth_px, feather
 from stabilize.rendering.fill.layers import (
     EDGE_PX,
@@ -73,7 +74,7 @@ def fill_from_neighbours(window: Window, slot: Slot, path: StablePath, out: Fram
     """Warp the source frame and fill the borders from its neighbours. See `compose.Composer`."""
     field = path.field(window.centre.index, slot.time_s)
     warp(window.centre.frame, field, out)
-    if _lies_inside(field, window.centre.frame.size):
+    if overhang_px(field, window.centre.frame.size).max() <= ROUNDING_PX:
         return None
     grid, rotation = node_grid(out.size), path.geometry.rotation
     node_px = max(out.size) / (max(grid) - 1)
@@ -193,12 +194,6 @@ def _person_votes(front: Layer) -> Float32:
         for one in front.neighbours
     ]
     return resample_nodes((np.sum(votes, axis=0) >= 0).astype(np.float32)[..., None], front.missing.shape)[..., 0]
-
-
-def _lies_inside(field: WarpField, size: tuple[int, int]) -> bool:
-    """Return whether a source frame of (width, height) covers the whole output, to the edges of its pixels."""
-    beyond = np.abs(field.source_px - (np.array(size) - 1) / 2) - np.array(size) / 2
-    return bool(beyond.max() <= ROUNDING_PX)
 
 
 def inpaint_remainder(out: Frame, known: Float32, share: Float32, warp: Warp) -> None:

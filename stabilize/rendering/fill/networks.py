@@ -101,7 +101,7 @@ def _best_neighbours(view: NetworkView, count: int) -> list[SourceFrame]:
     neighbours, missing = _neighbours(view)
     gain_min = NEW_FRACTION_MIN * float(missing.mean())
     chosen: list[SourceFrame] = []
-    while neighbours and len(chosen) < count and (best := best_candidate(neighbours, missing, gain_min)):
+    while len(chosen) < count and (best := best_candidate(neighbours, missing, gain_min)):
         neighbours.remove(best)
         chosen.append(best.source)
         missing = missing * (1 - (1 - STILL_MISSING) * best.seen)
@@ -164,7 +164,7 @@ def _load_difrint(device: Device) -> Inpainter:
         sides: tuple[list[Neighbour], list[Neighbour]] = [], []
         for one in neighbours:
             sides[one.source.index > view.window.centre.index].append(one)
-        best = [best_candidate(side, missing, 0.0) if side else None for side in sides]
+        best = [best_candidate(side, missing, 0.0) for side in sides]
         around = [view.picture if one is None else view.with_frame(one.source) for one in best]
         return network(np.stack([view.picture, *around]))
 
@@ -185,10 +185,9 @@ def _load_fusta(device: Device) -> Inpainter:
         images_8bit = {i: np.rint(image * 255).astype(np.uint8) for i, image in images.items()}
         flows = {i: flow(images_8bit[window.position], other) for i, other in images_8bit.items()}
         source_px = view.source_px(window.centre)
-        beyond = [(all_px - own_px) // 2 for all_px, own_px in zip(source_px.shape[1::-1], view.size, strict=True)]
-        backward_flow = source_px - np.dstack(
-            np.meshgrid(*(np.arange(n) - m for n, m in zip(source_px.shape[1::-1], beyond, strict=True)))
-        )
+        output_size = source_px.shape[1::-1]
+        beyond = np.subtract(output_size, view.size) // 2
+        backward_flow = source_px - (np.indices(output_size).T - beyond)
         furthest = max(-source_px.min(), (source_px - np.array(view.size)).max(), *beyond)
         margin_px = MULTIPLE * (1 + int(furthest) // MULTIPLE)
         from_key, to_key = zip(*(flows[i] for i in chosen), strict=True)

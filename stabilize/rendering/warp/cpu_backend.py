@@ -132,9 +132,9 @@ def _clamp_to_depth(plane: Plane, layout: PixelLayout) -> None:
     if layout.bits <= 8 or layout.bits == 16:
         return
     if layout.lsb_shift:
-        half, mask = 1 << layout.lsb_shift >> 1, ~((1 << layout.lsb_shift) - 1) & 0xFFFF
+        half = 1 << layout.lsb_shift >> 1
         np.minimum(plane, 0xFFFF - half, out=plane)
         np.add(plane, half, out=plane, casting="unsafe")
-        np.bitwise_and(plane, mask, out=plane)
+        np.bitwise_and(plane, layout.max_value, out=plane)
     else:
         np.minimum(plane, layout.max_value, out=plane)

@@ -91,7 +91,7 @@ def window_size(video: VideoInfo, config: RenderConfig, window: Margin) -> tuple
     if window == (0, 0):
         return size
     if all(requested := _requested_sides(config)):
-        return (requested[1], requested[0]) if video.geometry.lies_on_its_side else (requested[0], requested[1])
+        return requested[::-1] if video.geometry.lies_on_its_side else requested
     width, height = (
         max(round(scaled * (1 + 2 * margin / side) / EVEN_PX), 1) * EVEN_PX
         for scaled, side, margin in zip(size, (video.width, video.height), window, strict=True)
@@ -193,15 +193,11 @@ def _whole_samples(video: VideoInfo, width: float, height: float) -> tuple[int, 
     """Round a size to whole chroma samples, unless it is the video's own. Raises UsageError if it is too large."""
     if (round(width), round(height)) == (video.width, video.height):
         return video.width, video.height
-    step_x, step_y = (max(1 << shift for shift in shifts) for shifts in _chroma_shifts(video))
+    step_x = max(1 << plane.width_shift for plane in video.layout.planes)
+    step_y = max(1 << plane.height_shift for plane in video.layout.planes)
     size = max(round(width / step_x), 1) * step_x, max(round(height / step_y), 1) * step_y
     check_output_size(size)
     return size
-
-
-def _chroma_shifts(video: VideoInfo) -> tuple[list[int], list[int]]:
-    planes = video.layout.planes
-    return [plane.width_shift for plane in planes], [plane.height_shift for plane in planes]
 
 
 def scaled_geometry(geometry: FrameGeometry, size: tuple[int, int]) -> FrameGeometry:

@@ -11,6 +11,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from stabilize.core import Float32, WarpField
+from stabilize.geometry.smoothing import true_runs
 from stabilize.rendering.warp.backends import Warp
 from stabilize.rendering.warp.cpu_backend import CpuWarp
 from stabilize.rendering.warp.sampling import HAS_EXACT_REMAP, sample_nodes
@@ -107,13 +108,12 @@ def covering_tiles(share: Float32, size: tuple[int, int]) -> Iterator[Tile]:
     """
     cells = _visible_cells(share, size)
     for band in _bands(cells):
-        edges = np.flatnonzero(np.diff(cells[band].any(axis=0), prepend=False, append=False)).tolist()
         runs: list[list[int]] = []
-        for left, right in zip(edges[::2], edges[1::2], strict=True):
-            if runs and (left - runs[-1][1]) * (band.stop - band.start) < OVERHEAD_CELLS:
-                runs[-1][1] = right
+        for run in true_runs(np.asarray(cells[band].any(axis=0))):
+            if runs and (run.start - runs[-1][1]) * (band.stop - band.start) < OVERHEAD_CELLS:
+                runs[-1][1] = run.stop
             else:
-                runs.append([left, right])
+                runs.append([run.start, run.stop])
         for left, right in runs:
             top, bottom = (band.start + np.flatnonzero(cells[band, left:right].any(axis=1))[[0, -1]]).tolist()
             x = slice(left * CELL_PX[0], min(right * CELL_PX[0], size[0]))

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from dataclasses import replace
+from functools import partial
 from typing import Any
 
 import numpy as np
@@ -28,6 +29,7 @@ class TorchWarp:
             raise UsageError(f"the torch backend has no {config.interpolation} kernel; choose {', '.join(KERNELS)}")
         self._torch = torch_for("the torch backend")
         self._device = device_of(config.device)
+        self._tensor = partial(self._torch.tensor, device=self._device)
         self._kernel = config.interpolation
         self._siting = siting
 
@@ -42,7 +44,7 @@ class TorchWarp:
 
     def _upload(self, plane: Plane) -> Any:
         """Copy a plane to the device as a float32 tensor (1, channels, rows, cols)."""
-        samples = self._torch.tensor(plane, device=self._device).to(self._torch.float32)
+        samples = self._tensor(plane).float()
         return (samples.permute(2, 0, 1) if samples.ndim == 3 else samples[None])[None]
 
     def _sampling_grid(self, field: WarpField, out_size: tuple[int, int], layout: PlaneLayout, plane: Plane) -> Any:
@@ -52,21 +54,15 @@ class TorchWarp:
         nodes, as in `cpu_backend.plane_map`.
         """
         shifts, siting = (layout.width_shift, layout.height_shift), chroma_siting(self._siting)
-        axes = []
-        for axis, samples in ((0, plane.shape[1]), (1, plane.shape[0])):
-            nodes = (2 * plane_nodes(field.source_px, shifts, siting, axis) + 1) / np.float32(samples) - 1
-            axes.append(nodes.astype(np.float32))
-        nodes = self._torch.tensor(np.stack(axes, axis=-1), device=self._device)
+        in_samples = np.dstack([plane_nodes(field.source_px, shifts, siting, axis) for axis in (0, 1)])
+        nodes = self._tensor(np.divide(2 * in_samples + 1, plane.shape[1::-1], dtype=np.float32) - 1)
         for axis in (1, 0):  # columns, then rows
             xy = 1 - axis
-            before, fraction = self._node_intervals(field.source_px.shape[axis], out_size[xy], shifts[xy], siting[xy])
+            intervals = node_intervals(field.source_px.shape[axis], out_size[xy], shifts[xy], siting[xy])
+            before, fraction = map(self._tensor, intervals)
             first, second = nodes.index_select(axis, before), nodes.index_select(axis, before + 1)
             nodes = first + (fraction[:, None] if axis else fraction[:, None, None]) * (second - first)
         return nodes[None]
-
-    def _node_intervals(self, nodes: int, length: int, shift: int, siting: int) -> tuple[Any, Any]:
-        before, fraction = node_intervals(nodes, length, shift, siting)
-        return self._torch.tensor(before, device=self._device), self._torch.tensor(fraction, device=self._device)
 
 
 def cuda_warp(config: RenderConfig, siting: str) -> TorchWarp:
