@@ -107,13 +107,10 @@ def check_export(request: ExportRequest, video: Path) -> None:
         if name.name.lower() in log_names and name.parent.resolve() == video.parent.resolve():
             suggestion = f"{video.stem}_export{name.suffix}"
             raise UsageError(f"{name}: would be mistaken for the video's gyroscope log; use a name like {suggestion}")
-    # STmaps after the first are checked when the number of frames is known.
-    later_stmaps = {name for target in request.targets if _is_stmap(target) for name in _known_files(target)[1:]}
-    _check_writable((name for name in names if name not in later_stmaps), request)
-
-
-def _is_stmap(target: Path) -> bool:
-    return target.suffix.lower() in stmap.ENCODERS
+    for target in request.targets:
+        # STmaps after the first are checked when the number of frames is known.
+        files = _known_files(target)
+        _check_writable(files[:1] if target.suffix.lower() in stmap.ENCODERS else files, request)
 
 
 def whole_frame_targets(targets: Sequence[Path]) -> list[Path]:

@@ -11,7 +11,7 @@ import numpy as np
 
 from stabilize.core import Float, Float32, StablePath, WarpField
 from stabilize.geometry.grid import node_positions, sample
-from stabilize.rendering.warp.siting import node_intervals
+from stabilize.rendering.warp.tiles import nodes_to_pixels
 
 Size = tuple[int, int]  # (width, height) in px
 MAP_HALF_EXTENT = (0.5, 0.5)  # half the width and height of an image in map coordinates
@@ -81,11 +81,7 @@ def invert_map(forward: Float) -> Float:
 
 def upsample_map(nodes: Float | Float32, size: Size) -> Float32:
     """Interpolate a map at the pixel centres of an image of this size. Returns an array (2, height, width)."""
-    values = np.moveaxis(nodes, 2, 0).astype(np.float32)
-    left, x_weight = node_intervals(nodes.shape[1], size[0], 0, 0)
-    top, y_weight = node_intervals(nodes.shape[0], size[1], 0, 0)
-    full_rows = values[..., left] + x_weight * np.diff(values, axis=2)[..., left]
-    return np.asarray(full_rows[:, top] + y_weight[:, None] * np.diff(full_rows, axis=1)[:, top])
+    return np.moveaxis(nodes_to_pixels(nodes.astype(np.float32), size), 2, 0)
 
 
 def map_to_warp_field(nodes: Float, source: Size, source_rotation_deg: int, output_rotation_deg: int) -> WarpField:
