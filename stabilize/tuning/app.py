@@ -97,16 +97,14 @@ async def _body(request: Request) -> Mapping[str, Any]:
         raise UsageError(f"the request must be a JSON object ({error})") from error
 
 
-def _json(value: Any) -> Response:
-    return Response(msgspec.json.encode(value), media_type="application/json")
+def _json(value: Any, status: int = 200) -> Response:
+    return Response(msgspec.json.encode(value), status, media_type="application/json")
 
 
 def _told(request: Request, error: Exception) -> Response:
     """An error that the user can mend, as text for the page."""
     exists = isinstance(error, OutputError) and "already exists" in str(error)
-    return Response(
-        msgspec.json.encode({"error": advice_text(error), "exists": exists}), 400, media_type="application/json"
-    )
+    return _json({"error": advice_text(error), "exists": exists}, 400)
 
 
 @cache

@@ -3,11 +3,12 @@
 from __future__ import annotations
 
 import secrets
-from collections.abc import Awaitable, Callable, MutableMapping
-from typing import Any
 
-Message = MutableMapping[str, Any]
-App = Callable[[Message, Callable[[], Awaitable[Message]], Callable[[Message], Awaitable[None]]], Awaitable[None]]
+from starlette.datastructures import Headers
+from starlette.responses import Response
+from starlette.types import ASGIApp, Message, Receive, Scope, Send
+
+App = ASGIApp
 PATH_CHARACTERS_MAX = 1024  # far more than the page asks for; Python refuses to parse numbers of 4300 digits
 HEADERS = {
     "content-security-policy": "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self' blob: data:; "
@@ -29,28 +30,23 @@ class Guard:
 
     def __init__(self, app: App, token: str, port: int) -> None:
         self._app, self._token = app, token.encode()
-        self._hosts = {f"{name}:{port}".encode() for name in ("127.0.0.1", "localhost")}
-        self._origins = {b"http://" + host for host in self._hosts}
+        self._hosts = {f"{name}:{port}" for name in ("127.0.0.1", "localhost")}
+        self._origins = {f"http://{host}" for host in self._hosts}
 
-    async def __call__(
-        self, scope: Message, receive: Callable[[], Awaitable[Message]], send: Callable[[Message], Awaitable[None]]
-    ) -> None:
+    async def __call__(self, scope: Scope, receive: Receive, send: Send) -> None:
         async def send_guarded(message: Message) -> None:
             if message["type"] == "http.response.start":
                 headers = [(name.encode(), value.encode()) for name, value in HEADERS.items()]
                 message["headers"] = [*message.get("headers", ()), *headers]
             await send(message)
 
-        if scope["type"] == "http" and self._may_enter(scope):
-            await self._app(scope, receive, send_guarded)
-        elif scope["type"] == "http":
-            await send_guarded({"type": "http.response.start", "status": 403, "headers": [(b"content-length", b"0")]})
-            await send_guarded({"type": "http.response.body", "body": b""})
+        if scope["type"] == "http":
+            app = self._app if self._may_enter(scope) else Response(status_code=403)
+            await app(scope, receive, send_guarded)
 
-    def _may_enter(self, scope: Message) -> bool:
-        headers = [(name, value) for name, value in scope["headers"] if name in {b"host", b"origin"}]
-        hosts = [value for name, value in headers if name == b"host"]
-        origins = {value for name, value in headers if name == b"origin"}
+    def _may_enter(self, scope: Scope) -> bool:
+        headers = Headers(scope=scope)
+        hosts, origins = headers.getlist("host"), set(headers.getlist("origin"))
         token = scope["path"].encode().partition(b"/")[2].partition(b"/")[0]  # `OPTIONS *` has no slash
         is_here = len(hosts) == 1 and hosts[0] in self._hosts and origins <= self._origins
         return secrets.compare_digest(token, self._token) and is_here and len(scope["path"]) <= PATH_CHARACTERS_MAX
