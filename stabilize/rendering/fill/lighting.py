@@ -50,7 +50,7 @@ def add_levels(out: Frame, channel: int, levels: Float32) -> None:
         return
     for tile in covering_tiles(np.abs(levels), out.size):
         samples = _channels(Frame(out.pts, out.layout, tile.planes(out)))[channel]
-        change = tile.at_samples(levels[..., None], samples)[..., 0] * (out.layout.max_value / 255)
+        change = tile.at_samples(levels, samples) * (out.layout.max_value / 255)
         add_to_plane(samples, change, out.layout)
 
 

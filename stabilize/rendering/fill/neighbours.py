@@ -125,7 +125,7 @@ def _aligned_neighbours(layer: Layer, gap: Gap, own_luma: Float32) -> Iterator[P
     """Yield the best remaining neighbour for the gap, aligned. The caller adds each to the gap before the next."""
     own, missing_area, neighbours = layer.own, float(layer.missing.mean()), list(layer.neighbours)
     for _ in range(min(LAYERS_MAX, len(neighbours))):
-        need = resample_nodes(gap.to_grid(gap.need)[..., None], own.seen.shape)[..., 0]
+        need = resample_nodes(gap.to_grid(gap.need), own.seen.shape)
         if (best := best_candidate(neighbours, need, GAIN_MIN * missing_area)) is None:
             return
         neighbours.remove(best)
@@ -193,7 +193,7 @@ def _person_votes(front: Layer) -> Float32:
         one.nearness * (2 * one.seen - locate_nodes(one.source, one.field, one.seen.shape).seen)
         for one in front.neighbours
     ]
-    return resample_nodes((np.sum(votes, axis=0) >= 0).astype(np.float32)[..., None], front.missing.shape)[..., 0]
+    return resample_nodes((np.sum(votes, axis=0) >= 0).astype(np.float32), front.missing.shape)
 
 
 def inpaint_remainder(out: Frame, known: Float32, share: Float32, warp: Warp) -> None:

@@ -25,13 +25,13 @@ def push_pull(values: Float | Float32, weight: Float | Float32) -> Float32:
     weighted = values * weight[..., None]
     if min(weight.shape) <= 2:
         total = float(weight.sum())
-        mean = weighted.sum(axis=(0, 1)) / total if total > KNOWN else np.zeros(values.shape[2], np.float32)
-        return np.asarray(weighted + (1 - weight[..., None]) * mean, np.float32)
-    size = weight.shape[1], weight.shape[0]
-    half = (size[0] + 1) // 2, (size[1] + 1) // 2
-    small_weight = cv2.resize(weight, half, interpolation=cv2.INTER_AREA)
-    sums = cv2.resize(weighted, half, interpolation=cv2.INTER_AREA).reshape(half[1], half[0], -1)
-    means = sums / np.maximum(small_weight, KNOWN)[..., None]
-    coarse = push_pull(means, np.minimum(2 * small_weight, 1).astype(np.float32))
-    around = cv2.resize(coarse, size, interpolation=cv2.INTER_LINEAR).reshape(values.shape)
+        around = weighted.sum(axis=(0, 1)) / total if total > KNOWN else np.zeros(values.shape[2], np.float32)
+    else:
+        size = weight.shape[1], weight.shape[0]
+        half = (size[0] + 1) // 2, (size[1] + 1) // 2
+        small_weight = cv2.resize(weight, half, interpolation=cv2.INTER_AREA)
+        sums = cv2.resize(weighted, half, interpolation=cv2.INTER_AREA).reshape(half[1], half[0], -1)
+        means = sums / np.maximum(small_weight, KNOWN)[..., None]
+        coarse = push_pull(means, np.minimum(2 * small_weight, 1).astype(np.float32))
+        around = cv2.resize(coarse, size, interpolation=cv2.INTER_LINEAR).reshape(values.shape)
     return np.asarray(weighted + (1 - weight[..., None]) * around, np.float32)

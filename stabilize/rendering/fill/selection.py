@@ -104,7 +104,7 @@ def best_candidate(neighbours: Sequence[Choice], missing: Float32, least: float)
     The result is None if none remains.
     """
     if neighbours and isinstance(given := neighbours[0], Candidate):
-        missing = resample_nodes(missing[..., None], given.seen.shape)[..., 0]
+        missing = resample_nodes(missing, given.seen.shape)
     total, best, best_score = float(missing.mean()), None, -1.0
     for one in sorted(neighbours, key=lambda one: -one.nearness):
         if total < least or one.nearness * total <= best_score:

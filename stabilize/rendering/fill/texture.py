@@ -153,7 +153,7 @@ def add_texture(out: Frame, known: Float32, opacity: Float32, textures: list[Pla
         luma = out.planes[0][tile.y, tile.x]
         detail = sum(one.weight * one.texture.detail_at(tile.at_samples(one.source_px, luma)) for one in textures)
         gain, limit = tile.at_samples(gain_and_limit, luma).transpose(2, 0, 1)
-        added = limit * np.tanh(gain * detail / limit) * tile.at_samples(opacity[..., None], luma)[..., 0]
+        added = limit * np.tanh(gain * detail / limit) * tile.at_samples(opacity, luma)
         add_to_plane(luma, added, out.layout)
 
 

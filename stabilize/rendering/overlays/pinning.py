@@ -100,7 +100,7 @@ def _erase_overlay(composed: Composed, mattes: Mattes, covered: Float32) -> None
         del visibility[best]
         placement, confidence = align_neighbour(best.placement, own, own_luma)
         visible = _shows_scene(mattes.of(best.source), size, resample_nodes(placement.source_px, grid))
-        new = (1 - known) * uncovered * visible * resample_nodes(confidence[..., None], grid)[..., 0]
+        new = (1 - known) * uncovered * visible * resample_nodes(confidence, grid)
         known = known + new
         warp_and_blend(
             best.source.frame, placement.source_px, np.asarray(new / np.maximum(known, 1e-6), np.float32), out, warp

@@ -70,8 +70,11 @@ class Tile:
 def resample(values: Float32, first: Pair, step: Pair, size: tuple[int, int]) -> Float32:
     """Sample a grid (rows, cols, channels) bilinearly at (width, height) regular positions, clamped at its edges.
 
-    The positions begin at column and row `first` and lie `step` apart.
+    The positions begin at column and row `first` and lie `step` apart. A grid (rows, cols) gives a result without
+    channels too.
     """
+    if values.ndim == 2:
+        return resample(values[..., None], first, step, size)[..., 0]
     transform = np.array([[step[0], 0, first[0]], [0, step[1], first[1]]])
     flags = cv2.INTER_LINEAR | cv2.WARP_INVERSE_MAP
     out = np.empty((values.shape[2], size[1], size[0]), np.float32)  # planar: callers work on one channel at a time
