@@ -23,15 +23,11 @@ def dense_flow(first: UInt8, second: UInt8, finest_scale: int = 1) -> Float32:
 
 
 def warp_by_flow(image: NDArray[Any], flow: Float32) -> NDArray[Any]:
-    """Warp an image (h, w) backwards by a flow (h, w, 2), bilinearly and with replicated edges."""
-    y, x = np.indices(image.shape, np.float32)
+    """Warp an image (h, w, ...) backwards by a flow (h, w, 2), bilinearly and with replicated edges."""
+    y, x = np.indices(flow.shape[:2], np.float32)
     return cv2.remap(image, x + flow[..., 0], y + flow[..., 1], cv2.INTER_LINEAR, borderMode=cv2.BORDER_REPLICATE)
 
 
 def forward_backward_error(forward: Float32, backward: Float32) -> Float32:
     """Return how far (h, w) each pixel ends from its start after following both flows (h, w, 2), in pixels."""
-    height, width = forward.shape[:2]
-    start = np.stack(np.meshgrid(np.arange(width, dtype=np.float32), np.arange(height, dtype=np.float32)), axis=-1)
-    target = start + forward
-    backward_at_target = cv2.remap(backward, target, None, cv2.INTER_LINEAR, borderMode=cv2.BORDER_REPLICATE)  # type: ignore[call-overload]
-    return np.asarray(np.linalg.norm(target + backward_at_target - start, axis=2), np.float32)
+    return np.asarray(np.linalg.norm(forward + warp_by_flow(backward, forward), axis=2), np.float32)
