@@ -12,6 +12,7 @@ import os
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass
 from datetime import datetime
+from itertools import chain, islice
 from pathlib import Path
 
 from stabilize.errors import InputError, StabilizeError
@@ -58,14 +59,6 @@ class FoundLog:
 
 
 @dataclass(frozen=True, slots=True)
-class _Excerpt:
-    """The angular rates in one excerpt, and the index of its video."""
-
-    video: int
-    rates: VideoTurns
-
-
-@dataclass(frozen=True, slots=True)
 class _LogFile:
     """A log's path and the times of its first and last sample. The samples are not kept, to save memory."""
 
@@ -89,17 +82,18 @@ def find_folder_logs(
     """
     if not os.path.isdir(folder):
         raise InputError(f"{folder}: no such folder")
-    excerpts = []
-    for video_index, video in enumerate(videos):
-        excerpts += [_Excerpt(video_index, rates) for rates in _excerpt_rates(video, parameters, uncertainty)]
+    by_video = []
+    for video in videos:
+        by_video.append(list(_excerpt_rates(video, parameters, uncertainty)))
         if progress:
-            progress(video_index + 1)
+            progress(len(by_video))
+    excerpts = list(chain(*by_video))
     by_excerpt: list[list[Place]] = [[] for _ in excerpts]
     files: list[_LogFile] = []
     companion_files: set[str] = set()  # files that were read as part of another log
-    for log in _read_logs(folder):
+    for log in _read_logs(_possible_log_files(folder)):
         for excerpt, alignments in zip(excerpts, by_excerpt, strict=True):
-            alignments.extend(find_places(excerpt.rates, log, len(files)))
+            alignments.extend(find_places(excerpt, log, len(files)))
         files.append(_LogFile(Path(log.source), float(log.time_s[0]), float(log.time_s[-1])))
         companion_files.update(log.beside)
     if not files:
@@ -108,8 +102,8 @@ def find_folder_logs(
         [alignment for alignment in alignments if str(files[alignment.log].path) not in companion_files]
         for alignments in by_excerpt
     ]
-    chosen = choose_places([excerpt.rates for excerpt in excerpts], by_excerpt)
-    results = [_best_log(video_index, excerpts, chosen, files) for video_index in range(len(videos))]
+    chosen = iter(choose_places(excerpts, by_excerpt))
+    results = [_best_log(of_video, islice(chosen, len(of_video)), files) for of_video in by_video]
     for video, result in zip(videos, results, strict=True):
         if result is None:
             logger.info("%s: none of %d logs correlates with its motion", video, len(files))
@@ -119,16 +113,22 @@ def find_folder_logs(
     return results
 
 
-def _excerpt_rates(video: Path, parameters: LogParameters, uncertainty: UncertaintyParameters) -> Iterator[VideoTurns]:
+def _excerpt_rates(file: Path, parameters: LogParameters, uncertainty: UncertaintyParameters) -> Iterator[VideoTurns]:
     """Yield the camera's angular rates in each excerpt of a video that can be decoded and tracked."""
     try:
-        info = with_projection(probe(video), DecodeConfig(), flat=False)
+        info = with_projection(probe(file), DecodeConfig(), flat=False)
+        video = info.video
         for span in _excerpt_spans(info, parameters.matching.folder_excerpt_s):
-            rates = _estimate_rates(info, span, parameters, uncertainty)
-            if rates is not None:
+            with read_luma(info, picture_size(video.geometry, COARSE_MOTION), span) as frames:
+                # `keep` selects the pairs whose feature matches are stored: here, all of them.
+                motion = estimate_motion(frames, video.geometry, video.time_base, COARSE_MOTION, keep=lambda _: True)
+            start_s = float(motion.timeline.pts[0] * video.time_base) - video.start_s
+            tracks = motion_tracks(motion, parameters=parameters, uncertainty=uncertainty)
+            rates = video_turns(tracks, info.duration_s, _creation_time_s(info), start_s)
+            if rates is not None:  # None with too few matches
                 yield rates
     except StabilizeError as error:  # the user gets this error when the video is stabilised
-        logger.debug("%s is not compared with the logs: %s", video, error)
+        logger.debug("%s is not compared with the logs: %s", file, error)
 
 
 def _excerpt_spans(info: MediaInfo, excerpt_s: float) -> list[Span]:
@@ -140,19 +140,6 @@ def _excerpt_spans(info: MediaInfo, excerpt_s: float) -> list[Span]:
     if info.duration_s < 2 * excerpt_s:
         return [Span(None, None)]
     return [Span(None, to_pts(excerpt_s)), Span(to_pts(info.duration_s - excerpt_s), None)]
-
-
-def _estimate_rates(
-    info: MediaInfo, span: Span, parameters: LogParameters, uncertainty: UncertaintyParameters
-) -> VideoTurns | None:
-    """Track features in a range of the video, and return the camera's angular rates; None with too few matches."""
-    video = info.video
-    with read_luma(info, picture_size(video.geometry, COARSE_MOTION), span) as frames:
-        # `keep` selects the pairs whose feature matches are stored: here, all of them.
-        motion = estimate_motion(frames, video.geometry, video.time_base, COARSE_MOTION, keep=lambda _: True)
-    start_s = float(motion.timeline.pts[0] * video.time_base) - video.start_s
-    tracks = motion_tracks(motion, parameters=parameters, uncertainty=uncertainty)
-    return video_turns(tracks, info.duration_s, _creation_time_s(info), start_s)
 
 
 def _creation_time_s(info: MediaInfo) -> float | None:
@@ -172,24 +159,16 @@ def logs_at_risk(folder: Path, outputs: Iterable[Path]) -> Iterator[Path]:
     existing = {identity for output in outputs if os.path.exists(output) for identity in places_of(output)}
     for path in _possible_log_files(folder) if existing else ():
         files = list(log_files(path))
-        if any(identity in existing for file in files for identity in places_of(file)) and _is_log(path):
+        is_replaced = any(identity in existing for file in files for identity in places_of(file))
+        if is_replaced and any(_read_logs([path])):
             yield from files
 
 
-def _is_log(path: Path) -> bool:
-    """Return whether a file can be read as a gyro log."""
-    try:
-        read_log(path)
-    except GyroError:
-        return False
-    return True
-
-
-def _read_logs(folder: Path) -> Iterator[GyroLog]:
-    """Yield the gyro logs in a folder and its subfolders one at a time, skipping all other files."""
-    for path in _possible_log_files(folder):
+def _read_logs(files: Iterable[Path]) -> Iterator[GyroLog]:
+    """Yield the gyro logs among some files one at a time, skipping all others."""
+    for file in files:
         try:
-            yield read_log(path)
+            yield read_log(file)
         except GyroError:
             continue
 
@@ -202,21 +181,16 @@ def _possible_log_files(folder: Path) -> Iterator[Path]:
 
 
 def _best_log(
-    video_index: int, excerpts: Sequence[_Excerpt], chosen: Sequence[Place | None], files: Sequence[_LogFile]
+    excerpts: Sequence[VideoTurns], chosen: Iterable[Place | None], files: Sequence[_LogFile]
 ) -> FoundLog | None:
-    """Pick the log that covers most of a video, given the `chosen` alignment of each excerpt.
+    """Pick the log that covers most of a video, given the `chosen` alignment of each of its excerpts.
 
     Uncertain alignments count only if the video has no certain one.
     """
-    aligned = [
-        (excerpt.rates, alignment)
-        for excerpt, alignment in zip(excerpts, chosen, strict=True)
-        if excerpt.video == video_index and alignment
-    ]
-    if not aligned:
+    alignments = [alignment for alignment in chosen if alignment]
+    if not alignments:
         return None
-    duration_s = aligned[0][0].duration_s
-    alignments = [alignment for _, alignment in aligned]
+    duration_s = excerpts[0].duration_s  # of the whole video
     preferred = [alignment for alignment in alignments if alignment.certain] or alignments
     best = max(preferred, key=lambda alignment: (_overlap_s(duration_s, alignment, files), alignment.correlation))
     others = dict.fromkeys(files[alignment.log].path for alignment in preferred if alignment.log != best.log)
