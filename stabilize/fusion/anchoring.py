@@ -16,7 +16,15 @@ import numpy as np
 
 from stabilize.core import Float, Float16
 from stabilize.geometry.grid import node_positions, sample
-from stabilize.geometry.similarity import Complex, compose, inverse, nearest_similarity, to_complex, to_real
+from stabilize.geometry.similarity import (
+    Complex,
+    complex_points,
+    compose,
+    inverse,
+    nearest_similarity,
+    to_complex,
+    to_real,
+)
 from stabilize.geometry.smoothing import high_pass, running_sum
 from stabilize.runtime import spool
 from stabilize.runtime.parameter_class import parameter_class
@@ -68,13 +76,13 @@ def anchor_shot(
         logger.info("the drift of perspective is left in for %d frames: the camera travels too far", len(wobble))
         return
     probes = parameters.probe_spread * node_positions(*PROBE_GRID, extent).reshape(-1, 2)
-    basis = _quadratic_basis(probes.view(np.complex128)[:, 0])
+    basis = _quadratic_basis(complex_points(probes))
     raw_drift = _fit_drift(S_frame_reference, wobble, measured, extent, basis)
     # Subtracting its high-pass part and its mean leaves the slow variation of each coefficient.
     drift = np.column_stack([series - high_pass(series, sigma) - series.mean() for series in raw_drift.T])
 
     # The part of the drift that is a similarity goes into the steps, and the rest into the wobble.
-    basis_fields = np.stack([basis.T.real, basis.T.imag], axis=-1)
+    basis_fields = to_real(basis.T[..., None])
     basis_similarities, _ = nearest_similarity(basis_fields, probes)
     identity = (1, 0)
     # `S_a_b` maps from b to a. An anchored frame is a rectified frame without the additional wobble computed below.
@@ -94,7 +102,7 @@ def anchor_shot(
         return
     step[:] = to_real(compose(S_anchored_reference[1:], inverse(S_anchored_reference[:-1])))
     for chunk in spool.chunks(len(wobble), wobble):
-        wobble[chunk] += extra_wobble(chunk).view(np.float64).reshape(wobble[chunk].shape).astype(np.float16)
+        wobble[chunk] += to_real(extra_wobble(chunk)).reshape(wobble[chunk].shape).astype(np.float16)
 
 
 def _poses_from_reference(steps: Complex, travel_max: float) -> Complex | None:
@@ -145,5 +153,4 @@ def _quadratic_basis(points: Complex) -> Complex:
 
 def _sample_field(field: Float16, points: Complex, extent: tuple[float, float]) -> Complex:
     """Interpolate a field of displacements (rows, cols, 2) at points (k,)."""
-    points_xy = points.view(np.float64).reshape(1, -1, 2)
-    return np.asarray(sample(field[None], points_xy, extent)[0] @ (1, 1j))
+    return complex_points(sample(field[None], to_real(points[:, None]), extent)[0])

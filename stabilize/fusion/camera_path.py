@@ -25,8 +25,8 @@ from stabilize.fusion.pair_motion import (
 from stabilize.fusion.parameters import DEFAULT_FUSION, FusionParameters
 from stabilize.fusion.pumping import shot_scale_error
 from stabilize.fusion.warp_model import restrict_wobble
+from stabilize.geometry.crop import place
 from stabilize.geometry.frame_selection import originals, select_frames
-from stabilize.geometry.similarity import to_complex
 from stabilize.geometry.smoothing import in_frames
 from stabilize.geometry.subject import protect_subject
 from stabilize.geometry.visual_motion import mesh_nodes
@@ -134,11 +134,10 @@ def vertex_flow(
     """
     flow: Float32 = spool.zeros(motion.mesh.shape, np.float32)  # at first only the local motion
     step = bridged_steps(motion, measure_pairs(motion, rotation, flow, parameters), parameters)
-    complex_nodes = mesh_nodes(motion) @ (1, 1j)
+    nodes = mesh_nodes(motion)
     for pairs in spool.chunks(len(flow), flow, size=CHUNK_FRAMES):
-        zoom_and_roll, shift = to_complex(step[pairs]).T[..., None]
-        step_flow = (zoom_and_roll - 1) * complex_nodes + shift
-        flow[pairs] += step_flow.view(np.float64).reshape(flow[pairs].shape)
+        step_flow = place(nodes, step[pairs]) - nodes
+        flow[pairs] += step_flow.reshape(flow[pairs].shape)
         if rotation is not None:  # the fused motion is that of frames without rolling shutter
             frames = slice(pairs.start, pairs.stop + 1)
             flow[pairs] += np.diff(_rolling_shutter(rotation, frames), axis=0)

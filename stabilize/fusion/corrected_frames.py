@@ -11,11 +11,11 @@ from pathlib import Path
 
 import numpy as np
 
-from stabilize.core import MESH_UNITS_MAX, Float, FrameGeometry, Motion
+from stabilize.core import MESH_UNITS_MAX, Motion
 from stabilize.errors import UsageError
 from stabilize.fusion.gyro.rotation_fields import RotationFields
 from stabilize.fusion.rotation_from_motion import lens_of_settings
-from stabilize.geometry.grid import node_positions, sample
+from stabilize.geometry.grid import sample
 from stabilize.geometry.lens_correction import LensCorrection, correct_lens
 from stabilize.geometry.rotation import UnitLens
 from stabilize.geometry.visual_motion import mesh_nodes, nodes_in_next_frame
@@ -68,25 +68,16 @@ def correct_frames(
 
 
 def _undistort_motion(motion: Motion, correction: LensCorrection) -> Motion:
-    """Return the motion between corrected frames. The homographies are kept, and the mesh absorbs the difference."""
+    """Return the motion between corrected frames. The homographies are kept, and the mesh absorbs the difference.
+
+    Each node of the corrected frame is mapped into the input frame, moved by the displacement there, and mapped back.
+    """
     nodes = mesh_nodes(motion)
+    input_points = correction.to_frame(nodes)
     mesh = spool.zeros(motion.mesh.shape, np.float16)
     for pairs in spool.chunks(len(mesh), mesh, motion.mesh, size=CHUNK_FRAMES):
         displacement = (nodes_in_next_frame(motion, pairs, nodes) - nodes).reshape(mesh[pairs].shape)
-        corrected_mesh = (
-            motion.mesh[pairs] + _undistort_displacement(displacement, correction, motion.geometry) - displacement
-        )
-        mesh[pairs] = corrected_mesh.clip(-MESH_UNITS_MAX, MESH_UNITS_MAX)
+        next_input_points = input_points + sample(displacement, input_points, motion.geometry.half_extent)
+        corrected_displacement = (correction.from_frame(next_input_points, nodes) - nodes).reshape(displacement.shape)
+        mesh[pairs] = (motion.mesh[pairs] + corrected_displacement - displacement).clip(-MESH_UNITS_MAX, MESH_UNITS_MAX)
     return replace(motion, mesh=mesh)
-
-
-def _undistort_displacement(displacement: Float, correction: LensCorrection, geometry: FrameGeometry) -> Float:
-    """Convert displacement fields (m, rows, cols, 2) from input frames to corrected frames.
-
-    Each node of the corrected frame is mapped into the input frame, moved by the field there, and mapped back.
-    """
-    _, rows, cols, _ = displacement.shape
-    nodes = node_positions(rows, cols, geometry.half_extent).reshape(-1, 2)
-    input_points = correction.to_frame(nodes)
-    next_input_points = input_points + sample(displacement, input_points, geometry.half_extent)
-    return (correction.from_frame(next_input_points, nodes) - nodes).reshape(displacement.shape)

@@ -21,7 +21,7 @@ from stabilize.fusion.pair_motion import pairs_of_shot
 from stabilize.fusion.parameters import DuplicateParameters
 from stabilize.geometry.duplicates import subject_would_jump
 from stabilize.geometry.frame_selection import Index, frames_without, select_subject, take_rows
-from stabilize.geometry.rotation import HorizonError
+from stabilize.geometry.rotation import FRAME_ARRAYS
 from stabilize.geometry.similarity import Complex
 from stabilize.geometry.smoothing import gaussian_mean, in_frames
 from stabilize.geometry.subject import displacement_at
@@ -29,7 +29,6 @@ from stabilize.geometry.visual_motion import apply_homographies
 from stabilize.settings import PathConfig
 
 MOTION_PAIR_ARRAYS = ("H_next_prev", "mesh", "status", "model", "coverage", "residual", *PAIR_FRACTIONS)
-ROTATION_FRAME_ARRAYS = ("orientation", "line_turn", "line_shift", "known", "wobble", "agreement", "capture_s")
 
 
 def frozen_duplicates(motion: Motion, config: PathConfig, parameters: DuplicateParameters) -> NDArray[np.bool_]:
@@ -99,8 +98,8 @@ def rotation_without_duplicates(rotation: RotationFields, distinct: Index) -> Ro
     """Return a gyro log's rotation in the distinct frames."""
     horizon_error = rotation.camera.horizon_error
     if horizon_error is not None:
-        horizon_error = HorizonError(horizon_error.roll_rad[distinct], horizon_error.std_rad[distinct])
-    arrays = _take_fields(rotation.camera, ROTATION_FRAME_ARRAYS, distinct)
+        horizon_error = horizon_error.part(distinct)
+    arrays = _take_fields(rotation.camera, FRAME_ARRAYS, distinct)
     return replace(
         rotation,
         camera=replace(rotation.camera, horizon_error=horizon_error, **arrays),

@@ -57,9 +57,8 @@ def measure_pairs(
     chunks = _visual_chunks(motion) if rotation is None else _blended_chunks(motion, rotation, parameters)
     for pairs, moved_nodes in chunks:
         similarity, remainder = nearest_similarity(moved_nodes, nodes)
-        remainder_xy = np.stack([remainder.real, remainder.imag], axis=-1)
         step[pairs] = to_real(similarity)
-        local[pairs] = remainder_xy.clip(-LOCAL_UNITS_MAX, LOCAL_UNITS_MAX).reshape(local[pairs].shape)
+        local[pairs] = to_real(remainder).clip(-LOCAL_UNITS_MAX, LOCAL_UNITS_MAX).reshape(local[pairs].shape)
         spool.release(local)
 
     trust = np.zeros(len(step)) if rotation is None else rotation.trust

@@ -14,13 +14,14 @@ import numpy as np
 
 from stabilize.core import Float, FrameGeometry, Motion, MotionModel, PairStatus
 from stabilize.fusion.gyro.find import read_camera_metadata
+from stabilize.fusion.gyro.horizon import UP, up_in_camera_axes
 from stabilize.fusion.gyro.lens import UnitFrameLens
 from stabilize.fusion.gyro.rotation_fields import rotation_fields
 from stabilize.fusion.parameters import DEFAULT_FUSION, FusionParameters
 from stabilize.fusion.self_calibration import FocalEstimate, estimate_focal
 from stabilize.geometry.frame_rate import rate_factor
-from stabilize.geometry.rotation import CameraRotation
-from stabilize.geometry.smoothing import gaussian_mean, in_frames
+from stabilize.geometry.rotation import CameraRotation, pair_rotations
+from stabilize.geometry.smoothing import gaussian_mean, in_frames, interpolate_gaps
 from stabilize.geometry.visual_rotation import chain_rotations, fit_visual_rotation
 from stabilize.gyro.lens import refocus_lens, resize_lens, simple_lens
 from stabilize.gyro.lens.library import LensChoice, choose_lens, video_mode
@@ -30,8 +31,6 @@ from stabilize.runtime import spool
 from stabilize.settings import FuseConfig, GyroConfig
 
 logger = logging.getLogger(__name__)
-
-UP = np.array([0.0, 0.0, 1.0])  # the direction opposite to gravity, in world axes
 
 
 def estimate_visual_rotation(
@@ -83,7 +82,8 @@ def blend_with_visual_rotation(
     visual = fit_visual_rotation(motion, log.lens, config, parameters=parameters.visual_rotation)
     fields = rotation_fields(log, motion.mesh_shape, parameters=parameters.log)
     log_weight = fields.trust[:, None]
-    pair_rotation = log_weight * _pair_rotations(log) + (1 - log_weight) * _pair_rotations(visual)
+    by_log, by_image = (pair_rotations(source.orientation).as_rotvec() for source in (log, visual))
+    pair_rotation = log_weight * by_log + (1 - log_weight) * by_image
 
     has_gravity = log.gravity and all(log.in_use[shot].any() for shot in motion.shots)
     sigma_frames = in_frames(parameters.log.horizon.realignment_sigma_s, motion.timeline.interval_s)
@@ -114,14 +114,6 @@ def blend_with_visual_rotation(
     )
 
 
-def _pair_rotations(camera: CameraRotation) -> Float:
-    """Return the rotation vectors (n-1, 3) of `R_next_prev`, from each frame's camera axes to the next frame's."""
-    from scipy.spatial.transform import Rotation  # loaded on demand: it takes memory
-
-    R_world_cam = Rotation.from_rotvec(camera.orientation)
-    return (R_world_cam[1:].inv() * R_world_cam[:-1]).as_rotvec()
-
-
 def _align_with_gravity(orientation: Float, log: CameraRotation, sigma_frames: float) -> Float:
     """Rotate a shot's orientations, rotation vectors (n, 3), so that the world's z axis follows the log's vertical.
 
@@ -131,12 +123,10 @@ def _align_with_gravity(orientation: Float, log: CameraRotation, sigma_frames: f
     from scipy.spatial.transform import Rotation
 
     R_world_cam = Rotation.from_rotvec(orientation)
-    frames, logged_frames = np.arange(len(orientation)), np.flatnonzero(log.in_use)
     # The log's vertical, in the world axes of `orientation`. It equals UP where both agree.
-    logged_up = (R_world_cam * Rotation.from_rotvec(log.orientation).inv()).apply(UP)[logged_frames]
+    logged_up = R_world_cam.apply(up_in_camera_axes(log))[log.in_use]
     initial_alignment = Rotation.align_vectors([UP], logged_up[:1])[0]
-    up = np.column_stack([np.interp(frames, logged_frames, values) for values in initial_alignment.apply(logged_up).T])
-    up = gaussian_mean(up, sigma_frames)
+    up = gaussian_mean(interpolate_gaps(initial_alignment.apply(logged_up), log.in_use), sigma_frames)
     axis = np.cross(up, UP)
     sine = np.maximum(np.linalg.norm(axis, axis=1, keepdims=True), 1e-12)
     drift_correction = Rotation.from_rotvec(axis / sine * np.arctan2(sine, up[:, 2:]))

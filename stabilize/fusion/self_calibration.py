@@ -23,6 +23,7 @@ from stabilize.fusion.gyro.parameters import (
     LogParameters,
     SelfCalibrationParameters,
 )
+from stabilize.geometry.similarity import Complex, complex_points
 
 logger = logging.getLogger(__name__)
 
@@ -86,17 +87,17 @@ def estimate_focal(
     return FocalEstimate(float(focal), float(focal_error), "measured")
 
 
-def _shift_and_perspective(H: Float) -> tuple[Float, Float]:
+def _shift_and_perspective(H: Float) -> tuple[Complex, Complex]:
     """Return the shift and the perspective of homographies (m, 3, 3), each as complex numbers x + iy of shape (m,)."""
     H = H / H[:, 2:, 2:]
     roll = np.arctan2(H[:, 1, 0] - H[:, 0, 1], H[:, 0, 0] + H[:, 1, 1])
-    shift = H[:, 0, 2] + 1j * H[:, 1, 2]
-    perspective = -(H[:, 2, 0] + 1j * H[:, 2, 1]) * np.exp(1j * roll)
+    shift = complex_points(H[:, :2, 2])
+    perspective = -complex_points(H[:, 2, :2]) * np.exp(1j * roll)
     return shift, perspective
 
 
 def _fit_slope(
-    shift: Float, perspective: Float, weight: Float, parameters: SelfCalibrationParameters
+    shift: Complex, perspective: Complex, weight: Float, parameters: SelfCalibrationParameters
 ) -> tuple[float, float, float]:
     """Fit perspective = slope * shift with a Cauchy loss; return the slope, its standard error and the correlation."""
     slope = 0.0
@@ -120,4 +121,4 @@ def _jackknife_error(numerator: Float, denominator: Float) -> float:
     numerators = np.bincount(block, numerator, JACKKNIFE_BLOCKS)
     denominators = np.bincount(block, denominator, JACKKNIFE_BLOCKS)
     ratios = (numerators.sum() - numerators) / (denominators.sum() - denominators)
-    return float(np.sqrt((JACKKNIFE_BLOCKS - 1) / JACKKNIFE_BLOCKS * np.sum((ratios - ratios.mean()) ** 2)))
+    return float(np.sqrt(JACKKNIFE_BLOCKS - 1) * ratios.std())

@@ -11,22 +11,20 @@ from scipy.spatial.transform import Rotation
 
 from stabilize.core import Float, Motion
 from stabilize.core.sphere_camera import SphereCamera
+from stabilize.fusion.gyro.horizon import up_in_camera_axes
 from stabilize.fusion.parameters import SphereFusionParameters
-from stabilize.geometry.rotation import CameraRotation, nearest_rotations
-from stabilize.geometry.smoothing import gaussian_mean, in_frames
+from stabilize.geometry.rotation import CameraRotation, nearest_rotations, pair_rotations, rotate_rays
+from stabilize.geometry.smoothing import gaussian_mean, in_frames, interpolate_gaps, local_mean
+from stabilize.geometry.visual_rotation import chain_rotations
 
 ERROR_MIN_RAD = 1e-6  # of a pair that records none, such as a duplicate frame
 
 
 def sphere_camera(motion: Motion, log: CameraRotation | None, parameters: SphereFusionParameters) -> SphereCamera:
     """Return the orientation of each frame, and the direction of gravity if the log has it."""
-    R_world_cam = np.tile(np.eye(3), (len(motion.timeline), 1, 1))
-    if len(motion.status):
-        for pair, R_next_prev in enumerate(Rotation.from_rotvec(_fuse_turns(motion, log, parameters)).as_matrix()):
-            R_world_cam[pair + 1] = R_world_cam[pair] @ R_next_prev.T
-    orientation = Rotation.from_matrix(R_world_cam)
+    orientation = chain_rotations(_fuse_turns(motion, log, parameters)) if len(motion.status) else np.zeros((1, 3))
     up = _vertical(motion, orientation, log, parameters) if log is not None and log.gravity else None
-    return SphereCamera(motion.timeline, motion.geometry, tuple(motion.shots), orientation.as_rotvec(), up)
+    return SphereCamera(motion.timeline, motion.geometry, tuple(motion.shots), orientation, up)
 
 
 def _fuse_turns(motion: Motion, log: CameraRotation | None, parameters: SphereFusionParameters) -> Float:
@@ -35,9 +33,8 @@ def _fuse_turns(motion: Motion, log: CameraRotation | None, parameters: SphereFu
     precision = (motion.measured / error_rad**2)[:, None]
     weighted_sum = precision * Rotation.from_matrix(nearest_rotations(motion.H_next_prev)).as_rotvec()
     if log is not None:
-        R_world_cam = Rotation.from_rotvec(log.orientation)
         log_precision = np.minimum(log.weight[1:], log.weight[:-1])[:, None] / parameters.log_error_rad**2
-        weighted_sum += log_precision * (R_world_cam[1:].inv() * R_world_cam[:-1]).as_rotvec()
+        weighted_sum += log_precision * pair_rotations(log.orientation).as_rotvec()
         precision += log_precision
     total_precision = precision + 1 / parameters.prior_error_rad**2
     known_part, confidence = weighted_sum / total_precision, precision / total_precision
@@ -49,15 +46,14 @@ def _fuse_turns(motion: Motion, log: CameraRotation | None, parameters: SphereFu
     return turns
 
 
-def _vertical(motion: Motion, orientation: Rotation, log: CameraRotation, parameters: SphereFusionParameters) -> Float:
+def _vertical(motion: Motion, orientation: Float, log: CameraRotation, parameters: SphereFusionParameters) -> Float:
     """Return `SphereCamera.up`. It is smoothed, so that an error in the log's timing does not become shake."""
-    measured = (orientation * Rotation.from_rotvec(log.orientation).inv()).apply([0.0, 0.0, 1.0])
+    measured = rotate_rays(orientation, up_in_camera_axes(log))
     sigma = in_frames(parameters.gravity_sigma_s, motion.timeline.interval_s)
     up = np.full_like(measured, np.nan)
     for shot in motion.shots:
-        frames = np.arange(shot.start, shot.stop)
-        if len(logged := frames[log.in_use[shot]]):
-            without_gaps = np.column_stack([np.interp(frames, logged, axis) for axis in measured[logged].T])
-            # Zeros beyond the ends shorten the mean, but unlike a repeated frame they do not turn it.
-            up[shot] = gaussian_mean(np.pad(without_gaps, ((1, 1), (0, 0))), sigma)[1:-1]
+        is_logged = log.in_use[shot]
+        if is_logged.any():
+            # `gaussian_mean` would repeat the first and the last frame, and so turn the mean towards them.
+            up[shot] = local_mean(interpolate_gaps(measured[shot][is_logged], is_logged), sigma)
     return np.asarray(up / np.linalg.norm(up, axis=1, keepdims=True))

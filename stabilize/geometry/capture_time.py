@@ -31,7 +31,7 @@ def intervals_from_shifts(
     intervals = timeline.intervals.clip(INTERVAL_MIN, INTERVAL_MAX)
     sigma_frames = in_frames(parameters.evidence_sigma_s, timeline.interval_s)
     for shot in shots:
-        pairs = slice(shot.start, max(shot.stop - 1, shot.start))
+        pairs = slice(shot.start, shot.stop - 1)
         if shot.stop - shot.start > 2 and np.ptp(intervals[pairs]):
             intervals[pairs] = _shot_intervals(intervals[pairs], shift[pairs], sigma_frames, parameters)
     return np.asarray(intervals)

@@ -54,12 +54,13 @@ def corner_rows(span: Float) -> tuple[Float, Float]:
         The matrix (9, 4), and for its first eight rows the index (8,) in `SIDES` of the side that limits them. These
             rows give the x and y of each corner, positive outwards. The last row is -a, for a lower bound of the scale.
     """
+    half_width, half_height = span
     rows, sides = [], []
     for sign_x in (-1, 1):
         for sign_y in (-1, 1):
-            rows.append(np.array([sign_x * span[0], -sign_y * span[1], 1, 0]) * sign_x)
+            rows.append([half_width, -sign_x * sign_y * half_height, sign_x, 0])
             sides.append(SIDES.index("right" if sign_x > 0 else "left"))
-            rows.append(np.array([sign_y * span[1], sign_x * span[0], 0, 1]) * sign_y)
+            rows.append([half_height, sign_x * sign_y * half_width, 0, sign_y])
             sides.append(SIDES.index("bottom" if sign_y > 0 else "top"))
     return np.array([*rows, [-1.0, 0, 0, 0]]), np.array(sides)
 

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 from dataclasses import dataclass, replace
-from typing import Any, Protocol
+from typing import TYPE_CHECKING, Any, Protocol
 
 import numpy as np
 from numpy.typing import NDArray
@@ -20,11 +20,16 @@ from stabilize.core.pickling import accepts_older_pickles
 from stabilize.geometry.grid import sample
 from stabilize.runtime import spool
 
+if TYPE_CHECKING:
+    from scipy.spatial.transform import Rotation
+
 BANDS = 17  # number of evenly spaced scan lines at which the rotation is stored; it is interpolated linearly in between
 MIDDLE_BAND = BANDS // 2
 SHUTTER_ITERATIONS = 3  # fixed-point iterations that find the scan line on which a ray is imaged
 ROTVEC_RAD_MAX = 4.0  # largest valid component of a rotation vector: pi, with room for rounding
 LENS_SHIFT_UNITS_MAX = 1.0  # largest valid image shift by optical stabilisation (OIS)
+# The fields of `CameraRotation` that have a row for each frame.
+FRAME_ARRAYS = ("orientation", "line_turn", "line_shift", "known", "wobble", "agreement", "capture_s")
 
 
 class UnitLens(Protocol):
@@ -53,8 +58,8 @@ class HorizonError:
     std_rad: Float
     """(n,) standard error of the tilt."""
 
-    def part(self, frames: slice) -> HorizonError:
-        """Return the uncertainty for a range of frames."""
+    def part(self, frames: slice | NDArray[np.intp]) -> HorizonError:
+        """Return the uncertainty for a range or a selection of frames."""
         return HorizonError(self.roll_rad[frames], self.std_rad[frames])
 
 
@@ -150,11 +155,8 @@ class CameraRotation:
         Returns:
             (m, k, 2) positions in the later frames; NaN where the lens model is undefined.
         """
-        from scipy.spatial.transform import Rotation  # imported on demand, to save memory
-
         frames = slice(pairs.start, pairs.stop + 1)
-        R_world_cam = Rotation.from_rotvec(self.orientation[frames])
-        R_next_prev = (R_world_cam[1:].inv() * R_world_cam[:-1]).as_matrix()
+        R_next_prev = pair_rotations(self.orientation[frames]).as_matrix()
         shift = np.diff(self.line_shift[frames, MIDDLE_BAND], axis=0)[:, None]
         return self.lens.points(self.lens.rays(points) @ R_next_prev.transpose(0, 2, 1)) + shift
 
@@ -174,9 +176,8 @@ class CameraRotation:
 
     def part(self, frames: slice) -> CameraRotation:
         """Return the rotation for a range of frames."""
-        names = ("orientation", "line_turn", "line_shift", "known", "wobble", "agreement", "capture_s")
         error = None if self.horizon_error is None else self.horizon_error.part(frames)
-        arrays = {name: getattr(self, name)[frames] for name in names if getattr(self, name) is not None}
+        arrays = {name: getattr(self, name)[frames] for name in FRAME_ARRAYS if getattr(self, name) is not None}
         return replace(self, horizon_error=error, **arrays)
 
     def _project_rolling_shutter(self, line_rotvec: Float, line_shift: Float, rays: Float) -> Float:
@@ -188,21 +189,32 @@ class CameraRotation:
         if not (line_rotvec.any() or line_shift.any()):
             return points
         for _ in range(SHUTTER_ITERATIONS):
-            rotvec, shift = self._interpolate_lines(line_rotvec, line_shift, points)
+            rotvec, shift = interpolate_lines(self, line_rotvec, line_shift, points)
             points = self.lens.points(rotate_rays(rotvec, rays)) + shift
         return points
 
-    def _interpolate_lines(self, line_rotvec: Float, line_shift: Float, points: Float) -> tuple[Float, Float]:
-        """Interpolate the rotation vectors (n, k, 3) and lens shifts (n, k, 2) at the lines of points (n, k, 2)."""
-        axis, last = (0 if self.by_columns else 1), BANDS - 1
-        # `line` is each point's position along the readout as a fractional band index, and `band` the band before it.
-        line = np.nan_to_num((points[..., axis] / self.half_extent[axis] + 1) / 2 * last).clip(0, last)
-        band = np.minimum(line.astype(np.intp), last - 1)
-        # Three rows of rotation and two of shift, with a column per frame and band. NumPy is slow on a short last axis.
-        bands = np.concatenate([line_rotvec, line_shift], axis=2).reshape(-1, 5).T
-        index = band + BANDS * np.arange(len(line_rotvec))[:, None]
-        values = np.moveaxis(bands.take(index, 1) + (line - band) * np.diff(bands).take(index, 1), 0, -1)
-        return values[..., :3], values[..., 3:]
+
+def interpolate_lines(
+    camera: CameraRotation, line_rotvec: Float, line_shift: Float, points: Float
+) -> tuple[Float, Float]:
+    """Interpolate the rotation vectors (n, k, 3) and lens shifts (n, k, 2) at the lines of points (n, k, 2)."""
+    axis, last = (0 if camera.by_columns else 1), BANDS - 1
+    # `line` is each point's position along the readout as a fractional band index, and `band` the band before it.
+    line = np.nan_to_num((points[..., axis] / camera.half_extent[axis] + 1) / 2 * last).clip(0, last)
+    band = np.minimum(line.astype(np.intp), last - 1)
+    # Three rows of rotation and two of shift, with a column per frame and band. NumPy is slow on a short last axis.
+    bands = np.concatenate([line_rotvec, line_shift], axis=2).reshape(-1, 5).T
+    index = band + BANDS * np.arange(len(line_rotvec))[:, None]
+    values = np.moveaxis(bands.take(index, 1) + (line - band) * np.diff(bands).take(index, 1), 0, -1)
+    return values[..., :3], values[..., 3:]
+
+
+def pair_rotations(orientation: Float) -> Rotation:
+    """Return the n-1 rotations `R_next_prev` between the frames, from the rotation vectors (n, 3) of `R_world_cam`."""
+    from scipy.spatial.transform import Rotation  # imported on demand, to save memory
+
+    R_world_cam = Rotation.from_rotvec(orientation)
+    return R_world_cam[1:].inv() * R_world_cam[:-1]
 
 
 def nearest_rotations(matrices: Float) -> Float:

@@ -50,7 +50,7 @@ def nearest_similarity(field: Float, nodes: Float) -> tuple[Complex, Complex]:
     Returns:
         The similarities (m, 2), and the residuals x + iy (m, k) of the points.
     """
-    before, after = nodes[:, 0] + 1j * nodes[:, 1], field[..., 0] + 1j * field[..., 1]
+    before, after = complex_points(nodes), complex_points(field)
     w = after.mean(axis=1)
     z = (after @ before.conj()) / np.sum(np.abs(before) ** 2)
     return np.stack([z, w], axis=1), np.asarray(after - z[:, None] * before - w[:, None])

@@ -63,6 +63,12 @@ def local_mean(signal: Float, sigma: float, known: NDArray[np.bool_] | None = No
     return np.asarray(sums[:, :-1] / sums[:, -1:])
 
 
+def interpolate_gaps(values: Float, known: NDArray[np.bool_]) -> Float:
+    """Interpolate all n rows linearly from the `values` (m, k) of those that are `known` (n,), repeating the ends."""
+    rows = np.arange(len(known))
+    return np.column_stack([np.interp(rows, rows[known], column) for column in values.T])
+
+
 def high_pass(path: Signal, sigma: float) -> Signal:
     """High-pass filter a path (n,) by subtracting its Gaussian mean over `sigma` samples.
 
@@ -118,5 +124,5 @@ def stretch_maximum(signal: Float, within: NDArray[np.bool_]) -> Float:
 
 def true_runs(values: NDArray[np.bool_]) -> list[slice]:
     """Return a slice for each run of consecutive true values in an array (n,)."""
-    edges = np.flatnonzero(np.diff(np.concatenate([[False], values, [False]])))
+    edges = np.flatnonzero(np.diff(values, prepend=False, append=False))
     return [slice(int(start), int(stop)) for start, stop in edges.reshape(-1, 2)]

@@ -16,8 +16,8 @@ from stabilize.core import Float, Float16, Subject, UInt8
 from stabilize.geometry.frame_rate import rate_factor
 from stabilize.geometry.grid import node_positions
 from stabilize.geometry.parameters import SubjectProtectionParameters
-from stabilize.geometry.similarity import Complex, to_complex
-from stabilize.geometry.smoothing import KERNEL_SIGMAS, gaussian_mean, in_frames
+from stabilize.geometry.similarity import Complex, complex_points, to_complex
+from stabilize.geometry.smoothing import KERNEL_SIGMAS, gaussian_mean, in_frames, smoothstep
 from stabilize.geometry.wobble import overlapping_chunks
 from stabilize.runtime import spool
 
@@ -25,7 +25,7 @@ from stabilize.runtime import spool
 def displacement_at(step: Float, points: Float) -> Complex:
     """Return the displacement x + iy (m,) that each similarity (m, 4) gives to the corresponding point (m, 2)."""
     scaled_rotation, shift = to_complex(step).T
-    position = points[:, 0] + 1j * points[:, 1]
+    position = complex_points(points)
     return np.asarray(scaled_rotation * position + shift - position)
 
 
@@ -128,4 +128,4 @@ def _node_mask(cover: UInt8, edge_cells: int) -> Float:
         padded = np.pad(mask, ((0, 0), (1, 1), (1, 1)))
         neighbours = [padded[:, 2:, 1:-1], padded[:, :-2, 1:-1], padded[:, 1:-1, 2:], padded[:, 1:-1, :-2]]
         mask = np.maximum(mask, np.maximum.reduce(neighbours) - 1 / edge_cells)
-    return np.asarray(mask * mask * (3 - 2 * mask))  # smoothstep
+    return smoothstep(mask, 0, 1)

@@ -14,7 +14,7 @@ from numpy.typing import NDArray
 from stabilize.core import Float, Motion
 from stabilize.geometry.grid import node_positions, sample
 from stabilize.geometry.parameters import GapParameters
-from stabilize.geometry.smoothing import in_frames, local_mean
+from stabilize.geometry.smoothing import in_frames, interpolate_gaps, local_mean
 
 
 def mesh_nodes(motion: Motion) -> Float:
@@ -24,8 +24,7 @@ def mesh_nodes(motion: Motion) -> Float:
 
 def nodes_in_next_frame(motion: Motion, part: slice, nodes: Float) -> Float:
     """Return the positions (m, k, 2) of all k mesh nodes (k, 2) in the next frame, for the m pairs in `part`."""
-    homogeneous = np.column_stack([nodes, np.ones(len(nodes))]) @ motion.H_next_prev[part].transpose(0, 2, 1)
-    return np.asarray(homogeneous[..., :2] / homogeneous[..., 2:] + motion.mesh[part].reshape(-1, len(nodes), 2))
+    return apply_homographies(motion.H_next_prev[part], nodes) + motion.mesh[part].reshape(-1, len(nodes), 2)
 
 
 def moved_points(motion: Motion, pairs: slice, points: Float) -> Float:
@@ -35,7 +34,7 @@ def moved_points(motion: Motion, pairs: slice, points: Float) -> Float:
 
 
 def apply_homographies(H_next_prev: Float, points: Float) -> Float:
-    """Map each of m sets of points (m, k, 2) by its homography (m, 3, 3)."""
+    """Map each of m sets of points (m, k, 2) by its homography (m, 3, 3). Points (k, 2) are mapped by all."""
     homogeneous = points @ H_next_prev[:, :, :2].transpose(0, 2, 1) + H_next_prev[:, None, :, 2]
     return np.asarray(homogeneous[..., :2] / homogeneous[..., 2:])
 
@@ -59,10 +58,7 @@ def bridge_gaps(
     measured, missing = np.flatnonzero(known), np.flatnonzero(~known)
     parameters = parameters or GapParameters()
     mean_motion = local_mean(values, in_frames(parameters.pan_sigma_s, interval_s), known)
-    linear, pan = (
-        np.column_stack([np.interp(missing, measured, component) for component in steps.T])
-        for steps in (values[known], mean_motion)
-    )
+    linear, pan = (interpolate_gaps(steps, known)[missing] for steps in (values[known], mean_motion))
     nearest = measured[np.rint(np.interp(missing, measured, np.arange(len(measured)))).astype(int)]
     memory = np.exp(-(((missing - nearest) * interval_s / parameters.memory_s) ** 2))
     values[missing] = pan + memory[:, None] * (linear - pan)

@@ -8,6 +8,8 @@ parallax or an inexact lens, and its fast part becomes the wobble.
 
 from __future__ import annotations
 
+from itertools import accumulate
+
 import numpy as np
 from numpy.typing import NDArray
 
@@ -80,8 +82,7 @@ def _pair_rotations(
     nodes = mesh_nodes(motion)
     rays = lens.rays(nodes)
     rotvec = np.zeros((len(motion.H_next_prev), 3))
-    for start in range(0, len(rotvec), CHUNK_PAIRS):
-        chunk = slice(start, start + CHUNK_PAIRS)
+    for chunk in spool.chunks(len(rotvec), size=CHUNK_PAIRS):
         next_nodes = nodes_in_next_frame(motion, chunk, nodes)
         R_next_prev = _align_rays(rays, lens.rays(next_nodes), parameters)
         rotvec[chunk] = Rotation.from_matrix(R_next_prev).as_rotvec()
@@ -111,9 +112,6 @@ def chain_rotations(turn: Float) -> Float:
     """
     from scipy.spatial.transform import Rotation
 
-    R_world_cam = Rotation.identity()
-    orientation = np.zeros((len(turn) + 1, 3))
-    for i, R_prev_next in enumerate(Rotation.from_rotvec(-turn) if len(turn) else ()):
-        R_world_cam = R_world_cam * R_prev_next
-        orientation[i + 1] = R_world_cam.as_rotvec()
-    return orientation
+    R_prev_next = Rotation.from_rotvec(np.vstack([np.zeros(3), -turn])).as_matrix()
+    R_world_cam = np.array(list(accumulate(R_prev_next, np.matmul)))
+    return Rotation.from_matrix(R_world_cam).as_rotvec()

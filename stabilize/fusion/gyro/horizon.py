@@ -16,13 +16,15 @@ from stabilize.fusion.gyro.parameters import (
     DEFAULT_LOG_PARAMETERS,
     LogParameters,
 )
-from stabilize.geometry.rotation import CameraRotation, HorizonError
-from stabilize.geometry.smoothing import gaussian_mean, in_frames, local_mean
+from stabilize.geometry.rotation import CameraRotation, HorizonError, rotate_rays
+from stabilize.geometry.smoothing import gaussian_mean, in_frames, interpolate_gaps, local_mean
 from stabilize.notes import gyro as gyro_notes
 from stabilize.notes.note import Note
 from stabilize.settings import PathConfig
 
 logger = logging.getLogger(__name__)
+
+UP = np.array([0.0, 0.0, 1.0])  # the direction opposite to gravity, in world axes
 
 
 def level_roll(camera: CameraRotation, *, parameters: LogParameters = DEFAULT_LOG_PARAMETERS) -> Float | None:
@@ -34,7 +36,7 @@ def level_roll(camera: CameraRotation, *, parameters: LogParameters = DEFAULT_LO
     """
     if not camera.gravity:
         return None
-    up = _up_in_camera_axes(camera)
+    up = up_in_camera_axes(camera)
     has_horizon = camera.in_use & (np.hypot(up[:, 0], up[:, 1]) > parameters.horizon.up_length_min)
     if not has_horizon.any():
         return None
@@ -69,11 +71,9 @@ def with_horizon_error(
     if roll is None:
         return camera
     horizon = parameters.horizon
-    variance = _roll_variance(_up_in_camera_axes(camera), tilt_std_rad, mount_std_rad, horizon.up_length_min)
-    frames, is_known = np.arange(len(roll)), np.isfinite(roll)
-    without_gaps = np.column_stack(
-        [np.interp(frames, frames[is_known], values[is_known]) for values in (roll, variance)]
-    )
+    variance = _roll_variance(up_in_camera_axes(camera), tilt_std_rad, mount_std_rad, horizon.up_length_min)
+    is_known = np.isfinite(roll)
+    without_gaps = interpolate_gaps(np.column_stack([roll, variance])[is_known], is_known)
     # Unlike `gaussian_mean`, this does not repeat the first and last frame, which would overweight their shake.
     slow_roll, slow_variance = local_mean(without_gaps, in_frames(horizon.error_sigma_s, interval_s)).T
 
@@ -121,8 +121,6 @@ def horizon_notes(
     return (gyro_notes.horizon_uncertain(std_deg, uncorrected_deg),)
 
 
-def _up_in_camera_axes(camera: CameraRotation) -> Float:
+def up_in_camera_axes(camera: CameraRotation) -> Float:
     """Return the unit vector (n, 3) opposite to gravity, in camera axes: x right, y down, z forward."""
-    from scipy.spatial.transform import Rotation  # loaded on demand: it takes memory
-
-    return np.asarray(Rotation.from_rotvec(camera.orientation).inv().apply([0.0, 0.0, 1.0]))
+    return rotate_rays(-camera.orientation, UP)

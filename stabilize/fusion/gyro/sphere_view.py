@@ -15,6 +15,7 @@ from stabilize.core import Motion
 from stabilize.core.matches import Matches
 from stabilize.fusion.gyro.sync_ranges import sync_time_filter
 from stabilize.geometry.grid import node_positions
+from stabilize.geometry.visual_motion import apply_homographies
 from stabilize.gyro.readers import Candidate
 
 MATCH_GRID = 6, 10  # rows and columns
@@ -27,9 +28,8 @@ def view_matches(motion: Motion) -> Matches:
     is_compared = np.fromiter(map(sync_time_filter(float(time_s[-1])), time_s[1:]), bool)
     pairs = np.flatnonzero(motion.measured & is_compared)
     nodes = MATCH_EXTENT * node_positions(*MATCH_GRID, motion.geometry.half_extent).reshape(-1, 2)
-    rays = np.column_stack([nodes, np.ones(len(nodes))]) @ motion.H_next_prev[pairs].transpose(0, 2, 1)
     start = np.tile(nodes, (len(pairs), 1)).astype(np.float32)
-    end = (rays[..., :2] / rays[..., 2:]).reshape(-1, 2).astype(np.float32)
+    end = apply_homographies(motion.H_next_prev[pairs], nodes).reshape(-1, 2).astype(np.float32)
     return Matches(pairs.repeat(len(nodes)), start, end, np.ones(len(start), np.float32))
 
 

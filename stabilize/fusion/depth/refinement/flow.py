@@ -73,7 +73,7 @@ class FlowMeter:
     def measure(self, index: int, images: tuple[UInt8 | None, UInt8, UInt8 | None]) -> NodeFlow:
         """Return the flow of frame `index` from the previous, its own and the next image; None is outside the shot."""
         before, image, after = images
-        parameters = self.parameters.flow
+        parameters, steps = self.parameters.flow, self.camera.step
         rectified, source = self._rectify(index, image, IDENTITY)
         forward, backward = np.zeros((2, *self.shape), np.complex64)
         weight = np.zeros(self.shape, np.float32)
@@ -84,7 +84,7 @@ class FlowMeter:
         for direction, neighbour, result in ((1, after, forward), (-1, before, backward)):
             if neighbour is None:
                 continue
-            step = self._step_from(index, backward=direction < 0)
+            step = steps[index] if direction > 0 else to_real(inverse(to_complex(steps[index - 1])))
             aligned, neighbour_source = self._rectify(index + direction, neighbour, step)
             flow, match_weight = self._track_nodes(rectified, aligned)
             result[:] = flow @ (1, 1j)
@@ -104,11 +104,6 @@ class FlowMeter:
         flow = np.nan_to_num((matches.points - nodes_px) * 2 * np.array(self.camera.geometry.half_extent) / size)
         flow = flow * (matches.weight > 0)[:, None]
         return flow.reshape(*self.shape, 2), matches.weight.reshape(self.shape)
-
-    def _step_from(self, index: int, backward: bool) -> Float:
-        """Return the similarity (4,) from a rectified frame to the next one, or to the previous one."""
-        steps = self.camera.step
-        return np.asarray(to_real(inverse(to_complex(steps[index - 1 : index])))[0] if backward else steps[index])
 
     def _rectify(self, index: int, image: UInt8, pose: Float) -> tuple[Picture, Float]:
         """Remove the wobble of frame `index`, and sample the result at positions mapped by the similarity `pose` (4,).

@@ -127,14 +127,11 @@ def low_pass(signal: Float, interval_s: float, parameters: BobParameters | None 
     parameters = parameters or BobParameters()
     cycles_per_frame = np.clip(parameters.cut_off_hz * interval_s, CYCLES_PER_FRAME_MIN, 0.5)
     stiffness = (2 * np.sin(np.pi * cycles_per_frame)) ** -4
-    inner = np.ones(len(signal) - 2)  # one entry for each row (1, -2, 1) of D
-    band = np.zeros((3, len(signal)))  # the main and the two lower diagonals of D^T D
-    band[0] = np.convolve(inner, (1, 4, 1))
-    band[1, :-1] = np.convolve(inner, (-2, -2))
-    band[2, :-2] = inner
-    band *= stiffness
+    count = len(signal)
+    band = np.zeros((3, count))
+    banded.add_penalty(band, np.zeros(count), (1, -2, 1), np.full(count - 2, stiffness), np.zeros(count - 2))
     band[0] += 1
-    return banded.solve(banded.factorise(band), signal.reshape(len(signal), -1).T).T.reshape(signal.shape)
+    return banded.solve(banded.factorise(band), signal.reshape(count, -1).T).T.reshape(signal.shape)
 
 
 def slow_bending(

@@ -16,7 +16,7 @@ from stabilize.fusion.depth.parameters import (
 )
 from stabilize.fusion.depth.structure.model import Window, rotation_matrices, rotation_vectors
 from stabilize.fusion.depth.structure.tracks import Tracks
-from stabilize.geometry.rotation import BANDS, CameraRotation, rotate_rays
+from stabilize.geometry.rotation import CameraRotation, interpolate_lines, rotate_rays
 from stabilize.runtime import spool
 
 RAY_Z_MIN = 0.35  # rays more than 70 degrees off the axis are too distorted in a pinhole image
@@ -105,13 +105,8 @@ def _to_pinhole(points: Float32, rotation: CameraRotation, weight: Float) -> Flo
     `weight` (m,) is the confidence in the log, and scales the correction of the rolling shutter and the lens shift.
     Points too far from the optical axis become NaN.
     """
-    xy, axis = points.transpose(0, 2, 1).astype(np.float64), 0 if rotation.by_columns else 1
-    # The log gives rotation and lens shift at `BANDS` scan lines. Interpolate them at the line of each point.
-    line = ((xy[..., axis] / rotation.half_extent[axis] + 1) / 2 * (BANDS - 1)).clip(0, BANDS - 1)
-    band, frame = np.minimum(line.astype(np.intp), BANDS - 2), np.arange(len(xy))[:, None]
-    bands = np.concatenate([rotation.line_turn, rotation.line_shift], axis=2) * weight[:, None, None]
-    at_line = bands[frame, band] + (line - band)[..., None] * np.diff(bands, axis=1)[frame, band]
-    line_rotvec, lens_shift = at_line[..., :3], at_line[..., 3:]
+    xy, scale = points.transpose(0, 2, 1).astype(np.float64), weight[:, None, None]
+    line_rotvec, lens_shift = interpolate_lines(rotation, scale * rotation.line_turn, scale * rotation.line_shift, xy)
     rays = rotate_rays(-line_rotvec, rotation.lens.rays(xy - lens_shift))
     projected = rotation.lens.focal * rays[..., :2] / np.where(rays[..., 2:] > RAY_Z_MIN, rays[..., 2:], np.nan)
     return np.asarray(projected.transpose(0, 2, 1), np.float32)
