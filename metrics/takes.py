@@ -16,6 +16,7 @@ from numpy.typing import NDArray
 
 from stabilize.metrics.compat.sift import Features
 from stabilize.metrics.opencv import cv2
+from stabilize.metrics.robust.align import warp
 from stabilize.metrics.robust.motion import Matrix
 from stabilize.metrics.scene import Mask
 from stabilize.metrics.similarity import match
@@ -109,7 +110,7 @@ def _warp_onto_first(grays: Sequence[Gray], warps: Sequence[Matrix]) -> tuple[li
     reduction = np.diag([size[0] / full[0], size[1] / full[1], 1.0])
     images, inside = [], []
     for gray, H in zip(grays, warps, strict=True):
-        warped = cv2.warpPerspective(gray, H, full, flags=cv2.INTER_CUBIC, borderMode=cv2.BORDER_REPLICATE)
+        warped = warp(gray, H, grays[0].shape)
         images.append(np.asarray(cv2.resize(warped, size, interpolation=cv2.INTER_AREA), np.float32))
         inside.append(cv2.warpPerspective(np.ones_like(gray), reduction @ H, size, flags=cv2.INTER_NEAREST))
     kernel = np.ones((2 * MARGIN_PX + 1,) * 2, np.uint8)
@@ -147,7 +148,7 @@ def _flow_map(flow: Any, target: Image, source: Image) -> Image:
 
 
 def _remap(image: Image, positions: Image) -> Image:
-    return np.asarray(cv2.remap(image, positions[..., 0], positions[..., 1], cv2.INTER_CUBIC), np.float32)
+    return np.asarray(cv2.remap(image, positions, None, cv2.INTER_CUBIC), np.float32)
 
 
 def _blur(image: Image, sigma_px: float) -> Image:

@@ -46,14 +46,10 @@ class TileCorrelation:
         """Add the `tile_correlations` of a frame. NaN (a flat tile) is left out, as by nanmean."""
         self.frames += 1
         if self.frames > TILES_SKIPPED_FRAMES:
-            for matrix in matrices:
-                self._add_matrix(matrix[~np.isnan(matrix)])
-
-    def _add_matrix(self, values: NDArray[np.float64]) -> None:
-        if values.size:
-            self.total += float(values.sum())
-            self.count += values.size
-            self.lowest = min(self.lowest, float(values.min()))
+            entries = np.array(matrices)
+            self.total += float(np.nansum(entries))
+            self.count += int(np.isfinite(entries).sum())
+            self.lowest = float(np.nanmin(np.append(entries, self.lowest)))
 
 
 @dataclass
@@ -96,15 +92,14 @@ Views = tuple[View, View | None]  # of the output and of the input
 def detect_views(pairs: FramePairs, size: Size | None, work: Work) -> Iterator[Views]:
     """Detect the features of all frames in parallel, after resizing them to `size`. No frame is processed twice."""
 
-    def detect_both(item: tuple[FramePair | None, FramePair]) -> tuple[Views, bool]:
+    def detect_both(item: tuple[FramePair | None, FramePair]) -> tuple[View, View | None, bool]:
         before, (out, ref) = item
         is_repeated = bool(before and before[1] and ref and before[1].index == ref.index)
-        if ref is None or is_repeated:
-            return (_view(out, size, work.of_output), None), is_repeated
-        return (_view(out, size, work.of_output), _view(ref, size, work.of_input)), False
+        ref_view = None if ref is None or is_repeated else _view(ref, size, work.of_input)
+        return _view(out, size, work.of_output), ref_view, is_repeated
 
     last = None
-    for (out_view, ref_view), is_repeated in work.map(detect_both, with_previous(pairs)):
+    for out_view, ref_view, is_repeated in work.map(detect_both, with_previous(pairs)):
         last = last if is_repeated else ref_view
         yield out_view, last
 

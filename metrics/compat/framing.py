@@ -54,7 +54,7 @@ def mean_zoom(B_out_in: Sequence[Matrix], out_size: Size, in_size: Size) -> floa
     zooms = []
     for B in _invertible(B_out_in):
         B_in_out = np.asarray(np.linalg.inv(B), np.float64)
-        area_scale = np.sqrt(_area_scale(B, in_size) / _area_scale(B_in_out, out_size))
+        area_scale = np.sqrt(area_magnification(B, in_size) / area_magnification(B_in_out, out_size))
         zooms.append(float(np.sqrt(area_scale / size_ratio)))
     if not zooms:
         return 1.0
@@ -62,7 +62,7 @@ def mean_zoom(B_out_in: Sequence[Matrix], out_size: Size, in_size: Size) -> floa
     return float(np.clip(zooms, low, high).mean())
 
 
-def _area_scale(H: Matrix, size: Size) -> float:
+def area_magnification(H: Matrix, size: Size) -> float:
     """Return the factor by which a homography magnifies areas at the centre of a frame."""
     depth = float(H[2] @ np.array([size[0] / 2, size[1] / 2, 1]))
     return abs(float(np.linalg.det(H))) / max(abs(depth) ** 3, DETERMINANT_MIN)

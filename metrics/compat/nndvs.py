@@ -81,15 +81,14 @@ def klt_homography(prev: Gray, next_: Gray) -> Matrix | None:
     corners = np.array([k.pt for k in cv2.FastFeatureDetector_create().detect(prev, None)], np.float32)
     if len(corners) < 4:
         return None
-    points = corners.reshape(-1, 1, 2)
     criteria = (cv2.TERM_CRITERIA_EPS | cv2.TERM_CRITERIA_COUNT, 10, 0.1)
     next_points, status, _ = cv2.calcOpticalFlowPyrLK(
-        prev, next_, points, None, winSize=(17, 17), maxLevel=4, criteria=criteria
+        prev, next_, corners, None, winSize=(17, 17), maxLevel=4, criteria=criteria
     )
     tracked = status.ravel() == 1
     if tracked.sum() < 4:
         return None
-    H, _ = cv2.findHomography(points[tracked], next_points[tracked], cv2.RANSAC)
+    H, _ = cv2.findHomography(corners[tracked], next_points[tracked], cv2.RANSAC)
     return None if H is None else np.asarray(H, np.float64)
 
 

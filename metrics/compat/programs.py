@@ -140,10 +140,8 @@ def _dvs(alignments: Alignments) -> tuple[list[Score], dict[str, Series]]:
 def _dvs_views(alignments: Alignments, width: Series, height: Series) -> list[Score]:
     if not (width.size and height.size):
         note = "too few frames: the DVS script discards the five lowest values"
-        return [
-            Score(name, None, "share", "higher", 1.0, alignments.failed_B, alignments.frames, note)
-            for name in ("field_of_view", "field_of_view_min")
-        ]
+        names = "field_of_view", "field_of_view_min"
+        return [replace(share_score(name, None, alignments), note=note) for name in names]
     return [
         share_score("field_of_view", float(width.mean() + height.mean()) / 2, alignments),
         share_score("field_of_view_min", float(min(width.min(), height.min())), alignments),

@@ -76,7 +76,7 @@ def homography(source: Features, target: Features) -> Matrix | None:
     nearest, good = ratio_matches(source.descriptors, target.descriptors)
     if good.sum() <= MATCHES_MIN:
         return None
-    p_source = source.points[good].reshape(-1, 1, 2)
-    p_target = target.points[nearest[good]].reshape(-1, 1, 2)
+    p_source = source.points[good]
+    p_target = target.points[nearest[good]]
     H, _ = cv2.findHomography(p_source, p_target, method=cv2.RANSAC, ransacReprojThreshold=RANSAC_PX)
     return None if H is None else np.asarray(H, np.float64)

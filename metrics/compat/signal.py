@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import itertools
 from collections.abc import Iterable
 from dataclasses import dataclass
 
@@ -33,11 +34,7 @@ class Stability:
 
 def accumulate(steps: Iterable[Matrix]) -> list[Matrix]:
     """P_t = P_(t-1) T_t from P_0 = I, never renormalised, as in DVS and DIFRINT."""
-    path, P = [], np.eye(3)
-    for T_next_prev in steps:
-        P = P @ T_next_prev
-        path.append(P)
-    return path
+    return list(itertools.accumulate(steps, np.matmul))
 
 
 def low_share(signal: NDArray[np.float64]) -> float | None:

@@ -6,6 +6,7 @@ from collections.abc import Sequence
 
 import numpy as np
 
+from stabilize.metrics.compat.framing import area_magnification
 from stabilize.metrics.compat.sift import Matrix
 from stabilize.metrics.swap import swap_notes
 from stabilize.metrics.video import Size
@@ -17,9 +18,8 @@ def published_swap_notes(
     """Return `swap_notes` for the homographies from input to output, and between the frames of each video."""
     if not B_out_in:
         return ()
-    centre = np.array([in_size[0] / 2, in_size[1] / 2, 1])
     with np.errstate(all="ignore"):  # a failed estimate may be singular
-        magnification = np.median([abs(np.linalg.det(B) / (B[2] @ centre) ** 3) for B in B_out_in])  # of areas
+        magnification = np.median([area_magnification(B, in_size) for B in B_out_in])
         area_ratio = float(np.prod(out_size) / np.prod(in_size) / magnification)
         return swap_notes(area_ratio, _jitter(T_out, out_size), _jitter(T_in, in_size))
 

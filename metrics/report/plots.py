@@ -10,6 +10,7 @@ import numpy as np
 from stabilize.charts.panels import Chart, Line, Panel, Spans, render_svg
 from stabilize.metrics.model import Judgement
 from stabilize.metrics.names import output_names
+from stabilize.metrics.robust.series import true_runs
 
 # style.css has the same colours for the players, and replaces them in its dark scheme.
 INPUT_COLOUR = "#b4560b"
@@ -51,8 +52,8 @@ def path_chart(judgements: Sequence[Judgement]) -> Chart:
 
 def _rest_shading(judgement: Judgement) -> list[Spans]:
     """Return the mark of the times at which an output is at rest, if there are any."""
-    at_rest = np.pad(judgement.frames.get("rest", np.zeros(0)) == 1, 1)
-    frames = np.flatnonzero(np.diff(at_rest)).reshape(-1, 2) - (0, 1)
+    at_rest = judgement.frames.get("rest", np.zeros(0)) == 1
+    frames = true_runs(at_rest) - (0, 1)
     return [Spans(judgement.frames["t_s"][frames], "output at rest")] if len(frames) else []
 
 

@@ -59,9 +59,7 @@ def refine(out: Gray, ref: Gray, B: Matrix, out_points: Points) -> Alignment | N
     refined = np.linalg.inv(residual.H_next_prev) @ B
     refined = np.asarray(refined / refined[2, 2])
     far = np.abs(residual.following - residual.prev)[residual.inlier].max() > REWARP_MIN_PX
-    in_px = cv2.perspectiveTransform(residual.following[residual.inlier].reshape(-1, 1, 2), np.linalg.inv(B)).reshape(
-        -1, 2
-    )
+    in_px = cv2.perspectiveTransform(residual.following[None, residual.inlier], np.linalg.inv(B))[0]
     tracks = (np.asarray(in_px, np.float64), residual.prev[residual.inlier].astype(np.float64))
     return Alignment(refined, None if far else warped, tracks)
 

@@ -7,7 +7,7 @@ from dataclasses import dataclass
 import numpy as np
 
 from stabilize.metrics.robust.path import MIN_WINDOW_S, Path, in_frames
-from stabilize.metrics.robust.series import TRUNCATE, Signal, gaussian
+from stabilize.metrics.robust.series import TRUNCATE, Signal, gaussian, usual_interval_s
 
 SMOOTH_S = 0.5  # standard deviation of the smooth path; what is slower is the camera's intended motion
 SPEED_SMOOTH_S = 0.1  # of the scale, before its speed is taken: what is quicker is the measurement's own noise
@@ -77,17 +77,13 @@ def _slow_part(t_s: Signal, shake: Signal) -> Signal:
 
 def _zoom_speed(t_s: Signal, x: Signal) -> float:
     log_scale = smoothed(t_s, x[:, 3:], SPEED_SMOOTH_S)
-    return float(np.abs(np.diff(log_scale, axis=0)).max()) / _interval_s(t_s)
+    return float(np.abs(np.diff(log_scale, axis=0)).max()) / usual_interval_s(t_s)
 
 
 def smoothed(t_s: Signal, x: Signal, sigma_s: float) -> Signal:
     """Return the Gaussian smooth of positions (N, K). Ends are mirrored through their last point: a pan stays a pan."""
-    sigma = sigma_s / _interval_s(t_s)
+    sigma = sigma_s / usual_interval_s(t_s)
     pad = min(len(x) - 1, int(TRUNCATE * sigma) + 1)
     longer = np.pad(x, ((pad, pad), (0, 0)), mode="reflect", reflect_type="odd")
     smooth = gaussian(longer, sigma)
     return np.asarray(smooth[pad : len(longer) - pad])
-
-
-def _interval_s(t_s: Signal) -> float:
-    return float(np.median(np.diff(t_s)))

@@ -14,7 +14,8 @@ from numpy.typing import NDArray
 from stabilize.metrics.robust.groups import Groups, grouped
 from stabilize.metrics.robust.measure import Measured, Track
 from stabilize.metrics.robust.path import CUT, in_frames
-from stabilize.metrics.robust.series import Signal, gaussian, true_runs
+from stabilize.metrics.robust.series import Signal, gaussian, true_runs, usual_interval_s
+from stabilize.metrics.robust.sweeps import Times
 from stabilize.metrics.video import Size
 
 MIN_SHARE = 0.04  # of the picture
@@ -22,7 +23,6 @@ MIN_S = 3.0  # in view without a break
 SLOW_S = 2.0  # standard deviation of the time over which shake evens out
 STAYS_SHARE, STAYS = 0.5, 0.03  # slow motion of what stays in view: of the background's, or long sides a second
 STILL = 0.0005  # long sides between two frames: a camera on a tripod
-Times = tuple[tuple[float, float], ...]
 
 
 @dataclass(frozen=True)
@@ -74,7 +74,7 @@ def _groups(track: Track, size: Size) -> Groups | None:
 
 def in_view(groups: Groups) -> Times:
     """First and last time of each stretch in which a subject is there."""
-    interval_s = float(np.median(np.diff(groups.t_s)))
+    interval_s = usual_interval_s(groups.t_s)
 
     def slow(values: Signal) -> Signal:
         known = np.isfinite(values)

@@ -7,6 +7,7 @@ from dataclasses import dataclass
 import numpy as np
 from numpy.typing import NDArray
 
+from stabilize.metrics.compat.figures import singular_ratio
 from stabilize.metrics.opencv import cv2
 from stabilize.metrics.robust.motion import Matrix
 from stabilize.metrics.video import Size
@@ -102,5 +103,4 @@ def anisotropy(B_out_in: Matrix, in_size: Size) -> float:
     x, y = (np.array(in_size) - 1) / 2
     u, v, w = B_out_in @ [x, y, 1]
     jacobian = (B_out_in[:2, :2] - np.outer([u / w, v / w], B_out_in[2, :2])) / w
-    values = np.linalg.svd(jacobian, compute_uv=False)
-    return float(values[1] / values[0])
+    return singular_ratio(jacobian)

@@ -76,9 +76,9 @@ def motion(
     if len(track.t_s) < 3:
         return None
     source = track if filmed is None or len(filmed.t_s) < 3 else filmed
-    skipped = sweeps(np.array(source.t_s), np.array(source.step))
+    skipped = sweeps(*source.arrays)
     whole, other = (
-        path.integrate(np.array(one.t_s), split_at(skipped, np.array(one.t_s), np.array(one.step)))
+        path.integrate(np.array(one.t_s), split_at(skipped, *one.arrays))
         for one in (track, output if output and len(output.t_s) >= 3 else source)
     )
     windows, away = path.windows(whole), departure(whole, other)
@@ -203,7 +203,7 @@ SPEED_SCORES: tuple[tuple[str, str, Better, Callable[[Speeds], Series]], ...] = 
 
 
 def _speeds(track: Track) -> Speeds:
-    return measure_speeds(np.array(track.t_s), np.array(track.step), track.key_steps)
+    return measure_speeds(*track.arrays, track.key_steps)
 
 
 def _speed_scores(out: Speeds, ref: Speeds, track: Track) -> list[Score]:
@@ -223,12 +223,12 @@ def _too_short(track: Track) -> str:
 def _jerk_scores(measured: Measured, out: VideoInfo, ref: VideoInfo | None) -> list[Score]:
     """Return the worst jerk with its time and, given the input, the worst jerk that the input does not have."""
     filmed = measured.ref if len(measured.ref.t_s) >= 3 else measured.out
-    skipped = sweeps(np.array(filmed.t_s), np.array(filmed.step).reshape(-1, 4))
-    t_s, ref_t_s = np.array(measured.out.t_s), np.array(measured.ref.t_s)
-    tracked = jerks(t_s, np.array(measured.out.step), path.frame_radius(out.size), skipped)
+    skipped = sweeps(*filmed.arrays)
+    (t_s, step), (ref_t_s, ref_step) = measured.out.arrays, measured.ref.arrays
+    tracked = jerks(t_s, step, path.frame_radius(out.size), skipped)
     before = added = None
     if ref is not None and len(t_s) >= 3:
-        in_input = jerks(ref_t_s, np.array(measured.ref.step), path.frame_radius(ref.size), skipped)
+        in_input = jerks(ref_t_s, ref_step, path.frame_radius(ref.size), skipped)
         before = worst(ref_t_s, in_input)
         steps = np.array(measured.overlap.steps[1:]).reshape(-1, 2, 4)
         of_input, implied = (jerks(t_s, steps[:, k], path.frame_radius(out.size), skipped) for k in (0, 1))
@@ -335,12 +335,11 @@ def _overlap_scores(overlap: Overlap) -> list[Score]:
         ("sharpness", "higher", _mean(overlap.sharpness), 1.0),
         *((f"crop_{edge}", "neither", _mean(margins[:, i]), 0.0) for i, edge in enumerate(EDGES)),
     ]
-    return [_overlap_score(overlap, *row) for row in rows]
-
-
-def _overlap_score(overlap: Overlap, name: str, better: Better, value: float | None, input_value: float) -> Score:
-    reason = "" if value is not None else "no frame could be aligned with the input"
-    return Score(name, value, "share", better, input_value, overlap.failures, len(overlap.visible), reason)
+    counts, reason = (overlap.failures, len(overlap.visible)), "no frame could be aligned with the input"
+    return [
+        Score(name, value, "share", better, input_value, *counts, reason if value is None else "")
+        for name, better, value, input_value in rows
+    ]
 
 
 def _swap_notes(scores: list[Score]) -> tuple[str, ...]:
@@ -373,14 +372,9 @@ def _notes(measured: Measured, out_motion: Motion | None, out: VideoInfo) -> tup
             notes.append(f"the timestamps are uneven: with evenly spaced ones, stability would be {stability:.2f}")
     if 0 < out.fps < 2 * path.TOP_HZ - 0.1:
         notes.append(f"at {out.fps:.3g} fps, vibration above {out.fps / 2:.3g} Hz cannot be measured")
-    if measured.out.failures:
-        notes.append(
-            f"output: motion of {measured.out.failures} of {len(measured.out.step)} frame pairs could not be measured"
-        )
-    if measured.ref.failures:
-        notes.append(
-            f"input: motion of {measured.ref.failures} of {len(measured.ref.step)} frame pairs could not be measured"
-        )
+    for name, track in (("output", measured.out), ("input", measured.ref)):
+        if track.failures:
+            notes.append(f"{name}: motion of {track.failures} of {len(track.step)} frame pairs could not be measured")
     if measured.overlap.unmatched:
         notes.append(
             f"{measured.overlap.unmatched} of {len(measured.overlap.visible)} output frames had no input frame with a "

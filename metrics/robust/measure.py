@@ -142,6 +142,11 @@ class Track:
         return replace(self, step=list(step), half_steps=list(half_steps.reshape(len(step), -1, 4)))
 
     @property
+    def arrays(self) -> tuple[NDArray[np.float64], NDArray[np.float64]]:
+        """The times (N,) and the steps (N-1, 4)."""
+        return np.array(self.t_s), np.array(self.step).reshape(-1, 4)
+
+    @property
     def halves(self) -> list[Track]:
         """The track as each half of the tracked corners gives it."""
         deviations = np.nan_to_num(self.half_steps).swapaxes(0, 1) if self.step else ()

@@ -13,6 +13,8 @@ from stabilize.metrics.video import Gray
 Points = NDArray[np.float32]  # (N, 2) px
 Matrix = NDArray[np.float64]  # (3, 3)
 Mask = NDArray[np.bool_]
+Complex = NDArray[np.complex128]
+TO_COMPLEX: Complex = np.array([1, 1j])
 
 MAX_CORNERS = 250
 MIN_CORNER_DISTANCE_PX = 12.0
@@ -66,21 +68,19 @@ def track(prev: Gray, following: Gray, points: Points, near: bool = False) -> tu
     """
     if len(points) < MIN_INLIERS:
         return points[:0], points[:0]
-    start = points.reshape(-1, 1, 2)
     levels = 1 if near else LK_PYRAMID_LEVELS
-    moved, forward_ok, _ = cv2.calcOpticalFlowPyrLK(prev, following, start, None, winSize=LK_WINDOW_PX, maxLevel=levels)
-    h, w = following.shape
-    x, y = moved[:, 0, 0], moved[:, 0, 1]
-    valid = (forward_ok.ravel() == 1) & (x >= 0) & (y >= 0) & (x < w) & (y < h)
+    moved, forward_ok, _ = cv2.calcOpticalFlowPyrLK(
+        prev, following, points, None, winSize=LK_WINDOW_PX, maxLevel=levels
+    )
+    inside = ((moved >= 0) & (moved < following.shape[::-1])).all(axis=1)
+    valid = (forward_ok.ravel() == 1) & inside
     if not near:
         # Starting at the expected end point, the finest level suffices to detect a wrong track.
         back, backward_ok, _ = cv2.calcOpticalFlowPyrLK(
-            following, prev, moved, start.copy(), winSize=BACK_PX, maxLevel=0, flags=cv2.OPTFLOW_USE_INITIAL_FLOW
+            following, prev, moved, points.copy(), winSize=BACK_PX, maxLevel=0, flags=cv2.OPTFLOW_USE_INITIAL_FLOW
         )
-        valid &= (backward_ok.ravel() == 1) & (
-            np.linalg.norm((back - start).reshape(-1, 2), axis=1) < FORWARD_BACKWARD_MAX_PX
-        )
-    return points[valid], moved.reshape(-1, 2)[valid]
+        valid &= (backward_ok.ravel() == 1) & (np.linalg.norm(back - points, axis=1) < FORWARD_BACKWARD_MAX_PX)
+    return points[valid], moved[valid]
 
 
 def fit(prev: Points, following: Points) -> PairMotion | None:
@@ -138,10 +138,15 @@ def similarity(motion: PairMotion, size: tuple[int, int]) -> NDArray[np.float64]
     A camera path needs these four parameters only; they have a fraction of the noise of a homography.
     """
     centre = (np.array(size) - 1) / 2
-    p = motion.prev[motion.inlier].astype(np.float64) - centre
-    q = motion.following[motion.inlier].astype(np.float64) - centre
-    p_mean, q_mean = p.mean(axis=0), q.mean(axis=0)
-    z, w = (p - p_mean) @ [1, 1j], (q - q_mean) @ [1, 1j]
-    scaled_rotation = np.vdot(z, w) / np.vdot(z, z).real  # scale * exp(i roll)
-    moved = q_mean @ [1, 1j] - scaled_rotation * (p_mean @ [1, 1j])
-    return np.array([moved.real, moved.imag, np.angle(scaled_rotation), np.log(abs(scaled_rotation))])
+    start, end = ((points[motion.inlier] - centre) @ TO_COMPLEX for points in (motion.prev, motion.following))
+    shift, gradient = fit_line(start, end - start, np.ones(len(start)))
+    scaled_rotation = 1 + gradient  # scale * exp(i roll)
+    return np.array([shift.real, shift.imag, np.angle(scaled_rotation), np.log(abs(scaled_rotation))])
+
+
+def fit_line(x: Complex, y: Complex, weight: NDArray[np.float64]) -> tuple[Complex, Complex]:
+    """Return the least-squares intercept and slope of y over x (k,), for one set of weights (k,) or several (m, k)."""
+    weight = weight / weight.sum(axis=-1, keepdims=True)
+    mean_x, mean_y = weight @ x, weight @ y
+    slope = (weight @ (x.conj() * y) - mean_x.conj() * mean_y) / (weight @ np.abs(x) ** 2 - np.abs(mean_x) ** 2 + 1e-9)
+    return mean_y - slope * mean_x, slope

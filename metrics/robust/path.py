@@ -7,7 +7,7 @@ from dataclasses import dataclass
 import numpy as np
 from numpy.typing import NDArray
 
-from stabilize.metrics.robust.series import Signal, resampled, true_runs
+from stabilize.metrics.robust.series import Signal, resampled, true_runs, usual_interval_s
 
 Mask = NDArray[np.bool_]
 
@@ -70,7 +70,7 @@ def integrate(t_s: Signal, step: Signal) -> Path:
         if inside.all():
             continue
         times = t_s[first : last + 1]
-        bridged_speed = _bridge(times, speed[first:last], inside)
+        bridged_speed = bridge_failures(times, speed[first:last], inside)
         position = np.vstack([np.zeros(step.shape[1]), np.cumsum(bridged_speed * np.diff(times)[:, None], axis=0)])
         pieces.append((times, position))
     return Path(tuple(pieces))
@@ -78,13 +78,13 @@ def integrate(t_s: Signal, step: Signal) -> Path:
 
 def in_frames(seconds: float, t_s: Signal) -> float:
     """How many intervals between frames at t_s a time takes; no more than there are, whatever a damaged clock says."""
-    return min(seconds / float(np.median(np.diff(t_s))), float(len(t_s)))
+    return min(seconds / usual_interval_s(t_s), float(len(t_s)))
 
 
 def _evened(t_s: Signal) -> Signal:
     """Return the times (N,) with each frame that follows the one before at once put between its neighbours."""
     evened = t_s.copy()
-    soon = CLOSE_SHARE * float(np.median(np.diff(t_s)))
+    soon = CLOSE_SHARE * usual_interval_s(t_s)
     for index in np.flatnonzero(np.diff(t_s) < soon) + 1:
         after = t_s[index + 1] if index + 1 < len(t_s) else 2 * t_s[index] - evened[index - 2]
         evened[index] = (evened[index - 1] + after) / 2
@@ -101,12 +101,12 @@ def _long_gaps(t_s: Signal, failed: Mask) -> Mask:
     return split
 
 
-def _bridge(t_s: Signal, speed: Signal, failed: Mask) -> Signal:
+def bridge_failures(t_s: Signal, speed: Signal, failed: Mask) -> Signal:
+    """Return the speeds (N-1, K) between frames at t_s (N,), with those of the `failed` pairs interpolated."""
     if not failed.any():
         return speed
     middle = (t_s[1:] + t_s[:-1]) / 2
-    columns = [np.interp(middle, middle[~failed], speed[~failed, k]) for k in range(speed.shape[1])]
-    return np.column_stack(columns)
+    return np.column_stack([np.interp(middle, middle[~failed], column) for column in speed[~failed].T])
 
 
 def windows(path: Path) -> Windows | None:
@@ -122,7 +122,7 @@ def windows(path: Path) -> Windows | None:
     power = []
     hz = np.asarray(np.fft.rfftfreq(count, 1 / RESAMPLE_HZ), np.float64)
     for t, x in path.pieces:
-        passed = _passed_by_spline(hz, 1 / float(np.median(np.diff(t))))
+        passed = _passed_by_spline(hz, 1 / usual_interval_s(t))
         starts = _starts(t[0], t[-1], length_s)
         even = resampled(t, x, starts[:, None] + np.arange(count) / RESAMPLE_HZ)
         power += [_spectrum(window) / passed[:, None] ** 2 for window in even]

@@ -20,6 +20,11 @@ def load_scipy() -> None:
     import_module("scipy.ndimage")
 
 
+def usual_interval_s(t_s: Signal) -> float:
+    """Return the median time between frames at t_s (N,)."""
+    return float(np.median(np.diff(t_s)))
+
+
 def gaussian(x: NDArray[Real], sigma: float, *, mirrored: bool = False) -> NDArray[Real]:
     """Return values (N, ...) smoothed over `sigma` rows. Beyond the ends they stay as they are, or are `mirrored`."""
     from scipy.ndimage import gaussian_filter1d

@@ -6,7 +6,7 @@ from __future__ import annotations
 
 import numpy as np
 
-from stabilize.metrics.robust.path import CUT, in_frames
+from stabilize.metrics.robust.path import CUT, bridge_failures, in_frames
 from stabilize.metrics.robust.series import Signal, gaussian, true_runs
 
 # Long sides a second: a sweep lasts for as long as the camera is quicker than the first, and is one if it reaches the
@@ -24,9 +24,8 @@ def sweeps(t_s: Signal, step: Signal) -> Times:
         return ()
     interval_s = np.diff(t_s)
     interval_s = np.maximum(interval_s, np.median(interval_s) / 2)  # a repeated timestamp is not an infinite speed
-    middle = (t_s[1:] + t_s[:-1]) / 2
-    speed = [np.interp(middle, middle[known], (step[known, k] / interval_s[known])) for k in range(2)]
-    smooth = gaussian(np.column_stack(speed), in_frames(SMOOTH_S, t_s))
+    speed = bridge_failures(t_s, step[:, :2] / interval_s[:, None], ~known)
+    smooth = gaussian(speed, in_frames(SMOOTH_S, t_s))
     pace = np.hypot(*smooth.T)
     edges = true_runs(pace > QUICK)
     return tuple((float(t_s[a]) - EDGE_S, float(t_s[b]) + EDGE_S) for a, b in edges if pace[a:b].max() > PEAK)

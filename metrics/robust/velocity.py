@@ -15,14 +15,11 @@ from __future__ import annotations
 from itertools import combinations
 
 import numpy as np
-from numpy.typing import NDArray
 
 from stabilize.metrics.opencv import cv2
-from stabilize.metrics.robust.motion import PairMotion, Points
+from stabilize.metrics.robust.motion import TO_COMPLEX, PairMotion, Points, fit_line
 from stabilize.metrics.robust.series import Signal
 from stabilize.metrics.video import Size
-
-Complex = NDArray[np.complex128]
 
 # The scale of the Geman-McClure weights is a multiple of a quantile of the residuals. It is wide under parallax, and
 # narrow where over a third of the tracks move rigidly.
@@ -33,7 +30,6 @@ CROSSOVER_FRAMES = 6.0  # within which the sum of the changes, and of their nois
 TILE_PX = 40  # The tracks are divided among the four tiles of a repeating 2x2 pattern.
 # Row 0 selects all four tiles, and each other row two of them.
 SAMPLES = np.array([np.isin(range(4), tiles) for tiles in (range(4), *combinations(range(4), 2))])
-TO_COMPLEX: Complex = np.array([1, 1j])
 UNKNOWN = np.full((len(SAMPLES), 4), np.nan)
 
 
@@ -64,19 +60,11 @@ def _fit_similarities(points: Points, displacements: Points, size: Size) -> Sign
     for _ in range(ITERATIONS):
         squared = np.abs(residual) ** 2
         weight = (1 + squared / (SCALE_MIN_PX**2 + SCALE_FACTOR**2 * np.partition(squared, rank)[rank])) ** -2
-        shift, gradient = _least_squares(position, moved, weight)
+        shift, gradient = fit_line(position, moved, weight)
         residual = moved - shift - gradient * position
     tile = (points // TILE_PX % 2).astype(int) @ [1, 2]
-    shift, gradient = _least_squares(position, moved, np.maximum(SAMPLES[:, tile], 1e-6) * weight)
+    shift, gradient = fit_line(position, moved, np.maximum(SAMPLES[:, tile], 1e-6) * weight)
     return np.column_stack([shift.real / max(size), shift.imag / max(size), gradient.imag, gradient.real])
-
-
-def _least_squares(x: Complex, y: Complex, weight: Signal) -> tuple[Complex, Complex]:
-    """Return the intercept and the slope of y over x (k,), for one set of weights (k,) or several (m, k)."""
-    weight = weight / weight.sum(axis=-1, keepdims=True)
-    mean_x, mean_y = weight @ x, weight @ y
-    slope = (weight @ (x.conj() * y) - mean_x.conj() * mean_y) / (weight @ np.abs(x) ** 2 - np.abs(mean_x) ** 2 + 1e-9)
-    return mean_y - slope * mean_x, slope
 
 
 def combine_with_changes(step: Signal, change: Signal) -> Signal:

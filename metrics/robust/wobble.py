@@ -5,6 +5,7 @@ from __future__ import annotations
 import numpy as np
 from numpy.typing import NDArray
 
+from stabilize.metrics.opencv import cv2
 from stabilize.metrics.robust.motion import PairMotion
 from stabilize.metrics.robust.path import TOP_HZ, WALK_HZ, integrate, windows
 from stabilize.metrics.video import Size
@@ -22,9 +23,9 @@ def residuals(motion: PairMotion, size: Size) -> NDArray[np.float32]:
     """
     long_side = max(size)
     p = motion.prev.astype(np.float64)
-    moved = np.column_stack([p, np.ones(len(p))]) @ motion.H_next_prev.T
-    residual = (motion.following - moved[:, :2] / moved[:, 2:]) / long_side
-    cell = _cells(p, size)
+    residual = (motion.following - cv2.perspectiveTransform(p[None], motion.H_next_prev)[0]) / long_side
+    column, row = (p * (COLUMNS, ROWS) / size).astype(int).clip(0, (COLUMNS - 1, ROWS - 1)).T
+    cell = row * COLUMNS + column
     near = np.abs(residual).max(axis=1) < MAX_RESIDUAL_SHARE
     grid = np.full((ROWS * COLUMNS, 2), np.nan, np.float32)
     numbers, counts = np.unique(cell[near], return_counts=True)
@@ -35,12 +36,6 @@ def residuals(motion: PairMotion, size: Size) -> NDArray[np.float32]:
         median = (value[first + (counts - 1) // 2] + value[first + counts // 2]) / 2
         grid[numbers, axis] = np.where(counts >= MIN_TRACKS_PER_CELL, median, np.nan)
     return grid
-
-
-def _cells(points: NDArray[np.float64], size: Size) -> NDArray[np.int64]:
-    column = np.clip((points[:, 0] * COLUMNS / size[0]).astype(int), 0, COLUMNS - 1)
-    row = np.clip((points[:, 1] * ROWS / size[1]).astype(int), 0, ROWS - 1)
-    return np.asarray(row * COLUMNS + column)
 
 
 def wobble_map(t_s: NDArray[np.float64], grids: NDArray[np.float32]) -> NDArray[np.float64]:

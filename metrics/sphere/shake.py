@@ -16,7 +16,7 @@ from scipy.spatial.transform import Rotation, Slerp
 from stabilize.metrics.model import Series
 from stabilize.metrics.robust.departure import SMOOTH_S
 from stabilize.metrics.robust.path import CLOSE_SHARE, MIN_WINDOW_S, in_frames, integrate
-from stabilize.metrics.robust.series import TRUNCATE, gaussian
+from stabilize.metrics.robust.series import TRUNCATE, gaussian, usual_interval_s
 
 CLOCK_ERROR_S = 0.002  # Matroska rounds timestamps to 1 ms, which would be shake in a fast turn
 MEAN_LENGTH_MIN = 0.2  # the quaternions cancel to less than this in a spin of over 400 degrees per second
@@ -50,7 +50,7 @@ def measure_shake(t_s: Series, steps: Series) -> Shake:
 
 def _frame_intervals(t_s: Series) -> Series:
     """Return the intervals (N-1,) as multiples of the usual one. A repeated timestamp counts as a whole frame."""
-    usual_s = np.median(np.diff(t_s))
+    usual_s = usual_interval_s(t_s)
     intervals = np.minimum(np.diff(t_s) / usual_s, INTERVAL_FRAMES_MAX)
     is_whole = (abs(intervals - intervals.round()) * usual_s < CLOCK_ERROR_S) | (intervals < CLOSE_SHARE)
     return np.where(is_whole, np.maximum(intervals.round(), 1), intervals)
