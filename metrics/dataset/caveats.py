@@ -48,14 +48,13 @@ def ranking_notes(outcomes: Sequence[Outcome], names: Sequence[str], mode: str) 
         measured = [outcome for outcome in outcomes if outcome.value(name) is not None]
         by_method: dict[str, dict[tuple[str, str], float]] = {}
         for outcome in measured:
-            clip = outcome.job.category, outcome.job.clip
-            by_method.setdefault(outcome.job.method, {})[clip] = outcome.score(name)["value"]
+            by_method.setdefault(outcome.job.method, {})[outcome.clip_key] = outcome.score(name)["value"]
         if not by_method:
             continue
         better = measured[0].score(name)["better"]
         means = {method: fmean(values.values()) for method, values in by_method.items()}
         leader = (min if better == "lower" else max)(means, key=means.__getitem__)
-        inputs = {(o.job.category, o.job.clip): o.score(name)["input"] for o in measured}
+        inputs = {o.clip_key: o.score(name)["input"] for o in measured}
         if mode != "robust" and name == "stability" and None not in inputs.values():
             notes += [INPUT_FIRST_NOTE] * (fmean(inputs.values()) > means[leader])
         for rival, values in by_method.items():

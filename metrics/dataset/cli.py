@@ -17,7 +17,7 @@ import typer
 from stabilize.metrics.cli import Flat, Mode, Quiet
 from stabilize.metrics.protocols import violation, violation_warning
 from stabilize.runtime.resources import usable_cores
-from stabilize.terminal.printing import complain, say
+from stabilize.terminal.printing import complain, say, say_json
 
 if TYPE_CHECKING:
     from stabilize.metrics.dataset.run import Outcome, Workers
@@ -111,8 +111,7 @@ def score(
             say(f"Summary: {to / name}_summary.md, .tex and .csv")
             say(f"Clips, intervals and win rates: {to / name}.md, .tex and .json")
     if as_json:
-        for line in json.dumps(documents if len(modes) > 1 else documents[0], indent=1).splitlines():
-            say(line)
+        say_json(documents if len(modes) > 1 else documents[0])
     elif modes == ("robust",):
         say(PAPER_MODES_HINT)
     _ask_if_swapped(outcomes)

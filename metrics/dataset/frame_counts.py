@@ -100,12 +100,8 @@ class FrameCounts:
             shutil.rmtree(self._folder, ignore_errors=True)
 
     def _reported(self) -> dict[str, int]:
-        for file in self._running():
-            with suppress(OSError, ValueError):  # being replaced: the last count stays
-                self._counts[file.name] = int(file.read_text())
-        return self._counts
-
-    def _running(self) -> list[Path]:
         with suppress(OSError):
-            return [file for file in self._folder.iterdir() if file.name.isdigit()] if self._folder else []
-        return []
+            for file in self._folder.glob("[0-9]*") if self._folder else ():
+                with suppress(OSError, ValueError):  # being replaced: the last count stays
+                    self._counts[file.name] = int(file.read_text())
+        return self._counts

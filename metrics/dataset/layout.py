@@ -190,17 +190,13 @@ def _from_folders(root: Path) -> list[Job]:
         methods = {p.name: _by_category(p) for p in _folders(root) if p != input_folder}
     else:
         inputs, methods = _inputs_beside_methods(root)
+    # A missing output gets its expected path, so that scoring it fails with this path in the message.
     return [
-        Job(method, category, clip, ref, outputs.get((category, clip), _missing(root, method, category, ref)))
+        Job(method, category, clip, ref, outputs.get((category, clip), root / method / category / ref.name))
         for method, outputs in methods.items()
         for (category, clip), ref in inputs.items()
         if outputs.keys() & inputs.keys()
     ]
-
-
-def _missing(root: Path, method: str, category: str, ref: Path) -> Path:
-    """Return the expected path of a missing output, so that scoring it fails with this path in the message."""
-    return root / method / category / ref.name
 
 
 def _inputs_beside_methods(root: Path) -> tuple[Videos, dict[str, Videos]]:

@@ -44,6 +44,11 @@ class Outcome:
     """True if the judgement was stored by an earlier run."""
 
     @property
+    def clip_key(self) -> tuple[str, str]:
+        """The category and the name of the clip, which identify it among the outcomes of one method."""
+        return self.job.category, self.job.clip
+
+    @property
     def notes(self) -> Sequence[str]:
         """The remarks of the judgement."""
         return tuple((self.judgement or {}).get("says", ()))
@@ -113,14 +118,12 @@ def score_dataset(
     return tuple(done[job] for job in jobs)
 
 
-def _outcomes(
-    jobs: tuple[Job, ...], folder: Path, workers: Workers, counts: FrameCounts | None = None
-) -> Iterator[Outcome]:
-    counts = counts or FrameCounts(None)
+def _outcomes(jobs: tuple[Job, ...], folder: Path, workers: Workers, counts: FrameCounts) -> Iterator[Outcome]:
     todo: dict[Job, _Content] = {}
     for job in jobs:
         try:
-            content = _Content.of(job)
+            stamps = _stamps(job)  # before the files are read, so that a later change is detected
+            content = _Content(state.fingerprint(job, job.mode), stamps)
         except VideoReadError as error:
             yield Outcome(job, None, str(error))
             continue
@@ -147,11 +150,6 @@ class _Content:
     """Name under which the scores are stored."""
     stamps: tuple[tuple[int, ...], ...]
     """State of the files when they were hashed."""
-
-    @classmethod
-    def of(cls, job: Job) -> _Content:
-        stamps = _stamps(job)  # before the files are read, so that a later change is detected
-        return cls(state.fingerprint(job, job.mode), stamps)
 
 
 def _stamps(job: Job) -> tuple[tuple[int, ...], ...]:

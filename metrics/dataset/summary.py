@@ -97,11 +97,11 @@ def _best(outcomes: Sequence[Outcome], cells: Iterable[tuple[Cell, str, Sequence
     """
     members: dict[tuple[str, ...], list[Outcome]] = {}
     for o, length in itertools.product(outcomes, (1, 2, 3)):
-        members.setdefault((o.job.method, o.job.category, o.job.clip)[:length], []).append(o)
+        members.setdefault((o.job.method, *o.clip_key)[:length], []).append(o)
     contests: dict[tuple[str, ...], dict[Cell, Sample]] = {}
     for cell, name, keys in cells:
         scored = (o for o in members.get(tuple(keys), ()) if o.value(name) is not None)
-        if sample := {(o.job.category, o.job.clip): (o.value(name), o.score(name).get("uncertainty")) for o in scored}:
+        if sample := {o.clip_key: (o.value(name), o.score(name).get("uncertainty")) for o in scored}:
             contests.setdefault((name, *keys[1:]), {})[cell] = sample
     return winning_cells((_first(outcomes, name, "better"), samples) for (name, *_), samples in contests.items())
 
@@ -151,7 +151,7 @@ def _caption(outcomes: Sequence[Outcome], mode: str) -> str:
     """Return a warning if the means of two methods are over different clips."""
     methods = len({o.job.method for o in outcomes})
     values = itertools.product(outcomes, headline_scores(mode))
-    counts = Counter((o.job.category, o.job.clip, name) for o, name in values if o.value(name) is not None)
+    counts = Counter((o.clip_key, name) for o, name in values if o.value(name) is not None)
     is_uneven = any(count < methods for count in counts.values())
     return "The methods' means are not all over the same clips." * is_uneven
 
@@ -184,7 +184,7 @@ def paper_table(outcomes: Sequence[Outcome], mode: str) -> Table:
     rows: list[tuple[str, ...]] = []
     cells = []
     for name, (method, which, members) in itertools.product(headline_scores(mode), _method_groups(outcomes)):
-        count = sum(_value(o, name, which) is not None for o in members)
+        count = sum(o.score(name).get(which) is not None for o in members)
         if not count and which == "input":
             continue
         columns = [members, *([o for o in members if o.job.category == category] for category in categories)]
@@ -237,7 +237,7 @@ def clip_table(outcomes: Sequence[Outcome], names: Sequence[str], mode: str) -> 
     for o in outcomes:
         cells = {name: number(o.value(name), _unit(outcomes, name)) for name in names}
         cells["failures"] = o.error or _failures(o)
-        rows.append((o.job.method, o.job.category, o.job.clip, *(cells[column] for column in columns)))
+        rows.append((o.job.method, *o.clip_key, *(cells[column] for column in columns)))
     return Table(f"Clips · {mode}", ("method", "category", "clip", *columns), tuple(rows), (FAILURES_NOTE,), keys=3)
 
 
@@ -262,7 +262,7 @@ def group_table(title: str, outcomes: Sequence[Outcome], names: Sequence[str], f
 
 
 def _one_per_input(outcomes: Sequence[Outcome]) -> list[Outcome]:
-    return list({(o.job.category, o.job.clip): o for o in outcomes if o.judgement}.values())
+    return list({o.clip_key: o for o in outcomes if o.judgement}.values())
 
 
 def _row(group: tuple[str, ...], members: Sequence[Outcome], names: Sequence[str], which: str) -> tuple[str, ...]:
@@ -272,11 +272,7 @@ def _row(group: tuple[str, ...], members: Sequence[Outcome], names: Sequence[str
 
 
 def _means(outcomes: Any, name: str, which: str) -> Mean:
-    return bootstrap([_value(o, name, which) for o in outcomes])
-
-
-def _value(outcome: Outcome, name: str, which: str) -> float | None:
-    return outcome.score(name).get(which)
+    return bootstrap([o.score(name).get(which) for o in outcomes])
 
 
 def _interval(mean: Mean, unit: str) -> str:
@@ -286,7 +282,7 @@ def _interval(mean: Mean, unit: str) -> str:
 
 
 def _first(outcomes: Any, name: str, field: str) -> str:
-    values = (o.judgement["scores"][name][field] for o in outcomes if o.judgement and name in o.judgement["scores"])
+    values = (score[field] for o in outcomes if (score := o.score(name)))
     return str(next(values, ""))
 
 
@@ -298,7 +294,7 @@ def duel_table(outcomes: Sequence[Outcome], names: Sequence[str], mode: str) -> 
     """Return the win rate of each method over each later one, clip by clip; ties count half."""
     by_method: dict[str, dict[tuple[str, str], Outcome]] = {}
     for o in outcomes:
-        by_method.setdefault(o.job.method, {})[o.job.category, o.job.clip] = o
+        by_method.setdefault(o.job.method, {})[o.clip_key] = o
     rows = []
     for a, b in itertools.combinations(sorted(by_method), 2):
         common = sorted(by_method[a].keys() & by_method[b].keys())
@@ -314,7 +310,6 @@ def duel_table(outcomes: Sequence[Outcome], names: Sequence[str], mode: str) -> 
 
 def as_dict(outcomes: Sequence[Outcome], mode: str) -> dict[str, Any]:
     """Return everything for JSON: each outcome with its full judgement, and the means with their intervals."""
-    methods = sorted({o.job.method for o in outcomes})
     return {
         "mode": mode,
         "metrics_version": VERSION,
@@ -331,10 +326,7 @@ def as_dict(outcomes: Sequence[Outcome], mode: str) -> dict[str, Any]:
             for o in outcomes
         ],
         "methods": {
-            method: {
-                name: vars(_means([o for o in outcomes if o.job.method == method], name, "value"))
-                for name in TABLE_SCORES[mode]
-            }
-            for method in methods
+            method: {name: vars(_means(members, name, which)) for name in TABLE_SCORES[mode]}
+            for method, which, members in _method_groups(outcomes)[:-1]
         },
     }

@@ -19,6 +19,7 @@ from typer.testing import CliRunner
 from stabilize.metrics.__main__ import app
 from stabilize.metrics.dataset import run, state
 from stabilize.metrics.dataset.formats import as_csv, as_latex, as_markdown
+from stabilize.metrics.dataset.frame_counts import FrameCounts
 from stabilize.metrics.dataset.layout import Job, find_jobs
 from stabilize.metrics.dataset.statistics import bootstrap, duel
 from stabilize.metrics.dataset.summary import as_dict, summary_tables
@@ -117,7 +118,7 @@ def test_a_broken_clip_does_not_stop_the_run_and_finished_ones_are_reused(
         return []
 
     monkeypatch.setattr(run, "_pool", never)
-    again = list(run._outcomes(find_jobs(dataset), tmp_path / "finished", run.processes(1)))
+    again = list(run._outcomes(find_jobs(dataset), tmp_path / "finished", run.processes(1), FrameCounts(None)))
     assert sorted(o.reused for o in again) == [True, True, True]
 
 
