@@ -249,14 +249,8 @@ def _judged(out: Path, session: Session, mode: str, tick: Tick | None) -> Judgem
     with working(_threads(session, mode, output.video), session.of_input, output.features) as work:
         if mode == "robust":
             work.start(load_scipy)  # while the first frames are being decoded
-        if source is None and session.is_sphere:
-            check_seam(output.video)
-            alone = ((frame, None) for frame in output.video.frames(keep=False))
-            found = _sphere(_counted(alone, tick), output.video.info, None, work)
-        elif source is None and mode == "robust":
-            found = _robust_alone(output.video.small, work, tick, session.selection)
-        elif source is None:
-            found = _published_alone(mode, session.frames(output.video, mode), output.video.info, work, tick)
+        if source is None:
+            found = _alone(output.video, session, mode, work, tick)
         else:
             found = _compared(output, session, mode, work, tick)
     notes = found.notes + _damage(_sized(output.video, mode), "output")
@@ -279,25 +273,27 @@ def _threads(session: Session, mode: str, output: Footage) -> int:
     return max(1, min(session.threads, int(MEMORY_FRACTION_MAX * total_memory_bytes() / (BYTES_PER_PIXEL * pixels))))
 
 
-def _robust_alone(output: Footage, work: Work, tick: Tick | None, selection: Selection | None) -> Judgement:
+def _alone(output: Footage, session: Session, mode: str, work: Work, tick: Tick | None) -> Judgement:
+    """Measure an output without its input. Of a paper's scores, only those of stability need no input frames."""
+    pairs, out = _counted(((frame, None) for frame in session.frames(output, mode)), tick), output.info
+    if session.is_sphere:
+        check_seam(output)
+        return _sphere(pairs, out, None, work)
+    if mode == "robust":
+        return _robust_alone(pairs, output.small, work, session.selection)
+    found = _published(mode, pairs, out, out, work)
+    scores = tuple(replace(score, input=None) for score in found.scores if score.name.startswith("stability"))
+    return Judgement(mode, out, None, scores, found.notes)
+
+
+def _robust_alone(pairs: FramePairs, output: Footage, work: Work, selection: Selection | None) -> Judgement:
     from stabilize.metrics.robust.judge import judge_robust
 
     region = own_region(output)
-    alone = ((_active_area(frame, region.bars), None) for frame in output.frames(keep=False))
+    pairs = ((_active_area(frame, region.bars), None) for frame, _ in pairs)
     untracked = _untracked(selection, output, region), None
-    found = judge_robust(
-        _counted(alone, tick), _inside(output, region.bars), None, (region.overlays, None), work, untracked=untracked
-    )
+    found = judge_robust(pairs, _inside(output, region.bars), None, (region.overlays, None), work, untracked=untracked)
     return replace(found, notes=found.notes + region.notes("output"))
-
-
-def _published_alone(
-    mode: str, frames: Iterable[GrayFrame], out: VideoInfo, work: Work, tick: Tick | None
-) -> Judgement:
-    """Return a paper's stability scores, which are the only ones that need no input frames."""
-    found = _published(mode, _counted(((frame, None) for frame in frames), tick), out, out, work)
-    scores = tuple(replace(score, input=None) for score in found.scores if score.name.startswith("stability"))
-    return Judgement(mode, out, None, scores, found.notes)
 
 
 def _compared(output: _Output, session: Session, mode: str, work: Work, tick: Tick | None) -> Judgement:

@@ -19,6 +19,9 @@ SCHEMA = 1
 VERSION = "11"
 SKIPPED = "were skipped"  # ends each note about frames that were not measured, also in stored scores
 
+# The fields of a `Score` in JSON, in their order there.
+_SCORE_KEYS = ("value", "input", "unit", "better", "failures", "total", "note", "uncertainty", "input_uncertainty")
+
 Better = Literal["higher", "lower", "neither"]
 Series = NDArray[np.float64]
 
@@ -137,23 +140,9 @@ class Judgement:
             "mode": self.mode,
             "out": _video_dict(self.out),
             "ref": _video_dict(self.ref) if self.ref else None,
-            "scores": {score.name: _score_dict(score) for score in self.scores},
+            "scores": {score.name: {key: getattr(score, key) for key in _SCORE_KEYS} for score in self.scores},
             "says": list(self.notes),
         }
-
-
-def _score_dict(score: Score) -> dict[str, Any]:
-    return {
-        "value": score.value,
-        "input": score.input,
-        "unit": score.unit,
-        "better": score.better,
-        "failures": score.failures,
-        "total": score.total,
-        "note": score.note,
-        "uncertainty": score.uncertainty,
-        "input_uncertainty": score.input_uncertainty,
-    }
 
 
 def _video_dict(info: VideoInfo) -> dict[str, Any]:

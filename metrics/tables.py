@@ -71,11 +71,10 @@ def winning_cells(contests: Iterable[tuple[str, Mapping[Cell, Sample]]]) -> froz
 def scores_table(judgement: Judgement) -> Table:
     """Return all scores of one output, with their failure counts."""
     keys = _all_keys([judgement])
-    scores = (judgement[key] for key in keys)
-    rows = tuple((*_row([score], judgement), f"{score.failures}/{score.total}") for score in scores)
-    header = ("metric", "output", *_input_column(judgement), "unit", "failed")
-    caption = definitions(judgement.mode, violation(judgement.notes), has_input=judgement.ref is not None)
-    return Table(_title([judgement]), header, rows, _notes([judgement], keys), caption=caption)
+    table = _side_by_side([judgement], keys)
+    failed = (f"{judgement[key].failures}/{judgement[key].total}" for key in keys)
+    rows = tuple((*row, count) for row, count in zip(table.rows, failed, strict=True))
+    return replace(table, header=(*table.header, "failed"), rows=rows)
 
 
 def comparison_table(judgements: list[Judgement]) -> Table:
@@ -120,15 +119,11 @@ def _side_by_side(judgements: list[Judgement], keys: list[str]) -> Table:
         (first[keys[row]].better, {(row, column): sample for column, sample in enumerate(of_row, 1)})
         for row, of_row in enumerate(samples)
     )
-    header = ("metric", *names, *_input_column(first), "unit")
+    header = ("metric", *names, *(["input"] if first.ref else []), "unit")
     violated = violation(note for one in judgements for note in one.notes)
     caption = definitions(first.mode, violated, has_input=first.ref is not None)
     best = winning_cells(() if violated else contests)
     return Table(_title(judgements), header, rows, _notes(judgements, keys), caption=caption, best=best)
-
-
-def _input_column(judgement: Judgement) -> tuple[str, ...]:
-    return ("input",) if judgement.ref else ()
 
 
 def _title(judgements: list[Judgement]) -> str:

@@ -80,11 +80,8 @@ def _opened(path: Path) -> Iterator[tuple[Any, Any]]:
 
     from stabilize.files.videos import open_video, pick_video
 
-    with file_errors():
-        container = open_video(path)
-    with container:
-        with file_errors():
-            stream = pick_video(container, path)
+    with file_errors(), open_video(path) as container:
+        stream = pick_video(container, path)
         _check_size(stream.codec_context.width, stream.codec_context.height, path)
         # Frame threads can hang when decoding stops before the end of the file; slices cannot.
         stream.codec_context.thread_type = "SLICE"
@@ -240,19 +237,16 @@ class ReadLog:
 def _decoded(container: Any, stream: Any, log: ReadLog) -> Iterator[Any]:
     import av
 
-    packets = container.demux(stream)
-    while log.damaged < MAX_DAMAGED_PACKETS:
-        try:
-            packet = next(packets, None)
-        except av.FFmpegError:  # a damaged container: keep the frames read so far
-            log.damaged += 1
-            return
-        if packet is None:
-            return
-        try:
-            yield from packet.decode()
-        except av.FFmpegError:
-            log.damaged += 1
+    try:
+        for packet in container.demux(stream):
+            try:
+                yield from packet.decode()
+            except av.FFmpegError:
+                log.damaged += 1
+            if log.damaged >= MAX_DAMAGED_PACKETS:
+                return
+    except av.FFmpegError:  # a damaged container: keep the frames read so far
+        log.damaged += 1
 
 
 def _quarter_turns(frame: Any) -> int:
@@ -266,29 +260,18 @@ def working_size(size: Size, long_side: int) -> Size:
     return max(MIN_SIDE_PX, round(size[0] * scale)), max(MIN_SIDE_PX, round(size[1] * scale))
 
 
-def _plane(frame: Any) -> Gray | None:
-    """Return the 8-bit luma plane in full range, (H, W); None if the pixel format has none."""
-    if frame.format.name not in LUMA_FIRST:
-        return None
+def _gray(frame: Any, size: Size) -> Gray:
+    """Return the luma (H, W) in 8 bits and full range, at a size."""
     from stabilize.metrics.opencv import cv2
 
+    if frame.format.name not in LUMA_FIRST:
+        gray: Gray = frame.reformat(*size, format="gray", interpolation="AREA").to_ndarray()
+        return gray
     plane = frame.planes[0]
     luma = np.frombuffer(plane, np.uint8).reshape(-1, plane.line_size)[: frame.height, : frame.width]
-    full = frame.format.name in FULL_RANGE or int(frame.color_range) == 2  # 2: AVCOL_RANGE_JPEG
-    return luma.copy() if full else np.asarray(cv2.LUT(luma, LIMITED_TO_FULL))
-
-
-def _gray(frame: Any, size: Size) -> Gray:
-    plane = _plane(frame)
-    if plane is None:
-        gray: Gray = frame.reformat(size[0], size[1], format="gray", interpolation="AREA").to_ndarray()
-        return gray
-    if size == (frame.width, frame.height):
-        return plane
-    from stabilize.metrics.opencv import cv2
-
-    scaled: Gray = cv2.resize(plane, size, interpolation=cv2.INTER_AREA)
-    return scaled
+    if frame.format.name not in FULL_RANGE and int(frame.color_range) != 2:  # 2: AVCOL_RANGE_JPEG
+        luma = cv2.LUT(luma, LIMITED_TO_FULL)
+    return np.asarray(cv2.resize(luma, size, interpolation=cv2.INTER_AREA))  # a copy, also at the same size
 
 
 def _upright(frame: Any, size: Size | None, form: str) -> Gray:
@@ -304,7 +287,7 @@ def _upright(frame: Any, size: Size | None, form: str) -> Gray:
         # Without the last two flags, swscale's RGB is up to 3 levels too dark.
         flags = Interpolation.AREA | Interpolation.ACCURATE_RND | Interpolation.FULL_CHR_H_INT
         pixels = frame.reformat(width, height, format=form, interpolation=flags).to_ndarray()
-    return np.ascontiguousarray(np.rot90(pixels, turns) if turns else pixels)
+    return np.ascontiguousarray(np.rot90(pixels, turns))
 
 
 def read_gray(
@@ -315,7 +298,7 @@ def read_gray(
     Frames that cannot be decoded are skipped and counted in `log`. `fps` is the rate of an image sequence.
     Raises `VideoReadError`.
     """
-    for index, (t_s, gray) in enumerate(_timed(path, size, "gray", log if log is not None else ReadLog(), fps)):
+    for index, (t_s, gray) in enumerate(_timed(path, size, "gray", log or ReadLog(), fps)):
         yield GrayFrame(index, t_s, gray)
 
 

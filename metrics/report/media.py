@@ -8,6 +8,7 @@ from dataclasses import dataclass
 from fractions import Fraction
 from typing import Any
 
+import av
 import numpy as np
 from numpy.typing import NDArray
 
@@ -40,10 +41,11 @@ def embed(info: VideoInfo, times_s: tuple[float, ...] = (), timing: Timing | Non
 
     With the `timing` of an output, the copy of an input plays in sync with that output.
     """
-    size = _even(working_size(info.size, VIDEO_LONG_SIDE_PX))
+    width, height = working_size(info.size, VIDEO_LONG_SIDE_PX)
+    size = width // 2 * 2, height // 2 * 2
     target = io.BytesIO()
     thumbs: list[bytes | None] = []
-    with _writer(target) as container:
+    with av.open(target, "w", format="mp4") as container:
         stream = _stream(container, size)
         last, pts = 0.0, -1
         full = False
@@ -64,22 +66,12 @@ def embed(info: VideoInfo, times_s: tuple[float, ...] = (), timing: Timing | Non
     return Embedded(target.getvalue(), last, tuple(thumbs))
 
 
-def _even(size: Size) -> Size:
-    return size[0] // 2 * 2, size[1] // 2 * 2
-
-
-def _writer(target: io.BytesIO) -> Any:
-    import av
-
-    return av.open(target, "w", format="mp4")
-
-
 def _stream(container: Any, size: Size) -> Any:
     stream = container.add_stream("libx264", rate=30)
     context = stream.codec_context
     context.width, context.height = size
     context.pix_fmt = "yuv420p"
-    stream.time_base = stream.codec_context.time_base = TIME_BASE
+    stream.time_base = context.time_base = TIME_BASE
     # Two key frames per second, so that the page can seek.
     context.options = {
         "crf": CRF,
@@ -93,8 +85,6 @@ def _stream(container: Any, size: Size) -> Any:
 
 
 def _frame(rgb: NDArray[np.uint8], pts: int) -> Any:
-    import av
-
     frame = av.VideoFrame.from_ndarray(rgb, format="rgb24")
     frame.pts, frame.time_base = pts, TIME_BASE
     return frame
