@@ -138,7 +138,7 @@ def _fit_bias(jacobian: Float, measured_rad_s: Float, weight: Float, interval_s:
     band[0, -3:] += 1 / BIAS_STD_RAD_S**2
 
     block_bias = solveh_banded(band, right_side.ravel(), lower=True).reshape(-1, 3)
-    centres = starts + (block_length - 1) / 2
+    centres = starts.astype(float) + (block_length - 1) / 2
     return interpolate_vectors(samples.astype(float), centres, block_bias).clip(-BIAS_MAX_RAD_S, BIAS_MAX_RAD_S)
 
 

@@ -19,7 +19,7 @@ Times = tuple[tuple[float, float], ...]
 
 def sweeps(t_s: Signal, step: Signal) -> Times:
     """First and last time of each sweep, from steps (N-1, K) between frames at t_s (N,) as of `path.integrate`."""
-    known = np.isfinite(step).all(axis=1)
+    known = np.asarray(np.isfinite(step).all(axis=1))
     if known.sum() < 2:
         return ()
     interval_s = np.diff(t_s)
