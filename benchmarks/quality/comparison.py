@@ -47,11 +47,13 @@ def _format(metric: str, value: float, sign: str = "") -> str:
     return f"{value:{sign}.{3 if metric == 'distortion' else 2}f}"
 
 
-def _medians(results: Results, metric: str) -> list[str]:
+def medians(results: Results, metric: str) -> list[str]:
+    """Format the median of a metric for each version of `COMPARED`."""
     return [_format(metric, finite_median(_values(results, version, metric))) for version in COMPARED.values()]
 
 
-def _wins(results: Results, metric: str, winner: str, loser: str) -> int:
+def wins(results: Results, metric: str, winner: str, loser: str) -> int:
+    """Count the clips on which one version has the better value of a metric."""
     sign = 1 if metric in HIGHER_IS_BETTER else -1
     return sum(sign * (clip[winner][metric] - clip[loser][metric]) > 0 for clip in results.values())
 
@@ -81,18 +83,11 @@ def shake_ratio_at_equal_crop(clip: Results) -> float:
 
 
 def headline(results: Results) -> str:
-    """Write the table of the README, and the comparison at equal crop."""
-    rows = [[title, *_medians(results, metric)] for metric, title in METRICS.items()]
+    """Write the comparison at equal crop for the README."""
     ratios = [shake_ratio_at_equal_crop(clip) for clip in results.values()]
-    shake, view, distortion = (_wins(results, metric, PEER, OURS) for metric in ("shake", *HIGHER_IS_BETTER))
     return (
-        f"These are medians over [{len(results)} real clips](docs/internals/benchmarks/quality.md), "
-        "which were also used during development.\n\n"
-        f"{table({'metric': TEXT} | dict.fromkeys(COMPARED, 2), rows)}\n\n"
-        f"vid.stab leaves less shake on {shake} clips, crops less on {view} and distorts less on {distortion}. "
-        "**At equal crop**, interpolated between each program's settings,\n"
-        f"we leave a median of {finite_median(ratios):.2f} times its shake, "
-        f"and lose on {sum(ratio > 1 for ratio in ratios)} clips."
+        f"**At equal crop**, on {len(results)} clips that were used during development, we leave a median of "
+        f"{finite_median(ratios):.2f} times vid.stab's shake, and lose on {sum(ratio > 1 for ratio in ratios)}."
     )
 
 
@@ -100,7 +95,7 @@ def summary(results: Results) -> str:
     """Write the table of medians, with the comparison clip by clip."""
     columns = (*COMPARED, "per clip, against vid.stab", "clips where stabilize is better")
     rows: list[list[str | float]] = [
-        [title, *_medians(results, metric), _per_clip(results, metric), _wins(results, metric, OURS, PEER)]
+        [title, *medians(results, metric), _per_clip(results, metric), wins(results, metric, OURS, PEER)]
         for metric, title in METRICS.items()
     ]
     return table({f"median over {len(results)} clips": TEXT} | dict.fromkeys(columns, 0), rows)
@@ -145,7 +140,7 @@ def _chart_link(folder: str) -> str:
 
 
 BLOCKS = {
-    "headline": headline,
+    "headline-equal-crop": headline,
     "headline-chart": lambda _: _chart_link("docs"),
     "comparison": summary,
     "comparison-chart": lambda _: _chart_link("../.."),

@@ -38,7 +38,6 @@ def zipped(text: str) -> bytes:
     return data.getvalue()
 
 
-COUNTS = np.arange(45).reshape(15, 3)
 SHORT = camera_writers.Capture(replace(SPEC, duration_s=0.1))
 IN_VIDEOS = ("rtmd", "camm", "telemetry")  # formats without files of their own
 SEEDS = {
