@@ -1,13 +1,15 @@
 """Generate the tables and charts of the documentation from the files of results.
 
 A page has `<!-- results: NAME -->` and `<!-- end -->` around each generated block. A block whose study has no results
-keeps its content. The block `source` says with which version and on which machine the page's results were measured.
+keeps its content. The block `source` says with which version and commit, and on which machine,
+the page's results were measured.
 """
 
 from __future__ import annotations
 
 import re
 from collections.abc import Mapping
+from operator import itemgetter
 from pathlib import Path
 from typing import Any
 
@@ -50,11 +52,17 @@ def fill_blocks(text: str, blocks: Mapping[str, str]) -> str:
 
 
 def describe_source(records: Mapping[str, Mapping[str, Any] | None]) -> str:
-    """Name the versions of some studies, each with its latest run, and the studies that have no results."""
-    sources = [record["source"] for record in records.values() if record]
-    by_date = sorted(sources, key=lambda source: source["date"])
-    latest = {one["version"]: f"version {one['version']} on {one['date']} ({one['machine']})" for one in by_date}
-    text = f"Measured by `python -m benchmarks` with {' and '.join(latest.values())}."
+    """Name each version that measured some studies with all its dates and machines, and the studies without results."""
+    runs: dict[str, list[Mapping[str, str]]] = {}
+    for source in sorted((record["source"] for record in records.values() if record), key=itemgetter("date")):
+        commit = f" (commit {source['commit']})" if source.get("commit") else ""
+        runs.setdefault(f"version {source['version']}{commit}", []).append(source)
+
+    def listed(sources: list[Mapping[str, str]], key: str) -> str:
+        return " and ".join(dict.fromkeys(source[key] for source in sources))
+
+    versions = (f"{name} on {listed(own, 'date')}, on {listed(own, 'machine')}" for name, own in runs.items())
+    text = f"Measured by `python -m benchmarks` with {'; and with '.join(versions)}."
     if missing := [f"`{name}`" for name, record in records.items() if not record]:
         text += f" The figures of {', '.join(missing)} predate that version."
     return text

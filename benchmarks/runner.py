@@ -25,7 +25,7 @@ from typing import Any
 from tests import recordings
 
 from .peers import ROOT, WORK, PeerError, ffmpeg_version, machine, unfinished
-from .records import to_json
+from .records import RESULTS, to_json
 from .study import load_study
 
 PACKAGES = (
@@ -47,6 +47,16 @@ def code_digest(root: Path = ROOT) -> str:
     written = (root / "benchmarks" / "work", root / "benchmarks" / "results")
     sources = (file for file in files if "__pycache__" not in file.parts and not any(map(file.is_relative_to, written)))
     return _digest(root, sources)
+
+
+def measured_commit(root: Path = ROOT) -> str:
+    """Return the commit of a clone, with "-dirty" if its packages have been edited since; "" outside a repository."""
+
+    def git(*arguments: str) -> str:
+        return subprocess.run(["git", *arguments], cwd=root, capture_output=True, text=True, check=False).stdout.strip()
+
+    is_edited = git("status", "--porcelain", "--", *PACKAGES, f":!{RESULTS}", ":!*.md")
+    return git("rev-parse", "--short=7", "HEAD") + ("-dirty" if is_edited else "")
 
 
 def environment_digest() -> str:
@@ -112,8 +122,8 @@ class Runner:
         from stabilize import __version__  # here, to keep the workers small
 
         day = date.fromtimestamp(max(self._store(name, case).stat().st_mtime for case in cases)).isoformat()
-        versions = {"version": __version__, "code": self.code, "ffmpeg": ffmpeg_version()}
-        return versions | {"date": day, "machine": machine()}
+        versions = {"version": __version__, "commit": measured_commit(), "code": self.code}
+        return versions | {"ffmpeg": ffmpeg_version(), "date": day, "machine": machine()}
 
     def _store(self, name: str, case: str) -> Path:
         return self.cache / name / f"{case}.json"

@@ -62,7 +62,7 @@ def test_saved_results_cover_all_cases_of_a_study():
 
 
 def test_results_replace_only_their_own_blocks(tmp_path):
-    source = {"version": "9.9", "date": "2001-02-03", "machine": "an abacus"}
+    source = {"version": "9.9", "commit": "c0ffee1", "date": "2001-02-03", "machine": "an abacus"}
     save_record(
         tmp_path, "speed.live", source, json.loads(to_json({"live-0": {"median_ms": 4321.2, "p99_ms": math.nan}}))
     )
@@ -114,6 +114,14 @@ def test_the_code_digest_covers_sources_and_weights_but_not_results(tmp_path):
     assert all(map(changes_digest, ["stabilize/a.py", "stabilize/a.py", "stabilize/b.so", "metrics/c/d.safetensors"]))
     assert all(changes_digest(f"{package}/a.py") for package in PACKAGES)
     assert not any(map(changes_digest, ["benchmarks/results/a.json", "benchmarks/work/b", "gyro/__pycache__/c.pyc"]))
+
+
+def test_the_source_line_names_every_commit_date_and_machine():
+    runs = [("c0ffee1", "2001-02-03", "an abacus"), ("c0ffee1", "2001-02-04", "a slide rule")]
+    runs.append(("decade2", "2001-02-05", "an abacus"))
+    sources = [dict(zip(("commit", "date", "machine"), run, strict=True), version="9.9") for run in runs]
+    line = pages.describe_source({str(index): {"source": source} for index, source in enumerate(sources)})
+    assert all(fact in line for run in runs for fact in run) and line.count("c0ffee1") == 1
 
 
 @pytest.mark.slow
