@@ -18,17 +18,10 @@ from typing import Any, BinaryIO
 import numpy as np
 from numpy.typing import NDArray
 
+from stabilize.files.boxes import Box, child_boxes, find_box, movie_box, read_start
 from stabilize.gyro.errors import InputError
 from stabilize.gyro.readers.clock import row_chunks
-from stabilize.gyro.readers.mp4_boxes import (
-    SAMPLE_TABLE,
-    Box,
-    child_boxes,
-    find_box,
-    movie_box,
-    read_start,
-    track_boxes,
-)
+from stabilize.gyro.readers.mp4_boxes import SAMPLE_TABLE, header_number, track_boxes
 from stabilize.gyro.readers.text import open_log
 
 _PLAIN_TABLES = [{b"stsd", b"stts", b"stsc", b"stsz", offsets} for offsets in (b"stco", b"co64")]
@@ -70,7 +63,7 @@ def read_sample_table(file: BinaryIO, code: bytes, count_max: int, size_max: int
         return None
     table_box = find_box(file, tracks[0], SAMPLE_TABLE)
     boxes = {box.type: box for box in child_boxes(file, table_box)}
-    ticks_per_s = _timescale(file, find_box(file, tracks[0], (b"mdia", b"mdhd")))
+    ticks_per_s = header_number(file, find_box(file, tracks[0], (b"mdia", b"mdhd")))
     try:
         _require(set(boxes) in _PLAIN_TABLES and ticks_per_s > 0)
         sizes = _packet_sizes(file, boxes[b"stsz"], count_max, size_max)
@@ -84,12 +77,6 @@ def read_sample_table(file: BinaryIO, code: bytes, count_max: int, size_max: int
 def _require(condition: object) -> None:
     if not condition:
         raise _NotPlainError
-
-
-def _timescale(file: BinaryIO, header: Box) -> int:
-    """Return the ticks per second of a movie or media header."""
-    content = read_start(file, header, 24)
-    return int.from_bytes(content[20:] if content[:1] == b"\1" else content[12:16], signed=True)  # by its version
 
 
 def _entries(file: BinaryIO, box: Box, dtype: str, count_max: int, header_bytes: int = 8) -> NDArray[Any]:
@@ -146,7 +133,7 @@ def _is_unedited(file: BinaryIO, movie: Box, track: Box, last_tick: int, ticks_p
     if len(content) != layout.size:
         return not content
     count, duration, start, speed = layout.unpack(content)
-    movie_ticks_per_s = _timescale(file, find_box(file, movie, (b"mvhd",)))
+    movie_ticks_per_s = header_number(file, find_box(file, movie, (b"mvhd",)))
     includes_last_packet = movie_ticks_per_s > 0 and duration * ticks_per_s // movie_ticks_per_s > last_tick
     return bool(includes_last_packet and (count, start, speed) == (1, 0, _NORMAL_SPEED))
 

@@ -10,12 +10,13 @@ import io
 import math
 import os
 import struct
-from collections.abc import Callable, Iterator
+from collections.abc import Callable
 from functools import partial
 from itertools import islice
 from pathlib import Path
 from typing import BinaryIO
 
+from stabilize.files.boxes import FIELDS_BYTES, Box, child_boxes, find_box, movie_box, read_start, whole_file
 from stabilize.video.metadata.side_data import NO_POSE, Pose
 from stabilize.video.metadata.spherical_v1 import spherical_v1_xml
 
@@ -23,11 +24,8 @@ _HEAD = struct.Struct(">I4s")  # size, kind
 _ENGLISH = 0x15C7  # packed language code of the position, as phones write it
 _UTF8 = 1  # type code of a `data` box
 _TAG_NAMESPACE = b"stabilize"
-# Bytes of a box before those inside it.
-_FIELDS_BYTES = {b"stsd": 8}
 _FIRST_ENTRY = (b"moov", b"trak", b"mdia", b"minf", b"stbl", b"stsd", b"")  # that of the main video, the first track
 _AUDIO_ENTRY_BYTES = {0: 28, 1: 44, 2: 64}  # by the version of the entry
-_BOXES_MAX = 10_000  # that are read on one level
 _BODY_BYTES_MAX = 4096  # that are read of a box
 _SPHERICAL_V1_UUID = bytes.fromhex("ffcc8263f8554a938814587a02521fdd")
 _VIDEO_ENTRY_BYTES = 78  # before its boxes
@@ -80,10 +78,9 @@ def add_sphere(path: Path, pose_deg: Pose, initial_view_deg: Pose = NO_POSE) -> 
 
 def _insert_spherical(box: bytes, entry: bytes) -> bytes:
     """Return the body of a video sample entry with a box of Spherical Video V2 in its place."""
-    fields, boxes = entry[:_VIDEO_ENTRY_BYTES], entry[_VIDEO_ENTRY_BYTES:]
-    last = (body.start - _HEAD.size for kind, body in stored_boxes(io.BytesIO(boxes)) if kind in _LAST_VIDEO_BOXES)
-    position = next(last, len(boxes))
-    return fields + boxes[:position] + box + boxes[position:]
+    boxes = child_boxes(io.BytesIO(entry), Box(b"", _VIDEO_ENTRY_BYTES, len(entry)))
+    position = next((one.start - _HEAD.size for one in boxes if one.type in _LAST_VIDEO_BOXES), len(entry))
+    return entry[:position] + box + entry[position:]
 
 
 def read_spherical_v1(path: Path) -> str:
@@ -91,8 +88,9 @@ def read_spherical_v1(path: Path) -> str:
     if not os.path.isfile(path):
         return ""
     with path.open("rb") as file:
-        boxes = (box for track in _tracks(file) for box in stored_boxes(file, track))
-        bodies = (_read(file, body) for kind, body in boxes if kind == b"uuid")
+        tracks = child_boxes(file, movie_box(file), b"trak")
+        boxes = (box for track in tracks for box in child_boxes(file, track, b"uuid"))
+        bodies = (read_start(file, box, _BODY_BYTES_MAX) for box in boxes)
         document = next((body for body in bodies if body.startswith(_SPHERICAL_V1_UUID)), b"")
     return document.removeprefix(_SPHERICAL_V1_UUID).decode(errors="replace")
 
@@ -111,51 +109,19 @@ def read_audio_box(path: Path, number: int, kind: bytes) -> bytes:
     with path.open("rb") as file:
         if (track := _audio_track(file, number)) is None:
             return b""
-        entry = _find(file, track[1], _FIRST_ENTRY[2:])
-        fields = _AUDIO_ENTRY_BYTES.get(int.from_bytes(_read(file, entry[8:10])), len(entry))
-        return _read(file, _find(file, entry[fields:], (kind,)))
+        entry = find_box(file, track[1], _FIRST_ENTRY[2:])
+        version = int.from_bytes(read_start(file, entry, 10)[8:])
+        if version not in _AUDIO_ENTRY_BYTES:
+            return b""
+        after_fields = Box(b"", entry.start + _AUDIO_ENTRY_BYTES[version], entry.stop)
+        return read_start(file, find_box(file, after_fields, (kind,)), _BODY_BYTES_MAX)
 
 
-def _audio_track(file: BinaryIO, number: int) -> tuple[int, range] | None:
-    """Return the index of an audio track among all tracks, and the offsets of its body."""
-    tracks = enumerate(_tracks(file))
-    audio = (track for track in tracks if _read(file, _find(file, track[1], (b"mdia", b"hdlr"))[8:12]) == b"soun")
+def _audio_track(file: BinaryIO, number: int) -> tuple[int, Box] | None:
+    """Return the index of an audio track among all tracks, and its box."""
+    tracks = enumerate(child_boxes(file, movie_box(file), b"trak"))
+    audio = (one for one in tracks if read_start(file, find_box(file, one[1], (b"mdia", b"hdlr")), 12)[8:] == b"soun")
     return next(islice(audio, number, None), None)
-
-
-def _tracks(file: BinaryIO) -> Iterator[range]:
-    """Yield the offsets of the body of each track."""
-    movie = next((body for kind, body in stored_boxes(file) if kind == b"moov"), range(0))
-    return (body for kind, body in stored_boxes(file, movie) if kind == b"trak")
-
-
-def _find(file: BinaryIO, body: range, place: tuple[bytes, ...]) -> range:
-    """Return the offsets of the content of the first box at `place` within a body; empty if there is none."""
-    for wanted in place:
-        found = (inner for kind, inner in stored_boxes(file, body) if wanted in (kind, b""))
-        body = next(found, range(0))[_FIELDS_BYTES.get(wanted, 0) :]
-    return body
-
-
-def stored_boxes(file: BinaryIO, within: range | None = None) -> Iterator[tuple[bytes, range]]:
-    """Yield the kind and the offsets of the body of consecutive boxes, up to the first damaged one.
-
-    `within` are the offsets of the box that holds them; by default they are those of the whole file.
-    """
-    rest = range(file.seek(0, os.SEEK_END)) if within is None else within
-    for _ in range(_BOXES_MAX):
-        head = _read(file, rest[:16])
-        size = int.from_bytes(head[:4]) or len(rest)
-        size, head_bytes = (int.from_bytes(head[8:]), 16) if size == 1 else (size, 8)
-        if not head_bytes <= size <= len(rest):
-            return
-        yield head[4:8], rest[head_bytes:size]
-        rest = rest[size:]
-
-
-def _read(file: BinaryIO, offsets: range) -> bytes:
-    file.seek(offsets.start)
-    return file.read(min(len(offsets), _BODY_BYTES_MAX))
 
 
 def _add(path: Path, place: tuple[bytes, ...], new: bytes, track: int = 0) -> bool:
@@ -164,8 +130,8 @@ def _add(path: Path, place: tuple[bytes, ...], new: bytes, track: int = 0) -> bo
 
 def _edit(path: Path, place: tuple[bytes, ...], edit: Callable[[bytes], bytes], track: int = 0) -> bool:
     with path.open("r+b") as file:
-        *_, (kind, movie) = stored_boxes(file)
-        if kind != b"moov":
+        *_, movie = child_boxes(file, whole_file(file))
+        if movie.type != b"moov":
             return False
         start = file.seek(movie.start - _HEAD.size)
         changed = _with(file.read(), place, edit, track)
@@ -181,12 +147,11 @@ def _with(data: bytes, place: tuple[bytes, ...], edit: Callable[[bytes], bytes],
     """
     if not place:
         return edit(data)
-    matching = (box for box in stored_boxes(io.BytesIO(data)) if place[0] in (box[0], b""))
-    if found := next(islice(matching, track if place[0] == b"trak" else 0, None), None):
-        kind, body = found
-        inside = body.start + _FIELDS_BYTES.get(kind, 0)
-        changed = data[body.start : inside] + _with(data[inside : body.stop], place[1:], edit, track)
-        return data[: body.start - _HEAD.size] + _box(kind, changed) + data[body.stop :]
+    matching = child_boxes(io.BytesIO(data), Box(b"", 0, len(data)), place[0])
+    if box := next(islice(matching, track if place[0] == b"trak" else 0, None), None):
+        inside = box.start + FIELDS_BYTES.get(box.type, 0)
+        changed = data[box.start : inside] + _with(data[inside : box.stop], place[1:], edit, track)
+        return data[: box.start - _HEAD.size] + _box(box.type, changed) + data[box.stop :]
     return data + _box(place[0], _with(b"", place[1:], edit))
 
 

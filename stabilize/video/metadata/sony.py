@@ -9,12 +9,10 @@ from __future__ import annotations
 import re
 from contextlib import suppress
 from fractions import Fraction
-from itertools import islice
 from pathlib import Path
 
-from stabilize.video.metadata.quicktime import stored_boxes
+from stabilize.files.boxes import find_box, read_start, whole_file
 
-_BOXES_MAX = 64  # top-level boxes that are examined; a camera writes about five
 _META_BYTES_MAX = 1 << 22  # the document has a few kB, but the box may also hold a thumbnail
 # The value is an SMPTE ST 12 timecode: four BCD bytes for frames, seconds, minutes and hours, with flags in the
 # unused high bits.
@@ -49,11 +47,7 @@ def with_drop_frame_flag(timecode: str, rate: Fraction, path: Path) -> str:
 def _read_meta_box(path: Path) -> bytes:
     """Return the start of an MP4 file's top-level `meta` box; empty if there is none or the file is damaged."""
     with suppress(OSError):
-        if not path.is_file():  # a pipe cannot be read twice
-            return b""
-        with path.open("rb") as file:
-            for kind, body in islice(stored_boxes(file), _BOXES_MAX):
-                if kind == b"meta":
-                    file.seek(body.start)
-                    return file.read(min(len(body), _META_BYTES_MAX))
+        if path.is_file():  # a pipe cannot be read twice
+            with path.open("rb") as file:
+                return read_start(file, find_box(file, whole_file(file), (b"meta",)), _META_BYTES_MAX)
     return b""
