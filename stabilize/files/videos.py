@@ -30,6 +30,7 @@ SOURCE_KEY = "stabilize_source"  # the tag with the file name of an output's inp
 FINGERPRINT_KEY = "stabilize_source_fingerprint"  # the tag with that file's `source_fingerprint`
 FINGERPRINT_BYTES = 1 << 16
 _PLAYLISTS = (b"#EXTM3U", b"ffconcat", b"v=0", b"[playlist]", b"<MPD", b"<smil", b"<asx")
+_Y4M_SIZE = re.compile(rb"YUV4MPEG2(?= )(?=.*? W(?P<width>\d+))(?=.*? H(?P<height>\d+))")  # in either order
 
 
 def open_video(path: PathLike, more: dict[str, str] | None = None) -> Any:
@@ -42,28 +43,21 @@ def open_video(path: PathLike, more: dict[str, str] | None = None) -> Any:
     try:
         return av.open(os.fspath(file), options=options | (more or {}), **METADATA_OPTIONS)
     except (av.FFmpegError, ValueError) as error:
-        if _is_playlist(file):
-            raise ReadError(f"{path}: is a playlist, which is not supported; give the video file itself") from error
-        if size := _y4m_frame_size(file):  # FFmpeg refuses oversized frames with an unrelated error code
-            check_size(*size, path)
+        _check_head(file, path)
         cause = getattr(error, "strerror", None) or error
         raise ReadError(
             f"{path}: not a readable video file (damaged, truncated or of an unknown format: {cause})"
         ) from error
 
 
-def _is_playlist(file: Path) -> bool:
+def _check_head(file: Path, shown: PathLike) -> None:
+    """Raise `ReadError` if the start of a file explains why FFmpeg has refused it."""
     with file.open("rb") as stream:
-        head = stream.read(512).lstrip(b"\xef\xbb\xbf \t\r\n")
-    return head.startswith(_PLAYLISTS) or b"<MPD" in head
-
-
-def _y4m_frame_size(file: Path) -> tuple[int, int] | None:
-    """Return the (width, height) in the header of a Y4M file, or None for any other file."""
-    with file.open("rb") as stream:
-        header = stream.readline(512)
-    width, height = re.search(rb" W(\d+)", header), re.search(rb" H(\d+)", header)
-    return (int(width[1]), int(height[1])) if header.startswith(b"YUV4MPEG2 ") and width and height else None
+        head = stream.read(512)
+    if head.lstrip(b"\xef\xbb\xbf \t\r\n").startswith(_PLAYLISTS) or b"<MPD" in head:
+        raise ReadError(f"{shown}: is a playlist, which is not supported; give the video file itself")
+    if size := _Y4M_SIZE.match(head):  # FFmpeg refuses oversized frames with an unrelated error code
+        check_size(int(size["width"]), int(size["height"]), shown)
 
 
 def hash_of_ends(file: BinaryIO, size: int, sample_bytes: int) -> str:
