@@ -19,6 +19,7 @@ from stabilize.gyro.estimate.integrate import integrals
 from stabilize.gyro.estimate.ois import LensShift, remove_lens_shift
 from stabilize.gyro.estimate.ois_model import OisModel
 from stabilize.gyro.estimate.result import signed_mount
+from stabilize.gyro.estimate.visual import camera_rates
 from stabilize.gyro.log import Float
 
 ENDINGS = (".png", ".jpg", ".jpeg")
@@ -135,21 +136,10 @@ def log_rates(match: Match, time_s: Float, interval_s: Float | None = None) -> F
 def video_rates(tracks: Tracks, focal_px: float) -> tuple[Float, Float]:
     """Return the middle times (n,) of the frame intervals and the camera's rates (n, 3) in rad/s from matches alone.
 
-    A robust least-squares fit of the rotational flow of a static scene (Longuet-Higgins & Prazdny 1980). Translation
-    and distortion are ignored. It shares no code with the synchronisation that it illustrates.
+    Translation and distortion are ignored. The rates are 0 in the intervals without matches.
     """
-    p = (tracks.prev_px - tracks.centre_px) / focal_px
-    flow = (tracks.next_px - tracks.prev_px) / focal_px
-    x, y, one = p[:, 0], p[:, 1], np.ones(len(p))
-    field = np.stack([np.stack([x * y, -(1 + x * x), y], 1), np.stack([1 + y * y, -x * y, -x], 1)], 1)  # (m, 2, 3)
+    normalized = (np.stack([tracks.prev_px, tracks.next_px]) - tracks.centre_px) / focal_px
     step_s = np.diff(tracks.time_s)
-    turn: Float = np.zeros((len(step_s), 3))
-    weight: Float = one
-    for _ in range(5):
-        A, b = np.zeros((len(step_s), 3, 3)), np.zeros((len(step_s), 3))
-        np.add.at(A, tracks.pair, weight[:, None, None] * (field.transpose(0, 2, 1) @ field))
-        np.add.at(b, tracks.pair, weight[:, None] * np.einsum("mij,mi->mj", field, flow))
-        turn = np.asarray(np.linalg.solve(A + 1e-9 * np.eye(3), b[..., None])[..., 0], np.float64)
-        residual = np.linalg.norm(flow - np.einsum("mij,mj->mi", field, turn[tracks.pair]), axis=1)
-        weight = 1 / (1 + (residual / max(2 * float(np.median(residual)), 1e-9)) ** 2)
-    return tracks.time_s[:-1] + step_s / 2, turn / step_s[:, None]
+    rate_rad_s = np.zeros((len(step_s), 3))
+    rate_rad_s[np.unique(tracks.pair)], _ = camera_rates(tracks.time_s, tracks.pair, normalized)
+    return tracks.time_s[:-1] + step_s / 2, rate_rad_s
