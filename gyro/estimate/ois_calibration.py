@@ -15,17 +15,17 @@ import numpy as np
 from stabilize.gyro.log import OIS_COUNTS_PER_FRAME, Float, GyroLog, OisLog, RawOis
 from stabilize.text.messages import Message
 
-from .model import PARAMETERS, Camera, Observations, normals
+from .model import INDEX, PARAMETERS, Camera, Observations, normals
 from .ois import LensShift, logged_shift, merge_repeated_samples, remove_lens_shift, synchronize_with_ois
 from .ois_detection import GAIN_MIN
 from .ois_from_video import synchronized_model
-from .problem import SyncSettings
-from .residuals import MotionModel, evaluate, pair_jacobian, residual_px, solve_pairs
+from .problem import SyncSettings, parameter_std
+from .residuals import MotionModel, evaluate, residual_px
 from .result import SyncResult
-from .solve import STD_INFLATION, sandwich_covariance
+from .solve import STD_INFLATION, reduced_equations, sandwich_covariance
 from .sync import SAMPLE_MATCHES, SAMPLE_PAIRS, synchronize
 from .tracks import Tracks
-from .translation import loss_weight, noise_px
+from .translation import noise_px
 from .turning import GyroSpline
 
 # The unknowns are the changes of the camera's parameters, the matrix in pixels per standard deviation of the logged
@@ -156,17 +156,11 @@ def _search_delay(model: _JointModel) -> float:
 
 def _camera_prior_std(sync: SyncResult, settings: SyncSettings) -> Float:
     """Return how far each camera parameter may move from the first synchronisation; 0 fixes it."""
-    std = {
-        "offset_s": TIMING_STD_S,
-        "drift": settings.max_drift,
-        "log_focal": settings.focal_rel_std,
-        "k1": settings.k1_std,
-        "blur": sync.std.get("blur", 0.0),
-        f"readout_{sync.readout_axis}_s": settings.readout_std_s,
-    }
-    for axis in "xyz":
-        std |= {f"rotation_{axis}": settings.stated_rotation_std_rad, f"bias_{axis}": settings.bias_std_rad_s}
-    return np.array([std.get(name, 0.0) for name in PARAMETERS])
+    std = parameter_std(settings, stated=True)
+    std[INDEX["offset_s"]], std[INDEX["blur"]] = TIMING_STD_S, sync.std.get("blur", 0.0)
+    unused_readout = "readout_columns_s" if sync.readout_axis == "rows" else "readout_rows_s"
+    std[INDEX[unused_readout]] = std[INDEX["log_scale"]] = 0
+    return std
 
 
 def _fit(model: _JointModel, start: Float, prior_std: Float, kind: MotionModel) -> _JointFit:
@@ -180,32 +174,19 @@ def _fit(model: _JointModel, start: Float, prior_std: Float, kind: MotionModel) 
     unknowns = start
     residuals = evaluate(*model.corrected(unknowns), kind)
     for _ in range(ITERATIONS_MAX):
-        error_px, sigma_px = residuals.error_px, noise_px(residuals.error_px)
-        sqrt_weight = np.sqrt(loss_weight(np.sum(error_px**2, axis=0), sigma_px)) / sigma_px
+        error_px = residuals.error_px
         perturbed = [normals(*model.corrected(unknowns + DIFFERENCE_STEP * direction)) for direction in basis]
         change_px = np.stack([residual_px(geometry, residuals.direction) - error_px for geometry in perturbed])
-        J = change_px * sqrt_weight / DIFFERENCE_STEP
-        if (J_pair := pair_jacobian(model.obs, residuals)) is not None:
-            J = _project_out(model.obs, J, J_pair * sqrt_weight)
-        pair_gradient = model.obs.pairs.sum(np.einsum("prk,rk->pk", J, error_px * sqrt_weight))
-        data_hessian = np.tensordot(J, J, ((1, 2), (1, 2)))
-        hessian = data_hessian + prior_information
-        gradient = pair_gradient.sum(axis=1) + unknowns[is_free] / prior_std[is_free]
+        equations = reduced_equations(model.obs, residuals, noise_px(error_px), change_px / DIFFERENCE_STEP)
+        hessian = equations.H + prior_information
+        gradient = equations.gradient.sum(axis=1) + unknowns[is_free] / prior_std[is_free]
         step = -np.linalg.solve(hessian, gradient)
         unknowns = unknowns + step @ basis / max(float(np.abs(step).max()), 1.0)  # a trust region of one prior sigma
         residuals = evaluate(*model.corrected(unknowns), kind)
         if step @ hessian @ step < CONVERGED_SIGMAS**2:
             break
-    variance = np.diag(sandwich_covariance(data_hessian, pair_gradient, prior_information))
+    variance = np.diag(sandwich_covariance(equations.H, equations.gradient, prior_information))
     return _JointFit(unknowns, STD_INFLATION[kind] * np.sqrt(variance) @ basis, noise_px(residuals.error_px))
-
-
-def _project_out(obs: Observations, J: Float, J_pair: Float) -> Float:
-    """Remove from a Jacobian (p, r, k) what each pair's direction of translation, with Jacobian (2, r, k), explains."""
-    pair_hessian = obs.pairs.sum(np.einsum("srk,trk->stk", J_pair, J_pair))
-    coupling = obs.pairs.sum(np.einsum("trk,prk->tpk", J_pair, J))
-    slope = obs.pairs.spread(solve_pairs(pair_hessian, coupling, 1e-9))
-    return np.asarray(J - np.einsum("tpk,trk->prk", slope, J_pair))
 
 
 def _with_timing(sync: SyncResult, camera: Camera) -> SyncResult:

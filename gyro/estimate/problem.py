@@ -189,7 +189,7 @@ def make_problems(
     mid_s = float(obs.time_s.mean())
     initial = replace(initial, offset_s=seed.offset_s + seed.drift * (mid_s - seed.mid_s), mid_s=mid_s)
     spline = integrate_during(log, seed.improper, initial.log_time(obs.span_s))
-    std = _prior_std(settings, stated)
+    std = parameter_std(settings, stated)
     priors = [Prior(replace(initial, R_cam_gyro=mount), std) for mount in mounts]
     return [Problem(obs, spline, log.clock_std_s, prior, seed, stated, log.may_have_ois) for prior in priors]
 
@@ -233,7 +233,7 @@ def _mount_candidates(log: GyroLog, seed: Seed, settings: SyncSettings) -> tuple
     return best or [seed.R_cam_gyro], False
 
 
-def _prior_std(settings: SyncSettings, stated: bool) -> Float:
+def parameter_std(settings: SyncSettings, stated: bool) -> Float:
     """Return the prior standard deviations (19,) without OIS. The offset is free, so the seed does not bias it."""
     rotation = [settings.stated_rotation_std_rad if stated else settings.rotation_std_rad] * 3
     bias = [settings.bias_std_rad_s] * 3

@@ -112,8 +112,8 @@ class Fit:
 
 
 @dataclass(frozen=True, slots=True)
-class _Equations:
-    """The normal equations of the camera parameters, after the nuisance parameters are eliminated."""
+class Equations:
+    """The normal equations of the camera parameters (usually 19), after the nuisance parameters are eliminated."""
 
     H: Float
     """(19, 19) Hessian."""
@@ -219,13 +219,21 @@ def _loss_curvature(u_squared: Float, components: int) -> float:
     return max(float(true_curvature / total_weight), CURVATURE_MIN)
 
 
-def _normal_equations(obs: Observations, residuals: Residuals, sigma: float, prior: Prior) -> _Equations:
+def _normal_equations(obs: Observations, residuals: Residuals, sigma: float, prior: Prior) -> Equations:
     """Linearise the robust loss at the current parameters, and eliminate the nuisance parameters."""
     is_focal = np.arange(len(PARAMETERS)) == INDEX["log_focal"]  # A zoom is detected even if it is fixed.
-    J_camera = jacobian(obs, residuals, prior.free | is_focal)
-    u_squared = _scaled_squares(residuals, sigma)
-    curvature = _loss_curvature(u_squared, len(residuals.error_px))
-    sqrt_weight = 1 / (1 + u_squared) / sigma
+    curvature = _loss_curvature(_scaled_squares(residuals, sigma), len(residuals.error_px))
+    return reduced_equations(obs, residuals, sigma, jacobian(obs, residuals, prior.free | is_focal), curvature)
+
+
+def reduced_equations(
+    obs: Observations, residuals: Residuals, sigma: float, J_camera: Float, curvature: float = 1.0
+) -> Equations:
+    """Return the reweighted normal equations of any p unknowns with the Jacobian `J_camera` (p, r, k).
+
+    The Hessian is multiplied by `curvature`; see `_loss_curvature`.
+    """
+    sqrt_weight = 1 / (1 + _scaled_squares(residuals, sigma)) / sigma
     J_camera = J_camera * sqrt_weight
     error = residuals.error_px * sqrt_weight
     H = np.tensordot(J_camera, J_camera, ((1, 2), (1, 2)))
@@ -233,7 +241,7 @@ def _normal_equations(obs: Observations, residuals: Residuals, sigma: float, pri
     information = obs.pairs.sum(np.einsum("prk,prk->pk", J_camera, J_camera))
     J_pair = pair_jacobian(obs, residuals)
     if J_pair is None:
-        return _Equations(curvature * H, gradient, curvature * information)
+        return Equations(curvature * H, gradient, curvature * information)
 
     J_pair = J_pair * sqrt_weight
     coupling = obs.pairs.sum(np.einsum("trk,prk->tpk", J_pair, J_camera))
@@ -248,7 +256,7 @@ def _normal_equations(obs: Observations, residuals: Residuals, sigma: float, pri
     H = H - np.tensordot(coupling, pair_slope, ((0, 2), (0, 2)))
     gradient = gradient - np.einsum("tpk,tk->pk", pair_slope, pair_gradient)
     information -= np.einsum("tpk,tpk->pk", coupling, pair_slope)
-    return _Equations(curvature * H, gradient, curvature * information, pair_step, pair_slope)
+    return Equations(curvature * H, gradient, curvature * information, pair_step, pair_slope)
 
 
 @dataclass(frozen=True, slots=True)
@@ -266,7 +274,7 @@ class _Step:
         return float(np.sqrt(max(float(self.delta @ self.metric @ self.delta), 0.0)))
 
 
-def _damped_step(equations: _Equations, prior: Prior, camera: Camera, damping: float) -> _Step:
+def _damped_step(equations: Equations, prior: Prior, camera: Camera, damping: float) -> _Step:
     """Add the prior to the normal equations, scale them to a unit diagonal, and solve them with damping."""
     hessian = (equations.H + np.diag(prior.information)) * np.outer(prior.free, prior.free)
     gradient = (equations.gradient.sum(axis=1) + prior.information * prior.deviation(camera)) * prior.free
@@ -290,7 +298,7 @@ def _step_stretch(step: _Step, previous_step: tuple[Float, Float] | None) -> flo
     return 1 / min(max(curvature_ratio, 1 / STRETCH_MAX), 1.0)
 
 
-def _make_fit(obs: Observations, residuals: Residuals, prior: Prior, equations: _Equations | None) -> Fit:
+def _make_fit(obs: Observations, residuals: Residuals, prior: Prior, equations: Equations | None) -> Fit:
     """Evaluate the noise and covariance at the optimum. Its normal `equations` are computed unless given."""
     sigma = noise_px(residuals.error_px)
     equations, i = equations or _normal_equations(obs, residuals, sigma, prior), INDEX["log_focal"]
