@@ -13,7 +13,7 @@ from .model import normals
 from .ois import LensShift, logged_shift, remove_lens_shift
 from .ois_from_video import estimate_shift, synchronized_model
 from .residuals import residual_px
-from .result import SyncResult
+from .result import SyncResult, signed_mount
 
 
 def video_start_s(match: Match) -> float:
@@ -23,8 +23,8 @@ def video_start_s(match: Match) -> float:
 
 def misalignment_deg(sync: SyncResult) -> float:
     """Return the angle between sensor and camera that remains after the axes are swapped as `sync.axes` says."""
-    axis_swap = Rotation.from_matrix(letters_to_matrix(sync.axes) * (-1 if sync.improper else 1))
-    return float(np.degrees((sync.R_cam_gyro * axis_swap.inv()).magnitude()))
+    misalignment = Rotation.from_matrix(signed_mount(sync) @ letters_to_matrix(sync.axes).T)
+    return float(np.degrees(misalignment.magnitude()))
 
 
 def lens_shift(match: Match) -> LensShift | None:

@@ -212,16 +212,15 @@ def _fit_full(problem: Problem, start: Fit) -> tuple[Problem, Fit, float]:
             parallax, as in `_select_model`.
     """
     sample = problem.obs.subsample_pairs(SAMPLE_PAIRS).subsample_matches(SAMPLE_MATCHES)
-    rotation_fit = solve(sample, problem.log, start.camera, problem.prior, kind=MotionModel.ROTATION, accuracy=ROUGH)
-    fit = solve(sample, problem.log, rotation_fit.camera, problem.prior, kind=MotionModel.TRANSLATION, accuracy=ROUGH)
+    rough_fit = partial(solve, sample, problem.log, accuracy=ROUGH)
+    rotation_fit = rough_fit(start.camera, problem.prior, kind=MotionModel.ROTATION)
+    fit = rough_fit(rotation_fit.camera, problem.prior, kind=MotionModel.TRANSLATION)
     found = detect_ois(sample, problem, rotation_fit, fit) if problem.may_have_ois else None
     fit, parallax = _select_model(sample, rotation_fit, fit)
     if found:
         # With OIS, a camera that only rotates still has the lens's residual shift.
         ois_problem, ois_fit = found
-        shift_fit = solve(
-            sample, problem.log, ois_fit.camera, ois_problem.prior, kind=MotionModel.LENS_SHIFT, accuracy=ROUGH
-        )
+        shift_fit = rough_fit(ois_fit.camera, ois_problem.prior, kind=MotionModel.LENS_SHIFT)
         ois_fit, ois_parallax = _select_model(sample, shift_fit, ois_fit)
         if has_gain(ois_fit, 0):  # Translation can imitate a lens, so the gain must survive the choice of the model.
             problem, fit, parallax = ois_problem, ois_fit, ois_parallax

@@ -24,7 +24,6 @@ def pair_rotations(ray: Float, n: Float, pairs: Pairs) -> Float:
     row, column = UPPER
     terms = np.concatenate([(row == column)[:, None] - ray[row] * ray[column], n])
     weight = np.ones(ray.shape[1])
-    theta: Float = np.zeros((len(pairs), 3))
     A = np.empty((len(pairs), 3, 3))
     for _ in range(IRLS_ITERATIONS):
         sums = pairs.sum(weight * terms).T

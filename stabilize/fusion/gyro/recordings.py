@@ -12,6 +12,7 @@ from stabilize.core import Float
 from stabilize.errors import InputError
 from stabilize.gyro.errors import GyroError, NoLogError
 from stabilize.gyro.estimate.integrate import integrate
+from stabilize.gyro.estimate.quaternions import accumulate
 from stabilize.gyro.readers import read_log
 from stabilize.gyro.readers.folders import folder_log, walk
 
@@ -57,8 +58,5 @@ def _extend_by_mirroring(R_world_body: Rotation, count: int) -> Rotation:
     """Extend orientations to `count` by mirroring their angular rates in time, which keeps the rates continuous."""
     if len(R_world_body) >= count:
         return R_world_body
-    steps = R_world_body[:-1].inv() * R_world_body[1:]
-    orientations = [R_world_body[0]]
-    for i in np.pad(np.arange(len(steps)), (0, count - len(R_world_body)), mode="symmetric"):
-        orientations.append(orientations[-1] * steps[i])
-    return Rotation.concatenate(orientations)
+    step_rad = (R_world_body[:-1].inv() * R_world_body[1:]).as_rotvec()
+    return R_world_body[0] * accumulate(np.pad(step_rad, ((0, count - len(R_world_body)), (0, 0)), "symmetric"))
