@@ -144,16 +144,18 @@ def _lens_mode(stated: dict[str, gpmf.Element]) -> str | None:
 
 
 def _stabilization_mode(stated: dict[str, gpmf.Element]) -> str | None:
-    mode = next((text for key in ("EISA", "EISE") if (text := _text(stated, key)) not in ("", "N/A")), None)
-    return {"Y": "EIS-Y", "N": "NO-EIS", "OFF": "NO-EIS"}.get((mode or "").upper(), mode)
+    """Return Gyroflow's name of the stabilisation. EISA is the mode that was applied ("N", "Y", "HS EIS", "HS Boost",
+    ...; "N/A" says nothing) and EISE the setting."""
+    for key in ("EISA", "EISE"):
+        if (mode := _text(stated, key)).upper() not in ("", "N/A"):
+            return {"Y": "EIS-Y", "N": "NO-EIS", "OFF": "NO-EIS"}.get(mode.upper(), mode)
+    return None
 
 
 def _stabilization(stated: dict[str, gpmf.Element], path: Path) -> bool | None:
-    """Whether stabilisation was on. EISA is the mode that was applied ("N", "Y", "HS EIS", "HS Boost", ...; "N/A" says
-    nothing) and EISE the setting. A HERO5 has neither, only the flags in the box SETT."""
-    for key in ("EISA", "EISE"):
-        if (mode := _text(stated, key).upper()) not in ("", "N/A"):
-            return mode not in ("N", "OFF")
+    """Whether stabilisation was on. A HERO5 states no mode, only the flags in the box SETT."""
+    if mode := _stabilization_mode(stated):
+        return mode != "NO-EIS"
     flags = read_box(path, (b"moov", b"udta", b"SETT"), SETT_BYTES_MAX)
     return bool(int.from_bytes(flags[4:8]) & SETT_STABILIZATION) if len(flags) >= 8 else None
 

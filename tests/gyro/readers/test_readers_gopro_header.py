@@ -143,6 +143,13 @@ def test_the_applied_stabilisation_counts_before_the_setting(video, enabled, app
     assert read_header(with_header(video, nest("DEVC", *stated))).stabilization is expected
 
 
+@pytest.mark.parametrize("applied", [b"N/A", b"n/a"])
+def test_a_mode_that_is_not_available_leaves_the_setting(video, applied):
+    stated = nest("DEVC", element("EISE", "c", 1, b"N"), element("EISA", "c", 1, applied))
+    header = read_header(with_header(video, stated))
+    assert (header.stabilization, header.stabilization_mode) == (False, "NO-EIS")
+
+
 @pytest.mark.parametrize(
     "name, stabilization, called, first_frame_s",
     [
