@@ -11,7 +11,7 @@ import numpy as np
 
 from stabilize.files import read_text, write_text
 from stabilize.gyro.errors import GyroError, LensError, file_errors
-from stabilize.gyro.lens.model import MAX_SIDE, Lens
+from stabilize.gyro.lens.model import MAX_SIDE, MODELS, Lens
 from stabilize.gyro.lens.modes import VideoMode, mode_for
 
 if TYPE_CHECKING:
@@ -20,6 +20,7 @@ if TYPE_CHECKING:
 MAX_BYTES = 1 << 22
 MESSAGE_TEXT_MAX = 60  # characters of a file that a message quotes
 OWN_VERSION = "stabilize"  # what `save_lens` states as its program
+NEGLIGIBLE_K1 = 1e-9  # keeps an equidistant lens a fisheye in Gyroflow, which takes zeros for no distortion
 MALFORMED = (KeyError, TypeError, ValueError, IndexError, AttributeError, ArithmeticError, RecursionError)
 _GYROFLOW_MODELS = {"": "opencv_fisheye", "opencv_fisheye": "opencv_fisheye", "opencv_standard": "polynomial"}
 _YAML_MODELS = {
@@ -94,6 +95,9 @@ def gyroflow_profile(lens: Lens, rms_px: float | None = None) -> dict[str, Any]:
     """Return a lens as Gyroflow has it in its profiles and projects."""
     model = "opencv_fisheye" if lens.model == "opencv_fisheye" else "opencv_standard"
     size = {"w": lens.width, "h": lens.height}
+    coefficients = list(lens.coefficients) or [0.0] * 4
+    if model == "opencv_fisheye" and not any(coefficients):
+        coefficients[0] = NEGLIGIBLE_K1
     return {
         "name": lens.name,
         "calibrator_version": OWN_VERSION,
@@ -108,7 +112,7 @@ def gyroflow_profile(lens: Lens, rms_px: float | None = None) -> dict[str, Any]:
         "fisheye_params": {
             "RMS_error": rms_px or 0.0,
             "camera_matrix": lens.K.tolist(),
-            "distortion_coeffs": list(lens.coefficients) or [0.0] * 4,
+            "distortion_coeffs": coefficients,
         },
     }
 
@@ -140,7 +144,9 @@ def _from_gyroflow(profile: dict[str, Any], stem: str) -> Lens:
             f"distortion model {name[:MESSAGE_TEXT_MAX]!r} is not known; known: "
             f"{', '.join(filter(None, _GYROFLOW_MODELS))}"
         )
-    model, coefficients = _shape(_GYROFLOW_MODELS[name], [float(c) for c in params.get("distortion_coeffs") or []])
+    listed = [float(c) for c in params.get("distortion_coeffs") or []]
+    # Gyroflow skips the distortion if all coefficients are 0, although OpenCV's fisheye is equidistant then.
+    model, coefficients = _shape(_GYROFLOW_MODELS[name] if any(listed) else "pinhole", listed)
     return Lens(
         width=_frame_side(size["w"] / sx),
         height=_frame_side(size["h"] / sy),
@@ -186,12 +192,12 @@ def _from_calibration_tool(keys: dict[str, Value], stem: str) -> Lens:
 
 
 def _shape(model: str, coefficients: list[float]) -> tuple[str, tuple[float, ...]]:
-    """Return model and coefficients for `Lens`, without zeros at the end; a pinhole without coefficients."""
+    """Return model and coefficients for `Lens`, without zeros at the end. A polynomial of zeros is a pinhole."""
     while coefficients and coefficients[-1] == 0:
         coefficients.pop()
-    if not coefficients:
+    if not coefficients and model == "polynomial":
         return "pinhole", ()
-    length = next((n for n in ((4,) if model == "opencv_fisheye" else (4, 5, 8)) if n >= len(coefficients)), None)
+    length = next((n for n in MODELS[model] if n >= len(coefficients)), None)
     if length is None:
         raise LensError(f"{len(coefficients)} distortion coefficients are more than the model {model} supports")
     return model, tuple(coefficients + [0.0] * (length - len(coefficients)))

@@ -48,6 +48,20 @@ def write(path: Path, text: str) -> Path:
     return path
 
 
+def test_a_calibrated_fisheye_without_coefficients_is_equidistant_also_after_saving(tmp_path):
+    text = KALIBR.replace("[-0.003, 0.0007, -0.002, 0.0002]", "[0, 0, 0, 0]")
+    lens = load_lens(write(tmp_path / "chain.yaml", text))
+    save_lens(lens, tmp_path / "saved.json")
+    for one in (lens, load_lens(tmp_path / "saved.json")):
+        ray_at_45_deg = np.array([1.0, 0, 1])
+        assert project(one, ray_at_45_deg)[0] == pytest.approx(254.93 + 190.97 * np.pi / 4)
+
+
+def test_a_gyroflow_fisheye_without_coefficients_has_no_distortion_as_in_gyroflow(tmp_path):
+    profile = GYROFLOW | {"fisheye_params": FISHEYE | {"distortion_coeffs": [0, 0, 0, 0]}}
+    assert load_lens(write(tmp_path / "p.json", json.dumps(profile))).model == "pinhole"
+
+
 def test_gyroflow_fisheye(tmp_path):
     lens = load_lens(write(tmp_path / "p.json", json.dumps(GYROFLOW)))
     assert (lens.width, lens.height, lens.model) == (2704, 1520, "opencv_fisheye")
