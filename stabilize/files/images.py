@@ -86,7 +86,10 @@ def is_sequence_folder(path: Path) -> bool:
 
 def folder_entries(folder: Path) -> list[Path]:
     """Return the sorted entries of a folder; none if it cannot be listed."""
-    return sorted(folder.iterdir()) if os.access(folder, os.R_OK | os.X_OK) else []
+    try:
+        return sorted(folder.iterdir()) if os.access(folder, os.X_OK) else []
+    except OSError:
+        return []
 
 
 def is_image(file: Path) -> bool:
@@ -110,11 +113,10 @@ def several_sequences(found: list[ImageSequence]) -> str:
 
 
 def expand_pattern(pattern: Path) -> ImageSequence | None:
-    """Return the existing images that match a pattern; None if there are none."""
+    """Return the existing images that match a pattern; None if there are none, or the folder cannot be listed."""
     before, after = (re.escape(part) for part in PLACEHOLDER.sub("\0", pattern.name).split("\0"))
     name = re.compile(f"{before}(\\d{{1,18}}){after}", re.ASCII | re.DOTALL)
-    files = pattern.parent.iterdir() if pattern.parent.is_dir() else ()
-    found = [(int(match[1]), file) for file in files if (match := name.fullmatch(file.name))]
+    found = [(int(match[1]), file) for file in folder_entries(pattern.parent) if (match := name.fullmatch(file.name))]
     return _in_order(pattern, found) if found else None
 
 
