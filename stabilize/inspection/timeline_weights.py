@@ -19,8 +19,6 @@ from stabilize.reporting.solution import Solution
 from stabilize.runtime import spool
 from stabilize.settings import GyroConfig
 
-CHUNK_PAIRS = 1024  # number of pairs whose fields are in memory at once
-
 
 def source_weights(solution: Solution, motion: Motion, rotation: CameraRotation | None) -> dict[str, Float]:
     """Return values (n-1,) from 0 to 1 by name, or nothing if the solution does not record how it used its log.
@@ -51,11 +49,9 @@ def _blended_log_weight(motion: Motion, rotation: RotationFields) -> Float:
     overlap = blend.influence_pairs(interval_s)
     weight = np.zeros(len(error))
     for pairs in map(pairs_of_shot, motion.shots):
-        for start in range(pairs.start, pairs.stop, CHUNK_PAIRS):
-            stop = min(start + CHUNK_PAIRS, pairs.stop)
-            window = slice(max(start - overlap, pairs.start), min(stop + overlap, pairs.stop))
+        for chunk in spool.chunks(pairs.stop, motion.mesh, start=pairs.start):
+            window = slice(max(chunk.start - overlap, pairs.start), min(chunk.stop + overlap, pairs.stop))
             fields = blend.pair_fields(motion, rotation, window)
             in_window = blend.log_weight(fields, error[window], trust[window], interval_s)
-            weight[start:stop] = in_window[start - window.start : stop - window.start]
-            spool.release(motion.mesh)
+            weight[chunk] = in_window[chunk.start - window.start : chunk.stop - window.start]
     return weight

@@ -60,10 +60,11 @@ def ray_points(geometry: FrameGeometry) -> Float:
 def covered_radii(camera: CameraPath, parameters: CoverageParameters) -> Float16:
     """Return `Coverage.radius` for the neighbours within reach (`geometry.fill_reach`)."""
     radius: Float16 = spool.zeros((len(camera.timeline), TRUST_LEVELS, RAYS), np.float16)
-    spooled = (radius, camera.wobble) if camera.mismatch is None else (radius, camera.wobble, camera.mismatch)
     for shot in camera.shots:
-        for chunk in spool.chunks(shot.stop - shot.start, *spooled, size=CHUNK_FRAMES):
-            frames = np.arange(chunk.start, chunk.stop) + shot.start
+        for chunk in spool.chunks(
+            shot.stop, radius, camera.wobble, camera.mismatch, size=CHUNK_FRAMES, start=shot.start
+        ):
+            frames = np.arange(chunk.start, chunk.stop)
             neighbours = _neighbours(frames, shot, camera.timeline.interval_s)
             first = neighbours.min()
             steps = to_complex(camera.step[first : neighbours.max()])

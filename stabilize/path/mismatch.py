@@ -34,8 +34,7 @@ def with_mismatch(camera: CameraPath, motion: Motion, parameters: CoverageParame
         whole_frame += disagreeing_area * camera.timeline.interval_s / parameters.foreground_s
 
     total = spool.zeros((len(camera.timeline), RAYS), np.float32)
-    spooled = (motion.mesh,) if motion.match_residual is None else (motion.mesh, motion.match_residual)
-    for pairs in spool.chunks(len(camera.step), total, camera.wobble, *spooled):
+    for pairs in spool.chunks(len(camera.step), total, camera.wobble, motion.mesh, motion.match_residual):
         growth = whole_frame[pairs, None] + _unexplained_motion(camera, motion, pairs) / parameters.parallax
         total[1:][pairs] = total[pairs.start] + np.cumsum(np.fmin(growth, PAIR_MISMATCH_MAX), axis=0)
     return replace(camera, mismatch=total)

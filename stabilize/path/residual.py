@@ -42,10 +42,9 @@ def residual_motion(motion: Motion, path: StablePath) -> Residual:
     """Follow the measured motion through a path that has the same frames."""
     frames = len(motion.timeline)
     jerks, steps = np.full((2, frames), np.nan), np.full((2, frames - 1, 2), np.nan, complex)
-    spooled = (motion.mesh,) if motion.match_residual is None else (motion.mesh, motion.match_residual)
     span_frames = rate_factor(motion.timeline.interval_s)
     lag = round(span_frames)  # a jerk needs this many pairs on each side
-    for chunk in spool.chunks(frames - 1, *spooled):
+    for chunk in spool.chunks(frames - 1, motion.mesh, motion.match_residual):
         pairs = slice(max(chunk.start - lag, 0), min(chunk.stop + lag - 1, frames - 1))
         output, source = _probes(path, slice(pairs.start, pairs.stop + 1))
         between = slice(pairs.start + 1, pairs.stop)
@@ -61,8 +60,7 @@ def scene_drift(motion: Motion, path: StablePath, pairs: slice, steps: Complex) 
     It is the median over the frame, and comes from parallax and from the errors of all pairs.
     """
     total, largest = np.zeros(PROBES[0] * PROBES[1], complex), 0.0
-    for chunk in spool.chunks(pairs.stop - pairs.start, motion.mesh):
-        part = slice(pairs.start + chunk.start, pairs.start + chunk.stop)
+    for part in spool.chunks(pairs.stop, motion.mesh, start=pairs.start):
         output, source = _probes(path, slice(part.start, part.stop + 1))
         left = _left(motion, part, output, source) - (steps[part, :1] - 1) * complex_points(output) - steps[part, 1:]
         sums = total + np.cumsum(np.nan_to_num(left) * (motion.status[part] == PairStatus.OK)[:, None], axis=0)

@@ -94,22 +94,22 @@ def resized(array: NDArray[Any], length: int) -> NDArray[Any]:
     return copy
 
 
-def chunks(count: int, *arrays: NDArray[Any], size: int = CHUNK_FRAMES) -> Iterator[slice]:
-    """Yield slices that cover range(count); release the arrays after each."""
-    for first in range(0, count, size):
+def chunks(count: int, *arrays: NDArray[Any] | None, size: int = CHUNK_FRAMES, start: int = 0) -> Iterator[slice]:
+    """Yield slices that cover range(start, count); release the arrays after each."""
+    for first in range(start, count, size):
         yield slice(first, min(first + size, count))
         for array in arrays:
             release(array)
 
 
-def release(array: NDArray[Any]) -> None:
+def release(array: NDArray[Any] | None) -> None:
     """Return the memory of a spooled array, or of one that it is a view of, to the system. Its values remain."""
     file = _file_of(array)
     if file is not None and hasattr(mmap, "MADV_DONTNEED"):
         file.madvise(mmap.MADV_DONTNEED)
 
 
-def _file_of(array: NDArray[Any]) -> mmap.mmap | None:
+def _file_of(array: NDArray[Any] | None) -> mmap.mmap | None:
     """Return the mapped file that an array, or its base, is in; None if it is in memory."""
     base: Any = array
     while base is not None and not isinstance(base, mmap.mmap):
