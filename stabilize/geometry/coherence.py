@@ -13,8 +13,9 @@ from functools import cached_property
 
 import cv2
 import numpy as np
+from numpy.typing import NDArray
 
-from stabilize.core import Float32, UInt8
+from stabilize.core import Float, Float32, UInt8
 
 BLOCK_PX = 8  # side of a block; its tensor is averaged over the 3 x 3 blocks around it
 STRIDE = BLOCK_PX // 4  # distance between gradient samples; 4 x 4 per block are as informative as all of its pixels
@@ -45,6 +46,14 @@ class Gradients:
 def block_grid(shape: tuple[int, ...]) -> tuple[int, int]:
     """Return the rows and columns of whole blocks in a frame of shape (h, w), starting at its top left corner."""
     return shape[0] // BLOCK_PX, shape[1] // BLOCK_PX
+
+
+def is_in_blocks(points_px: Float | Float32, blocks: NDArray[np.bool_] | None) -> NDArray[np.bool_]:
+    """Return which points (k, 2) lie in, or beyond, a marked one of the blocks (rows, cols). None marks no block."""
+    if blocks is None:
+        return np.zeros(len(points_px), bool)
+    col, row = (points_px // BLOCK_PX).clip(0, np.array(blocks.shape[::-1]) - 1).astype(np.intp).T
+    return np.asarray(blocks[row, col])
 
 
 def coherence(one: Gradients, other: Gradients) -> Float32:

@@ -8,6 +8,7 @@ from __future__ import annotations
 from functools import lru_cache
 
 import numpy as np
+from numpy.typing import NDArray
 
 from stabilize import kernels
 from stabilize.core import Float, Float16, Float32
@@ -20,6 +21,23 @@ def node_positions(rows: int, cols: int, half_extent: tuple[float, float]) -> Fl
     nodes = np.stack(np.meshgrid(x, y), axis=-1)
     nodes.flags.writeable = False
     return nodes
+
+
+def node_points(shape: tuple[int, ...], half_extent: tuple[float, float]) -> Float:
+    """Return the `node_positions` of a grid of (rows, cols) as a list of points (rows * cols, 2), row by row."""
+    return node_positions(shape[0], shape[1], half_extent).reshape(-1, 2)
+
+
+def cells_of(
+    points: Float, shape: tuple[int, ...], half_extent: tuple[float, float]
+) -> tuple[NDArray[np.intp], NDArray[np.intp]]:
+    """Return the row and the column (...) of the cell of each point (..., 2), among (rows, cols) cells of equal size.
+
+    A point outside the frame gets the nearest cell.
+    """
+    cells = np.array(shape[::-1])
+    index = ((points / half_extent + 1) / 2 * cells).astype(np.intp).clip(0, cells - 1)
+    return index[..., 1], index[..., 0]
 
 
 def sample(values: Float | Float32 | Float16, points: Float, half_extent: tuple[float, float]) -> Float:

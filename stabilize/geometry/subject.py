@@ -14,7 +14,7 @@ import numpy as np
 
 from stabilize.core import Float, Float16, Subject, UInt8
 from stabilize.geometry.frame_rate import rate_factor
-from stabilize.geometry.grid import node_positions
+from stabilize.geometry.grid import node_points
 from stabilize.geometry.parameters import SubjectProtectionParameters
 from stabilize.geometry.similarity import Complex, complex_points, to_complex
 from stabilize.geometry.smoothing import KERNEL_SIGMAS, gaussian_mean, in_frames, smoothstep
@@ -111,7 +111,7 @@ def _shake_gains(
 def nearest_affine(fields: Float, weight: Float) -> Float:
     """Return the affine least-squares fit of each mesh (n, rows, cols, 2), with node weights (n, rows, cols, 1)."""
     frames, rows, cols, _ = fields.shape
-    design = np.column_stack([node_positions(rows, cols, (1, 1)).reshape(-1, 2), np.ones(rows * cols)])
+    design = np.column_stack([node_points((rows, cols), (1, 1)), np.ones(rows * cols)])
     weighted = (weight.reshape(frames, 1, -1) + 1e-6) * design.T  # the offset keeps a frame without weights solvable
     coefficients = np.linalg.solve(weighted @ design, weighted @ fields.reshape(frames, -1, 2))
     return np.asarray(design @ coefficients).reshape(fields.shape)

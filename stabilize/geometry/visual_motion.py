@@ -12,14 +12,14 @@ import numpy as np
 from numpy.typing import NDArray
 
 from stabilize.core import Float, Motion
-from stabilize.geometry.grid import node_positions, sample
+from stabilize.geometry.grid import node_points, sample
 from stabilize.geometry.parameters import GapParameters
 from stabilize.geometry.smoothing import in_frames, interpolate_gaps, local_mean
 
 
 def mesh_nodes(motion: Motion) -> Float:
     """Return the positions (k, 2) of the mesh nodes, in the unit frame."""
-    return node_positions(*motion.mesh_shape, motion.geometry.half_extent).reshape(-1, 2)
+    return node_points(motion.mesh_shape, motion.geometry.half_extent)
 
 
 def nodes_in_next_frame(motion: Motion, part: slice, nodes: Float) -> Float:

@@ -17,7 +17,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from stabilize.core import Float32, FrameGeometry, Motion, UInt8
-from stabilize.geometry.grid import sample
+from stabilize.geometry.grid import cells_of, sample
 from stabilize.inspection.sphere_tracks import equirect_tracks
 from stabilize.inspection.store import ArrayStore
 from stabilize.motion.fitting.models import transfer
@@ -85,7 +85,7 @@ class TrackRecorder:
     """
 
     def __init__(self, geometry: FrameGeometry) -> None:
-        self._geometry, self._half_extent = geometry, geometry.half_extent
+        self._geometry = geometry
         self._store = ArrayStore()
 
     def __enter__(self) -> Self:
@@ -110,7 +110,7 @@ class TrackRecorder:
         corners, is_found = tracked.corners, tracked.matches.weight > 0
         prev, next_ = (corners.to_unit(points)[is_found] for points in (corners.points, tracked.matches.points))
         if rotated is None:
-            local_motion = sample(motion.mesh[None], prev[None], self._half_extent)[0]
+            local_motion = sample(motion.mesh[None], prev[None], self._geometry.half_extent)[0]
             residual = next_ - transfer(motion.H_next_prev, prev) - local_motion
         else:
             residual = next_ - corners.to_unit(rotated)[is_found]
@@ -143,10 +143,9 @@ class TrackRecorder:
             return None
         (prev, next_, residual), layer, is_inlier, mask = arrays
         if (cells := subject_cells(motion, index)) is not None:
-            grid_size = np.array(cells.shape[::-1])
-            col, row = ((prev / self._half_extent + 1) / 2 * grid_size).astype(np.intp).clip(0, grid_size - 1).T
+            is_covered = cells[cells_of(prev, cells.shape, self._geometry.half_extent)]
             is_off_scene = (layer == Layer.MOVING) | ((layer == Layer.SCENE) & ~is_inlier)
-            layer = np.where(cells[row, col] & is_off_scene, Layer.SUBJECT, layer).astype(np.uint8)
+            layer = np.where(is_covered & is_off_scene, Layer.SUBJECT, layer).astype(np.uint8)
         return FrameTracks(prev, next_, residual, layer, is_inlier, mask)
 
 

@@ -10,9 +10,9 @@ from dataclasses import dataclass
 
 import numpy as np
 
-from stabilize.core import Float, Motion, PairStatus, StablePath
+from stabilize.core import MATCH_PARTS, Float, Motion, PairStatus, StablePath
 from stabilize.geometry.frame_rate import rate_factor
-from stabilize.geometry.grid import node_positions, sample
+from stabilize.geometry.grid import cells_of, node_points, sample
 from stabilize.geometry.similarity import Complex, complex_points, nearest_similarity
 from stabilize.geometry.visual_motion import apply_homographies, mesh_nodes, moved_points
 from stabilize.path.similarity import SimilarityPath
@@ -71,7 +71,7 @@ def scene_drift(motion: Motion, path: StablePath, pairs: slice, steps: Complex) 
 def _probes(path: StablePath, frames: slice) -> tuple[Float, Float]:
     """Return points (k, 2) spread over the output, and their sources (m, k, 2) in some frames, in units."""
     geometry = path.geometry
-    spread = node_positions(*PROBES, (1 - 1 / PROBES[1], 1 - 1 / PROBES[0])).reshape(-1, 2)
+    spread = node_points(PROBES, (1 - 1 / PROBES[1], 1 - 1 / PROBES[0]))
     output = spread * geometry.half_extent * (1 + 2 * np.array(path.margin) / (geometry.width, geometry.height))
     if isinstance(path, SimilarityPath):  # the same as below, without building every field
         return output, path.source_points(frames, output)
@@ -119,16 +119,13 @@ def tracked_points(motion: Motion, pairs: slice, points: Float) -> Float:
 
     A motion without the residuals of its matches is taken at its word.
     """
-    extent = np.array(motion.geometry.half_extent)
+    extent = motion.geometry.half_extent
     if motion.match_residual is None:
         arrived = moved_points(motion, pairs, points)
     else:
-        residual = motion.match_residual[pairs]
-        cells = np.array(residual.shape[2:0:-1])
-        col, row = np.moveaxis(((points / extent + 1) / 2 * cells).astype(np.intp).clip(0, cells - 1), -1, 0)
-        arrived = (
-            apply_homographies(motion.H_next_prev[pairs], points) + residual[np.arange(len(points))[:, None], row, col]
-        )
+        row, col = cells_of(points, MATCH_PARTS, extent)
+        residual = motion.match_residual[pairs][np.arange(len(points))[:, None], row, col]
+        arrived = apply_homographies(motion.H_next_prev[pairs], points) + residual
     known = (np.abs(points) <= extent).all(axis=-1) & (motion.status[pairs] == PairStatus.OK)[:, None]
     return np.where(known[..., None], arrived, np.nan)
 

@@ -12,7 +12,7 @@ import numpy as np
 
 from stabilize.core import Float, MotionModel
 from stabilize.geometry.frame_rate import REFERENCE_INTERVAL_S, RateMeter
-from stabilize.geometry.grid import node_positions
+from stabilize.geometry.grid import node_points
 from stabilize.geometry.similarity import Complex
 from stabilize.motion.fitting.mesh import flat_mesh
 from stabilize.motion.fitting.models import as_complex, transfer
@@ -91,7 +91,7 @@ class StillFilter:
 
         The mesh is ignored, because it may follow a slowly moving object.
         """
-        points = node_positions(4, 4, self._half_extent).reshape(-1, 2) * 0.8
+        points = node_points((4, 4), self._half_extent) * 0.8
         return as_complex(transfer(H_next_prev, points) - points)
 
 

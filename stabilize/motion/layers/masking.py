@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import numpy as np
 
-from stabilize.geometry.coherence import BLOCK_PX
+from stabilize.geometry.coherence import is_in_blocks
 from stabilize.motion.tracking.corners import Corners
 from stabilize.motion.tracking.view import CellHider, Mask, MaskReason, View
 
@@ -31,5 +31,4 @@ def _cells_in(corners: Corners, blocks: Mask) -> Mask:
     rows, cols = corners.grid
     points_px = (np.indices((rows, cols))[::-1].reshape(2, -1).T + 0.5) * corners.size / (cols, rows)
     points_px[corners.cell] = corners.points
-    col, row = np.minimum(points_px.astype(np.intp) // BLOCK_PX, np.array(blocks.shape[::-1]) - 1).T
-    return np.asarray(blocks[row, col])
+    return is_in_blocks(points_px, blocks)

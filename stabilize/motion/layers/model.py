@@ -14,6 +14,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from stabilize.core import Float, Float32, FrameGeometry
+from stabilize.geometry.grid import node_points
 from stabilize.geometry.similarity import Complex
 from stabilize.motion.parameters import MotionParameters
 
@@ -85,8 +86,7 @@ class LayerModel:
 def _background_prior(grid: tuple[int, int], geometry: FrameGeometry, parameters: MotionParameters) -> Float:
     """Return the prior probability (cells,) of background: high at the top and sides, low at the centre and bottom."""
     priors = parameters.layers
-    rows, cols = grid
-    positions = np.dstack(np.meshgrid(np.linspace(-1, 1, cols), np.linspace(-1, 1, rows))).reshape(-1, 2)
+    positions = node_points(grid, (1, 1))
     # The stored frame may be rotated for display, so find the direction that the viewer sees as down.
     down = np.diff(geometry.displayed_to_unit(np.array([[0.0, 0], [0, 1]])), axis=0)[0]
     distance_below_centre = np.maximum(positions @ down / np.hypot(*down), 0)

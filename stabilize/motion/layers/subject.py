@@ -20,7 +20,7 @@ from numpy.typing import NDArray
 
 from stabilize import kernels
 from stabilize.core import Float, Float32, PairMotion, PairStatus, Subject, Timeline, UInt8
-from stabilize.geometry.grid import sample
+from stabilize.geometry.grid import cells_of, sample
 from stabilize.geometry.smoothing import gaussian_mean, in_frames, running_maximum, stretch_maximum
 from stabilize.geometry.subject import displacement_at
 from stabilize.motion.fitting.mesh import mesh_shape
@@ -49,8 +49,8 @@ class SubjectFollower:
         self._lies_on_its_side = (rotation or 0) % 180 != 0
         self._time_base = float(time_base)
         self._pts: int | None = None
-        self._half_extent, self._extent = half_extent, np.array(half_extent)
-        scale = np.array([cols - 1, rows - 1]) / 2 / self._extent
+        self._half_extent = half_extent
+        scale = np.array([cols - 1, rows - 1]) / 2 / half_extent
         self._T_cells_unit = np.array([[scale[0], 0, cols / 2 - 1], [0, scale[1], rows / 2 - 1], [0, 0, 1]])
         self._T_unit_cells = np.linalg.inv(self._T_cells_unit)
         y, x = np.mgrid[: rows - 1, : cols - 1].reshape(2, -1)
@@ -82,11 +82,10 @@ class SubjectFollower:
             next_ -= sample(row_term[None], prev[None], self._half_extent)[0]
         if np.count_nonzero(weight) < thresholds.matches_min:
             return self._followed(NOTHING.step, 0.0)
-        relative = np.ascontiguousarray(prev.T) / self._extent[:, None]
-        cell = self._cell_of(relative)
+        cell = np.ravel_multi_index(cells_of(prev, self._cells.shape, self._half_extent), self._cells.shape)
         # Small residuals get no weight: parallax is everywhere, and would outweigh a person.
         apart = 1 - 1 / (1 + (from_camera / thresholds.outlier_units) ** 4)
-        inner = 1 - np.minimum(np.maximum(*np.abs(relative)), 1) ** 2
+        inner = 1 - np.minimum(np.maximum(*np.abs(prev / self._half_extent).T), 1) ** 2
         belief = self._cells.ravel()[cell]
         group_weight = weight * (belief**3 + thresholds.initial_weight * apart * inner) + 1e-9
         H_group = _group_motion(prev, next_, group_weight, self._parameters)
@@ -108,12 +107,6 @@ class SubjectFollower:
         follows = self._region.ravel()[cell] & (from_camera > thresholds.outlier_units) & (from_group < from_camera / 2)
         self._candidate.add(self._sighting(step, float(weight @ follows)), interval_s)
         return self._followed(step, trust)
-
-    def _cell_of(self, relative: Float) -> NDArray[np.intp]:
-        """Return the cell of each point, from its coordinates (2, k) of -1 to 1."""
-        rows, cols = self._cells.shape
-        col, row = ((relative.clip(-1, 1 - 1e-9) + 1) * [[cols / 2], [rows / 2]]).astype(np.intp)
-        return np.asarray(row * cols + col)
 
     def _learn(self, cell: NDArray[np.intp], evidence: Float, weight: Float32, interval_s: float) -> None:
         """Move the belief of each cell by the mean evidence (k,), -1 to 1, of its matches."""

@@ -9,7 +9,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from stabilize.core import Float, FrameGeometry, MotionModel, PairStatus, is_plausible_motion
-from stabilize.geometry.coherence import BLOCK_PX
+from stabilize.geometry.coherence import is_in_blocks
 from stabilize.geometry.sphere import equirect_points
 from stabilize.motion.fitting.camera import diagnose_failure
 from stabilize.motion.fitting.mesh import mesh_shape
@@ -127,8 +127,7 @@ class RotationEstimator:
         rays = atlas.rays(corners.points)
         is_used = (matches.weight > 0) & atlas.stays_in_view(corners.points, matches.points)
         if self._excluded is not None:
-            col, row = equirect_points(rays, atlas.source_size).astype(np.intp).T // BLOCK_PX
-            is_used &= ~self._excluded.take(np.ravel_multi_index((row, col), self._excluded.shape, mode="clip"))
+            is_used &= ~is_in_blocks(equirect_points(rays, atlas.source_size), self._excluded)
         rays, cell = rays[is_used], corners.cell[is_used]
         prior = np.interp(np.degrees(np.arcsin(rays[:, 1])), thresholds.nadir_degrees, (1, thresholds.nadir_weight))
         weight = matches.weight[is_used] * prior * np.maximum(self._trust[cell] ** 2, thresholds.trust_min)

@@ -16,7 +16,7 @@ import numpy as np
 
 from stabilize.core import CameraPath, Float, Float16
 from stabilize.errors import SolveError
-from stabilize.geometry.grid import node_positions
+from stabilize.geometry.grid import node_points
 from stabilize.geometry.similarity import nearest_similarity
 from stabilize.geometry.smoothing import KERNEL_SIGMAS, gaussian_mean, in_frames, local_mean
 from stabilize.geometry.wobble import overlapping_chunks
@@ -65,7 +65,7 @@ def _weigh_slow_part(wobble: Float16, sway: Float, visual: Float, data: SolverIn
     parameters = data.parameters.distortion
     slow_sigma = in_frames(parameters.slow_fraction * wobble_s, data.interval_s)
     window_sigma = in_frames(parameters.window_sigma_s, data.interval_s)
-    nodes = node_positions(*wobble.shape[1:3], data.camera.geometry.half_extent).reshape(-1, 2)
+    nodes = node_points(wobble.shape[1:3], data.camera.geometry.half_extent)
     for chunk, inner, padded in overlapping_chunks(wobble, int(KERNEL_SIGMAS * (slow_sigma + window_sigma)) + 2):
         smoothed = gaussian_mean(padded.astype(np.float64), slow_sigma)
         _, slow = nearest_similarity(smoothed.reshape(len(padded), -1, 2), nodes)

@@ -17,7 +17,7 @@ from scipy.spatial.transform import Rotation, Slerp
 
 from stabilize.core import CameraPath, Float
 from stabilize.geometry.crop import half_span, place
-from stabilize.geometry.grid import node_positions, sample
+from stabilize.geometry.grid import node_points, sample
 from stabilize.geometry.lens_correction import correct_lens
 from stabilize.geometry.rotation import CameraRotation, UnitLens, rotate_rays
 from stabilize.geometry.visual_rotation import chain_rotations
@@ -127,7 +127,7 @@ def residual_flow(camera: CameraPath, rotation: CameraRotation, frames: slice) -
     That flow comes from translation and from errors of the log.
     """
     extent = camera.geometry.half_extent
-    rays = rotation.lens.rays(FLOW_EXTENT * node_positions(*FLOW_PROBES, extent).reshape(-1, 2))
+    rays = rotation.lens.rays(FLOW_EXTENT * node_points(FLOW_PROBES, extent))
     rays = rays[np.isfinite(rays).all(axis=1)]
     to_rotation = np.linalg.pinv(np.nan_to_num(_jacobian(rotation.lens, rays)).reshape(-1, 3))
     found = np.empty((frames.stop - frames.start - 1, 3))

@@ -14,7 +14,7 @@ import numpy as np
 
 from stabilize.core import CameraPath, Float, Float32
 from stabilize.geometry.crop import place
-from stabilize.geometry.grid import node_positions, sample
+from stabilize.geometry.grid import node_points, node_positions, sample
 from stabilize.geometry.similarity import nearest_similarity, to_real
 from stabilize.nets.devices import require_torch
 from stabilize.path.learned.mesh_warp import OFFSET_UNITS_MAX, solve_meshes
@@ -110,7 +110,7 @@ def _yu2020_meshes(network: Yu2020, flow: Float32, extent: Extent) -> Iterator[F
 
 def _flow_at(flow: Float32, points: Float, extent: Extent) -> Float:
     """Interpolate a flow (rows, cols, 2) at points (..., 2). Its similarity continues beyond the frame."""
-    nodes, flat = node_positions(flow.shape[0], flow.shape[1], extent).reshape(-1, 2), points.reshape(-1, 2)
+    nodes, flat = node_points(flow.shape[:2], extent), points.reshape(-1, 2)
     nearest, local = nearest_similarity(nodes + flow.reshape(1, -1, 2), nodes)
     moved = place(flat, to_real(nearest)) + sample(local.view(np.float64).reshape(1, *flow.shape), flat[None], extent)
     return np.asarray(moved.reshape(points.shape) - points)

@@ -17,7 +17,7 @@ from numpy.typing import NDArray
 from stabilize.core import CameraPath, Float, Float16, WarpField
 from stabilize.errors import SolveError
 from stabilize.geometry.crop import place
-from stabilize.geometry.grid import node_positions, sample
+from stabilize.geometry.grid import node_points, node_positions, sample
 from stabilize.geometry.similarity import Complex, inverse, nearest_similarity, to_real
 from stabilize.geometry.smoothing import gaussian_mean, in_frames
 from stabilize.geometry.subject import protect_subject
@@ -101,7 +101,7 @@ def _split(camera: CameraPath, chunks: Iterator[Float]) -> tuple[Complex, Float1
             cells, own_cells = np.array([rows, cols]) - 1, np.array(camera.wobble.shape[1:3]) - 1
             fine = (cells * -(-own_cells // cells) + 1).tolist()
             wobble = spool.zeros((frames, *fine, 2), np.float16)
-        nodes = node_positions(wobble.shape[1], wobble.shape[2], extent).reshape(-1, 2)
+        nodes = node_points(wobble.shape[1:3], extent)
         source = nodes + sample(offsets, nodes, extent)
         nearest, residual = nearest_similarity(source, nodes)
         nearest[:, 0] = np.abs(nearest[:, 0]).clip(*SCALE_RANGE) * np.exp(1j * np.angle(nearest[:, 0]))
@@ -130,7 +130,7 @@ def _move_scale_jitter(target: Complex, wobble: Float16, extent: tuple[float, fl
 def _with_wobble(camera: CameraPath, wobble: Float16) -> CameraPath:
     """Return the same motion with another wobble. The steps change too, since they connect rectified frames."""
     extent, step = camera.geometry.half_extent, camera.step.copy()
-    nodes = node_positions(camera.wobble.shape[1], camera.wobble.shape[2], extent).reshape(-1, 2)
+    nodes = node_points(camera.wobble.shape[1:3], extent)
 
     def change(frames: slice, points: Float) -> Float:
         return sample(wobble[frames], points, extent) - sample(camera.wobble[frames], points, extent)

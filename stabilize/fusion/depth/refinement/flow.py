@@ -23,7 +23,7 @@ from stabilize.fusion.depth.parameters import (
     DepthParameters,
 )
 from stabilize.geometry.crop import IDENTITY, place
-from stabilize.geometry.grid import node_positions, sample
+from stabilize.geometry.grid import cells_of, node_points, sample
 from stabilize.geometry.lens_correction import LensCorrection
 from stabilize.geometry.similarity import inverse, to_complex, to_real
 from stabilize.geometry.warp import finite_points
@@ -98,7 +98,7 @@ class FlowMeter:
     def _track_nodes(self, image: Picture, neighbour: Picture) -> tuple[Float, Float32]:
         """Return the flow (rows, cols, 2) to an aligned neighbour in units, and its weight; both 0 for lost nodes."""
         size = np.array(image.gray.shape[::-1])
-        nodes_px = ((node_positions(*self.shape, (1, 1)).reshape(-1, 2) + 1) / 2 * size - 0.5).astype(np.float32)
+        nodes_px = ((node_points(self.shape, (1, 1)) + 1) / 2 * size - 0.5).astype(np.float32)
         pair = PicturePair(image, neighbour, nodes_px, is_aligned=True)
         matches = at_points(self.follow([pair])[0], pair)
         flow = np.nan_to_num((matches.points - nodes_px) * 2 * np.array(self.camera.geometry.half_extent) / size)
@@ -112,7 +112,7 @@ class FlowMeter:
             The image, prepared for optical flow, and the positions (rows, cols, 2) of its nodes in the input, in units.
         """
         extent = self.camera.geometry.half_extent
-        points = place(node_positions(*self.shape, extent).reshape(-1, 2), pose[None])
+        points = place(node_points(self.shape, extent), pose[None])
         points += sample(self.camera.wobble[index : index + 1], points, extent)
         source = (points if self.correction is None else finite_points(self.correction.to_frame(points)))[0]
         source = source.reshape(*self.shape, 2)
@@ -127,9 +127,8 @@ class FlowMeter:
         inside = (np.abs(source) < extent - self.parameters.flow.edge_distance_min).all(axis=2)
         if self.excluded is None:
             return np.asarray(inside)
-        blocks = np.array(self.excluded.shape[::-1])
-        col, row = np.moveaxis(((source / extent + 1) / 2 * blocks).astype(np.intp).clip(0, blocks - 1), -1, 0)
-        return np.asarray(inside & ~self.excluded[row, col])
+        is_excluded = self.excluded[cells_of(source, self.excluded.shape, self.camera.geometry.half_extent)]
+        return np.asarray(inside & ~is_excluded)
 
 
 def with_neighbours(images: Iterable[UInt8]) -> Iterator[tuple[UInt8 | None, UInt8, UInt8 | None]]:

@@ -26,7 +26,7 @@ from stabilize.fusion.depth.refinement.flow import Complex64
 from stabilize.fusion.depth.refinement.tracks import FRAMES_MIN, NodeTracks
 from stabilize.fusion.depth.structure.trajectory import Trajectory
 from stabilize.geometry import banded
-from stabilize.geometry.grid import node_positions
+from stabilize.geometry.grid import node_points
 from stabilize.geometry.parameters import PX
 from stabilize.geometry.smoothing import gaussian_mean, in_frames, running_maximum
 
@@ -142,7 +142,7 @@ def slow_bending(
     In a scene with depth, this part corrects the parallax of slow sideways motion. The mesh is too coarse to follow
     depth edges, so it mostly bends straight lines. `extent` is half the frame's width and height, in units.
     """
-    x, y = node_positions(wobble.shape[1], wobble.shape[2], extent).reshape(-1, 2).T
+    x, y = node_points(wobble.shape[1:3], extent).T
     one, zero = np.ones_like(x), np.zeros_like(x)
     # These eight displacement fields (dx, dy) span the homographies near the identity.
     affine = [field for term in (one, x, y) for field in ((term, zero), (zero, term))]

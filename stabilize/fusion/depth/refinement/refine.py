@@ -25,7 +25,7 @@ from stabilize.fusion.depth.refinement.parallax import Bob, extract_bob, paralla
 from stabilize.fusion.depth.refinement.tracks import FRAMES_MIN, NodeTracks, node_tracks
 from stabilize.fusion.depth.structure.trajectory import Trajectory
 from stabilize.geometry.capture_time import capture_intervals
-from stabilize.geometry.grid import node_positions, sample
+from stabilize.geometry.grid import node_points, sample
 from stabilize.geometry.parameters import PX
 from stabilize.geometry.similarity import to_complex
 from stabilize.geometry.smoothing import gaussian_mean, in_frames
@@ -232,7 +232,7 @@ def _shake_gain(step: Float, interval_s: float, parameters: CorrectionParameters
 
 def _upsample_mesh(values: Float, shape: tuple[int, ...]) -> Complex64:
     """Interpolate meshes (n, rows, cols, 2) on a finer grid of `shape`, and return them as x + iy."""
-    nodes = node_positions(shape[0], shape[1], (1, 1)).reshape(-1, 2)
+    nodes = node_points(shape, (1, 1))
     fine = sample(values, nodes, (1, 1))
     return fine.astype(np.float32).view(np.complex64).reshape(-1, *shape)
 
@@ -246,7 +246,7 @@ def _limit_correction(correction: Complex64, extent: tuple[float, float], parame
 def _compose_wobble(camera: CameraPath, window: slice, correction: Complex64) -> Float16:
     """Return the wobble (n, rows, cols, 2) that combines the camera's coarse wobble with a correction."""
     extent, fields = camera.geometry.half_extent, correction[..., None].view(np.float32)
-    nodes = node_positions(*correction.shape[1:], extent).reshape(1, -1, 2)
+    nodes = node_points(correction.shape[1:], extent)
     wobble = np.empty(fields.shape, np.float16)
     for index, (field, coarse) in enumerate(zip(fields, camera.wobble[window], strict=True)):
         # The correction is given at a point's position before it is moved, but a backward map needs it at the position

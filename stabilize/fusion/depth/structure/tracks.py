@@ -17,7 +17,8 @@ from stabilize.errors import MotionError
 from stabilize.fusion.depth.parameters import (
     TrackingParameters,
 )
-from stabilize.geometry.coherence import BLOCK_PX
+from stabilize.geometry.coherence import is_in_blocks
+from stabilize.geometry.grid import cells_of
 from stabilize.geometry.visual_motion import moved_points
 from stabilize.motion.sources import Picture, PicturePair, prepare
 from stabilize.motion.sources.klt import klt
@@ -103,7 +104,7 @@ def track_features(
             after = (points_px - centre_px) / px_per_unit
             found &= ~is_static((after - before) * px_per_unit, (expected - before) * px_per_unit, parameters)
             found &= ~is_on_subject(motion, pair, before, parameters) & (motion.status[pair] != PairStatus.CUT)
-            found &= ~_is_excluded(points_px, excluded)
+            found &= ~is_in_blocks(points_px, excluded)
             points_px, track_ids, count = points_px[found], track_ids[found], int(found.sum())
             tracks.track[pair] = np.pad(track_ids, (0, parameters.slots - count), constant_values=-1)
             tracks.points[pair, :, :count] = np.hstack([before, after])[found].T
@@ -175,17 +176,7 @@ def is_on_subject(motion: Motion, frame: int, points: Float, parameters: Trackin
     if motion.subject is None or motion.subject.cover is None:
         return np.zeros(len(points), bool)
     cover = motion.subject.cover[frame]
-    cells = np.array(cover.shape[::-1])
-    col, row = ((points / motion.geometry.half_extent + 1) / 2 * cells).astype(np.intp).clip(0, cells - 1).T
-    return np.asarray(cover[row, col] > parameters.subject_cover_max)
-
-
-def _is_excluded(points_px: Float32, excluded: Bool | None) -> Bool:
-    """Return which points (k, 2) lie in an excluded block of the image."""
-    if excluded is None:
-        return np.zeros(len(points_px), bool)
-    col, row = (points_px // BLOCK_PX).clip(0, np.array(excluded.shape[::-1]) - 1).astype(np.intp).T
-    return np.asarray(excluded[row, col])
+    return np.asarray(cover[cells_of(points, cover.shape, motion.geometry.half_extent)] > parameters.subject_cover_max)
 
 
 def _replenish_tracks(
@@ -200,7 +191,7 @@ def _replenish_tracks(
     side_px = np.sqrt(gray.size / parameters.cells)
     detected = corners(gray)
     best_first = detected.points[np.argsort(-detected.strength, kind="stable")]
-    candidates = np.vstack([points_px, best_first[~_is_excluded(best_first, excluded)]])
+    candidates = np.vstack([points_px, best_first[~is_in_blocks(best_first, excluded)]])
     col, row = (candidates / side_px).astype(np.intp).T
     cell = row * gray.shape[1] + col
     # Rank the points within each cell: existing tracks by age, then new corners by strength.
