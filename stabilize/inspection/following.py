@@ -9,10 +9,10 @@ from __future__ import annotations
 import numpy as np
 
 from stabilize.core import Float, Motion, StablePath
-from stabilize.geometry.grid import sample
-from stabilize.geometry.smoothing import gaussian_mean, in_frames
+from stabilize.geometry.smoothing import gaussian_mean, in_frames, true_runs
 from stabilize.geometry.subject import displacement_at
-from stabilize.motion.fitting.models import transfer
+from stabilize.geometry.visual_motion import moved_points
+from stabilize.path.residual import trace_to_source
 from stabilize.runtime import spool
 
 SIGMA_S = 0.5  # of the regression's Gaussian window
@@ -28,15 +28,13 @@ def subject_weights(motion: Motion, path: StablePath) -> Float:
     own_shift = displacement_at(subject.step, subject.centre[:-1])
     # The shifts of the subject and of the crop window in each pair, both relative to the scene.
     subject_shift, window_shift = np.column_stack([own_shift.real, own_shift.imag]), np.zeros((len(is_seen), 2))
-    for part in spool.chunks(len(is_seen), motion.mesh):
-        pairs = (part.start + np.flatnonzero(is_seen[part])).tolist()
-        centres = {frame: _window_centre(path, frame) for frame in {*pairs, *(pair + 1 for pair in pairs)}}
-        for pair in pairs:
-            points = np.array([subject.centre[pair], centres[pair]])
-            local_motion = sample(motion.mesh[pair][None], points[None], motion.geometry.half_extent)[0]
-            with_scene = transfer(motion.H_next_prev[pair], points) + local_motion
-            subject_shift[pair] -= with_scene[0] - points[0]
-            window_shift[pair] = centres[pair + 1] - with_scene[1]
+    for run in true_runs(is_seen):
+        for pairs in spool.chunks(run.stop, motion.mesh, start=run.start):
+            _, window_centre = trace_to_source(path, slice(pairs.start, pairs.stop + 1), np.zeros((1, 2)))
+            points = np.hstack([subject.centre[pairs, None], window_centre[:-1]])
+            with_scene = moved_points(motion, pairs, points)
+            subject_shift[pairs] -= with_scene[:, 0] - points[:, 0]
+            window_shift[pairs] = window_centre[1:, 0] - with_scene[:, 1]
     sigma = in_frames(SIGMA_S, motion.timeline.interval_s)
     for shot in motion.shots:
         inside = slice(shot.start, shot.stop - 1)
@@ -48,9 +46,3 @@ def subject_weights(motion: Motion, path: StablePath) -> Float:
             variance = gaussian_mean((of_subject**2).sum(axis=1), sigma)
             weights[shot] = np.pad(covariance / (variance + NOISE_UNITS**2), 1, mode="edge")
     return np.asarray(weights.clip(0, 1) * (subject.share > 0))
-
-
-def _window_centre(path: StablePath, frame: int) -> Float:
-    """Return the point (2,) of an input frame, in units, that appears at the centre of the output."""
-    source_px = path.field(frame, path.timeline.time_at(frame)).source_px
-    return path.geometry.to_unit(sample(source_px[None], np.zeros((1, 1, 2)), (1.0, 1.0))[0, 0])

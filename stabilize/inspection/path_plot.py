@@ -16,6 +16,7 @@ from stabilize.inspection.timeline import Series, events_panel, path_panels, tra
 from stabilize.inspection.timeline_path import input_position
 from stabilize.notes.motion import UNMEASURABLE
 from stabilize.path.measure import SolvedPath, path_steps, shake
+from stabilize.path.shake import rms
 from stabilize.reporting.analysis import unstabilised_solution
 from stabilize.reporting.evidence import Evidence, crop_breathing
 from stabilize.runtime.progress import StageProgress
@@ -128,13 +129,13 @@ def _compare(
 def acceleration_px(path: SolvedPath) -> tuple[float, float]:
     """Return the RMS acceleration of the frame centre in the input and in the output, in px per frame squared."""
 
-    def rms(poses: Complex) -> float:
+    def rms_px(poses: Complex) -> float:
         steps = path_steps(poses)[:, 1]
         parts = [np.diff(steps[shot.start : shot.stop - 1]) for shot in path.shots]
-        return float(np.sqrt(np.mean(np.abs(np.concatenate([*parts, np.zeros(1)])) ** 2))) * path.geometry.half_long_px
+        return rms(np.concatenate([*parts, np.zeros(1)])) * path.geometry.half_long_px
 
     before, after = path.poses()
-    return rms(before), rms(after)
+    return rms_px(before), rms_px(after)
 
 
 def _distinct_inputs(all_series: Sequence[Series]) -> list[Series]:

@@ -34,7 +34,7 @@ def equirect_flow(tracked: TrackedPoints, dense: DenseField, geometry: FrameGeom
     """Return the dense flow of a pair in the same image."""
     atlas, size = _layout(tracked, geometry)
     rays, angles, is_lower = _view_angles(size)
-    atlas_px = angles * atlas.px_per_rad + np.where(is_lower, (1.5, 1.5), (1.5, 0.5)) * atlas.view_px - 0.5
+    atlas_px = angles * atlas.px_per_rad + atlas.centres_px(is_lower)
     values = cv2.resize(np.dstack([dense.flow, dense.confidence]).astype(np.float32), tracked.corners.size)
     x, y = cv2.split(atlas_px.astype(np.float32))
     sampled = np.asarray(cv2.remap(values, x, y, cv2.INTER_NEAREST, borderMode=cv2.BORDER_REPLICATE), np.float32)

@@ -11,16 +11,17 @@ from dataclasses import dataclass
 import numpy as np
 
 from stabilize.core import Float
-from stabilize.geometry.grid import node_positions, sample
-from stabilize.geometry.similarity import Complex
+from stabilize.geometry.crop import border_points
+from stabilize.geometry.similarity import Complex, complex_points
 from stabilize.path.coverage import Coverage, InventedArea
 from stabilize.path.measure import SolvedPath
+from stabilize.path.residual import trace_to_source
 from stabilize.path.similarity import SimilarityPath
 from stabilize.reporting.displayed import scene_motion, unit_to_displayed_px
 from stabilize.runtime import spool
 from stabilize.runtime.progress import StageProgress
 
-OUTLINE_NODES = 9  # points on each edge of the crop window
+OUTLINE = border_points(np.ones(2), 9)  # of the crop window, with nine points on each edge
 ROLL_ROOM_RAD_MAX = np.pi / 4  # a small window could rotate without ever touching the frame
 EDGE_NORMALS = np.array([-1, 1, -1j, 1j])  # outward, of the left, right, top and bottom edge
 
@@ -52,7 +53,7 @@ def output_path(path: SolvedPath, progress: StageProgress | None = None) -> Outp
 
     offset, room_below, room_above = np.full((3, frames, 3), np.nan)
     for chunk in spool.chunks(frames):
-        in_output, in_input = (points * to_px for points in _window_outline(path, chunk))
+        in_output, in_input = (complex_points(points) * to_px for points in trace_to_source(path, chunk, OUTLINE))
         centre = in_input.mean(axis=1)
         roll_deg = np.degrees(np.angle(in_input @ in_output.conj()))
         offset[chunk] = np.column_stack([centre.real, centre.imag, roll_deg])
@@ -62,7 +63,7 @@ def output_path(path: SolvedPath, progress: StageProgress | None = None) -> Outp
             fill_limit = _room(in_input, edge_distance_px * (1 + 2 * path.coverage.max_fill))
             room_below[chunk], room_above[chunk] = _covered_room(path, path.coverage, chunk, np.array(fill_limit))
         if progress:
-            progress("timeline", min(chunk.stop, frames), frames)
+            progress("timeline", chunk.stop, frames)
 
     steps = -np.diff(scene_motion(path, 1), axis=0, prepend=0)
     steps[:, :2] *= path.width_share[:, None]  # undoes the crop's magnification
@@ -78,22 +79,6 @@ def velocity(path: SolvedPath, position: Float) -> Float:
     rate[:-1] = np.diff(position, axis=0) / np.diff(path.timeline.time_s)[:, None]
     rate[[shot.stop - 1 for shot in path.shots]] = np.nan
     return rate
-
-
-def _window_outline(path: SolvedPath, frames: slice) -> tuple[Complex, Complex]:
-    """Return points (k,) on the output's edges, and their sources (m, k) in m input frames, in the unit frame."""
-    geometry = path.geometry
-    grid = node_positions(OUTLINE_NODES, OUTLINE_NODES, (1, 1)).reshape(-1, 2)
-    outline = grid[np.isclose(np.abs(grid).max(axis=1), 1)]
-    canvas_ratio = 1 + 2 * np.array(path.margin) / (geometry.width, geometry.height)
-    in_output = outline * geometry.half_extent * canvas_ratio
-    if isinstance(path, SimilarityPath):  # the same as below, without building every field
-        in_input = path.source_points(frames, in_output)
-    else:
-        fields = (path.field(index, path.timeline.time_at(index)) for index in range(len(path.timeline))[frames])
-        source_px = [sample(field.source_px[None], outline[None], (1, 1)) for field in fields]
-        in_input = geometry.to_unit(np.concatenate(source_px))
-    return in_output @ np.array([1, 1j]), in_input @ np.array([1, 1j])
 
 
 def _room(outline: Complex, edge_distance_px: Float) -> tuple[Float, Float]:

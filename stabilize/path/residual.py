@@ -19,6 +19,7 @@ from stabilize.path.similarity import SimilarityPath
 from stabilize.runtime import spool
 
 PROBES = (6, 8)  # rows and columns of the output points that are followed
+PROBE_POSITIONS = node_points(PROBES, (1 - 1 / PROBES[1], 1 - 1 / PROBES[0]))
 PROBES_MIN = 8  # with a measurement, for a frame to be judged
 COVERAGE_MIN = 0.1  # of the frame, below which a pair's motion is too uncertain to contradict the path
 
@@ -46,7 +47,7 @@ def residual_motion(motion: Motion, path: StablePath) -> Residual:
     lag = round(span_frames)  # a jerk needs this many pairs on each side
     for chunk in spool.chunks(frames - 1, motion.mesh, motion.match_residual):
         pairs = slice(max(chunk.start - lag, 0), min(chunk.stop + lag - 1, frames - 1))
-        output, source = _probes(path, slice(pairs.start, pairs.stop + 1))
+        output, source = trace_to_source(path, slice(pairs.start, pairs.stop + 1), PROBE_POSITIONS)
         between = slice(pairs.start + 1, pairs.stop)
         jerks[:, between] = np.fmax(jerks[:, between], _jerks(motion, pairs, source, span_frames))
         steps[:, pairs] = _steps(motion, pairs, output, source)
@@ -59,24 +60,26 @@ def scene_drift(motion: Motion, path: StablePath, pairs: slice, steps: Complex) 
 
     It is the median over the frame, and comes from parallax and from the errors of all pairs.
     """
-    total, largest = np.zeros(PROBES[0] * PROBES[1], complex), 0.0
+    total, largest = np.zeros(len(PROBE_POSITIONS), complex), 0.0
     for part in spool.chunks(pairs.stop, motion.mesh, start=pairs.start):
-        output, source = _probes(path, slice(part.start, part.stop + 1))
+        output, source = trace_to_source(path, slice(part.start, part.stop + 1), PROBE_POSITIONS)
         left = _left(motion, part, output, source) - (steps[part, :1] - 1) * complex_points(output) - steps[part, 1:]
         sums = total + np.cumsum(np.nan_to_num(left) * (motion.status[part] == PairStatus.OK)[:, None], axis=0)
         total, largest = sums[-1], max(largest, float(np.median(np.abs(sums), axis=1).max()))
     return largest
 
 
-def _probes(path: StablePath, frames: slice) -> tuple[Float, Float]:
-    """Return points (k, 2) spread over the output, and their sources (m, k, 2) in some frames, in units."""
+def trace_to_source(path: StablePath, frames: slice, positions: Float) -> tuple[Float, Float]:
+    """Return points (k, 2) of the output, and their sources (m, k, 2) in some frames, both in units.
+
+    `positions` (k, 2) select the points, from -1 to 1 between the edges of the output.
+    """
     geometry = path.geometry
-    spread = node_points(PROBES, (1 - 1 / PROBES[1], 1 - 1 / PROBES[0]))
-    output = spread * geometry.half_extent * (1 + 2 * np.array(path.margin) / (geometry.width, geometry.height))
+    output = positions * geometry.half_extent * (1 + 2 * np.array(path.margin) / (geometry.width, geometry.height))
     if isinstance(path, SimilarityPath):  # the same as below, without building every field
         return output, path.source_points(frames, output)
     fields = (path.field(index, path.timeline.time_at(index)) for index in range(frames.start, frames.stop))
-    source_px = np.concatenate([sample(field.source_px[None], spread[None], (1, 1)) for field in fields])
+    source_px = np.concatenate([sample(field.source_px[None], positions, (1, 1)) for field in fields])
     return output, geometry.to_unit(source_px)
 
 

@@ -45,21 +45,22 @@ class Atlas:
     def rays(self, points_px: NDArray[np.floating]) -> Float:
         """Return the camera's unit vectors (..., 3) through pixels (..., 2) of the atlas."""
         is_lower = points_px[..., 1:] > self.view_px - 0.5
-        rays = rays_at((points_px - self._centres_px(is_lower)) / self.px_per_rad)
+        rays = rays_at((points_px - self.centres_px(is_lower)) / self.px_per_rad)
         return np.where(is_lower, rays @ R_CAMERA_LOWER, rays)
 
     def rotate(self, points_px: Float32, rotation: Float) -> Float32:
         """Return where a rotation (3, 3) takes pixels (k, 2), each within its own view or that view's continuation."""
         is_lower, rays = points_px[:, 1:] > self.view_px - 0.5, self.rays(points_px) @ rotation.T
         angles = angles_of(np.where(is_lower, rays @ R_CAMERA_LOWER, rays))
-        return np.asarray(angles * self.px_per_rad + self._centres_px(is_lower), np.float32)
+        return np.asarray(angles * self.px_per_rad + self.centres_px(is_lower), np.float32)
 
     def stays_in_view(self, start_px: Float32, end_px: Float32) -> NDArray[np.bool_]:
         """Return which matches (k, 2) keep their tracking window clear of the line between the views."""
         below_px = np.array([start_px[:, 1], end_px[:, 1]]) - (self.view_px - 0.5)
         return np.asarray((below_px.min(axis=0) > MARGIN_PX) | (below_px.max(axis=0) < -MARGIN_PX))
 
-    def _centres_px(self, is_lower: NDArray[np.bool_]) -> Float:
+    def centres_px(self, is_lower: NDArray[np.bool_]) -> Float:
+        """Return the centres (..., 2) of the upper or, where `is_lower` (..., 1), the lower view."""
         return np.where(is_lower, (1.5, 1.5), (1.5, 0.5)) * self.view_px - 0.5
 
 
