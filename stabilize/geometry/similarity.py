@@ -9,19 +9,24 @@ from __future__ import annotations
 import numpy as np
 from numpy.typing import NDArray
 
-from stabilize.core import Float
+from stabilize.core import Float, Float32
 
 Complex = NDArray[np.complex128]
 
 
-def to_complex(poses: Float) -> Complex:
+def to_complex(poses: Float | Float32) -> Complex:
     """Convert real similarities (a, b, x, y) of shape (n, 4) to complex (z, w) of shape (n, 2), usually as a view."""
     return np.ascontiguousarray(poses, dtype=np.float64).view(np.complex128)
 
 
-def complex_points(points: Float) -> Complex:
+def complex_points(points: Float | Float32) -> Complex:
     """Convert points (..., 2) to complex numbers x + iy (...), usually as a view."""
     return to_complex(points)[..., 0]
+
+
+def real_points(values: Complex) -> Float:
+    """Convert complex numbers x + iy (...) to points (..., 2), usually as a view."""
+    return np.ascontiguousarray(values, np.complex128)[..., None].view(np.float64)
 
 
 def to_real(poses: Complex) -> Float:

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import Literal, TypeVar
+from typing import Any, Literal, TypeVar
 
 import cv2
 import numpy as np
@@ -10,6 +10,7 @@ from numpy.lib.stride_tricks import sliding_window_view
 from numpy.typing import NDArray
 
 from stabilize.core import Float
+from stabilize.geometry.similarity import complex_points
 from stabilize.runtime import spool
 
 Signal = TypeVar("Signal", Float, NDArray[np.complex128])
@@ -27,8 +28,16 @@ def in_frames(seconds: float, interval_s: float) -> float:
     return min(seconds / interval_s, SIGMA_FRAMES_MAX)
 
 
-def gaussian_mean(signal: Float, sigma: float) -> Float:
-    """Smooth `signal` (n, ...) along its first axis with a Gaussian of `sigma` samples, repeating the end values."""
+def frame_count(seconds: float, interval_s: float) -> int:
+    """Return `in_frames` as a whole number, and at least 1."""
+    return max(round(in_frames(seconds, interval_s)), 1)
+
+
+def gaussian_mean(signal: Float, sigma: float, border: int = cv2.BORDER_REPLICATE) -> Float:
+    """Smooth `signal` (n, ...) along its first axis with a Gaussian of `sigma` samples.
+
+    `border` is OpenCV's mode of extending the ends. By default the end values are repeated.
+    """
     if not signal.size:
         return signal
     flat = np.ascontiguousarray(signal, np.float64).reshape(len(signal), -1)
@@ -36,18 +45,15 @@ def gaussian_mean(signal: Float, sigma: float) -> Float:
     sigma = max(sigma, 1e-3)
     if flat.shape[1] <= NARROW_COLUMNS_MAX:
         rows = np.ascontiguousarray(flat.T)
-        mean = cv2.GaussianBlur(rows, (length, 1), sigmaX=sigma, sigmaY=1, borderType=cv2.BORDER_REPLICATE).T.copy()
+        mean = cv2.GaussianBlur(rows, (length, 1), sigmaX=sigma, sigmaY=1, borderType=border).T.copy()
     else:
-        mean = cv2.GaussianBlur(flat, (1, length), sigmaX=1, sigmaY=sigma, borderType=cv2.BORDER_REPLICATE)
+        mean = cv2.GaussianBlur(flat, (1, length), sigmaX=1, sigmaY=sigma, borderType=border)
     return np.asarray(mean, np.float64).reshape(signal.shape)
 
 
 def mirrored_mean(signal: Float, sigma: float) -> Float:
-    """Smooth `signal` (n,) with a Gaussian of `sigma` samples, mirroring both ends. This filter is its own adjoint."""
-    if not signal.size:
-        return signal
-    size = 2 * round(KERNEL_SIGMAS * sigma) + 1, 1
-    return np.asarray(cv2.GaussianBlur(signal[None], size, sigma, borderType=cv2.BORDER_REFLECT)[0], np.float64)
+    """Like `gaussian_mean`, but mirror both ends. This filter is its own adjoint."""
+    return gaussian_mean(signal, sigma, cv2.BORDER_REFLECT)
 
 
 def local_mean(signal: Float, sigma: float, known: NDArray[np.bool_] | None = None) -> Float:
@@ -63,10 +69,15 @@ def local_mean(signal: Float, sigma: float, known: NDArray[np.bool_] | None = No
     return np.asarray(sums[:, :-1] / sums[:, -1:])
 
 
+def interpolate_columns(at: NDArray[Any], known_at: NDArray[Any], values: Float) -> Float:
+    """Interpolate `values` (m, k) linearly from the ascending positions (m,) to others (n,), repeating the ends."""
+    return np.column_stack([np.interp(at, known_at, column) for column in values.T])
+
+
 def interpolate_gaps(values: Float, known: NDArray[np.bool_]) -> Float:
     """Interpolate all n rows linearly from the `values` (m, k) of those that are `known` (n,), repeating the ends."""
     rows = np.arange(len(known))
-    return np.column_stack([np.interp(rows, rows[known], column) for column in values.T])
+    return interpolate_columns(rows, rows[known], values)
 
 
 def high_pass(path: Signal, sigma: float) -> Signal:
@@ -77,7 +88,7 @@ def high_pass(path: Signal, sigma: float) -> Signal:
     pad = int(KERNEL_SIGMAS * sigma) + 1 if len(path) > 1 else 0
     padded = np.pad(path, pad, mode="reflect", reflect_type="odd")
     columns = gaussian_mean(np.stack([padded.real, padded.imag], axis=1), sigma)
-    smooth = columns[:, 0] + 1j * columns[:, 1] if np.iscomplexobj(path) else columns[:, 0]
+    smooth = complex_points(columns) if np.iscomplexobj(path) else columns[:, 0]
     return np.asarray((padded - smooth)[pad : pad + len(path)], path.dtype)
 
 

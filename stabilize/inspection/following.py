@@ -9,6 +9,7 @@ from __future__ import annotations
 import numpy as np
 
 from stabilize.core import Float, Motion, StablePath
+from stabilize.geometry.similarity import real_points
 from stabilize.geometry.smoothing import gaussian_mean, in_frames, true_runs
 from stabilize.geometry.subject import displacement_at
 from stabilize.geometry.visual_motion import moved_points
@@ -27,7 +28,7 @@ def subject_weights(motion: Motion, path: StablePath) -> Float:
     is_seen = (subject.weight > 0) & motion.measured
     own_shift = displacement_at(subject.step, subject.centre[:-1])
     # The shifts of the subject and of the crop window in each pair, both relative to the scene.
-    subject_shift, window_shift = np.column_stack([own_shift.real, own_shift.imag]), np.zeros((len(is_seen), 2))
+    subject_shift, window_shift = real_points(own_shift), np.zeros((len(is_seen), 2))
     for run in true_runs(is_seen):
         for pairs in spool.chunks(run.stop, motion.mesh, start=run.start):
             _, window_centre = trace_to_source(path, slice(pairs.start, pairs.stop + 1), np.zeros((1, 2)))

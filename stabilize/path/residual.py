@@ -13,7 +13,7 @@ import numpy as np
 from stabilize.core import MATCH_PARTS, Float, Motion, PairStatus, StablePath
 from stabilize.geometry.frame_rate import rate_factor
 from stabilize.geometry.grid import cells_of, node_points, sample
-from stabilize.geometry.similarity import Complex, complex_points, nearest_similarity
+from stabilize.geometry.similarity import Complex, complex_points, nearest_similarity, real_points
 from stabilize.geometry.visual_motion import apply_homographies, mesh_nodes, moved_points
 from stabilize.path.similarity import SimilarityPath
 from stabilize.runtime import spool
@@ -138,7 +138,7 @@ def _steps(motion: Motion, pairs: slice, output: Float, source: Float) -> Comple
     nodes = mesh_nodes(motion)
     before = nearest_similarity(moved_points(motion, pairs, nodes), nodes)[0]
     left = _left(motion, pairs, output, source)
-    after = nearest_similarity(output + np.stack([left.real, left.imag], axis=-1), output)[0]
+    after = nearest_similarity(output + real_points(left), output)[0]
     return np.array([before, after])
 
 

@@ -5,8 +5,9 @@ from __future__ import annotations
 import numpy as np
 
 from stabilize.core import Timeline
-from stabilize.geometry.similarity import Complex
+from stabilize.geometry.similarity import Complex, real_points
 from stabilize.geometry.smoothing import (
+    frame_count,
     gaussian_mean,
     in_frames,
     running_maximum,
@@ -32,11 +33,11 @@ def between_whip_pans(shift: Complex, shot: slice, timeline: Timeline) -> list[s
     intervals = timeline.intervals[shot.start : shot.stop - 1].clip(min=0.5)
     velocity = shift / (intervals * interval_s)
     sigma_frames = in_frames(PAN_SIGMA_S, interval_s)
-    smooth_velocity = gaussian_mean(np.column_stack([velocity.real, velocity.imag]), sigma_frames)
+    smooth_velocity = gaussian_mean(real_points(velocity), sigma_frames)
     speed = np.linalg.norm(smooth_velocity, axis=1)
     hides_shake = stretch_maximum(speed, speed > SPEED_MIN) > PEAK_SPEED_MIN
     if not hides_shake.any():
         return [shot]
-    padding_frames = max(round(in_frames(WHIP_PAN_PADDING_S, interval_s)), 1)
+    padding_frames = frame_count(WHIP_PAN_PADDING_S, interval_s)
     is_outside = running_maximum(hides_shake.astype(np.float64), 2 * padding_frames + 1) == 0
     return [slice(shot.start + pairs.start, shot.start + pairs.stop + 1) for pairs in true_runs(is_outside)]

@@ -11,10 +11,12 @@ import numpy as np
 from numpy.typing import ArrayLike
 
 from stabilize import kernels
-from stabilize.core import Float, Float32
-from stabilize.geometry.similarity import Complex
+from stabilize.core import Float
+from stabilize.geometry.similarity import complex_points, real_points
 
 RIDGE = 1e-9  # added to the diagonal of the normal matrix, so that collinear points do not make it singular
+
+as_complex, as_points = complex_points, real_points  # their released names in this module
 
 
 def similarity(prev: Float, next_: Float, weight: Float) -> Float:
@@ -105,16 +107,6 @@ def errors(H: Float, prev: Float, next_: Float) -> Float:
 def robust_weight(distance: Float, scale: float) -> Float:
     """Return the Geman-McClure weight of each distance: 1 at zero, and a quarter at `scale`."""
     return np.asarray(1 / (1 + (distance / scale) ** 2) ** 2)
-
-
-def as_points(values: Complex) -> Float:
-    """Return complex numbers (k,) as points (k, 2)."""
-    return np.ascontiguousarray(values).view(np.float64).reshape(-1, 2)
-
-
-def as_complex(points: Float | Float32) -> Complex:
-    """Return points (k, 2) as complex numbers (k,)."""
-    return np.ascontiguousarray(points, np.float64).view(np.complex128)[:, 0]
 
 
 def median(values: ArrayLike) -> float:

@@ -17,7 +17,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from stabilize.core import Float, Motion, UInt8
-from stabilize.geometry.smoothing import true_runs
+from stabilize.geometry.smoothing import interpolate_columns, true_runs
 from stabilize.motion.fitting.models import transfer
 from stabilize.motion.layers.focus_parameters import FOCUS_PARAMETERS, FocusParameters
 from stabilize.motion.layers.saliency import moving_pixels, person_pixels, salient_regions
@@ -208,14 +208,10 @@ def _is_worth_following(track: Float, motion: Motion, parameters: FocusParameter
 def _between(boxes: Float, frames: NDArray[np.intp], H_next_prev: Float) -> Float:
     """Interpolate boxes (k, 4) for every frame from the first of `frames` (k,) to the last, with the camera's shake."""
     every = np.arange(frames[0], frames[-1] + 1)
-
-    def interpolated(values: Float) -> Float:
-        return np.column_stack([np.interp(every, frames, column) for column in values.T])
-
-    result = interpolated(boxes)
+    result = interpolate_columns(every, frames, boxes)
     shift = [transfer(H, at) - at for H, at in zip(H_next_prev[every[:-1]], result[:-1, :2], strict=True)]
     way = np.cumsum([np.zeros(2), *shift], axis=0)
-    result[:, :2] += way - interpolated(way[frames - frames[0]])
+    result[:, :2] += way - interpolate_columns(every, frames, way[frames - frames[0]])
     return result
 
 

@@ -21,10 +21,17 @@ from numpy.typing import NDArray
 from stabilize import kernels
 from stabilize.core import Float, Float32, PairMotion, PairStatus, Subject, Timeline, UInt8
 from stabilize.geometry.grid import cells_of, sample
-from stabilize.geometry.smoothing import gaussian_mean, in_frames, running_maximum, stretch_maximum
+from stabilize.geometry.smoothing import (
+    gaussian_mean,
+    in_frames,
+    interpolate_columns,
+    running_maximum,
+    running_sum,
+    stretch_maximum,
+)
 from stabilize.geometry.subject import displacement_at
 from stabilize.motion.fitting.mesh import mesh_shape
-from stabilize.motion.fitting.models import errors, packed, robust_weight, similarity, weighted_median
+from stabilize.motion.fitting.models import as_points, errors, packed, robust_weight, similarity, weighted_median
 from stabilize.motion.layers.candidate import Candidate, Sighting
 from stabilize.motion.observation import NOTHING, FrameMotion, PairMatches, SubjectObservation
 from stabilize.motion.parameters import PARAMETERS, MotionParameters
@@ -203,7 +210,7 @@ def subject_of(
     share, centre = np.zeros(frames), np.zeros((frames, 2))
     lead = round(in_frames(thresholds.detection_delay_s, timeline.interval_s)) + 1
     for shot in shots:
-        one = followed[shot.start : max(shot.stop - 1, shot.start)]
+        one = followed[shot.start : shot.stop - 1]
         if not (one["confirmed"] & (one["share"] > 0)).any():
             continue
         is_subject = stretch_maximum(one["confirmed"].astype(np.float64), one["share"] > 0)
@@ -211,8 +218,7 @@ def subject_of(
         found = is_subject * one["share"] * _ramp(one["share"], thresholds.area_range)
         sooner = running_maximum(np.append(found[:1], found), lead, before=0)
         share[shot] = gaussian_mean(sooner, in_frames(thresholds.fade_s, timeline.interval_s)).clip(0, 1)
-        for axis in (0, 1):
-            centre[shot, axis] = np.interp(np.arange(len(sooner)), known + 1, one["centre"][known, axis])
+        centre[shot] = interpolate_columns(np.arange(len(sooner)), known + 1, one["centre"][known])
     if not share.any():
         return None
     weight = followed["weight"] * (np.minimum(share[1:], share[:-1]) > 0)
@@ -240,8 +246,7 @@ def subject_as_seen(followed: NDArray[np.void], covers: UInt8) -> Subject | None
 def _way(subject: Subject, shot: slice) -> Float:
     """How far (n, 2) its middle has moved since the first frame of a shot, units."""
     pairs = slice(shot.start, shot.stop - 1)
-    moved = np.append(0, np.cumsum(displacement_at(subject.step[pairs], subject.centre[pairs])))
-    return np.column_stack([moved.real, moved.imag])
+    return as_points(running_sum(displacement_at(subject.step[pairs], subject.centre[pairs])))
 
 
 def _outline(cover: UInt8, of_pairs: UInt8, way_cells: Float, lead: int, parameters: MotionParameters) -> None:

@@ -19,7 +19,7 @@ def squared_shake(velocity: Float, interval_s: float, parameters: ObjectiveParam
     """Return the squared speed (n,) of the oscillation and the jolts in the velocities (n-1, k) between n frames."""
     brief_frames = in_frames(parameters.short_sigma_s, interval_s)
     # Vibration is filtered out, because it varies the velocity most but needs the least correction.
-    smoothed = np.column_stack([mirrored_mean(axis, 2 * brief_frames) for axis in velocity.T])
+    smoothed = mirrored_mean(velocity, 2 * brief_frames)
     oscillation = excess_variation(smoothed, ceil(in_frames(parameters.shake_radius_s, interval_s)))
     # A median removes a brief peak. It also flattens the top of a deliberate move, but by less than what it leaves.
     lasting = np.column_stack([running_median(axis, 2 * ceil(brief_frames) + 1, "symmetric") for axis in velocity.T])

@@ -8,7 +8,7 @@ from itertools import pairwise
 import numpy as np
 
 from stabilize.core import Float, Float32
-from stabilize.geometry.smoothing import in_frames
+from stabilize.geometry.smoothing import frame_count, in_frames
 from stabilize.path.crop_solver.parameters import TransitionParameters
 from stabilize.path.parameters import DEFAULT_PARAMETERS, PathParameters
 from stabilize.path.similarity import SimilarityPath
@@ -35,7 +35,7 @@ def join_transitions(
     path = _with_same_zoom(path, transition) if same_zoom and path.border == "crop" else path
     pose, wobble = path.crop_pose.copy(), spool.resized(path.camera.wobble, len(path.crop_pose))
     times_s = parameters.transitions.hold_max_s, parameters.transitions.fade_s
-    hold_max, length = (max(round(in_frames(time_s, path.timeline.interval_s)), 1) for time_s in times_s)
+    hold_max, length = (frame_count(time_s, path.timeline.interval_s) for time_s in times_s)
     for first, second in pairwise(path.shots):
         if not transition[first.stop - 1]:
             continue

@@ -12,7 +12,7 @@ import numpy as np
 
 from stabilize.core import Float
 from stabilize.geometry.crop import half_size, half_span, margins, output_span
-from stabilize.geometry.similarity import Complex, to_real
+from stabilize.geometry.similarity import Complex, real_points, to_real
 from stabilize.geometry.smoothing import running_sum
 from stabilize.path.crop_solver.constraints import SAFETY_UNITS
 from stabilize.path.crop_solver.corridor import leaves_corridor
@@ -75,7 +75,7 @@ def largest_still_view(
     origin = turn * running_sum(steps[:, 1] / turn[1:])  # where the first frame's centre is
     shape = turn / np.abs(turn) ** (not follows_zoom) * np.exp(-0.5j * (log_turn.imag.max() + log_turn.imag.min()))
     shape = shape if follows_roll else np.abs(shape)
-    half = np.tile(half_size(np.column_stack([shape.real, shape.imag]), span), 2)
+    half = np.tile(half_size(real_points(shape), span), 2)
     centre, scale, free = origin, 0.0, room
     for _ in range(CENTRINGS):
         right, down, left, up = (free - scale * half).min(axis=0)

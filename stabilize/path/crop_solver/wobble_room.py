@@ -9,7 +9,7 @@ import numpy as np
 
 from stabilize.core import CameraPath, Float
 from stabilize.geometry.crop import half_span, output_span
-from stabilize.geometry.smoothing import KERNEL_SIGMAS, gaussian_mean, in_frames, running_maximum
+from stabilize.geometry.smoothing import KERNEL_SIGMAS, frame_count, gaussian_mean, running_maximum
 from stabilize.geometry.warp import window_margin
 from stabilize.path.crop_solver.constraints import SAFETY_UNITS
 from stabilize.runtime import spool
@@ -28,7 +28,7 @@ def within_crop_limit(camera: CameraPath, config: PathConfig, fade_s: float) -> 
     if not excess.any():
         return camera
     logger.info("the wobble of %d frames exceeds the crop limit, and is corrected only in part", (excess > 0).sum())
-    radius = max(round(in_frames(fade_s, camera.timeline.interval_s)), 1)
+    radius = frame_count(fade_s, camera.timeline.interval_s)
     for shot in camera.shots:  # The filter ends within the radius, so it lowers no frame's value.
         excess[shot] = gaussian_mean(running_maximum(excess[shot], 2 * radius + 1), radius / KERNEL_SIGMAS)
     wobble = spool.resized(camera.wobble, len(camera.wobble))

@@ -19,7 +19,8 @@ from stabilize.core import CameraPath, Float
 from stabilize.geometry.crop import half_span, place
 from stabilize.geometry.grid import node_points, sample
 from stabilize.geometry.lens_correction import correct_lens
-from stabilize.geometry.rotation import CameraRotation, UnitLens, rotate_rays
+from stabilize.geometry.rotation import CameraRotation, UnitLens, pair_rotations, rotate_rays
+from stabilize.geometry.smoothing import interpolate_columns
 from stabilize.geometry.visual_rotation import chain_rotations
 from stabilize.path.learned.dvs_compat import STEP_S
 from stabilize.path.rotation.solver import CHUNK_FRAMES, SAFETY_UNITS
@@ -87,8 +88,8 @@ def _at_steps(steps_s: Float, time_s: Float, used: Float, skipped: Float) -> tup
 
     `skipped` (n, limits) is what each frame needs because its pose is off the line between the steps around it.
     """
-    at_steps = np.column_stack([np.interp(steps_s, time_s, limit) for limit in used.T])
-    between = np.column_stack([np.interp(time_s, steps_s, limit) for limit in at_steps.T])
+    at_steps = interpolate_columns(steps_s, time_s, used)
+    between = interpolate_columns(time_s, steps_s, at_steps)
     peaks = np.zeros_like(at_steps)
     np.maximum.at(peaks, np.searchsorted(steps_s, time_s), used + skipped - between)
     return at_steps, peaks
@@ -133,15 +134,15 @@ def residual_flow(camera: CameraPath, rotation: CameraRotation, frames: slice) -
     found = np.empty((frames.stop - frames.start - 1, 3))
     for part in spool.chunks(len(found), camera.wobble, size=CHUNK_FRAMES):
         this, following = (slice(frames.start + part.start + i, frames.start + part.stop + i) for i in (0, 1))
-        before, after = (Rotation.from_rotvec(rotation.orientation[one]) for one in (this, following))
-        start = rotation.project(this, np.broadcast_to(rays, (len(before), *rays.shape)))
-        expected = rotation.project(following, rotate_rays((after.inv() * before).as_rotvec()[:, None], rays))
+        rotvec = pair_rotations(rotation.orientation[this.start : following.stop]).as_rotvec()
+        start = rotation.project(this, np.broadcast_to(rays, (len(rotvec), *rays.shape)))
+        expected = rotation.project(following, rotate_rays(rotvec[:, None], rays))
         rectified = start = np.nan_to_num(start)
         for _ in range(2):
             rectified = start - sample(camera.wobble[this], rectified, extent)
         moved = place(rectified, camera.step[this])
         measured = moved + sample(camera.wobble[following], moved, extent)
-        found[part] = np.nan_to_num(expected - measured).reshape(len(before), -1) @ to_rotation.T
+        found[part] = np.nan_to_num(expected - measured).reshape(len(rotvec), -1) @ to_rotation.T
     return found
 
 

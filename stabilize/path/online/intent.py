@@ -11,7 +11,7 @@ from dataclasses import dataclass
 import numpy as np
 
 from stabilize.core import Float
-from stabilize.geometry.smoothing import in_frames
+from stabilize.geometry.smoothing import frame_count, in_frames
 from stabilize.path.online.parameters import IntentParameters, OnlineParameters
 from stabilize.path.online.window import SCALE
 from stabilize.path.online.zoom import recent_sway
@@ -38,7 +38,7 @@ def estimate_intent(velocity: Float, interval_s: float, *, parameters: OnlinePar
     if velocity.shape[1] < 2:
         return Intent(np.zeros(3), np.zeros(3), 0.0, 0.0, np.zeros(3))
     intent = parameters.intent
-    recent = velocity[:, -max(_frames(intent.window_s, interval_s), 4) :]
+    recent = velocity[:, -max(frame_count(intent.window_s, interval_s), 4) :]
     shake = _shake_speed(recent[:SCALE], interval_s, parameters)
     trend, straightness = _trend(recent, interval_s, intent)
     stopped = _stopped(velocity, shake, interval_s, intent)  # the window still contains a pan long after its end
@@ -73,7 +73,7 @@ def _stopped(velocity: Float, shake: Float, interval_s: float, parameters: Inten
 
 def _jolt(velocity: Float, interval_s: float, parameters: IntentParameters) -> Float:
     """Return the range (k,) of the latest positions around a parabola, which any eased move fits for a short time."""
-    position = np.cumsum(velocity[:, -max(_frames(parameters.jolt_s, interval_s), 3) - 1 :], axis=1).T * interval_s
+    position = np.cumsum(velocity[:, -max(frame_count(parameters.jolt_s, interval_s), 3) - 1 :], axis=1).T * interval_s
     powers = np.vander(np.linspace(-1, 1, len(position)), 3)
     size = np.ptp(position - powers @ np.linalg.lstsq(powers, position, rcond=None)[0], axis=0)
     return np.asarray(size * np.interp(np.linalg.norm(size), parameters.jolt_units, (0, 1)))
@@ -84,8 +84,8 @@ def _shake_speed(velocity: Float, interval_s: float, parameters: OnlineParameter
     intent = parameters.intent
     sway = np.sqrt(np.mean(recent_sway(velocity, interval_s, parameters=parameters.zoom) ** 2, axis=1))
     evidence = intent.oscillation_s * _oscillation(velocity, interval_s, intent)
-    if velocity.shape[1] < _frames(intent.window_s, interval_s):
-        opening = velocity[:, : _frames(parameters.zoom.opening_s, interval_s)]
+    if velocity.shape[1] < frame_count(intent.window_s, interval_s):
+        opening = velocity[:, : frame_count(parameters.zoom.opening_s, interval_s)]
         deviation = np.median(np.abs(opening - np.median(opening, axis=1, keepdims=True)), axis=1)
         evidence = np.maximum(evidence, intent.opening_gain * deviation)
     return np.asarray(np.minimum(sway, np.maximum(evidence - intent.noise_speed, 0)))
@@ -116,7 +116,3 @@ def _trend(velocity: Float, interval_s: float, parameters: IntentParameters) -> 
     slope = position @ time_s / (time_s @ time_s)
     residual = (position - np.outer(slope, time_s)).std(axis=1) + parameters.noise_units
     return slope, np.abs(slope) * duration_s / residual * min(duration_s / parameters.window_s, 1)
-
-
-def _frames(seconds: float, interval_s: float) -> int:
-    return max(round(in_frames(seconds, interval_s)), 1)

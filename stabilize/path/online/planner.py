@@ -14,7 +14,7 @@ import numpy as np
 
 from stabilize.core import Float, Float16
 from stabilize.geometry.crop import half_span
-from stabilize.geometry.similarity import to_complex
+from stabilize.geometry.similarity import real_points, to_complex
 from stabilize.geometry.subject import displacement_at
 from stabilize.path.crop_solver.inputs import apply_strength, stored_strength
 from stabilize.path.online.controller import AxisProblem, plan_axis
@@ -126,7 +126,7 @@ class Planner:
         if position > 1:
             later_s = np.arange(1, len(step) - first + 1) * camera.timeline.interval_s
             revision = (self._followed - followed[first - 1]) * np.exp(-later_s / self._online.control.revision_s)
-            step[first:, 2:] += np.column_stack([revision.real, revision.imag])
+            step[first:, 2:] += real_points(revision)
         if position:
             self._followed = complex(*(step - camera.step)[first, 2:])
         return step[first:]

@@ -15,8 +15,15 @@ from numpy.typing import NDArray
 
 from stabilize.core import CameraPath, Float, FrameGeometry
 from stabilize.geometry.crop import half_span, output_span
-from stabilize.geometry.similarity import complex_points, to_complex
-from stabilize.geometry.smoothing import gaussian_mean, in_frames, local_mean, running_maximum, running_sum
+from stabilize.geometry.similarity import complex_points, real_points, to_complex
+from stabilize.geometry.smoothing import (
+    gaussian_mean,
+    in_frames,
+    interpolate_gaps,
+    local_mean,
+    running_maximum,
+    running_sum,
+)
 from stabilize.geometry.subject import displacement_at
 from stabilize.geometry.warp import Margin
 from stabilize.notes.path import (
@@ -128,13 +135,13 @@ def _target(camera: CameraPath, shot: slice, parameters: FramingParameters) -> _
         focus = camera.focus[shot][has_focus]
         body[has_focus] = head[has_focus] = focus[:, :2]
         half[has_focus] = np.minimum(focus[:, 2:] + parameters.focus_padding, parameters.focus_half_size_max)
-        for column in (*body.T, *head.T, *half.T):
-            column[:] = np.interp(np.arange(len(seen)), np.flatnonzero(seen), column[seen])
+        for points in boxes:
+            points[:] = interpolate_gaps(points[seen], seen)
         # It has no tracked motion. It shakes with the background, and its own motion is taken to be smooth.
-        carried = displacement_at(camera.step[pairs], head[:-1]).view(np.float64).reshape(-1, 2)
+        carried = real_points(displacement_at(camera.step[pairs], head[:-1]))
         own = local_mean(np.diff(head, axis=0) - carried, in_frames(parameters.focus_velocity_sigma_s, interval_s))
         moved = np.where(has_focus[1:] & has_focus[:-1], complex_points(carried + own), moved)
-    way = running_sum(moved).view(np.float64).reshape(-1, 2)
+    way = real_points(running_sum(moved))
     # Its motion is precise from frame to frame, its silhouette only on average.
     head = way + gaussian_mean(head - way, in_frames(parameters.position_sigma_s, interval_s))
     held = np.maximum(
@@ -188,8 +195,7 @@ def _without_jerks(position: Float, step: Float, interval_s: float, parameters: 
     against = np.diff(at) - displacement_at(step, position[:-1])
     limit = allowed_acceleration(to_complex(step)[:, 1], interval_s, parameters=parameters.acceleration_limit)
     limited = limit_acceleration(against, limit, parameters=parameters.acceleration_limit)
-    at = at + running_sum(limited - against)
-    return np.column_stack([at.real, at.imag])
+    return real_points(at + running_sum(limited - against))
 
 
 def within_reach(

@@ -9,6 +9,7 @@ import cv2
 import numpy as np
 
 from stabilize.core import Float, FrameGeometry, Subject, UInt8
+from stabilize.geometry.smoothing import interpolate_gaps
 from stabilize.path.prepare.parameters import HeadParameters
 from stabilize.runtime import spool
 
@@ -30,13 +31,13 @@ def head_boxes(
             for frame in part.start + np.flatnonzero((share[part] > 0) & cover[part].any(axis=(1, 2))):
                 chosen = _one_silhouette(np.rot90(cover[frame], -turns), chosen, parameters)
                 boxes[frame] = _upright_head(chosen, parameters)
-    known = np.flatnonzero(np.isfinite(boxes[:, 0]))
-    if not len(known):
+    known = np.isfinite(boxes[:, 0])
+    if not known.any():
         return subject.centre[shot], np.full((frames, 2), parameters.default_half_size)
     extent = geometry.half_extent[::-1] if turns % 2 else geometry.half_extent
     stored = ((boxes[known] * np.tile(extent, 2)).view(np.complex128) * (-1j) ** turns).view(np.float64)
     stored[:, :2] -= subject.centre[shot][known]
-    boxes = np.column_stack([np.interp(np.arange(frames), known, column) for column in stored.T])
+    boxes = interpolate_gaps(stored, known)
     return subject.centre[shot] + boxes[:, :2], np.abs(boxes[:, 2:])
 
 

@@ -13,7 +13,7 @@ from dataclasses import replace
 import numpy as np
 
 from stabilize.core import CameraPath, Float, FrameGeometry, Subject
-from stabilize.geometry.similarity import Complex, complex_points, to_complex, to_real
+from stabilize.geometry.similarity import Complex, complex_points, real_points, to_complex, to_real
 from stabilize.geometry.smoothing import high_pass, in_frames, local_mean, running_maximum, running_sum, smoothstep
 from stabilize.geometry.subject import displacement_at
 from stabilize.path.prepare.acceleration_limit import allowed_acceleration, limit_acceleration
@@ -155,7 +155,7 @@ def _bands(shift: Complex, interval_s: float, parameters: SubjectParameters) -> 
 
     The steady drift is in none of them. It is not shake, and a changing weight would turn it into some.
     """
-    columns = np.column_stack([shift.real, shift.imag])
+    columns = real_points(shift)
     smoothed = [
         complex_points(local_mean(columns, in_frames(sigma_s, interval_s))) for sigma_s in parameters.band_sigmas_s
     ]

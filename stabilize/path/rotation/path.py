@@ -11,7 +11,7 @@ from stabilize.core import Float, FrameGeometry, Timeline, WarpField
 from stabilize.core.checks import check_array, check_shots
 from stabilize.geometry.crop import edge_crop, edge_middles
 from stabilize.geometry.lens_correction import LensCorrection
-from stabilize.geometry.rotation import ROTVEC_RAD_MAX, CameraRotation, rotate_rays
+from stabilize.geometry.rotation import ROTVEC_RAD_MAX, CameraRotation, pair_rotations, rotate_rays
 from stabilize.geometry.similarity import Complex
 from stabilize.geometry.warp import finite_points, output_nodes, warp_field
 from stabilize.path.neighbours import frames_around
@@ -122,8 +122,7 @@ class RotationPath:
 
 def centre_steps(orientation: Float, focal: float) -> Float:
     """Return the similarities (n-1, 4) by which distant points move at the centre of the frame."""
-    R = Rotation.from_rotvec(orientation)
-    relative = R[1:].inv() * R[:-1]
+    relative = pair_rotations(orientation)
     ahead = relative.apply([0.0, 0.0, 1.0])
     shift = focal * ahead[:, :2] / np.maximum(ahead[:, 2:], AHEAD_MIN)
     roll = relative.as_rotvec()[:, 2]

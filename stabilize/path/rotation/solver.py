@@ -260,7 +260,7 @@ def _zoom(shot: _Shot, virtual: Rotation, config: PathConfig) -> Float:
         same = np.full_like(need, need.max())
         return same if (shot.outside(virtual, same) <= 0).all() else np.maximum(same, shot.zoom_limit)
     for _ in range(ROUNDS_MAX):
-        zoom = np.minimum(_smooth_above(need, shot.zoom_fade_frames), shot.zoom_limit)
+        zoom = np.minimum(-smooth_below(-need, shot.zoom_fade_frames), shot.zoom_limit)
         outside = shot.outside(virtual, zoom) > 0
         if not outside.any():
             return zoom
@@ -280,12 +280,6 @@ def _bisect(fits: Callable[[Float], NDArray[np.bool_]], good: Float, target: Flo
 
 def smooth_below(values: Float, radius: int) -> Float:
     """Return a smooth curve that is nowhere above the values (n,)."""
-    return -_smooth_above(-values, radius)
-
-
-def _smooth_above(values: Float, radius: int) -> Float:
-    """Return a smooth curve that is nowhere below the values (n,)."""
     bell = np.hanning(2 * radius + 3)[1:-1]
-    return np.asarray(
-        np.convolve(np.pad(running_maximum(values, 2 * radius + 1), radius, "edge"), bell / bell.sum(), "valid")
-    )
+    lowest = -running_maximum(-values, 2 * radius + 1)
+    return np.asarray(np.convolve(np.pad(lowest, radius, "edge"), bell / bell.sum(), "valid"))

@@ -17,6 +17,7 @@ from stabilize.fusion.depth.parameters import (
 from stabilize.fusion.depth.structure.model import Window, rotation_matrices, rotation_vectors
 from stabilize.fusion.depth.structure.tracks import Tracks
 from stabilize.geometry.rotation import CameraRotation, interpolate_lines, rotate_rays
+from stabilize.geometry.smoothing import true_runs
 from stabilize.runtime import spool
 
 RAY_Z_MIN = 0.35  # rays more than 70 degrees off the axis are too distorted in a pinhole image
@@ -41,15 +42,14 @@ class Observations:
     def spans(self) -> list[slice]:
         """Return the pairs of each window, in order. Windows overlap, except where the tracks are interrupted."""
         parameters, track = self.parameters.windows, self.tracks.track
-        # Whether each pair has enough matches. The padding gives every run of such pairs a start and an end.
-        connected = np.zeros(len(track) + 2, bool)
+        connected = np.zeros(len(track), bool)  # whether each pair has enough matches
         for part in spool.chunks(len(track), track):
-            connected[1:-1][part] = np.count_nonzero(track[part] >= 0, axis=1) >= parameters.matches_min
+            connected[part] = np.count_nonzero(track[part] >= 0, axis=1) >= parameters.matches_min
         longest = int(np.clip(round(parameters.duration_s / self.interval_s), *parameters.pairs_range))
         overlap, spans = round(parameters.overlap * longest), []
-        for start, stop in np.flatnonzero(np.diff(connected)).reshape(-1, 2).tolist():
-            count = max(ceil((stop - start - overlap) / (longest - overlap)), 1)
-            edges = np.linspace(start, stop - overlap, count + 1).round().astype(int).tolist()
+        for run in true_runs(connected):
+            count = max(ceil((run.stop - run.start - overlap) / (longest - overlap)), 1)
+            edges = np.linspace(run.start, run.stop - overlap, count + 1).round().astype(int).tolist()
             spans += [slice(edges[i], edges[i + 1] + overlap) for i in range(count)]
         return spans
 
