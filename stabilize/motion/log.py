@@ -1,6 +1,6 @@
 """Log the decisions of motion estimation: a summary of the video at INFO, and each frame pair at DEBUG.
 
-Both are written from final results instead of inside the camera fit, which may run in another process.
+Both are written from final results instead of inside the camera fit, whose motion later stages still change.
 """
 
 from __future__ import annotations
@@ -101,7 +101,7 @@ def _log_subject(motion: Motion) -> None:
 
 def _format_times(is_selected: NDArray[np.bool_], time_s: Float) -> str:
     """Return the times of the selected frames as text, such as "0.50 s, 1.20-1.80 s"."""
-    runs = list(true_runs(is_selected))
+    runs = true_runs(is_selected)
     texts = []
     for run in runs[:LISTED_TIMES_MAX]:
         first_s, last_s = time_s[run.start], time_s[run.stop - 1]

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Sequence
-from dataclasses import replace
 from fractions import Fraction
 from typing import Any
 
@@ -16,7 +15,7 @@ from stabilize.errors import MotionError
 from stabilize.motion.fitting.mesh import mesh_shape
 from stabilize.motion.layers.subject import subject_as_seen, subject_of
 from stabilize.motion.log import log_summary
-from stabilize.motion.observation import FrameMotion
+from stabilize.motion.observation import FrameMotion, SubjectObservation
 from stabilize.motion.parameters import PARAMETERS, MotionParameters
 from stabilize.runtime import spool
 
@@ -71,9 +70,9 @@ class Records:
         self._pts: list[int] = []
         self._sharpness: list[float] = []
         self._pairs = np.zeros(spool.CHUNK_FRAMES, PAIR)
-        self._mesh = _Rows((*mesh_shape(geometry.half_extent), 2), np.float16, spool.CHUNK_FRAMES)
-        self._cover = _Rows(_cells(geometry), np.uint8, spool.CHUNK_FRAMES)
-        self._match_residual = _Rows((*MATCH_PARTS, 2), np.float16, spool.CHUNK_FRAMES)
+        self._mesh = _Rows((*mesh_shape(geometry.half_extent), 2), np.float16)
+        self._cover = _Rows(_cells(geometry), np.uint8)
+        self._match_residual = _Rows((*MATCH_PARTS, 2), np.float16)
         self._matches = _Rows((), MATCH, MATCH_ROWS)
 
     def __len__(self) -> int:
@@ -90,7 +89,7 @@ class Records:
             self._pairs.resize(2 * pair, refcheck=False)  # in place: memory that is not yet used costs nothing
         self._pairs[pair] = pair_row(frame)
         for earlier, followed in zip(range(pair, -1, -1), frame.followed.backwards, strict=False):
-            self._pairs["followed"][earlier] = _followed_row(replace(frame, followed=followed))
+            self._pairs["followed"][earlier] = _followed_row(followed)
         self._mesh.add(motion.mesh[None])
         self._cover.add(_covers([frame], self._geometry))
         self._match_residual.add((NO_MATCHES if frame.match_residual is None else frame.match_residual)[None])
@@ -115,11 +114,11 @@ class Records:
                 self._geometry.half_extent,
                 parameters=self._parameters,
             )
+        pair_fields = "H_next_prev", "status", "model", "coverage", "residual", *PAIR_FRACTIONS
         return Motion(
             timeline=timeline,
             geometry=self._geometry,
-            **{name: pairs[name] for name in ("H_next_prev", "status", "model", "coverage", "residual")},
-            **{name: pairs[name] for name in PAIR_FRACTIONS},
+            **{name: pairs[name] for name in pair_fields},
             mesh=self._mesh.array,
             match_residual=self._match_residual.array,
             sharpness=np.array(self._sharpness, np.float32),
@@ -159,7 +158,7 @@ def subject_among(
     parameters: MotionParameters = PARAMETERS,
 ) -> Subject | None:
     """What is followed through some frames of one shot."""
-    followed = np.array([_followed_row(frame) for frame in frames[1:]], FOLLOWED)
+    followed = np.array([_followed_row(frame.followed) for frame in frames[1:]], FOLLOWED)
     return subject_of(
         followed,
         _covers(frames[1:], geometry),
@@ -184,8 +183,8 @@ def _covers(frames: Sequence[FrameMotion], geometry: FrameGeometry) -> UInt8:
     return covers
 
 
-def _followed_row(frame: FrameMotion) -> tuple[Any, ...]:
-    return tuple(getattr(frame.followed, name) for name in FOLLOWED.names or ())
+def _followed_row(followed: SubjectObservation) -> tuple[Any, ...]:
+    return tuple(getattr(followed, name) for name in FOLLOWED.names or ())
 
 
 def _timeline(pts: list[int], time_base: Fraction) -> Timeline:
@@ -204,7 +203,7 @@ def pair_row(frame: FrameMotion) -> tuple[Any, ...]:
     fit = motion.status, motion.model, motion.coverage, motion.residual, motion.H_next_prev
     return (
         *fit,
-        _followed_row(frame),
+        _followed_row(frame.followed),
         frame.texture,
         frame.overlay,
         min(motion.error, 1),
@@ -228,7 +227,7 @@ def match_rows(pair: int, frame: FrameMotion) -> NDArray[np.void]:
 class _Rows:
     """A spooled array that grows along its first axis."""
 
-    def __init__(self, shape: tuple[int, ...], dtype: DTypeLike, chunk: int) -> None:
+    def __init__(self, shape: tuple[int, ...], dtype: DTypeLike, chunk: int = spool.CHUNK_FRAMES) -> None:
         self._rows = spool.zeros((chunk, *shape), dtype)
         self._count, self._chunk = 0, chunk
 

@@ -11,8 +11,8 @@ from collections.abc import Iterable
 import cv2
 import numpy as np
 
-from stabilize.core import Float, Float32, UInt8
-from stabilize.geometry.flow import dense_flow
+from stabilize.core import Float, Float32, FrameGeometry, UInt8
+from stabilize.geometry.flow import dense_flow, warp_by_flow
 from stabilize.motion.layers.focus_parameters import FOCUS_PARAMETERS, FocusParameters
 from stabilize.nets.person_segmentation import PeopleNet
 
@@ -33,8 +33,7 @@ def moving_pixels(
 def _moving_against(gray: UInt8, other: UInt8, H_other_gray: Float, parameters: FocusParameters) -> Float32:
     thresholds = parameters.saliency
     height, width = gray.shape
-    scale = max(height, width) / 2
-    T_px_unit = np.array([[scale, 0, (width - 1) / 2], [0, scale, (height - 1) / 2], [0, 0, 1]])
+    T_px_unit = FrameGeometry(width, height).T_px_unit
     H_px = T_px_unit @ H_other_gray @ np.linalg.inv(T_px_unit)
     flags = cv2.WARP_INVERSE_MAP | cv2.INTER_LINEAR
     aligned = gray.copy()  # what has left the frame seems not to move
@@ -57,12 +56,9 @@ def _length(flow: Float32) -> Float32:
 
 def _mismatch(gray: UInt8, other: UInt8, flow: Float32, parameters: FocusParameters) -> Float32:
     """Return the local mean difference (h, w) between two images along a flow, in gray levels."""
-    thresholds = parameters.saliency
-    y, x = np.indices(gray.shape, np.float32)
-    moved = cv2.remap(other, x + flow[..., 0], y + flow[..., 1], cv2.INTER_LINEAR, borderMode=cv2.BORDER_REPLICATE)
-    return np.asarray(
-        cv2.blur(cv2.absdiff(moved, gray).astype(np.float32), (thresholds.window_px, thresholds.window_px)), np.float32
-    )
+    side_px = parameters.saliency.window_px
+    difference = cv2.absdiff(warp_by_flow(other, flow), gray)
+    return np.asarray(cv2.blur(difference.astype(np.float32), (side_px, side_px)), np.float32)
 
 
 def person_pixels(

@@ -13,6 +13,7 @@ import numpy as np
 
 from stabilize.core import Float, FrameGeometry, Motion, PairMotion, PairStatus, UInt8
 from stabilize.errors import UsageError
+from stabilize.geometry.smoothing import true_runs
 from stabilize.motion.objects.box_track import BoxTrack, Fix
 from stabilize.motion.objects.frame_stack import FrameStack
 from stabilize.motion.observation import NOTHING, SubjectObservation
@@ -50,8 +51,7 @@ class ObjectTracker:
     def push(self, gray: UInt8, time_s: float, motion: PairMotion | None = None) -> SubjectObservation:
         """The object in the next frame, of any size, at a time since the first; `motion` is the camera's into it."""
         interval_s, self._time_s = time_s - self._time_s, time_s
-        scale, (x, y) = max(gray.shape) / 2, (np.array(gray.shape[::-1]) - 1) / 2
-        self._T_px_unit = np.array([[scale, 0, x], [0, scale, y], [0, 0, 1]])
+        self._T_px_unit = FrameGeometry(gray.shape[1], gray.shape[0]).T_px_unit
         H_next_prev = None
         if motion is not None and motion.measured:
             H_next_prev = self._T_px_unit @ motion.H_next_prev @ np.linalg.inv(self._T_px_unit)
@@ -134,10 +134,10 @@ def lost_notes(motion: Motion, point: SubjectPoint, backwards: bool = True) -> t
     shot = next(shot for shot in motion.shots if chosen < shot.stop)
     shot = shot if backwards else slice(chosen, shot.stop)
     times, notes = time_s[shot], []
-    is_doubtful = np.concatenate([[False], subject.weight[shot.start : shot.stop - 1] == 0, [False]])
-    gaps = [gap for gap in times[np.flatnonzero(np.diff(is_doubtful))].reshape(-1, 2) if gap[1] - gap[0] > REPORTED_S]
+    doubtful = true_runs(subject.weight[shot.start : shot.stop - 1] == 0)
+    gaps = [(times[run.start], times[run.stop]) for run in doubtful if times[run.stop] - times[run.start] > REPORTED_S]
     if gaps:
-        notes.append(subject_lost([(start, end) for start, end in gaps]))
+        notes.append(subject_lost(gaps))
     if len(motion.shots) > 1:
         notes.append(subject_in_one_shot(times[0], times[-1]))
     return tuple(notes)

@@ -45,8 +45,7 @@ def network(name: str, reduction: int = 1, *, downloads: bool = True) -> MotionS
 
         for part in parts_of(name):
             provide_weights(part)
-        estimator = FlowEstimator(name, device)
-        return lambda pairs: [_field(estimator, pair, reduction) for pair in pairs]
+        return _follower(FlowEstimator(name, device), reduction)
 
     return MotionSource(open_on, Needs("gray" if name in GREYSCALE_NETWORKS else "rgb"), check)
 
@@ -65,8 +64,7 @@ def checkpoint_network(file: Path) -> MotionSource:
         from stabilize.nets.network_file import load_network_file
 
         _, loaded = load_network_file(file, NETWORKS)
-        estimator = FlowEstimator(loaded, device)
-        return lambda pairs: [_field(estimator, pair, 1) for pair in pairs]
+        return _follower(FlowEstimator(loaded, device))
 
     return MotionSource(open_on, check=check)
 
@@ -77,10 +75,13 @@ def exported_network(file: Path) -> MotionSource:
     def open_on(_: Device) -> Follow:
         from stabilize.nets.onnx_runtime import ExportedFlow
 
-        estimator = ExportedFlow(file)
-        return lambda pairs: [_field(estimator, pair, 1) for pair in pairs]
+        return _follower(ExportedFlow(file))
 
     return MotionSource(open_on)
+
+
+def _follower(estimator: BothWays, reduction: int = 1) -> Follow:
+    return lambda pairs: [_field(estimator, pair, reduction) for pair in pairs]
 
 
 def _field(estimator: BothWays, pair: PicturePair, reduction: int) -> DenseField:
