@@ -32,7 +32,6 @@ _ZOOM = np.array([1, 0, 0, 0, 1, 0, 0, 0])  # the combination that changes the s
 # Quadratic forms (8, 8) that penalise those combinations. Zoom has a third of the weight of a distortion.
 _DISTORTION_PENALTY = _DISTORTIONS.T @ _DISTORTIONS
 _ZOOM_PENALTY = np.outer(_ZOOM, _ZOOM) / 3
-_IDENTITY = np.eye(3)
 _RIDGE = 1e-6  # added to the diagonal of the normal matrix, so that it can always be inverted
 
 
@@ -177,19 +176,6 @@ class _Problem(NamedTuple):
     limits: _Limits
 
 
-class _Solution(NamedTuple):
-    """The result of the last iteration of IRLS."""
-
-    unknowns: Float
-    """(8 + 2m,) the entries of H - I, then the x coefficients and the y coefficients of the basis."""
-    normal_matrix: Float
-    """(8, 8) the homography's block of the normal equations, including the prior."""
-    weight: Float
-    """(k,) robust weight of each match."""
-    residual: Complex
-    """(k,) measured minus fitted displacement."""
-
-
 def fit_homography(
     matches: WeightedMatches,
     residual: Complex,
@@ -221,25 +207,18 @@ def fit_homography(
     if kernels.USED and (fit := _fit_with_kernel(problem, residual, parameters)):
         return fit
 
-    precision = _relative_precision(matches, parameters)
-    solution = _solve_with_numpy(problem, residual, precision, parameters)
-    H_next_prev = _IDENTITY.copy()
-    H_next_prev.flat[:8] += solution.unknowns[:8]
-    term_x, term_y = solution.unknowns[8:].reshape(2, -1)
-    mean_squared_residual = float(solution.weight @ squared(solution.residual) / solution.weight.sum())
-    variance = _displacement_variance(matches, solution, precision, mean_squared_residual, parameters)
-    return RobustFit(H_next_prev, term_x + 1j * term_y, solution.residual, mean_squared_residual**0.5, variance)
+    return _fit_with_numpy(problem, residual, parameters)
 
 
-def _displacement_variance(
+def _variance_per_leverage(
     matches: WeightedMatches,
-    solution: _Solution,
+    weight: Float,
     precision: Float,
     mean_squared_residual: float,
     parameters: MotionParameters,
 ) -> float:
-    """Propagate the noise of the inliers to the homography's displacement, and average its variance over the frame."""
-    thresholds, weight = parameters.homography, solution.weight
+    """Return the noise of the inliers with these robust weights (k,), raised as far as their errors are correlated."""
+    thresholds = parameters.homography
     total_weight = weight.sum()
     # The errors of neighbouring matches are correlated, so fewer matches are independent than there are inliers.
     degrees_of_freedom = total_weight**2 / (weight @ weight) - 6  # the effective sample size less an affine fit's 6
@@ -248,13 +227,10 @@ def _displacement_variance(
     mean_match_variance = weight @ matches.variance / total_weight
     # The noise is estimated from both the residuals and the errors that the tracker reports, with empirical factors.
     noise_variance = mean_squared_residual / 4 + mean_match_variance / thresholds.inlier_sigmas**2
-    mean_leverage = np.vdot(np.linalg.inv(solution.normal_matrix), _FRAME_MOMENTS)
-    return float(noise_variance * total_weight / independent_matches * mean_leverage)
+    return float(noise_variance * total_weight / independent_matches)
 
 
-def _solve_with_numpy(
-    problem: _Problem, residual: Complex, precision: Float, parameters: MotionParameters
-) -> _Solution:
+def _fit_with_numpy(problem: _Problem, residual: Complex, parameters: MotionParameters) -> RobustFit:
     """Run IRLS from the residuals (k,) of an initial motion, until the total weight of the inliers levels off."""
     matches, thresholds = problem.matches, parameters.homography
     design = _design_matrix(matches.prev, matches.next, problem.basis)
@@ -266,6 +242,7 @@ def _solve_with_numpy(
     distortion_variance += distortion_per_flow * median(squared(matches.flow))
     # The penalty on zoom and distortion, which is multiplied by the total noise of the inliers.
     prior_per_noise = (_DISTORTION_PENALTY + _ZOOM_PENALTY) / (distortion_variance * thresholds.prior_matches)
+    precision = _relative_precision(matches, parameters)
     base_weight = matches.weight * precision
 
     squared_residual = squared(residual)
@@ -289,7 +266,17 @@ def _solve_with_numpy(
         if has_converged and not fixed_squared_scale:
             break
         previous_total_weight = total_weight
-    return _Solution(unknowns, normal_matrix[:8, :8], weight, residual_x + 1j * residual_y)
+
+    # The entries of H - I are followed by the x coefficients and the y coefficients of the basis.
+    H_next_prev = np.eye(3)
+    H_next_prev.flat[:8] += unknowns[:8]
+    term_x, term_y = unknowns[8:].reshape(2, -1)
+    mean_squared_residual = float(weight @ squared_residual / total_weight)
+    # Propagate the noise of the inliers to the homography's displacement, and average its variance over the frame.
+    mean_leverage = float(np.vdot(np.linalg.inv(normal_matrix[:8, :8]), _FRAME_MOMENTS))
+    variance = _variance_per_leverage(matches, weight, precision, mean_squared_residual, parameters) * mean_leverage
+    residual = residual_x + 1j * residual_y
+    return RobustFit(H_next_prev, term_x + 1j * term_y, residual, mean_squared_residual**0.5, variance)
 
 
 def _fit_with_kernel(problem: _Problem, residual: Complex, parameters: MotionParameters) -> RobustFit | None:

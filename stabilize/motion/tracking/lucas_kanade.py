@@ -75,13 +75,21 @@ def track_points(
     points, guesses = np.ascontiguousarray(points, np.float32), np.array(guesses, np.float32, order="C")
     gain = np.asarray(LOG_SCALE / (brightness + LOG_OFFSET), np.float32)
     measured = np.empty((len(first), len(points), 5), np.float32)
-    if kernels.USED and max(first[0].shape) <= kernels.compiled.SIDE_MAX:
-        _measure_with_kernel(first, second, (points, gain, guesses), measured, parameters.lucas_kanade)
+    thresholds = parameters.lucas_kanade
+    if kernels.USED and max(first[0].shape) <= kernels.compiled.SIDE_MAX:  # `_measure` on all levels, compiled
+        by_level = np.array(list(zip(EDGE_PX, thresholds.noise_levels, strict=False)), np.float32)
+        search = (
+            thresholds.iterations_max,
+            thresholds.step_min_px,
+            thresholds.pixel_locking_px,
+            *_guess_limits(thresholds),
+        )
+        kernels.compiled.measure_levels(
+            points, gain, by_level, guesses, measured.reshape(-1, 5), search, *first, *second
+        )
     elif len(points):
         for level in reversed(range(len(first))):
-            _measure(
-                first[level], second[level], level, (points, gain, guesses), measured[level], parameters=parameters
-            )
+            measured[level] = _measure(first[level], second[level], level, (points, gain, guesses), thresholds)
     matches = combine_levels(points, measured, parameters)
     found, (x, y, weight, error) = matches[:, :2], matches.T
     height, width = (side - 2 * BORDER_PX for side in first[0].shape)
@@ -96,28 +104,15 @@ def _guess_limits(thresholds: LucasKanadeParameters) -> tuple[float, float]:
     return thresholds.correlation_min / 2, 2 * thresholds.ratio_max_px**2
 
 
-def _measure_with_kernel(
-    first: Pyramid, second: Pyramid, tracked: _Tracked, out: Float32, thresholds: LucasKanadeParameters
-) -> None:
-    """Run the compiled version of `_measure` on all levels, into `out` (levels, k, 5)."""
-    points, gain, guesses = tracked
-    by_level = np.array(list(zip(EDGE_PX, thresholds.noise_levels, strict=False)), np.float32)
-    search = thresholds.iterations_max, thresholds.step_min_px, thresholds.pixel_locking_px, *_guess_limits(thresholds)
-    kernels.compiled.measure_levels(points, gain, by_level, guesses, out.reshape(-1, 5), search, *first, *second)
-
-
-def _measure(
-    prev: Level, next_: Level, level: int, tracked: _Tracked, out: Float32, *, parameters: MotionParameters
-) -> None:
-    """Track the points on one level into `out` (k, 5), for `combine_levels`. Good results replace the guesses."""
-    thresholds = parameters.lucas_kanade
+def _measure(prev: Level, next_: Level, level: int, tracked: _Tracked, thresholds: LucasKanadeParameters) -> Float32:
+    """Track the points on one level, and return its (k, 5) for `combine_levels`. Good results replace the guesses."""
     (points, gain, guesses), scale = tracked, 2**level
     correlation_min, squared_ratio_max = _guess_limits(thresholds)
     images = prev.astype(np.float32), next_.astype(np.float32)
     prev_xy, next_xy = points / scale, guesses / scale
     parts = [slice(start, start + 1024) for start in range(0, len(points), 1024)]  # OpenCV's maps have under 2^15 rows
     prev_energy, product, next_energy, squared_gradient = np.vstack(
-        [_refine(*images, prev_xy[part], next_xy[part], level, parameters=parameters) for part in parts]
+        [_refine(*images, prev_xy[part], next_xy[part], level, thresholds=thresholds) for part in parts]
     ).T
     # Remove pixel locking: the bias of bilinear interpolation, which is periodic in the subpixel position.
     next_xy -= thresholds.pixel_locking_px * (np.sin(2 * np.pi * next_xy) - np.sin(2 * np.pi * prev_xy))
@@ -126,20 +121,20 @@ def _measure(
     squared_floor = (gain * thresholds.noise_levels[level]) ** 2 / squared_gradient
     correlation = product / energy
     squared_ratio = 2 * (energy - product) / squared_gradient + squared_floor
-    out[:] = np.column_stack([next_xy * scale, squared_ratio, squared_floor, correlation])
+    measured = np.column_stack([next_xy * scale, squared_ratio, squared_floor, correlation])
     is_good_guess = (correlation > correlation_min) & (squared_ratio < squared_ratio_max)
-    np.copyto(guesses, out[:, :2], where=is_good_guess[:, None])
+    np.copyto(guesses, measured[:, :2], where=is_good_guess[:, None])
+    return measured
 
 
 def _refine(
-    prev: Float32, next_: Float32, points: Float32, next_xy: Float32, level: int, *, parameters: MotionParameters
+    prev: Float32, next_: Float32, points: Float32, next_xy: Float32, level: int, *, thresholds: LucasKanadeParameters
 ) -> Float32:
     """Run the Lucas-Kanade iterations on one level, updating the guesses `next_xy` (k, 2), in its pixels, in place.
 
     Returns the means (k, 4) over each window of the first image squared, of the product of both, of the second squared,
     and of the squared gradient in its weakest direction; zeros for a point that leaves the image.
     """
-    thresholds = parameters.lucas_kanade
     size = np.array(prev.shape[::-1]) - 2 * BORDER_PX
     padded = _windows(prev, points, WINDOW_PX + 2)
     template = padded[:, 1:-1, 1:-1]

@@ -11,6 +11,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from dataclasses import replace
+from functools import cache, partial
 from itertools import islice, pairwise
 
 import numpy as np
@@ -22,7 +23,6 @@ from stabilize.motion.observer import FlowCallback, TrackedPoints
 from stabilize.motion.parameters import PARAMETERS, MotionParameters
 from stabilize.motion.sources import (
     DenseField,
-    Follow,
     MotionSource,
     PicturePair,
     PointMatches,
@@ -30,7 +30,6 @@ from stabilize.motion.sources import (
     available_sources,
 )
 from stabilize.motion.tracking.corners import MARGIN_PX, Corners
-from stabilize.motion.tracking.parameters import TrackingParameters
 from stabilize.motion.tracking.stored_matches import match_arrays
 from stabilize.motion.tracking.view import View
 from stabilize.settings import Device
@@ -48,12 +47,12 @@ class Tracker:
     ) -> None:
         self._on_flow = on_flow
         self._match_pairs = source.open(device)
-        self._device = device
         self._parameters = parameters
         # A source that takes batches needs all points in advance, so it starts from new corners in every frame.
         self._continues_tracks = source.needs.batch == 1
-        self._fallbacks, _ = available_sources(source.further, device)
-        self._opened_fallbacks: dict[int, Follow] = {}  # opened on first use, because one may load a network
+        fallbacks, _ = available_sources(source.further, device)
+        # Each is opened on first use, because one may load a network.
+        self._fallback_openers = [cache(partial(fallback.open, device)) for fallback in fallbacks]
         self._previous_view: View | None = None
 
     def track(self, views: Sequence[View], restarts: Callable[[int, int], bool] | None = None) -> list[View]:
@@ -91,13 +90,12 @@ class Tracker:
         """Try the source's fallback methods while few corners are found. Return the best matches and their flow."""
         parameters = self._parameters
         matches = _clean_matches(at_points(flow, pair), corners, parameters)
-        for index, source in enumerate(self._fallbacks):
+        for open_fallback in self._fallback_openers:
             is_tracked = found_fraction(corners, matches, parameters) >= parameters.tracking.found_fraction_min
             if is_tracked or not corners.texture:  # no method can track a frame without texture
                 break
-            if index not in self._opened_fallbacks:
-                self._opened_fallbacks[index] = source.open(self._device)
-            fallback_flow = self._opened_fallbacks[index]([pair])[0]
+            match_pairs = open_fallback()
+            fallback_flow = match_pairs([pair])[0]
             alternative = _clean_matches(at_points(fallback_flow, pair), corners, parameters)
             if alternative.weight.sum() > matches.weight.sum():
                 matches, flow = alternative, fallback_flow
@@ -144,9 +142,14 @@ def continue_tracks(
         fresh: The corners that were detected in this frame.
         parameters: The thresholds of tracking.
     """
-    cell_count = fresh.grid[0] * fresh.grid[1]
+    thresholds, cell_count = parameters.tracking, fresh.grid[0] * fresh.grid[1]
     if kernels.USED:
-        return _continue_with_kernel(before, matches, fresh, parameters.tracking)
+        xy, strength = np.empty((cell_count, 2), np.float32), np.empty(cell_count, np.float32)
+        cell, origin = np.empty(cell_count, np.intp), np.empty(cell_count, np.intp)
+        inputs = before.as_arrays()[1], *match_arrays(matches), *fresh.as_arrays()
+        limits = MARGIN_PX / 2, thresholds.error_max_px, thresholds.corner_strength_min, thresholds.snap_px
+        count = kernels.compiled.continue_tracks(*inputs, xy, cell, strength, origin, fresh.size, fresh.grid, *limits)
+        return Corners(xy[:count], cell[:count], strength[:count], fresh.grid, fresh.size, fresh.hidden, origin)
     points = np.zeros(cell_count, np.complex64)  # x + iy
     points[fresh.cell] = as_complex(fresh.points)
     strength = np.zeros(cell_count, np.float32)
@@ -159,25 +162,12 @@ def continue_tracks(
     # A track slides off its corner over time, so it is put back on a corner that was detected nearby.
     tracked = as_complex(matches.points)[best_match]
     detected = points[reached_cell]
-    is_corner = strength[reached_cell] > parameters.tracking.corner_strength_min
-    is_near = _max_norm(as_points(detected - tracked)) < parameters.tracking.snap_px
+    is_corner = strength[reached_cell] > thresholds.corner_strength_min
+    is_near = _max_norm(as_points(detected - tracked)) < thresholds.snap_px
     points[reached_cell] = np.where(is_corner & is_near, detected, tracked)
 
     cell = np.flatnonzero((strength > 0) | (origin >= 0))
     return replace(fresh, points=points[cell, None].view(np.float32), cell=cell, strength=strength[cell], origin=origin)
-
-
-def _continue_with_kernel(
-    before: Corners, matches: PointMatches, fresh: Corners, thresholds: TrackingParameters
-) -> Corners:
-    """Run the compiled version of `continue_tracks`."""
-    cells = fresh.grid[0] * fresh.grid[1]
-    points, strength = np.empty((cells, 2), np.float32), np.empty(cells, np.float32)
-    cell, origin = np.empty(cells, np.intp), np.empty(cells, np.intp)
-    inputs = before.as_arrays()[1], *match_arrays(matches), *fresh.as_arrays()
-    limits = MARGIN_PX / 2, thresholds.error_max_px, thresholds.corner_strength_min, thresholds.snap_px
-    count = kernels.compiled.continue_tracks(*inputs, points, cell, strength, origin, fresh.size, fresh.grid, *limits)
-    return Corners(points[:count], cell[:count], strength[:count], fresh.grid, fresh.size, fresh.hidden, origin)
 
 
 def _best_match_per_cell(
