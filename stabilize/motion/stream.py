@@ -3,9 +3,10 @@
 from __future__ import annotations
 
 from collections import deque
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
 from dataclasses import replace
 from fractions import Fraction
+from typing import Any
 
 import numpy as np
 
@@ -98,16 +99,15 @@ class MotionStream:
         flash_delay = min(parameters.shots.flash_frames - 1, budget)
         # The budget of live video is in frames, so its delay must not follow the frame rate.
         shots = ShotFilter(parameters, flash_delay, tick_s=tick_s) if is_whole else ShotFilter(parameters, flash_delay)
-        self._view_stages: list[Stage[View, View]] = [shots]
-        self._motion_stages: list[Stage[FrameMotion, FrameMotion]] = []
-        self._camera: Stage[View, FrameMotion]
+        # The stage of the camera turns each `View` into a `FrameMotion`.
+        self._stages: list[Stage[Any, Any]] = [shots]
         if geometry.is_sphere:
             from stabilize.motion.sphere.camera import RotationEstimator  # imported late: most videos are flat
 
-            self._camera = RotationEstimator(geometry, tick_s, config, parameters, Atlas(size), observed=observed)
+            self._stages.append(RotationEstimator(geometry, tick_s, config, parameters, Atlas(size), observed=observed))
         else:
             live_budget = None if is_whole else budget - shots.look_ahead
-            self._add_flat_stages(geometry, tick_s, config, parameters, budget=live_budget)
+            self._stages += self._flat_stages(geometry, tick_s, config, parameters, budget=live_budget)
         self._config = config
         self._point_tracker: Tracker | None = None  # for views that arrive without matches
         self._last: View | None = None
@@ -121,7 +121,7 @@ class MotionStream:
         self._px_per_unit = geometry.half_long_px
         self._keep, self._time_base, self._first_pts = keep, time_base, first_pts
 
-    def _add_flat_stages(
+    def _flat_stages(
         self,
         geometry: FrameGeometry,
         tick_s: float,
@@ -129,29 +129,27 @@ class MotionStream:
         parameters: MotionParameters,
         *,
         budget: int | None,
-    ) -> None:
-        """Add the layers, masks and camera fit of flat video. Live video has a `budget` of frames left to wait for."""
+    ) -> Iterator[Stage[Any, Any]]:
+        """Yield the masks, layers and camera fit of flat video. Live video has a `budget` of frames left to wait."""
         delays, is_whole, size = parameters.look_ahead, budget is None, picture_size(geometry, config)
         if (excluded := excluded_blocks(geometry, size, config, parameters)) is not None:
-            self._view_stages.append(RegionFilter(excluded))
+            yield RegionFilter(excluded)
         if config.reference:
-            self._view_stages.append(DriftFilter(delays.drift_frames * is_whole, parameters, tick_s=tick_s))
+            yield DriftFilter(delays.drift_frames * is_whole, parameters, tick_s=tick_s)
         if config.overlays == "auto":
             shakes = config.scene == "shaking"
-            self._view_stages.append(
-                LayerAssigner(tick_s, parameters, live=not is_whole, scene_shakes=shakes, keeps_pixels=config.reference)
+            yield LayerAssigner(
+                tick_s, parameters, live=not is_whole, scene_shakes=shakes, keeps_pixels=config.reference
             )
         smoothed = delays.smoother_frames if budget is None else min(delays.live_smoother_frames, budget)
-        self._camera = CameraEstimator(geometry, tick_s, config, parameters, smoothed, observed=self._observed)
+        yield CameraEstimator(geometry, tick_s, config, parameters, smoothed, observed=self._observed)
         if not config.reference:
-            still = StillFilter(geometry.half_extent, 2 / max(size), tick_s, parameters, delays.still_frames * is_whole)
-            self._motion_stages.append(still)
+            yield StillFilter(geometry.half_extent, 2 / max(size), tick_s, parameters, delays.still_frames * is_whole)
 
     @property
     def look_ahead(self) -> int:
         """Frames that the motion of a frame may wait for. Without `look_ahead_max`, it follows the frame rate."""
-        before = sum(stage.look_ahead for stage in self._view_stages)
-        return before + self._camera.look_ahead + sum(stage.look_ahead for stage in self._motion_stages)
+        return sum(stage.look_ahead for stage in self._stages)
 
     def push(self, view: View | Shown) -> list[FrameMotion]:
         """One more frame, prepared or as it is shown."""
@@ -175,12 +173,10 @@ class MotionStream:
         """Return the frames that are still waiting at the end of the video."""
         return self._run([], is_end=True)
 
-    def _run(self, views: list[View], is_end: bool) -> list[FrameMotion]:
-        for view_stage in self._view_stages:
-            views = push_all(view_stage, views, is_end)
-        frames = push_all(self._camera, views, is_end)
-        for motion_stage in self._motion_stages:
-            frames = push_all(motion_stage, frames, is_end)
+    def _run(self, frames: list[Any], is_end: bool) -> list[FrameMotion]:
+        """Pass views through all stages, and return the frames whose motion is final."""
+        for stage in self._stages:
+            frames = push_all(stage, frames, is_end)
         for frame in frames:
             log_pair(frame, self._time_s(frame.pts), self._px_per_unit)
         if self._observed:
@@ -202,10 +198,8 @@ class MotionStream:
         if frame.motion is None or frame.matches is None:
             return frame
         residual = median_residuals(frame.matches, frame.motion.H_next_prev, self._half_extent)
-        return replace(frame, match_residual=residual, matches=frame.matches if self._keeps(frame.pts) else None)
-
-    def _keeps(self, pts: int) -> bool:
-        return self._keep is not None and self._keep(self._time_s(pts))
+        is_kept = self._keep is not None and self._keep(self._time_s(frame.pts))
+        return replace(frame, match_residual=residual, matches=frame.matches if is_kept else None)
 
     def _time_s(self, pts: int) -> float:
         assert self._first_pts is not None
