@@ -13,7 +13,6 @@ import typer
 from stabilize.cli.arguments import Json, Overwrite, Quiet
 from stabilize.cli.capabilities import suggest_kernels
 from stabilize.cli.options import Choices, with_settings_options
-from stabilize.cli.summary import show_warnings
 from stabilize.errors import UsageError
 from stabilize.files.collisions import STDIN
 from stabilize.notes.note import notes_json
@@ -142,6 +141,8 @@ def _prepare_network(config: Config, *, shown: bool) -> None:
 
 
 def _show(passed: Passed, target: str, quiet: bool, as_json: bool) -> None:
+    from stabilize.cli.summary import show_warnings  # imported late: it loads NumPy
+
     if as_json:
         say_json({"target": target} | asdict(passed) | notes_json(passed.warnings))
         return

@@ -40,7 +40,7 @@ def loaded(*lines: str) -> dict[str, set[str]]:
 
 @pytest.mark.slow
 def test_help_loads_nothing_heavy():
-    modules = loaded("--help", "", "run --help", "render --help", "info --help")
+    modules = loaded("--help", "", "run --help", "render --help", "info --help", "live --help")
     assert {line: found & HEAVY for line, found in modules.items() if found & HEAVY} == {}
 
 
