@@ -79,10 +79,14 @@ class Duel:
     losses: int
 
     @property
+    def clips(self) -> int:
+        """Number of clips that were compared."""
+        return self.wins + self.ties + self.losses
+
+    @property
     def rate(self) -> float | None:
         """Share of clips won, ties counted half; None without common clips."""
-        total = self.wins + self.ties + self.losses
-        return (self.wins + self.ties / 2) / total if total else None
+        return (self.wins + self.ties / 2) / self.clips if self.clips else None
 
 
 def duel(a: str, b: str, pairs: Sequence[tuple[float | None, float | None]], better: Better) -> Duel:

@@ -291,21 +291,29 @@ def _unit(outcomes: Any, name: str) -> str:
 
 
 def duel_table(outcomes: Sequence[Outcome], names: Sequence[str], mode: str) -> Table:
-    """Return the win rate of each method over each later one, clip by clip; ties count half."""
+    """Return the win rate of each method over each later one, clip by clip; ties count half.
+
+    A row states the number of clips that were compared. A note names the scores that fewer clips have values for.
+    """
     by_method: dict[str, dict[tuple[str, str], Outcome]] = {}
     for o in outcomes:
         by_method.setdefault(o.job.method, {})[o.clip_key] = o
-    rows = []
+    rows, notes = [], [WINS_NOTE]
     for a, b in itertools.combinations(sorted(by_method), 2):
-        common = sorted(by_method[a].keys() & by_method[b].keys())
-        rates = []
+        common = [(o, by_method[b][key]) for key, o in by_method[a].items() if key in by_method[b]]
+        duels = {}
         for name in names:
             better: Better = "lower" if _first(outcomes, name, "better") == "lower" else "higher"
-            pairs = [(by_method[a][key].value(name), by_method[b][key].value(name)) for key in common]
-            rate = duel(a, b, pairs, better).rate
-            rates.append("–" if rate is None else f"{100 * rate:.0f} %")
-        rows.append((a, b, str(len(common)), *rates))
-    return Table(f"Win rates · {mode}", ("method", "over", "clips", *names), tuple(rows), (WINS_NOTE,), keys=2)
+            duels[name] = duel(a, b, [(of_a.value(name), of_b.value(name)) for of_a, of_b in common], better)
+        clips = max(one.clips for one in duels.values())
+        rates = (NO_VALUE if one.rate is None else f"{100 * one.rate:.0f} %" for one in duels.values())
+        rows.append((a, b, str(clips), *rates))
+        notes += (
+            f"In {label(name, mode)}, {a} and {b} were compared on only {one.clips} of the {clips} clips."
+            for name, one in duels.items()
+            if 0 < one.clips < clips
+        )
+    return Table(f"Win rates · {mode}", ("method", "over", "clips", *names), tuple(rows), tuple(notes), keys=2)
 
 
 def as_dict(outcomes: Sequence[Outcome], mode: str) -> dict[str, Any]:

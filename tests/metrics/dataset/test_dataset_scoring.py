@@ -252,7 +252,20 @@ def test_tables_contain_means_intervals_and_win_rates() -> None:
     assert rows["a"][2].startswith("0.8200 [0.80")
     assert rows["b"][2].startswith("0.7150 [0.70")
     assert rows["(input)"][2].startswith("0.1000")
-    assert wins.rows[0][:4] == ("a", "b", "5", "100 %")
+    assert wins.rows[0][:4] == ("a", "b", "4", "100 %")
+
+
+def test_win_rates_state_the_clips_that_were_compared() -> None:
+    """Of five clips, one is a tie, one has failed for a method, and only two have a shake for both."""
+    outcomes = [outcome("a", str(i), value) for i, value in enumerate((0.9, 0.9, 0.5, 0.1, 0.9))]
+    outcomes += [outcome("b", str(i), 0.5) for i in range(4)]
+    for one in outcomes[:7]:
+        one.judgement["scores"]["shake"] = one.score("stability") | {"better": "lower"}
+    outcomes.append(run.Outcome(Job("b", "c", "4", Path("i"), Path("o")), None, "cannot be read"))
+    wins = summary_tables(outcomes, "robust")["wins"]
+    assert wins.header[2:6] == ("clips", "stability", "shake", "breathing")
+    assert wins.rows[0][2:6] == ("4", "62 %", "0 %", "–")
+    assert wins.notes[1:] == ("In residual shake, a and b were compared on only 2 of the 4 clips.",)
 
 
 HOSTILE = "a|b & 50% <i>_$x\\ \n{z}\x1b]52;c;cm0=\a"
