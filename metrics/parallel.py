@@ -2,27 +2,19 @@
 
 from __future__ import annotations
 
-import ctypes
-import sys
-from collections import deque
 from collections.abc import Callable, Iterable, Iterator
-from concurrent.futures import Future, ThreadPoolExecutor
+from concurrent.futures import ThreadPoolExecutor
 from contextlib import contextmanager
 from dataclasses import dataclass, field
 from typing import TypeVar
 
 from stabilize.metrics.opencv import cv2
 from stabilize.metrics.spool import Spool
+from stabilize.runtime import heap
+from stabilize.runtime.parallel import map_on_pool
 
 T = TypeVar("T")
 R = TypeVar("R")
-
-M_TRIM_THRESHOLD, M_TOP_PAD, M_MMAP_THRESHOLD = -1, -2, -3  # of glibc's malloc.h
-HEAP_OPTIONS = {
-    M_MMAP_THRESHOLD: 32 << 20,  # the most that glibc allows
-    M_TOP_PAD: 64 << 20,  # the size of a thread's heap segment, which is then kept when it is empty
-    M_TRIM_THRESHOLD: 1 << 30,
-}
 
 
 def prepare_process() -> None:
@@ -31,9 +23,7 @@ def prepare_process() -> None:
     Freed memory is reused: SIFT would spend a quarter of its time on page faults in a new pyramid for every frame.
     """
     cv2.setNumThreads(1)
-    if sys.platform == "linux" and (mallopt := getattr(ctypes.CDLL(None), "mallopt", None)):
-        for option, value in HEAP_OPTIONS.items():
-            mallopt(option, value)
+    heap.reuse_pyramids()
 
 
 @dataclass(frozen=True)
@@ -58,29 +48,16 @@ class Work:
         """Yield the function's results in order. Only a few items are taken ahead, so that memory stays bounded."""
         if self.pool is None:
             yield from map(function, items)
-            return
-        waiting: deque[Future[R]] = deque()
-        try:
-            for item in items:
-                waiting.append(self.pool.submit(function, item))
-                if len(waiting) > self.threads + 1:
-                    yield waiting.popleft().result()
-            while waiting:
-                yield waiting.popleft().result()
-        finally:
-            for future in waiting:
-                future.cancel()
+        else:
+            yield from map_on_pool(self.pool, function, items, self.threads + 1)
 
 
 @contextmanager
 def working(threads: int, of_input: Spool, of_output: Spool) -> Iterator[Work]:
     """Provide a `Work` with so many threads, which end with the block."""
-    if threads == 1:
-        yield Work(None, 1, of_input, of_output)
-        return
-    pool = ThreadPoolExecutor(threads)
+    pool = ThreadPoolExecutor(threads)  # it starts no thread until it is used
     try:
-        yield Work(pool, threads, of_input, of_output)
+        yield Work(pool if threads > 1 else None, threads, of_input, of_output)
     finally:
         pool.shutdown(cancel_futures=True)
 

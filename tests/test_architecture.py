@@ -37,7 +37,7 @@ IMPORTERS_OF = {
 SUPPORT = (
     *(f"stabilize.{package}" for package in ("charts", "files", "terminal", "text")),
     *(f"stabilize.runtime.{module}" for module in ("callers", "child", "import_path", "log_records")),
-    *(f"stabilize.runtime.{module}" for module in ("memory", "processes", "resources")),
+    *(f"stabilize.runtime.{module}" for module in ("heap", "memory", "parallel", "processes", "resources")),
 )
 # The parts of `_compat` that import no algorithm, for the few modules that handle an old name themselves.
 ALIAS_SUPPORT = tuple(

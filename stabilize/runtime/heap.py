@@ -10,14 +10,23 @@ import sys
 
 from stabilize.runtime.memory import trim_heap
 
-M_TRIM_THRESHOLD, M_MMAP_THRESHOLD, M_ARENA_MAX = -1, -3, -8  # of malloc.h
+M_TRIM_THRESHOLD, M_TOP_PAD, M_MMAP_THRESHOLD, M_ARENA_MAX = -1, -2, -3, -8  # of malloc.h
 BLOCK_BYTES_MAX = 32 << 20  # the most that glibc allows: a frame of 4K and 10 bits fits
+SEGMENT_BYTES = 64 << 20  # the size of a thread's heap segment, which is kept when it is empty if it is the padding
+KEPT_BYTES_MAX = 1 << 30  # of freed memory, in a process that measures quality
 
 
 def reuse() -> None:
     """Make the whole process reuse freed frame buffers, because the system has to zero fresh pages."""
     _set_option(M_MMAP_THRESHOLD, BLOCK_BYTES_MAX)
     _set_option(M_TRIM_THRESHOLD, 2 * BLOCK_BYTES_MAX)
+
+
+def reuse_pyramids() -> None:
+    """Like `reuse`, but keep enough for the image pyramids of SIFT, in the heap of every thread."""
+    _set_option(M_MMAP_THRESHOLD, BLOCK_BYTES_MAX)
+    _set_option(M_TOP_PAD, SEGMENT_BYTES)
+    _set_option(M_TRIM_THRESHOLD, KEPT_BYTES_MAX)
 
 
 def share_between_threads() -> None:

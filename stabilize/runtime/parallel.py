@@ -156,14 +156,19 @@ class Shared(Generic[K, T]):
 def map_in_order(function: Callable[[S], T], items: Iterable[S], workers: int) -> Generator[T]:
     """Yield `function(item)` for all items, in order, computed by `workers` threads."""
     with ThreadPoolExecutor(workers, "stabilize-worker") as pool:
-        running: deque[Future[T]] = deque()
-        try:
-            for item in items:
-                running.append(pool.submit(function, item))
-                if len(running) > workers:
-                    yield running.popleft().result()
-            while running:
+        yield from map_on_pool(pool, function, items, workers)
+
+
+def map_on_pool(pool: ThreadPoolExecutor, function: Callable[[S], T], items: Iterable[S], ahead: int) -> Iterator[T]:
+    """Yield `function(item)` for all items, in order. Unlike `pool.map`, it takes only `ahead` items in advance."""
+    running: deque[Future[T]] = deque()
+    try:
+        for item in items:
+            running.append(pool.submit(function, item))
+            if len(running) > ahead:
                 yield running.popleft().result()
-        finally:
-            for future in running:
-                future.cancel()
+        while running:
+            yield running.popleft().result()
+    finally:
+        for future in running:
+            future.cancel()
