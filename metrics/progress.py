@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import os
 import sys
 import threading
 import time
@@ -10,6 +9,7 @@ from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from typing import Protocol
 
+from stabilize.terminal.bars import bar_display, on_terminal
 from stabilize.terminal.printing import complain
 from stabilize.text.escaping import clean
 
@@ -32,18 +32,13 @@ def progress(label: str, total: int | None, shown: bool) -> Iterator[Progress | 
     if not shown or sys.stderr is None:
         yield None
         return
-    on_terminal = sys.stderr.isatty() and os.environ.get("TERM") != "dumb"
-    with (_bar if on_terminal else _lines)(clean(label), total or None) as tick:
+    with (_bar if on_terminal() else _lines)(clean(label), total or None) as tick:
         yield tick
 
 
 @contextmanager
 def _bar(label: str, total: int | None) -> Iterator[Progress]:
-    from rich.console import Console
-    from rich.progress import BarColumn, MofNCompleteColumn, Progress, TextColumn, TimeRemainingColumn
-
-    columns = (TextColumn("{task.description}", markup=False), BarColumn(), MofNCompleteColumn(), TimeRemainingColumn())
-    bar = Progress(*columns, console=Console(stderr=True), transient=True)
+    bar = bar_display("{task.description}")
     task = bar.add_task(label, total=total)
     delayed_start = threading.Timer(BAR_DELAY_S, bar.start)
     delayed_start.daemon = True

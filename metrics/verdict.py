@@ -3,11 +3,10 @@
 from __future__ import annotations
 
 from stabilize.metrics.model import Judgement, Score
+from stabilize.text.gain import STEADIER_RATIO_MIN, gain_text
 
 STILL_SHAKE = 0.1  # % of the long side: a camera on a tripod
 STILL_ROLL_DEG = 0.05
-RATIO_SEEN = 1.05  # a smaller change of the shake is not visible
-RATIO_MAX = 100.0  # a larger ratio only means that the output is still
 SHAKE_SEEN = 0.08  # % of the long side, or half a pixel at 640 px; the ratio counts a smaller residual shake as this
 BREATHING_SEEN = 0.5  # %, more than the input's
 EMPTY_SEEN = 0.005  # fraction of the frame
@@ -33,7 +32,7 @@ def verdict(judgement: Judgement) -> str:
 def _headline_shake(judgement: Judgement) -> Score:
     """Return the shake without pans, unless the output sways more than the crop's magnification of a pan explains."""
     whole, area = judgement["shake"], judgement["visible_min"].value if "visible_min" in judgement else None
-    adds_sway = area and whole.value and whole.input and whole.value * area**0.5 > RATIO_SEEN * whole.input
+    adds_sway = area and whole.value and whole.input and whole.value * area**0.5 > STEADIER_RATIO_MIN * whole.input
     return whole if adds_sway or "shake_without_pans" not in judgement else judgement["shake_without_pans"]
 
 
@@ -53,7 +52,9 @@ def _steadiness(shake: Score, roll: Score = NO_ROLL) -> str:
         return f"{name} {shake.value:.2f} % of the long side"
     if shake.input < STILL_SHAKE and roll.input < STILL_ROLL_DEG:
         return "already steady" if is_still else "shaky although the input was steady"
-    return _improvement(roll) if shake.input < STILL_SHAKE else _improvement(shake, SHAKE_SEEN)  # It may only roll.
+    if shake.input < STILL_SHAKE:  # It only rolls.
+        return gain_text(roll.input, roll.value)
+    return gain_text(shake.input, shake.value, SHAKE_SEEN)
 
 
 def _sphere_steadiness(shake: Score) -> str:
@@ -61,19 +62,8 @@ def _sphere_steadiness(shake: Score) -> str:
         return UNMEASURED
     if shake.input is None:
         return f"rotational shake {shake.value:.3f} degrees"
-    change = "already steady" if max(shake.value, shake.input) < STILL_ROLL_DEG else _improvement(shake)
+    change = "already steady" if max(shake.value, shake.input) < STILL_ROLL_DEG else gain_text(shake.input, shake.value)
     return f"{change}, rotational shake from {shake.input:.3f} to {shake.value:.3f} degrees"
-
-
-def _improvement(score: Score, value_min: float = 1e-6) -> str:
-    """Describe the input's value divided by the output's, which counts as at least `value_min`."""
-    value = score.value or 0
-    ratio = (score.input or 0) / max(value, value_min)
-    if ratio > RATIO_SEEN:
-        shown = min(ratio, RATIO_MAX)
-        bound = "more than " if shown < ratio or value < value_min else ""
-        return f"{bound}{shown:.{1 if shown < 10 else 0}f}x steadier"
-    return "shakier than the input" if ratio < 1 / RATIO_SEEN else "no steadier than the input"
 
 
 def _losses(judgement: Judgement) -> list[str]:

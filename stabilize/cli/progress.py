@@ -2,18 +2,17 @@
 
 from __future__ import annotations
 
-import os
-import sys
 import time
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager, nullcontext
 from typing import TYPE_CHECKING
 
 from stabilize.runtime.progress import DOWNLOAD, RESUME, StageProgress
+from stabilize.terminal.bars import bar_display, on_terminal
 from stabilize.terminal.printing import complain
 
 if TYPE_CHECKING:
-    from rich.progress import Progress, TaskID
+    from rich.progress import TaskID
 
 
 LINE_INTERVAL_S = 5.0
@@ -53,28 +52,6 @@ def resume_message(stage: str, done: int, total: int) -> str:
     name, percent = stage.removeprefix(RESUME), 100 * done // max(total, 1)
     state = "reusing the solved path" if name == "solve" else f"{name} is {percent} % done"
     return f"resuming an interrupted run: {state}"
-
-
-def on_terminal() -> bool:
-    """Whether stderr can show a bar."""
-    return sys.stderr.isatty() and os.environ.get("TERM") != "dumb"
-
-
-def bar_display(label: str, *details: str) -> Progress:
-    """Return a display of bars that vanishes at its end. The arguments are format strings of a `task` of rich."""
-    from rich.console import Console
-    from rich.progress import BarColumn, MofNCompleteColumn, Progress, TextColumn, TimeRemainingColumn
-
-    return Progress(
-        TextColumn(label, markup=False),
-        BarColumn(),
-        MofNCompleteColumn(),
-        *(TextColumn(detail, justify="right") for detail in details),
-        TimeRemainingColumn(),
-        console=Console(stderr=True),
-        refresh_per_second=5,
-        transient=True,
-    )
 
 
 @contextmanager

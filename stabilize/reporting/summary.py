@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING
 from stabilize.notes.motion import UNMEASURABLE, tracking_unreliable
 from stabilize.notes.path import AT_LIMIT_FRAMES, MAX_CROP_MOST, larger_max_crop
 from stabilize.reporting.report import Report
+from stabilize.text.gain import SHAKIER, STEADIER_RATIO_MIN, gain_text
 from stabilize.text.messages import Message, Option, join_messages
 
 if TYPE_CHECKING:
@@ -16,8 +17,6 @@ if TYPE_CHECKING:
 
 STEADY_SHIFT_PERCENT, STEADY_ROLL_DEG = 0.1, 0.05  # shake of a camera on a tripod, as `metrics` measures it
 NEARLY_STEADY_FACTOR = 2.0  # below this multiple of those, a larger crop gained at most 0.1 % on real clips
-STEADIER_RATIO_MIN = 1.05  # a smaller improvement is not visible
-STEADIER_RATIO_MAX = 100.0  # a larger ratio only means that the output is still
 RESOLVED_PERCENT = 0.08  # below this residual shake, the tracking errors that it omits are a large part of the true one
 CONSTANT_ZOOM_RATIO = 1.002  # of the highest to the lowest zoom: 2 px at the edges of a 1080p frame
 BREATHING_PERCENT = 0.5  # a smaller variation of the zoom is not visible
@@ -120,24 +119,14 @@ def _background_gain(figures: Report | Evidence) -> str:
 def _camera_gain(before: Shake, after: Shake) -> str:
     """Describe the reduction in shake, or in roll if the camera only rolled."""
     if _is_steady(before):  # and the output is not
-        return _steadier(0.0)
+        return SHAKIER
     if before.shift_percent >= STEADY_SHIFT_PERCENT:
         return _shift_gain(before, after)
-    return _steadier(before.roll_deg / max(after.roll_deg, 1e-9))
+    return gain_text(before.roll_deg, after.roll_deg)
 
 
 def _shift_gain(before: Shake, after: Shake) -> str:
-    ratio = before.shift_percent / max(after.shift_percent, RESOLVED_PERCENT)
-    is_unresolved = after.shift_percent < RESOLVED_PERCENT and STEADIER_RATIO_MIN <= ratio <= STEADIER_RATIO_MAX
-    return f"{'more than ' if is_unresolved else ''}{_steadier(ratio)}"
-
-
-def _steadier(ratio: float) -> str:
-    if ratio < STEADIER_RATIO_MIN:
-        return "no steadier than the input" if ratio > 1 / STEADIER_RATIO_MIN else "shakier than the input"
-    if ratio > STEADIER_RATIO_MAX:
-        return f"more than {STEADIER_RATIO_MAX:.0f}x steadier"
-    return f"{ratio:.{1 if ratio < 10 else 0}f}x steadier"
+    return gain_text(before.shift_percent, after.shift_percent, RESOLVED_PERCENT)
 
 
 def _zoom(zoom_range: tuple[float, float], breathing: float, speed: float) -> str:
