@@ -61,13 +61,15 @@ class Footage:
     """
 
     scene_type = Scene
+    analysis_long_side_px = WORK_LONG_SIDE_PX
 
     def __init__(self, info: VideoInfo, *, full_size: bool = False) -> None:
         self.info = info
         self.log = ReadLog()
         """The damage up to the last frame that was read."""
+        self._analysis_size = working_size(info.size, self.analysis_long_side_px)
         # Always an explicit size, because some files change their frame size midway.
-        self._size = info.size if full_size else self._analysis_size()
+        self._size = info.size if full_size else self._analysis_size
         self._spool = Spool()
         self._decoder: Generator[tuple[GrayFrame | None, ReadLog]] | None = None
         self._position = 0  # index of the decoder's next frame
@@ -92,7 +94,7 @@ class Footage:
     @property
     def small(self) -> Footage:
         """The video at analysis size. A larger one gets a second decoder, as its frames would fill the spool."""
-        if self._size == self._analysis_size():
+        if self._size == self._analysis_size:
             return self
         self._small = self._small or Footage(self.info)
         return self._small
@@ -121,9 +123,6 @@ class Footage:
         self._spool.close()
         if self._small is not None:
             self._small.close()
-
-    def _analysis_size(self) -> tuple[int, int]:
-        return working_size(self.info.size, WORK_LONG_SIDE_PX)
 
     def _decode(self, index: int) -> GrayFrame | None:
         if self._decoder is None or index < self._position:

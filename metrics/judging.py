@@ -275,25 +275,14 @@ def _threads(session: Session, mode: str, output: Footage) -> int:
 
 def _alone(output: Footage, session: Session, mode: str, work: Work, tick: Tick | None) -> Judgement:
     """Measure an output without its input. Of a paper's scores, only those of stability need no input frames."""
-    pairs, out = _counted(((frame, None) for frame in session.frames(output, mode)), tick), output.info
     if session.is_sphere:
         check_seam(output)
-        return _sphere(pairs, out, None, work)
+    pairs = _counted(((frame, None) for frame in session.frames(output, mode)), tick)
+    found = _measure(pairs, output, session, mode, work, timing=Timing())
     if mode == "robust":
-        return _robust_alone(pairs, output.small, work, session.selection)
-    found = _published(mode, pairs, out, out, work)
+        return found
     scores = tuple(replace(score, input=None) for score in found.scores if score.name.startswith("stability"))
-    return Judgement(mode, out, None, scores, found.notes)
-
-
-def _robust_alone(pairs: FramePairs, output: Footage, work: Work, selection: Selection | None) -> Judgement:
-    from stabilize.metrics.robust.judge import judge_robust
-
-    region = own_region(output)
-    pairs = ((_active_area(frame, region.bars), None) for frame, _ in pairs)
-    untracked = _untracked(selection, output, region), None
-    found = judge_robust(pairs, _inside(output, region.bars), None, (region.overlays, None), work, untracked=untracked)
-    return replace(found, notes=found.notes + region.notes("output"))
+    return Judgement(mode, output.info, None, scores, found.notes)
 
 
 def _compared(output: _Output, session: Session, mode: str, work: Work, tick: Tick | None) -> Judgement:
@@ -306,52 +295,61 @@ def _compared(output: _Output, session: Session, mode: str, work: Work, tick: Ti
     frames = session.frames(video, mode), session.frames(source, mode, keep=session.is_shared)
     common = CommonFrames(*frames, ref, timing)
     pairs = _counted(pair_by_index(*frames) if timing.by_index else common, tick)
-    if session.is_sphere:
-        found = _sphere(pairs, out, ref, work)
-    elif mode == "robust":
-        found = _robust(pairs, video.small, source.small, timing, work, selection=session.selection)
-    else:
-        found = _published(mode, pairs, out, ref, work)
+    found = _measure(pairs, video, session, mode, work, timing=timing)
     notes = _timing_notes(timing, out, ref) + common.notes + found.notes
     out = replace(out, fps=ref.fps) if timing.by_index else out
     notes += mismatches(out, ref, compare_lengths=timing == Timing()) + _damage(_sized(source, mode), "input")
     return replace(found, ref=with_frame_count(ref), notes=notes, timing=timing)
 
 
-def _robust(
-    pairs: FramePairs, output: Footage, source: Footage, timing: Timing, work: Work, *, selection: Selection | None
+def _measure(
+    pairs: FramePairs, output: Footage, session: Session, mode: str, work: Work, *, timing: Timing
 ) -> Judgement:
-    from stabilize.metrics.robust.judge import judge_robust
+    """Compute the scores of a mode from the frames of an output, paired with those of the input if there is one."""
+    source = session.source
+    if session.is_sphere:
+        from stabilize.metrics.sphere.scores import judge_sphere
 
-    after, before = output_region(output, source, timing), own_region(source)
-    pairs = ((_active_area(out, after.bars), ref and _active_area(ref, before.bars)) for out, ref in pairs)
-    overlays = after.overlays, before.overlays
-    untracked = _untracked(selection, output, after), _untracked(selection, source, before)
-    out_info, ref_info = _inside(output, after.bars), _inside(source, before.bars)
-    out_info = replace(out_info, fps=ref_info.fps) if timing.by_index else out_info
-    found = judge_robust(pairs, out_info, ref_info, overlays, work, untracked=untracked)
-    bars = {"bars_out": np.array(astuple(after.bars)), "bars_in": np.array(astuple(before.bars))}
-    return replace(found, notes=found.notes + before.notes("input") + after.notes("output"), extra=found.extra | bars)
-
-
-def _sphere(pairs: FramePairs, out: VideoInfo, ref: VideoInfo | None, work: Work) -> Judgement:
-    from stabilize.metrics.sphere.scores import judge_sphere
-
-    return judge_sphere(pairs, out, ref, work)
-
-
-def _published(mode: str, pairs: FramePairs, out: VideoInfo, ref: VideoInfo, work: Work) -> Judgement:
+        return judge_sphere(pairs, output.info, source.info if source else None, work)
+    if mode == "robust":
+        return _robust(pairs, output.small, source and source.small, timing, work, selection=session.selection)
+    ref = (source or output).info
     if mode == "nndvs":
         from stabilize.metrics.compat.nndvs import judge_nndvs
 
-        return judge_nndvs(pairs, out, ref, work)
+        return judge_nndvs(pairs, output.info, ref, work)
     from stabilize.metrics.compat.programs import judge_program
 
-    return judge_program(mode, pairs, out, ref, work)
+    return judge_program(mode, pairs, output.info, ref, work)
 
 
-def _untracked(selection: Selection | None, video: Footage, region: Region) -> Mask | None:
-    return None if selection is None else selection.untracked(video.info.size, region)
+def _robust(
+    pairs: FramePairs,
+    output: Footage,
+    source: Footage | None,
+    timing: Timing,
+    work: Work,
+    *,
+    selection: Selection | None,
+) -> Judgement:
+    from stabilize.metrics.robust.judge import judge_robust
+
+    if source is None:
+        after, before = own_region(output), Region(Bars(), None)
+    else:
+        after, before = output_region(output, source, timing), own_region(source)
+    pairs = ((_active_area(out, after.bars), ref and _active_area(ref, before.bars)) for out, ref in pairs)
+    overlays = after.overlays, before.overlays
+    untracked = _untracked(selection, output, after), _untracked(selection, source, before)
+    out_info, ref_info = _inside(output, after.bars), _inside(source, before.bars) if source else None
+    out_info = replace(out_info, fps=ref_info.fps) if ref_info and timing.by_index else out_info
+    found = judge_robust(pairs, out_info, ref_info, overlays, work, untracked=untracked)
+    bars = {"bars_out": np.array(astuple(after.bars)), "bars_in": np.array(astuple(before.bars))} if source else {}
+    return replace(found, notes=found.notes + before.notes("input") + after.notes("output"), extra=found.extra | bars)
+
+
+def _untracked(selection: Selection | None, video: Footage | None, region: Region) -> Mask | None:
+    return selection.untracked(video.info.size, region) if selection and video else None
 
 
 def _active_area(frame: GrayFrame, bars: Bars) -> GrayFrame:

@@ -49,12 +49,7 @@ def inscribed_area(B: Matrix, size: tuple[int, int]) -> float:
     """Share of the frame in the upright rectangle between the warped corners, cropped to the frame's aspect (NNDVS)."""
     w, h = size
     left, right, top, bottom = _inner_edges(B, size)
-    width, height = right - left, bottom - top
-    if width > height * w / h:
-        width = height * w / h
-    else:
-        height = width * h / w
-    return float(width * height / (w * h))
+    return float(min((right - left) / w, (bottom - top) / h) ** 2)
 
 
 def _inner_edges(B: Matrix, size: tuple[int, int]) -> tuple[float, float, float, float]:

@@ -9,7 +9,7 @@ from stabilize.metrics.footage import Footage, Scene
 from stabilize.metrics.similarity import INLIERS_MIN, describe, descriptor_similarity
 from stabilize.metrics.sphere.faces import Faces
 from stabilize.metrics.sphere.fit import consensus_rotation
-from stabilize.metrics.video import GrayFrame, working_size
+from stabilize.metrics.video import GrayFrame
 
 WORK_WIDTH_PX = 960
 MATCH_ERROR_MAX_RAD = np.radians(2)
@@ -43,6 +43,4 @@ class SphereFootage(Footage):
     """The frames of an equirectangular video."""
 
     scene_type = SphereScene
-
-    def _analysis_size(self) -> tuple[int, int]:
-        return working_size(self.info.size, WORK_WIDTH_PX)
+    analysis_long_side_px = WORK_WIDTH_PX
