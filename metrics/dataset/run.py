@@ -132,14 +132,8 @@ def _outcomes(jobs: tuple[Job, ...], folder: Path, workers: Workers, counts: Fra
             todo[job] = content
         else:
             yield Outcome(job, earlier, reused=True)
-    crashed: list[Outcome] = []
-    for outcome in _pool(list(todo), workers, crashed, counts):
+    for outcome in _pool(list(todo), workers, counts):
         yield _stored(outcome, folder, todo[outcome.job])
-    for lost in crashed:  # a process dies with all outputs of its task, and one of them may be the cause
-        crashed_alone: list[Outcome] = []
-        for outcome in _pool([lost.job], workers, crashed_alone, counts):
-            yield _stored(outcome, folder, todo[outcome.job])
-        yield from crashed_alone
 
 
 @dataclass(frozen=True)
@@ -165,11 +159,13 @@ def _stored(outcome: Outcome, folder: Path, content: _Content) -> Outcome:
     return outcome
 
 
-def _pool(jobs: list[Job], workers: Workers, crashed: list[Outcome], counts: FrameCounts) -> Iterator[Outcome]:
+def _pool(jobs: list[Job], workers: Workers, counts: FrameCounts, *, retry: bool = True) -> Iterator[Outcome]:
+    """Judge jobs on new workers. With `retry`, each job of a process that has died gets a second attempt alone."""
     if not jobs:
         return
     tasks = _by_input(jobs)
     threads = workers.threads(len(tasks)) if isinstance(workers, LocalWorkers) else [1] * len(tasks)
+    lost: list[Job] = []
     with workers(len(tasks)) as pool:
         # A worker may run in another folder, and only a worker may open a video: a decoder can crash.
         outs = [[os.path.abspath(job.out) for job in task] for task in tasks]
@@ -183,11 +179,13 @@ def _pool(jobs: list[Job], workers: Workers, crashed: list[Outcome], counts: Fra
             futures[_submit(pool, partial(_judge, flat=task[0].flat), paths, ref, modes, count, files)] = task
         for future in _as_completed(futures, counts.show):
             task, error = futures[future], future.exception()
-            if isinstance(error, BrokenExecutor):
-                crashed.extend(Outcome(job, None, str(error)) for job in task)
+            if retry and isinstance(error, BrokenExecutor):
+                lost += task
             else:
                 results = future.result() if error is None else [(None, _reason(error))] * len(task)
                 yield from (Outcome(job, *result) for job, result in zip(task, results, strict=True))
+    for job in lost:  # a process dies with all outputs of its task, and one of them may be the cause
+        yield from _pool([job], workers, counts, retry=False)
 
 
 def _by_input(jobs: list[Job]) -> list[list[Job]]:
@@ -239,6 +237,6 @@ def _judge(
 
 
 def _reason(error: BaseException) -> str:
-    if isinstance(error, MetricsError):
+    if isinstance(error, MetricsError | BrokenExecutor):
         return str(error)
     return memory_shortage(error) or f"{type(error).__name__}: {error}".splitlines()[0]
