@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import typing
 from dataclasses import is_dataclass
 from pathlib import Path
 
@@ -41,7 +40,7 @@ def load_config(path: str | Path, base: Config | None = None) -> Config:
         raise UsageError(str(error)) from error
     except ValueError as error:
         raise UsageError(f"{path}: not valid TOML ({error})") from error
-    return typing.cast(Config, updated(base or Config(), changes))
+    return updated(base or Config(), changes)
 
 
 def to_toml(config: Config | Settings, prefix: str = "") -> str:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Callable
 from dataclasses import fields, replace
 from typing import Any, TypeVar
 
@@ -24,24 +25,30 @@ def values_at(setting: float | KeyFrames, time_s: Float) -> Float:
 
 def settings_at(config: PathConfig, time_s: float) -> PathConfig:
     """The settings as they are at one time: without key frames."""
-    if isinstance(config.horizon_deg, tuple):
-        config = replace(config, horizon_deg=float(values_at(config.horizon_deg, np.array([time_s]))[0]))
-    strength = config.strength
-    keyed = (config.max_crop, config.smoothness_s, strength.x, strength.y, strength.roll)
-    if not any(isinstance(setting, tuple) for setting in keyed):
-        return config
-    max_crop, smoothness_s, *axes = (float(values_at(setting, np.array([time_s]))[0]) for setting in keyed)
-    return replace(config, max_crop=max_crop, smoothness_s=smoothness_s, strength=AxisStrength(*axes))
+    return _map_keyframes(config, lambda keys: _value_at(keys, time_s))
 
 
-def counted_from(settings: Keyed, start_s: float) -> Keyed:
-    """The same settings for a part of the video that begins at this time."""
+def counted_from(settings: Keyed, start_s: float, digits: int = 12) -> Keyed:
+    """The same settings for a part of the video that begins at this time. New numbers are rounded to `digits`."""
+
+    def shift(keys: KeyFrames) -> KeyFrames:
+        shifted = ((round(time_s - start_s, digits), value) for time_s, value in keys)
+        return (0.0, round(_value_at(keys, start_s), digits)), *(key for key in shifted if key[0] > 0)
+
+    return _map_keyframes(settings, shift)
+
+
+def _value_at(keys: KeyFrames, time_s: float) -> float:
+    return float(values_at(keys, np.array([time_s]))[0])
+
+
+def _map_keyframes(settings: Keyed, change: Callable[[KeyFrames], object]) -> Keyed:
+    """Apply a change to each setting that has keyframes. Without any, nothing is copied or validated again."""
     changed: dict[str, Any] = {}
     for field in fields(settings):
         value = getattr(settings, field.name)
-        if isinstance(value, AxisStrength):
-            changed[field.name] = counted_from(value, start_s)
-        elif isinstance(value, tuple):
-            later: KeyFrames = tuple((time_s - start_s, one) for time_s, one in value if time_s > start_s)
-            changed[field.name] = ((0.0, float(values_at(value, np.array([start_s]))[0])), *later)
-    return replace(settings, **changed)
+        if isinstance(value, tuple):
+            changed[field.name] = change(value)
+        elif isinstance(value, AxisStrength) and (axes := _map_keyframes(value, change)) is not value:
+            changed[field.name] = axes
+    return replace(settings, **changed) if changed else settings

@@ -11,7 +11,7 @@ import typing
 from collections.abc import Iterable, Mapping
 from contextlib import suppress
 from dataclasses import fields, is_dataclass, replace
-from typing import Any
+from typing import TYPE_CHECKING, Any, TypeVar
 
 from stabilize._compat.old_names import resolve_alias
 from stabilize.errors import UsageError
@@ -20,12 +20,17 @@ from stabilize.settings.schema import Settings, brief, checked, hints, is_descri
 from stabilize.settings.toml import MAX_LINE_CHARACTERS, parse_value
 from stabilize.text.messages import Message, Option
 
+if TYPE_CHECKING:
+    from _typeshed import DataclassInstance
+
+Table = TypeVar("Table", bound="DataclassInstance")
+
 MAX_NAME_CHARACTERS = 40  # a longer unknown name is not a misspelled setting, so no similar one is searched for
 MAX_DEPTH = 8  # limit on the number of components of a dotted name; the real settings have at most three
 _SIMILARITY_MIN = 0.75  # `difflib` ratio from which an unknown name counts as a misspelling of a known one
 
 
-def updated(config: Any, changes: Mapping[str, Any], where: str = "") -> Any:
+def updated(config: Table, changes: Mapping[str, Any], where: str = "") -> Table:
     """Return a copy of a config with changes given as nested dictionaries.
 
     Args:
@@ -59,7 +64,7 @@ def updated(config: Any, changes: Mapping[str, Any], where: str = "") -> Any:
         current = new_values.get(field_name, getattr(config, field_name))
         if is_dataclass(current) != isinstance(value, Mapping):
             raise UsageError(_wrong_nesting_message(dotted_name, current))
-        if is_dataclass(current):
+        if isinstance(value, Mapping):
             new_values[field_name] = updated(current, value, dotted_name)
         else:
             new_values[field_name] = checked(value, field_types[field_name], dotted_name)
@@ -135,12 +140,12 @@ def _with_setting(config: Config, key: str, text: str) -> Config:
     """Apply one assignment. Its text is parsed as a TOML value; if the setting refuses that, it is used as a string."""
     value = parse_value(text)
     try:
-        return typing.cast(Config, updated(config, nested(key, value)))
+        return updated(config, nested(key, value))
     except UsageError:
         if isinstance(value, str):
             raise
         with suppress(UsageError):  # a text that looks like a number, such as the encoder preset 8
-            return typing.cast(Config, updated(config, nested(key, text)))
+            return updated(config, nested(key, text))
         raise
 
 

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import typing
 from collections.abc import Mapping
 from dataclasses import dataclass
 from typing import Any
@@ -57,7 +56,7 @@ def with_preset(config: Config, name: str) -> Config:
     """
     if name.lower() not in PRESETS:
         raise UsageError(f"unknown preset {brief(name)}; available: {', '.join(PRESETS)}")
-    return typing.cast(Config, updated(config, PRESETS[name.lower()].changes))
+    return updated(config, PRESETS[name.lower()].changes)
 
 
 def preset_values(preset: Preset) -> list[str]:

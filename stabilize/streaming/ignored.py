@@ -8,7 +8,7 @@ from __future__ import annotations
 import warnings
 from collections.abc import Mapping
 from dataclasses import replace
-from typing import Any, cast
+from typing import Any
 
 from stabilize.notes import live as live_notes
 from stabilize.notes.note import Note
@@ -66,4 +66,4 @@ def _reset(config: Config, ignored: Mapping[str, Note]) -> Config:
         warnings.warn(note, UserWarning, stacklevel=level_of_caller())
         section, field = name.split(".")
         defaults.setdefault(section, {})[field] = getattr(getattr(Config(), section), field)
-    return cast(Config, updated(config, defaults))
+    return updated(config, defaults)

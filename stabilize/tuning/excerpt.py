@@ -12,9 +12,8 @@ from stabilize.core.matches import no_matches
 from stabilize.geometry.rotation import CameraRotation
 from stabilize.path.measure import SolvedPath
 from stabilize.pipeline.solving import final_path
-from stabilize.settings.config import Config, entries
-from stabilize.settings.keyframes import values_at
-from stabilize.settings.overrides import nested, updated
+from stabilize.settings.config import Config
+from stabilize.settings.keyframes import counted_from
 
 SHOWN_S = 3.0
 AROUND_S = 6.0  # on either side of what is shown, since a path is free at its ends; 4 s leave visible errors
@@ -49,12 +48,8 @@ def slice_motion(
 
 def shift_keyframes(config: Config, start_s: float) -> Config:
     """Return the settings with their keyframe times counted from `start_s`."""
-    for entry in entries(config):
-        if isinstance(entry.default, tuple):
-            first = 0.0, round(float(values_at(entry.default, np.array([start_s]))[0]), DIGITS)
-            shifted = ((round(time_s - start_s, DIGITS), value) for time_s, value in entry.default)
-            config = updated(config, nested(entry.name, [first, *(key for key in shifted if key[0] > 0)]))
-    return config
+    path, render = counted_from(config.path, start_s, DIGITS), counted_from(config.render, start_s, DIGITS)
+    return replace(config, path=path, render=render)
 
 
 def _arrays(whole: Any, frames: slice, count: int) -> dict[str, Any]:

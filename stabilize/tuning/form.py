@@ -9,7 +9,7 @@ from collections.abc import Iterator, Mapping
 from dataclasses import is_dataclass
 from functools import cache
 from pathlib import Path
-from typing import Any, cast
+from typing import Any
 
 from stabilize.errors import UsageError
 from stabilize.settings.config import Config, entries
@@ -78,7 +78,7 @@ def changed(config: Config, values: Mapping[str, Any]) -> Config:
         table, _, key = name.rpartition(".")
         tables.setdefault(table, {})[key] = _with_masks(known[name], value) if name in REGIONS else value
     for table, changes in tables.items():  # together, because settings of one table imply or exclude each other
-        config = cast(Config, updated(config, nested(table, changes)))
+        config = updated(config, nested(table, changes))
     return config
 
 
@@ -93,7 +93,7 @@ def command(source: Path, config: Config, gyro: Path | None, output: Path) -> st
     words += ["--tripod"] if is_tripod else []
     base = with_preset(Config(), "tripod") if is_tripod else Config()
     if config.path.smoothness_s != base.path.smoothness_s:  # its option turns automatic smoothing off
-        base = cast(Config, updated(base, {"path": {"auto_smoothness": False}}))
+        base = updated(base, {"path": {"auto_smoothness": False}})
     for entry, usual in zip(entries(config), entries(base), strict=True):
         if entry.default != usual.default and not is_dataclass(entry.default) and entry.name != "encode.overwrite":
             words += _words(entry)

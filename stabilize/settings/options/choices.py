@@ -201,7 +201,7 @@ def _with_option(config: Config, entry: Entry, given: Any) -> Config:
         if not isinstance(value, dict) and not _is_auto_smoothness(entry, text or ""):
             # `updated` validates the value too, but this error quotes it as the user typed it.
             checked(value, entry.hint, entry.extra["option"], typed=text)
-        return typing.cast(Config, updated(config, nested(entry.name, value)))
+        return updated(config, nested(entry.name, value))
     except UsageError as error:
         raise SettingError(_start_with_option(Message(error), entry)) from error
 
