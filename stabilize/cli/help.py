@@ -61,7 +61,8 @@ def help_page(context: Any, *, full: bool) -> str:
     is_short = is_large and not full
     sections = {"Arguments": [(_argument_name(one), _text(one, is_short)) for one in arguments], **_commands(context)}
     for title, members in _grouped(options, is_large).items():
-        shown = [one for one in members if not is_short or _is_everyday(one, command.name)]
+        is_whole = not is_short or title == OWN_GROUP
+        shown = [one for one in members if is_whole or _long_name(one) in COMMANDS[command.name].everyday.split()]
         sections[title] = [(_label(one, context), _text(one, is_short)) for one in shown]
     sections = {title: rows for title, rows in sections.items() if rows}
     labels = [len(label) for rows in sections.values() for label, _ in rows]
@@ -97,12 +98,6 @@ def _grouped(options: list[Any], is_large: bool) -> dict[str, list[Any]]:
         for title, names in (OPTION_GROUPS.items() if is_large else ())
     }
     return {OWN_GROUP: list(remaining.values())} | shared
-
-
-def _is_everyday(option: Any, command: str) -> bool:
-    name = _long_name(option)
-    is_own = not any(name in names.split() for names in OPTION_GROUPS.values())
-    return is_own or name in COMMANDS[command].everyday.split()
 
 
 def _commands(context: Any) -> dict[str, list[Row]]:

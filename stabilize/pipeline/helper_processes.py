@@ -30,24 +30,20 @@ def helper_count() -> int:
 
 def run_in_helpers(work: Sequence[Work], progress: FrameProgress | None) -> None:
     """Do each piece of work in its own process. `progress` gets the number of frames that all of them have done."""
-    frames_done = [0] * len(work)
-
-    def count_frame(index: int) -> None:
-        frames_done[index] += 1
-
+    positions: list[int] = []  # one for each frame that is done, from the threads of all helpers
     with ExitStack() as helpers:
         running = set()
         with suppress(OSError):  # no more processes can be started
-            for index, piece in enumerate(work):
-                helper = helpers.enter_context(ChildProcess(count_frame))
-                running.add(helper.submit(_work_in_helper, piece, index, len(work)))
+            for piece in work:
+                helper = helpers.enter_context(ChildProcess(positions.append))
+                running.add(helper.submit(_work_in_helper, piece, len(work)))
         while running:
             running = wait(running, PROGRESS_INTERVAL_S).not_done
             if progress:
-                progress(sum(frames_done))
+                progress(len(positions))
 
 
-def _work_in_helper(work: Work, index: int, processes: int) -> None:
-    """Do a piece of work, and send its index to the parent for each frame."""
+def _work_in_helper(work: Work, processes: int) -> None:
+    """Do a piece of work, and send the position of each frame to the parent."""
     prepare_process(processes)
-    work(lambda _position: send_event(index))
+    work(send_event)

@@ -63,15 +63,14 @@ class Clip:
         self._drafts: deque[Draft] = deque(maxlen=DRAFTS_MAX)
         self._numbers = count(1)
         self._searched: tuple[Known, Motion] | None = None
-        self._facts = _facts_of(config)
         self.analysis = Analysis(info, config, gyro)
 
     def analysis_by(self, config: Config) -> Analysis:
         """The analysis; other settings of it end it, and begin it anew."""
         with self._lock:
-            if _facts_of(config) != self._facts:
+            if _facts_of(config) != _facts_of(self.analysis.config):
                 self.analysis.stop()
-                self._facts, self.analysis = _facts_of(config), Analysis(self.info, config, self.gyro)
+                self.analysis = Analysis(self.info, config, self.gyro)
             return self.analysis
 
     def run_config(self, config: Config, trim: Span) -> Config:
