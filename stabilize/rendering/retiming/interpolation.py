@@ -154,8 +154,8 @@ def _network_interpolator(name: Between, device: Device) -> tuple[Interpolator, 
         inputs = [own[i] if i in own else view.with_frame(window.frames[i]) for i in around]
         with lock:
             result = network(inputs, moment.share)
-        blended = rgb_to_frame(first * np.float32(1 - moment.share) + second * np.float32(moment.share), levels, out)
         blend_frame(frames[1], np.full((2, 2), moment.share, np.float32), out)
+        blended = rgb_to_frame(first * np.float32(1 - moment.share) + second * np.float32(moment.share), levels, out)
         add_difference(out, blended, rgb_to_frame(result, levels, out))
         return weights[0]
 

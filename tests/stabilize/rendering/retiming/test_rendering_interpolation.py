@@ -16,6 +16,7 @@ from stabilize.rendering.retiming.schedule import Slot
 from stabilize.rendering.warp.backends import open_backend
 from stabilize.settings import Border, RenderConfig
 from stabilize.video.frame import Frame
+from stabilize.video.pixel_formats import LAYOUTS
 from tests.stabilize.rendering.rendering_scene import HEIGHT, TICKS, WIDTH, YUV, ShiftPath, picture
 
 FRAMES, SPEED_PX = 4, 5.0
@@ -111,3 +112,23 @@ def test_a_network_sees_all_frames_in_the_place_of_the_output(monkeypatch: pytes
         np.abs((one - frames[0]) @ np.float32([0.2126, 0.7152, 0.0722]))[INNER, INNER].max() < 0.02 for one in frames
     )
     assert np.abs(made.planes[0].astype(int) - picture((0, 0)).planes[0])[INNER, INNER].max() <= 3
+
+
+def test_alpha_is_cross_faded_under_a_network(monkeypatch: pytest.MonkeyPatch) -> None:
+    class Network:
+        reach = 1
+
+        def __call__(self, frames: Sequence[np.ndarray], time: float) -> np.ndarray:
+            return frames[0]
+
+    networks = pytest.importorskip("stabilize.nets.interpolation.interpolator", exc_type=ImportError)
+    monkeypatch.setattr(networks, "FrameInterpolator", lambda name, device: Network())
+    path = ShiftPath(np.zeros((2, 2)), np.zeros((2, 2)), (slice(0, 2),))
+    sources = [SourceFrame(i, path.timeline.time_at(i), picture((0, 0), 0, LAYOUTS["yuva444p"])) for i in range(2)]
+    for source, alpha in zip(sources, (40, 200), strict=True):
+        source.frame.planes[3][:] = alpha
+    slot = Slot(5, 5, 0.25 * TICKS * float(path.timeline.time_base))
+    composer = with_interpolation(COMPOSERS["crop"], RenderConfig(between="rife", device="cpu"))
+    warp = open_backend(RenderConfig(), "left")
+    made = next(output_frames(sources, path, warp, composer, lambda source, following: [slot]))
+    np.testing.assert_array_equal(made.planes[3], 80)
