@@ -9,6 +9,7 @@ import numpy as np
 
 from stabilize.core.geometry import NO_BARS
 from stabilize.files.reading import PathLike
+from stabilize.rendering.fill.borders import black_levels
 from stabilize.rendering.warp.cpu_backend import CpuWarp
 from stabilize.rendering.warp.size import resize_frame, sphere_reading_size
 from stabilize.rendering.warp.sphere_view import view_field
@@ -23,7 +24,6 @@ from stabilize.video.encode.plan import plan_output
 from stabilize.video.encode.selection import software_settings
 from stabilize.video.encode.writer import VideoWriter
 from stabilize.video.frame import Frame
-from stabilize.video.metadata.colour import FULL_RANGE
 from stabilize.video.probe import MediaInfo, VideoInfo, probe
 from stabilize.video.stereo_packing import Packing, packed_size
 
@@ -59,7 +59,6 @@ def write_side_by_side(  # noqa: PLR0917
     packing = Packing(not video.geometry.lies_on_its_side, right_first=video.rotation not in INPUT_FIRST)
     inner = half if size is None else _fit_within(half, size)
     both = packed_size(half, packing)
-    black = 0 if video.colour.range == FULL_RANGE else 16 << video.layout.bits - 8
     bars = info.video.bars or NO_BARS
     read_size = (info.video.width, info.video.height) if bars else inner
     if render is not None and render.view is not None:
@@ -72,6 +71,7 @@ def write_side_by_side(  # noqa: PLR0917
         for done, (left, right) in enumerate(zip(before, after, strict=False), start=1):
             out = new_frame(right.layout, *both, right.pts, right.duration)
             out_left, out_right = packing.eyes(out)
+            black = black_levels(right)
             _paste_centred(_input_image(left, info, inner, render), out_left, black)
             _paste_centred(right, out_right, black)
             writer.write(out)
@@ -115,11 +115,11 @@ def _even(side: int) -> int:
     return max(side // 2 * 2, 2)
 
 
-def _paste_centred(frame: Frame, out: Frame, black: int) -> None:
-    """Copy a frame into the centre of its half of the output."""
-    for index, (plane, source) in enumerate(zip(out.planes, frame.planes, strict=True)):
+def _paste_centred(frame: Frame, out: Frame, black: tuple[int, ...]) -> None:
+    """Copy a frame into the centre of its half of the output. `black` has the margin's level in each plane."""
+    for plane, source, level in zip(out.planes, frame.planes, black, strict=True):
         rows, cols = source.shape[:2]
         top, left = (plane.shape[0] - rows) // 2, (plane.shape[1] - cols) // 2
         if plane.shape != source.shape:
-            plane[:] = black if index == 0 or out.layout.planes[index].is_alpha else 1 << out.layout.bits - 1
+            plane[:] = level
         np.copyto(plane[top : top + rows, left : left + cols], source)
