@@ -96,8 +96,8 @@ def _resized(plane: Plane, size: Size) -> Plane:
 
 @cache
 def _yuv_to_rgb(layout: PixelLayout, colour: Colour) -> Float:
-    """Return the affine map (3, 4) from samples (Y, Cb, Cr) to 8-bit RGB levels."""
+    """Return the affine map (3, 4) from samples in their stored order to 8-bit RGB levels."""
     matrix = MATRIX_CODES[SHOWN_MATRICES.get(colour.matrix_name, "smpte170m")]
     rgb_from_samples = 255 * np.linalg.inv(samples_from_rgb(replace(colour, matrix=matrix), 8))[:3]
-    rgb_from_samples[:, :3] /= 1 << (layout.bits + layout.lsb_shift - 8)
+    rgb_from_samples[:, :3] = rgb_from_samples[:, layout.component_order] / (1 << layout.bits + layout.lsb_shift - 8)
     return np.asarray(rgb_from_samples, np.float64)

@@ -49,6 +49,11 @@ class PixelLayout:
         return max((plane.width_shift, plane.height_shift) for plane in self.planes)
 
     @property
+    def component_order(self) -> list[int]:
+        """The indices of Y, Cb and Cr in the order in which they are stored."""
+        return [0, 2, 1] if self.name == "nv21" else [0, 1, 2]
+
+    @property
     def dtype(self) -> np.dtype[Any]:
         """Type of the samples."""
         return np.dtype(np.uint8 if self.bits <= 8 else np.uint16)

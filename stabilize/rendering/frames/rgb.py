@@ -64,8 +64,8 @@ def rgb_to_frame(rgb: Float32, levels: Levels, like: Frame) -> Frame:
 
 
 def _encoding(levels: Levels) -> tuple[Float32, Float32]:
-    """Return the matrix (3, 3) from RGB to samples (Y, Cb, Cr), and the samples (3,) of black that are added."""
-    matrix = np.diag([levels.luma, levels.chroma, levels.chroma]) @ YCBCR_FROM_RGB
+    """Return the matrix (3, 3) from RGB to samples in their stored order, and the samples (3,) of black that are added."""
+    matrix = np.diag([levels.luma, levels.chroma, levels.chroma]) @ YCBCR_FROM_RGB[levels.layout.component_order]
     return matrix.astype(np.float32), np.array([levels.black, levels.neutral, levels.neutral], np.float32)
 
 

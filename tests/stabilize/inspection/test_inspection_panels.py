@@ -84,7 +84,7 @@ def test_a_point_is_drawn_where_its_pixel_is_shown(rotation):
     assert np.argwhere(view.spread(luma[:80, 20:])).mean(axis=0)[::-1] == pytest.approx(shown, abs=0.1)
 
 
-@pytest.mark.parametrize("name", ["yuv420p", "nv12", "p010le", "yuv422p10le", "yuva420p"])
+@pytest.mark.parametrize("name", ["yuv420p", "nv12", "nv21", "p010le", "yuv422p10le", "yuva420p"])
 @pytest.mark.parametrize("side", [8, 64])
 def test_panels_have_the_colours_of_the_video(name, side):
     rgb = av.VideoFrame.from_ndarray(np.full((64, 64, 3), (200, 90, 40), np.uint8), "rgb24")

@@ -41,6 +41,17 @@ def test_a_frame_comes_back_from_rgb_as_it_was(name: str) -> None:
         assert np.abs(new.astype(float) - old).mean() < 0.01 * frame.layout.max_value
 
 
+@pytest.mark.parametrize("name", ["nv12", "nv21"])
+def test_interleaved_chroma_is_read_and_written_in_its_order(name: str) -> None:
+    frame = new_frame(LAYOUTS[name], 32, 16, 0)
+    frame.planes[0][:], frame.planes[1][:] = 120, (100, 150)
+    levels, expected = signal_levels(frame), frame_to_ndarray(frame, "rgb24", BT709, LIMITED)
+    np.testing.assert_allclose(frame_to_rgb(frame, levels, frame.size) * 255, expected, atol=1.5)
+    np.testing.assert_allclose(
+        rgb_to_frame(np.float32(expected / 255), levels, frame).planes[1], frame.planes[1], atol=1
+    )
+
+
 @pytest.mark.parametrize("name, colour_range", [("yuv420p", LIMITED), ("yuvj420p", FULL)])
 def test_colours_are_those_that_ffmpeg_sees(name: str, colour_range: int) -> None:
     frame = new_frame(LAYOUTS[name], 32, 16, 0)
