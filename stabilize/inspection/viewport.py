@@ -81,7 +81,7 @@ class Viewport:
         luma, *chroma = (_resized(plane, stored_size) for plane in frame.planes[:3])
         matrix = _yuv_to_rgb(frame.layout, colour)
         if not chroma:
-            chroma = [np.full_like(luma, 1 << (frame.layout.bits + frame.layout.lsb_shift - 1))] * 2
+            chroma = [np.full_like(luma, frame.layout.neutral)] * 2
         # Unlike swscale's exact conversion, this one saturates at colours far outside the gamut, and it is faster.
         image = cv2.transform(cv2.merge([luma, *chroma]), matrix)
         return upright_image(image if image.dtype == np.uint8 else cv2.convertScaleAbs(image), self.geometry.rotation)

@@ -28,7 +28,7 @@ def frame_layout(frame: Any) -> PixelLayout:
 
 def plane_views(frame: Any, layout: PixelLayout) -> tuple[Plane, ...]:
     """Return the planes of an av.VideoFrame as writable views. They keep its memory alive; rows may be padded."""
-    shapes = (layout.plane_shape(i, frame.width, frame.height) for i in range(len(layout.planes)))
+    shapes = layout.plane_shapes(frame.width, frame.height)
     return tuple(_plane_view(plane, layout, shape) for plane, shape in zip(frame.planes, shapes, strict=True))
 
 
@@ -57,11 +57,7 @@ def convert_decoded(frame: Any, width: int, height: int, layout: PixelLayout) ->
 
 def crop_frame(frame: Frame, size: tuple[int, int]) -> Frame:
     """Return the top left part of a frame, `size` is (width, height)."""
-    if frame.size == size:
-        return frame
-    shapes = (frame.layout.plane_shape(i, *size) for i in range(len(frame.planes)))
-    planes = tuple(plane[: rows[0], : rows[1]] for plane, rows in zip(frame.planes, shapes, strict=True))
-    return Frame(frame.pts, frame.layout, planes, frame.duration)
+    return frame.region(slice(0, size[1]), slice(0, size[0]))
 
 
 def convert_for_encoder(frame: Frame, pix_fmt: str, full_range: bool, target_full_range: bool) -> Any:
@@ -93,8 +89,7 @@ def _with_neutral_chroma(frame: Frame, layout: PixelLayout, full_range: bool, ta
         luma = np.clip(np.rint(scaled), 0, (1 << bits) - 1).astype(luma.dtype)
     shift = layout.bits - bits
     luma = luma.astype(layout.dtype) << shift if shift >= 0 else luma >> -shift
-    neutral = np.array(1 << (layout.bits + layout.lsb_shift - 1), layout.dtype)
-    return _new_buffer([luma << layout.lsb_shift, *(neutral for _ in layout.planes[1:])], layout, frame.size)
+    return _new_buffer([luma << layout.lsb_shift, *(layout.neutral for _ in layout.planes[1:])], layout, frame.size)
 
 
 def _black_and_white(bits: int, full_range: bool) -> tuple[int, int]:

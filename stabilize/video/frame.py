@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from typing import Any
 
 import numpy as np
@@ -49,6 +49,11 @@ class PixelLayout:
         return max((plane.width_shift, plane.height_shift) for plane in self.planes)
 
     @property
+    def neutral(self) -> int:
+        """The sample value in the middle of the range, which is gray in chroma."""
+        return 1 << self.bits + self.lsb_shift - 1
+
+    @property
     def component_order(self) -> list[int]:
         """The indices of Y, Cb and Cr in the order in which they are stored."""
         return [0, 2, 1] if self.name == "nv21" else [0, 1, 2]
@@ -68,6 +73,10 @@ class PixelLayout:
         plane = self.planes[index]
         rows, cols = -(-height >> plane.height_shift), -(-width >> plane.width_shift)
         return (rows, cols) if plane.channels == 1 else (rows, cols, plane.channels)
+
+    def plane_shapes(self, width: int, height: int) -> list[tuple[int, ...]]:
+        """Return the `plane_shape` of each plane."""
+        return [self.plane_shape(index, width, height) for index in range(len(self.planes))]
 
 
 @dataclass(frozen=True, slots=True)
@@ -89,3 +98,15 @@ class Frame:
     def size(self) -> tuple[int, int]:
         """(width, height) in luma pixels."""
         return self.planes[0].shape[1], self.planes[0].shape[0]
+
+    def region(self, rows: slice, cols: slice) -> Frame:
+        """Return a part of the frame as views of its planes. The slices are in luma pixels, and have both ends."""
+        planes = (
+            plane[_subsampled(rows, part.height_shift), _subsampled(cols, part.width_shift)]
+            for plane, part in zip(self.planes, self.layout.planes, strict=True)
+        )
+        return replace(self, planes=tuple(planes))
+
+
+def _subsampled(pixels: slice, shift: int) -> slice:
+    return slice(pixels.start >> shift, -(-pixels.stop >> shift))

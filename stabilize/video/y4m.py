@@ -131,8 +131,7 @@ def read_y4m(
 
 def plain_frame(layout: PixelLayout, width: int, height: int, pts: int) -> Frame:
     """Allocate an uninitialised frame whose planes have no padding."""
-    shapes = (layout.plane_shape(i, width, height) for i in range(len(layout.planes)))
-    return Frame(pts, layout, tuple(np.empty(shape, layout.dtype) for shape in shapes))
+    return Frame(pts, layout, tuple(np.empty(shape, layout.dtype) for shape in layout.plane_shapes(width, height)))
 
 
 def write_frame(stream: RawIOBase, frame: Frame) -> None:

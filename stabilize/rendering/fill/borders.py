@@ -68,9 +68,10 @@ def black_levels(frame: Frame) -> tuple[int, ...]:
     """
     layout = frame.layout
     full_range = layout.name.startswith("yuvj") or (frame.buffer is not None and frame.buffer.color_range == FULL_RANGE)
-    luma, chroma = 0 if full_range else 16 << (layout.bits - 8), 1 << (layout.bits - 1)
-    levels = (0 if plane.is_alpha else chroma if index else luma for index, plane in enumerate(layout.planes))
-    return tuple(level << layout.lsb_shift for level in levels)
+    luma = 0 if full_range else layout.neutral // 8  # 16 in 8 bits
+    return tuple(
+        0 if plane.is_alpha else layout.neutral if index else luma for index, plane in enumerate(layout.planes)
+    )
 
 
 def overhang_px(field: WarpField, size: Size) -> Float:

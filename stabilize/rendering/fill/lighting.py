@@ -49,7 +49,7 @@ def add_levels(out: Frame, channel: int, levels: Float32) -> None:
         kernels.compiled.add_grid(levels * np.float32(out.layout.max_value / 255), plane, is_deep)
         return
     for tile in covering_tiles(np.abs(levels), out.size):
-        samples = _channels(Frame(out.pts, out.layout, tile.planes(out)))[channel]
+        samples = _channels(out.region(tile.y, tile.x))[channel]
         change = tile.at_samples(levels, samples) * (out.layout.max_value / 255)
         add_to_plane(samples, change, out.layout)
 

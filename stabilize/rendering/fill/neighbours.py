@@ -202,8 +202,7 @@ def inpaint_remainder(out: Frame, known: Float32, share: Float32, warp: Warp) ->
         return
     rows, cols = known.shape
     planes = []
-    for index, plane in enumerate(out.planes):
-        shape = out.layout.plane_shape(index, cols, rows)
+    for plane, shape in zip(out.planes, out.layout.plane_shapes(cols, rows), strict=True):
         size = shape[1], shape[0]
         # Sixteen pixels for each node are enough for a blur, and much faster than an average of all.
         small = cv2.resize(cv2.resize(plane, (2 * size[0], 2 * size[1])), size, interpolation=cv2.INTER_AREA)

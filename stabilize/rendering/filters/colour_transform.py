@@ -57,8 +57,8 @@ class ColourTransform:
         """Return the converted frame, in new memory."""
         planes = in_layout(frame, self.layout, self._is_full_range).planes
         out = new_frame(self.layout, *frame.size, frame.pts, frame.duration)
-        bits, chroma = self.layout.bits, self.layout.planes[1]
-        across, down = (chroma.width_shift, self._siting[0]), (chroma.height_shift, self._siting[1])
+        bits = self.layout.bits
+        across, down = zip(self.layout.chroma_shifts, self._siting, strict=True)
         if kernels.takes(*planes, deep=bits > 8):
             (y, u, v), (out_y, out_u, out_v) = planes[:3], out.planes[:3]
             tables = self._matrices, self._curves, self._cube

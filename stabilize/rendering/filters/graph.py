@@ -206,7 +206,7 @@ def _trial(graph: FilterGraph) -> tuple[Any, Fraction]:
     layout, step = graph.source.layout, max(1, round(1 / (graph.rate * graph.time_base)))
     grey = new_frame(layout, *graph.source.size, 0, step)
     for plane in grey.planes:
-        plane[:] = 1 << layout.bits + layout.lsb_shift - 1
+        plane[:] = layout.neutral
     results: deque[Any] = deque(maxlen=1)
     numbers = (number for number in range(TRIAL_FRAMES_MAX) if number < TRIAL_FRAMES or not results)
     with captured_log(av.logging.INFO) as messages:

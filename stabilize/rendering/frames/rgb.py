@@ -31,7 +31,7 @@ class Levels:
     @property
     def neutral(self) -> float:
         """The chroma value of gray."""
-        return float(1 << (self.layout.bits - 1) << self.layout.lsb_shift)
+        return float(self.layout.neutral)
 
 
 def signal_levels(frame: Frame) -> Levels:

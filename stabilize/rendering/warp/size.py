@@ -193,8 +193,7 @@ def _whole_samples(video: VideoInfo, width: float, height: float) -> tuple[int, 
     """Round a size to whole chroma samples, unless it is the video's own. Raises UsageError if it is too large."""
     if (round(width), round(height)) == (video.width, video.height):
         return video.width, video.height
-    step_x = max(1 << plane.width_shift for plane in video.layout.planes)
-    step_y = max(1 << plane.height_shift for plane in video.layout.planes)
+    step_x, step_y = (1 << shift for shift in video.layout.chroma_shifts)
     size = max(round(width / step_x), 1) * step_x, max(round(height / step_y), 1) * step_y
     check_output_size(size)
     return size
@@ -212,7 +211,7 @@ def resize_frame(frame: Frame, size: tuple[int, int]) -> Frame:
     if frame.size == size:
         return frame
     kernel = cv2.INTER_AREA if size[0] < frame.size[0] else cv2.INTER_CUBIC
-    shapes = (frame.layout.plane_shape(i, *size) for i in range(len(frame.planes)))
+    shapes = frame.layout.plane_shapes(*size)
     planes = tuple(
         cv2.resize(plane, shape[1::-1], interpolation=kernel) for plane, shape in zip(frame.planes, shapes, strict=True)
     )

@@ -14,6 +14,7 @@ from stabilize.core import Float32, WarpField
 from stabilize.geometry.smoothing import true_runs
 from stabilize.rendering.warp.backends import Warp
 from stabilize.rendering.warp.cpu_backend import CpuWarp
+from stabilize.rendering.warp.extrapolated_field import nodes_px
 from stabilize.rendering.warp.sampling import HAS_EXACT_REMAP, sample_nodes
 from stabilize.rendering.warp.siting import Index
 from stabilize.video.frame import Frame, PixelLayout, Plane
@@ -61,10 +62,7 @@ class Tile:
 
     def planes(self, frame: Frame) -> tuple[Plane, ...]:
         """Return views of this tile in a frame's planes."""
-        return tuple(
-            plane[_subsampled(self.y, part.height_shift), _subsampled(self.x, part.width_shift)]
-            for plane, part in zip(frame.planes, frame.layout.planes, strict=True)
-        )
+        return frame.region(self.y, self.x).planes
 
 
 def resample(values: Float32, first: Pair, step: Pair, size: tuple[int, int]) -> Float32:
@@ -97,11 +95,7 @@ def nodes_to_pixels(values: Float32, size: tuple[int, int]) -> Float32:
 
 def corners_px(size: tuple[int, int]) -> Float32:
     """Return the corners (2, 2, 2) of a frame of (width, height): the warp field that shows all of it."""
-    return np.dstack(np.meshgrid(*((-0.5, side - 0.5) for side in size))).astype(np.float32)
-
-
-def _subsampled(pixels: slice, shift: int) -> slice:
-    return slice(pixels.start >> shift, -(-pixels.stop >> shift))
+    return nodes_px((2, 2), size)
 
 
 def covering_tiles(share: Float32, size: tuple[int, int]) -> Iterator[Tile]:

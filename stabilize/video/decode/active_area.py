@@ -138,17 +138,7 @@ def align_bars(bars: Bars, size: tuple[int, int], layout: PixelLayout) -> Bars:
 
 def active_part(frame: Frame, bars: Bars) -> Frame:
     """Return the active area of a frame, as views of its planes. The bars must be `aligned`."""
-    if not bars:
-        return frame
-    rows, cols = bars.slices(frame.size)
-    planes = (
-        plane[
-            rows.start >> layout.height_shift : -(-rows.stop >> layout.height_shift),
-            cols.start >> layout.width_shift : -(-cols.stop >> layout.width_shift),
-        ]
-        for plane, layout in zip(frame.planes, frame.layout.planes, strict=True)
-    )
-    return replace(frame, planes=tuple(planes))
+    return frame.region(*bars.slices(frame.size)) if bars else frame
 
 
 def _sampled_frames(info: MediaInfo) -> Generator[UInt8]:

@@ -151,7 +151,7 @@ def _write_frames(file: io.BytesIO, plan: OutputPlan) -> bytes:
         for number in range(_TRIAL_FRAMES):
             frame = new_frame(video.layout, *plan.size, plan.info.origin + number * step, step)
             for plane in frame.planes:
-                plane[:] = 1 << video.layout.bits + video.layout.lsb_shift - 1
+                plane[:] = video.layout.neutral
             output.mux(encoder.encode(frame))
         output.mux(encoder.finish())
     return extradata
