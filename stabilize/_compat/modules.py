@@ -192,6 +192,7 @@ OLD_MODULES: Mapping[str, str] = {
     "stabilize.rendering.deblur": "stabilize.rendering.restore.deblur",
     "stabilize.rendering.doubles": "stabilize.rendering.retiming.duplicates",
     "stabilize.rendering.fill_detail": "stabilize.rendering.fill.detail",
+    "stabilize.rendering.filters.ycbcr": "stabilize.video.ycbcr",
     "stabilize.rendering.forecast": "stabilize.rendering.network_costs",
     "stabilize.rendering.layers": "stabilize.rendering.fill.layers",
     "stabilize.rendering.mask": "stabilize.rendering.fill.mask",

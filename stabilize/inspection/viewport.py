@@ -11,10 +11,10 @@ import numpy as np
 from numpy.typing import NDArray
 
 from stabilize.core import Float, FrameGeometry, UInt8
-from stabilize.rendering.filters.ycbcr import samples_from_rgb
 from stabilize.video.decode.downscale import downscale_plane
 from stabilize.video.frame import Frame, PixelLayout, Plane
 from stabilize.video.metadata.colour import MATRIX_CODES, Colour
+from stabilize.video.ycbcr import samples_from_rgb
 
 Size = tuple[int, int]  # (width, height) in px
 # The matrix with which a video's own is shown. As in FFmpeg, BT.601 applies to all others and to untagged video.

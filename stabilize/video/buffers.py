@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import math
+from dataclasses import replace
 from typing import Any
 
 import av
@@ -74,6 +75,14 @@ def convert_for_encoder(frame: Frame, pix_fmt: str, full_range: bool, target_ful
     return _buffer_of(frame).reformat(
         format=pix_fmt, interpolation="BICUBIC", threads=1, src_color_range=ranges[0], dst_color_range=ranges[1]
     )
+
+
+def in_layout(frame: Frame, layout: PixelLayout, is_full_range: bool) -> Frame:
+    """Return a frame in another pixel format, with the same matrix and range."""
+    if replace(frame.layout, name=layout.name) == layout and layout.planes[-1].channels == 1:
+        return replace(frame, layout=layout)
+    buffer = convert_for_encoder(frame, layout.name, is_full_range, is_full_range)
+    return Frame(frame.pts, layout, plane_views(buffer, layout), frame.duration, buffer)
 
 
 def _with_neutral_chroma(frame: Frame, layout: PixelLayout, full_range: bool, target_full_range: bool) -> Any:

@@ -7,7 +7,6 @@ around its site. So chroma is never upsampled and downsampled again, which would
 from __future__ import annotations
 
 from collections.abc import Sequence
-from dataclasses import replace
 
 import cv2
 import numpy as np
@@ -15,12 +14,12 @@ import numpy as np
 from stabilize import kernels
 from stabilize.core import Float, Float32
 from stabilize.rendering.filters.cube import Lut, Table
-from stabilize.rendering.filters.ycbcr import samples_from_rgb
 from stabilize.rendering.warp.siting import chroma_siting
-from stabilize.video.buffers import convert_for_encoder, new_frame, plane_views
+from stabilize.video.buffers import in_layout, new_frame
 from stabilize.video.frame import Frame, PixelLayout, Plane
 from stabilize.video.metadata.colour import FULL_RANGE, Colour
 from stabilize.video.pixel_formats import LAYOUTS, planar_format
+from stabilize.video.ycbcr import samples_from_rgb
 
 STRIP_PIXELS = 1 << 14  # that NumPy processes at once, so that its temporary arrays stay in the cache
 # By the siting along an axis: the weights of the four luma samples around a chroma sample.
@@ -85,14 +84,6 @@ class ColourTransform:
             samples = np.rint(_affine(self._matrices[3:], rgb)).clip(0, self.layout.max_value)
             for channel in channels:
                 out[channel][rows] = samples[channel].reshape(-1, width)
-
-
-def in_layout(frame: Frame, layout: PixelLayout, is_full_range: bool) -> Frame:
-    """Return a frame in another pixel format, with the same matrix and range."""
-    if replace(frame.layout, name=layout.name) == layout and layout.planes[-1].channels == 1:
-        return replace(frame, layout=layout)
-    buffer = convert_for_encoder(frame, layout.name, is_full_range, is_full_range)
-    return Frame(frame.pts, layout, plane_views(buffer, layout), frame.duration, buffer)
 
 
 def _nodes_from_rgb(table: Table | None) -> Float:

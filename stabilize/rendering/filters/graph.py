@@ -25,6 +25,7 @@ from stabilize.runtime.parallel import cores
 from stabilize.text.messages import Message, Option
 from stabilize.video.buffers import convert_for_encoder, new_frame, plane_views
 from stabilize.video.encode.limits import check_output_size
+from stabilize.video.encode.streams import tag_colour
 from stabilize.video.ffmpeg_log import REASON_MESSAGES_MAX, captured_log
 from stabilize.video.frame import Frame, PixelLayout
 from stabilize.video.metadata.colour import FULL_RANGE, UNSPECIFIED, Colour
@@ -140,8 +141,7 @@ class FilterGraph:
         buffer, colour = convert_for_encoder(frame, frame.layout.name, False, False), self.source.colour
         buffer.time_base = self.time_base
         buffer.pts, buffer.duration = frame.pts - origin, frame.duration
-        buffer.color_primaries, buffer.color_trc = colour.primaries, colour.transfer
-        buffer.colorspace, buffer.color_range = colour.matrix, colour.range
+        tag_colour(buffer, colour, colour.range == FULL_RANGE)
         return buffer
 
 

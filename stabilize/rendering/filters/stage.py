@@ -9,7 +9,7 @@ from dataclasses import replace
 from stabilize.notes import filters as notes
 from stabilize.notes.note import Note
 from stabilize.rendering.filters.catalogue import LUT_FILTERS, changes_projection, colour_chain
-from stabilize.rendering.filters.colour_transform import ColourTransform, in_layout
+from stabilize.rendering.filters.colour_transform import ColourTransform
 from stabilize.rendering.filters.cube import Lut, read_cube
 from stabilize.rendering.filters.graph import FilterFormat, FilterGraph
 from stabilize.rendering.filters.syntax import chain_error, parse_chain
@@ -19,13 +19,14 @@ from stabilize.rendering.filters.tags import (
     stated_colour,
     with_output_colour,
 )
-from stabilize.rendering.filters.ycbcr import with_assumed_matrix
 from stabilize.runtime.parallel import map_in_order
 from stabilize.settings import RenderConfig
 from stabilize.text.messages import Option
+from stabilize.video.buffers import in_layout
 from stabilize.video.frame import Frame, PixelLayout
 from stabilize.video.metadata.colour import FULL_RANGE, UNSPECIFIED, Colour
 from stabilize.video.probe import MediaInfo
+from stabilize.video.ycbcr import with_assumed_matrix
 
 
 class FilterStage:

@@ -9,8 +9,8 @@ import numpy as np
 
 from stabilize.core import Float32
 from stabilize.rendering.fill.borders import black_levels
-from stabilize.rendering.filters.ycbcr import ycbcr_from_rgb
 from stabilize.video.frame import Frame, PixelLayout
+from stabilize.video.ycbcr import ycbcr_from_rgb
 
 # For a video with another matrix, the intermediate RGB colours are slightly off.
 YCBCR_FROM_RGB = ycbcr_from_rgb("bt709")

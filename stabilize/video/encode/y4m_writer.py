@@ -11,7 +11,7 @@ from typing import Self
 from stabilize.notes import output as output_notes
 from stabilize.notes.note import Note
 from stabilize.terminal.streams import write_all
-from stabilize.video.buffers import convert_for_encoder, plane_views
+from stabilize.video.buffers import in_layout
 from stabilize.video.decode.open_input import OpenInput
 from stabilize.video.encode.mux import output_errors
 from stabilize.video.frame import Frame
@@ -45,9 +45,7 @@ class Y4mOutput:
             self._stream.close()
 
     def write(self, frame: Frame) -> None:
-        if frame.layout.name.replace("yuvj", "yuv") != self._format:  # the same samples: the range is in the header
-            buffer = convert_for_encoder(frame, self._format, self._full_range, self._full_range)
-            frame = Frame(frame.pts, LAYOUTS[self._format], plane_views(buffer, LAYOUTS[self._format]))
+        frame = in_layout(frame, LAYOUTS[self._format], self._full_range)
         with _pipe_errors():
             write_frame(self._stream, frame)
 

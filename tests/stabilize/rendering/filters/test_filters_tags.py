@@ -7,10 +7,10 @@ import pytest
 import stabilize
 from stabilize.cli.boundary import run
 from stabilize.errors import UsageError
-from stabilize.rendering.filters.ycbcr import with_assumed_matrix
 from stabilize.video.metadata.colour import Colour
 from stabilize.video.metadata.side_data import Hdr
 from stabilize.video.probe import probe
+from stabilize.video.ycbcr import with_assumed_matrix
 from tests.stabilize.rendering.filters.charts import (
     BT601,
     BT709,
