@@ -19,6 +19,7 @@ from stabilize.geometry.fill_reach import MOSAIC_SECTION_S, fill_reach
 from stabilize.rendering.compose import Composer
 from stabilize.rendering.fill.layers import EDGE_PX, alignment_grid, resample_nodes
 from stabilize.rendering.frames.matching import SourceFrame
+from stabilize.rendering.warp.sampling import inside_image
 from stabilize.runtime.parallel import Shared
 
 HOLD_SPEED_MAX = 0.01  # mean speed of the output's view in a hold, in long sides per second
@@ -73,8 +74,7 @@ def _choose_frames(path: StablePath, anchors: list[int]) -> list[int]:
 
     def visible_nodes(index: int) -> Float32:
         source_px = resample_nodes(path.field(index, path.timeline.time_at(index)).source_px, alignment_grid(size))
-        is_inside = (source_px >= EDGE_PX) & (source_px <= np.subtract(size, 1 + EDGE_PX))
-        return np.asarray(is_inside.all(axis=2).ravel(), np.float32)
+        return np.asarray(inside_image(source_px, size, EDGE_PX).ravel(), np.float32)
 
     seen = np.array([visible_nodes(index) for index in anchors])
     offsets = np.array(anchors) - np.array(anchors)[:, None]

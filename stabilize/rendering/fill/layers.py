@@ -16,7 +16,7 @@ from stabilize import kernels
 from stabilize.core import Float, Float32, WarpField
 from stabilize.rendering.fill.push_pull import KNOWN, push_pull
 from stabilize.rendering.frames.matching import OVERVIEW_PX, SourceFrame
-from stabilize.rendering.warp.sampling import sample_nodes
+from stabilize.rendering.warp.sampling import inside_image, sample_nodes
 from stabilize.rendering.warp.tiles import resample
 
 NODES_LONG_SIDE = OVERVIEW_PX
@@ -94,17 +94,15 @@ def locate_nodes(
 ) -> Placement:
     """Locate the output's nodes in a source frame by its warp field. Only nodes inside `mask` count as visible."""
     edge_px = edge_margin_px(source)
-    last_x, last_y = (side - 1 - edge_px for side in source.frame.size)
     if kernels.USED:
+        last_x, last_y = (side - 1 - edge_px for side in source.frame.size)
         nodes, planes = np.ascontiguousarray(field.source_px, np.float32), np.empty((3, *grid), np.float32)
         pairs, stacked = nodes.reshape(len(nodes), -1), planes.reshape(-1, grid[1])
         kernels.compiled.locate_nodes(pairs, stacked, edge_px, last_x, last_y)
         whole = Placement(source, planes[:2].transpose(1, 2, 0), planes[2])
     else:
         source_px = resample_nodes(field.source_px, grid)
-        x, y = source_px[..., 0], source_px[..., 1]
-        seen = (x >= edge_px) & (x <= last_x) & (y >= edge_px) & (y <= last_y)
-        whole = Placement(source, source_px, seen.astype(np.float32))
+        whole = Placement(source, source_px, inside_image(source_px, source.frame.size, edge_px).astype(np.float32))
     if mask is None:
         return whole
     return Placement(source, whole.source_px, whole.seen * (sample_overview(mask, whole) > 0.5), mask)

@@ -14,6 +14,7 @@ from stabilize.core import Float32, UInt8, WarpField
 from stabilize.errors import UsageError
 from stabilize.files.reading import PathLike
 from stabilize.rendering.compose import Composed, Composer
+from stabilize.rendering.warp.sampling import inside_image
 from stabilize.rendering.warp.tiles import nodes_to_pixels
 from stabilize.settings import EncodeConfig
 from stabilize.video.encode.containers import container_of
@@ -63,6 +64,5 @@ def _mask_from_weights(weights: Float32, size: tuple[int, int]) -> UInt8:
 
 def _mask_from_field(field: WarpField, source_size: tuple[int, int], size: tuple[int, int]) -> UInt8:
     """Return the mask of an output from one frame: white where it is sampled between pixels, without any border."""
-    centre = (np.array(source_size, np.float32) - 1) / 2
-    inside = np.abs(nodes_to_pixels(field.source_px, size) - centre) <= centre + ROUNDING_PX
-    return np.where(inside.all(axis=2), OWN, SYNTHETIC).astype(np.uint8)
+    inside = inside_image(nodes_to_pixels(field.source_px, size), source_size, -ROUNDING_PX)
+    return np.where(inside, OWN, SYNTHETIC).astype(np.uint8)

@@ -15,7 +15,7 @@ from stabilize.rendering.frames.matching import SourceFrame
 from stabilize.rendering.frames.rgb import Levels, frame_to_rgb
 from stabilize.rendering.frames.window import Window
 from stabilize.rendering.retiming.schedule import Slot
-from stabilize.rendering.warp.sampling import rescale_px
+from stabilize.rendering.warp.sampling import inside_image, remap_image, rescale_px
 from stabilize.rendering.warp.tiles import nodes_to_pixels
 from stabilize.settings import Device
 
@@ -44,10 +44,9 @@ class NetworkView:
 
     def shown(self, source: SourceFrame) -> Float32:
         """Warp a source frame to the output. Return (h, w, 4): RGB, and a mask that is 1 where it is valid."""
-        x, y = np.moveaxis(self.source_px(source), 2, 0)
-        valid = (x >= 0) & (x <= self.size[0] - 1) & (y >= 0) & (y <= self.size[1] - 1)
-        warped = cv2.remap(self.frame(source), x, y, cv2.INTER_CUBIC, borderMode=cv2.BORDER_REPLICATE)
-        return np.asarray(np.dstack([warped.clip(0, 1), valid]), np.float32)
+        source_px = self.source_px(source)
+        warped = remap_image(self.frame(source), source_px, cv2.INTER_CUBIC)
+        return np.asarray(np.dstack([warped.clip(0, 1), inside_image(source_px, self.size)]), np.float32)
 
     def with_frame(self, source: SourceFrame) -> Float32:
         """Return the output (h, w, 3) with the valid pixels of a warped source frame pasted over it."""

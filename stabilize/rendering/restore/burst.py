@@ -7,13 +7,13 @@ from dataclasses import dataclass
 
 import cv2
 import numpy as np
-from numpy.typing import NDArray
 
 from stabilize.core import Float32, WarpField
 from stabilize.geometry.flow import warp_by_flow
 from stabilize.rendering.fill.layers import resample_nodes
 from stabilize.rendering.frames.luma import downscaled_luma
-from stabilize.rendering.warp.sampling import rescale_px
+from stabilize.rendering.warp.sampling import inside_image, remap_image, rescale_px
+from stabilize.video.decode.downscale import downscale_plane
 from stabilize.video.frame import Frame
 
 FLOW_MIN_PX = 32  # OpenCV's flow can crash on a long image with a shorter side than this
@@ -41,13 +41,14 @@ def align_burst(frames: Sequence[Frame], fields: Sequence[WarpField], position: 
     The flow adds parallax and the motion of objects, so a subject that the camera follows has no velocity.
     """
     lumas = [downscaled_luma(frame) for frame in frames]
-    maps = [resample_nodes(rescale_px(one.source_px, frames[0].size, lumas[0].shape[::-1]), shape) for one in fields]
-    own = _remap(lumas[position], maps[position], cv2.INTER_CUBIC)
-    visible = _inside(maps[position], lumas[position])
+    size = lumas[0].shape[::-1]
+    maps = [resample_nodes(rescale_px(one.source_px, frames[0].size, size), shape) for one in fields]
+    own = remap_image(lumas[position], maps[position], cv2.INTER_CUBIC)
+    visible = inside_image(maps[position], size, -0.5)
     box_px = round(FLOW_SMOOTHING_FRACTION * max(shape)) | 1
 
     def warp(luma: Float32, source_px: Float32, interpolation: int) -> Float32:
-        return np.where(_inside(source_px, luma) & visible, _remap(luma, source_px, interpolation), own)
+        return np.where(inside_image(source_px, size, -0.5) & visible, remap_image(luma, source_px, interpolation), own)
 
     images = [own] * len(frames)
     for index, luma in enumerate(lumas):
@@ -74,23 +75,10 @@ def displace_map(source_px: Float32, flow: Float32) -> Float32:
 
 def _velocity(maps: Sequence[Float32], position: int) -> Float32:
     """Differentiate the source positions (rows, cols, 2) of the output's pixels over the frames."""
-    source_px = np.stack([np.dstack([_cell_means(one[..., axis]) for axis in (0, 1)]) for one in maps])
+    source_px = np.stack(
+        [np.dstack([downscale_plane(one[..., axis], VELOCITY_CELLS) for axis in (0, 1)]) for one in maps]
+    )
     cell_size_px = np.divide(maps[0].shape[1::-1], VELOCITY_CELLS)
     J_source_output = np.stack(np.gradient(source_px[position], *cell_size_px, axis=(1, 0)), axis=-1)
     source_velocity_px = np.gradient(source_px, axis=0)
     return np.asarray(np.einsum("rcij,nrcj->nrci", np.linalg.pinv(J_source_output), source_velocity_px), np.float32)
-
-
-def _cell_means(values: Float32) -> Float32:
-    return np.asarray(cv2.resize(values, VELOCITY_CELLS, interpolation=cv2.INTER_AREA), np.float32)
-
-
-def _inside(source_px: Float32, image: Float32) -> NDArray[np.bool_]:
-    x, y = np.moveaxis(source_px, 2, 0)
-    rows, cols = image.shape
-    return np.asarray((x >= -0.5) & (x <= cols - 0.5) & (y >= -0.5) & (y <= rows - 0.5))
-
-
-def _remap(values: Float32, source_px: Float32, interpolation: int) -> Float32:
-    x, y = np.moveaxis(source_px, 2, 0)
-    return np.asarray(cv2.remap(values, x, y, interpolation, borderMode=cv2.BORDER_REPLICATE), np.float32)

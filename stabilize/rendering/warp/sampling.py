@@ -12,6 +12,7 @@ from typing import NamedTuple
 
 import cv2
 import numpy as np
+from numpy.typing import NDArray
 
 from stabilize.core import Float32
 from stabilize.video.frame import Plane
@@ -69,6 +70,22 @@ def sample_nodes(values: Float32, x: Float32, y: Float32) -> Float32:
 def rescale_px(points_px: Float32, size: tuple[int, ...], new_size: tuple[int, ...]) -> Float32:
     """Convert positions (..., 2) in an image of (width, height) to those in the same image at another size."""
     return np.asarray((points_px + 0.5) * np.divide(new_size, size, dtype=np.float32) - 0.5)
+
+
+def remap_image(image: Float32, source_px: Float32, interpolation: int) -> Float32:
+    """Sample an image at positions (rows, cols, 2) with one of OpenCV's kernels, clamped at its edges."""
+    x, y = np.moveaxis(source_px, 2, 0)
+    return np.asarray(cv2.remap(image, x, y, interpolation, borderMode=cv2.BORDER_REPLICATE), np.float32)
+
+
+def inside_image(points_px: Float32, size: tuple[int, ...], margin_px: float = 0.0) -> NDArray[np.bool_]:
+    """Return whether positions (..., 2) lie at least `margin_px` inside the outermost pixel centres of an image.
+
+    `size` is its (width, height). A margin of -0.5 includes the whole area of those pixels.
+    """
+    x, y = points_px[..., 0], points_px[..., 1]
+    last_x, last_y = (side - 1 - margin_px for side in size)
+    return np.asarray((x >= margin_px) & (x <= last_x) & (y >= margin_px) & (y <= last_y))
 
 
 def bicubic(source: Plane, bands: Iterable[Band], out: Plane) -> None:
