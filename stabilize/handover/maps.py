@@ -10,7 +10,8 @@ from __future__ import annotations
 import numpy as np
 
 from stabilize.core import Float, Float32, StablePath, WarpField
-from stabilize.geometry.grid import node_positions, sample
+from stabilize.geometry.grid import node_positions
+from stabilize.rendering.warp.extrapolated_field import ExtrapolatedField
 from stabilize.rendering.warp.tiles import nodes_to_pixels
 
 Size = tuple[int, int]  # (width, height) in px
@@ -62,21 +63,11 @@ def invert_map(forward: Float) -> Float:
     Returns:
         The inverse map, on a finer grid.
     """
-    nodes = identity_map(*forward.shape[:2]).reshape(-1, 2)
-    affine = np.linalg.lstsq(np.column_stack([nodes, np.ones(len(nodes))]), forward.reshape(-1, 2), rcond=None)[0]
-    linear, offset = affine[:2], affine[2]
-    residual = forward - (nodes @ linear + offset).reshape(forward.shape)
+    # In an image of one pixel, positions are fractions of its size, counted from its centre.
+    field = ExtrapolatedField.of(WarpField(forward.astype(np.float32)), (1, 1))
     rows, cols = np.maximum(INVERSE_NODES, 2 * np.array(forward.shape[:2]) - 1).tolist()
-    targets = identity_map(rows, cols).reshape(-1, 2) - offset
-    linear_inverse = np.linalg.pinv(linear)
-    estimate = targets @ linear_inverse
-    for _ in range(INVERSE_ITERATIONS_MAX):
-        previous = estimate
-        local_residual = sample(residual[None], previous[None] - 0.5, MAP_HALF_EXTENT)[0]
-        estimate = (targets - local_residual) @ linear_inverse
-        if np.abs(estimate - previous).max() < INVERSE_TOLERANCE:
-            break
-    return np.asarray(estimate.reshape(rows, cols, 2))
+    targets = identity_map(rows, cols).astype(np.float32)
+    return field.places_px(targets, INVERSE_ITERATIONS_MAX, INVERSE_TOLERANCE).astype(np.float64) + 0.5
 
 
 def upsample_map(nodes: Float | Float32, size: Size) -> Float32:

@@ -16,8 +16,9 @@ from numpy.typing import NDArray
 
 from stabilize.core import Float, FrameGeometry, Int, Motion, MotionModel, PairMotion, PairStatus, is_plausible_motion
 from stabilize.errors import MotionError, UsageError
-from stabilize.geometry.grid import node_positions, sample
+from stabilize.geometry.grid import node_positions
 from stabilize.geometry.similarity import Complex, inverse
+from stabilize.geometry.visual_motion import moved_points
 from stabilize.handover import trf
 from stabilize.handover.footage import Footage
 from stabilize.handover.maps import Size, rotated_size
@@ -71,9 +72,8 @@ def local_motions(footage: Footage) -> Iterator[Int]:
     prev = FIELD_GRID_FRACTION * node_positions(*FIELD_GRID, geometry.half_extent).reshape(-1, 2)
     prev_px, dither = models.transfer(T_display_unit, prev), np.outer(np.arange(len(prev)), DITHER_STEPS) % 1
     yield from [NO_FIELDS] * (1 + footage.skipped_frames(motion.timeline))
-    for H_next_prev, mesh, measured in zip(motion.H_next_prev, motion.mesh, motion.measured, strict=True):
-        next_ = models.transfer(H_next_prev, prev) + sample(mesh[None], prev[None], geometry.half_extent)[0]
-        next_px = models.transfer(T_display_unit, next_)
+    for pair, measured in enumerate(motion.measured):
+        next_px = models.transfer(T_display_unit, moved_points(motion, slice(pair, pair + 1), prev[None])[0])
         fields = np.column_stack([np.floor(prev_px - next_px + dither), np.rint(next_px)]).astype(np.int64)
         yield fields[measured & _inside_frame(fields, geometry)]
 

@@ -26,6 +26,7 @@ from stabilize.files.reading import PathLike
 from stabilize.files.videos import hash_of_ends
 from stabilize.fusion.gyro.sync_ranges import sync_time_filter
 from stabilize.geometry.grid import node_positions, sample
+from stabilize.geometry.visual_motion import apply_homographies
 from stabilize.motion.fitting.mesh import mesh_shape
 from stabilize.runtime import spool
 from stabilize.runtime.opencv_packages import OPENCV_PACKAGES
@@ -104,8 +105,7 @@ def _matches_of_nodes(
     pair = np.flatnonzero(measured & [compared(float(start_s)) for start_s in time_s[:-1]])
     nodes = node_positions(*SCHEMA_1_MESH, geometry.half_extent).reshape(-1, 2)
     with np.errstate(all="ignore"):  # the motion itself is checked later
-        moved = np.einsum("nij,kj->nki", H_next_prev[pair], np.column_stack([nodes, np.ones(len(nodes))]))
-        after = moved[..., :2] / moved[..., 2:] + mesh[pair].reshape(len(pair), len(nodes), 2)
+        after = apply_homographies(H_next_prev[pair], nodes) + mesh[pair].reshape(len(pair), len(nodes), 2)
         near = (np.abs(after) <= COORDINATE_UNITS_MAX).all(axis=2)
     before = np.broadcast_to(nodes, after.shape)
     pair = np.broadcast_to(pair[:, None], near.shape)[near]

@@ -40,13 +40,18 @@ class ExtrapolatedField:
         """Map output positions (rows, cols, 2) to source positions."""
         return _homogeneous(places_px) @ self.straight + self._residual(places_px)
 
-    def places_px(self, source_px: Float32) -> Float32:
-        """Map source positions (rows, cols, 2) back to output positions."""
-        inverse, points = np.linalg.inv(self.straight[:2]), np.zeros_like(source_px)
-        for step in range(INVERSE_ITERATIONS):
-            residual = self._residual(points) if step else 0
-            points = (source_px - self.straight[2] - residual) @ inverse
-        return points
+    def places_px(self, source_px: Float32, iterations: int = INVERSE_ITERATIONS, tolerance_px: float = 0.0) -> Float32:
+        """Map source positions (rows, cols, 2) back to output positions, by fixed-point iteration.
+
+        It ends early when no position has moved as far as `tolerance_px`.
+        """
+        inverse, targets = np.linalg.pinv(self.straight[:2]), source_px - self.straight[2]
+        points = targets @ inverse
+        for _ in range(iterations - 1):
+            previous, points = points, (targets - self._residual(points)) @ inverse
+            if np.abs(points - previous).max() < tolerance_px:
+                break
+        return np.asarray(points, np.float32)
 
     def _residual(self, output_px: Float32) -> Float32:
         x, y = np.moveaxis((output_px + np.float32(0.5)) * self.nodes_per_px, 2, 0)
