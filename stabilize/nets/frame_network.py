@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable
 from dataclasses import dataclass
 from functools import cached_property, partial
+from threading import Lock
 from typing import Literal
 
 import numpy as np
@@ -130,6 +131,7 @@ class FrameNetwork:
 
     def __init__(self, kind: Kind, network: nn.Module, device: Device = "cpu") -> None:
         self.kind, self._device = kind, device_of(device)
+        self._lock = Lock()  # one frame at a time: each takes all cores
         with device_lock(self._device):
             self.network, self._allowed_bytes = network.to(self._device), allowed_bytes(self._device)
 
@@ -138,7 +140,8 @@ class FrameNetwork:
 
         For interpolation, the middle two frames are at times 0 and 1.
         """
-        return in_tiles(frames, partial(self._picture, time=time), self._tile_area_px)
+        with self._lock:
+            return in_tiles(frames, partial(self._picture, time=time), self._tile_area_px)
 
     def of_batch(self, frames: Tensor, time: float = 0.5) -> Tensor:
         """Run the network on a batch (b, n, c, h, w) without tiling."""

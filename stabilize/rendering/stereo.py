@@ -13,7 +13,6 @@ from __future__ import annotations
 from collections.abc import Sequence
 from dataclasses import dataclass, replace
 from functools import cached_property
-from threading import Lock
 
 import numpy as np
 
@@ -24,7 +23,7 @@ from stabilize.rendering.fill.layers import node_grid, resample_nodes
 from stabilize.rendering.fill.push_pull import push_pull
 from stabilize.rendering.frames.luma import downscaled_luma
 from stabilize.rendering.frames.matching import SourceFrame
-from stabilize.rendering.frames.rgb import add_difference, frame_to_rgb, rgb_to_frame, signal_levels
+from stabilize.rendering.frames.rgb import add_rgb_difference, frame_to_rgb, signal_levels
 from stabilize.rendering.frames.window import Window
 from stabilize.rendering.retiming.scene_motion import FLOW_MIN_PX
 from stabilize.rendering.retiming.schedule import Slot
@@ -95,14 +94,13 @@ def with_stereo_restoration(composer: Composer, packing: Packing, device: Device
     """Wrap a composer of packed frames so that NAFSSR restores each eye with the help of the other."""
     from stabilize.nets.frame_network import load_frame_network  # imported late: it needs PyTorch
 
-    network, lock = load_frame_network("nafssr", device), Lock()  # one frame at a time: each takes all cores
+    network = load_frame_network("nafssr", device)
 
     def restore(composed: Composed) -> None:
         eyes, levels = packing.eyes(composed.out), signal_levels(composed.window.centre.frame)
         images = [frame_to_rgb(eye, levels, eye.size) for eye in eyes]
-        with lock:
-            result = network(np.stack(images))
+        result = network(np.stack(images))
         for eye, before, after in zip(eyes, images, np.dsplit(result, 2), strict=True):
-            add_difference(eye, rgb_to_frame(before, levels, eye), rgb_to_frame(after, levels, eye))
+            add_rgb_difference(eye, before, after, levels)
 
     return composer.then(restore)

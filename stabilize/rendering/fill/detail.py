@@ -48,17 +48,10 @@ def add_detail(
         total = total + weight
         warp_and_blend(one.source.frame, _source_px(one), weight / np.maximum(total, np.float32(1e-3)), sharp, warp)
     size = max(2, reduced[0] // CROSSOVER), max(2, reduced[1] // CROSSOVER)
-    soft, smooth = (_low_pass(one, size, border, warp) for one in (sharp, out))
-    add_difference(smooth, soft, sharp)
-    for plane, new in zip(out.planes, smooth.planes, strict=True):
-        plane[:] = new
-
-
-def _low_pass(frame: Frame, size: tuple[int, int], border: Float32, warp: Warp) -> Frame:
-    """Return a copy whose `border` has only the resolution of `size` (width, height)."""
-    soft = _copy(frame)
-    warp_and_blend(resize_frame(frame, size), corners_px(size), border, soft, warp)
-    return soft
+    soft = _copy(sharp)
+    for frame in (soft, out):  # reduce their borders to the resolution of `size`
+        warp_and_blend(resize_frame(frame, size), corners_px(size), border, frame, warp)
+    add_difference(out, soft, sharp)
 
 
 def _source_px(one: DetailSource) -> Float32:

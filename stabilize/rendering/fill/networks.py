@@ -14,8 +14,6 @@ import cv2
 import numpy as np
 
 from stabilize.core import Float32
-from stabilize.nets.devices import device_of
-from stabilize.nets.weights import load, weights_for
 from stabilize.nets.weights.first_use import provide_weights
 from stabilize.rendering.compose import Composed, Composer
 from stabilize.rendering.fill.detail import DetailSource, add_detail
@@ -173,11 +171,11 @@ def _load_difrint(device: Device) -> Inpainter:
 
 def _load_fusta(device: Device) -> Inpainter:
     """Load FuSta, which fuses neighbours that are warped by flow to the frame, and by the path to the output."""
-    from stabilize.nets.fill.fusta import fusta
     from stabilize.nets.flow.estimator import FlowEstimator
+    from stabilize.nets.frame_network import load_frame_network
 
     provide_weights("raft")
-    network, flow = fusta(load(weights_for("fusta"))).to(device_of(device)), FlowEstimator("raft", device)
+    network, flow = load_frame_network("fusta", device).network, FlowEstimator("raft", device)
 
     def inpaint(view: NetworkView) -> Float32:
         window, chosen = view.window, view.window.positions(FUSED_STEPS)

@@ -69,6 +69,11 @@ def _encoding(levels: Levels) -> tuple[Float32, Float32]:
     return matrix.astype(np.float32), np.array([levels.black, levels.neutral, levels.neutral], np.float32)
 
 
+def add_rgb_difference(out: Frame, before: Float32, after: Float32, levels: Levels) -> None:
+    """Add the change from one RGB image (h, w, 3) of its size to another to `out`, in place. Alpha is unchanged."""
+    add_difference(out, rgb_to_frame(before, levels, out), rgb_to_frame(after, levels, out))
+
+
 def add_difference(out: Frame, before: Frame, after: Frame) -> None:
     """Add `after` - `before` to `out`, in place.
 

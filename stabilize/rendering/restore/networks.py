@@ -5,13 +5,11 @@ The path warps the neighbours into the view of the output frame, so the network 
 
 from __future__ import annotations
 
-from threading import Lock
-
 import numpy as np
 
 from stabilize.rendering.compose import Composed, Composer
 from stabilize.rendering.frames.network_view import NetworkView
-from stabilize.rendering.frames.rgb import add_difference, frame_to_rgb, rgb_to_frame, signal_levels
+from stabilize.rendering.frames.rgb import add_rgb_difference, frame_to_rgb, signal_levels
 from stabilize.settings import Device, RestoreNet
 
 REACH_FRAMES = 2  # before and after a frame
@@ -21,7 +19,7 @@ def with_restoration(composer: Composer, name: RestoreNet, device: Device) -> Co
     """Wrap a composer so that the named network restores its frames."""
     from stabilize.nets.frame_network import load_frame_network  # imported late: it needs PyTorch
 
-    network, lock = load_frame_network(name, device), Lock()  # one frame at a time: each takes all cores
+    network = load_frame_network(name, device)
 
     def restore(composed: Composed) -> None:
         window, out, source = composed.window, composed.out, composed.window.centre.frame
@@ -30,8 +28,6 @@ def with_restoration(composer: Composer, name: RestoreNet, device: Device) -> Co
         view = NetworkView(window, composed.slot, composed.path, levels, source.size, image)
         around = window.positions(range(-REACH_FRAMES, REACH_FRAMES + 1))
         frames = [image if i == window.position else view.with_frame(window.frames[i]) for i in around]
-        with lock:
-            result = network(np.stack(frames))
-        add_difference(out, rgb_to_frame(image, levels, out), rgb_to_frame(result, levels, out))
+        add_rgb_difference(out, image, network(np.stack(frames)), levels)
 
     return composer.then(restore, REACH_FRAMES)

@@ -8,7 +8,6 @@ from __future__ import annotations
 
 from collections.abc import Callable
 from dataclasses import dataclass, replace
-from threading import Lock
 
 import numpy as np
 
@@ -18,7 +17,7 @@ from stabilize.rendering.fill.layers import locate_nodes, resample_nodes
 from stabilize.rendering.frames.luma import downscaled_luma
 from stabilize.rendering.frames.matching import SourceFrame
 from stabilize.rendering.frames.network_view import NetworkView
-from stabilize.rendering.frames.rgb import add_difference, frame_to_rgb, rgb_to_frame, signal_levels
+from stabilize.rendering.frames.rgb import add_rgb_difference, frame_to_rgb, signal_levels
 from stabilize.rendering.frames.window import Window
 from stabilize.rendering.retiming.duplicates import path_time_between, path_times_s
 from stabilize.rendering.retiming.scene_motion import SceneMotion, estimate_scene_motion, motion_at
@@ -137,7 +136,7 @@ def _network_interpolator(name: Between, device: Device) -> tuple[Interpolator, 
     """Return an interpolator that runs a network on warped frames, and how many frames it needs on either side."""
     from stabilize.nets.interpolation.interpolator import FrameInterpolator  # imported late: it needs PyTorch
 
-    network, lock = FrameInterpolator(name, device), Lock()  # one frame at a time: each takes all cores
+    network = FrameInterpolator(name, device)
 
     def interpolate(moment: IntermediateFrame, composer: Composer, out: Frame, warp: Warp) -> Float32 | None:
         levels = signal_levels(moment.sides[0].centre.frame)
@@ -152,11 +151,9 @@ def _network_interpolator(name: Between, device: Device) -> tuple[Interpolator, 
         own = {window.position: first, window.position + 1: second}
         around = window.positions(range(1 - network.reach, network.reach + 1))
         inputs = [own[i] if i in own else view.with_frame(window.frames[i]) for i in around]
-        with lock:
-            result = network(inputs, moment.share)
         blend_frame(frames[1], np.full((2, 2), moment.share, np.float32), out)
-        blended = rgb_to_frame(first * np.float32(1 - moment.share) + second * np.float32(moment.share), levels, out)
-        add_difference(out, blended, rgb_to_frame(result, levels, out))
+        blended = first * np.float32(1 - moment.share) + second * np.float32(moment.share)
+        add_rgb_difference(out, blended, network(inputs, moment.share), levels)
         return weights[0]
 
     return interpolate, network.reach
