@@ -89,8 +89,8 @@ def make_cameras(rng: np.random.Generator, count: int, steps: int, step_s: float
     kinds = rng.integers(len(HANDLINGS), size=count)
 
     def drawn(name: str) -> Float:
-        low, high = np.array([getattr(HANDLINGS[kind], name) for kind in kinds]).T
-        return np.asarray(np.exp(rng.uniform(np.log(low), np.log(high))))[:, None]
+        limits = np.array([getattr(HANDLINGS[kind], name) for kind in kinds])
+        return log_uniform(rng, limits.T, count)[:, None]
 
     tremor = drawn("tremor_deg")[..., None] * noise(rng, (count, steps, 3), step_s, TREMOR_HZ)
     drift = log_uniform(rng, DRIFT_DEG, count)[:, None, None] * noise(rng, (count, steps, 3), step_s, DRIFT_HZ)
@@ -131,7 +131,7 @@ def varied_angles(rng: np.random.Generator, cameras: Cameras) -> Float:
     return np.asarray(sometimes(CALM_FRACTION, CALM_GAIN, 1.0) * (rate.cumsum(axis=1) + np.radians(added)))
 
 
-def log_uniform(rng: np.random.Generator, limits: Range, *shape: int) -> Float:
+def log_uniform(rng: np.random.Generator, limits: Range | Float, *shape: int) -> Float:
     """Draw values whose logarithm is uniform between that of the limits."""
     low, high = np.log(limits)
     return np.asarray(np.exp(rng.uniform(low, high, shape)))

@@ -15,6 +15,7 @@ from torch import Tensor, nn
 from torch.nn import functional
 
 from stabilize.nets.homography import homography_between
+from stabilize.nets.sampling import read
 from stabilize.nets.weights.state_dict import State, load_weights
 
 SIZE = 288, 512  # height and width of the input frames
@@ -123,16 +124,10 @@ def sampling_grid(vertices: Tensor) -> tuple[Tensor, Tensor]:
 
 def sample_frames(frames: Tensor, x: Tensor, y: Tensor) -> tuple[Tensor, Tensor]:
     """Sample frames (b, 288, 512), with the slight offset of the published code. Also return the outside mask."""
-    height, width = SIZE
-    at_x, at_y = (x + 1) * width / 2, (y + 1) * height / 2
-    left, top = at_x.floor(), at_y.floor()
-    ends_x = [(left + k).clamp(0, width - 1) for k in (0, 1)]
-    ends_y = [(top + k).clamp(0, height - 1) for k in (0, 1)]
-    total = torch.zeros_like(frames)
-    for i, j in product((0, 1), repeat=2):
-        values = frames.flatten(1).gather(1, (ends_y[j] * width + ends_x[i]).long().flatten(1)).view_as(frames)
-        total += values * (at_x - ends_x[1 - i]) * (at_y - ends_y[1 - j]) * (1 if i == j else -1)
-    return total, ((x.abs() > 1) | (y.abs() > 1)).to(frames)
+    size = x.new_tensor(SIZE[::-1])
+    at = (torch.stack([x, y], dim=-1) + 1) * size / 2
+    inside = ((at >= 0) & (at < size - 1)).all(dim=-1)  # elsewhere, the weights of the published code cancel out
+    return read(frames[:, None], at)[:, 0] * inside, ((x.abs() > 1) | (y.abs() > 1)).to(frames)
 
 
 def _unit_name(block: int, unit: int) -> str:
