@@ -2,20 +2,18 @@
 
 from __future__ import annotations
 
-import io
 import re
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass
 from pathlib import Path
 
-import av
 import numpy as np
 
 from stabilize.core import UInt8
 from stabilize.errors import InputError, file_errors
-from stabilize.files import read_bytes, read_text
-from stabilize.files.images import DEMUXERS, PICTURE_BYTES_MAX, SUFFIXES
-from stabilize.files.videos import MAX_PIXELS
+from stabilize.files import read_text
+from stabilize.files.images import SUFFIXES
+from stabilize.video.decode.mask_image import read_image
 
 LIST_BYTES_MAX = 1 << 24
 HELD_OUT_EVERY = 5  # every fifth scene, in a dataset without a test split
@@ -170,12 +168,4 @@ def _image_names(folder: Path) -> list[str]:
 
 
 def _read(file: Path) -> UInt8:
-    with file_errors():
-        data = read_bytes(file, PICTURE_BYTES_MAX, "picture")
-    limit = {"max_pixels": str(MAX_PIXELS)}
-    try:
-        with av.open(io.BytesIO(data), "r", options={"format_whitelist": DEMUXERS, **limit}) as container:
-            container.streams.video[0].codec_context.options = limit
-            return np.asarray(next(container.decode(video=0)).to_ndarray(format="rgb24"), np.uint8)
-    except (av.FFmpegError, ValueError, IndexError, StopIteration, OSError) as error:
-        raise InputError(f"{file}: cannot be read as an image; replace it, or remove its scene") from error
+    return read_image(file, "rgb24", "picture", "cannot be read as an image; replace it, or remove its scene")

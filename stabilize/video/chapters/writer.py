@@ -16,6 +16,7 @@ from stabilize.video.chapters.timeline import Placement, decoding_times, place_a
 from stabilize.video.decode.container import read_packets
 from stabilize.video.decode.open_input import reopen
 from stabilize.video.encode.containers import Container
+from stabilize.video.encode.encoder import with_payload
 from stabilize.video.encode.remux import shift_packet
 from stabilize.video.encode.streams import clean_metadata, set_timecode
 from stabilize.video.metadata.camera_date import add_avi_date
@@ -153,16 +154,9 @@ def _video_packets(place: Placement, prefix: bytes, tick: Fraction, tracks: Iter
                 others[packet.stream_index].write(packet)
             elif packet.stream_index == chapter.info.video.index and (number := number + 1) in place.packets:
                 duration = round((packet.duration or 0) * chapter.info.video.time_base / tick)
-                copy = _with_prefix(packet, prefix) if prefix and packet.is_keyframe else packet
+                copy = with_payload(packet, prefix + bytes(packet)) if prefix and packet.is_keyframe else packet
                 copy.pts, copy.duration, copy.time_base = int(place.pts[number - place.packets.start]), duration, tick
                 yield copy
-
-
-def _with_prefix(packet: Any, prefix: bytes) -> Any:
-    longer = av.Packet(len(prefix) + packet.size)
-    longer.update(prefix + bytes(packet))
-    longer.is_keyframe = True
-    return longer
 
 
 def _markers(placements: Iterable[Placement]) -> Iterator[dict[str, Any]]:

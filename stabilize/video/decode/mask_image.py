@@ -1,4 +1,4 @@
-"""Read a mask that was saved from an image editor."""
+"""Read a mask that was saved from an image editor, or any other single image."""
 
 from __future__ import annotations
 
@@ -9,6 +9,7 @@ import av
 import numpy as np
 from numpy.typing import NDArray
 
+from stabilize.core import UInt8
 from stabilize.errors import InputError, file_errors
 from stabilize.files import read_bytes
 from stabilize.files.images import DECODE_OPTIONS, PICTURE_BYTES_MAX
@@ -19,12 +20,21 @@ def read_mask_image(file: Path) -> NDArray[np.bool_]:
 
     Raises InputError.
     """
-    with file_errors():
-        data = read_bytes(file, PICTURE_BYTES_MAX, "mask image")
-    try:
-        with av.open(io.BytesIO(data), "r", options=DECODE_OPTIONS) as container:
-            rgba = next(container.decode(video=0)).to_ndarray(format="rgba")
-    except (av.FFmpegError, ValueError, IndexError, StopIteration) as error:
-        raise InputError(f"{file}: cannot be read as a mask image; save it as PNG") from error
+    rgba = read_image(file, "rgba", "mask image", "cannot be read as a mask image; save it as PNG")
     alpha = rgba[..., 3]
     return np.asarray(alpha > 0 if alpha.min() == 0 else rgba[..., :3].max(axis=2) > 127)
+
+
+def read_image(file: Path, pix_fmt: str, what: str, failure: str) -> UInt8:
+    """Decode an image to an array (h, w, channels) in a packed pixel format of 8 bits.
+
+    Raises InputError. Its message calls the file `what`, and says `failure` if the file cannot be decoded.
+    """
+    with file_errors():
+        data = read_bytes(file, PICTURE_BYTES_MAX, what)
+    try:
+        with av.open(io.BytesIO(data), "r", options=DECODE_OPTIONS) as container:
+            container.streams.video[0].codec_context.options = dict(DECODE_OPTIONS)  # for the limit of the size
+            return np.asarray(next(container.decode(video=0)).to_ndarray(format=pix_fmt), np.uint8)
+    except (av.FFmpegError, ValueError, IndexError, StopIteration, OSError) as error:
+        raise InputError(f"{file}: {failure}") from error

@@ -101,14 +101,12 @@ class OutputFile(GeneratorContext):
         self._copy, self._track_notes = copy, copy.warnings
         if self._recording:
             self._recording.checkpoint()
-        if info.is_part:
-            ends_s = (float(info.pace.filmed(end_s)) for end_s in trim_range_s(info))
-            copy.start(FileTracks(source.container, copy.indices, *ends_s))
-        elif isinstance(self._source, OpenInput):
+        if isinstance(self._source, OpenInput) and not info.is_part:
             source.tracks.indices = copy.indices
             copy.start(source.tracks)
         else:
-            copy.start(FileTracks(source.container, copy.indices))
+            ends_s = (float(info.pace.filmed(end_s)) for end_s in trim_range_s(info))
+            copy.start(FileTracks(source.container, copy.indices, *ends_s))
         return pending
 
     def _open(self, stack: ExitStack, file: Any) -> tuple[OpenInput, TrackCopy]:
