@@ -25,7 +25,7 @@ _RGB_FROM_SAMPLES = np.linalg.inv(_SAMPLES_FROM_RGB)
 
 def rgb_to_planes(rgb: NDArray[np.float32]) -> NDArray[Any]:
     """Convert (h, w, 3) RGB from 0 to 1 to (3, h, w) samples of `PIX_FMT`."""
-    samples = cv2.transform(rgb, _SAMPLES_FROM_RGB[:3] + (0, 0, 0, 0.5))  # so that the cast rounds
+    samples = cv2.transform(rgb, np.add(_SAMPLES_FROM_RGB[:3], (0, 0, 0, 0.5)))  # so that the cast rounds
     return np.ascontiguousarray(np.moveaxis(samples, 2, 0), "<u2")
 
 

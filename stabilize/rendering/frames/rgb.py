@@ -50,13 +50,12 @@ def frame_to_rgb(frame: Frame, levels: Levels, size: tuple[int, int]) -> Float32
 
 def rgb_to_frame(rgb: Float32, levels: Levels, like: Frame) -> Frame:
     """Convert an RGB image (h, w, 3) to a frame of the same size. Any alpha plane is taken from `like`."""
-    height, width = rgb.shape[:2]
+    shapes = levels.layout.plane_shapes(rgb.shape[1], rgb.shape[0])
     matrix, black = _encoding(levels)
     samples = [rgb @ weights + level for weights, level in zip(matrix, black, strict=True)]
     planes, unit = [], 1 << levels.layout.lsb_shift
-    for i, (part, old) in enumerate(zip(levels.layout.planes, like.planes, strict=True)):
+    for part, old, shape in zip(levels.layout.planes, like.planes, shapes, strict=True):
         new = old if part.is_alpha else np.dstack([samples.pop(0) for _ in range(part.channels)])
-        shape = levels.layout.plane_shape(i, width, height)
         small = cv2.resize(new, shape[1::-1], interpolation=cv2.INTER_AREA)
         codes = (np.rint(small / unit) * unit).clip(0, levels.layout.max_value)
         planes.append(codes.astype(old.dtype).reshape(shape))
@@ -64,7 +63,7 @@ def rgb_to_frame(rgb: Float32, levels: Levels, like: Frame) -> Frame:
 
 
 def _encoding(levels: Levels) -> tuple[Float32, Float32]:
-    """Return the matrix (3, 3) from RGB to samples in their stored order, and the samples (3,) of black that are added."""
+    """Return the matrix (3, 3) from RGB to samples in stored order, and the samples (3,) of black that are added."""
     matrix = np.diag([levels.luma, levels.chroma, levels.chroma]) @ YCBCR_FROM_RGB[levels.layout.component_order]
     return matrix.astype(np.float32), np.array([levels.black, levels.neutral, levels.neutral], np.float32)
 
