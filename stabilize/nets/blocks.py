@@ -71,6 +71,11 @@ def average_pyramid(x: Tensor, count: int) -> list[Tensor]:
     return levels
 
 
+def local_mean(values: Tensor, size: int = 3) -> Tensor:
+    """Return the mean of the square of odd `size` around each pixel of (b, c, h, w), as far as it lies inside."""
+    return functional.avg_pool2d(values, size, 1, size // 2, count_include_pad=False)
+
+
 def channels_last(x: Tensor) -> Tensor:
     """Return images (b, c, h, w) in the memory layout in which a CPU convolves them about twice as fast."""
     return x.contiguous(memory_format=torch.channels_last)

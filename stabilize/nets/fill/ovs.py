@@ -18,7 +18,7 @@ from torch import Tensor, nn
 from torch.nn import functional
 
 from stabilize.core import Float32
-from stabilize.nets.blocks import CONTRAST, InYuv, UNet, channels_last, detail, resize_bilinear
+from stabilize.nets.blocks import CONTRAST, InYuv, UNet, channels_last, detail, local_mean, resize_bilinear
 from stabilize.nets.devices import device_lock
 from stabilize.nets.fill.neighbours import CHANNELS, FLOW_UNIT_PX, WHOLE, blend_neighbours, prior_log_weight
 from stabilize.nets.sampling import warped
@@ -174,9 +174,7 @@ def _weights(trust: Tensor, shown: Tensor) -> Tensor:
 
 def _low_pass(pictures: Tensor) -> Tensor:
     """Blur by two 5 x 5 box filters, which approximate a Gaussian with a sigma of 2 px."""
-    for _ in range(2):
-        pictures = functional.avg_pool2d(pictures, 5, stride=1, padding=2, count_include_pad=False)
-    return pictures
+    return local_mean(local_mean(pictures, 5), 5)
 
 
 def _cells(values: Tensor) -> Tensor:

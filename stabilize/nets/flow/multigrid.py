@@ -16,8 +16,9 @@ import torch
 from torch import Tensor, nn
 from torch.nn import functional
 
+from stabilize.nets.blocks import local_mean
 from stabilize.nets.flow.pwc_fine import CONTEXT, HIDDEN, Encoder, Matcher, split_features
-from stabilize.nets.flow.pwc_small import REACH, Decoder, Pyramid, local_mean
+from stabilize.nets.flow.pwc_small import REACH, Decoder, Pyramid
 from stabilize.nets.homography import fitted_homography, homography_flow
 from stabilize.nets.sampling import pixel_grid, resized_flow, warped
 from stabilize.nets.weights.state_dict import State, load_weights

@@ -20,7 +20,7 @@ import torch
 from torch import Tensor, nn
 from torch.nn import functional
 
-from stabilize.nets.blocks import average_pyramid, channels_last, padded_conv
+from stabilize.nets.blocks import average_pyramid, channels_last, local_mean, padded_conv
 from stabilize.nets.sampling import cost_volume, pixel_grid, read, warped
 
 LEVELS = 6  # the coarsest follows shifts of about 100 px
@@ -114,7 +114,7 @@ class Encoder(nn.Module):
 
     def _encode_level(self, gray: Tensor) -> Tensor:
         blocks = functional.pixel_unshuffle(gray, STRIDE)
-        detail = blocks - functional.avg_pool2d(blocks.mean(dim=1, keepdim=True), 5, 1, 2, count_include_pad=False)
+        detail = blocks - local_mean(blocks.mean(dim=1, keepdim=True), 5)
         return self.second(self.first(_stacked(detail / (detail.abs() + CONTRAST_LEVELS))).relu())
 
 

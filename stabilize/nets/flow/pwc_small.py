@@ -15,7 +15,7 @@ import torch
 from torch import Tensor, nn
 from torch.nn import functional
 
-from stabilize.nets.blocks import average_pyramid, padded_conv, resize_bilinear
+from stabilize.nets.blocks import average_pyramid, local_mean, padded_conv, resize_bilinear
 from stabilize.nets.flow.pwc_fine import PwcFine
 from stabilize.nets.sampling import cost_volume, resized_flow, warped
 from stabilize.nets.weights.state_dict import State, load_weights
@@ -58,11 +58,6 @@ def _contrast(gray: Tensor) -> Tensor:
     around = local_mean(functional.avg_pool2d(gray, STRIDE))
     detail = gray - resize_bilinear(around, STRIDE)
     return detail / (detail.abs() + 4 * NOISE_LEVELS)
-
-
-def local_mean(values: Tensor) -> Tensor:
-    """Return the mean of each 3 x 3 neighbourhood."""
-    return functional.avg_pool2d(values, 3, 1, 1, count_include_pad=False)
 
 
 class Decoder(nn.Module):

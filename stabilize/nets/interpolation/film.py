@@ -15,7 +15,15 @@ from kornia.geometry import normalize_pixel_coordinates
 from torch import Tensor, nn
 from torch.nn import functional
 
-from stabilize.nets.blocks import CONTRAST, average_pyramid, channels_last, padded_conv, resize_bilinear, zeroed
+from stabilize.nets.blocks import (
+    CONTRAST,
+    average_pyramid,
+    channels_last,
+    local_mean,
+    padded_conv,
+    resize_bilinear,
+    zeroed,
+)
 from stabilize.nets.sampling import pixel_grid, resized_flow, warped
 from stabilize.nets.weights.state_dict import State, load_weights
 
@@ -179,7 +187,7 @@ class _MatchingChange(nn.Module):
         costs = [(own - other[..., y, x]).abs().mean(dim=1) for y, x in product(windows, repeat=2)]
         logs = (torch.stack(costs, dim=1) + 0.01).log()
         level = logs.mean(dim=1, keepdim=True)  # removing it makes the costs independent of the contrast
-        roughness = flow - functional.avg_pool2d(flow, 3, 1, 1, count_include_pad=False)
+        roughness = flow - local_mean(flow)
         x = torch.cat([own, 2 * (logs - level), level / 2 + 1, 2 * roughness], dim=1)
         change = self.convs(channels_last(x))
         # Training patches rarely move by a whole pixel of the coarsest scale. The layers overshoot on frames that do.
