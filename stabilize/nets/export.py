@@ -158,5 +158,10 @@ def compare(network: Exportable, model: bytes, examples: Sequence[Float32]) -> C
         ended_s = time.perf_counter()
         error = np.linalg.norm(difference, axis=1) if network.output == "flow" else 255 * np.abs(difference)
         rows.append((error.mean(), between_s - began_s, ended_s - between_s))
+    return summarise_runs(rows)
+
+
+def summarise_runs(rows: Sequence[Any]) -> Comparison:
+    """Return the mean error and the shortest times of runs, each given as (error, ONNX time, PyTorch time in s)."""
     errors, onnx_s, torch_s = zip(*rows, strict=True)
     return Comparison(float(np.mean(errors)), 1000 * min(onnx_s), 1000 * min(torch_s))

@@ -12,7 +12,7 @@ import torch
 from torch import Tensor, nn
 
 from stabilize.errors import OutputError
-from stabilize.nets.export import Comparison
+from stabilize.nets.export import Comparison, summarise_runs
 from stabilize.nets.onnx_runtime import open_session
 from stabilize.nets.path.dvs import NARROW_MEMORY, SHIFT_INPUTS, TURNS, WINDOW_STEPS, Dvs, Memory, NarrowDvs, Window
 from stabilize.nets.tracing import OPSET, trace
@@ -108,5 +108,4 @@ def _compare(step: _NarrowStep | _PublishedStep, model: bytes) -> Comparison:
             expected, torch_hidden, torch_cell = step(torch_hidden, torch_cell, *inputs.values())
         ended_s = time.perf_counter()
         rows.append((np.abs(found - expected.numpy()).mean(), between_s - began_s, ended_s - between_s))
-    errors, onnx_s, torch_s = zip(*rows, strict=True)
-    return Comparison(float(np.mean(errors)), 1000 * min(onnx_s), 1000 * min(torch_s))
+    return summarise_runs(rows)

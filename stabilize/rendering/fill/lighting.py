@@ -10,7 +10,7 @@ import numpy as np
 
 from stabilize import kernels
 from stabilize.core import Float32
-from stabilize.rendering.fill.layers import ALIGNMENT_CELLS, Placement, ramp, sample_bilinear
+from stabilize.rendering.fill.layers import ALIGNMENT_CELLS, Placement, alignment_grid, ramp, sample_bilinear
 from stabilize.rendering.fill.push_pull import push_pull
 from stabilize.rendering.frames.luma import add_to_plane
 from stabilize.rendering.frames.matching import SourceFrame
@@ -62,7 +62,7 @@ def _channels(frame: Frame) -> list[Plane]:
 def _reduce_chroma(source: SourceFrame) -> list[Float32]:
     """Return the chroma channels of a frame in 8-bit levels, with `ALIGNMENT_CELLS` samples along the long side."""
     frame = source.frame
-    cols, rows = (max(2, round(ALIGNMENT_CELLS * side / max(frame.size))) for side in frame.size)
+    rows, cols = (nodes - 1 for nodes in alignment_grid(frame.size))
     doubled = (cv2.resize(channel, (2 * cols, 2 * rows)) for channel in _channels(frame)[1:])  # faster than averaging
     to_levels = np.float32(255 / frame.layout.max_value)
     return [np.asarray(cv2.resize(one, (cols, rows)), np.float32) * to_levels for one in doubled]
