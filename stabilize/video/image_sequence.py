@@ -23,6 +23,7 @@ from stabilize.files.images import (
     PLACEHOLDER,
     ImageSequence,
     expand_pattern,
+    folder_entries,
     images_of_pattern,
     is_image,
     is_pattern,
@@ -54,7 +55,7 @@ def find_images(sources: Sequence[Path]) -> ImageSequence | None:
         if found is None:
             raise InputError(f"{first}: no images match this pattern")
         return found
-    files = sorted(first.iterdir()) if len(sources) == 1 and os.path.isdir(first) else sources
+    files = folder_entries(first) if len(sources) == 1 and os.path.isdir(first) else sources
     pictures = list(filter(is_image, files))
     if not pictures or len(pictures) < len(sources) or not os.path.exists(pictures[0]):
         return None
@@ -103,7 +104,7 @@ def numbered(pattern: Path, number: int) -> Path:
 
 def sequence_outputs(pattern: Path, first: int = 1) -> list[Path]:
     """Return the first file of an output sequence, and all existing files that later frames could replace."""
-    found = expand_pattern(pattern) if os.access(pattern.parent, os.R_OK) else None
+    found = expand_pattern(pattern)
     existing = () if found is None else zip(found.numbers, found.files, strict=True)
     return [numbered(pattern, first), *(file for n, file in existing if n > first and file == numbered(pattern, n))]
 

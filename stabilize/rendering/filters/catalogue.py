@@ -98,7 +98,7 @@ def chain_files(chain: str) -> list[Path]:
         name, placeholders = re.subn(r"%\d*d", "%d", file.name)  # FFmpeg also pads %3d with zeros
         if os.path.isfile(file):
             files.append(file)
-        elif placeholders == 1 and os.access(file.parent, os.R_OK):
+        elif placeholders == 1:
             files += images.files if (images := expand_pattern(file.with_name(name))) else ()
     return files
 

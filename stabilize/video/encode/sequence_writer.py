@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import os
 from collections.abc import Collection, Sequence
 from itertools import chain, count
 from pathlib import Path
@@ -82,6 +81,6 @@ def stale_image_warnings(pattern: Path, written: Collection[Path]) -> tuple[Note
 
     They are not deleted: a name does not tell the tail of an earlier run from a range that was rendered separately.
     """
-    found = expand_pattern(pattern) if os.access(pattern.parent, os.R_OK) else None
+    found = expand_pattern(pattern)
     stale = [file for file in (found.files if found else ()) if file not in written]
     return (notes.stale_images(stale),) if stale else ()
