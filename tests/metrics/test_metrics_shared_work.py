@@ -77,7 +77,7 @@ def test_shared_work_and_threads_change_no_result_and_decode_each_video_once(mod
 @pytest.mark.slow
 @pytest.mark.parametrize("long_side, decodes", [(640, 1), (100, 2)], ids=["one size", "two sizes"])
 def test_modes_share_their_frames_and_change_no_result(long_side, decodes, videos, decoded, monkeypatch):
-    monkeypatch.setattr(footage, "WORK_LONG_SIDE_PX", long_side)
+    monkeypatch.setattr(footage.Footage, "analysis_long_side_px", long_side)
     modes = ("dvs", "robust", "difrint", "nndvs")
     with closing(Session(videos["input"], modes)) as session:
         together = [everything(session.judge(videos["steady"], mode=mode)) for mode in modes]
@@ -116,7 +116,7 @@ def test_only_frames_at_analysis_size_are_searched(videos, monkeypatch):
     info = probe(videos["input"])
     with closing(footage.Footage(info, full_size=True)) as video:
         assert video.small is video
-    monkeypatch.setattr(footage, "WORK_LONG_SIDE_PX", 64)
+    monkeypatch.setattr(footage.Footage, "analysis_long_side_px", 64)
     with closing(footage.Footage(info, full_size=True)) as video:
         assert video.small.scene.samples[0].gray.shape == (48, 64) and next(video.frames()).gray.shape == (96, 128)
 

@@ -17,6 +17,7 @@ from stabilize.core import FrameGeometry, Motion, MotionModel, PairStatus, Timel
 from stabilize.fusion.camera_path import vertex_flow
 from stabilize.path.learned import flow_networks
 from stabilize.path.residual import residual_motion
+from stabilize.runtime import spool
 from stabilize.settings import PathConfig
 from stabilize.video.analysed_video import images_on_timeline
 from stabilize.video.probe import probe
@@ -94,7 +95,7 @@ def test_the_bundled_yu2020_removes_jelly_by_its_warp_field() -> None:
 
 def test_a_long_shot_in_chunks_gives_the_same_yu2020_path(monkeypatch: pytest.MonkeyPatch) -> None:
     whole = solve(jelly(), using("yu2020"))
-    monkeypatch.setattr("stabilize.runtime.spool.chunks.__kwdefaults__", {"size": 7})
+    monkeypatch.setitem(spool.chunks.__kwdefaults__, "size", 7)
     np.testing.assert_allclose(solve(jelly(), using("yu2020")).crop_pose, whole.crop_pose, atol=1e-6)
 
 
