@@ -35,7 +35,7 @@ if TYPE_CHECKING:
     from stabilize.streaming.sequences import stabilize_array
     from stabilize.video.chapters.joining import join
 
-__version__ = "0.6.0.dev0"
+__version__ = "0.6.0"
 __all__ = [
     "ActiveAreaWarning",
     "Config",
