@@ -10,6 +10,7 @@ from __future__ import annotations
 import hashlib
 import json
 import os
+import shutil
 import subprocess
 import sys
 from collections.abc import Iterable, Sequence
@@ -55,6 +56,8 @@ def measured_commit(root: Path = ROOT) -> str:
     def git(*arguments: str) -> str:
         return subprocess.run(["git", *arguments], cwd=root, capture_output=True, text=True, check=False).stdout.strip()
 
+    if not shutil.which("git"):
+        return ""
     is_edited = git("status", "--porcelain", "--", *PACKAGES, f":!{RESULTS}", ":!*.md")
     return git("rev-parse", "--short=7", "HEAD") + ("-dirty" if is_edited else "")
 

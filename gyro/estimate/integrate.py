@@ -165,8 +165,10 @@ def increments(time_s: Float, rate_rad_s: Float) -> Float:
     """
     step = np.empty((len(time_s) - 1, 3))
     for first in range(0, len(step), CHUNK_SAMPLES):
-        near = slice(max(first - 1, 0), first + CHUNK_SAMPLES + 2)  # the slopes need a sample beyond each end
-        step[first:][:CHUNK_SAMPLES] = _increments(time_s[near], rate_rad_s[near])[first - near.start :][:CHUNK_SAMPLES]
+        last = min(first + CHUNK_SAMPLES, len(step))
+        low, high = max(first - 1, 0), last + 2  # the slopes need a sample beyond each end
+        part = _increments(time_s[low:high], rate_rad_s[low:high])
+        step[first:last] = part[first - low : last - low]
     return step
 
 

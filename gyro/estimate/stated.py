@@ -87,7 +87,7 @@ def with_wide_lens(settings: SyncSettings, tracks: Tracks) -> SyncSettings:
 def _refined(tracks: Tracks, log: GyroLog, seed: Seed, settings: SyncSettings) -> SyncResult:
     problem = make_problems(normalize_points(tracks, settings), log, seed, settings, PAIRS_MIN)[0]
     problem = replace(problem, prior=problem.prior.fixed("drift", "readout_columns_s", "blur"))
-    problem.prior.std[INDEX["offset_s"]] = OFFSET_STD_S
+    problem.prior.std[INDEX["offset_s"]] = OFFSET_STD_S  # in the copy that `fixed` has made
     return make_result(problem, *fit_from_prior(problem), 0.0)
 
 

@@ -171,7 +171,7 @@ def search_offsets(rates: tuple[Float, Float], step_s: float, log: GyroLog, sett
 
 def _fit_coarse(problem: Problem) -> Fit:
     """Fit the rotation model to a small sample of the matches, so that seeds can be compared by their noise."""
-    prior = problem.prior.fixed("readout_columns_s", "k1", "blur")
+    prior = problem.prior.fixed("readout_columns_s", "k1", "blur")  # a copy, which may be changed
     prior.std[INDEX["log_focal"]] = min(prior.std[INDEX["log_focal"]], COARSE_LOG_FOCAL_STD)
     sample = problem.obs.subsample_pairs(SAMPLE_PAIRS).subsample_matches(COARSE_MATCHES)
     return solve(sample, problem.log, problem.prior.mean, prior, kind=MotionModel.ROTATION, accuracy=ROUGH)

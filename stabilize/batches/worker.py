@@ -172,5 +172,6 @@ def _stabilize(job: Job, progress: StageProgress) -> Report:
             video = stack.enter_context(join(job.videos, parent, progress=progress))
         with before_rename(job.target, partial(write_receipt, job.target)):
             report = stabilize_video(video, job.target, job.config, progress, job.gyro)
-    notes, source = as_notes((*notes, *report.notes)), str(job.source) if images else report.source
+    notes = as_notes((*notes, *report.notes))
+    source = str(job.source) if images else report.source  # not the temporary video
     return replace(report, source=source, notes=notes, warnings=merge_notes(notes))

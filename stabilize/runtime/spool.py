@@ -95,7 +95,7 @@ def resized(array: NDArray[Any], length: int) -> NDArray[Any]:
 
 
 def chunks(count: int, *arrays: NDArray[Any] | None, size: int = CHUNK_FRAMES, start: int = 0) -> Iterator[slice]:
-    """Yield slices that cover range(start, count); release the arrays after each."""
+    """Yield slices that cover the indices from `start` up to `count`; release the arrays after each."""
     for first in range(start, count, size):
         yield slice(first, min(first + size, count))
         for array in arrays:

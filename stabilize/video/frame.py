@@ -46,7 +46,9 @@ class PixelLayout:
     @property
     def chroma_shifts(self) -> tuple[int, int]:
         """log2 of the horizontal and the vertical subsampling of chroma; 0 without chroma."""
-        return max((plane.width_shift, plane.height_shift) for plane in self.planes)
+        if len(self.planes) == 1:
+            return 0, 0
+        return self.planes[1].width_shift, self.planes[1].height_shift
 
     @property
     def neutral(self) -> int:

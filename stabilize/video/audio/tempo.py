@@ -103,7 +103,8 @@ class AudioRetimer:
 
 def _best_start(near: Float, old: Float) -> int:
     """Where a part of the sound `near` (n,) is most like another one (m,), those in the middle being preferred."""
-    products = np.correlate(near, old)
-    starts, energy = len(products), np.concatenate([[0.0], np.cumsum(near**2)])
+    starts, size = len(near) - len(old) + 1, 1 << (len(near) - 1).bit_length()
+    products = np.fft.irfft(np.fft.rfft(near, size) * np.fft.rfft(old, size).conj(), size)[:starts]
+    energy = np.concatenate([[0.0], np.cumsum(near**2)])
     likeness = products / np.sqrt(((energy[len(old) :] - energy[:starts]) * (old @ old)).clip(0) + SILENCE)
     return int(np.argmax(likeness - IN_STEP * np.linspace(-1, 1, starts) ** 2))
