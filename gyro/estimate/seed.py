@@ -17,6 +17,7 @@ import numpy as np
 from numpy.fft import irfft, rfft
 from scipy.spatial.transform import Rotation
 
+from stabilize.gyro.arrays import cross
 from stabilize.gyro.errors import SyncError
 from stabilize.gyro.log import Float, GyroLog
 
@@ -245,10 +246,25 @@ def _best_lags(search: _Search, shifts: Int, count: int) -> tuple[Int, Float, Fl
 
 
 def _keep_strongest(lags: Int, covariance: Float, norm: Float, count: int) -> tuple[Int, Float, Float]:
-    """Keep the `count` lags whose correlation has the largest Frobenius norm, a cheap proxy for the nuclear norm."""
-    frobenius_score = np.einsum("ij,ij->i", covariance, covariance) / norm**2
-    kept = np.argpartition(-frobenius_score, min(count, len(lags)) - 1)[:count]
+    """Keep the `count` lags with the highest correlation, given their flattened cross-covariances (k, 9)."""
+    score = _nuclear_norms(covariance.T.reshape(3, 3, -1)) / norm
+    kept = np.argpartition(-score, min(count, len(lags)) - 1)[:count]
     return lags[kept], covariance[kept], norm[kept]
+
+
+def _nuclear_norms(matrices: Float) -> Float:
+    """Return the sums of the singular values of matrices (3, 3, k) within 1 %, many times faster than an SVD.
+
+    With that sum s and the sum p of their pairwise products, s² = |M|² + 2 p and p² = |cof M|² + 2 s |det M|. The
+    Frobenius norm |M| alone would favour a chance match about one axis over a true match about all three.
+    """
+    cofactors = cross(matrices[:, [1, 2, 0]], matrices[:, [2, 0, 1]])
+    squared_norm, squared_cofactor_norm = (np.einsum("ijk,ijk->k", one, one) for one in (matrices, cofactors))
+    determinant = np.abs(np.einsum("ik,ik->k", matrices[:, 0], cofactors[:, 0]))
+    total = np.sqrt(squared_norm)
+    for _ in range(2):
+        total = np.sqrt(squared_norm + 2 * np.sqrt(squared_cofactor_norm + 2 * total * determinant))
+    return np.asarray(total)
 
 
 def _shifted_sum(parts: list[Float], starts: Int, length: int) -> Float:
