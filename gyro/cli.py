@@ -229,9 +229,11 @@ def sync_lines(match: Match, notes: tuple[str, ...]) -> list[str]:
             line_of("focal", result.focal_px, "focal_px", "px"),
             line_of("k1", result.k1, "k1", ""),
             f"{'axes':>9}  {result.axes}{', mirrored' * result.improper}, misaligned by {angle_deg:.1f} degrees",
-            *([f"{'OIS':>9}  not logged; estimated {ois_text(result.ois_model)}"] if result.ois_model else []),
-            *_residual_lines(match),
         ]
+        if result.ois_model or (log.may_have_ois and log.ois is None and log.raw_ois is None):
+            found = f"estimated {ois_text(result.ois_model)}" if result.ois_model else "none was detected"
+            lines.append(f"{'OIS':>9}  not logged; {found}")
+        lines += _residual_lines(match)
         notes += (*result.notes, *_clock_notes(match))
     lines += [f"{'note':>9}  {note}" for note in notes]
     return [*lines, f"{'result':>9}  {result.refusal_text or 'the log matches this video'}"]
