@@ -54,7 +54,8 @@ def _steadiness(shake: Score, roll: Score = NO_ROLL) -> str:
         return "already steady" if is_still else "shaky although the input was steady"
     if shake.input < STILL_SHAKE:  # It only rolls.
         return gain_text(roll.input, roll.value)
-    return gain_text(shake.input, shake.value, SHAKE_SEEN)
+    gain = gain_text(shake.input, shake.value, SHAKE_SEEN)
+    return f"{gain} (uncertain)" if (shake.uncertainty or 0) > max(shake.value, SHAKE_SEEN) else gain
 
 
 def _sphere_steadiness(shake: Score) -> str:

@@ -99,6 +99,14 @@ def test_the_verdict_says_what_was_steadied() -> None:
     assert verdict(judgement(shake=(0.5, 1.0))) == "2.0x steadier"
 
 
+@pytest.mark.parametrize(("uncertainty", "is_marked"), [(0.1, False), (0.4, True)])
+def test_the_verdict_marks_a_ratio_whose_residual_shake_is_below_its_uncertainty(uncertainty, is_marked):
+    found = judgement(shake=(0.2, 0.8))
+    shake, roll = found.scores
+    marked = verdict(replace(found, scores=(replace(shake, uncertainty=uncertainty), roll)))
+    assert marked.startswith("4.0x") and (marked != verdict(found)) == is_marked
+
+
 def test_the_verdict_leaves_out_a_kept_pan_but_not_added_sway() -> None:
     cropped = {"shake_without_pans": (0.1, 0.4), "visible_min": (0.8, 1.0)}
     assert verdict(judgement(shake=(5.4, 5.0), **cropped)) == "4.0x steadier"
