@@ -3,11 +3,12 @@
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Sequence
+from collections.abc import Iterable, Sequence
 from statistics import fmean
 
 from stabilize.metrics.dataset.run import Outcome
 from stabilize.metrics.dataset.statistics import MIN_CLIPS, duel
+from stabilize.metrics.model import SKIPPED
 from stabilize.metrics.names import ASSUMED_RATE_NOTE_START, label
 
 FAILED_FRACTION_MAX = 0.1  # of a clip's frames; a cut or a few blurred frames stay below it
@@ -21,21 +22,25 @@ def assumed_rate_notes(outcomes: Sequence[Outcome]) -> list[str]:
 
 
 def partial_measurement_notes(outcomes: Sequence[Outcome], names: Sequence[str], mode: str) -> list[str]:
-    """Count each method's clips in which one of these scores has a value, but leaves out many frames."""
+    """Count each method's clips in which these scores leave out many frames, or frames had no counterpart."""
 
-    def is_partial(outcome: Outcome) -> bool:
+    def has_many_failures(outcome: Outcome) -> bool:
         scores = (outcome.score(name) for name in names if outcome.value(name) is not None)
         return any(score["failures"] > FAILED_FRACTION_MAX * score["total"] > 0 for score in scores)
 
-    clips = Counter(outcome.job.method for outcome in outcomes)
-    partial = Counter(outcome.job.method for outcome in outcomes if is_partial(outcome))
-    if not partial:
-        return []
-    counts = ", ".join(f"{method} {count}/{clips[method]}" for method, count in partial.items())
-    return [
-        f"Clips with over {100 * FAILED_FRACTION_MAX:.0f} % of their frames not measured: {counts}. "
-        f"The column 'failures' of {mode}.md names them."
-    ]
+    def counts(selected: Iterable[Outcome]) -> str:
+        clips, partial = (Counter(outcome.job.method for outcome in group) for group in (outcomes, selected))
+        return ", ".join(f"{method} {count}/{clips[method]}" for method, count in partial.items())
+
+    notes = []
+    if failed := counts(filter(has_many_failures, outcomes)):
+        notes.append(
+            f"Clips with over {100 * FAILED_FRACTION_MAX:.0f} % of their frames not measured: {failed}. "
+            f"The column 'failures' of {mode}.md names them."
+        )
+    if skipped := counts(one for one in outcomes if any(note.endswith(SKIPPED) for note in one.notes)):
+        notes.append(f"Clips of which some frames were skipped: {skipped}. {mode}.json gives the reasons.")
+    return notes
 
 
 def ranking_notes(outcomes: Sequence[Outcome], names: Sequence[str], mode: str) -> list[str]:
