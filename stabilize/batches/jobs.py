@@ -24,6 +24,7 @@ from stabilize.gyro.lens.library import folder_state
 from stabilize.gyro.readers import logs_beside
 from stabilize.notes import files as notes
 from stabilize.notes.note import Note
+from stabilize.pipeline.plan import with_output_rate
 from stabilize.settings.config import Config
 from stabilize.settings.config_file import to_toml
 from stabilize.settings.options.calls import with_options
@@ -226,9 +227,9 @@ def _jobs(source: Path, folder: Path, config: Config, home: Path | None, note: N
         videos = _without_results(source, [video for here in folders for video in videos_in(here)], note)
         # Beside videos, numbered images are usually photos.
         for video in videos or filter(is_sequence_folder, folders):
-            yield Job(video, _target(video, home or source, folder, config), config)
+            yield Job(video, _target(video, home or source, folder, config), _with_rate_of(video, config))
     elif os.path.exists(source) or is_pattern(source):
-        yield Job(source, _target(source, home or source.parent, folder, config), config)
+        yield Job(source, _target(source, home or source.parent, folder, config), _with_rate_of(source, config))
     else:
         raise InputError(f"{source}: no such file or folder")
 
@@ -257,6 +258,11 @@ def _without_results(root: Path, videos: list[Path], note: NoteCallback | None) 
     if dataset and skipped and note:
         note(notes.dataset_videos_skipped(root, dataset.name, len(skipped), min(skipped).relative_to(root)))
     return [video for video in videos if video not in skipped]
+
+
+def _with_rate_of(source: Path, config: Config) -> Config:
+    """Return the settings for a clip: `--fps` is the frame rate of images, but that of the output for a video."""
+    return config if is_pattern(source) or os.path.isdir(source) else with_output_rate(config)
 
 
 def _target(video: Path, home: Path, folder: Path, config: Config) -> Path:
@@ -296,7 +302,7 @@ def _listed_job(row: Row, folder: Path, config: Config, home: Path | None) -> Jo
         raise UsageError(f"the `{SOURCE}` cell is empty; fill it in, or remove the row")
     with file_errors():
         source, gyro = row.file(SOURCE), row.file(GYRO) if GYRO in row.cells else None
-    config = row_config(row, config)
+    config = row_config(row, _with_rate_of(source, config))
     output = row.cells.get(OUTPUT)
     target = folder / output if output else _target(source, home or source.parent, folder, config)
     return Job(source, target, config, gyro)

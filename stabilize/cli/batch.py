@@ -115,9 +115,7 @@ def batch(
     as_json: Json = False,
 ) -> None:
     """Stabilise many videos. To resume an interrupted batch, run the same command again."""
-    from stabilize.pipeline.plan import with_output_rate
-
-    config = with_output_rate(choices.resolve())
+    config = choices.resolve()
     if not sources:
         raise UsageError("no input was given: name videos, folders or a .csv list (SRC...)")
     memory_max_bytes = None if max_memory is None else round(max_memory * 1e9)

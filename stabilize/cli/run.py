@@ -211,8 +211,13 @@ def _executor(request: Request) -> AbstractContextManager[Executor | None]:
 def _run_several(
     sources: list[Path], config: Config, request: Request, config_file: Path | None, *, quiet: bool, as_json: bool
 ) -> None:
+    from stabilize.video.encode.containers import CONTAINERS
+
     if request.target is None and len(sources) == 2 and os.path.isfile(sources[0]) and not os.path.lexists(sources[1]):
         raise InputError(f"{sources[1]}: no such file; if it is the output, write -o {quote(sources[1])}")
+    names_video = request.target is not None and Path(request.target).suffix.lower() in CONTAINERS
+    if names_video and len(sources) == 2 and sources[1].suffix.lower() in (".csv", ".gcsv"):
+        raise UsageError(f"{sources[1]}: is not a video; if it is the gyro log, write --gyro {quote(sources[1])}")
     if request.mask or request.gyro or request.preview or request.compare:
         raise UsageError(
             "--mask, --gyro, --preview and --compare need a single video; for several logs, see `stabilize batch -h`"
@@ -220,10 +225,9 @@ def _run_several(
     if request.workers > 1 or request.is_pipe:
         raise UsageError("--workers and `-o -` need a single video; several run in parallel and go into a folder")
     from stabilize.cli import batch
-    from stabilize.pipeline.plan import with_output_rate
 
     folder = None if request.target is None else Path(request.target)
-    clips = batch.Request(sources, folder, with_output_rate(config), config_file)
+    clips = batch.Request(sources, folder, config, config_file)
     batch.steady_clips(clips, quiet, as_json, scheduler=request.scheduler)
 
 

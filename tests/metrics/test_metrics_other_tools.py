@@ -10,10 +10,12 @@ from scipy.ndimage import gaussian_filter
 from typer.testing import CliRunner
 
 import stabilize.errors
+from stabilize.cli.boundary import run
 from stabilize.metrics.__main__ import app
 from stabilize.metrics.dataset.layout import find_jobs
 from stabilize.metrics.errors import UsageError, VideoReadError
 from stabilize.metrics.judging import judge
+from stabilize.metrics.video import read_gray
 from tests.metrics import scenes
 
 pytestmark = pytest.mark.slow
@@ -93,6 +95,24 @@ def test_score_and_batch_take_folders_of_frames(frames, source, tmp_path):
         [result] = stabilize.batch(stabilize.find_jobs([tmp_path / "tool"], tmp_path / "ours"), tmp_path / "ours")
         assert (result.status, result.job.target) == (expected, tmp_path / "ours" / "a.mp4"), result.error
     assert judge(tmp_path / "ours" / "a.mp4", folder).out.frames == 12
+
+
+def test_fps_in_a_batch_is_the_rate_of_images_and_the_output_rate_of_videos(frames, tmp_path):
+    folder = write_images(tmp_path / "images", frames[:12])
+    video = scenes.write(tmp_path / "video.mkv", frames[:12])  # at 30 fps
+    assert run(["batch", str(folder), str(video), "-o", str(tmp_path / "ours"), "--fps", "15", "-q"]) == 0
+    for name, frame_count in (("images.mp4", 12), ("video.mkv", 6)):
+        times_s = [frame.t_s for frame in read_gray(tmp_path / "ours" / name)]
+        assert times_s == pytest.approx(np.arange(frame_count) / 15, abs=0.002)
+
+
+def test_the_tables_say_which_clips_were_scored_only_in_part(frames, source, tmp_path):
+    (tmp_path / "input").mkdir()
+    (tmp_path / "tool").mkdir()
+    scenes.write(tmp_path / "input" / "a.mkv", frames[:35])
+    shutil.copy(source, tmp_path / "tool" / "a.mkv")
+    assert run(["score", str(tmp_path / "input"), str(tmp_path / "tool"), "-o", str(tmp_path / "scores"), "-q"]) == 0
+    assert "skipped: tool 1/1" in (tmp_path / "scores" / "robust_summary.md").read_text()
 
 
 def test_figures_beside_videos_are_no_clips(frames, source, tmp_path):

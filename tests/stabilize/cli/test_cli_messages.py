@@ -59,6 +59,14 @@ def test_a_missing_second_video_may_be_meant_as_the_output(tmp_path, monkeypatch
     assert " -o " not in cli("run", "nope.mp4", "out.mp4").err
 
 
+def test_a_table_after_the_video_may_be_meant_as_its_gyro_log(tmp_path, monkeypatch, cli):
+    monkeypatch.chdir(tmp_path)
+    for name in ("a.mp4", "my log.csv"):
+        (tmp_path / name).write_text("x")
+    result = cli("run", "a.mp4", "my log.csv", "-o", "out.mp4")
+    assert result.code == 2 and "--gyro 'my log.csv'" in result.err
+
+
 def test_a_file_as_a_command_is_quoted_for_the_shell(tmp_path, monkeypatch, cli):
     monkeypatch.chdir(tmp_path)
     (tmp_path / "my clip").write_text("x")
