@@ -33,8 +33,8 @@ def counted_from(settings: Keyed, start_s: float, digits: int = 12) -> Keyed:
 
     def shift(keys: KeyFrames) -> KeyFrames:
         shifted = [(round(time_s - start_s, digits), value) for time_s, value in keys]
-        later = [key for key in shifted if key[0] > 0]
-        return (0.0, round(_value_at(keys, start_s), digits)), *later
+        later: KeyFrames = tuple(key for key in shifted if key[0] > 0)
+        return ((0.0, round(_value_at(keys, start_s), digits)), *later)
 
     return _map_keyframes(settings, shift)
 
