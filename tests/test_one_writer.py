@@ -33,7 +33,7 @@ ALLOWED = {  # (file, what it calls): why that reaches no path of a user
     ("stabilize/video/encode/y4m_writer.py", "os.fdopen"): "standard output",
     ("stabilize/motion/tracking/tracks.py", "source.open"): "a motion source on a device",
     ("stabilize/pipeline/refining.py", "source.open"): "the same",
-    ("stabilize/video/encode/segments.py", "stack.enter_context(pending).open"): "a pending file",
+    ("stabilize/video/encode/segments.py", "pending.open"): "a pending file",
     ("stabilize/nets/weights/download.py", "build_opener(_SafeRedirects).open"): "a file on the web, to be read",
     ("stabilize/nets/weights/download.py", "part.open"): "what came of a download, in our own folder for weights",
     ("stabilize/pipeline/sinks.py", "VideoWriter"): "ours, which writes into a pending file",

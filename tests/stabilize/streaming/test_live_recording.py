@@ -49,7 +49,7 @@ def test_a_full_disk_keeps_the_recording(suffix, tmp_path):
 @pytest.mark.slow
 @pytest.mark.parametrize("suffix", [".mkv", ".mp4"])
 def test_a_recording_whose_index_does_not_fit_stays_playable(suffix, tmp_path, monkeypatch):
-    def cut_index(self):
+    def cut_index(self, _file):
         with self.target.open("r+b") as file:
             file.truncate(self.target.stat().st_size - 50)
         raise OSError(errno.ENOSPC, "No space left on device")
