@@ -23,6 +23,7 @@ MOTIONS = [
     *saved("5eb91fd/walk_motion.npz"),
     *saved("ec619e2/walk_motion.npz"),
     *saved("50b9f34/walk_motion.npz"),
+    *saved("e3f5380/walk_motion.npz"),
     *saved("*/*_analysis.npz"),
 ]
 
