@@ -157,21 +157,23 @@ def _stabilize(job: Job, progress: StageProgress) -> Report:
     if matches_receipt(job.target):  # a cluster repeats the job of a worker that was lost before it could report
         job = allow_overwrite(job)
 
-    video, notes, parent = job.source, job.notes, job.target.absolute().parent
+    video, config, notes, parent = job.source, job.config, job.notes, job.target.absolute().parent
     with file_errors(), ExitStack() as stack:
         if images := sequence_at(job.source):
             from stabilize.video.image_sequence import sequence_warnings, write_sequence_video
 
             video = stack.enter_context(temporary_folder(parent)) / f"{images.stem}.mov"
-            write_sequence_video(images, job.config.decode.fps, video)
+            write_sequence_video(images, config.decode.fps, video)
+            # The video now has this rate. Left in the settings, it would ask for the video to be retimed.
+            config = replace(config, decode=replace(config.decode, fps=None))
             notes += sequence_warnings(images)
         elif job.later_chapters:
             from stabilize.video.chapters.joining import join
 
-            check_target(job.target, job.videos, job.config.encode.overwrite)  # before the chapters are copied
+            check_target(job.target, job.videos, config.encode.overwrite)  # before the chapters are copied
             video = stack.enter_context(join(job.videos, parent, progress=progress))
         with before_rename(job.target, partial(write_receipt, job.target)):
-            report = stabilize_video(video, job.target, job.config, progress, job.gyro)
+            report = stabilize_video(video, job.target, config, progress, job.gyro)
     notes = as_notes((*notes, *report.notes))
     source = str(job.source) if images else report.source  # not the temporary video
     return replace(report, source=source, notes=notes, warnings=merge_notes(notes))

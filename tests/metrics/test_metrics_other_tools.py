@@ -106,6 +106,13 @@ def test_fps_in_a_batch_is_the_rate_of_images_and_the_output_rate_of_videos(fram
         assert times_s == pytest.approx(np.arange(frame_count) / 15, abs=0.002)
 
 
+def test_a_batch_takes_one_rate_for_images_and_another_for_their_output(frames, tmp_path):
+    folder = write_images(tmp_path / "images", frames[:12])
+    assert run(["batch", str(folder), "-o", str(tmp_path / "ours"), "--fps", "15", "--output-fps", "30", "-q"]) == 0
+    times_s = [frame.t_s for frame in read_gray(tmp_path / "ours" / "images.mp4")]
+    assert times_s == pytest.approx(np.arange(24) / 30, abs=0.002)
+
+
 def test_the_tables_say_which_clips_were_scored_only_in_part(frames, source, tmp_path):
     (tmp_path / "input").mkdir()
     (tmp_path / "tool").mkdir()
