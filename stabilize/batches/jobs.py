@@ -302,7 +302,8 @@ def _listed_job(row: Row, folder: Path, config: Config, home: Path | None) -> Jo
         raise UsageError(f"the `{SOURCE}` cell is empty; fill it in, or remove the row")
     with file_errors():
         source, gyro = row.file(SOURCE), row.file(GYRO) if GYRO in row.cells else None
-    config = row_config(row, _with_rate_of(source, config))
+    overrides_rate = "decode.fps" in row.cells
+    config = row_config(row, config if overrides_rate else _with_rate_of(source, config))
     output = row.cells.get(OUTPUT)
     target = folder / output if output else _target(source, home or source.parent, folder, config)
     return Job(source, target, config, gyro)

@@ -24,6 +24,7 @@ from stabilize.cli.boundary import run
 from stabilize.errors import InputError, UsageError
 from stabilize.files.videos import open_video
 from stabilize.fusion.gyro.folder import FoundLog
+from stabilize.pipeline.plan import with_output_rate
 from tests.stabilize.video import clipmaker
 
 HOSTILE = "\x1b]0;title\x07[red]x.mp4"
@@ -82,6 +83,14 @@ def test_a_list_for_a_batch_as_excel_saves_it(encoding: str, tmp_path: Path) -> 
     (job,) = find_jobs([tmp_path / "list.csv"], tmp_path / "out", Config())
     assert job.source == tmp_path / "Zürich.mp4" and job.source.exists()
     assert (job.gyro, job.config.path.smoothness_s) == (tmp_path / "a.csv", 2.5)
+
+
+def test_the_frame_rate_in_a_list_overrides_that_of_the_batch(tmp_path: Path) -> None:
+    for name in ("a.mp4", "b.mp4", "c.mp4"):
+        (tmp_path / name).touch()
+    (tmp_path / "list.csv").write_text("source,decode.fps,render.fps\na.mp4,10,\nb.mp4,,12\nc.mp4,,\n")
+    jobs = find_jobs([tmp_path / "list.csv"], tmp_path / "out", fps=15)
+    assert [with_output_rate(job.config).render.fps for job in jobs] == [10, 12, 15]
 
 
 def test_a_list_without_clips_says_what_is_missing(tmp_path: Path) -> None:
