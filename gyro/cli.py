@@ -211,6 +211,7 @@ def sync_lines(match: Match, notes: tuple[str, ...]) -> list[str]:
     """Return the lines of a synchronisation: values with standard errors, and whether the clip determines them."""
     from stabilize.gyro.describe import ois_text
     from stabilize.gyro.estimate.diagnostics import misalignment_deg, video_start_s
+    from stabilize.gyro.estimate.stated import NOTE as STATED_TIMING_NOTE
 
     result, log = match.sync, match.log
 
@@ -230,7 +231,9 @@ def sync_lines(match: Match, notes: tuple[str, ...]) -> list[str]:
             line_of("k1", result.k1, "k1", ""),
             f"{'axes':>9}  {result.axes}{', mirrored' * result.improper}, misaligned by {angle_deg:.1f} degrees",
         ]
-        if result.ois_model or (log.may_have_ois and log.ois is None and log.raw_ois is None):
+        may_have_unlogged_ois = log.may_have_ois and log.ois is None and log.raw_ois is None
+        # A video that is too still to synchronise is not searched for OIS.
+        if result.ois_model or (may_have_unlogged_ois and STATED_TIMING_NOTE not in match.notes):
             found = f"estimated {ois_text(result.ois_model)}" if result.ois_model else "none was detected"
             lines.append(f"{'OIS':>9}  not logged; {found}")
         lines += _residual_lines(match)

@@ -17,8 +17,10 @@ from scipy.spatial.transform import Rotation
 
 from stabilize.charts.panels import LEFT_PX, RIGHT_PX
 from stabilize.cli.boundary import run
+from stabilize.gyro.cli import sync_lines
 from stabilize.gyro.errors import UsageError
 from stabilize.gyro.estimate import Match, SyncResult, SyncSettings, Tracks, prior_settings
+from stabilize.gyro.estimate.compare import compare
 from stabilize.gyro.estimate.evidence import Evidence
 from stabilize.gyro.export import write_gcsv
 from stabilize.gyro.log import GyroLog
@@ -209,3 +211,13 @@ def test_sync_uses_the_log_of_the_lens(tmp_path: Path, monkeypatch: pytest.Monke
     (tmp_path / "v_ois.txt").unlink()
     assert command("gyro", "sync", CLIPS / "walk.mp4", tmp_path / "v_gyro.txt") == (0, "")
     assert len(seen) == 3
+
+
+def test_nothing_is_said_of_ois_if_the_video_could_not_show_it() -> None:
+    time_s = np.arange(0, 3, 0.005)
+    stated = {"first_frame_s": 0.0, "R_cam_gyro": np.eye(3), "embedded": True, "camera_stabilization": False}
+    log = GyroLog("dark.mp4", "gpmf", time_s, 0.1 * np.sin(time_s[:, None] * [5, 7, 9]), **stated)
+    no_matches = Tracks(np.arange(60) / 30, 640, 360, np.zeros(0, int), np.zeros((0, 2)), np.zeros((0, 2)))
+    assumed = compare(no_matches, log, SyncSettings())
+    assert assumed.sync.accepted and "OIS" not in "".join(sync_lines(assumed, ()))
+    assert "OIS" in "".join(sync_lines(replace(assumed, notes=()), ()))
