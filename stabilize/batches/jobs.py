@@ -42,6 +42,8 @@ LIST_SUFFIX = ".csv"
 LIST_BYTES_MAX = 1 << 24
 NoteCallback = Callable[[Note], None]
 """Called with a warning or note."""
+ConfigOf = Callable[[Path], Config]
+"""Returns the settings for a clip, before a clip list or the `tune` page overrides them."""
 
 
 class _UnprefixedNote(Note):
@@ -157,11 +159,18 @@ def find_jobs(
         InputError: A source is missing, no video was found, or a list cannot be read.
         UsageError: A list is invalid, or two clips have the same output.
     """
-    config = with_options(config, **options)
+    shared_config = with_options(config, **options)
+    return collect_jobs(sources, folder, lambda _: shared_config, note=note, join=join)
+
+
+def collect_jobs(
+    sources: Sequence[Path], folder: Path, config_of: ConfigOf, *, note: NoteCallback | None, join: bool
+) -> list[Job]:
+    """Create the jobs of a batch as `find_jobs` does, with settings that may depend on the clip."""
     on_note = None if note is None else lambda message: note(_UnprefixedNote(message))
-    jobs = clips(sources, folder, config, note=on_note)
+    jobs = _all_jobs(sources, folder, config_of, None, on_note)
     if _same_target(jobs):
-        jobs = clips(sources, folder, config, _shared_folder(jobs))
+        jobs = _all_jobs(sources, folder, config_of, _shared_folder(jobs), None)
     if clash := _same_target(jobs):
         raise UsageError(f"{clash[0].source} and {clash[1].source} would both be written to {clash[0].target}")
     return with_tuned(_join_chapters(jobs, on_note) if join else jobs, folder)
@@ -200,7 +209,13 @@ def clips(
     sources: Sequence[Path], folder: Path, config: Config, home: Path | None = None, *, note: NoteCallback | None = None
 ) -> list[Job]:
     """Like `find_jobs`, but several may have the same output. Results lie in `folder` as the clips do in `home`."""
-    jobs = [job for source in sources for job in _jobs(source, folder, config, home, note)]
+    return _all_jobs(sources, folder, lambda _: config, home, note)
+
+
+def _all_jobs(
+    sources: Sequence[Path], folder: Path, config_of: ConfigOf, home: Path | None, note: NoteCallback | None
+) -> list[Job]:
+    jobs = [job for source in sources for job in _jobs(source, folder, config_of, home, note)]
     if not jobs:
         raise InputError(f"no videos in {', '.join(map(str, sources))}")
     return jobs
@@ -219,17 +234,21 @@ def _shared_folder(jobs: Sequence[Job]) -> Path | None:
         return None
 
 
-def _jobs(source: Path, folder: Path, config: Config, home: Path | None, note: NoteCallback | None) -> Iterator[Job]:
+def _jobs(
+    source: Path, folder: Path, config_of: ConfigOf, home: Path | None, note: NoteCallback | None
+) -> Iterator[Job]:
     if source.suffix.lower() == LIST_SUFFIX:
-        yield from _listed(source, folder, config, home, note)
+        yield from _listed(source, folder, config_of, home, note)
     elif os.path.isdir(source):  # (Path's own raises OSError where a name is too long)
         folders = list(_folders(source, folder))
         videos = _without_results(source, [video for here in folders for video in videos_in(here)], note)
         # Beside videos, numbered images are usually photos.
         for video in videos or filter(is_sequence_folder, folders):
-            yield Job(video, _target(video, home or source, folder, config), _with_rate_of(video, config))
+            config = config_of(video)
+            yield Job(video, _target(video, home or source, folder, config), config)
     elif os.path.exists(source) or is_pattern(source):
-        yield Job(source, _target(source, home or source.parent, folder, config), _with_rate_of(source, config))
+        config = config_of(source)
+        yield Job(source, _target(source, home or source.parent, folder, config), config)
     else:
         raise InputError(f"{source}: no such file or folder")
 
@@ -260,9 +279,9 @@ def _without_results(root: Path, videos: list[Path], note: NoteCallback | None) 
     return [video for video in videos if video not in skipped]
 
 
-def _with_rate_of(source: Path, config: Config) -> Config:
+def with_rate_of(source: Path, config: Config) -> Config:
     """Return the settings for a clip: `--fps` is the frame rate of images, but that of the output for a video."""
-    return config if is_pattern(source) or os.path.isdir(source) else with_output_rate(config)
+    return with_output_rate(config) if os.path.isfile(source) else config
 
 
 def _target(video: Path, home: Path, folder: Path, config: Config) -> Path:
@@ -275,7 +294,9 @@ def _target(video: Path, home: Path, folder: Path, config: Config) -> Path:
     return wanted.with_suffix(output_suffix(wanted, config.encode.named_codec))
 
 
-def _listed(path: Path, folder: Path, config: Config, home: Path | None, note: NoteCallback | None) -> Iterator[Job]:
+def _listed(
+    path: Path, folder: Path, config_of: ConfigOf, home: Path | None, note: NoteCallback | None
+) -> Iterator[Job]:
     with file_errors():
         rows = read_list(path, LIST_BYTES_MAX, "list of clips", [SOURCE])
     if rows is None:
@@ -292,18 +313,17 @@ def _listed(path: Path, folder: Path, config: Config, home: Path | None, note: N
             note(notes.list_summary_skipped(path, last.line, last.cells[SOURCE]))
     for row in rows:
         try:
-            yield _listed_job(row, folder, config, home)
+            yield _listed_job(row, folder, config_of, home)
         except UsageError as error:
             raise UsageError(Message(f"{path}, line {row.line}: ", error)) from error
 
 
-def _listed_job(row: Row, folder: Path, config: Config, home: Path | None) -> Job:
+def _listed_job(row: Row, folder: Path, config_of: ConfigOf, home: Path | None) -> Job:
     if SOURCE not in row.cells:
         raise UsageError(f"the `{SOURCE}` cell is empty; fill it in, or remove the row")
     with file_errors():
         source, gyro = row.file(SOURCE), row.file(GYRO) if GYRO in row.cells else None
-    overrides_rate = "decode.fps" in row.cells
-    config = row_config(row, config if overrides_rate else _with_rate_of(source, config))
+    config = row_config(row, config_of(source))
     output = row.cells.get(OUTPUT)
     target = folder / output if output else _target(source, home or source.parent, folder, config)
     return Job(source, target, config, gyro)

@@ -6,7 +6,7 @@ import os
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from dataclasses import dataclass
-from functools import cache, lru_cache
+from functools import cache, lru_cache, partial
 from pathlib import Path
 from typing import TYPE_CHECKING, Annotated, Any
 
@@ -150,7 +150,7 @@ def watch_clips(request: Request, quiet: bool, as_json: bool, **limits: Any) -> 
 
 def _job_finder(request: Request, quiet: bool) -> Callable[[], list[Job]]:
     """Return a function that finds the clips and checks all files of the batch. It prints each note once."""
-    from stabilize.batches.jobs import find_jobs
+    from stabilize.batches.jobs import collect_jobs, with_rate_of
     from stabilize.batches.run import check_jobs
     from stabilize.cli.summary import show_warnings
     from stabilize.video.chapters.detection import find_chapter_pair
@@ -159,9 +159,10 @@ def _job_finder(request: Request, quiet: bool) -> Callable[[], list[Job]]:
     suggest_kernels(quiet)
     note = cache(lambda message: show_warnings([message]))
     chapter_pair = lru_cache(maxsize=1)(find_chapter_pair)  # --watch asks again every few seconds
+    config_of = partial(with_rate_of, config=request.config)
 
     def find() -> list[Job]:
-        jobs = find_jobs(request.sources, folder, request.config, note=note, join=request.join)
+        jobs = collect_jobs(request.sources, folder, config_of, note=note, join=request.join)
         check_jobs(jobs, folder, inputs, request.logs)
         for job in () if quiet else (job for job in jobs if job.videos[1:]):
             note(notes.chapters_joined(job.videos))

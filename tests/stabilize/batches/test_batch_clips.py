@@ -86,11 +86,38 @@ def test_a_list_for_a_batch_as_excel_saves_it(encoding: str, tmp_path: Path) -> 
 
 
 def test_the_frame_rate_in_a_list_overrides_that_of_the_batch(tmp_path: Path) -> None:
-    for name in ("a.mp4", "b.mp4", "c.mp4"):
+    for name in ("a.mp4", "b.mp4"):
         (tmp_path / name).touch()
-    (tmp_path / "list.csv").write_text("source,decode.fps,render.fps\na.mp4,10,\nb.mp4,,12\nc.mp4,,\n")
+    (tmp_path / "list.csv").write_text("source,decode.fps\na.mp4,10\nb.mp4,\n")
     jobs = find_jobs([tmp_path / "list.csv"], tmp_path / "out", fps=15)
-    assert [with_output_rate(job.config).render.fps for job in jobs] == [10, 12, 15]
+    assert [with_output_rate(job.config).render.fps for job in jobs] == [10, 15]
+
+
+def test_a_listed_or_tuned_output_rate_overrides_the_fps_option(tmp_path: Path, monkeypatch) -> None:
+    monkeypatch.chdir(tmp_path)
+    for name in ("a.mp4", "b.mp4", "c.mp4"):
+        Path(name).touch()
+    Path("list.csv").write_text("source,render.fps\na.mp4,\nb.mp4,12\nc.mp4,\n")
+    Path("out").mkdir()
+    Path("out/stabilize-tuned.json").write_text('{"a.mp4": {"render.fps": 24}}')
+    started = []
+    monkeypatch.setattr("stabilize.batches.run.batch", lambda jobs, *_, **__: started.extend(jobs) or ())
+    assert run(["batch", "list.csv", "-o", "out", "--fps", "15", "-q"]) == 0
+    assert [with_output_rate(job.config).render.fps for job in started] == [24, 12, 15]
+
+
+@pytest.mark.parametrize("source", ["a.mp4", ".", "list.csv"])
+def test_a_job_has_the_settings_that_the_caller_gave(source: str, tmp_path: Path) -> None:
+    (tmp_path / "a.mp4").touch()
+    (tmp_path / "list.csv").write_text("source\na.mp4\n")
+    (job,) = find_jobs([tmp_path / source], tmp_path / "out", fps=15)
+    assert (job.config.decode.fps, job.config.render.fps) == (15, None)
+
+
+def test_two_rates_for_a_video_are_refused_before_the_batch_starts(tmp_path: Path) -> None:
+    (tmp_path / "a.mp4").touch()
+    assert run(["batch", str(tmp_path), "-o", str(tmp_path / "out"), "--fps", "15", "--output-fps", "30"]) == 2
+    assert not (tmp_path / "out").exists()
 
 
 def test_a_list_without_clips_says_what_is_missing(tmp_path: Path) -> None:
