@@ -33,9 +33,11 @@ def headline(results: Results) -> str:
     shake, view, distortion = (
         wins(results, metric, PEER, OURS) for metric in ("shake", "cropping_ratio", "distortion")
     )
+    held_out_shake = wins(held_out, "shake", PEER, OURS)
     return (
         f"{table({'real clips': TEXT, 'video': TEXT} | dict.fromkeys(COLUMNS.values(), 2), rows)}\n\n"
-        f"Of all clips, vid.stab leaves less shake on {shake}, crops less on {view} and distorts less on {distortion}."
+        f"Of all clips, vid.stab leaves less shake on {shake} ({held_out_shake} of them held out), "
+        f"crops less on {view} and distorts less on {distortion}."
     )
 
 

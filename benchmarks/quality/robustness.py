@@ -268,9 +268,10 @@ def headline(results: Results) -> str:
     """Write the number of passed cases and of silent failures, from the `Result.as_dict` of each recording."""
     cases = [case for recording in results.values() for case in recording]
     passed, silent = (sum(one[key] for one in cases) for key in ("passed", "silently_worse"))
+    unwarned = sum(not (one["passed"] or one["warnings"]) for one in cases)
     return (
-        f"Of {len(cases)} clips with added disturbances, {passed} pass. In {silent} of the others, the run gives no "
-        f"warning although it adds over {CLEAN_MARGIN_PX:g} px of acceleration or {ALLOWED_PX:g} px of jerk."
+        f"Of {len(cases)} cases with added disturbances, {passed} pass. Another {unwarned} fail without a warning, and "
+        f"{silent} of those add over {CLEAN_MARGIN_PX:g} px of acceleration or {ALLOWED_PX:g} px of jerk."
     )
 
 

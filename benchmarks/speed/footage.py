@@ -70,7 +70,7 @@ def headline(results: Results) -> str:
         for case, title in formats.items()
         if case in results
     ]
-    return f"On short clips, a run's time over that of a plain transcode is {', '.join(ratios)}."
+    return f"On one short clip each, a run's time over that of a plain transcode is {', '.join(ratios)}."
 
 
 STUDY = Study(list(TITLES), measure_case, {"headline-speed": headline, "footage": footage_table}, timed=True)
