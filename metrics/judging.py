@@ -20,7 +20,7 @@ from stabilize.metrics.errors import UsageError, VideoReadError
 from stabilize.metrics.footage import Footage
 from stabilize.metrics.matching import find_timing
 from stabilize.metrics.model import SKIPPED, Judgement, Timing
-from stabilize.metrics.names import ASSUMED_RATE_NOTE_START, FLAT_SPHERE_NOTE, distinct_names
+from stabilize.metrics.names import ASSUMED_RATE_NOTE_START, FLAT_SPHERE_NOTE, RETIMED_NOTE_END, distinct_names
 from stabilize.metrics.pairing import CommonFrames, pair_by_index
 from stabilize.metrics.parallel import Work, working
 from stabilize.metrics.progress import Tick
@@ -377,7 +377,7 @@ def _timing_notes(timing: Timing, out: VideoInfo, ref: VideoInfo) -> tuple[str, 
         is_relabelled = abs(timing.speed - 1) > 0.01 and not out.images
         return (f"{names[out.path]} has {out.fps:.3g} fps, and was measured on the input's clock",) * is_relabelled
     if timing.speed != 1:
-        return (f"{names[out.path]} plays at {timing.speed:.3g}x speed; the input was measured at that speed too",)
+        return (f"{names[out.path]} plays at {timing.speed:.3g}x speed; {RETIMED_NOTE_END}",)
     if timing.offset_s < 0:  # `CommonFrames` says which part was measured
         return (f"{names[out.path]} is delayed by {-timing.offset_s:.2f} s",)
     if timing.offset_s == 0:

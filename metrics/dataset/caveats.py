@@ -9,7 +9,7 @@ from statistics import fmean
 from stabilize.metrics.dataset.run import Outcome
 from stabilize.metrics.dataset.statistics import MIN_CLIPS, duel
 from stabilize.metrics.model import SKIPPED
-from stabilize.metrics.names import ASSUMED_RATE_NOTE_START, label
+from stabilize.metrics.names import ASSUMED_RATE_NOTE_START, RETIMED_NOTE_END, label
 
 FAILED_FRACTION_MAX = 0.1  # of a clip's frames; a cut or a few blurred frames stay below it
 INPUT_FIRST_NOTE = "This formula of stability ranks the unstabilised input first, because it rewards slow sway."
@@ -22,7 +22,7 @@ def assumed_rate_notes(outcomes: Sequence[Outcome]) -> list[str]:
 
 
 def partial_measurement_notes(outcomes: Sequence[Outcome], names: Sequence[str], mode: str) -> list[str]:
-    """Count each method's clips in which these scores leave out many frames, or frames had no counterpart."""
+    """Count each method's clips in which these scores leave out many frames, or frames were skipped or retimed."""
 
     def has_many_failures(outcome: Outcome) -> bool:
         scores = (outcome.score(name) for name in names if outcome.value(name) is not None)
@@ -40,6 +40,11 @@ def partial_measurement_notes(outcomes: Sequence[Outcome], names: Sequence[str],
         )
     if skipped := counts(one for one in outcomes if any(note.endswith(SKIPPED) for note in one.notes)):
         notes.append(f"Clips of which some frames were skipped: {skipped}. {mode}.json gives the reasons.")
+    if retimed := counts(one for one in outcomes if any(note.endswith(RETIMED_NOTE_END) for note in one.notes)):
+        notes.append(
+            f"Clips that were measured at another speed than their input's: {retimed}. Their shake and stability "
+            f"do not compare with those of other methods. {mode}.json gives the speeds."
+        )
     return notes
 
 

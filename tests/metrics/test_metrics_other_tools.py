@@ -28,6 +28,12 @@ def shaken_frames(amplitude_px):
     return [scenes.view(scenes.similarity(x + 2 * index, y)) for index, (x, y) in enumerate(shifts)]
 
 
+def changing_texture():
+    """A texture that changes gradually, so that a frame resembles its neighbours less than itself."""
+    noise = gaussian_filter(np.random.default_rng(0).normal(size=(FRAMES, 96, 160)), (6, 2, 2))
+    return list((128 + 40 * noise / noise.std()).clip(0, 255).astype(np.uint8))
+
+
 def write_images(folder, frames):
     folder.mkdir(parents=True)
     for number, frame in enumerate(frames, 1):  # without leading zeros, so that their names sort wrongly
@@ -78,9 +84,7 @@ def test_images_alone_have_the_given_frame_rate(frames, tmp_path):
 
 @pytest.mark.parametrize(("delay", "suffix"), [(3, "mkv"), (3, "avi"), (14, "mkv")])  # Matroska rounds its timestamps
 def test_a_delay_is_found(delay, suffix, tmp_path):
-    # A texture that changes gradually, so that a frame resembles its neighbours less than itself.
-    noise = gaussian_filter(np.random.default_rng(0).normal(size=(FRAMES, 96, 160)), (6, 2, 2))
-    moving = list((128 + 40 * noise / noise.std()).clip(0, 255).astype(np.uint8))
+    moving = changing_texture()
     late = scenes.write(tmp_path / "late.mkv", [0 * moving[0]] * delay + moving[:-delay])
     timing = judge(late, scenes.write(tmp_path / f"in.{suffix}", moving)).timing
     assert timing.offset_s == pytest.approx(-delay / 30, abs=0.002)
@@ -120,6 +124,16 @@ def test_the_tables_say_which_clips_were_scored_only_in_part(frames, source, tmp
     shutil.copy(source, tmp_path / "tool" / "a.mkv")
     assert run(["score", str(tmp_path / "input"), str(tmp_path / "tool"), "-o", str(tmp_path / "scores"), "-q"]) == 0
     assert "skipped: tool 1/1" in (tmp_path / "scores" / "robust_summary.md").read_text()
+
+
+def test_the_tables_say_which_clips_were_measured_at_another_speed(tmp_path):
+    moving = changing_texture()
+    for method, shown in (("input", moving), ("fast", moving[::2]), ("same", moving)):
+        write_images(tmp_path / method / "a", shown)
+    folders = [str(tmp_path / method) for method in ("input", "fast", "same")]
+    assert run(["score", *folders, "-o", str(tmp_path / "scores"), "-q"]) == 0
+    (note,) = (line for line in (tmp_path / "scores" / "robust_summary.md").read_text().splitlines() if "speed" in line)
+    assert "fast 1/1" in note and "same 1/1" not in note
 
 
 def test_figures_beside_videos_are_no_clips(frames, source, tmp_path):
