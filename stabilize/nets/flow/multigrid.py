@@ -145,10 +145,10 @@ def contextual_correlation(first: Tensor, second: Tensor, dilation: int = 1) -> 
     return (home.flatten(2) @ share.mT).unflatten(2, first.shape[2:]) - home
 
 
-@torch.no_grad()
 def _global_shift(first: Tensor, second: Tensor) -> Tensor:
     """Return the median of the global matches as a constant flow. Random matches, as on a plain wall, give about 0."""
-    found = contextual_correlation(first, second).float()
+    with torch.no_grad():
+        found = contextual_correlation(first, second).float()
     return found.flatten(2).quantile(0.5, dim=2)[..., None, None].expand_as(found)
 
 
