@@ -38,9 +38,9 @@ def partial_measurement_notes(outcomes: Sequence[Outcome], names: Sequence[str],
             f"Clips with over {100 * FAILED_FRACTION_MAX:.0f} % of their frames not measured: {failed}. "
             f"The column 'failures' of {mode}.md names them."
         )
-    if skipped := counts(one for one in outcomes if any(note.endswith(SKIPPED) for note in one.notes)):
+    if skipped := counts(one for one in outcomes if one.notes_ending_with(SKIPPED)):
         notes.append(f"Clips of which some frames were skipped: {skipped}. {mode}.json gives the reasons.")
-    if retimed := counts(one for one in outcomes if any(note.endswith(RETIMED_NOTE_END) for note in one.notes)):
+    if retimed := counts(one for one in outcomes if one.notes_ending_with(RETIMED_NOTE_END)):
         notes.append(
             f"Clips that were measured at another speed than their input's: {retimed}. Their shake and stability "
             f"do not compare with those of other methods. {mode}.json gives the speeds."

@@ -162,7 +162,7 @@ def _report_failures(outcomes: tuple[Outcome, ...]) -> None:
         name = "/".join(filter(None, (o.job.method, o.job.category, o.job.clip)))
         if o.judgement is None:
             lines.append(f"not scored: {name}: {o.error}")
-        elif skipped := [note for note in o.notes if note.endswith(SKIPPED)]:
+        elif skipped := o.notes_ending_with(SKIPPED):
             lines.append(f"scored only in part: {name}: {'; '.join(skipped)}")
         if FLAT_SPHERE_NOTE in o.notes:
             lines.append(f"note: {name}: {FLAT_SPHERE_NOTE}")

@@ -53,6 +53,10 @@ class Outcome:
         """The remarks of the judgement."""
         return tuple((self.judgement or {}).get("says", ()))
 
+    def notes_ending_with(self, ending: str) -> list[str]:
+        """Return the remarks of one kind, which share their last words."""
+        return [note for note in self.notes if note.endswith(ending)]
+
     def score(self, name: str) -> dict[str, Any]:
         """Return the fields of a score; empty if the clip failed or has no such score."""
         return dict((self.judgement or {}).get("scores", {}).get(name, {}))
