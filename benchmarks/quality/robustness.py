@@ -270,7 +270,8 @@ def headline(results: Results) -> str:
     passed, silent = (sum(one[key] for one in cases) for key in ("passed", "silently_worse"))
     unwarned = sum(not (one["passed"] or one["warnings"]) for one in cases)
     return (
-        f"Of {len(cases)} cases with added disturbances, {passed} pass. Another {unwarned} fail without a warning, and "
+        f"Of {len(cases)} cases with added disturbances, {passed} pass. "
+        f"The run gives no warning in {unwarned} of the {len(cases) - passed} failures, and "
         f"{silent} of those add over {CLEAN_MARGIN_PX:g} px of acceleration or {ALLOWED_PX:g} px of jerk."
     )
 
