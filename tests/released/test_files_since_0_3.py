@@ -20,8 +20,9 @@ from stabilize.video.decode.reader import read_frames
 from tests.released.record import CLIPS, keys
 from tests.released.records import SAVED, saved
 
-RELEASES = ("5eb91fd", "ec619e2", "50b9f34", "0eb8903", "e3f5380")
-TUNED = [release for release in RELEASES if release != "0eb8903"]  # with tuned settings, and a path of walk.mp4
+RELEASES = ("5eb91fd", "ec619e2", "50b9f34", "0eb8903", "e3f5380", "329e90d")
+PUBLISHED = ("0eb8903", "329e90d")  # these two have another set of files
+TUNED = [release for release in RELEASES if release not in PUBLISHED]  # with tuned settings, and a path of walk.mp4
 VIDEOS = {"bars_path": "bars.mp4", "sphere_path": "sphere.mp4", "ois_path": "phone.mp4"}
 PATHS = [file for release in RELEASES for file in saved(f"{release}/*_path.npz")]
 FIRST = SAVED / RELEASES[0]  # only this one has trained weights
@@ -104,7 +105,7 @@ def test_a_motion_with_bars_is_solved_and_rendered_inside_them(folder, tmp_path)
 @pytest.mark.parametrize("file", saved("*/sphere_analysis.npz"))
 def test_the_motion_of_a_sphere_is_solved_as_a_sphere(file):
     before, after = stabilize.shake(stabilize.solve(load_motion(file)[0]))
-    shake_deg = {"50b9f34": 2.0, "0eb8903": 2.4, "e3f5380": 2.0}[file.parent.name]
+    shake_deg = {"50b9f34": 2.0, "0eb8903": 2.4, "e3f5380": 2.0, "329e90d": 2.4}[file.parent.name]
     assert before.sphere_deg == pytest.approx(shake_deg, rel=0.1) and after.sphere_deg < 0.1 * before.sphere_deg
 
 
@@ -179,7 +180,7 @@ def test_scoring_continues_and_its_tables_keep_their_columns_and_keys():
 @pytest.mark.slow_after_first
 def test_the_json_for_editors_keeps_its_keys_and_conventions(folder, tmp_path):
     target = ["-o", str(tmp_path / "handover.json")]
-    part = [] if folder.name == "0eb8903" else ["--end", "0.2"]
+    part = [] if folder.name in PUBLISHED else ["--end", "0.2"]
     assert run(["handover", str(folder / "small.mp4"), *part, *target, "-q"]) == 0
     stored, today = (json.loads((one / "handover.json").read_text()) for one in (folder, tmp_path))
     assert {*keys(today)} >= {*keys(stored)}
