@@ -1,5 +1,7 @@
 """Build steps that pyproject.toml cannot express. Where the kernels cannot be built, the package works without them."""
 
+import os
+from concurrent.futures import ThreadPoolExecutor
 from copy import copy
 from pathlib import Path
 
@@ -31,16 +33,25 @@ FLAGS = {
 
 
 class BuildKernels(build_ext):
-    """Choose the flags once the compiler is known."""
+    """Choose the flags once the compiler is known, and compile the files in parallel."""
 
     def build_extension(self, ext):
         kind, ext = self.compiler.compiler_type, copy(ext)
-        ext.extra_compile_args = FLAGS.get(kind, UNIX_FLAGS)
+        flags = ext.extra_compile_args = FLAGS.get(kind, UNIX_FLAGS)
         if kind == "msvc" and self.plat_name == "win-amd64":  # MSVC enables AVX2 for a file, not for a function
-            loops, ext.sources = [source for source in ext.sources if source != ENTRY], [ENTRY]
-            flags = [*ext.extra_compile_args, "/arch:AVX2"]
-            ext.extra_objects = self.compiler.compile(loops, output_dir=self.build_temp, extra_postargs=flags)
-            ext.depends = [*ext.depends, *loops]
+            flags = [*flags, "/arch:AVX2"]
+
+        def compile_file(source):
+            options = {"macros": ext.define_macros, "debug": self.debug, "extra_postargs": flags}
+            return self.compiler.compile([source], output_dir=self.build_temp, **options)[0]
+
+        # setuptools would compile the files of one extension in turn, so it gets only the entry.
+        loops = [source for source in ext.sources if source != ENTRY]
+        threads = 1 if kind == "msvc" else os.cpu_count()  # its MSVC driver initialises itself without a lock
+        self.mkpath(str(self.build_temp / FOLDER))
+        with ThreadPoolExecutor(threads) as pool:
+            ext.extra_objects = list(pool.map(compile_file, loops))
+        ext.sources, ext.depends = [ENTRY], [*ext.depends, *loops]
         super().build_extension(ext)
 
 

@@ -1,11 +1,12 @@
-"""Print the dependencies and extras of pyproject.toml (except `dev`), each pinned to its lower bound."""
+"""Print the dependencies and extras of pyproject.toml (except development tools), each pinned to its lower bound."""
 
 import re
 import tomllib
 from pathlib import Path
 
 project = tomllib.loads((Path(__file__).parents[1] / "pyproject.toml").read_text())["project"]
-extras = [one for name, group in project["optional-dependencies"].items() if name != "dev" for one in group]
+groups = project["optional-dependencies"]
+extras = [one for name, group in groups.items() if not name.startswith("dev") for one in group]
 for requirement in (*project["dependencies"], *extras):
     if requirement.startswith(project["name"]):
         continue
