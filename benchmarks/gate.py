@@ -1,9 +1,9 @@
-"""`python -m benchmarks.gate [--cases NAME...] [--update]`: the quality gate of CI.
+"""The quality gate of CI. It compares three groups of cases with gate_baseline.json.
 
-It compares two groups with gate_baseline.json: the corpus of real clips, whose tracks are carried through the warp
-fields, and short runs with other options and inputs, which are measured on their rendered pixels. The limits are tight
-for the means of a group, and wide for single clips. A few cases of the robustness benchmark must pass too.
-Without the test data, it runs only the cases on generated clips, and lists the others at the end.
+Its core is generated clips, whose true points are carried through the warp fields. Real clips of the corpus are scored
+in the same way, by tracked and by withheld points. Short runs with other options and inputs are measured on their
+rendered pixels. The limits are tight for the means of a group, and wide for single clips. A few cases of the robustness
+benchmark must pass too. Without the test data, it runs the cases on generated clips, and lists the others at the end.
 """
 
 from __future__ import annotations
@@ -14,11 +14,13 @@ import json
 import os
 import sys
 import tempfile
-from collections.abc import Sequence
+from collections.abc import Callable, Collection, Iterator, Sequence
 from concurrent.futures import ProcessPoolExecutor
 from contextlib import redirect_stderr
+from functools import partial
 from multiprocessing import get_context
 from pathlib import Path
+from typing import TypeVar
 
 import numpy as np
 
@@ -27,19 +29,23 @@ from stabilize.runtime.parallel import prepare_process
 from tests.recordings import HOW_TO_GET, IncompleteDataError, has_test_data
 
 from . import judge
-from .gate_cases import CASES, DISTURBED, GENERATED_CASES, GENERATED_DISTURBED
+from .gate_cases import CASES, CORPUS_SAMPLE, DISTURBED, GENERATED_CASES, GENERATED_DISTURBED
 from .peers import Encoder, PeerError, ours, run_arguments
 from .quality import robustness
 from .quality.corpus.clips import RESERVED, TUNING
 from .quality.corpus.comparing import METRICS, Results, comparison_table, regressions
 from .quality.corpus.measuring import Version, measure_clips
 from .quality.corpus.scores import Scores
+from .quality.ground_truth import TRUE_CLIPS, measure_true_clip, run_names
 from .tracks import acceleration_of, region_frames, speeds_of, three_frame_tracks
 
 BASELINE = Path(__file__).with_name("gate_baseline.json")
 ENCODER = Encoder("ultrafast", 0)  # lossless, so that the same code always gives the same result
 VIEW_EVERY = 15  # frames
 CORPUS = (*TUNING, *RESERVED)
+ALL_CASES = (*TRUE_CLIPS, *CORPUS, *CASES)
+TRUE_RUNS = tuple(run for name in TRUE_CLIPS for run in run_names(name))
+T = TypeVar("T")
 
 
 def _stabilise(source: Path, output: Path, options: Sequence[str]) -> None:
@@ -78,16 +84,29 @@ def measure(name: str, crf: float = 16) -> Scores:
         }
 
 
-def _measure_rendered(names: Sequence[str], jobs: int) -> Results:
+def _measure_all(measure_one: Callable[[str], T], names: Sequence[str], jobs: int) -> Iterator[T]:
+    """Measure some cases in several processes, and print a dot for each."""
     # Not forked: the scenes have started OpenCV's threads, and a forked child may wait for them forever.
     with ProcessPoolExecutor(jobs, get_context("spawn"), prepare_process) as pool:
-        return dict(zip(names, pool.map(measure, names), strict=True))
+        for result in pool.map(measure_one, names):
+            print(".", end="", file=sys.stderr, flush=True)
+            yield result
+    print(file=sys.stderr)
+
+
+def _measure_true(names: Sequence[str], jobs: int) -> Results:
+    clips = _measure_all(partial(measure_true_clip, version=Version()), names, jobs)
+    return {run: scores for runs in clips for run, scores in runs.items()}
+
+
+def _measure_rendered(names: Sequence[str], jobs: int) -> Results:
+    return dict(zip(names, _measure_all(measure, names, jobs), strict=True))
 
 
 def _save(baseline: Results) -> None:
     """Write the measured scores of today's cases, except for their time, which depends on the machine."""
     lines = []
-    for name in filter(baseline.__contains__, (*CORPUS, *CASES)):
+    for name in filter(baseline.__contains__, (*TRUE_RUNS, *CORPUS, *CASES)):
         scores = {
             key: round(value, 3) for key, value in baseline[name].items() if key != "cpu_s" and np.isfinite(value)
         }
@@ -103,7 +122,10 @@ def _passes_disturbed(cases: Sequence[robustness.Case], jobs: int) -> bool:
 
 def _parser() -> argparse.ArgumentParser:
     parser = argparse.ArgumentParser(prog="python -m benchmarks.gate", description=__doc__)
-    parser.add_argument("--cases", nargs="+", choices=[*CORPUS, *CASES], metavar="NAME", help="default: all")
+    select = parser.add_mutually_exclusive_group().add_argument
+    select("--cases", nargs="+", choices=ALL_CASES, metavar="NAME", help="only these, such as true_walk or dog")
+    select("--core", dest="cases", action="store_const", const=list(TRUE_CLIPS), help="only the ground truth")
+    select("--all", action="store_true", help=f"all {len(CORPUS)} clips of the corpus instead of {len(CORPUS_SAMPLE)}")
     parser.add_argument("--update", action="store_true", help="write the results to the baseline")
     parser.add_argument("--jobs", type=int, default=os.cpu_count(), help="cases at a time (default: %(default)s)")
     return parser
@@ -112,14 +134,20 @@ def _parser() -> argparse.ArgumentParser:
 def _passes_baseline(names: Sequence[str], jobs: int, *, update: bool) -> bool:
     """Measure some cases, print their changes, and return whether they keep the limits or become the new baseline."""
     baseline = json.loads(BASELINE.read_text())
-    failed = [f"{name} has no baseline" for name in names if name not in baseline]
-    groups = {
-        "corpus": measure_clips(Version(), [name for name in names if name in CORPUS], jobs),
-        "rendered": _measure_rendered([name for name in names if name in CASES], jobs),
+    failed: list[str] = []
+    groups: dict[str, tuple[Collection[str], Callable[[Sequence[str], int], Results]]] = {
+        "ground truth": (TRUE_CLIPS, _measure_true),
+        "corpus": (CORPUS, partial(measure_clips, Version())),
+        "rendered": (CASES, _measure_rendered),
     }
-    for group, results in groups.items():
+    for group, (members, measure_group) in groups.items():
+        if not (chosen := [name for name in names if name in members]):
+            continue
+        print(group, flush=True)
+        results = measure_group(chosen, jobs)
+        failed += [f"{name} has no baseline" for name in results if name not in baseline]
         if known := {name: scores for name, scores in results.items() if name in baseline}:
-            print(f"{group}\n{comparison_table(baseline, known)}\n", flush=True)
+            print(f"{comparison_table(baseline, known)}\n", flush=True)
             failed += [f"{group}, {line}" for line in regressions(baseline, known)]
         baseline |= {name: scores for name, scores in results.items() if np.isfinite(scores["acceleration"])}
     if update:
@@ -131,8 +159,7 @@ def _passes_baseline(names: Sequence[str], jobs: int, *, update: bool) -> bool:
     return update or not failed
 
 
-def _print_left_out() -> None:
-    names = [name for name in (*CORPUS, *CASES) if name not in GENERATED_CASES]
+def _print_left_out(names: Sequence[str]) -> None:
     disturbed = len(DISTURBED) - len(GENERATED_DISTURBED)
     print(f"\nOnly generated clips were checked. Left out for lack of the test data: {disturbed} disturbed clips, and")
     print(f"{len(names)} cases with a baseline ({', '.join(names)}).")
@@ -147,16 +174,19 @@ def main(arguments: Sequence[str]) -> int:
     except IncompleteDataError as error:
         print(error, file=sys.stderr)
         return 2
-    available = [*CORPUS, *CASES] if has_data else list(GENERATED_CASES)
-    names = args.cases or available
-    if unavailable := [name for name in names if name not in available]:
+    available = ALL_CASES if has_data else (*TRUE_CLIPS, *GENERATED_CASES)
+    wanted = args.cases or (ALL_CASES if args.all else (*TRUE_CLIPS, *CORPUS_SAMPLE, *CASES))
+    names = [name for name in wanted if name in available]
+    unavailable = [name for name in wanted if name not in available]
+    if unavailable and args.cases:
         print(f"The test data is needed for {', '.join(unavailable)}: {HOW_TO_GET}.", file=sys.stderr)
         return 2
     passed = _passes_baseline(names, args.jobs, update=args.update)
     if not args.cases:
         passed &= _passes_disturbed(DISTURBED if has_data else GENERATED_DISTURBED, args.jobs)
         if not has_data:
-            _print_left_out()
+            _print_left_out(unavailable)
+    print(f"The quality gate {'passed' if passed else 'FAILED'}.")
     return 0 if passed else 1
 
 

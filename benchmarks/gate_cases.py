@@ -1,4 +1,4 @@
-"""The gate's rendered cases. After adding one, run `python -m benchmarks.gate --update --cases NAME`."""
+"""The gate's cases without ground truth. After adding one, run `python -m benchmarks.gate --update --cases NAME`."""
 
 from __future__ import annotations
 
@@ -34,6 +34,9 @@ def _with_log(name: str, first: int = 0, frames: int = 90) -> Case:
     recording = RECORDINGS[name]
     return Case(Scene(recording.video, first, frames), ("--gyro", str(recording.log_file)))
 
+
+# The clips of the corpus that run without `--all`: kinds of footage that the other cases lack.
+CORPUS_SAMPLE = ("cup", "dog", "fpv", "freight", "hallway", "night", "static_box", "zoomout")
 
 # These cases use the repository's generated clips, so they also run without the test data.
 WALK, HANDHELD, SHUTTER = (f"{SAMPLES}{name}.mp4" for name in ("walk", "handheld", "shutter"))

@@ -111,11 +111,21 @@ def vidstab(source: Path, target: Path, encoder: Encoder, smoothing: int = 30) -
     default zoom.
     """
     motions = target.with_suffix(".trf")
-    detect = f"vidstabdetect=result={motions}"
-    transform = f"vidstabtransform=input={motions}:smoothing={smoothing}:interpol=bicubic"
-    call([*FFMPEG, "-i", str(source), "-map", "0:v:0", "-fps_mode", "passthrough", "-vf", detect, "-f", "null", "-"])
+    detect_with_vidstab(source, motions)
+    transform = vidstab_filter(motions, smoothing)
     call([*FFMPEG, "-i", str(source), "-map", "0:v:0", "-vf", transform, *encoder.ffmpeg, str(target)])
     motions.unlink()
+
+
+def detect_with_vidstab(source: Path, motions: Path) -> None:
+    """Run vid.stab's first pass with its defaults, which writes the file `motions`."""
+    detect = f"vidstabdetect=result={motions}"
+    call([*FFMPEG, "-i", str(source), "-map", "0:v:0", "-fps_mode", "passthrough", "-vf", detect, "-f", "null", "-"])
+
+
+def vidstab_filter(motions: Path, smoothing: int = 30, interpolation: str = "bicubic") -> str:
+    """Return FFmpeg's filter for vid.stab's second pass."""
+    return f"vidstabtransform=input={motions}:smoothing={smoothing}:interpol={interpolation}"
 
 
 def cut_clip(source: Path, folder: Path, frames: int) -> Path:

@@ -117,11 +117,12 @@ def three_frame_tracks(images: Iterable[Gray]) -> Iterator[Float]:
     for image in images:
         window.append(image)
         if len(window) == 3:
-            yield _tracks(*window)
+            previous, middle, following = window
+            yield track_both_ways(previous, middle, following, spread_corners(middle, CORNERS_PER_CELL))
 
 
-def _tracks(previous: Gray, middle: Gray, following: Gray) -> Float:
-    corners = spread_corners(middle, CORNERS_PER_CELL)
+def track_both_ways(previous: Gray, middle: Gray, following: Gray, corners: Any) -> Float:
+    """Return the positions (3, m, 2) of those corners (k, 1, 2) of the middle frame that are found in both others."""
     if not len(corners):
         return np.zeros((3, 0, 2))
     before, after = (track_corners(middle, other, corners) for other in (previous, following))

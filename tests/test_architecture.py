@@ -140,10 +140,12 @@ def _fault(own: str, name: str) -> str | None:
     return f"{own} must not import {target}" if crosses_stages else None
 
 
-@pytest.mark.parametrize("file", source_files("stabilize"), ids=lambda f: str(f.relative_to(ROOT)))
-def test_stabilize_depends_downwards_only(file: Path) -> None:
-    own = file.relative_to(ROOT / "stabilize").with_suffix("").parts[0]
-    assert [fault for name, _ in _imports_of(file) if (fault := _fault(own, name))] == []
+def test_stabilize_depends_downwards_only() -> None:
+    faults = []
+    for file in source_files("stabilize"):
+        own = file.relative_to(ROOT / "stabilize").with_suffix("").parts[0]
+        faults += [f"{file}: {fault}" for name, _ in _imports_of(file) if (fault := _fault(own, name))]
+    assert faults == []
 
 
 @pytest.mark.slow_after_first

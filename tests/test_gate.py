@@ -7,8 +7,11 @@ import numpy as np
 import pytest
 
 from benchmarks import gate, tracks
-from benchmarks.gate import BASELINE, CORPUS
-from benchmarks.gate_cases import CASES, DISTURBED, GENERATED_CASES, GENERATED_DISTURBED
+from benchmarks.gate import BASELINE, CORPUS, TRUE_RUNS
+from benchmarks.gate_cases import CASES, CORPUS_SAMPLE, DISTURBED, GENERATED_CASES, GENERATED_DISTURBED
+from benchmarks.quality.corpus.__main__ import parse_version
+from benchmarks.quality.corpus.comparing import regressions
+from benchmarks.quality.ground_truth import TRUE_CLIPS, measure_true_clip
 from tests import recordings
 
 
@@ -41,13 +44,34 @@ def test_a_jump_of_20_px_in_one_frame_is_a_jerk_of_40(monkeypatch):
 
 def test_every_case_has_a_baseline():
     baseline = json.loads(BASELINE.read_text())
-    assert list(baseline) == [*CORPUS, *CASES]
+    assert list(baseline) == [*TRUE_RUNS, *CORPUS, *CASES]
     assert all({"shake", "acceleration", "worst_jerk", "cropping_ratio"} <= set(one) for one in baseline.values())
 
 
+# Each regression, a clip of the core that shows it, and the metric that exceeds its limit there.
+PLANTED = {
+    "soft mesh": ("parameters.motion.mesh.stiffness=0.015", "true_noise", "acceleration"),
+    "no mesh": ("parameters.motion.mesh.ridge=1e9", "true_parallax", "acceleration"),
+    "jello left": ("fuse.wobble_limit=0.01", "true_vibration_columns", "acceleration"),
+    "late log": ("gyro.nudge_ms=10", "true_blackout", "worst_jerk"),
+    "sway left": ("parameters.path.objective.crop_price=1000", "true_compression", "shake"),
+}
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("regression", PLANTED)
+def test_the_core_catches_a_planted_regression(regression):
+    change, clip, metric = PLANTED[regression]
+    baseline = json.loads(BASELINE.read_text())
+    # The limits are those of the whole core, as if the regression spared all other clips.
+    results = {run: baseline[run] for run in TRUE_RUNS} | measure_true_clip(clip, parse_version([change]))
+    assert any(line.startswith(f"{metric}:") for line in regressions(baseline, results))
+
+
+@pytest.mark.parametrize("options", [[], ["--all"]])
 @pytest.mark.parametrize("has_data", [False, True])
 @pytest.mark.parametrize("passes", [(True, True), (False, True), (True, False)])
-def test_cases_are_left_out_only_without_the_test_data(has_data, passes, monkeypatch, capsys):
+def test_cases_are_left_out_only_without_the_test_data(has_data, passes, options, monkeypatch, capsys):
     measured_cases, outcomes = [], iter(passes)
 
     def run_cases(cases, *_, **__):
@@ -57,10 +81,11 @@ def test_cases_are_left_out_only_without_the_test_data(has_data, passes, monkeyp
     monkeypatch.setattr(gate, "has_test_data", lambda: has_data)
     monkeypatch.setattr(gate, "_passes_baseline", run_cases)
     monkeypatch.setattr(gate, "_passes_disturbed", run_cases)
-    assert gate.main([]) == (0 if all(passes) else 1)
-    assert measured_cases == ([*CORPUS, *CASES, *DISTURBED] if has_data else [*GENERATED_CASES, *GENERATED_DISTURBED])
+    assert gate.main(options) == (0 if all(passes) else 1)
+    with_data = [*(CORPUS if options else CORPUS_SAMPLE), *CASES, *DISTURBED]
+    assert measured_cases == [*TRUE_CLIPS, *(with_data if has_data else [*GENERATED_CASES, *GENERATED_DISTURBED])]
     printed = capsys.readouterr().out
-    assert ("citywalk" in printed) == (recordings.HOW_TO_GET in printed) == (not has_data)
+    assert ("hallway" in printed) == (recordings.HOW_TO_GET in printed) == (not has_data)
 
 
 def test_missing_recordings_are_an_error_if_they_were_asked_for(monkeypatch, tmp_path, capsys):

@@ -1,28 +1,28 @@
-"""Measure the effect of a gyro log on real recordings, from the output pixels.
+"""Measure the effect of a gyro log on real recordings, at points that are withheld from the analysis.
 
 Each recording is stabilised without and with its log. Then one second of it is blacked out or blurred, the path is
-solved on that copy and rendered on the intact frames, and only that second is measured.
+solved on that copy and applied to the points of the intact frames, and only that second is measured.
 """
 
 from __future__ import annotations
 
-from dataclasses import dataclass, replace
+from dataclasses import dataclass
 from pathlib import Path
 
 import numpy as np
 
 from stabilize import pipeline
-from stabilize.config import Config, with_settings
 
 from .. import judge
 from ..peers import CLIPS
+from ..quality.corpus.clips import choose_withheld, track_frames
+from ..quality.corpus.scores import Warps, withheld_accelerations
+from ..quality.corpus.warps import warp_fields
+from ..quality.corpus.withholding import Withholding
 from ..scenes import Scene, obscured
 from ..study import TEXT, Results, Study, finite_median, table
-from ..tracks import Acceleration, track_acceleration
 
 DATA = CLIPS.parent
-LOSSLESS = ("encode.codec=h264", "encode.preset=ultrafast", "encode.crf=0", "encode.overwrite=true")
-CONFIG = with_settings(Config(), LOSSLESS)
 BLUR = 0.02  # sigma, as a fraction of the long side
 
 
@@ -57,34 +57,35 @@ RECORDINGS = {
 }
 
 
-def _stabilise(recording: Recording, source: Path, frames: slice, folder: Path) -> tuple[list[Acceleration], float]:
-    """Measure some frames without and with the log, solved on `source`; also return the fraction with the log.
+def _stabilise(recording: Recording, source: Path, withheld: np.ndarray) -> tuple[np.ndarray, float]:
+    """Return the acceleration (2, n) of each frame without and with the log, and the fraction that uses the log.
 
-    Only the frames that can be measured in both outputs count.
+    The path is solved on `source`. A frame that cannot be measured in both outputs is NaN.
     """
-    motion, output, results = pipeline.analyse(source, CONFIG), folder / "output.mp4", []
+    motion, results = Withholding(source, withheld).analyse(), []
+    scale = judge.LONG_SIDE / max(motion.geometry.displayed_size)
     for log in (None, recording.log_file):
-        solution = pipeline.solve_motion(motion, CONFIG, gyro=log)
-        pipeline.render(DATA / recording.video, solution.path, output, CONFIG, check_source=False)
-        results.append(track_acceleration(output, part=frames))
-    missing = np.isnan([one.per_frame_px for one in results]).any(axis=0)
-    common = [replace(one, per_frame_px=np.where(missing, np.nan, one.per_frame_px)) for one in results]
-    return common, solution.evidence.gyro_fraction or 0.0
+        solution = pipeline.solve_motion(motion, gyro=log)
+        source_px, (width, height) = warp_fields(solution.path)
+        warps = Warps.from_fields((source_px + 0.5) * scale - 0.5, (round(width * scale), round(height * scale)))
+        results.append(np.pad(withheld_accelerations(withheld, warps), 1, constant_values=np.nan))
+    return np.where(np.isnan(results).any(axis=0), np.nan, results), solution.evidence.gyro_fraction or 0.0
 
 
 def measure(name: str, folder: Path) -> dict[str, object]:
     """Return pairs of results without and with the log: for the whole recording, and for its obscured second."""
     recording = RECORDINGS[name]
     video = DATA / recording.video
-    (off, on), fraction = _stabilise(recording, video, slice(None), folder)
-    second = slice(recording.second, recording.second + round(judge.frame_rate(video)))
-    obscured_px = {}
+    frames, fps = list(judge.frames(video)), judge.frame_rate(video)
+    withheld = choose_withheld(frames, track_frames(frames, fps))
+    intact, fraction = _stabilise(recording, video, withheld)
+    second = range(recording.second, recording.second + round(fps))
+    accelerations = {"intact": intact}
     for kind, blur in (("black", None), ("blurred", BLUR)):
-        edit = obscured(range(second.start, second.stop), blur)
-        copy = Scene(recording.video, frames=len(on.per_frame_px), edit=edit).write(folder / "obscured.mp4")
-        obscured_px[kind] = [one.mean_px for one in _stabilise(recording, copy, second, folder)[0]]
-    obscured_px["intact"] = [float(np.nanmean(one.per_frame_px[second])) for one in (off, on)]
-    whole = {"acceleration": [off.mean_px, on.mean_px], "worst_jerk": [off.worst_px, on.worst_px]}
+        copy = Scene(recording.video, frames=len(frames), edit=obscured(second, blur)).write(folder / "obscured.mp4")
+        accelerations[kind] = _stabilise(recording, copy, withheld)[0]
+    obscured_px = {kind: np.nanmean(pair[:, second[1:-1]], axis=1) for kind, pair in accelerations.items()}
+    whole = {"acceleration": np.nanmean(intact, axis=1), "worst_jerk": np.nanmax(intact, axis=1)}
     return {"fraction_with_log": fraction, **whole, **obscured_px}
 
 
@@ -101,15 +102,15 @@ def headline(results: Results) -> str:
         "A gyro log helps where the image cannot be tracked, as in darkness; "
         "elsewhere it usually adds little. "
         f"In the median of [{len(results)} real recordings](docs/internals/benchmarks/quality.md#gyro-logs),\n"
-        f"it multiplies the acceleration of tracked points by {black:.2f} in a black second, "
+        f"it multiplies the acceleration of withheld points by {black:.2f} in a black second, "
         f"{blurred:.2f} in a blurred one and {whole:.2f} in intact video."
     )
 
 
 def intact_table(results: Results) -> str:
     """Write the results of the whole recordings."""
-    columns = {"recording": TEXT, "frames that use the log (%)": 0, "track acceleration without (px)": 2}
-    columns |= {"track acceleration with (px)": 2, "ratio": 2, "worst jerk without (px)": 1, "worst jerk with (px)": 1}
+    columns = {"recording": TEXT, "frames that use the log (%)": 0, "acceleration without (px)": 2}
+    columns |= {"acceleration with (px)": 2, "ratio": 2, "worst jerk without (px)": 1, "worst jerk with (px)": 1}
     rows = (
         [name, 100 * one["fraction_with_log"], *one["acceleration"], _ratio(one["acceleration"]), *one["worst_jerk"]]
         for name, one in results.items()

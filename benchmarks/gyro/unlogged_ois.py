@@ -12,6 +12,7 @@ from typing import Any
 import numpy as np
 
 from stabilize import pipeline
+from stabilize.config import Config, with_settings
 from stabilize.core import Motion
 from stabilize.fusion.gyro.match import motion_tracks
 from stabilize.gyro.errors import SyncError
@@ -25,8 +26,9 @@ from ..scenes import Image
 from ..study import TEXT, Results, Study, table
 from ..tracks import track_acceleration
 from .ois_clips import FRAMES, NO_LENS, PHONE_LOG, PHONE_START_S, OisClip, SimulatedLens, phone_clip, rendered_clip
-from .recordings import CONFIG
 
+LOSSLESS = ("encode.codec=h264", "encode.preset=ultrafast", "encode.crf=0", "encode.overwrite=true")
+CONFIG = with_settings(Config(), LOSSLESS)
 LENSES_PER_RECORDING, WRONG_LOGS_PER_LENS, SEED = 10, 10, 31
 GAINS, CENTRING_S, STROKES_DEG = (0.5, 1.0), (0.08, 0.5), (0.8, 2.4)
 TOLERANCES = {"offset_ms": 5, "focal_percent": 10, "readout_ms": 6}

@@ -1,4 +1,7 @@
-"""Switch off each part of motion estimation and fusion in turn, and measure what the tuning clips lose."""
+"""Switch off each part of motion estimation and fusion in turn, and measure what the tuning clips lose.
+
+Ordinary tracks cannot judge the mesh, so `local_warps.py` measures that.
+"""
 
 from __future__ import annotations
 
@@ -60,7 +63,6 @@ PARTS = {
     "acceleration fit": Part("fit", "motion.fitting.pair.PairEstimator._fit_acceleration", _nothing, "occluder"),
     "refit of a slanted plane": Part("fit", "motion.homography.refit_inlier_fraction", -1),
     "row term": Part("fit", "motion.vibration.outlier_fraction_min", 2, "row_vibration"),
-    "mesh": Part("fit", "motion.mesh.ridge", 1e9),
     "test for a still camera": Part("fit", "motion.fitting.still.StillFilter._is_still", _nothing),
     "high-pass filter of the scale": Part("fusion", "fusion.pumping.jitter_sigma_s", 0),
     "removal of focus breathing": Part("fusion", "fusion.pumping.breathing.swing_min", 1),

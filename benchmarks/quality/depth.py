@@ -1,4 +1,4 @@
-"""Compare `--quality high` with the default run in steadiness and distortion, on real and on generated clips."""
+"""Compare `--quality high` with the default run in distortion and, on generated clips, in steadiness."""
 
 from __future__ import annotations
 
@@ -20,7 +20,6 @@ from .. import judge
 from ..peers import Encoder, PeerError, run_arguments
 from ..scenes import clip_file
 from ..study import TEXT, Results, Study, table
-from ..tracks import track_acceleration
 from .depth_scores import score_warps
 from .depth_truth import GENERATED, clip_spec, scene_tracks
 from .depth_warps import Warps
@@ -29,8 +28,8 @@ from .distortion import rms, warped_line_bends_px
 REAL = ("citywalk", "corridor", "dog", "snowboard", "rover", "rotated180")
 QUALITIES = ("standard", "high")
 FRAMES = 100  # of a real clip
-ENCODER = Encoder("ultrafast", 0)  # lossless: compression would add its own noise to the tracks
-REAL_COLUMNS = {"acceleration": 2, "worst_jerk": 2, "view": 3, "bend": 3}
+ENCODER = Encoder("ultrafast", 0)
+REAL_COLUMNS = {"view": 3, "bend": 3}
 GENERATED_COLUMNS = {"near_bob": 2, "far_bob": 2, "acceleration": 2, "pinhole": 2, "bend": 3, "view": 3}
 
 
@@ -48,22 +47,20 @@ def stabilise(source: Path, output: Path, *options: str) -> tuple[Warps, tuple[i
 
 
 def measure_real(source: Path, output: Path, quality: str) -> dict[str, float]:
-    """Measure the output's pixels and the warp of the input's lines, in the first frames of a clip."""
+    """Measure the crop and the warp of the input's lines, in the first frames of a clip."""
     with av.open(str(source)) as container:
         times_s = sorted(frame.time for frame in islice(container.decode(video=0), FRAMES + 1))
     end_s = (times_s[-2] + times_s[-1]) / 2 - times_s[0]
     warps, size = stabilise(source, output, "--quality", quality, "--end", f"{end_s:.4f}")
-    tracks, inputs = track_acceleration(output), list(islice(judge.frames(source), len(warps.source_px)))
+    inputs = list(islice(judge.frames(source), len(warps.source_px)))
     return {
-        "acceleration": tracks.mean_px,
-        "worst_jerk": tracks.worst_px,
         "view": float(np.median(warps.source_area_px()) / np.prod(size)),
         "bend": rms(warped_line_bends_px(inputs, warps, size[0])),
     }
 
 
 def measure(clip: str, folder: Path) -> dict[str, dict[str, float]]:
-    """Measure a real clip by its pixels, and a generated one against its ground truth, at both qualities."""
+    """Measure a real clip by its edges, and a generated one against its ground truth, at both qualities."""
     source, output = folder / "input.mp4", folder / "output.mp4"
     if clip in REAL:
         return {quality: measure_real(clip_file(clip), output, quality) for quality in QUALITIES}

@@ -15,16 +15,16 @@ from samples import write_clip
 from stabilize.fusion.depth.refinement import refine
 from stabilize.fusion.depth.structure.linking import linked_trajectory
 from stabilize.pipeline import refining
-from stabilize.video.probe import probe
 
 from .. import judge
 from ..scenes import Scene
 from ..study import TEXT, Results, Study, table
 from . import depth_warps
-from .corpus.clips import cut_of, track_frames
+from .corpus.clips import choose_withheld, cut_of, track_frames
 from .corpus.comparing import METRICS, mean_and_margin
-from .corpus.scores import Warps, score
+from .corpus.scores import Warps, score, score_withheld
 from .corpus.warps import warp_fields, with_value
+from .corpus.withholding import Withholding
 from .depth_scores import score_warps
 from .depth_truth import clip_spec, scene_tracks
 
@@ -47,6 +47,7 @@ PARTS: dict[str, tuple[str, object]] = {
     "fading out for a still camera": ("correction.shake_range", ALWAYS),
 }
 """For each step, a field of `Parameters.fusion.depth`, and the value that switches the step off."""
+REAL_COLUMNS = {"withheld_acceleration": "acceleration", "withheld_jerk": "worst jerk", "bending": "bending"}
 VISIBLE_RATIO = 1.1
 
 
@@ -62,17 +63,20 @@ def _once_per(group: Callable[[], object], function: Callable[..., Any]) -> Call
     return cached
 
 
-def _scorer(clip: str, source: Path) -> Callable[[Any], dict[str, float]]:
-    """Write a clip, and return the function that gives the logarithm of each metric for a path."""
+def _scorer(clip: str, source: Path) -> tuple[Withholding, Callable[[Any], dict[str, float]]]:
+    """Write a clip. Return its withheld points, and the function that gives the logarithm of each metric for a path."""
     if clip in REAL:
         Scene(str(cut_of(clip)), frames=FRAMES).write(source, crf=12)
-        tracks = track_frames(list(judge.frames(source)), judge.frame_rate(source))
+        frames = list(judge.frames(source))
+        tracks = track_frames(frames, judge.frame_rate(source))
+        withheld = choose_withheld(frames, tracks)
 
         def of_real(path: Any) -> dict[str, float]:
-            scores = score(tracks, Warps.from_fields(*warp_fields(path)))
-            return {name: METRICS[name].loss(0, scores[name]) for name in ("acceleration", "worst_jerk", "bending")}
+            warps = Warps.from_fields(*warp_fields(path))
+            scores = score(tracks, warps) | score_withheld(withheld, warps)
+            return {name: METRICS[name].loss(0, scores[name]) for name in REAL_COLUMNS}
 
-        return of_real
+        return Withholding(source, withheld), of_real
     spec = clip_spec(clip)
     write_clip(spec, source, preset="veryfast", files=False)
     truth = scene_tracks(spec)
@@ -81,18 +85,19 @@ def _scorer(clip: str, source: Path) -> Callable[[Any], dict[str, float]]:
         scores = asdict(score_warps(depth_warps.Warps.from_path(path), spec, truth))
         return {name: float(np.log(scores[name])) for name in ("near_bob", "bend")}
 
-    return of_walk
+    no_points = np.zeros((3, truth[-1].frames.stop - 2, 0), complex)  # ground truth needs none
+    return Withholding(source, no_points), of_walk
 
 
 def measure(clip: str, folder: Path) -> dict[str, dict[str, float]]:
     """Return the logarithm of each metric's ratio without each step."""
-    scores_of, info = _scorer(clip, folder / "input.mp4"), probe(folder / "input.mp4")
-    motion, parameters, measure_flows = stabilize.analyse(info), stabilize.Parameters(), refine._measure_flows
+    withholding, scores_of = _scorer(clip, folder / "input.mp4")
+    motion, parameters, measure_flows = withholding.analyse(), stabilize.Parameters(), refine._measure_flows
     flows = _once_per(lambda: parameters.fusion.depth.flow, lambda *args: list(measure_flows(*args)))
     trajectory = _once_per(lambda: parameters.fusion.depth.calibration, linked_trajectory)
 
     def solve() -> dict[str, float]:
-        return scores_of(stabilize.solve(motion, video=info, quality="high", parameters=parameters))
+        return scores_of(withholding.solve(motion, stabilize.with_options(quality="high"), parameters=parameters))
 
     with (
         patch.object(refine, "_measure_flows", lambda *args: iter(flows(*args))),
@@ -107,8 +112,7 @@ def measure(clip: str, folder: Path) -> dict[str, dict[str, float]]:
 
 def ratios_table(results: Results) -> str:
     """Tabulate the geometric mean of each ratio, in bold if its confidence interval lies above 1."""
-    columns = {"acceleration": "acceleration", "worst_jerk": "worst jerk", "bending": "bending"}
-    columns |= {"near_bob": "walks: near bob", "bend": "walks: bend"}
+    columns = REAL_COLUMNS | {"near_bob": "walks: near bob", "bend": "walks: bend"}
     rows: list[list[str | float]] = []
     for title in PARTS:
         clips, cells = [losses[title] for losses in results.values()], []

@@ -29,7 +29,7 @@ GROUPS = {"tuning": TUNING, "reserved": RESERVED, "all": TUNING + RESERVED}
 STABLE_RANGE = 0.03  # of the cropping ratio over the encodings of a clip
 
 
-def parse_version(words: Sequence[str]) -> Version:
+def parse_version(words: Sequence[str], *, withholds: bool = True) -> Version:
     """Return the version that some words of the command line describe."""
     checkout = next((Path(word).resolve() for word in words if "=" not in word), ROOT)
     if not (checkout / "stabilize" / "__init__.py").is_file():
@@ -38,7 +38,7 @@ def parse_version(words: Sequence[str]) -> Version:
     preset, prefix = values.pop("preset", None), "parameters."
     settings = [f"{key}={value}" for key, value in values.items() if not key.startswith(prefix)]
     parameters = {key.removeprefix(prefix): value for key, value in values.items() if key.startswith(prefix)}
-    return Version(checkout, preset, settings, parameters)
+    return Version(checkout, preset, settings, parameters, withholds)
 
 
 def print_encoding_spread(version: Version, names: Sequence[str], jobs: int) -> None:
@@ -69,13 +69,15 @@ def main() -> None:
         help="clips, or tuning (default), reserved or all; never choose anything by the reserved clips",
     )
     add("--each", action="store_true", help="also print the scores of each clip")
+    add("--see-all", action="store_true", help="withhold no points; such scores cannot judge a local warp")
     add("--encodings", action="store_true", help="instead, compare five encodings of the clips under --after")
     add("--jobs", type=int, default=os.cpu_count() or 1, help="processes (default: %(default)s)")
     args = parser.parse_args()
     if not has_test_data():
         parser.error(f"the test data is needed: {HOW_TO_GET}")
     names = list(dict.fromkeys(name for word in args.clips for name in GROUPS.get(word, [word])))
-    versions = parse_version(args.before), parse_version(args.after)
+    withholds = not (args.see_all or args.encodings)
+    versions = [parse_version(words, withholds=withholds) for words in (args.before, args.after)]
     if args.encodings:
         print_encoding_spread(versions[1], names, args.jobs)
         return

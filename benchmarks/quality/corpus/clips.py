@@ -13,9 +13,10 @@ import numpy as np
 from tests.recordings import TEST_DATA
 
 from ... import judge
-from ...peers import ROOT
+from ...peers import ROOT, unfinished
 from ...scenes import Image, Scene
-from ...tracks import CORNERS_PER_CELL, three_frame_tracks, track_corners
+from ...tracks import CORNERS_PER_CELL, three_frame_tracks, track_both_ways, track_corners
+from .withholding import CLEARANCE_PX
 
 CACHE = ROOT / "benchmarks" / "work" / "corpus"
 FOLDERS = ("clips", "hard", "viewing", "everyday")
@@ -23,6 +24,7 @@ FRAMES = 240
 CRFS = (16, 14, 15, 17, 18)
 """The encodings of each cut. Comparisons use the first."""
 LONG_TRACK_S = 1 / 3
+WITHHELD_POINTS = 20  # per frame; their surroundings cover about 8 % of it
 
 _TUNING = """
     aquarium belfry bigcat bowling brickpath camcorder citywalk cityride confetti corridor cup cutlery deer dog dogwalk
@@ -52,7 +54,7 @@ class Tracks:
     @property
     def lag(self) -> int:
         """The number of frame pairs that a long track spans."""
-        return _long_track_pairs(self.fps)
+        return long_track_pairs(self.fps)
 
 
 def cut_of(name: str, crf: int = CRFS[0]) -> Path:
@@ -78,14 +80,47 @@ def tracks_of(name: str) -> Tracks:
         return Tracks(saved["short"], saved["long"], float(saved["fps"]))
 
 
+def withheld_of(name: str) -> np.ndarray:
+    """Return the cached `choose_withheld` of a clip's first encoding."""
+    return np.asarray(np.load(withheld_file(name)))
+
+
+def withheld_file(name: str) -> Path:
+    """Return the file that holds the withheld points of a clip, which is written on first use."""
+    file = CACHE / f"{name}-withheld.npy"
+    if not file.exists():
+        withheld = choose_withheld(list(judge.frames(cut_of(name))), tracks_of(name))
+        with unfinished(file) as partial:
+            np.save(partial, withheld)
+    return file
+
+
+def choose_withheld(frames: Sequence[judge.Gray], tracks: Tracks) -> np.ndarray:
+    """Return a few tracks (3, n-2, k), in the form of `Tracks.short`, that the stabiliser shall not see.
+
+    A point is followed for several frames, because new places in every frame would cut most of the stabiliser's tracks
+    short. In each frame, random corners replace the oldest point and those that were lost.
+    """
+    rng, chosen = np.random.default_rng(0), [np.zeros((3, 0, 2))]
+    for first, corners in enumerate(tracks.short.swapaxes(0, 1)):
+        previous, middle, following = frames[first : first + 3]
+        continued = track_both_ways(previous, middle, following, chosen[-1][2, 1:, None].astype(np.float32))
+        distance = np.abs(corners[1, :, None] - continued[1] @ (1, 1j))
+        is_free = np.isfinite(corners[1]) & (distance > CLEARANCE_PX).all(axis=1)
+        new = corners[:, rng.permutation(np.flatnonzero(is_free))[: WITHHELD_POINTS - continued.shape[1]]]
+        chosen.append(np.concatenate([continued, np.stack([new.real, new.imag], axis=-1)], axis=1))
+    return stack_tracks(chosen[1:])
+
+
 def track_frames(frames: Sequence[judge.Gray], fps: float) -> Tracks:
     """Track corners with OpenCV's Lucas-Kanade tracker, which shares no code with the stabiliser's."""
-    lag = _long_track_pairs(fps)
+    lag = long_track_pairs(fps)
     long = [_track_through(frames[first : first + lag + 1]) for first in range(0, len(frames) - lag, lag)]
-    return Tracks(_stack(list(three_frame_tracks(frames))), _stack(long), fps)
+    return Tracks(stack_tracks(list(three_frame_tracks(frames))), stack_tracks(long), fps)
 
 
-def _long_track_pairs(fps: float) -> int:
+def long_track_pairs(fps: float) -> int:
+    """Return the number of frame pairs that a long track spans."""
     return max(round(LONG_TRACK_S * fps), 1)
 
 
@@ -108,7 +143,7 @@ def _track_through(frames: Sequence[judge.Gray]) -> judge.Float:
     return np.array([start, position])
 
 
-def _stack(groups: Sequence[judge.Float]) -> np.ndarray:
+def stack_tracks(groups: Sequence[judge.Float]) -> np.ndarray:
     """Stack m groups of tracks (t, k, 2), which differ in k, as complex positions (t, m, k)."""
     columns = max(1, *(group.shape[1] for group in groups))  # No track may last through a short, violent cut.
     stacked = np.full((len(groups[0]), len(groups), columns), np.nan, np.complex64)

@@ -42,6 +42,11 @@ METRICS = {
     "roll": Metric(0.05, 0.04, np.log(3)),
     "acceleration": Metric(0.05, 0.015, np.log(1.5)),
     "worst_jerk": Metric(0.3, 0.04, np.log(3)),
+    "withheld_acceleration": Metric(0.05, 0.015, np.log(1.5)),
+    "withheld_jerk": Metric(0.3, 0.04, np.log(3)),
+    "acceleration_rms": Metric(0.05, 0.015, np.log(1.5)),
+    "pinhole": Metric(0.1, 0.03, np.log(2)),
+    "line_bend": Metric(0.02, 0.04, np.log(3)),
     "travel": Metric(1.5, 0.02, np.log(2)),
     "added_zoom": Metric(0.2, 0.06, np.log(4)),
     "added_tilt": Metric(0.3, 0.05, np.log(3)),
@@ -72,14 +77,14 @@ def mean_and_margin(losses: list[float]) -> tuple[float, float]:
 
 def comparison_table(before: Results, after: Results) -> str:
     """Return a table of the mean changes, with the worst clips of each metric."""
-    lines = [f"{f'{len(after)} clips':15}{'change':>7}  {'95 % interval':18}worst clips"]
+    lines = [f"{f'{len(after)} runs':22}{'change':>7}  {'95 % interval':18}worst clips"]
     for name, losses in losses_by_metric(before, after):
         describe = METRICS[name].describe
         mean, margin = mean_and_margin([loss for loss in losses.values() if np.isfinite(loss)])
         interval = " to ".join(sorted([describe(mean - margin), describe(mean + margin)], key=float))
         ranked = sorted(losses, key=lambda clip: -np.nan_to_num(losses[clip], nan=np.inf))
         worst = ", ".join(f"{clip} {describe(losses[clip])}" for clip in ranked[:WORST_CLIPS])
-        lines.append(f"{name:15}{describe(mean):>7}  {interval:18}{worst}")
+        lines.append(f"{name:22}{describe(mean):>7}  {interval:18}{worst}")
     return "\n".join(lines)
 
 

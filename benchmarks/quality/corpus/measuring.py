@@ -16,8 +16,8 @@ from pathlib import Path
 import numpy as np
 
 from ...peers import ROOT, PeerError
-from .clips import CRFS, cut_of, tracks_of
-from .scores import Scores, Warps, score
+from .clips import CRFS, cut_of, tracks_of, withheld_file, withheld_of
+from .scores import Scores, Warps, score, score_withheld
 
 
 @dataclass(frozen=True, slots=True)
@@ -30,6 +30,8 @@ class Version:
     """As for `--set`."""
     parameters: Mapping[str, str] = field(default_factory=dict)
     """Python literals, by the dotted name of a field of `stabilize.Parameters`."""
+    withholds: bool = True
+    """Whether the withheld points of a real clip are hidden from it, and scored."""
 
 
 def measure_clips(version: Version, names: Sequence[str], jobs: int, crf: int = CRFS[0]) -> dict[str, Scores]:
@@ -44,21 +46,26 @@ def measure_clips(version: Version, names: Sequence[str], jobs: int, crf: int = 
 def _measure_group(version: Version, crf: int, names: Sequence[str]) -> list[Scores]:
     """Solve some clips in one process of the version, and score each as it is finished."""
     results = []
-    environment = os.environ | {"PYTHONPATH": str(version.checkout), "OPENBLAS_NUM_THREADS": "1"}
+    # This package is imported as `corpus`, because the checkout has a `benchmarks` of its own.
+    python_path = os.pathsep.join(map(str, (version.checkout, Path(__file__).parents[1])))
+    environment = os.environ | {"PYTHONPATH": python_path, "OPENBLAS_NUM_THREADS": "1"}
     with tempfile.TemporaryDirectory() as folder:
         job = {
             "clips": [str(cut_of(name, crf)) for name in names],
+            "withheld": [str(withheld_file(name)) if version.withholds else None for name in names],
             "folder": folder,
             "preset": version.preset,
             "settings": version.settings,
             "parameters": version.parameters,
         }
-        command = [sys.executable, "-P", str(Path(__file__).with_name("warps.py")), json.dumps(job)]
+        command = [sys.executable, "-P", "-m", "corpus.warps", json.dumps(job)]
         with subprocess.Popen(command, stdout=subprocess.PIPE, text=True, env=environment) as process:
             for name, line in zip(names, process.stdout or (), strict=False):
                 with np.load(line.strip()) as saved:
                     warps = Warps.from_fields(saved["source_px"], tuple(saved["size"]))
                     results.append(score(tracks_of(name), warps) | {"cpu_s": float(saved["cpu_s"])})
+                if version.withholds:
+                    results[-1] |= score_withheld(withheld_of(name), warps)
                 print(".", end="", file=sys.stderr, flush=True)
     if len(results) < len(names):
         raise PeerError(f"the version in {version.checkout} failed on {names[len(results)]}")

@@ -20,6 +20,7 @@ TILT_SIGMA_S = 1.0
 INVERSION_STEPS = 3
 REWEIGHTINGS = 5
 TRACK_NOISE_PX = 0.05
+WITHHELD_SHOWN_MIN = 7  # points inside the crop, for a median that a few wrong tracks cannot decide
 
 
 @dataclass(frozen=True, slots=True)
@@ -63,8 +64,7 @@ class Warps:
 
 def score(tracks: Tracks, warps: Warps) -> Scores:
     """Return the metrics that benchmarks/README.md defines."""
-    first = np.arange(tracks.short.shape[1])
-    before, middle, after = (warps.to_output(first + index, points) for index, points in enumerate(tracks.short))
+    before, middle, after = _in_output(tracks.short, warps)
     acceleration = _row_medians(np.abs(before - 2 * middle + after))
     factor, shift = fit_similarities(middle, after)
 
@@ -85,6 +85,23 @@ def score(tracks: Tracks, warps: Warps) -> Scores:
         "rest": _mean(speed[np.isfinite(speed)] < REST_PX_S),
         "cropping_ratio": _mean(np.abs(warps.factor) ** 2),
     }
+
+
+def withheld_accelerations(withheld: np.ndarray, warps: Warps) -> np.ndarray:
+    """Return the median second difference (n-2,) of the withheld points in each inner frame; NaN with too few."""
+    before, middle, after = _in_output(withheld, warps)
+    return _row_medians(np.abs(before - 2 * middle + after), WITHHELD_SHOWN_MIN)
+
+
+def score_withheld(withheld: np.ndarray, warps: Warps) -> Scores:
+    """Return the acceleration and the worst jerk at the points (3, n-2, k) that the warps were not fitted to."""
+    acceleration = withheld_accelerations(withheld, warps)
+    return {"withheld_acceleration": _mean(acceleration), "withheld_jerk": float(np.fmax.reduce(acceleration))}
+
+
+def _in_output(short_tracks: np.ndarray, warps: Warps) -> list[np.ndarray]:
+    first = np.arange(short_tracks.shape[1])
+    return [warps.to_output(first + index, points) for index, points in enumerate(short_tracks)]
 
 
 def fit_similarities(start: np.ndarray, end: np.ndarray) -> tuple[np.ndarray, np.ndarray]:
@@ -109,11 +126,11 @@ def fit_similarities(start: np.ndarray, end: np.ndarray) -> tuple[np.ndarray, np
     return factor, shift
 
 
-def _row_medians(values: np.ndarray) -> np.ndarray:
+def _row_medians(values: np.ndarray, count_min: int = judge.MIN_INLIERS) -> np.ndarray:
     """Return the median (m,) of the finite values in each row (m, k), or NaN if there are too few."""
     count = np.isfinite(values).sum(axis=1)
     median = np.sort(values, axis=1)[np.arange(len(values)), count // 2]
-    return np.where(count >= judge.MIN_INLIERS, median, np.nan)
+    return np.where(count >= count_min, median, np.nan)
 
 
 def _shake(steps: np.ndarray, fps: float) -> float:

@@ -1,6 +1,6 @@
-"""Write the warp fields of some clips. This script runs on any version since 0.5, so it imports no other benchmark.
+"""Write the warp fields of some clips. Its argument is a job of `measuring.py`, as JSON.
 
-Its argument is a job of `measuring.py`, as JSON.
+This script runs on any version since 0.5, so it imports nothing of the benchmarks but `withholding.py`.
 """
 
 from __future__ import annotations
@@ -11,7 +11,9 @@ import json
 import time
 import warnings
 from ast import literal_eval
+from collections.abc import Mapping, Sequence
 from dataclasses import replace
+from functools import partial
 from pathlib import Path
 from typing import Any
 
@@ -20,7 +22,10 @@ import numpy as np
 import stabilize
 from stabilize.core import Motion
 from stabilize.path.whole_frame import ActiveAreaWarning
+from stabilize.pipeline.source import select_video
 from stabilize.storage.motion_file import load_motion, save_motion
+
+from .withholding import CLEARANCE_PX, Withholding
 
 ANALYSIS_SOURCES = ("core", "geometry", "kernels", "motion", "video/decode", "pipeline/analysis.py")
 
@@ -29,6 +34,16 @@ def with_value(parameters: Any, dotted_name: str, value: object) -> Any:
     """Return a copy of nested dataclasses in which one field is replaced."""
     name, _, rest = dotted_name.partition(".")
     return replace(parameters, **{name: with_value(getattr(parameters, name), rest, value) if rest else value})
+
+
+def configure(
+    preset: Any, settings: Sequence[str], literals: Mapping[str, str]
+) -> tuple[stabilize.Config, stabilize.Parameters]:
+    """Return the settings and the parameters that the fields of a `measuring.Version` describe."""
+    parameters = stabilize.Parameters()
+    for name, text in literals.items():
+        parameters = with_value(parameters, name, literal_eval(text))
+    return stabilize.with_options(preset=preset, set=list(settings)), parameters
 
 
 def analysis_key(config: stabilize.Config, parameters: stabilize.Parameters) -> str:
@@ -42,12 +57,16 @@ def analysis_key(config: stabilize.Config, parameters: stabilize.Parameters) -> 
     return digest.hexdigest()[:12]
 
 
-def cached_motion(clip: Path, key: str, config: stabilize.Config, parameters: stabilize.Parameters) -> Motion:
-    """Analyse a clip, unless the result for this key is stored beside it."""
+def cached_motion(
+    clip: Path, withholding: Withholding | None, key: str, config: stabilize.Config, parameters: stabilize.Parameters
+) -> Motion:
+    """Analyse a clip, unless the result for this key and these withheld points is stored beside it."""
+    if withholding:
+        key += f"-{hashlib.sha256(withholding.tracks.tobytes()).hexdigest()[:8]}-{CLEARANCE_PX}"
     file = clip.with_suffix(f".{key}.npz")
     if not file.exists():
-        analysis_config = stabilize.Config(decode=config.decode, motion=config.motion)
-        save_motion(stabilize.analyse(clip, analysis_config, parameters=parameters), file)
+        analyse = withholding.analyse if withholding else partial(stabilize.analyse, clip)
+        save_motion(analyse(stabilize.Config(decode=config.decode, motion=config.motion), parameters=parameters), file)
     return load_motion(file)[0]
 
 
@@ -62,14 +81,17 @@ def warp_fields(path: Any) -> tuple[np.ndarray, tuple[int, int]]:
 
 def main(job: dict[str, Any]) -> None:
     """Solve each clip, write its result into the job's folder, and print the name of that file."""
-    config, parameters = stabilize.with_options(preset=job["preset"], set=job["settings"]), stabilize.Parameters()
-    for name, text in job["parameters"].items():
-        parameters = with_value(parameters, name, literal_eval(text))
+    config, parameters = configure(job["preset"], job["settings"], job["parameters"])
     key = analysis_key(config, parameters)
-    for clip in map(Path, job["clips"]):
-        motion = cached_motion(clip, key, config, parameters)
+    for clip, withheld in zip(map(Path, job["clips"]), job["withheld"], strict=True):
+        withholding = Withholding(clip, np.load(withheld)) if withheld else None
+        motion = cached_motion(clip, withholding, key, config, parameters)
         start_s = time.process_time()
-        path = stabilize.solve(motion, config, parameters=parameters)
+        if withholding:
+            path = withholding.solve(motion, config, parameters=parameters)
+        else:
+            video = select_video(clip, config) if config.fuse.quality == "high" else None
+            path = stabilize.solve(motion, config, video=video, parameters=parameters)
         cpu_s = time.process_time() - start_s
         (source_px, size), file = warp_fields(path), Path(job["folder"], f"{clip.stem}.npz")
         np.savez(file, source_px=source_px, size=size, cpu_s=cpu_s)
