@@ -51,6 +51,14 @@ def test_no_match_starts_near_a_withheld_point(edit, tmp_path):
     assert len(hidden) > 0.8 * len(seen)
 
 
+def test_a_frame_with_few_corners_keeps_most_of_them():
+    frame = next(judge.frames(CLIPS / "walk.mp4"))
+    frames = [frame] * 3 + [np.pad(frame[:120, :160], ((0, 240), (0, 480)))] * 4
+    tracks = track_frames(frames, 12)
+    corners, withheld = (np.isfinite(one[1, -1]).sum() for one in (tracks.short, choose_withheld(frames, tracks)))
+    assert 0 < withheld <= corners / 5 < WITHHELD_POINTS
+
+
 def test_high_quality_measures_nothing_near_a_withheld_point(tmp_path, monkeypatch):
     _, withholding = tracked(Scene(WALK, frames=12).write(tmp_path / "in.mp4"))
     flows, measure_flows = [], refine._measure_flows

@@ -25,6 +25,7 @@ CRFS = (16, 14, 15, 17, 18)
 """The encodings of each cut. Comparisons use the first."""
 LONG_TRACK_S = 1 / 3
 WITHHELD_POINTS = 20  # per frame; their surroundings cover about 8 % of it
+WITHHELD_FRACTION_MAX = 0.2  # of the corners of a frame, so that a dark or plain one can still be stabilised
 
 _TUNING = """
     aquarium belfry bigcat bowling brickpath camcorder citywalk cityride confetti corridor cup cutlery deer dog dogwalk
@@ -105,9 +106,11 @@ def choose_withheld(frames: Sequence[judge.Gray], tracks: Tracks) -> np.ndarray:
     for first, corners in enumerate(tracks.short.swapaxes(0, 1)):
         previous, middle, following = frames[first : first + 3]
         continued = track_both_ways(previous, middle, following, chosen[-1][2, 1:, None].astype(np.float32))
+        count = min(WITHHELD_POINTS, int(WITHHELD_FRACTION_MAX * np.isfinite(corners[1]).sum()))
+        continued = continued[:, :count]
         distance = np.abs(corners[1, :, None] - continued[1] @ (1, 1j))
         is_free = np.isfinite(corners[1]) & (distance > CLEARANCE_PX).all(axis=1)
-        new = corners[:, rng.permutation(np.flatnonzero(is_free))[: WITHHELD_POINTS - continued.shape[1]]]
+        new = corners[:, rng.permutation(np.flatnonzero(is_free))[: count - continued.shape[1]]]
         chosen.append(np.concatenate([continued, np.stack([new.real, new.imag], axis=-1)], axis=1))
     return stack_tracks(chosen[1:])
 
