@@ -12,6 +12,7 @@ from benchmarks.gate_cases import CASES, CORPUS_SAMPLE, DISTURBED, GENERATED_CAS
 from benchmarks.quality.corpus.__main__ import parse_version
 from benchmarks.quality.corpus.comparing import regressions
 from benchmarks.quality.ground_truth import TRUE_CLIPS, measure_true_clip
+from stabilize import Parameters
 from tests import recordings
 
 
@@ -46,12 +47,14 @@ def test_every_case_has_a_baseline():
     baseline = json.loads(BASELINE.read_text())
     assert list(baseline) == [*TRUE_RUNS, *CORPUS, *CASES]
     assert all({"shake", "acceleration", "worst_jerk", "cropping_ratio"} <= set(one) for one in baseline.values())
+    assert all({"withheld_acceleration", "withheld_jerk"} <= set(baseline[name]) for name in CORPUS)
 
 
+SOFT_MESH = f"parameters.motion.mesh.stiffness={Parameters().motion.mesh.stiffness / 100}"
 # Each regression, a clip of the core that shows it, and the metric that exceeds its limit there.
 PLANTED = {
-    "soft mesh": ("parameters.motion.mesh.stiffness=0.015", "true_noise", "acceleration"),
-    "no mesh": ("parameters.motion.mesh.ridge=1e9", "true_parallax", "acceleration"),
+    "soft mesh": (SOFT_MESH, "true_crowd", "line_bend"),
+    "no mesh": ("parameters.motion.mesh.ridge=1e9", "true_vibration_columns", "pinhole"),
     "jello left": ("fuse.wobble_limit=0.01", "true_vibration_columns", "acceleration"),
     "late log": ("gyro.nudge_ms=10", "true_blackout", "worst_jerk"),
     "sway left": ("parameters.path.objective.crop_price=1000", "true_compression", "shake"),
@@ -63,9 +66,15 @@ PLANTED = {
 def test_the_core_catches_a_planted_regression(regression):
     change, clip, metric = PLANTED[regression]
     baseline = json.loads(BASELINE.read_text())
-    # The limits are those of the whole core, as if the regression spared all other clips.
-    results = {run: baseline[run] for run in TRUE_RUNS} | measure_true_clip(clip, parse_version([change]))
-    assert any(line.startswith(f"{metric}:") for line in regressions(baseline, results))
+    results = measure_true_clip(clip, parse_version([change]))
+    # This is the limit for a single clip, so no gain on the other clips could make up for it.
+    assert any(line.startswith(f"{metric}: {clip}") for line in regressions(baseline, results))
+
+
+@pytest.mark.slow
+def test_a_mesh_that_fits_noise_raises_the_true_acceleration():
+    results = measure_true_clip("true_noise", parse_version([SOFT_MESH]))
+    assert any(line.startswith("acceleration:") for line in regressions(json.loads(BASELINE.read_text()), results))
 
 
 @pytest.mark.parametrize("options", [[], ["--all"]])

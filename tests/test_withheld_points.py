@@ -51,7 +51,7 @@ def test_no_match_starts_near_a_withheld_point(edit, tmp_path):
     assert len(hidden) > 0.8 * len(seen)
 
 
-def test_a_frame_with_few_corners_keeps_most_of_them():
+def test_at_most_a_fifth_of_the_corners_of_a_frame_is_chosen():
     frame = next(judge.frames(CLIPS / "walk.mp4"))
     frames = [frame] * 3 + [np.pad(frame[:120, :160], ((0, 240), (0, 480)))] * 4
     tracks = track_frames(frames, 12)
@@ -77,7 +77,6 @@ def test_settings_that_would_show_the_points_are_refused(setting):
 
 
 def test_a_mesh_that_fits_noise_gains_only_at_points_that_it_has_seen(tmp_path):
-    """Ground truth says that this mesh is worse: see the planted regressions in test_gate.py."""
     _, withholding = tracked(copy_start(CLIPS / "walk.mp4", tmp_path / "in.mp4"))
     usual = stabilize.Parameters()
     soft = with_value(usual, "motion.mesh.stiffness", usual.motion.mesh.stiffness / 100)

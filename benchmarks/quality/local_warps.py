@@ -9,7 +9,7 @@ import numpy as np
 import stabilize
 
 from ..peers import REAL_CLIPS
-from ..study import TEXT, Results, Study, table
+from ..study import TEXT, Results, Study, finite_median, table
 from .corpus.clips import cut_of, tracks_of, withheld_of
 from .corpus.comparing import METRICS, mean_and_margin
 from .corpus.scores import Scores, Warps, score, score_withheld
@@ -59,11 +59,13 @@ def ratios_table(results: Results) -> str:
 
 def headline(results: Results) -> str:
     """Write the sentence of the README."""
-    losses = _losses(results, DEFAULT, PEER, "withheld_acceleration")
+    metric = "withheld_acceleration"
+    ratio = finite_median(clip[DEFAULT][metric] / clip[PEER][metric] for clip in results.values())
     return (
         "These metrics use corners that our mesh was fitted to, which favours us. "
-        f"[Single points withheld from it](docs/internals/benchmarks/quality.md#local-warps) have "
-        f"{np.exp(np.mean(losses)):.2f} times vid.stab's acceleration, on {len(losses)} clips."
+        "At [withheld points](docs/internals/benchmarks/quality.md#local-warps), "
+        f"we leave a median of {ratio:.2f} times vid.stab's acceleration, "
+        f"on {len(results)} development clips and with each program's own crop."
     )
 
 

@@ -25,7 +25,7 @@ from stabilize.path.whole_frame import ActiveAreaWarning
 from stabilize.pipeline.source import select_video
 from stabilize.storage.motion_file import load_motion, save_motion
 
-from .withholding import CLEARANCE_PX, Withholding
+from .withholding import Withholding
 
 ANALYSIS_SOURCES = ("core", "geometry", "kernels", "motion", "video/decode", "pipeline/analysis.py")
 
@@ -62,7 +62,8 @@ def cached_motion(
 ) -> Motion:
     """Analyse a clip, unless the result for this key and these withheld points is stored beside it."""
     if withholding:
-        key += f"-{hashlib.sha256(withholding.tracks.tobytes()).hexdigest()[:8]}-{CLEARANCE_PX}"
+        code = Path(__file__).with_name("withholding.py").read_bytes()
+        key += f"-{hashlib.sha256(code + withholding.tracks.tobytes()).hexdigest()[:8]}"
     file = clip.with_suffix(f".{key}.npz")
     if not file.exists():
         analyse = withholding.analyse if withholding else partial(stabilize.analyse, clip)

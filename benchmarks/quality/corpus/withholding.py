@@ -40,7 +40,8 @@ class Withholding:
 
     def is_near(self, frame: int, points: np.ndarray, geometry: FrameGeometry) -> np.ndarray:
         """Return which points (m, 2) of a frame, in the units of the motion, are too close to a withheld point."""
-        rows = [self.tracks[place, frame - place] for place in range(3) if 0 <= frame - place < self.tracks.shape[1]]
+        # The frame is the first, the middle or the last one of the tracks that start 0, 1 or 2 frames earlier.
+        rows = [self.tracks[age, frame - age] for age in range(3) if 0 <= frame - age < self.tracks.shape[1]]
         withheld = np.concatenate(rows)
         withheld = np.unique(withheld[np.isfinite(withheld)])
         scale = max(geometry.displayed_size) / LONG_SIDE
@@ -57,12 +58,12 @@ class Withholding:
         source, info = SOURCES[config.motion.flow], select_video(self.video, config)
         if source.further or config.motion.reference or config.motion.subject:
             raise ValueError("points cannot be withheld from fallback flows, key frames or the tracker of a subject")
-        geometry = info.video.geometry
+        geometry, frames = info.video.geometry, count()
 
         def open_flow(device: Device) -> Follow:
-            follow, frames = source.open(device), count()
+            follow = source.open(device)
 
-            def follow_the_others(pairs: Sequence[PicturePair]) -> list[PointMatches]:
+            def follow_with_gaps(pairs: Sequence[PicturePair]) -> list[PointMatches]:
                 found = []
                 for pair, flow in zip(pairs, follow(pairs), strict=True):
                     matches, size = at_points(flow, pair), pair.prev.gray.shape[::-1]
@@ -71,12 +72,14 @@ class Withholding:
                     found.append(replace(matches, weight=matches.weight * ~is_near))
                 return found
 
-            return follow_the_others
+            return follow_with_gaps
 
         with patch.dict(SOURCES, {config.motion.flow: replace(source, open=open_flow)}):
             motion = stabilize.analyse(info, config, parameters=parameters)
         if len(motion.timeline) != self.tracks.shape[1] + 2:
             raise ValueError(f"the analysis of {self.video.name} has other frames than its withheld points")
+        if next(frames) != len(motion.timeline) - 1:
+            raise ValueError("points can be withheld only from an analysis that tracks each pair once, in order")
         return motion
 
     def solve(self, motion: Motion, config: stabilize.Config | None = None, **options: Any) -> Any:
@@ -88,12 +91,12 @@ class Withholding:
             raise ValueError("points cannot be withheld from high quality with lens correction")
         measure = FlowMeter.measure
 
-        def measure_the_others(meter: FlowMeter, frame: int, images: Any) -> NodeFlow:
+        def measure_with_gaps(meter: FlowMeter, frame: int, images: Any) -> NodeFlow:
             flow, geometry = measure(meter, frame, images), meter.camera.geometry
             nodes = node_points(meter.shape, geometry.half_extent)
             in_input = nodes + sample(meter.camera.wobble[frame : frame + 1], nodes, geometry.half_extent)[0]
             is_kept = ~self.is_near(frame, in_input, geometry).reshape(meter.shape)
             return NodeFlow(flow.forward * is_kept, flow.backward * is_kept, flow.weight * is_kept)
 
-        with patch.object(FlowMeter, "measure", measure_the_others):
+        with patch.object(FlowMeter, "measure", measure_with_gaps):
             return stabilize.solve(motion, config, video=select_video(self.video, config), **options)
