@@ -2,7 +2,7 @@ PYTHON ?= python3
 PY := .venv/bin/python
 STAMP := .venv/.installed
 # $(call tools,test lint) are the prerequisites that install the extras dev-test and dev-lint of pyproject.toml.
-tools = $(addprefix .venv/.dev-,$(1))
+tools = $(STAMP) $(addprefix .venv/.dev-,$(1))
 # Runs import a small part of what is installed, so .ci/write_bytecode.py compiles only that.
 PIP := $(PY) -m pip install --quiet --disable-pip-version-check --no-compile --constraint constraints.txt
 # Many containers set this variable. Every process would then compile its imports again.
@@ -11,8 +11,8 @@ unexport PYTHONDONTWRITEBYTECODE
 # setuptools frames a warning that folders here are named like the packages: they are the packages.
 QUIET := PYTHONWARNINGS='ignore:Editable installation'
 
-.PHONY: install install-nets test-weights run test test-slow test-by-hand test-windows test-arm gate benchmarks lint types check samples settings reference site gallery clean
-# Two runs of pip must not write into .venv at once.
+.PHONY: install install-nets test-weights run test test-slow test-release test-exhaustive test-sanitisers test-windows test-arm gate benchmarks lint types check samples settings reference site gallery clean
+# With -j, two runs of pip would write into .venv at once.
 .NOTPARALLEL:
 
 $(STAMP): pyproject.toml constraints.txt setup.py $(wildcard stabilize/_compat/top_level/*.py stabilize/kernels/*.[ch])
@@ -24,7 +24,7 @@ $(STAMP): pyproject.toml constraints.txt setup.py $(wildcard stabilize/_compat/t
 	@touch $@
 
 # The stamp is the list of requirements. Installing the extra itself would compile the kernels again.
-.venv/.dev-%: $(STAMP)
+.venv/.dev-%: pyproject.toml constraints.txt | $(STAMP)
 	@echo "Installing the tools of the extra dev-$*"
 	@$(PY) -m stabilize.dependencies dev-$* > $@.txt
 	@$(PIP) --requirement $@.txt
@@ -48,22 +48,28 @@ run: $(STAMP)  ## stabilise the sample clip with its gyro log and say where the 
 test: $(call tools,test)  ## the default suite
 	$(PY) -m pytest -m "not slow" -n auto --dist loadfile --no-loadscope-reorder
 
-test-slow: $(call tools,test docs publish)  ## the slow suite, without the tests marked by_hand
-	$(PY) -m pytest -m "slow and not by_hand" -n auto --dist worksteal
+test-slow: $(call tools,test docs publish)  ## the slow suite, without the exhaustive cases
+	$(PY) -m pytest -m "slow and not exhaustive" -n auto --dist loadfile
 
-test-by-hand: $(call tools,test)  ## further slow cases: run them after changing the code that they test
-	$(PY) -m pytest -m by_hand -n auto --dist worksteal
+test-release:  ## what a release needs besides .ci/run: the next four targets, more installations and the whole corpus
+	.ci/release
+
+test-exhaustive: $(call tools,test docs publish)  ## the full matrices, and further cases of the slow tests
+	$(PY) -m pytest -m exhaustive -n auto --dist worksteal
+
+test-sanitisers: $(call tools,test)  ## run the kernel tests under the address and undefined-behaviour sanitisers
+	.ci/sanitise
 
 test-windows: $(call tools,test)  ## run the commands and the kernel tests on Windows Python, under Wine
 	.ci/wine setup
 	.ci/wine kernels
-	$(PY) -m pytest tests/windows -m "$(WINDOWS_TESTS)"
+	$(PY) -m pytest tests/windows
 
 test-arm: $(call tools,test)  ## cross-compile the kernels for ARM64 and compare each with its fallback, under QEMU
 	.ci/arm
 
 gate: $(STAMP)  ## the quality gate: runs on generated clips and, with the test data, on real ones, against the committed baseline
-	OPENBLAS_NUM_THREADS=1 $(PY) -m benchmarks.gate
+	OPENBLAS_NUM_THREADS=1 $(PY) -m benchmarks.gate $(GATE_OPTIONS)
 
 benchmarks: $(call tools,test)  ## measure every published figure on an idle machine, or those of ONLY=GROUP, and generate the tables
 	$(PY) -m benchmarks $(ONLY)

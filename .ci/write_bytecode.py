@@ -21,4 +21,5 @@ IMPORTS = (
 processes = [subprocess.Popen([sys.executable, "-c", f"import {modules}"]) for modules in IMPORTS]
 compiled = [compileall.compile_dir(ROOT / package, quiet=1) for package in ("stabilize", "gyro", "metrics")]
 imported = [process.wait() == 0 for process in processes]
-sys.exit(0 if all(compiled + imported) else 1)
+if not all(compiled + imported):
+    print("Some modules could not be compiled in advance, so commands may start more slowly.", file=sys.stderr)

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Hashable, Iterable
+from collections.abc import Hashable, Iterable, Iterator
 from itertools import combinations as subsets
 from typing import Any
 
@@ -11,8 +11,10 @@ import pytest
 
 
 def every_value_once(combinations: Iterable[tuple[Any, ...]]) -> list[Any]:
-    """Return combinations as parameters, those marked slow without which every value of each place is still there.
+    """Return combinations as parameters, divided among the suites.
 
+    The default suite gets every value, the slow suite adds every pair of values, and the rest is exhaustive. With only
+    two parameters, every pair would be the full matrix, so the slow suite adds nothing.
     An entry that is a tuple is one value of several parameters, such as a container and a codec that it can hold.
     """
     rows = list(combinations)
@@ -29,18 +31,19 @@ def every_value_once(combinations: Iterable[tuple[Any, ...]]) -> list[Any]:
             break
         uses.update(enumerate(left.pop(number)))
         chosen.add(number)
-    return [pytest.param(*_flat(row), marks=() if n in chosen else pytest.mark.slow) for n, row in enumerate(rows)]
+    slow = _cover_pairs(rows, chosen) if len(_flat(rows[0])) > 2 else ()
+    marks = dict.fromkeys(slow, pytest.mark.slow) | dict.fromkeys(chosen, ())
+    return [pytest.param(*_flat(row), marks=marks.get(n, pytest.mark.exhaustive)) for n, row in enumerate(rows)]
 
 
-def every_pair_once(combinations: Iterable[tuple[Any, ...]]) -> list[tuple[Any, ...]]:
-    """Return few of the combinations, in which any two values that occur together still do."""
-    rows = list(combinations)
+def _cover_pairs(rows: list[tuple[Any, ...]], chosen: set[int]) -> Iterator[int]:
+    """Yield the numbers of few further rows, with which any two values that occur together still do."""
     pairs = [set(subsets(enumerate(_flat(row)), 2)) for row in rows]
-    chosen, missing = [], set().union(*pairs)
+    missing = set().union(*pairs).difference(*(pairs[number] for number in chosen))
     while missing:
-        chosen.append(max(range(len(rows)), key=lambda number: len(pairs[number] & missing)))
-        missing -= pairs[chosen[-1]]
-    return [rows[number] for number in sorted(chosen)]
+        best = max(range(len(rows)), key=lambda number: len(pairs[number] & missing))
+        missing -= pairs[best]
+        yield best
 
 
 def _flat(row: tuple[Any, ...]) -> list[Any]:

@@ -1,4 +1,4 @@
-"""A pytest plug-in for the marker `slow_after_first`, which keeps one case of a test in the default suite."""
+"""A pytest plug-in that divides the cases of a parametrised test among the default, slow and exhaustive suites."""
 
 import pytest
 
@@ -11,3 +11,19 @@ def pytest_collection_modifyitems(items):
             if item.function in represented:
                 item.add_marker("slow")
             represented.add(item.function)
+        in_ci = item.get_closest_marker("ci_cases")
+        if in_ci and item.get_closest_marker("slow") and item.callspec.id not in in_ci.args:
+            item.add_marker("exhaustive")
+        if item.get_closest_marker("exhaustive"):
+            item.add_marker("slow")
+
+
+@pytest.hookimpl(wrapper=True)
+def pytest_pycollect_makeitem():
+    """Refuse `ci_cases` with an unknown ID. Renaming a case would otherwise take it out of CI unnoticed."""
+    cases = yield
+    if isinstance(cases, list) and cases and (in_ci := cases[0].get_closest_marker("ci_cases")):
+        known = [case.callspec.id for case in cases]
+        if not in_ci.args or set(in_ci.args) - set(known):
+            pytest.fail(f"ci_cases of {cases[0].originalname} must name some of {known}", pytrace=False)
+    return cases

@@ -22,6 +22,7 @@ def test_the_same_seed_makes_the_same_mutants():
 
 
 @pytest.mark.slow
+@pytest.mark.exhaustive  # it checks the fuzzer; every command has its own test on intact files
 def test_sound_files_pass(tmp_path):
     """Without this the mutants could all be refused for a reason that has nothing to do with their damage."""
     with Server() as server:

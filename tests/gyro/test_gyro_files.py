@@ -178,6 +178,7 @@ def test_a_name_that_looks_like_a_url_is_a_file(tmp_path: Path, log: Path) -> No
 
 @pytest.mark.slow
 @pytest.mark.parametrize("kind", ["pipe", "/dev/zero", "folder"])
+@pytest.mark.ci_cases("pipe")
 def test_files_that_are_not_regular_take_no_time_or_memory(tmp_path: Path, log: Path, kind: str) -> None:
     path = Path("/dev/zero") if kind == "/dev/zero" else tmp_path / "x"
     if kind == "pipe":

@@ -283,6 +283,7 @@ def test_samples_of_another_time_are_refused_under_their_own_name(video_without_
 
 @pytest.mark.slow
 @pytest.mark.parametrize("late_s", [0.1, -0.23])
+@pytest.mark.ci_cases("-0.23")
 def test_samples_on_a_wrong_clock_are_moved_to_the_right_time(late_s):
     log, tracks, world = simulate.log(SCENE), simulate.tracks(SCENE), simulate.World(SCENE)
     raw = RawOis(log.time_s + late_s, 40 * world.lens_shift(log.time_s - SCENE.offset_s))
@@ -313,6 +314,7 @@ def test_the_estimated_shift_of_a_real_lens_is_saved_in_a_form_that_ois_reads(dv
 
 @pytest.mark.slow
 @pytest.mark.skipif(not TEST_DATA.is_dir(), reason=NO_TEST_DATA)
+@pytest.mark.exhaustive  # the test above estimates unlogged OIS in rendered frames
 def test_a_real_walk_is_calibrated_behind_a_simulated_lens(tmp_path):
     clip = ois_clips.phone_clip("walk301", ois_clips.SimulatedLens(0.85, 0.12, 1.3), tmp_path / "v.mp4")
     sync = match_of(read_log(clip.log), measure_tracks(probe(clip.video))).sync

@@ -241,5 +241,5 @@ def test_a_damaged_result_is_named(tmp_path: Path) -> None:
     data = bytearray(clip.read_bytes())
     data[start : start + size] = bytes(size)
     (tmp_path / "ours" / "x.mp4").write_bytes(data)
-    done = process("score", tmp_path, "-o", tmp_path / "scores", "-j", 1, "--quiet")
-    assert done.returncode == 0 and "ours/x" in done.stderr and "damaged" in done.stderr
+    code, printed = run("score", tmp_path, "-o", tmp_path / "scores", "-j", 1, "--quiet")
+    assert code == 0 and "ours/x" in printed and "damaged" in printed

@@ -70,6 +70,7 @@ def covered(H_in_out: scenes.Map) -> float:
     "row",
     [pytest.param(row, marks=[] if row.name in USUAL else pytest.mark.slow, id=row.name) for row in ROWS],
 )
+@pytest.mark.ci_cases("shift 10 %", "stretch 1.1", "shrink 0.9")
 def test_robust_is_right_on_known_warps(row: Row, walk_before: Path, clips: Path) -> None:
     out = clips / f"{row.name.split()[0]}.mkv"
     scenes.write(out, (warped(camera, row.H_in_out) for camera in walk_cameras()))

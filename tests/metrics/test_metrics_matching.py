@@ -103,6 +103,7 @@ def test_the_matching_part_of_a_trimmed_output_is_compared(before, tmp_path):
 @pytest.mark.slow
 @pytest.mark.parametrize("mode", ["robust", "difrint"])
 @pytest.mark.parametrize("is_truncated", [True, False], ids=["header too long", "short"])
+@pytest.mark.ci_cases("header too long-difrint", "short-robust")
 def test_an_output_is_measured_only_as_far_as_its_input_goes(is_truncated, mode, before, tmp_path):
     ref = tmp_path / "in.mkv"
     ref.write_bytes(before.read_bytes()[: before.stat().st_size * 2 // 3])

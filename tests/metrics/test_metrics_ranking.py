@@ -45,7 +45,7 @@ def test_robust_ranks_graded_shake(graded: list[Path]) -> None:
 
 
 @pytest.mark.slow
-@pytest.mark.by_hand
+@pytest.mark.exhaustive
 @pytest.mark.parametrize("mode", ["difrint", "difrint-v0", "dvs", "nndvs"])
 def test_the_published_programs_do_not_rank_graded_shake(mode: str, graded: list[Path]) -> None:
     values = stabilities(graded[1:], mode)  # without the still clip, which scores 0/0

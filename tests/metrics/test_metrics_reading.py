@@ -109,6 +109,7 @@ def test_frames_of_another_size_are_resized_to_the_first(mode: str, tmp_path: Pa
 
 @pytest.mark.slow
 @pytest.mark.parametrize("name", ["v2_471_hflip.mp4", "ts1000000000.mp4"])
+@pytest.mark.ci_cases("ts1000000000.mp4")
 def test_a_damaged_clock_takes_no_memory(name: str, data: Path, tmp_path: Path) -> None:
     """20 to 27 KB that claim centuries, or 10^9 ticks a second: judged, with a page, in less than a gigabyte."""
     if not Path("/proc/self/status").exists():

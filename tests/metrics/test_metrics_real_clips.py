@@ -28,10 +28,8 @@ def encode(source: Path, target: Path, *options: str) -> None:
 
 @pytest.mark.slow
 @pytest.mark.skipif(FFMPEG is None, reason="needs ffmpeg")
-@pytest.mark.parametrize(
-    "clip",
-    ["hippo.mp4", *(pytest.param(f, marks=pytest.mark.by_hand) for f in ("sculpture.m4v", "walkin.m4v", "dusk.mp4"))],
-)
+@pytest.mark.parametrize("clip", ["hippo.mp4", "sculpture.m4v", "walkin.m4v", "dusk.mp4"])
+@pytest.mark.exhaustive  # robust/test_robust_stability.py checks this on a generated clip
 def test_scores_do_not_depend_on_encoding_or_resolution(clip: str, data: Path, clips: Path) -> None:
     original = head(data / "clips" / clip, clips)
     changed = clips / f"{original.stem}_changed.mkv"

@@ -62,6 +62,7 @@ def everything(judgement):
 
 @pytest.mark.slow
 @pytest.mark.parametrize("mode", ["robust", "difrint", "nndvs"])
+@pytest.mark.ci_cases("robust")
 def test_shared_work_and_threads_change_no_result_and_decode_each_video_once(mode, videos, decoded):
     names = ["part", "steady", "half"]
     with closing(Session(videos["input"], mode, outputs=4, threads=5)) as session:
@@ -76,6 +77,7 @@ def test_shared_work_and_threads_change_no_result_and_decode_each_video_once(mod
 
 @pytest.mark.slow
 @pytest.mark.parametrize("long_side, decodes", [(640, 1), (100, 2)], ids=["one size", "two sizes"])
+@pytest.mark.ci_cases("two sizes")
 def test_modes_share_their_frames_and_change_no_result(long_side, decodes, videos, decoded, monkeypatch):
     monkeypatch.setattr(footage.Footage, "analysis_long_side_px", long_side)
     modes = ("dvs", "robust", "difrint", "nndvs")
@@ -97,6 +99,7 @@ def test_features_are_computed_once_across_methods_and_modes(videos, monkeypatch
 
 @pytest.mark.slow
 @pytest.mark.parametrize("fault", ["full", "no folder"])
+@pytest.mark.ci_cases("full")
 def test_frames_that_cannot_be_spooled_are_decoded_again(fault, videos, decoded, monkeypatch, tmp_path):
     expected = everything(judge(videos["part"], videos["input"]))
     assert decoded == {"part": 1, "input": 1}

@@ -69,6 +69,7 @@ def test_a_fast_spin_has_no_smoothed_orientation():
 
 @pytest.mark.slow
 @pytest.mark.parametrize(("rate", "gain"), [((91, 0, 0), 1), ((0, 91, 0), 1), ((0, 91, 0), 0)])
+@pytest.mark.ci_cases("rate1-1")
 def test_each_frame_is_exact_through_a_full_turn_with_a_hand_in_view(rate, gain):
     t_s = np.arange(4 * FPS + 1) / FPS
     shake = gain * shake_degrees(t_s)
@@ -97,6 +98,7 @@ def walk_beside_a_wall(shake):
 
 @pytest.mark.slow
 @pytest.mark.parametrize("mount_rows", [slice(0), slice(220, None), slice(100)])
+@pytest.mark.ci_cases("mount_rows1")
 def test_parallax_is_no_rotation_with_a_mount_below_or_above(mount_rows):
     shake = shake_degrees(np.arange(31) / 30) / 5
     frames = walk_beside_a_wall(shake)

@@ -148,6 +148,7 @@ def test_tuned_settings_apply_to_their_clip_alone(batch):
 @pytest.mark.slow
 @pytest.mark.usefixtures("batch")
 @pytest.mark.parametrize("folder", TUNED, indirect=True)
+@pytest.mark.ci_cases("5eb91fd")
 def test_a_batch_continues_with_its_tuned_settings_without_overwrite():
     assert run(["batch", "a.mp4", "-o", "out", "-q"]) == 0
     with open_ledger(Path("out")) as ledger:
@@ -159,6 +160,7 @@ def test_a_batch_continues_with_its_tuned_settings_without_overwrite():
 @pytest.mark.slow
 @pytest.mark.usefixtures("batch")
 @pytest.mark.parametrize("folder", [SAVED / release for release in (*RELEASES, "7e37de3")], ids=lambda path: path.name)
+@pytest.mark.ci_cases("5eb91fd", "0eb8903", "7e37de3", "329e90d")
 def test_scoring_continues_and_its_tables_keep_their_columns_and_keys():
     modes = sorted(file.stem for file in Path("scores").glob("*.json"))
 

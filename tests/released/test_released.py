@@ -34,6 +34,15 @@ SMALL_WALK = {"ee707d0": (240, (160, 90)), "ba5d727": (TWO_SECONDS, SMALL)}  # f
 @pytest.mark.slow
 @pytest.mark.timeout(900)
 @pytest.mark.parametrize("program", saved("*/program.py.txt"))
+@pytest.mark.ci_cases(
+    "0b6750e/program.py.txt",
+    "0eb8903/program.py.txt",
+    "5eb91fd/program.py.txt",
+    "7e37de3/program.py.txt",
+    "ba5d727/program.py.txt",
+    "ee707d0/program.py.txt",
+    "329e90d/program.py.txt",
+)
 def test_a_program_runs_to_its_end(program: Path, tmp_path: Path) -> None:
     for file in (ROOT / "samples" / "clips").iterdir():
         shutil.copy(file, tmp_path)
@@ -57,6 +66,12 @@ def test_a_motion_opens_and_steadies_its_video(file: Path) -> None:
 
 @pytest.mark.slow
 @pytest.mark.parametrize("file", saved("*/*_motion.npz"))
+@pytest.mark.ci_cases(
+    "0b6750e/walk_motion.npz",
+    "ba5d727/walk_motion.npz",
+    "e3f5380/walk_motion.npz",
+    "ee707d0/walk_motion.npz",
+)
 def test_a_log_can_be_compared_with_a_motion(file: Path) -> None:
     """Also with one of the first version, which has no matches."""
     clip = ROOT / "samples" / "clips" / "walk.mp4"

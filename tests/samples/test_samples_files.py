@@ -97,6 +97,7 @@ def test_written_files_carry_the_clip_and_its_truth(small: ClipSpec, tmp_path: P
 
 @pytest.mark.slow
 @pytest.mark.parametrize("path", sorted(COMMITTED.glob("*.mp4")), ids=lambda p: p.stem)
+@pytest.mark.ci_cases("walk")
 def test_committed_clips_are_what_the_generator_makes(path: Path) -> None:
     spec = CLIPS[path.stem]
     with av.open(str(path)) as container:

@@ -61,7 +61,6 @@ def test_run_with_a_gyro_log_replaces_an_earlier_output(folder: Path) -> None:
     assert names(folder) == {VIDEO, LOG, f"{NAME}_stabilized.mp4", "linux.mp4"}
 
 
-@pytest.mark.by_hand
 def test_the_input_is_not_replaced_under_another_letter_case(folder: Path, clip: Path) -> None:
     assert b"is the input itself" in run(*STABILIZE, "run", VIDEO, "-o", VIDEO.upper(), "--overwrite", code=2).stderr
     assert Path(VIDEO).read_bytes() == clip.read_bytes() and names(folder) == {VIDEO, LOG}
@@ -77,7 +76,6 @@ def test_batch_expands_a_wildcard_and_resumes(folder: Path, reference: Path) -> 
     assert not [name for name in names(folder / "out") if name.startswith(".")]
 
 
-@pytest.mark.by_hand
 def test_batch_reads_an_ansi_list_with_an_output_on_another_drive(folder: Path, tmp_path: Path) -> None:
     Path("clips").mkdir()
     write_small("walk", folder / "clips" / "café.mp4", 6, SMALL)
@@ -109,7 +107,6 @@ def test_live_writes_a_file(folder: Path) -> None:
     assert names(folder) == {VIDEO, LOG, "live.mp4", "linux.mp4"}
 
 
-@pytest.mark.by_hand
 def test_video_passes_through_pipes(folder: Path, reference: Path) -> None:
     piped = run(*STABILIZE, "run", "-", "-o", "-", data=Path(VIDEO).read_bytes()).stdout
     assert psnr_db(luma(io.BytesIO(piped)), luma(reference)) > SAME_DB
@@ -117,7 +114,6 @@ def test_video_passes_through_pipes(folder: Path, reference: Path) -> None:
     assert len(luma(io.BytesIO(again))) == FRAMES
 
 
-@pytest.mark.by_hand
 def test_temporary_videos_are_removed(folder: Path) -> None:
     """An image sequence and joined chapters become temporary videos, which Windows deletes only once closed."""
     write_small("walk", folder / "a1.mp4", 6, SMALL)

@@ -60,7 +60,6 @@ def test_quoted_words_arrive_unchanged_through_cmd() -> None:
     assert json.loads(run(*PYTHON, "-c", program).stdout) == words
 
 
-@pytest.mark.by_hand
 def test_ctrl_c_stops_a_batch_and_leaves_no_partial_file(folder: Path) -> None:
     with started("batch", VIDEO, "-o", "out", "--encoder-preset", "placebo") as batch:
         while not list(folder.glob("out/.*.part")):

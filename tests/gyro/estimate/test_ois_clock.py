@@ -25,6 +25,7 @@ TRUE = samples.truth(SPEC)
 
 
 @pytest.mark.parametrize("frames_before", [0, 9])
+@pytest.mark.ci_cases("9")
 def test_a_lagging_gyroscope_does_not_displace_the_logged_shift(frames_before):
     taken_s = np.arange(-0.5, 2.5, 0.005)
     rows = np.sort(np.r_[np.arange(len(taken_s)), np.arange(0, len(taken_s), 4)])  # every fourth is reported twice

@@ -148,6 +148,7 @@ def test_a_stabilised_video_is_refused_without_the_cameras_flag() -> None:
     assert "contradictory" in found.refusal and found.evidence.correlation < 0.4
 
 
+@pytest.mark.exhaustive  # CI synchronises other GoPro recordings
 def test_karma_is_accepted() -> None:
     found = matched("gyro/karma.mp4", end_s=13)[0].sync
     assert found.accepted

@@ -21,16 +21,16 @@ NAMES = {
     ("difrint", "distortion"): ("distortion",),
     ("difrint", "stability_avg_trans_rot"): ("stability", "stability_translation", "stability_rotation"),
 }
-BY_HAND = pytest.mark.by_hand
+EXHAUSTIVE = pytest.mark.exhaustive
 CASES = [
     pytest.param("difrint", "corridor", "before_after"),
-    pytest.param("difrint", "corridor", "before_before", marks=BY_HAND),
-    pytest.param("difrint", "hippo", "before_after", marks=BY_HAND),
-    pytest.param("difrint", "hippo", "before_before", marks=BY_HAND),
+    pytest.param("difrint", "corridor", "before_before", marks=EXHAUSTIVE),
+    pytest.param("difrint", "hippo", "before_after", marks=EXHAUSTIVE),
+    pytest.param("difrint", "hippo", "before_before", marks=EXHAUSTIVE),
     pytest.param("dvs", "corridor", "before_after"),
-    pytest.param("dvs", "corridor", "before_before", marks=BY_HAND),
-    pytest.param("dvs", "hippo", "before_after", marks=BY_HAND),
-    pytest.param("dvs", "hippo", "before_before", marks=BY_HAND),
+    pytest.param("dvs", "corridor", "before_before", marks=EXHAUSTIVE),
+    pytest.param("dvs", "hippo", "before_after", marks=EXHAUSTIVE),
+    pytest.param("dvs", "hippo", "before_before", marks=EXHAUSTIVE),
 ]
 
 

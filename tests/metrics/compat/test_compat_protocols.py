@@ -28,6 +28,7 @@ def test_neither_a_rotation_nor_another_resolution_is_a_zoom(zoom):
 @pytest.mark.parametrize(
     "mode, frames, wrong", [("dvs", 2, "zoomed"), ("nndvs", 32, "zoomed"), ("difrint", 2, "black")]
 )
+@pytest.mark.ci_cases("dvs-2-zoomed", "difrint-2-black")
 def test_the_wrong_kind_of_output_wins_nothing(mode, frames, wrong, tmp_path):
     ref = scenes.write(tmp_path / "in.mkv", [scenes.view(np.eye(3))] * frames)
     filled = scenes.view(scenes.similarity(dx=32))

@@ -50,7 +50,7 @@ def test_the_same_image_moved_out_of_the_frame_shows_a_border(share: float) -> N
 
 
 @pytest.mark.slow
-@pytest.mark.by_hand  # the tests above check the same on a field of this clip
+@pytest.mark.exhaustive  # the tests above check the same on a field of this clip
 def test_no_border_of_a_real_clip_that_shows_none(data: Path, tmp_path: Path) -> None:
     """The crop is a hard limit of our own paths; the mesh bends the picture most where nothing can be followed.
 

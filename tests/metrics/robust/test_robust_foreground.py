@@ -74,6 +74,7 @@ def moved(H: Float, x: float, y: float) -> Float:
 
 @pytest.mark.slow
 @pytest.mark.parametrize("share", [0.20, 0.70])
+@pytest.mark.ci_cases("0.7")
 def test_both_shakes_are_the_known_ones(share: float) -> None:
     spec = CLIPS[f"person-{100 * share:.0f}"]
     spec = replace(spec, width=320, height=180, lens=replace(spec.lens, f_px=260), duration_s=5)

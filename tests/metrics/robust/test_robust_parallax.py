@@ -38,6 +38,7 @@ def test_a_smooth_dolly_through_parallax_is_stable():
 
 
 @pytest.mark.parametrize("yaw_deg", [0.1, 0.4])
+@pytest.mark.ci_cases("0.1")
 def test_the_vibration_of_a_dolly_is_that_of_its_rotation(yaw_deg):
     spec = replace(DOLLY, motion=replace(DOLLY.motion, sinus_deg=(0.0, yaw_deg, 0.0), sinus_hz=4.0))
     yaw_rad = np.arcsin(truth(spec).R_world_cam[:, 0, 2])
@@ -61,6 +62,7 @@ def true_steps(spec):
 
 
 @pytest.mark.parametrize("world", ["market", "arcade"])
+@pytest.mark.ci_cases("arcade")
 def test_a_walk_has_the_shake_and_the_vibration_of_its_static_points(world):
     gait = {"bob_m": 0.015, "sway_m": 0.015, "nod_deg": 0.4, "tremor_deg": 0.3}
     spec = replace(DOLLY, world=world, motion=replace(DOLLY.motion, **gait))

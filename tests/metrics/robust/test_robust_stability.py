@@ -136,6 +136,7 @@ def test_a_cut_from_a_pan_to_a_still_is_not_shake(clips: Path) -> None:
 
 @pytest.mark.slow
 @pytest.mark.parametrize("fps", [24, 60])
+@pytest.mark.ci_cases("24")
 def test_vibration_of_10_hz_has_its_amplitude_at_every_frame_rate(clips: Path, fps: int) -> None:
     amplitude_px = 1.0
     frames = (small_view(similarity(amplitude_px * np.sin(2 * np.pi * 10 * i / fps))) for i in range(5 * fps))

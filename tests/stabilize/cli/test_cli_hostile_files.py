@@ -37,7 +37,7 @@ def _cases() -> list[ParameterSet]:
     for name in files:
         commands = next(commands for pattern, commands in COMMANDS.items() if Path(name).match(pattern))
         for command in commands:
-            marks = [pytest.mark.by_hand] if command.startswith(COVERED_BY_RUN) else []
+            marks = [pytest.mark.exhaustive] if command.startswith(COVERED_BY_RUN) else []
             cases.append(pytest.param(name, command, marks=marks, id=f"{name}: {command.split(' {')[0]}"))
     return cases or [pytest.param("", "", marks=pytest.mark.skip(reason=NO_TEST_DATA))]
 

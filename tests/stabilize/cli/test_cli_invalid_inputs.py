@@ -123,7 +123,7 @@ MAY_WORK = {("gyro info", "log"), ("gyro export", "log"), ("run gyro", "log"), (
 
 def _case(command, kind):
     in_ci = kind in ({"endless device", "text", "missing"} if command in SAME_READER else ALWAYS_TESTED)
-    return pytest.param(command, kind, marks=() if in_ci else pytest.mark.by_hand)
+    return pytest.param(command, kind, marks=() if in_ci else pytest.mark.exhaustive)
 
 
 @pytest.fixture(scope="module")

@@ -73,6 +73,7 @@ def test_a_folder_without_logs_is_said(card: Path, cli: Callable[..., CommandRes
 
 @pytest.mark.slow
 @pytest.mark.skipif(not TEST_DATA.exists(), reason=NO_TEST_DATA)
+@pytest.mark.exhaustive  # CI checks the same with generated logs
 def test_a_real_recording_among_logs_of_others(tmp_path: Path) -> None:
     """EuRoC's flight is found in its own log, and a hand-held clip without one in none."""
     logs = tmp_path / "logs"

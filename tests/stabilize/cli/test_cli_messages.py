@@ -97,7 +97,7 @@ def write_tagged(path):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("suffix", [".mkv", pytest.param(".mp4", marks=pytest.mark.by_hand)])
+@pytest.mark.parametrize("suffix", [".mkv", pytest.param(".mp4", marks=pytest.mark.exhaustive)])
 def test_no_escape_sequence_of_a_file_reaches_the_terminal(suffix, tmp_path, forked):
     """Nor by a library that writes to the descriptors directly: therefore in another process."""
     clip = write_tagged(tmp_path / f"e{EVIL}vil{suffix}")

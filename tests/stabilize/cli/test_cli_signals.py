@@ -59,7 +59,7 @@ def stop_after(delay_s: float, number: signal.Signals, folder: Path, words: list
     [
         pytest.param(["run", str(SAMPLE), "-q"], id="run"),
         pytest.param(
-            ["gyro", "sync", str(SAMPLE), str(LOG)], id="gyro sync", marks=[pytest.mark.slow, pytest.mark.by_hand]
+            ["gyro", "sync", str(SAMPLE), str(LOG)], id="gyro sync", marks=[pytest.mark.slow, pytest.mark.exhaustive]
         ),
     ],
 )

@@ -43,6 +43,13 @@ def _sets(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
         "restore pairs --net nafssr",
     ],
 )
+@pytest.mark.ci_cases(
+    "fill reds --pixel-shuffle --channels 8 --patch-size 32",
+    "fill reds --net difrint-small --yuv --patch-size 32",
+    "interpolation reds --loss laplacian=1",
+    "restore reds --yuv --no-pixel-shuffle",
+    "restore pairs --net nafssr",
+)
 def test_what_is_trained_runs_and_teaches(words: str, cli: Any, clip: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("stabilize.training.frame_tasks.HELD_OUT_BATCHES", 1)
     monkeypatch.setattr("stabilize.cli.forecast.LONG_S", 0)
@@ -76,6 +83,7 @@ def test_resuming_accepts_a_default_value_and_a_new_teacher(cli: Any, monkeypatc
 
 @pytest.mark.slow
 @pytest.mark.parametrize("name", ["difrint", "fusta", "edvr", "flavr"])
+@pytest.mark.ci_cases("difrint", "edvr")
 def test_a_network_of_the_published_shape_is_foretold(name: str, cli: Any) -> None:
     from benchmarks.networks.architectures import PUBLISHED
     from stabilize.nets.flow.raft import LARGE, Raft

@@ -67,6 +67,7 @@ def test_more_look_ahead_is_steadier_and_the_crop_is_never_left(motion: Motion) 
 
 @pytest.mark.slow
 @pytest.mark.parametrize("look_ahead", [0, 12])
+@pytest.mark.ci_cases("12")
 def test_later_frames_change_nothing(motion: Motion, look_ahead: int) -> None:
     known = 50
     shorter = Motion(

@@ -71,6 +71,7 @@ def tremor(frames, size=0.004):
 @pytest.mark.slow
 @pytest.mark.parametrize("look_ahead", [0, pytest.param(10, marks=slow), pytest.param(30, marks=slow)])
 @pytest.mark.parametrize("hz", [*(pytest.param(hz, marks=slow) for hz in (0.03, 0.06, 0.12, 0.25, 1, 4)), 0.5])
+@pytest.mark.ci_cases("0.06-0", "0.25-10", "4-30")
 def test_no_frequency_is_amplified_while_the_crop_is_free(hz, look_ahead):
     fps, period = 10 if hz < 0.2 else FPS, 1 / hz
     position = sway(round((6 + 2 * period) * fps), hz, (0.01, 0.01, 0.004), fps)
@@ -114,6 +115,7 @@ def test_the_zoom_follows_the_need_slowly():
 
 @pytest.mark.slow
 @pytest.mark.parametrize("look_ahead", [0, pytest.param(30, marks=slow)])
+@pytest.mark.ci_cases("30")
 def test_after_a_pan_the_hold_is_steady_and_a_tripod_stands_still(look_ahead):
     pan = 1.25 * (1 - np.cos(np.pi * ((np.arange(210) - 30) / 60).clip(0, 1))) / 2
     position, hold = along_x(pan) + tremor(210, 0.001) + sway(210, 1.1, (0.01, 0.01, 0)), slice(105, 180)
@@ -253,6 +255,7 @@ def test_the_released_function_continues_a_path_smoothly():
 
 @pytest.mark.slow
 @pytest.mark.parametrize("look_ahead", [pytest.param(0, marks=slow), 10, pytest.param(30, marks=slow)])
+@pytest.mark.ci_cases("10")
 def test_frames_beyond_the_look_ahead_cannot_change_an_output_frame(look_ahead, tmp_path):
     """Both videos have the same first frames. One of them goes on with another scene."""
     same, size = look_ahead + 15, (160, 96)

@@ -2,13 +2,13 @@
 
 import shutil
 import subprocess
-import sys
 
 import cv2
 import numpy as np
 import pytest
 
 import stabilize
+from stabilize.cli.boundary import run
 from stabilize.errors import MotionError, UsageError
 from tests.short_clips import copy_start, write_small
 
@@ -94,18 +94,16 @@ def test_frames_are_paired_by_index_if_the_timestamps_differ_later_on(clips, tmp
         stabilize.render(turned, path, tmp_path / "refused.mp4", check_source=False)
 
 
-def test_the_command_names_the_flag_for_another_video(clips, tmp_path):
+def test_the_command_names_the_flag_for_another_video(clips, tmp_path, capsys):
     def command(*words):
-        return subprocess.run(
-            [sys.executable, "-m", "stabilize", *map(str, words)], capture_output=True, text=True, check=False
-        )
+        return run(list(map(str, words)))
 
     original, motion, path = tmp_path / "large.mkv", tmp_path / "motion.npz", tmp_path / "path.npz"
     ffmpeg("-i", clips[1], "-vf", "scale=384:216", "-qp", 0, original)
-    assert command("analyse", clips[0], "-o", motion).returncode == command("solve", motion, "-o", path).returncode == 0
+    assert command("analyse", clips[0], "-o", motion) == command("solve", motion, "-o", path) == 0
     words = "render", original, "--path", path, "-o", tmp_path / "out.mkv"
-    assert "--no-check-source" in command(*words).stderr
-    assert command(*words, "--no-check-source").returncode == 0
+    assert command(*words) != 0 and "--no-check-source" in capsys.readouterr().err
+    assert command(*words, "--no-check-source") == 0
     assert np.linalg.norm(centroid(tmp_path / "out.mkv", (384, 216)) - centroid(original, (384, 216))) > 2
 
 

@@ -26,7 +26,7 @@ from stabilize.path.rotation import solver as rotation_solver
 from stabilize.path.rotation.solver import solve_rotation
 from stabilize.path.solvers import SOLVERS
 from stabilize.settings import AxisStrength, FuseConfig, PathConfig
-from tests.products import every_pair_once, every_value_once
+from tests.products import every_value_once
 
 WIDTH, HEIGHT, F_PX = 640, 360, 520.0
 GEOMETRY = FrameGeometry(WIDTH, HEIGHT)
@@ -125,6 +125,7 @@ def _stays_inside(path: SolvedPath) -> bool:
 
 @pytest.mark.slow
 @pytest.mark.parametrize("name", ["pincushion, upwards", "columns", "barrel"])
+@pytest.mark.ci_cases("pincushion, upwards", "columns")
 def test_the_world_stands_still_where_horizon_and_crop_suffice(name: str) -> None:
     camera = CAMERAS[name]
     path = solve_rotation(_shots(), camera.rotation(), STILL)
@@ -158,7 +159,7 @@ def test_with_the_lens_corrected_the_output_is_that_of_a_pinhole_camera() -> Non
 @pytest.mark.slow
 @pytest.mark.parametrize(
     "amplitude_deg, k1, zoom",
-    every_value_once(every_pair_once(product([1.0, 8.0, 40.0], [0.0, -0.15, 0.1], ["dynamic", "static"]))),
+    every_value_once(product([1.0, 8.0, 40.0], [0.0, -0.15, 0.1], ["dynamic", "static"])),
 )
 def test_no_pixel_comes_from_outside_the_frame(amplitude_deg: float, k1: float, zoom: str) -> None:
     camera = Camera(_sway(amplitude_deg, amplitude_deg, amplitude_deg, hz=0.8), k1, 0.01)

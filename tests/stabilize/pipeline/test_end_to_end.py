@@ -77,6 +77,7 @@ def test_frame_times_are_kept(handheld: Path, steady_clip: Path) -> None:
 
 
 @pytest.mark.slow
+@pytest.mark.ci_cases("auto")
 def test_analyse_solve_render_equal_stabilize_video(
     handheld: Path, config: Config, steady_clip: Path, handheld_motion: Motion, tmp_path: Path
 ) -> None:

@@ -144,6 +144,7 @@ def passers_by(time_s: float) -> list[tuple[float, float]]:
     ],
     ids=["nothing", "logo", "runner", "street"],
 )
+@pytest.mark.ci_cases("nothing", "logo", "runner")
 def test_the_window_does_not_hunt(seconds, places, in_frame, tmp_path):
     clip = film(tmp_path / "clip.mp4", seconds, places, in_frame=in_frame)
     solution = solve_motion(analyse(clip), VERTICAL, video=clip)
@@ -196,6 +197,7 @@ def segmentation(monkeypatch):
 
 @pytest.mark.slow
 @pytest.mark.parametrize("segmented", [False, True])
+@pytest.mark.ci_cases("True")
 def test_the_window_holds_a_distant_person_in_a_real_clip(dog, segmented, request):
     if segmented:
         request.getfixturevalue("segmentation")

@@ -62,6 +62,7 @@ def test_a_rotated_sphere_of_any_size_matches_v360(sphere, tmp_path, settings, s
 @pytest.mark.parametrize(
     ("settings", "size"), [({}, (160, 90)), ({"scale": 2}, (320, 180)), ({"size": "120x200"}, (120, 200))]
 )
+@pytest.mark.ci_cases("settings0-size0", "settings2-size2")
 def test_a_view_of_the_rotated_sphere_matches_v360_and_is_flat(sphere, tmp_path, settings, size):
     target, (width, height) = tmp_path / "out.mp4", size
     assert not render_turned(sphere, target, (10, 20, 30), RenderConfig(view=VIEW, **settings))

@@ -48,6 +48,7 @@ def _unread(pipe: IO[bytes]) -> int:
 
 
 @pytest.mark.parametrize("number", [signal.SIGINT, signal.SIGTERM])
+@pytest.mark.ci_cases("15")
 def test_a_stop_signal_completes_the_file_with_all_that_came(number: signal.Signals, tmp_path: Path) -> None:
     """The source still holds the pipe open, and the last frames wait for others that will not come."""
     target = tmp_path / "out.mkv"

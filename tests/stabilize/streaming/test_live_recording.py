@@ -36,6 +36,7 @@ def _frames(file):
 
 @pytest.mark.slow
 @pytest.mark.parametrize("suffix", [".mkv", ".mp4"])
+@pytest.mark.ci_cases(".mp4")
 def test_a_full_disk_keeps_the_recording(suffix, tmp_path):
     target, limit = tmp_path / f"rec{suffix}", 100_000
     command = [*LIVE, "-o", target, "--crf", "5"]
@@ -63,6 +64,7 @@ def test_a_recording_whose_index_does_not_fit_stays_playable(suffix, tmp_path, m
 @pytest.mark.slow
 @pytest.mark.timeout(60)
 @pytest.mark.parametrize("suffix", [".mkv", ".mp4"])
+@pytest.mark.ci_cases(".mp4")
 def test_a_killed_recording_is_playable_and_never_cleaned_up(suffix, tmp_path):
     target = tmp_path / f"rec{suffix}"
     with subprocess.Popen([*LIVE, "-o", target], cwd=ROOT, stdin=subprocess.PIPE) as process:
@@ -94,6 +96,7 @@ def _starts_s(file):
 
 @pytest.mark.slow
 @pytest.mark.parametrize("codec, kind, suffix", [("aac", "mkv", ".mkv"), ("aac", "mkv", ".mp4"), ("ac3", "ts", ".mp4")])
+@pytest.mark.ci_cases("aac-mkv-.mkv", "ac3-ts-.mp4")
 def test_a_recording_is_playable_and_in_sync_with_audio_that_begins_late(codec, kind, suffix, tmp_path, monkeypatch):
     whole = clipmaker.write(tmp_path / "whole.mkv", frames=125, audio=[{}], audio_codec=codec)
     stream = tmp_path / f"late.{kind}"

@@ -42,7 +42,7 @@ DAMAGED = [
 # Packets without a frame, an edit list, variable rates. The other clips take longer.
 UNUSUAL = ("flamingos.avi", "selfie.mp4", "static_box.mp4", "brickpath.mp4", "walkin.m4v", "dog.mp4", "rover.mp4")
 CLIPS = [
-    pytest.param(path, marks=() if path.name in UNUSUAL else pytest.mark.by_hand)
+    pytest.param(path, marks=() if path.name in UNUSUAL else pytest.mark.exhaustive)
     for path in sorted((TEST_DATA / "clips").glob("*"))
 ]
 

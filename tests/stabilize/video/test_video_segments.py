@@ -22,7 +22,7 @@ from stabilize.video.encode.segments import SegmentWriter, join_segments
 from stabilize.video.encode.writer import VideoWriter
 from stabilize.video.probe import MediaInfo, probe
 from stabilize.video.span import Span
-from tests.products import every_pair_once, every_value_once
+from tests.products import every_value_once
 from tests.stabilize.video.clipmaker import demuxed, number_of, write
 
 FRAMES = 40
@@ -100,7 +100,7 @@ def test_lossless_segments_equal_one_pass(tmp_path: Path, suffix: str) -> None:
 @pytest.mark.slow
 @pytest.mark.parametrize(
     "suffix, codec, uneven",
-    every_value_once(every_pair_once(product((".mp4", ".mov", ".mkv", ".ts"), ("h264", "hevc"), (True, False)))),
+    every_value_once(product((".mp4", ".mov", ".mkv", ".ts"), ("h264", "hevc"), (True, False))),
 )
 def test_times_are_kept_with_reordered_frames(tmp_path: Path, suffix: str, codec: Codec, uneven: bool) -> None:
     changes = {"pts": [512 * i + 100 * (i % 3) + 4000 * (i > 12) for i in range(FRAMES)]} if uneven else {}

@@ -26,7 +26,7 @@ from stabilize.video.metadata.colour import Colour
 from stabilize.video.metadata.matroska import display_size
 from stabilize.video.pixel_formats import LAYOUTS
 from stabilize.video.probe import MediaInfo, probe
-from tests.products import every_pair_once, every_value_once
+from tests.products import every_value_once
 from tests.stabilize.note_kinds import kinds
 from tests.stabilize.video import clipmaker
 from tests.stabilize.video.clipmaker import write
@@ -138,9 +138,7 @@ def ffprobe_entries(path: Path, *entries: str) -> dict[str, Any]:
 @pytest.mark.parametrize(
     "suffix, codec, aspect",
     every_value_once(
-        every_pair_once(
-            product([p for p in PAIRS if p[0] in (".mkv", ".webm")], ["4:3", "40:33", "8:9", "1:200", "300:1"])
-        )
+        product([p for p in PAIRS if p[0] in (".mkv", ".webm")], ["4:3", "40:33", "8:9", "1:200", "300:1"])
     ),
 )
 def test_ffprobe_reads_the_pixel_aspect_without_errors(
@@ -187,7 +185,7 @@ def test_display_size_has_the_display_aspect_ratio(size: tuple[int, int], aspect
 @pytest.mark.slow_after_first
 @pytest.mark.parametrize(
     "suffix, codec, name",
-    every_value_once(every_pair_once(product(PAIRS, [name for name, layout in LAYOUTS.items() if layout.has_alpha]))),
+    every_value_once(product(PAIRS, [name for name, layout in LAYOUTS.items() if layout.has_alpha])),
 )
 def test_transparency_is_kept_or_reported(
     tmp_path: Path, plain: MediaInfo, suffix: str, codec: Codec, name: str
