@@ -3,13 +3,11 @@ PY := .venv/bin/python
 STAMP := .venv/.installed
 # $(call tools,test lint) are the prerequisites that install the extras dev-test and dev-lint of pyproject.toml.
 tools = $(STAMP) $(addprefix .venv/.dev-,$(1))
-# Runs import a small part of what is installed, so .ci/write_bytecode.py compiles only that.
-PIP := $(PY) -m pip install --quiet --disable-pip-version-check --no-compile --constraint constraints.txt
+# Runs import a small part of what is installed, so .ci/install.py compiles only that.
+PIP_OPTIONS := --quiet --disable-pip-version-check --no-compile --constraint constraints.txt
+PIP := $(PY) -m pip install $(PIP_OPTIONS)
 # Many containers set this variable. Every process would then compile its imports again.
 unexport PYTHONDONTWRITEBYTECODE
-
-# setuptools frames a warning that folders here are named like the packages: they are the packages.
-QUIET := PYTHONWARNINGS='ignore:Editable installation'
 
 .PHONY: install install-nets test-weights run test test-slow test-release test-exhaustive test-sanitisers test-windows test-arm gate benchmarks lint types check samples settings reference site gallery clean
 # With -j, two runs of pip would write into .venv at once.
@@ -17,10 +15,7 @@ QUIET := PYTHONWARNINGS='ignore:Editable installation'
 
 $(STAMP): pyproject.toml constraints.txt setup.py $(wildcard stabilize/_compat/top_level/*.py stabilize/kernels/*.[ch])
 	@test -x $(PY) || { echo "Creating the virtual environment .venv" && $(PYTHON) -m venv .venv; }
-	@echo "Installing the libraries and compiling the C kernels, which takes about a minute"
-	@$(QUIET) $(PIP) --editable '.[ui]'
-	@echo "Compiling the Python modules that the commands import"
-	@$(PY) .ci/write_bytecode.py
+	@$(PY) .ci/install.py $(PIP_OPTIONS)
 	@touch $@
 
 # The stamp is the list of requirements. Installing the extra itself would compile the kernels again.

@@ -22,7 +22,7 @@ KERNELS = Extension(
 )
 
 # No flag of gcc or clang names a processor, so that one call can build both halves of a universal2 module.
-UNIX_FLAGS = ["-O3", "-fno-math-errno"]
+UNIX_FLAGS = ["-O3", "-fno-math-errno", "-g0"]  # Python's own flags ask for debug information, which slows the build
 FLAGS = {
     "unix": UNIX_FLAGS,
     # On Windows, gcc spills AVX registers with aligned moves to a stack that it has not aligned (gcc bug 54412).
