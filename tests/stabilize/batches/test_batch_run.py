@@ -16,6 +16,7 @@ from types import SimpleNamespace
 from typing import Any
 
 import av
+import psutil
 import pytest
 
 from stabilize import Config, stabilize_video
@@ -143,12 +144,12 @@ def test_other_settings_replace_what_the_batch_made_and_nothing_else(
 @pytest.mark.slow
 def test_a_clip_whose_process_is_killed_fails_and_the_next_one_is_done(card: Path, tmp_path: Path) -> None:
     jobs = [Job(card / "day1" / name, tmp_path / name, Config()) for name in ("a.mp4", "b.MP4")]
+    unrelated = set(psutil.Process().children())  # such as the servers of fixtures that later tests use
 
     def kill_the_first(job: Job, stage: str, done: int, total: int) -> None:
         if job is jobs[0]:
-            for child in Path(f"/proc/{os.getpid()}/task").glob("*/children"):
-                for number in child.read_text().split():
-                    os.kill(int(number), signal.SIGKILL)
+            for child in set(psutil.Process().children()) - unrelated:
+                child.kill()
 
     first, second = batch(jobs, tmp_path, 1, kill_the_first)
     assert (first.status, second.status) == ("failed", "done")
