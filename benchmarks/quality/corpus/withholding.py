@@ -20,7 +20,7 @@ import numpy as np
 import stabilize
 from stabilize.core import FrameGeometry, Motion
 from stabilize.fusion.depth.refinement.flow import FlowMeter, NodeFlow
-from stabilize.geometry.grid import node_points, sample
+from stabilize.geometry.grid import node_positions, sample
 from stabilize.motion.sources import SOURCES, Follow, PicturePair, PointMatches, at_points
 from stabilize.pipeline.source import select_video
 from stabilize.settings import Device
@@ -93,7 +93,7 @@ class Withholding:
 
         def measure_with_gaps(meter: FlowMeter, frame: int, images: Any) -> NodeFlow:
             flow, geometry = measure(meter, frame, images), meter.camera.geometry
-            nodes = node_points(meter.shape, geometry.half_extent)
+            nodes = node_positions(*meter.shape, geometry.half_extent).reshape(-1, 2)  # 0.5 has no `node_points`
             in_input = nodes + sample(meter.camera.wobble[frame : frame + 1], nodes, geometry.half_extent)[0]
             is_kept = ~self.is_near(frame, in_input, geometry).reshape(meter.shape)
             return NodeFlow(flow.forward * is_kept, flow.backward * is_kept, flow.weight * is_kept)
