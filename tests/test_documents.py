@@ -95,7 +95,7 @@ def test_an_invalid_command_is_found(line: str, error: str, tmp_path: Path, monk
         validate(words)
 
 
-@pytest.mark.slow
+@pytest.mark.exhaustive
 def test_the_tutorial_runs(clips: Path) -> None:
     (clips / "handheld.csv").unlink()  # each run would synchronise it again; the gyro commands use `walk`
     page = ROOT / "docs/guide/tutorial.md"

@@ -79,6 +79,7 @@ cached_scene_tracks = cache(depth_truth.scene_tracks)
 
 @pytest.mark.slow
 @pytest.mark.parametrize("regression", PLANTED)
+@pytest.mark.ci_cases("soft mesh")
 def test_the_core_catches_a_planted_regression(regression, monkeypatch):
     change, clip, metric = PLANTED[regression]
     monkeypatch.setattr(depth_truth, "scene_tracks", cached_scene_tracks)
@@ -90,7 +91,7 @@ def test_the_core_catches_a_planted_regression(regression, monkeypatch):
     assert any(line.startswith(f"{metric}: {clip}") for line in regressions(baseline, results))
 
 
-@pytest.mark.slow
+@pytest.mark.exhaustive
 def test_a_mesh_that_fits_noise_raises_the_true_acceleration():
     results = measure_true_clip("true_noise", parse_version([SOFT_MESH]))
     assert any(line.startswith("acceleration:") for line in regressions(json.loads(BASELINE.read_text()), results))

@@ -14,8 +14,8 @@ from tests.test_documents import commands
 FRAMES = 30
 
 
-@pytest.mark.slow
 @pytest.mark.skipif(not TEST_DATA.is_dir(), reason=NO_TEST_DATA)
+@pytest.mark.exhaustive
 def test_the_page_runs(tmp_path):
     clips, page = tmp_path / "clips", ROOT / "docs/guide/gyro.md"
     clips.mkdir()

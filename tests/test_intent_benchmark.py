@@ -79,9 +79,9 @@ def test_frame_rates_must_agree_in_sway_and_crop():
     assert not rates_agree([first, replace(first, cropping_ratio=0.97)])
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("without_data", [False, True])
 @pytest.mark.parametrize("level", shake.LEVELS)
+@pytest.mark.exhaustive
 def test_shake_has_its_level_and_depends_on_the_seed_but_not_the_rate(level, without_data, monkeypatch, tmp_path):
     if without_data:
         monkeypatch.setattr(shake, "TEST_DATA", tmp_path / "missing")
@@ -103,7 +103,7 @@ def test_a_known_crop_is_measured_on_pixels():
         measure_crop(before, np.zeros_like(before))
 
 
-@pytest.mark.slow
+@pytest.mark.exhaustive
 def test_a_tripod_rests_on_paths_and_on_pixels():
     shot, config = make_shot(Case("hold", "hand", 12, 2), 0), with_settings(Config(), ["path.tripod=true"])
     assert score(shot, shot.filmed, 0.2).rest < 0.1

@@ -85,6 +85,7 @@ def test_our_modules_do_not_appear_in_a_users_package(tmp_path):
 @pytest.mark.slow
 @pytest.mark.parametrize("files", [[], ["gyro/log/walk.csv", "metrics/scores.json"]], ids=["alone", "data folders"])
 @pytest.mark.parametrize("installed_in", [ROOT, ""], ids=["search path", "editable"])
+@pytest.mark.ci_cases("search path-alone", "editable-data folders")
 def test_released_and_public_names_give_the_same_objects(tmp_path, files, installed_in):
     script = r"""
 import pickle, sys
@@ -125,6 +126,7 @@ with process_pool(1) as pool:
 
 @pytest.mark.slow
 @pytest.mark.parametrize("file, installed_in", [("stabilize.py", ROOT), ("stabilize/__init__.py", "")])
+@pytest.mark.ci_cases("stabilize.py-installed_in0")
 def test_a_users_module_called_stabilize_can_use_the_released_names(tmp_path, file, installed_in):
     write_small(SAMPLE, tmp_path / "in.mp4", 10, (160, 90))
     module = "files = 'user'\nfrom metrics import judge\nfrom gyro.readers import read_log\n"
@@ -208,7 +210,7 @@ with ThreadPoolExecutor(16) as pool:
     run_script(tmp_path, {}, script)
 
 
-@pytest.mark.slow
+@pytest.mark.exhaustive
 def test_the_editable_install_works_beside_a_users_modules(tmp_path):
     check_beside_users_modules(tmp_path, installed_in="")
 

@@ -148,8 +148,8 @@ def stabilise_here(job, **_):
     return JobResult("done", stabilize.stabilize_video(job.source, job.target, job.config), "")
 
 
-@pytest.mark.slow
 @pytest.mark.usefixtures("cached_sift")
+@pytest.mark.exhaustive
 def test_the_documented_commands_write_a_table_per_category(tmp_path, monkeypatch):
     # Starting a process for each clip would take most of the time.
     monkeypatch.setattr("stabilize.metrics.dataset.run.process_pool", lambda _: ThreadPoolExecutor(1))

@@ -45,8 +45,8 @@ def test_a_disturbance_is_seeded_and_changes_the_clip(name):
     assert len(clip.frame) == FRAMES and clip.frame[-1] < len(clip.images)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("name", sorted({*DISTURBANCES} - {"noise", "duplicates"}))  # those two are drawn per frame
+@pytest.mark.exhaustive
 def test_a_disturbance_keeps_its_timing_at_a_higher_frame_rate(name):
     assert np.array_equal(disturbed(name, factor=2).images[::2], disturbed(name).images)
 

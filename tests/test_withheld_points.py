@@ -76,6 +76,7 @@ def test_settings_that_would_show_the_points_are_refused(setting):
         withholding.analyse(stabilize.with_options(set=[setting]))
 
 
+@pytest.mark.exhaustive
 def test_a_mesh_that_fits_noise_gains_only_at_points_that_it_has_seen(tmp_path):
     _, withholding = tracked(copy_start(CLIPS / "walk.mp4", tmp_path / "in.mp4"))
     usual = stabilize.Parameters()
@@ -91,6 +92,7 @@ def test_a_mesh_that_fits_noise_gains_only_at_points_that_it_has_seen(tmp_path):
 
 
 @pytest.mark.skipif(not shutil.which("ffmpeg"), reason="needs ffmpeg with vid.stab")
+@pytest.mark.exhaustive
 def test_the_recovered_warps_of_vidstab_predict_its_output(tmp_path):
     video = Scene(WALK, frames=24).write(tmp_path / "in.mp4")
     vidstab(video, tmp_path / "out.mp4", Encoder("ultrafast", 0))

@@ -50,7 +50,7 @@ def test_sound_files_pass(tmp_path):
             assert ended.code == 0, (name, ended.err)
 
 
-@pytest.mark.slow
+@pytest.mark.exhaustive
 def test_the_campaign_sees_what_is_wrong(tmp_path, monkeypatch):
     """A limit that no run keeps makes every run a failure."""
     monkeypatch.setattr("fuzz.campaign.PEAK_MIB", 1)

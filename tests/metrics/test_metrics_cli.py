@@ -111,7 +111,7 @@ def test_help_loads_no_heavy_library() -> None:
     assert time.monotonic() - started < 20  # a hang, not a stopwatch: other work shares the machine
 
 
-@pytest.mark.slow
+@pytest.mark.exhaustive
 def test_the_same_call_gives_the_same_result(walk_before: Path) -> None:
     call = ["judge", str(walk_before), "--ref", str(walk_before), "--json"]
     assert RUNNER.invoke(app(), call).stdout == RUNNER.invoke(app(), call).stdout

@@ -86,6 +86,7 @@ def test_a_judged_video_is_never_replaced(option: str, which: int, name: str, pa
 
 @pytest.mark.slow
 @pytest.mark.parametrize("option", ["--csv", "--report"])
+@pytest.mark.ci_cases("--csv")
 def test_an_existing_file_is_replaced_only_with_overwrite(option: str, pair: tuple[Path, Path]) -> None:
     target = pair[0].with_name("result")
     target.write_text("precious")
@@ -183,7 +184,7 @@ def test_an_invalid_output_folder_is_refused_before_any_work(folder: str, datase
     assert code == OUTPUT and "folder for the results cannot be created" in message
 
 
-@pytest.mark.slow
+@pytest.mark.exhaustive
 def test_clips_that_are_not_videos_are_reported_one_by_one(data: Path, tmp_path: Path) -> None:
     for folder in ("", "ours"):
         (tmp_path / folder).mkdir(exist_ok=True)
@@ -196,6 +197,7 @@ def test_clips_that_are_not_videos_are_reported_one_by_one(data: Path, tmp_path:
 @pytest.mark.slow
 @pytest.mark.skipif(not Path("/dev/full").exists(), reason="needs /dev/full")
 @pytest.mark.parametrize("words", [("--json",), ()])
+@pytest.mark.ci_cases("words1")
 def test_a_full_disk_behind_stdout_is_an_error_of_one_line(words: tuple[str, ...], pair: tuple[Path, Path]) -> None:
     with open("/dev/full", "w") as full:
         done = process("metrics", pair[0], *words, "--quiet", stdout=full)  # no line on progress on a slow machine
@@ -205,6 +207,7 @@ def test_a_full_disk_behind_stdout_is_an_error_of_one_line(words: tuple[str, ...
 
 @pytest.mark.slow
 @pytest.mark.parametrize("command", ["metrics", "score"])
+@pytest.mark.ci_cases("metrics")
 def test_a_broken_pipe_is_not_an_error(command: str, pair: tuple[Path, Path], dataset: Path) -> None:
     reading, writing = os.pipe()
     os.close(reading)

@@ -72,7 +72,7 @@ def covered(H_in_out: scenes.Map) -> float:
     "row",
     [pytest.param(row, marks=[] if row.name in USUAL else pytest.mark.slow, id=row.name) for row in ROWS],
 )
-@pytest.mark.ci_cases("shift 10 %", "stretch 1.1", "shrink 0.9")
+@pytest.mark.ci_cases("shift 10 %", "stretch 1.1")
 def test_robust_is_right_on_known_warps(row: Row, walk_before: Path, clips: Path) -> None:
     out = clips / f"{row.name.split()[0]}.mkv"
     scenes.write(out, (warped(camera, row.H_in_out) for camera in walk_cameras()))
@@ -89,7 +89,7 @@ def test_robust_is_right_on_known_warps(row: Row, walk_before: Path, clips: Path
     assert found["visible"].failures == 0
 
 
-@pytest.mark.slow
+@pytest.mark.exhaustive
 def test_black_areas_count_as_empty(walk_before: Path, clips: Path) -> None:
     """A method that pastes black where the input has a picture cannot hide it behind a good homography."""
     frames = [scenes.view(camera) for camera in walk_cameras()]
@@ -160,6 +160,7 @@ def test_another_video_is_an_error_not_a_score(walk_before: Path, clips: Path) -
         ("difrint", 5, "distortion"),  # nor a shear of 0.1
     ],
 )
+@pytest.mark.ci_cases("dvs-1-field_of_view")
 def test_the_published_programs_have_the_documented_blind_spots(
     mode: str, row: int, name: str, walk_before: Path, clips: Path
 ) -> None:

@@ -58,6 +58,7 @@ def timing(out: Path, ref: Path) -> Timing:
     [(filmed(texture(2), PAN), "different footage"), (AFTER[::-1], "not the same moments")],
     ids=["scene", "take"],
 )
+@pytest.mark.ci_cases("scene")
 def test_other_footage_is_refused(frames, reason, before, tmp_path):
     with pytest.raises(MismatchError, match=rf"other\.mkv does not match .*shaky_pan\.mkv: .*{reason}"):
         judge(scenes.write(tmp_path / "other.mkv", frames, FPS), before)
@@ -105,7 +106,7 @@ def test_the_matching_part_of_a_trimmed_output_is_compared(before, tmp_path):
 @pytest.mark.slow
 @pytest.mark.parametrize("mode", ["robust", "difrint"])
 @pytest.mark.parametrize("is_truncated", [True, False], ids=["header too long", "short"])
-@pytest.mark.ci_cases("header too long-difrint", "short-robust")
+@pytest.mark.ci_cases("header too long-difrint")
 def test_an_output_is_measured_only_as_far_as_its_input_goes(is_truncated, mode, before, tmp_path):
     ref = tmp_path / "in.mkv"
     ref.write_bytes(before.read_bytes()[: before.stat().st_size * 2 // 3])

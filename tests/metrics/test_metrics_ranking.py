@@ -37,7 +37,7 @@ def is_falling(values: list[float | None]) -> bool:
     return all(a > b for a, b in pairwise(known))
 
 
-@pytest.mark.slow
+@pytest.mark.exhaustive
 def test_robust_ranks_graded_shake(graded: list[Path]) -> None:
     values = stabilities(graded, "robust")
     assert None not in values

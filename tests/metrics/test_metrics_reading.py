@@ -95,6 +95,7 @@ def test_a_file_that_is_deleted_while_it_is_judged_is_an_error(walk_before: Path
 
 @pytest.mark.slow
 @pytest.mark.parametrize("mode", ["robust", "nndvs"])  # nndvs compares frame with frame; the others match by features
+@pytest.mark.ci_cases("robust")
 def test_frames_of_another_size_are_resized_to_the_first(mode: str, tmp_path: Path) -> None:
     """Two MPEG transport streams of different sizes, one after the other, as broadcasts have it."""
     for scale in (1.0, 0.5):
@@ -209,7 +210,7 @@ def test_an_unknown_mode_is_an_error(walk_before: Path) -> None:
         judge(walk_before, mode="magic")
 
 
-@pytest.mark.slow
+@pytest.mark.exhaustive
 def test_memory_does_not_grow_with_length(clips: Path) -> None:
     """Peak memory of a fresh process over 100 and over 300 frames."""
     if not Path("/proc/self/status").exists():
@@ -237,6 +238,7 @@ def test_memory_does_not_grow_with_length(clips: Path) -> None:
         pytest.param("difrint", "stability", marks=pytest.mark.slow),  # dvs pairs and aligns frames by the same code
     ],
 )
+@pytest.mark.ci_cases("robust-visible")
 def test_two_frames_with_one_timestamp_are_both_judged(mode: str, name: str, tmp_path: Path) -> None:
     doubled = [*range(5), 4, *range(6, 14), 13, *range(15, scenes.WALK_FRAMES)]
     found = []

@@ -68,9 +68,8 @@ def test_a_fast_spin_has_no_smoothed_orientation():
     assert np.isnan(measure_shake(t_s, steps_of(rotations(np.outer(t_s, (600, 0, 0))))).angles).all()
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(("rate", "gain"), [((91, 0, 0), 1), ((0, 91, 0), 1), ((0, 91, 0), 0)])
-@pytest.mark.ci_cases("rate1-1")
+@pytest.mark.exhaustive
 def test_each_frame_is_exact_through_a_full_turn_with_a_hand_in_view(rate, gain):
     t_s = np.arange(4 * FPS + 1) / FPS
     shake = gain * shake_degrees(t_s)
@@ -116,7 +115,7 @@ def test_a_cut_is_no_shake_and_darkness_is_no_result():
         assert all(score.value is None for score in judge(dark, dark, fps=FPS, projection="equirect").scores)
 
 
-@pytest.mark.slow
+@pytest.mark.exhaustive
 def test_the_metadata_of_either_video_gives_rotational_metrics(pair):
     out, ref = pair
     facts, expected = json.loads(metrics(out, "--json").stdout), rms(shake_degrees(T_S))
@@ -168,7 +167,7 @@ def test_what_needs_flat_frames_is_refused(pair, tmp_path):
         judge(ref, projection="cube")
 
 
-@pytest.mark.slow
+@pytest.mark.exhaustive
 def test_score_measures_a_sphere_only_as_flat_video(pair, tmp_path, capsys):
     manifest, ref = tmp_path / "clips.csv", pair[1]
     manifest.write_text(f"input,output\n{ref},{ref}\n")

@@ -46,6 +46,7 @@ STORED = {
 
 
 @pytest.mark.parametrize("form", STORED)
+@pytest.mark.ci_cases("stretched", "padded", "padded to the same aspect", "relabelled and cut")
 def test_the_stored_form_is_undone_and_named(form, plain, source, tmp_path):
     found = judge(scenes.write(tmp_path / "out.mkv", *STORED[form]), source)
     if (count := len(STORED[form][0])) < len(AFTER):  # in so short a clip, every frame counts
@@ -91,6 +92,7 @@ def test_stereo_video_is_not_a_comparison_video(tmp_path):
 
 
 @pytest.mark.parametrize("start, fps", [(0, 8), (0, FPS), (4, 8)])
+@pytest.mark.ci_cases("0-10", "4-8")
 def test_a_truncated_result_states_its_span_and_starts_at_zero(start, fps, plain, source, tmp_path):
     stop = start + 10
     found = judge(scenes.write(tmp_path / "out.mkv", AFTER[start:stop], fps), source)

@@ -43,6 +43,7 @@ def decode(file):
 
 @pytest.mark.parametrize("ref", [SPHERE, None])
 @pytest.mark.usefixtures("cached_sift")
+@pytest.mark.ci_cases("None")
 def test_a_tagged_sphere_has_the_flat_and_the_rotational_scores(ref):
     both, flat, sphere = (judge(TAGGED, ref, **choice) for choice in ({}, {"flat": True}, {"projection": "equirect"}))
     assert set(both.scores) == {*flat.scores, *sphere.scores}
@@ -66,6 +67,7 @@ def test_the_commands_measure_a_tagged_sphere(command):
 
 
 @pytest.mark.usefixtures("cached_sift")
+@pytest.mark.exhaustive
 def test_a_sphere_that_was_stabilised_as_flat_is_measured_as_flat(command):
     sphere = tag(write(Path("sphere.mp4"), film(rotations(3 * shake_degrees(T_S)))))
     # The parts of a sphere move unlike any flat scene, so only the dominant motion is sure to need a crop.

@@ -72,7 +72,7 @@ def test_variable_frame_times_increase_on_the_files_clock() -> None:
     np.testing.assert_allclose(times * 90000, np.round(times * 90000), atol=1e-6)
 
 
-@pytest.mark.slow
+@pytest.mark.exhaustive
 def test_written_files_carry_the_clip_and_its_truth(small: ClipSpec, tmp_path: Path) -> None:
     spec = replace(small, height=180, time_jitter=0.5, gyro=Gyro(axes="ZXY"), ois=Ois(), audio=True)
     write_clip(spec, tmp_path / "clip.mp4", crf=8)

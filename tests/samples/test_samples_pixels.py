@@ -160,23 +160,7 @@ def test_same_seed_same_pixels_other_seed_other_world(small: ClipSpec) -> None:
 
 @pytest.mark.slow
 @pytest.mark.parametrize("name", CLIPS)
-@pytest.mark.ci_cases(
-    "walk",
-    "vfr",
-    "tripod",
-    "flat-exposure",
-    "flat-foreground",
-    "shutter-columns",
-    "ois",
-    "fisheye",
-    "zoom",
-    "blurred",
-    "night",
-    "crowd",
-    "person-45",
-    "bird-hidden",
-    "near-market",
-)
+@pytest.mark.ci_cases("vfr", "shutter-columns", "ois", "fisheye", "zoom", "crowd")
 def test_every_named_clip_renders(name: str) -> None:
     spec = CLIPS[name]
     lens = replace(spec.lens, f_px=spec.lens.f_px / 4)

@@ -34,6 +34,7 @@ def matched(video, log=None, end_s=5):
     return match_logs([Candidate(read_log(TEST_DATA / (log or video)))], lambda: tracks_of(video, end_s))
 
 
+@pytest.mark.exhaustive
 def test_euroc_is_calibrated_from_scratch() -> None:
     found = matched("gyro/euroc.mp4", "gyro/euroc_imu.csv")[0].sync
     truth = Rotation.from_matrix(
@@ -59,6 +60,7 @@ def test_the_refusal_of_a_stabilised_video_names_the_cause() -> None:
 
 # The focal lengths, over the width, are those of Gyroflow's profiles for these modes.
 @pytest.mark.parametrize(("video", "focal"), [(HERO8, 1921 / 3840), (HERO10, 3928 / 5312)])
+@pytest.mark.ci_cases("real_gyro/gopro/hero8.mp4-0.5002604166666667")
 def test_hypersmooth_is_synchronised_by_the_orientation_of_the_image(video, focal) -> None:
     match, notes = matched(video)
     assert match.sync.accepted and match.of_image and not notes

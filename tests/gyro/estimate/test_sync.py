@@ -46,6 +46,7 @@ def case(request: pytest.FixtureRequest) -> tuple[Scene, Tracks, GyroLog, SyncRe
     return scene, tracks, log, synchronize(tracks, log)
 
 
+@pytest.mark.ci_cases("pan, mirrored log")
 def test_values_are_right_within_their_standard_errors(case: tuple[Scene, Tracks, GyroLog, SyncResult]) -> None:
     scene, _, _, found = case
     assert found.accepted
@@ -102,7 +103,7 @@ def test_another_log_is_refused() -> None:
     assert "contradictory" in found.refusal
 
 
-@pytest.mark.slow
+@pytest.mark.exhaustive
 def test_a_clip_stabilised_in_the_camera_is_refused() -> None:
     """The video has the slow pan without the shake; the log has both."""
     scene = changed(BASE, motion="pan", translate=False, readout_s=0.0)
@@ -185,7 +186,7 @@ def _far_tracks(spec: samples.ClipSpec, features: int = 60) -> Tracks:
     return Tracks(true.time_s, spec.width, spec.height, pair[inside], prev[inside], next_[inside])
 
 
-@pytest.mark.slow
+@pytest.mark.exhaustive
 def test_without_the_logged_lens_shift_the_camera_only_rotates() -> None:
     spec = samples.ClipSpec(
         "c",

@@ -47,6 +47,7 @@ def test_a_coarse_clock_shows_in_the_error_of_the_offset() -> None:
 
 
 @pytest.mark.parametrize(("gain", "translate"), [(0.6, True), (0.92, False)])
+@pytest.mark.exhaustive
 def test_a_camera_is_calibrated_behind_a_lens_that_is_no_leaky_integrator(gain: float, translate: bool) -> None:
     result, scene = found(ois_gain=gain, translate=translate), SCENE
     assert result.accepted and result.ois_model.gain == pytest.approx(gain, abs=0.2)

@@ -50,8 +50,8 @@ def test_a_zoom_of_a_walking_camera_is_measured() -> None:
     assert change(motion="walk", zoom=1.3) == pytest.approx(1.3 ** (2 / 3), rel=0.05)
 
 
-@pytest.mark.slow
 @pytest.mark.skipif(not TEST_DATA.is_dir(), reason=NO_TEST_DATA)
+@pytest.mark.exhaustive
 def test_a_short_forward_walk_does_not_zoom() -> None:
     """Parallax makes the focal lengths of its thirds differ by more than the fit's uncalibrated errors allow."""
     phone, config = TEST_DATA / "real_gyro" / "phone", with_settings(Config(), ["part.end_s=3"])

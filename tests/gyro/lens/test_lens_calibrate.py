@@ -64,6 +64,7 @@ POSES = [
 
 @pytest.mark.slow
 @pytest.mark.parametrize("model, coefficients", [("polynomial", BARREL), ("opencv_fisheye", (0.04, 0.02, -0.01, 0.0))])
+@pytest.mark.ci_cases("opencv_fisheye-coefficients1")
 def test_a_known_lens_is_found_within_its_errors(tmp_path, model, coefficients):
     for i, pose in enumerate(POSES):
         cv2.imwrite(str(tmp_path / f"{i}.png"), draw(model, coefficients, pose))

@@ -138,7 +138,7 @@ def test_exported_path_turns_as_the_body_did(tmp_path, truth):
     assert np.max(np.linalg.norm(up - [0, 0, 1], axis=1)) < 0.02
 
 
-@pytest.mark.slow
+@pytest.mark.exhaustive
 def test_sync_of_a_sample_with_its_side_file(tmp_path):
     """The log beside the clip has a true offset of 0."""
     clip = CLIPS / "handheld.mp4"

@@ -194,6 +194,7 @@ def test_overwritten_camera_metadata(tmp_path, name, data):
 @pytest.mark.parametrize("name", ["write_dji", "write_sony", "write_sony_mxf", "write_camm"])
 @FUZZ
 @given(data=st.data())
+@pytest.mark.ci_cases("write_dji", "write_sony", "write_camm")
 def test_mutated_videos_of_other_cameras(tmp_path, name, data):
     seed = tmp_path / "seed"
     if not seed.exists():
@@ -220,6 +221,15 @@ def test_mutated_videos_of_other_cameras(tmp_path, name, data):
         ("an Insta360 trailer of empty records", bytes(600_000) + b"\xff" * 8 + SEEDS["insta360"][-32:]),
         ("one wide line", b"1,2,3,4\n" * 300 + b"," * 40_000 + b"\n"),
     ],
+)
+@pytest.mark.ci_cases(
+    "deep nesting-data1",
+    "a header without end-data2",
+    "a count of samples near the end of the world-data3",
+    "falling times-data5",
+    "empty DJI frames-data6",
+    "an Insta360 trailer of empty records-data7",
+    "one wide line-data8",
 )
 def test_hostile_files_are_cheap(tmp_path, name, data):
     path = tmp_path / "hostile.csv"

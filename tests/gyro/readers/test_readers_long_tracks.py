@@ -93,7 +93,7 @@ def test_a_preview_of_a_table_continues_only_if_it_has_no_motion(tmp_path, monke
 
 @pytest.mark.slow
 @pytest.mark.parametrize("name", ["sony", "dji", "insta360", "camm"])
-@pytest.mark.ci_cases("sony", "insta360")
+@pytest.mark.ci_cases("insta360")
 def test_reading_makes_no_copy_of_the_samples(tmp_path, monkeypatch, name):
     """The log has 56 bytes per sample. The buffers of fixed size are reduced, as the log is much shorter than usual."""
     from benchmarks.gyro.reading import WRITERS

@@ -124,6 +124,7 @@ def test_every_table_names_its_mode_and_version_and_has_its_own_label(mode):
 
 @pytest.mark.slow
 @pytest.mark.parametrize("mode, reason", [("robust", "too short"), ("nndvs", "too few frames")])
+@pytest.mark.ci_cases("nndvs-too few frames")
 def test_the_dashes_of_a_short_clip_have_a_reason(mode, reason, walk_before):
     found = [Outcome(OUTCOMES[0].job, judge(walk_before, walk_before, mode).as_dict())]
     texts = result_texts(found, mode)

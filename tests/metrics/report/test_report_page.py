@@ -158,9 +158,9 @@ class TestInChromium:
         assert browser.errors() == []
 
 
-@pytest.mark.slow
 @pytest.mark.browser
 @pytest.mark.skipif(EXECUTABLE is None, reason="needs headless Chromium")
+@pytest.mark.exhaustive
 def test_several_outputs_share_a_page(judged: Judgement, browser: Chromium, clips: Path) -> None:
     page = clips / "several.html"
     page.write_text(report_page(judged, judged, judged), encoding="utf-8")

@@ -33,12 +33,13 @@ def measure(spec):
     return judge_robust(frames, VideoInfo(Path(spec.name), SIZE, FPS, len(grays), SECONDS, 0), None)
 
 
+@pytest.mark.exhaustive
 def test_a_smooth_dolly_through_parallax_is_stable():
     assert measure(DOLLY)["stability"].value >= 0.98
 
 
 @pytest.mark.parametrize("yaw_deg", [0.1, 0.4])
-@pytest.mark.ci_cases("0.1")
+@pytest.mark.exhaustive
 def test_the_vibration_of_a_dolly_is_that_of_its_rotation(yaw_deg):
     spec = replace(DOLLY, motion=replace(DOLLY.motion, sinus_deg=(0.0, yaw_deg, 0.0), sinus_hz=4.0))
     yaw_rad = np.arcsin(truth(spec).R_world_cam[:, 0, 2])

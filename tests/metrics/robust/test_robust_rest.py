@@ -16,6 +16,7 @@ def steps_of(position, axis=0):
 
 @pytest.mark.slow
 @pytest.mark.parametrize(("fps", "scale"), [(10, 3), (24, 1), (60, 1)])
+@pytest.mark.ci_cases("24-1")
 def test_a_hold_and_a_move_measure_the_same_in_any_format(fps, scale):
     moved_s = np.maximum(np.arange(2 * fps + 1) / fps - 1, 0)
     result = judge([view(similarity(10 * t, zoom=np.exp(0.02 * t)), scale=scale) for t in moved_s], fps=fps)

@@ -51,6 +51,7 @@ def test_a_passing_object_gives_a_warning_until_it_is_ignored(tmp_path):
 
 @pytest.mark.slow
 @pytest.mark.parametrize(("passes", "top", "bottom"), [(True, 35, 157), (True, 75, 192), (False, 35, 157)])
+@pytest.mark.ci_cases("True-35-157", "False-35-157")
 def test_the_scene_is_measured_around_a_train_and_inside_a_rattling_window(tmp_path, passes, top, bottom):
     def frame(index):
         jolt = 3 * (index % 2)

@@ -74,6 +74,7 @@ def steep(clips: Path) -> Judgement:
 
 @pytest.mark.slow
 @pytest.mark.parametrize("change", ["crf18", "half", "first half at 60 fps"])
+@pytest.mark.ci_cases("half")
 def test_stability_does_not_depend_on(change: str, steep: Judgement, clips: Path) -> None:
     path = clips / f"{change}.mkv"
     if change == "crf18":
@@ -95,7 +96,7 @@ def test_a_static_clip_scores_one(clips: Path) -> None:
         assert still[name].value == 0.0
 
 
-@pytest.mark.slow
+@pytest.mark.exhaustive
 def test_a_static_clip_with_noise_scores_almost_one(clips: Path) -> None:
     rng = np.random.default_rng(0)
     frame = small_view(similarity()).astype(float)
@@ -126,7 +127,7 @@ def test_a_cut_is_not_shake(clips: Path) -> None:
     assert found["stability"].failures <= 1
 
 
-@pytest.mark.slow
+@pytest.mark.exhaustive
 def test_a_cut_from_a_pan_to_a_still_is_not_shake(clips: Path) -> None:
     pan = [view(similarity(1.5 * i)) for i in range(75)]
     still = [view(similarity(900, 500))] * 75
@@ -166,7 +167,7 @@ def test_an_object_that_fills_most_of_the_picture_does_not_move_a_camera_on_a_tr
     assert np.abs(found.step * (w, w, 1, 1)).max() < 0.01
 
 
-@pytest.mark.slow
+@pytest.mark.exhaustive
 def test_a_camera_on_a_tripod_stays_still_behind_a_moving_object(data: Path, tmp_path: Path) -> None:
     found = judge(copy_start(data / "clips" / "static_box.mp4", tmp_path / "box.mp4", 150))
     assert figure(found, "stability") > 0.9

@@ -57,7 +57,7 @@ def test_shake_is_no_breathing(breathes: Judgement) -> None:
     assert breathes["breathing"].input is not None and breathes["breathing"].input < 0.02
 
 
-@pytest.mark.slow
+@pytest.mark.exhaustive
 def test_a_steady_zoom_has_its_speed_and_does_not_breathe(clips: Path) -> None:
     found = judge(zoomed(clips / "zoom_in.mkv", lambda t: 0.08 * t))
     assert figure(found, "breathing") < 0.03

@@ -206,6 +206,7 @@ def test_a_killed_batch_goes_on_where_it_was(card: Path, tmp_path: Path) -> None
 
 @pytest.mark.slow
 @pytest.mark.parametrize("delay_s", [2.0, pytest.param(1.2, marks=pytest.mark.slow)])
+@pytest.mark.ci_cases("2.0")
 def test_ctrl_c_leaves_nothing_behind(card: Path, tmp_path: Path, delay_s: float) -> None:
     """It reaches the clips twice: from the terminal, and from their batch."""
     stopped = _started(card, tmp_path / "steady")
@@ -232,7 +233,7 @@ def _batch(card: Path, out: Path, *words: str, **options: Any) -> subprocess.Com
     return subprocess.run(program, cwd=ROOT, capture_output=True, text=True, check=False, **options)
 
 
-@pytest.mark.slow
+@pytest.mark.exhaustive
 def test_a_full_disk_leaves_nothing_half_written(card: Path, tmp_path: Path) -> None:
     out, large = tmp_path / "steady", ("-q", "--codec", "ffv1")
     done = _batch(card / "day1", out, *large, **full_beyond(10_000))

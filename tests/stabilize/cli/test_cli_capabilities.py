@@ -87,6 +87,7 @@ def test_an_installation_without_the_module_is_recognised(tmp_path):
         pytest.param("batch clip.mp4 copy.mp4 -j 1", True, 1, marks=pytest.mark.slow),
     ],
 )
+@pytest.mark.ci_cases("run clip.mp4-True-1", "run clip.mp4 -q-True-0", "run clip.mp4-False-0")
 def test_a_command_says_once_how_to_get_the_kernels(cli, clip, monkeypatch, without_kernels, *, words, wanted, count):
     monkeypatch.chdir(clip.parent)
     shutil.copy(clip, "copy.mp4")

@@ -205,6 +205,7 @@ def test_a_sequence_with_other_names_may_be_written_beside_its_input(home, cli, 
 
 @pytest.mark.slow
 @pytest.mark.parametrize("command", ["run", "live"])
+@pytest.mark.ci_cases("run")
 def test_the_file_behind_standard_input_is_an_input(command, clip, process):
     before = clip.read_bytes()
     with clip.open("rb") as stream:

@@ -239,6 +239,7 @@ def write_shaken(folder, black, levels, count=12):
 
 @pytest.mark.slow
 @pytest.mark.parametrize(("black", "levels"), [(100, 220), (29000, 300), (0, 65535)])
+@pytest.mark.ci_cases("29000-300")
 def test_16_bit_grey_is_tracked_at_any_gain_and_keeps_its_levels(cli, tmp_path, black, levels):
     images = write_shaken(tmp_path / "in", black, levels)
     assert cli("run", tmp_path / "in", "--tripod", "-o", tmp_path / "%03d.tif").code == 0

@@ -76,7 +76,7 @@ def wait_until(is_so: Callable[[], bool], seconds: float, what: str) -> None:
 
 @pytest.mark.parametrize("number", [signal.SIGINT, signal.SIGKILL], ids=["Ctrl-C", "kill"])
 @pytest.mark.parametrize("name", COMMANDS)
-@pytest.mark.ci_cases("run --workers-kill", "batch-Ctrl-C", "batch-kill", "score-kill", "weights fetch-Ctrl-C")
+@pytest.mark.ci_cases("batch-Ctrl-C", "score-kill", "weights fetch-Ctrl-C")
 def test_no_process_goes_on_without_its_command(
     name: str, number: signal.Signals, place: Path, cli: Callable[..., CommandResult]
 ) -> None:
@@ -136,7 +136,6 @@ def test_the_copy_of_a_killed_run_from_standard_input_is_removed(
 @pytest.mark.ci_cases(
     "run in/clip.mp4 -o out.mp4 --workers 2",
     "batch in/clip.mp4 -o out",
-    "score in -o out",
     "score in -o out -j 1 --scheduler local",
 )
 def test_no_module_of_the_current_folder_is_executed(command, tmp_path):

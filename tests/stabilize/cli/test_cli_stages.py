@@ -79,7 +79,7 @@ def test_a_path_file_contains_the_rotation_of_the_log(tmp_path, cli):
     assert _planes(tmp_path / "again.mkv") == _planes(tmp_path / "run.mkv")
 
 
-@pytest.mark.slow
+@pytest.mark.exhaustive
 def test_a_path_of_the_rotation_solver(tmp_path, cli):
     clip = write_small("handheld", tmp_path / "clip.mp4", TWO_SECONDS, SMALL)
     log = Path(shutil.copy(WALK.with_name("handheld.csv"), tmp_path / "clip.log.csv"))

@@ -115,6 +115,12 @@ def test_a_motion_of_whole_frames_is_still_rendered(tmp_path, cli):
         ("--workers 2", (320, 90)),
     ],
 )
+@pytest.mark.ci_cases(
+    "--full-frame --mask mask.mkv --compare both.mkv-size1",
+    "--output-size 128x --tripod-size2",
+    "--aspect 1:1 --output-size 60x60-size3",
+    "--hyperlapse 2-size4",
+)
 def test_other_options_are_of_each_eye(tmp_path, monkeypatch, cli, options, size):
     monkeypatch.chdir(tmp_path)
     source = write_pair(tmp_path / "in.mkv", Pair(size=(160, 90), frames=8))

@@ -64,7 +64,7 @@ def store(name: str, network) -> None:
     assert run(f"weights import {name} any.pth") == 0
 
 
-@pytest.mark.slow
+@pytest.mark.exhaustive
 def test_a_resumed_training_gives_a_solver_that_steadies(clip: Path, capfd, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("stabilize.training.yu2020.FRAMES", 8)
     training = "train path --net yu2020 -o a.pth --history a.csv --plot a.html --lr 0.03"
@@ -136,7 +136,7 @@ def test_a_flow_in_int8_finds_the_motion_without_pytorch(clip: Path, monkeypatch
 @pytest.mark.slow
 @pytest.mark.usefixtures("with_onnx")
 @pytest.mark.parametrize("name", [name for name in FLOWS + PICTURES if name not in ("raft-small", "rife")])
-@pytest.mark.ci_cases("raft", "film", "sttn", "ovs", "difrint-small")
+@pytest.mark.ci_cases("raft", "film", "sttn", "difrint-small")
 def test_an_exported_network_says_the_same_at_another_size(name: str, monkeypatch: pytest.MonkeyPatch) -> None:
     from stabilize.nets import export
     from stabilize.nets.flow import pwc, pwc_fine, raft

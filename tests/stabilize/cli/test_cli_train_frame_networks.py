@@ -44,7 +44,6 @@ def _sets(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     ],
 )
 @pytest.mark.ci_cases(
-    "fill reds --net fusta-small --loss census=1",
     "fill reds --pixel-shuffle --channels 8 --patch-size 32",
     "fill reds --net difrint-small --yuv --patch-size 32",
     "interpolation reds --loss laplacian=1",
@@ -84,7 +83,7 @@ def test_resuming_accepts_a_default_value_and_a_new_teacher(cli: Any, monkeypatc
 
 @pytest.mark.slow
 @pytest.mark.parametrize("name", ["difrint", "fusta", "edvr", "flavr"])
-@pytest.mark.ci_cases("difrint", "edvr")
+@pytest.mark.ci_cases("edvr")
 def test_a_network_of_the_published_shape_is_foretold(name: str, cli: Any) -> None:
     from benchmarks.networks.architectures import PUBLISHED
     from stabilize.nets.flow.raft import LARGE, Raft

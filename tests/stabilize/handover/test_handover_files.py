@@ -78,7 +78,7 @@ def transformed(case: Case, *columns: Any) -> list[np.ndarray]:
 @pytest.mark.slow
 @pytest.mark.parametrize("suffix", ["exr", "png"])
 @pytest.mark.parametrize("kind", ["mesh", *(pytest.param(k, marks=slow) for k in ("square", "rotation", "expanded"))])
-@pytest.mark.ci_cases("mesh-exr", "square-png", "rotation-png", "expanded-png")
+@pytest.mark.ci_cases("mesh-exr", "rotation-png", "expanded-png")
 def test_stmaps_make_the_rendered_frames(cases: Cases, tmp_path: Path, kind: str, suffix: str) -> None:
     case = cases(kind)
     case.handed(tmp_path / f"map.%03d.{suffix}")

@@ -62,6 +62,7 @@ def test_logged_sensor_and_lens_shifts_are_in_the_rates(tmp_path):
     assert remaining_shake(WITH_IBIS, video, tmp_path) < 0.35
 
 
+@pytest.mark.exhaustive
 def test_an_estimated_lens_shift_is_in_the_rates(tmp_path):
     log = write_body_log(WITH_IBIS, tmp_path / "body.gcsv")
     assert remaining_shake(WITH_IBIS, generated_clip(WITH_IBIS), tmp_path, "--gyro", log) < 0.5

@@ -196,7 +196,7 @@ def test_saved_files_show_tracks_only_if_they_are_reproduced(clip, portrait, tmp
         stabilize.inspect_run(portrait, tmp_path / "other_video.png", motion=motion)
 
 
-@pytest.mark.slow
+@pytest.mark.exhaustive
 def test_the_page_is_one_file_with_the_video_and_the_scans(clip, tmp_path):
     stabilize.inspect_run(clip, tmp_path / "page.html", show="crop,slits", panel_size=160)
     (page,) = tmp_path.iterdir()

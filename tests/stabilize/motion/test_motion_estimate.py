@@ -80,7 +80,7 @@ def _corner_errors_px(motion: Motion, name: str, duration_s: float) -> np.ndarra
         *(pytest.param(f"flat-{kind}", marks=pytest.mark.slow) for kind in ("large", "noise", "blur")),
     ],
 )
-@pytest.mark.ci_cases("flat-exposure", "flat-noise")
+@pytest.mark.ci_cases("flat-noise")
 def test_homographies_are_within_a_tenth_of_a_pixel(name: str) -> None:
     motion = _motion(name, 0.5)
     assert (motion.status == PairStatus.OK).all()
@@ -107,7 +107,7 @@ def test_every_flow_measures_a_hand_held_camera(flow: str, weights: None) -> Non
     assert _corner_errors_px(motion, "flat-handheld", duration_s).mean() < 0.3
 
 
-@pytest.mark.slow
+@pytest.mark.exhaustive
 def test_half_a_picture_of_foreground_does_not_carry_the_camera() -> None:
     motion = _motion("flat-foreground", 2.0)
     assert np.median(_corner_errors_px(motion, "flat-foreground", 2.0)) < 0.1
@@ -158,7 +158,7 @@ def test_fades_and_flashes_are_no_cuts(name: str, duration_s: float) -> None:
     assert len(_motion_at_half_size(name, duration_s).shots) == 1
 
 
-@pytest.mark.slow
+@pytest.mark.exhaustive
 def test_a_fast_pan_is_no_cut() -> None:
     """Half a period has every speed of the pan."""
     assert len(_motion("fastpan", 1.3).shots) == 1

@@ -61,7 +61,7 @@ def test_duplicates_are_detected_and_add_no_jerk():
 @pytest.mark.slow
 @pytest.mark.parametrize("is_wipe", [False, True])
 @pytest.mark.parametrize("order", [1, -1], ids=["still first", "still last"])
-@pytest.mark.ci_cases("still first-False", "still last-True")
+@pytest.mark.ci_cases("still last-True")
 def test_a_still_shot_stays_still_beside_a_transition(is_wipe, order):
     frames = []
     for index, offset in enumerate(shake(70)):

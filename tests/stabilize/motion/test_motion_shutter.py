@@ -48,7 +48,7 @@ def test_a_train_that_fills_some_rows_is_no_vibration():
     assert np.abs(motion.mesh[14:]).max() * 320 < 0.5
 
 
-@pytest.mark.slow
+@pytest.mark.exhaustive
 def test_no_part_of_a_bent_scene_becomes_foreground():
     shutter = Shutter(0.033, "columns")
     spec = ClipSpec("bent", duration_s=3, world="plaza", motion=MOTIONS["jello"], shutter=shutter, noise=1.0, seed=42)

@@ -60,6 +60,7 @@ def same_as_whole(frames: Sequence[FrameMotion], motion: Motion) -> None:
 
 @pytest.mark.slow
 @pytest.mark.parametrize("name", CONFIGS)
+@pytest.mark.ci_cases("klt", "reference")
 def test_frame_by_frame_is_the_same_as_all_at_once(name: str) -> None:
     stream = MotionStream(GEOMETRY, TIME_BASE, CONFIGS[name], keep=lambda _: True)
     frames = [frame for shown in clip() for frame in stream.push(shown)] + stream.finish()

@@ -203,12 +203,11 @@ def test_a_cut_ends_what_was_followed() -> None:
     assert share[:60].min() > 0.1 and not share[60:].any()
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     "name, share, duration_s",
     [("person-20", 0.15, 2.0), ("person-70", 0.65, 2.5), ("person-still", 0.2, 2.5)],
 )
-@pytest.mark.ci_cases("person-20-0.15-2.0")
+@pytest.mark.exhaustive
 def test_a_person_in_generated_pictures_is_followed(name: str, share: float, duration_s: float) -> None:
     """By how the middle of the chest moves; the head and the arms have motions of their own."""
     spec = replace(CLIPS[name], duration_s=duration_s)

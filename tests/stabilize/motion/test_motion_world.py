@@ -64,7 +64,7 @@ def assigned(frames):
 
 @pytest.mark.parametrize("fps", [30, 90])
 @pytest.mark.parametrize("cover", [DROPS, STRUT], ids=["drops", "strut"])
-@pytest.mark.ci_cases("drops-90", "strut-30")
+@pytest.mark.ci_cases("strut-30")
 def test_a_rattling_layer_is_never_the_background(cover, fps):
     assert errors_px(*film(hand, rattle, cover, fps), fps).max() < 0.5  # the layers differ by about 2 px
 

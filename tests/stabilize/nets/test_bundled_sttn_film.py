@@ -27,6 +27,7 @@ def _only_bundled_weights(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> No
     monkeypatch.setenv("STABILIZE_WEIGHTS", str(tmp_path / "weights"))
 
 
+@pytest.mark.exhaustive
 def test_sttn_gains_a_decibel_without_flicker_and_spares_sharp_frames(tmp_path: Path, monkeypatch) -> None:
     monkeypatch.setattr(restoration, "SCORED", slice(7, 10))
     clip, crop = restoration.degrade_clip(CLIPS / "flamingos.avi", tmp_path), COMPOSERS["crop"]
@@ -37,6 +38,7 @@ def test_sttn_gains_a_decibel_without_flicker_and_spares_sharp_frames(tmp_path: 
     assert judge_frames(clip.render(sttn, degraded=False), truth).psnr_db > 40
 
 
+@pytest.mark.exhaustive
 def test_film_follows_motion_about_as_well_as_the_default() -> None:
     frames = interpolation.excerpt(CLIPS / "hippo.mp4")[-7:]
     made = interpolation.blend(frames[::2]), *(interpolation.interpolate(one, frames[::2]) for one in ("flow", "film"))

@@ -119,8 +119,8 @@ def test_weights_of_the_published_layout_that_take_the_shift_get_it(tmp_path: Pa
     assert np.abs(with_flow - without).max() > 1e-9
 
 
-@pytest.mark.slow
 @pytest.mark.skipif(not PHONE.exists(), reason=NO_TEST_DATA)
+@pytest.mark.exhaustive
 def test_on_a_real_walk_it_is_nearly_as_steady_as_the_online_solver() -> None:
     from benchmarks.networks.dvs import score_path, solve_all
 

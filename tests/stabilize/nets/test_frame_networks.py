@@ -66,7 +66,7 @@ def test_film_accepts_the_tensor_names_of_the_dajes_conversion(linear: str) -> N
     torch.testing.assert_close(dict(film(theirs).state_dict()), state)
 
 
-@pytest.mark.slow
+@pytest.mark.exhaustive
 def test_the_names_and_shapes_of_film_make_a_file_of_the_published_size(tmp_path: Path) -> None:
     pytest.importorskip("safetensors.torch").save_file(Film(64, False).half().state_dict(), tmp_path / "film")
     assert (tmp_path / "film").stat().st_size == checkpoint("film").size

@@ -153,8 +153,8 @@ def test_the_renderer_gets_the_image_that_is_trained(yuv: bool) -> None:
     np.testing.assert_allclose(blend_layers(network, layers)[0], trained[0].permute(1, 2, 0), atol=1e-4)
 
 
-@pytest.mark.slow
 @pytest.mark.skipif(not CLIPS.exists(), reason=NO_TEST_DATA)
+@pytest.mark.exhaustive
 def test_the_bundled_weights_fill_a_real_clip_well(tmp_path: Path) -> None:
     scene, scored = held_out.open_scene(CLIPS / "corridor.mp4", 60, tmp_path), slice(14, 20)
     rendered = partial(render_luma, scene.file, scene.path, part=scored)

@@ -81,6 +81,7 @@ def motion_of(camera: CameraPath, **changes: object) -> Motion:
     ],
     ids=["plain", "60 fps", "cut", "duplicates", "tripod that cannot lock", "reframed"],
 )
+@pytest.mark.ci_cases("plain", "cut", "duplicates", "tripod that cannot lock")
 def test_the_path_stays_within_what_was_recorded(camera: CameraPath, changes: dict[str, object]) -> None:
     assert worst(solved(camera, **changes)) < 0.02 < worst(solved(camera, max_invented=1.0, **changes))
 
@@ -116,6 +117,7 @@ def test_only_an_explicit_limit_overrules_a_locked_view() -> None:
     ],
     ids=["foreground", "uncertain motion", "parallax"],
 )
+@pytest.mark.ci_cases("foreground", "parallax")
 def test_unreliable_neighbours_narrow_the_corridor(changes: dict[str, object]) -> None:
     motions = motion_of(swaying_pan()), motion_of(swaying_pan(), **changes)
     wide, narrow = (solve_with(motion, None, Config(path=FILL)).path.coverage.radius for motion in motions)

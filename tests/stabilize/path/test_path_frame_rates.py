@@ -48,14 +48,14 @@ def test_gaps_in_a_pan_are_not_reported_as_shake(are_dropped):
 @pytest.mark.slow
 @pytest.mark.parametrize("fps", [30, 50, 240])
 @pytest.mark.parametrize(("amplitude_px", "expected"), [(0, []), (40, ["still_shakes"])])
-@pytest.mark.ci_cases("0-expected0-30", "0-expected0-240", "40-expected1-50", "40-expected1-240")
+@pytest.mark.ci_cases("0-expected0-30", "40-expected1-240")
 def test_the_shake_warning_is_the_same_at_any_frame_rate(fps, amplitude_px, expected):
     pts = np.arange(3 * fps)
     evidence = evidence_of(amplitude_px * np.sin(12 * pts / fps), pts, fps, "path.max_crop=0.02", noise_px=0.1)
     assert [note.kind for note in evidence.notes if note.severity == "warning"] == expected
 
 
-@pytest.mark.slow
+@pytest.mark.exhaustive
 def test_a_steady_pan_is_as_even_in_slow_motion():
     shots = [make_shot(Case("steady", "walking", fps, seconds=6), seed=3) for fps in (30, 120, 240)]
     assert rates_agree([score(shot, solve_shot(shot, Config())[0], max_crop=0.2) for shot in shots])

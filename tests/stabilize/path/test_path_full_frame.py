@@ -74,7 +74,7 @@ def test_a_tilted_horizon_is_levelled_up_to_the_limit() -> None:
     np.testing.assert_allclose(np.abs(roll), 4, atol=0.1)
 
 
-@pytest.mark.slow
+@pytest.mark.exhaustive
 def test_long_shots_are_solved_in_windows_at_the_same_scale() -> None:
     path = solve_path(camera_of(shaky_steps(3600, 5, 0.03, 0.02)), PathConfig(border="fill"))
     np.testing.assert_allclose(np.hypot(path.crop_pose[:, 0], path.crop_pose[:, 1]), 1, rtol=1e-12)

@@ -182,7 +182,7 @@ def test_the_holds_beside_a_zoom_rest_under_heavy_shake():
 @pytest.mark.parametrize(
     "options", [{}, {"preset": "walk"}, {"preset": "action"}, {"horizon": 0}, {"aspect": "9:16"}], ids=str
 )
-@pytest.mark.ci_cases("{}", "{'horizon': 0}", "{'aspect': '9:16'}")
+@pytest.mark.ci_cases("{}")
 def test_holds_rest_under_walking_shake_in_every_mode(options):
     config, rest = with_options(**options).path, []
     for move in ("hold", "pan", "tilt", "reframe", "start"):

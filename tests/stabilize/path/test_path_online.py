@@ -57,7 +57,7 @@ def _accelerations(path: object) -> Float:
     return np.array(values)
 
 
-@pytest.mark.slow
+@pytest.mark.exhaustive
 def test_more_look_ahead_is_steadier_and_the_crop_is_never_left(motion: Motion) -> None:
     """With a crop limit that binds: with enough room, the output stands still at any look-ahead."""
     before, ahead_30 = _online(motion, 30, "path.max_crop=0.03", "path.zoom=static")[1]
@@ -65,9 +65,8 @@ def test_more_look_ahead_is_steadier_and_the_crop_is_never_left(motion: Motion) 
     assert 2 * ahead_30 < at_once < 0.5 * before
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("look_ahead", [0, 12])
-@pytest.mark.ci_cases("12")
+@pytest.mark.exhaustive
 def test_later_frames_change_nothing(motion: Motion, look_ahead: int) -> None:
     known = 50
     shorter = Motion(

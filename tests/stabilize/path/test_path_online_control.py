@@ -71,7 +71,7 @@ def tremor(frames, size=0.004):
 @pytest.mark.slow
 @pytest.mark.parametrize("look_ahead", [0, pytest.param(10, marks=slow), pytest.param(30, marks=slow)])
 @pytest.mark.parametrize("hz", [*(pytest.param(hz, marks=slow) for hz in (0.03, 0.06, 0.12, 0.25, 1, 4)), 0.5])
-@pytest.mark.ci_cases("0.06-0", "4-30")
+@pytest.mark.ci_cases("4-30")
 def test_no_frequency_is_amplified_while_the_crop_is_free(hz, look_ahead):
     fps, period = 10 if hz < 0.2 else FPS, 1 / hz
     position = sway(round((6 + 2 * period) * fps), hz, (0.01, 0.01, 0.004), fps)
@@ -83,6 +83,7 @@ def test_no_frequency_is_amplified_while_the_crop_is_free(hz, look_ahead):
 
 @pytest.mark.slow
 @pytest.mark.parametrize("look_ahead", [0, 10])
+@pytest.mark.ci_cases("10")
 def test_a_pan_is_followed_without_a_jolt_and_without_swinging_back(look_ahead):
     pan = 0.8 * (1 - np.cos(np.pi * ((np.arange(180) - 45) / 75).clip(0, 1))) / 2
     position = along_x(pan) + tremor(180)
@@ -95,6 +96,7 @@ def test_a_pan_is_followed_without_a_jolt_and_without_swinging_back(look_ahead):
 @pytest.mark.slow_after_first
 @pytest.mark.parametrize("fps", [1, 30, 240])
 @pytest.mark.parametrize("max_crop", [0, 0.05, 0.4])
+@pytest.mark.ci_cases("0.05-30", "0.4-1")
 def test_the_crop_limit_and_the_frame_bound_any_motion(max_crop, fps):
     rng = np.random.default_rng(fps)
     position = np.cumsum(rng.standard_cauchy((40, 3)).clip(-50, 50) * 0.01, axis=0)

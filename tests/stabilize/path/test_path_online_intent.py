@@ -90,6 +90,7 @@ def test_intent_and_forecast_do_not_depend_on_the_frame_rate():
 
 @pytest.mark.slow
 @pytest.mark.parametrize("look_ahead", [0, 20])
+@pytest.mark.ci_cases("0")
 def test_a_duplicate_moves_along_the_path_unless_a_followed_subject_would_jump(look_ahead):
     motion = exact_motion(make_shot(Case("steady", "none", 24, 2.5, duplicates=True), 0))
     config = with_settings(Config(), ["path.solver=online", f"path.look_ahead={look_ahead}"])

@@ -46,6 +46,7 @@ def clips(tmp_path_factory):
 @pytest.mark.parametrize(
     ("rotation", "options", "in_size"), [(0, {}, SIZE), (90, {}, SIZE[::-1]), (270, {"aspect": "1:1"}, SIZE[::-1])]
 )
+@pytest.mark.ci_cases("0-options0-in_size0", "90-options1-in_size1")
 def test_a_point_moves_with_the_rendered_pixels(clips, tmp_path, rotation, options, in_size):
     shaky, spot = (copy_start(clip, tmp_path / clip.name, FRAMES, rotation) for clip in clips)
     path = stabilize.solve(stabilize.analyse(shaky), **options)
@@ -58,6 +59,7 @@ def test_a_point_moves_with_the_rendered_pixels(clips, tmp_path, rotation, optio
 
 
 @pytest.mark.parametrize("options", [{}, {"aspect": "1:1"}])
+@pytest.mark.ci_cases("options0")
 def test_points_count_from_the_edge_of_black_bars(clips, tmp_path, options):
     shaky, spot = (tmp_path / clip.name for clip in clips)
     for clip, padded in zip(clips, (shaky, spot), strict=True):

@@ -110,9 +110,9 @@ def test_a_mirrored_camera_has_the_mirrored_path(take: Take, config: PathConfig)
     np.testing.assert_allclose(_poses(mirrored, config), _poses(camera, config) * MIRROR, atol=TOLERANCE_UNITS)
 
 
-@pytest.mark.slow
 @settings(max_examples=10, deadline=None, derandomize=True)
 @given(takes(120, 0.05, wobble=0.002), SMOOTH)
+@pytest.mark.exhaustive
 def test_a_rotated_camera_has_the_rotated_path(take: Take, config: PathConfig) -> None:
     """By a quarter turn: x goes to y, and y to -x."""
     camera = take.camera(SQUARE)
@@ -141,8 +141,8 @@ def test_a_reversed_video_has_the_reversed_path(take: Take, config: PathConfig) 
     assert _error_of_reversed_path(take, config) < TOLERANCE_UNITS
 
 
-@pytest.mark.slow
 @settings(max_examples=10, deadline=None, derandomize=True)
 @given(takes(120, 0.05, wobble=0.002, cut=None), SMOOTH)
+@pytest.mark.exhaustive
 def test_a_reversed_video_with_roll_has_the_reversed_path(take: Take, config: PathConfig) -> None:
     assert _error_of_reversed_path(take, config) < TOLERANCE_UNITS

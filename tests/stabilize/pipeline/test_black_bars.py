@@ -89,6 +89,7 @@ def rendered(clip, motion, config):
 @pytest.mark.parametrize(
     "settings", [(), ("path.border=black",), ("path.solver=online",), slow("path.border=fill"), slow("render.slow=2")]
 )
+@pytest.mark.ci_cases("settings0", "settings1", "settings2")
 def test_the_area_is_as_without_bars_and_the_bars_are_as_in_the_input(clips, motions, settings):
     plain, barred = (rendered(*one, configured(*settings)) for one in zip(clips, motions, strict=True))
     np.testing.assert_array_equal(barred[:, *AREA], plain)
@@ -109,6 +110,7 @@ def test_the_area_is_as_without_bars_and_the_bars_are_as_in_the_input(clips, mot
         slow("path.frame=expand"),
     ],
 )
+@pytest.mark.ci_cases("settings0", "settings1")
 def test_without_its_bars_the_output_is_that_of_the_plain_clip(clips, motions, settings):
     plain, barred = (rendered(*one, configured(*settings)) for one in zip(clips, motions, strict=True))
     np.testing.assert_array_equal(barred, plain)

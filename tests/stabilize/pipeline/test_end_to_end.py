@@ -76,8 +76,7 @@ def test_frame_times_are_kept(handheld: Path, steady_clip: Path) -> None:
     assert times(steady_clip) == pytest.approx(times(handheld), rel=0, abs=1e-6)
 
 
-@pytest.mark.slow
-@pytest.mark.ci_cases("auto")
+@pytest.mark.exhaustive
 def test_analyse_solve_render_equal_stabilize_video(
     handheld: Path, config: Config, steady_clip: Path, handheld_motion: Motion, tmp_path: Path
 ) -> None:

@@ -112,6 +112,7 @@ def entry_points(tmp_path, capfdbinary, monkeypatch):
         pytest.param(["render.hyperlapse=4", "decode.fps=15"], (3, 96, 160), marks=pytest.mark.slow),
     ],
 )
+@pytest.mark.ci_cases("settings0-shape0", "settings2-shape2")
 def test_same_result(entry_points, clip, settings, shape):
     results = {name: call(clip, [*settings, LOSSLESS]) for name, call in entry_points.items()}
     expected = results["video"]

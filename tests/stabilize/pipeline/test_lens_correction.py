@@ -101,6 +101,7 @@ def _bend_px(picture: np.ndarray) -> float:
 
 @pytest.mark.slow
 @pytest.mark.parametrize("solver", ["l1", "rotation"])
+@pytest.mark.ci_cases("l1")
 def test_straight_lines_become_straight(clip: Path, tmp_path: Path, solver: SolverName) -> None:
     bent = np.median([_bend_px(frame) for frame in _frames(clip)])
     whole, half = (

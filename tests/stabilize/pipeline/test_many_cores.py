@@ -84,6 +84,7 @@ def test_a_decoder_with_many_threads_can_stop_at_any_frame(long_clip, pretend_co
 @pytest.mark.slow
 @pytest.mark.parametrize("from_end", [1, 2, 3, 5, 8, 20])
 @pytest.mark.parametrize("is_shared", [False, True])
+@pytest.mark.ci_cases("False-1", "False-5", "True-1", "True-3")
 def test_a_bad_packet_costs_the_same_frames_with_many_threads(long_clip, tmp_path, pretend_cores, from_end, is_shared):
     with av.open(str(long_clip)) as container:
         start, size = [(packet.pos, packet.size) for packet in container.demux(video=0) if packet.size][-from_end]

@@ -90,7 +90,7 @@ def test_the_window_holds_a_small_mover_also_while_it_rests(walk):
     assert solution.evidence.shake_after.shift_percent < solution.evidence.shake_before.shift_percent
 
 
-@pytest.mark.slow
+@pytest.mark.exhaustive
 def test_the_mover_is_found_in_a_video_with_a_display_rotation(walk, tmp_path):
     clip = copy_start(walk[0], tmp_path / "turned.mp4", 6 * FPS, rotation=90)
     path = solve(analyse(clip), with_settings(Config(), ["path.aspect=16:9"]), video=probe(clip))
@@ -144,7 +144,7 @@ def passers_by(time_s: float) -> list[tuple[float, float]]:
     ],
     ids=["nothing", "logo", "runner", "street"],
 )
-@pytest.mark.ci_cases("logo", "runner")
+@pytest.mark.ci_cases("logo")
 def test_the_window_does_not_hunt(seconds, places, in_frame, tmp_path):
     clip = film(tmp_path / "clip.mp4", seconds, places, in_frame=in_frame)
     solution = solve_motion(analyse(clip), VERTICAL, video=clip)
@@ -207,7 +207,7 @@ def test_the_window_holds_a_distant_person_in_a_real_clip(dog, segmented, reques
     assert shown_fraction(solve(motion, VERTICAL, video=probe(clip)), woman, 25) == 1
 
 
-@pytest.mark.slow
+@pytest.mark.exhaustive
 def test_trees_and_houses_are_not_followed_as_people(segmentation):
     clip = recording("hard/hillpan.mp4")
     assert np.isnan(with_focus(analyse(clip), VERTICAL, probe(clip)).focus).all()

@@ -101,6 +101,7 @@ def check_resumed(source, folder, config, stops=(("render", 2),), suffix=".mkv")
 
 @pytest.mark.slow
 @pytest.mark.parametrize("change", [{}, {"families": ()}, {"faults": {"options": OPTIONS["h264"] | {"level": "5"}}}])
+@pytest.mark.ci_cases("change0")
 def test_segments_of_another_device_or_driver_are_rendered_again(clip, tmp_path, monkeypatch, change):
     devices, target, steps = Devices().install(monkeypatch), tmp_path / "out.mp4", []
     config = with_settings(Config(), ["encode.encoder=auto"])
@@ -127,7 +128,7 @@ def test_other_kinds_of_run_resume(clip, tmp_path, setting):
     assert next(done for stage, done, _ in steps if stage == "render") == 12 + 1
 
 
-@pytest.mark.slow
+@pytest.mark.exhaustive
 def test_a_resumed_full_frame_has_the_same_border_and_reports_all_frames(clip, tmp_path):
     config = lossless("path.border=fill", "path.frame=expand")
     report, _ = check_resumed(clip, tmp_path, config)

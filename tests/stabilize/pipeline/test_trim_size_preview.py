@@ -269,6 +269,7 @@ def test_the_preset_that_suits_a_committed_clip_is_proposed(clip: str, preset: s
 
 @pytest.mark.slow
 @pytest.mark.parametrize("motion, preset", [("tripod", "handheld"), ("strong", "walk")])
+@pytest.mark.ci_cases("strong-walk")
 def test_the_preset_that_suits_a_clip_is_proposed(motion: str, preset: str) -> None:
     import samples
 

@@ -94,7 +94,7 @@ def test_focal_length_and_orientations_are_those_of_the_camera(motion: Motion) -
     assert np.degrees(((R[0].inv() * R).inv() * steps).magnitude()).max() < 0.6  # after 75 frames
 
 
-@pytest.mark.slow
+@pytest.mark.exhaustive
 def test_the_output_stands_still_and_differs_from_the_input_by_rotations(clip, motion, tmp_path):
     turned, flat = tmp_path / "rotation.mp4", tmp_path / "l1.mp4"
     encode = EncodeConfig(preset="ultrafast")

@@ -63,8 +63,6 @@ def simplest_model(points, sources):
     "{}-homography",
     "{}-mesh",
     "{'tripod': True}-translation",
-    "{'tripod': True}-homography",
-    "{'solver': 'online', 'max_crop': 0.04}-similarity",
     "{'solver': 'online', 'max_crop': 0.04}-mesh",
 )
 def test_the_rendered_warp_uses_its_family_and_no_more(frames, model, options):

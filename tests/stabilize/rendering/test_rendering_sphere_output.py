@@ -52,6 +52,7 @@ def pose_of(stream):
         ({"size": "x300"}, (600, 300)),
     ],
 )
+@pytest.mark.ci_cases("settings0-size0", "settings1-size1")
 def test_a_rotated_sphere_of_any_size_matches_v360(sphere, tmp_path, settings, size):
     render_turned(sphere, tmp_path / "out.mp4", (100, 60, 20), RenderConfig(**settings))
     filters = "v360=e:e:yaw=100:pitch=60:roll=20:w={}:h={}".format(*size)
@@ -100,6 +101,7 @@ def test_every_command_gives_the_same_view(sphere, tmp_path, monkeypatch):
         assert matches_v360(image, sphere, f"{V360_POSE},{V360_VIEW}")
 
 
+@pytest.mark.exhaustive
 def test_the_functions_for_arrays_give_the_same_view(sphere):
     frames = np.tile(luma(sphere).reshape(256, 512), (4, 1, 1))
     options = {"projection": "equirect", "view": VIEW}
@@ -157,6 +159,7 @@ def test_an_iterator_of_spheres_is_refused_instead_of_cropped():
         ((70, 30, 90), "70,0,90", True, "null"),
     ],
 )
+@pytest.mark.ci_cases("pose_deg1-70,30,90-False-transpose=clock", "pose_deg2-70,0,90-True-null")
 def test_a_view_finds_the_centre_of_the_frame_where_the_pose_puts_it(tmp_path, pose_deg, view, is_levelled, turn):
     """By FFmpeg's spherical.h, positive angles move the front to the right and upwards, and tilt it to the right."""
     source, target = write_sphere(tmp_path / "in.mp4", pose_deg=pose_deg), tmp_path / "out.mp4"

@@ -18,6 +18,7 @@ def clip(tmp_path_factory):
 
 
 @pytest.mark.parametrize("solver", ["least-squares", "rotation"])
+@pytest.mark.ci_cases("least-squares")
 def test_zooming_into_the_uncropped_video_gives_the_cropped_one(solver, clip, tmp_path):
     videos = []
     for uncropped in (False, True):

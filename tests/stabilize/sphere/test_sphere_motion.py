@@ -27,6 +27,7 @@ def errors_deg(motion, true):
 
 
 @pytest.mark.parametrize("turn_deg_s", [(0, 0, 0), (0, 240, 0), (180, 0, 0), (0, 0, 180)])
+@pytest.mark.ci_cases("turn_deg_s0", "turn_deg_s3")
 def test_a_turn_about_any_axis_is_measured(turn_deg_s):
     true = shaky(TIME_S, turn_deg_s)
     assert errors_deg(measure(film(true)), true).max() < 0.05
@@ -71,6 +72,7 @@ def test_a_cut_starts_a_shot_and_darkness_is_bridged():
     assert angles_deg(room.output_orientations(true, stabilize.solve(motion)), true).max() < 0.05
 
 
+@pytest.mark.exhaustive
 def test_key_frames_reduce_the_drift_of_a_tripod():
     true = shaky(np.arange(150) / RATE)
     frames = np.array(film(true))

@@ -41,7 +41,7 @@ def decode(file):
 
 
 @pytest.mark.parametrize("kind", ["csv", "camm rates", "camm orientations"])
-@pytest.mark.ci_cases("csv", "camm orientations")
+@pytest.mark.ci_cases("csv")
 def test_a_log_bridges_darkness_and_levels_the_horizon(frames, tmp_path, kind):
     video, log = room.write(tmp_path / "dark.mp4", frames * (np.abs(TIME_S - 2) > 0.2)[:, None, None]), None
     log_s = np.arange(-0.7 * (kind == "csv"), 4, 0.005)
@@ -74,6 +74,7 @@ def test_a_locked_sphere_stands_still_in_every_direction(clip, tmp_path):
     assert report.shake_before.sphere_deg == pytest.approx(2, rel=0.25)
 
 
+@pytest.mark.exhaustive
 def test_a_path_remembers_its_projection(clip, tmp_path):
     stabilize.stabilize_video(clip, tmp_path / "run.mp4", projection="equirect", crf=0)
     path = stabilize.solve(stabilize.analyse(clip, projection="equirect"))
@@ -120,6 +121,7 @@ def test_a_tagged_stereo_sphere_is_refused():
 
 @needs_footage
 @pytest.mark.parametrize("name", ["theta_handheld.mp4", "drone.mp4", "tagged.webm", "congo_stereo.mp4"])
+@pytest.mark.ci_cases("theta_handheld.mp4", "tagged.webm", "congo_stereo.mp4")
 def test_the_layout_of_real_footage_is_recognised(name):
     with av.open(TEST_DATA / "sphere" / name) as container:
         image = next(frame for frame in container.decode(video=0) if frame.time > 1).to_ndarray(format="gray")

@@ -249,6 +249,7 @@ def test_damaged_byte_is_detected_or_harmless(kind: str, tmp_path: Path) -> None
 
 @pytest.mark.slow
 @kinds
+@pytest.mark.ci_cases("similarity", "corrected lens", "full frame", "expanded")
 def test_damaged_value_is_refused_or_gives_finite_fields(kind: str, tmp_path: Path) -> None:
     """With valid checksums: whatever is accepted must give finite pixel coordinates."""
     saved, rng = _save(kind, tmp_path), np.random.default_rng(1)

@@ -95,7 +95,7 @@ def test_a_stream_of_another_format_is_whole_and_a_file_never_replaces_itself(tm
     assert subprocess.run(command, cwd=ROOT, capture_output=True, check=False).returncode == 2
 
 
-@pytest.mark.slow
+@pytest.mark.exhaustive
 def test_a_recording_is_complete_when_it_is_stopped(tmp_path: Path) -> None:
     command = [sys.executable, "-m", "stabilize", "live", "-", "--look-ahead", "0", "-o", str(tmp_path / "out.mkv")]
     with subprocess.Popen(command, cwd=ROOT, stdin=subprocess.PIPE, stderr=subprocess.DEVNULL) as process:
@@ -115,6 +115,7 @@ def test_a_recording_is_complete_when_it_is_stopped(tmp_path: Path) -> None:
 
 @pytest.mark.slow
 @pytest.mark.parametrize("channels", [1, 3])
+@pytest.mark.ci_cases("3")
 def test_arrays_in_and_out(channels: int) -> None:
     shown = [picture if channels == 3 else np.ascontiguousarray(picture[..., 1]) for picture in pictures()]
     steady = list(stabilize.live(iter(shown), look_ahead=5))

@@ -79,22 +79,13 @@ def test_live_writes_what_run_writes(kind: str, tmp_path: Path) -> None:
 )
 @pytest.mark.ci_cases(
     "AAC",
-    "AMR (old phones)",
     "MP4 subtitles (DJI flight data)",
-    "Matroska subtitles",
     "chapters",
     "rotation tag",
-    "colour tags (HLG, BT.2020)",
     "HDR10",
-    "HDR viewing environment",
-    "Dolby Vision",
     "360-degree metadata",
-    "3-D metadata",
-    "GPS position",
-    "recording date",
     "timecode",
     "GoPro telemetry",
-    "other telemetry",
     "timing, non-zero start PTS",
 )
 def test_live_keeps_what_run_keeps_of_a_camera(thing: Thing, tmp_path: Path) -> None:

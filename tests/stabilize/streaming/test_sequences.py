@@ -72,7 +72,7 @@ def test_tensors_come_back_as_tensors():
     torch.testing.assert_close(images(video, **UNCHANGED), list(video))
 
 
-@pytest.mark.slow
+@pytest.mark.exhaustive
 def test_a_list_gets_the_result_and_the_metrics_of_its_file(tmp_path):
     file = write_small("walk", tmp_path / "in.mp4", 31, (160, 90))
     with av.open(str(file)) as video:

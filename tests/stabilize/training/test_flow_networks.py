@@ -86,15 +86,15 @@ def test_the_first_layout_still_loads_and_trains(name: str, layout: type, tmp_pa
     assert result.weights.keys() == state.keys()
 
 
-@pytest.mark.slow
 @needs_data
+@pytest.mark.exhaustive
 def test_bundled_pwc_small_is_accurate_on_middlebury() -> None:
     error_px, _ = benchmark.middlebury_errors_px(benchmark.network("pwc-small"))
     assert error_px < 0.36  # 0.33 px; DIS and RAFT-small have 0.40 px
 
 
-@pytest.mark.slow
 @needs_data
+@pytest.mark.exhaustive
 def test_bundled_multigrid_aligns_real_frames_better_than_its_untrained_start() -> None:
     pairs = list(benchmark.adjacent_frames(["sculpture", "walkin"]))
     networks = benchmark.network("multigrid"), benchmark.network("multigrid", trained=False)

@@ -50,6 +50,7 @@ def on_one_batch(job: TrainingJob) -> Task:
 
 @pytest.mark.slow
 @pytest.mark.parametrize("net, int8", [("sttn", False), ("sttn", True), ("film", False), ("nafssr", False)])
+@pytest.mark.ci_cases("sttn-False", "film-False", "nafssr-False")
 def test_the_loss_falls_on_a_fixed_batch_and_the_error_with_it(net: str, int8: bool, monkeypatch) -> None:
     if int8:
         pytest.importorskip("torchao")

@@ -82,7 +82,7 @@ def test_generator_and_discriminator_learn_from_their_own_losses_alone(loss: str
 
 @pytest.mark.slow
 @pytest.mark.parametrize("name", TASKS)
-@pytest.mark.ci_cases("multigrid", "yu2020")
+@pytest.mark.ci_cases("yu2020")
 def test_bfloat16_gives_nearly_the_same_losses(name: str) -> None:
     exact, rough = (train(TASKS[name](), Plan(1, bf16=bf16)).log[-1].losses["total"] for bf16 in (False, True))
     assert rough != exact and rough == pytest.approx(exact, rel=0.05)

@@ -76,6 +76,7 @@ def turned(browser: Chromium, clip: Path, tmp_path: Path, request: pytest.Fixtur
 
 
 @pytest.mark.parametrize("turned", [0, 90], indirect=True)
+@pytest.mark.ci_cases("90")
 def test_the_page_shows_what_render_writes(browser: Chromium, turned: Served) -> None:
     served = turned
     open_page(browser, served)

@@ -72,13 +72,9 @@ def time_base_of(suffix: str, codec: str) -> Fraction:
 @pytest.mark.parametrize("damage", [pytest.param(d, marks=() if "some" in d else pytest.mark.slow) for d in DAMAGE])
 @pytest.mark.ci_cases(
     "some cut out-.mkv-libx264-options0",
-    "some cut out-.mkv-mjpeg-options2",
-    "some cut out-.webm-libvpx-vp9-options4",
     "some cut out-.ts-mpeg2video-options6",
     "zeroed-.mkv-libx265-options1",
-    "zeroed-.mkv-libvpx-options3",
     "zeroed-.ts-libx264-options5",
-    "zeroed-.flv-libx264-options7",
 )
 def test_frames_in_a_hole_are_counted(
     tmp_path: Path, suffix: str, codec: str, options: dict[str, str], damage: str

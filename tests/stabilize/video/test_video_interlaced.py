@@ -53,6 +53,14 @@ def moment_of(luma: np.ndarray) -> int:
 @pytest.mark.slow
 @pytest.mark.parametrize("name", KINDS)
 @pytest.mark.parametrize("config", [FRAME, FIELD], ids=["frame", "field"])
+@pytest.mark.ci_cases(
+    "frame-H.264 in MP4",
+    "frame-MPEG-2",
+    "frame-Motion JPEG without a flag",
+    "field-H.264, bottom field first",
+    "field-H.264, uneven times",
+    "field-MPEG-2",
+)
 def test_pictures_are_of_one_moment_and_a_part_has_those_of_the_whole(name, config, tmp_path):
     file, options = KINDS[name]
     info = opened(interlaced.write(tmp_path / file, **options), config)

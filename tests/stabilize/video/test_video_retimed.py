@@ -57,6 +57,7 @@ def _times(path: Path) -> list[Fraction]:
     "slow, fps, rate",
     [(4, None, Fraction(25)), (1, 60, Fraction(60)), (2.5, 29.97, Fraction(30000, 1001)), (1, 10, Fraction(10))],
 )
+@pytest.mark.ci_cases("1-60-rate1", "2.5-29.97-rate2")
 def test_frames_come_exactly_at_the_rate(tmp_path: Path, slow: float, fps: float | None, rate: Fraction) -> None:
     source = write_in_step(tmp_path / "in.mp4")
     length_s = Fraction(len(_times(source)), 25) * Fraction(slow)
@@ -183,6 +184,7 @@ def test_subtitles_and_chapters_are_stretched(tmp_path: Path, suffix: str) -> No
 
 @pytest.mark.slow
 @pytest.mark.parametrize("suffix", [".mkv", ".avi", ".mov", ".ts"])
+@pytest.mark.ci_cases(".mkv", ".ts")
 def test_any_container_holds_the_times(tmp_path: Path, suffix: str) -> None:
     times = _write(write_in_step(tmp_path / "in.mp4"), tmp_path / f"out{suffix}", RenderConfig(slow=2, fps=30))
     steps = np.diff([float(time) for time in times])

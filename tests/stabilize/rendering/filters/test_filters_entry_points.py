@@ -54,6 +54,7 @@ def regrade(lut):
 
 @pytest.mark.slow
 @pytest.mark.parametrize("command", ["run", "run --preview 1", "run --workers 2", "live", "batch", "render"])
+@pytest.mark.ci_cases("run", "live", "render")
 def test_commands_show_the_same_colours(chart, lut, command, monkeypatch):
     monkeypatch.chdir(chart.parent)
     name, *words = command.split()

@@ -50,6 +50,7 @@ SMALL = f'TITLE "Café #1"\nLUT_3D_SIZE 2\nDOMAIN_MAX 1.5 1 1\n{rows_of(grade(cu
 @pytest.mark.parametrize("matrix", [BT601, BT709, BT2020])
 @pytest.mark.parametrize("colour_range", [LIMITED, FULL])
 @pytest.mark.parametrize(("pix_fmt", "tolerance"), [("yuv420p", 2), ("yuv422p10le", 0.6)])
+@pytest.mark.ci_cases("yuv420p-2-1-9", "yuv420p-2-2-9", "yuv422p10le-0.6-1-9")
 def test_a_lut_keeps_matrix_range_and_depth(lut, pix_fmt, tolerance, matrix, colour_range):
     source = write_chart(lut.with_name("in.mkv"), pix_fmt, matrix, colour_range)
     output = filtered(source, lut=lut)

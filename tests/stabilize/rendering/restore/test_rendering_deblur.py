@@ -80,7 +80,7 @@ def _errors(frame: Frame) -> list[float]:
         *(("crop", name) for name in ("yuv422p10le", "p010le", "nv12", "gray")),
     ],
 )
-@pytest.mark.ci_cases("crop-yuv420p", "fill-yuv420p", "blur-yuv420p", "crop-p010le", "crop-gray")
+@pytest.mark.ci_cases("fill-yuv420p", "crop-p010le")
 def test_a_blurred_frame_comes_close_to_the_truth_and_sharp_ones_stay(border: Border, name: str) -> None:
     plain, sharp = _outputs(border, LAYOUTS[name])
     for before, after in zip(_errors(plain[BLURRED]), _errors(sharp[BLURRED]), strict=True):
