@@ -6,6 +6,7 @@ import gc
 import os
 import signal
 from collections.abc import Iterator
+from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 from hypothesis import settings
@@ -48,6 +49,12 @@ def ordinary_process() -> Iterator[None]:
 
     with ordinary_scheduling():
         yield
+
+
+@pytest.fixture
+def score_in_process(monkeypatch: pytest.MonkeyPatch) -> None:
+    """`score` measures in this process, which has its imports loaded and can use `cached_sift`."""
+    monkeypatch.setattr("stabilize.metrics.dataset.run.process_pool", lambda _: ThreadPoolExecutor(1))
 
 
 @pytest.fixture

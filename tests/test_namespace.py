@@ -6,7 +6,7 @@ import sys
 
 import pytest
 
-from tests.short_clips import SMALL, TWO_SECONDS, write_small
+from tests.short_clips import TWO_SECONDS, write_small
 from tests.source_tree import ROOT
 
 SAMPLE = ROOT / "samples" / "clips" / "walk.mp4"
@@ -177,7 +177,7 @@ def test_the_spellings_of_0_5_work_in_imports_and_pickles(tmp_path):
 
 @pytest.mark.slow
 def test_current_names_load_no_table_of_old_ones(tmp_path):
-    write_small(SAMPLE, tmp_path / "in.mp4", TWO_SECONDS, SMALL)
+    write_small(SAMPLE, tmp_path / "in.mp4", TWO_SECONDS, (160, 90))
     script = f"""
 import sys, stabilize
 from stabilize.cli.boundary import run

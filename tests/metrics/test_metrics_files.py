@@ -134,6 +134,7 @@ def dataset(pair: tuple[Path, Path]) -> Path:
 
 
 @pytest.mark.slow
+@pytest.mark.usefixtures("score_in_process")
 def test_a_second_score_replaces_its_own_tables(dataset: Path, tmp_path: Path) -> None:
     folder = tmp_path / "deep" / "scores"
     assert run("score", dataset, "-o", folder, "-q") == (0, "")
@@ -160,6 +161,7 @@ def test_a_file_with_the_name_of_a_table_is_kept(
 
 
 @pytest.mark.slow
+@pytest.mark.usefixtures("score_in_process")
 def test_a_file_with_the_name_of_a_table_is_replaced_with_overwrite(dataset: Path, tmp_path: Path) -> None:
     (tmp_path / "robust.md").write_text("notes")
     assert run("score", dataset, "-o", tmp_path, "-q", "--overwrite") == (0, "")

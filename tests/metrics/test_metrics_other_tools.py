@@ -18,7 +18,7 @@ from stabilize.metrics.judging import judge
 from stabilize.metrics.video import read_gray
 from tests.metrics import scenes
 
-pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("cached_sift")]
+pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("cached_sift", "score_in_process")]
 FRAMES = 50
 
 
@@ -155,11 +155,11 @@ def test_a_batch_does_not_write_over_its_images(frames, tmp_path):
     assert before == {file: file.read_bytes() for file in folder.iterdir()}
 
 
-def test_the_input_is_the_file_with_the_recorded_fingerprint(frames, source, tmp_path, monkeypatch):
+def test_the_input_is_the_file_with_the_recorded_fingerprint(frames, tmp_path, monkeypatch):
     (tmp_path / "other").mkdir()
-    original, ours = shutil.copy(source, tmp_path / "a.mkv"), tmp_path / "other" / "ours.mp4"
+    original, ours = scenes.write(tmp_path / "a.mkv", shaken_frames(2.0)[:10]), tmp_path / "other" / "ours.mp4"
     stabilize.stabilize_video(original, ours)
-    scenes.write(tmp_path / "other" / "a.mkv", frames)  # another program's result
+    scenes.write(tmp_path / "other" / "a.mkv", frames[:10])  # another program's result
     monkeypatch.chdir(tmp_path)
     assert original.samefile(json.loads(metrics(ours).stdout)["ref"]["path"])
 

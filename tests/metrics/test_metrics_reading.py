@@ -239,6 +239,7 @@ def test_memory_does_not_grow_with_length(clips: Path) -> None:
     ],
 )
 @pytest.mark.ci_cases("robust-visible")
+@pytest.mark.usefixtures("cached_sift")
 def test_two_frames_with_one_timestamp_are_both_judged(mode: str, name: str, tmp_path: Path) -> None:
     doubled = [*range(5), 4, *range(6, 14), 13, *range(15, scenes.WALK_FRAMES)]
     found = []

@@ -15,7 +15,7 @@ from stabilize.metrics.storage import UNDONE
 from tests.metrics import scenes
 from tests.metrics.test_metrics_matching import FPS, SCENE, H, W, filmed, texture
 
-pytestmark = pytest.mark.slow
+pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("cached_sift")]
 VIEWS = [(0.85 * SCENE + 0.15 * texture(10 + index)).astype(np.uint8) for index in range(14)]
 BEFORE, AFTER = (
     [filmed(view, [(px * (-1) ** index, px * (index % 3 - 1))])[0] for index, view in enumerate(VIEWS)] for px in (3, 1)

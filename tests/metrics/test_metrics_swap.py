@@ -33,6 +33,7 @@ def test_only_a_shakier_and_wider_output_is_suspect(out, ref, is_swapped, mode, 
     assert (SWAPPED_NOTE in judge(folder / out / "a.mkv", folder / ref / "a.mkv", mode).notes) == is_swapped
 
 
+@pytest.mark.usefixtures("score_in_process")
 def test_each_command_asks_once_for_all_its_modes(folder, tmp_path):
     wide, tight, modes = folder / "shaky_wide", folder / "steady_tight", ["--mode", "robust", "--mode", "DIFRINT"]
     for command in (["judge", wide / "a.mkv", "--ref", tight / "a.mkv"], ["score", tight, wide, "-o", tmp_path]):

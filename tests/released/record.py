@@ -22,6 +22,7 @@ from typing import Any
 
 from tests.released.clip import write_clip
 from tests.released.public_names import ROOT, public_names
+from tests.short_clips import SMALL, TWO_SECONDS, write_small
 
 CLIPS = ROOT / "samples" / "clips"
 # The keys within these are names, values and schemas of settings, which have their own record.
@@ -115,7 +116,7 @@ def folder_with_clip() -> Iterator[None]:
 
 def json_keys() -> Names:
     """The keys of what each command prints with `--json`."""
-    video, log = str(CLIPS / "handheld.mp4"), str(CLIPS / "handheld.csv")
+    video, log = "handheld.mp4", str(CLIPS / "handheld.csv")
     lines = {
         "run": ["clip.mp4", "-o", "out.mp4"],
         "analyse": ["clip.mp4", "-o", "motion.npz"],
@@ -135,6 +136,7 @@ def json_keys() -> Names:
     }
     with folder_with_clip():
         Path("manifest.csv").write_text("input,output\nclip.mp4,out.mp4\n")
+        write_small("handheld", Path(video), TWO_SECONDS, SMALL)
         Path("logs").mkdir()
         shutil.copy(log, "logs")
         return printed_keys(lines)

@@ -19,6 +19,7 @@ from stabilize.storage.path_file import load_path
 from stabilize.video.decode.reader import read_frames
 from tests.released.record import CLIPS, keys
 from tests.released.records import SAVED, saved
+from tests.short_clips import SMALL, TWO_SECONDS, write_small
 
 RELEASES = ("5eb91fd", "ec619e2", "50b9f34", "0eb8903", "e3f5380", "329e90d")
 PUBLISHED = ("0eb8903", "329e90d")  # these two have another set of files
@@ -239,5 +240,6 @@ def test_trained_weights_are_imported_and_used(tmp_path, monkeypatch, capsys):
     assert run(["weights", "import", "dvs", str(FIRST / "dvs.pth")]) == 0
     capsys.readouterr()
     log = ["--gyro", str(CLIPS / "walk.csv"), "--solver", "dvs-gyro", "--end", "2"]
-    assert run(["run", str(CLIPS / "walk.mp4"), "-o", str(tmp_path / "out.mp4"), *log, "--json"]) == 0
+    clip = write_small("walk", tmp_path / "walk.mp4", TWO_SECONDS, SMALL)
+    assert run(["run", str(clip), "-o", str(tmp_path / "out.mp4"), *log, "--json"]) == 0
     assert json.loads(capsys.readouterr().out)["weights"] == ["dvs"]

@@ -51,7 +51,7 @@ def test_a_tagged_sphere_has_the_flat_and_the_rotational_scores(ref):
     np.testing.assert_equal(both.frames, flat.frames | sphere.frames)
 
 
-@pytest.mark.usefixtures("cached_sift")
+@pytest.mark.usefixtures("cached_sift", "score_in_process")
 def test_the_commands_measure_a_tagged_sphere(command):
     scores = command("metrics", TAGGED, "--ref", SPHERE, "--report", "a.html", "--csv", "a.csv")["scores"]
     assert scores["distortion"]["value"] > 0.9 and scores["rotational_shake"]["value"] < 0.1

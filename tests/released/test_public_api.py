@@ -68,6 +68,7 @@ def test_public_names_are_those_that_are_documented_or_exported():
 
 
 @pytest.mark.slow
+@pytest.mark.usefixtures("cached_sift", "score_in_process")
 def test_json_keeps_its_keys():
     assert lost("json", record.json_keys()) == {}
 

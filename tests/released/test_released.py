@@ -28,8 +28,10 @@ from tests.released.records import saved
 from tests.short_clips import SMALL, TWO_SECONDS, write_small
 
 ROOT = Path(__file__).parents[2]
-# The frame count and size that a program accepts.
-SMALL_WALK = {"ee707d0": (240, (160, 90)), "ba5d727": (TWO_SECONDS, SMALL), "5eb91fd": (TWO_SECONDS, SMALL)}
+# The programs that accept a small clip, and the frames that they need of it.
+WALK_FRAMES = {"ee707d0": 240, "ba5d727": TWO_SECONDS, "5eb91fd": TWO_SECONDS}
+# These only pass `handheld.mp4` to a batch, or do not read it.
+SHORT_HANDHELD = {*WALK_FRAMES, "0b6750e"}
 
 
 @pytest.mark.slow
@@ -47,8 +49,9 @@ SMALL_WALK = {"ee707d0": (240, (160, 90)), "ba5d727": (TWO_SECONDS, SMALL), "5eb
 def test_a_program_runs_to_its_end(program: Path, tmp_path: Path) -> None:
     for file in (ROOT / "samples" / "clips").iterdir():
         shutil.copy(file, tmp_path)
-    if program.parent.name in SMALL_WALK:
-        write_small("walk", tmp_path / "walk.mp4", *SMALL_WALK[program.parent.name])
+    if program.parent.name in WALK_FRAMES:
+        write_small("walk", tmp_path / "walk.mp4", WALK_FRAMES[program.parent.name], (160, 90))
+    if program.parent.name in SHORT_HANDHELD:
         write_small("handheld", tmp_path / "handheld.mp4", 10, SMALL)
     shutil.copy(program, tmp_path / "program.py")
     where = os.environ | {"PYTHONPATH": str(ROOT)}

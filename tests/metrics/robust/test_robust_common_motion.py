@@ -90,6 +90,7 @@ def test_the_noise_of_a_plain_area_does_not_hide_the_shake_of_a_small_textured_o
 
 
 @pytest.mark.slow
+@pytest.mark.usefixtures("cached_sift")
 def test_leaving_out_the_other_scores_changes_no_main_score(walk_before, tmp_path):
     out = scenes.write(tmp_path / "out.mkv", (scenes.view(scenes.similarity(i / 2, zoom=0.9)) for i in range(20)))
     with closing(Session(walk_before, "robust", main_only=True)) as session:

@@ -14,18 +14,25 @@ from stabilize.batches.jobs import find_jobs
 from stabilize.fusion.gyro.folder import find_folder_logs
 from stabilize.fusion.gyro.parameters import LogParameters, MatchingParameters
 from tests.recordings import NO_TEST_DATA, TEST_DATA
+from tests.short_clips import SMALL, write_small
 from tests.stabilize.cli.result import ROOT, CommandResult
 
 CLIPS = ROOT / "samples" / "clips"
 LOG_OF = {"handheld": "b.csv", "shutter": "c.csv", "walk": "a.csv"}
 
 
+@pytest.fixture(scope="module")
+def small_clips(tmp_path_factory: pytest.TempPathFactory) -> dict[str, Path]:
+    folder = tmp_path_factory.mktemp("small_clips")
+    return {clip: write_small(clip, folder / f"{clip}.mp4", 240, SMALL) for clip in LOG_OF}
+
+
 @pytest.fixture
-def card(tmp_path: Path) -> Path:
+def card(small_clips: dict[str, Path], tmp_path: Path) -> Path:
     for name in ("clips", "logs"):
         (tmp_path / name).mkdir()
     for clip, log in LOG_OF.items():
-        shutil.copy(CLIPS / f"{clip}.mp4", tmp_path / "clips")
+        shutil.copy(small_clips[clip], tmp_path / "clips")
         shutil.copy(CLIPS / f"{clip}.csv", tmp_path / "logs" / log)
     (tmp_path / "logs" / "readme.txt").write_text("none")
     (tmp_path / "clips" / "broken.mp4").write_bytes(b"\0\0\0\x20ftypisom")

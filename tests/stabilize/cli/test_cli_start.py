@@ -15,6 +15,7 @@ import pytest
 from stabilize import kernels
 from stabilize.cli.boundary import run
 from tests.products import every_value_once
+from tests.short_clips import write_small
 from tests.stabilize.cli.result import ROOT
 
 HEAVY = {"cv2", "torch", "scipy", "av", "numpy", "stabilize.gyro", "stabilize.metrics", "kornia", "clarabel"}
@@ -72,8 +73,8 @@ def test_a_plain_run_loads_only_what_it_needs(tmp_path):
 
 @pytest.mark.slow
 def test_metrics_loads_neither_the_statistics_of_score_nor_other_commands(tmp_path):
-    steady = tmp_path / "steady.mp4"
-    assert run(["run", str(ROOT / "samples/clips/walk.mp4"), "--end=1.2", "--set=gyro.use=off", "-o", str(steady)]) == 0
+    clip, steady = write_small("walk", tmp_path / "walk.mp4", 36, (160, 90)), tmp_path / "steady.mp4"
+    assert run(["run", str(clip), "-o", str(steady)]) == 0
     (modules,) = loaded(f"metrics {steady} -q").values()
     assert "numpy.fft" in modules  # it came as far as the spectra
     assert not modules & {"scipy.stats", "stabilize.cli.run"}
