@@ -36,7 +36,7 @@ def _with_log(name: str, first: int = 0, frames: int = 90) -> Case:
 
 
 # The clips of the corpus that run without `--all`: kinds of footage that the other cases lack.
-CORPUS_SAMPLE = ("cup", "dog", "fpv", "freight", "hallway", "night", "static_box", "zoomout")
+CORPUS_SAMPLE = ("hallway", "night", "zoomout")
 
 # These cases use the repository's generated clips, so they also run without the test data.
 WALK, HANDHELD, SHUTTER = (f"{SAMPLES}{name}.mp4" for name in ("walk", "handheld", "shutter"))
@@ -79,30 +79,38 @@ CASES: dict[str, Case] = {
 # Only `--all` runs these. Each repeats, on other footage or with another value, the case that it is mapped to.
 REPEATED_CASES = {
     "plain_wall": "true_plain_wall",
-    "timestamp": "osd",
-    "subtitles": "osd",
+    "held_lawn": "true_hold",
+    "large_frames": "selfie_vertical",  # both are reduced for the analysis
+    "timestamp": "sample_overlay",
+    "subtitles": "sample_overlay",
+    "watermark": "sample_overlay",
+    "osd": "sample_overlay",
     "dashboard": "sample_overlay",
     "letterbox": "pillarbox",
     "courtyard_vertical": "selfie_vertical",
+    "lowered": "true_pan",  # test_path_sweeps.py checks a pan that ends the shot
+    "online_0": "sample_online",
     "online_10": "sample_online",
     "online_30": "sample_online",
     "gyro_walk801t": "gyro_walk301",
-    "gyro_hero5": "gyro_hero7_dark",
+    "gyro_neon": "gyro_walk301",
+    "gyro_hero7_dark": "true_blackout",
+    "gyro_hero5": "gyro_walk301",
 }
 # Cases of the robustness benchmark. They have no baseline: each must meet the benchmark's own conditions.
 DISTURBED = (
     *GENERATED_DISTURBED,
+    robustness.Case("dusk", True, ("particles", "duplicates"), "slowrot", 741770),
+)
+# `--all` adds these, which repeat on real clips what those cases, the core or the tests of motion and path check.
+MORE_DISTURBED = (
     robustness.Case("hippo", False, ("local_light", "overlay"), "walkin", 199515),
     robustness.Case("noticeboards", False, ("noise",), "cat", 748248),
     robustness.Case("corridor", False, ("blur",), "hippo", 383831),
     robustness.Case("corridor", True, ("bump",), "walkin", 864778),
     robustness.Case("sculpture", True, ("occluder",), "hippo", 24),
     robustness.Case("cat", False, ("transition",), "dog", 10),
-    robustness.Case("dusk", True, ("particles", "duplicates"), "slowrot", 741770),
     robustness.Case("gyro/karma.mp4", False, ("particles", "row_vibration"), "real_gyro/phone/walk301.mp4", 25780),
-)
-# `--all` adds these, which repeat those disturbances on other clips.
-MORE_DISTURBED = (
     robustness.Case("corridor", False, ("local_light",), "hippo", 970323),
     robustness.Case("noticeboards", False, ("particles",), "cat", 775691),
     robustness.Case("sculpture", False, ("occluder", "exposure_steps"), "walkin", 226214),
