@@ -104,6 +104,7 @@ def test_the_tutorial_runs(clips: Path) -> None:
 
 @pytest.mark.slow
 @pytest.mark.parametrize("name", HOW_TO_PAGES)
+@pytest.mark.ci_cases("index", "guide/smoothing", "guide/editors")
 def test_a_how_to_page_runs(name: str, tmp_path: Path) -> None:
     """None of them needs a gyro log, so a few frames are enough."""
     if name == "guide/editors":
@@ -123,7 +124,7 @@ def test_a_how_to_page_runs(name: str, tmp_path: Path) -> None:
     assert run_page(page, tmp_path) == local_commands != []
 
 
-@pytest.mark.slow
+@pytest.mark.exhaustive
 def test_the_page_on_inspection_runs(tmp_path: Path) -> None:
     page = ROOT / "docs/guide/inspect.md"
     write_small("handheld", tmp_path / "clip.mp4", 8, (128, 72))

@@ -235,8 +235,8 @@ def displacement_px(video, reference):
     return np.array(displacements)
 
 
-@pytest.mark.slow
 @pytest.mark.skipif(not TEST_DATA.is_dir(), reason=NO_TEST_DATA)
+@pytest.mark.exhaustive
 def test_the_ois_free_video_equals_frames_rendered_without_ois(video_without_ois, tmp_path, command):
     video = dvs.render(tmp_path / "v.mp4", 45)
     assert command("gyro", "sync", video, dvs.GYRO, "--ois-free", tmp_path / "free.mp4", "--json")[0] == 0

@@ -93,7 +93,7 @@ def test_a_dark_blurred_and_reframed_output_matches(before, tmp_path):
     assert timing(scenes.write(tmp_path / "hard.mkv", frames, FPS), before) == Timing()
 
 
-@pytest.mark.slow
+@pytest.mark.exhaustive
 def test_the_matching_part_of_a_trimmed_output_is_compared(before, tmp_path):
     part = scenes.write(tmp_path / "part.mkv", BEFORE[7:14], FPS)
     found = judge(part, before)

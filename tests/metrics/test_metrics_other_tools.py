@@ -111,6 +111,7 @@ def test_fps_in_a_batch_is_the_rate_of_images_and_the_output_rate_of_videos(fram
         assert times_s == pytest.approx(np.arange(frame_count) / 15, abs=0.002)
 
 
+@pytest.mark.exhaustive
 def test_a_batch_takes_one_rate_for_images_and_another_for_their_output(frames, tmp_path):
     folder = write_images(tmp_path / "images", frames[:12])
     assert run(["batch", str(folder), "-o", str(tmp_path / "ours"), "--fps", "15", "--output-fps", "30", "-q"]) == 0

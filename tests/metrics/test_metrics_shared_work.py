@@ -188,7 +188,7 @@ def test_few_clips_use_all_cores(cores, tasks, threads):
     assert run.LocalWorkers(cores).threads(tasks) == threads
 
 
-@pytest.mark.slow
+@pytest.mark.exhaustive
 def test_score_counts_frames_and_a_mismatch_loses_only_its_own_method(videos, tmp_path):
     jobs = [Job(name, "", "pan", videos["input"], videos[name]) for name in ("half", "other", "steady")]
     seen = []

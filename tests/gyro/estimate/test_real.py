@@ -168,6 +168,7 @@ def test_pantilt_is_accepted_at_its_true_frame_rate() -> None:
     assert match.sync.accepted and "captured at 10 frames per second, not at the stated 30" in notes[0]
 
 
+@pytest.mark.exhaustive
 def test_a_gopro_in_low_light_stores_every_image_twice() -> None:
     match, _ = matched("real_gyro/gopro/hero7_dark.LRV")
     assert match.sync.accepted and match.sync.evidence.explained_shake > 0.95

@@ -18,7 +18,7 @@ from tests.stabilize.inspection.test_inspection_timeline import eventful_motion
 from tests.stabilize.storage.test_storage_path_file import EVIDENCE, rotation_path, similarity_path
 
 
-@pytest.mark.slow
+@pytest.mark.exhaustive
 def test_plot_writes_a_page_of_all_paths(tmp_path: Path, capfd: pytest.CaptureFixture[str]) -> None:
     files = [tmp_path / "<l1>.npz", tmp_path / "turn.npz"]
     save_path(similarity_path(), EVIDENCE, files[0])

@@ -60,7 +60,7 @@ def test_a_rotated_clip(name, rotation, tmp_path, cli):
     _check_stages_equal_run(clip, cli, "--strength", "x=0,y=1,roll=1")
 
 
-@pytest.mark.slow
+@pytest.mark.exhaustive
 def test_a_clip_with_a_variable_frame_rate(tmp_path, cli):
     clip = _beginning("walkin.m4v", tmp_path / "clip.mkv")  # MP4 refuses equal decoding times
     _check_stages_equal_run(clip, cli)

@@ -152,7 +152,7 @@ def test_an_upright_window_is_drawn_to_the_subject() -> None:
     assert 0.25 < path.crop_pose[:, 2].mean() < 0.55
 
 
-@pytest.mark.slow
+@pytest.mark.exhaustive
 def test_a_path_that_is_still_arriving_follows_as_well() -> None:
     camera = filmed(HAND, WALK, 0.5)
     expected = np.tile([1.0, 0, 0, 0], (1, 2, 1))

@@ -195,9 +195,8 @@ def segmentation(monkeypatch):
         pytest.skip("needs the weights `people`")
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("segmented", [False, True])
-@pytest.mark.ci_cases("True")
+@pytest.mark.exhaustive
 def test_the_window_holds_a_distant_person_in_a_real_clip(dog, segmented, request):
     if segmented:
         request.getfixturevalue("segmentation")

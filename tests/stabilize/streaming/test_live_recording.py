@@ -96,7 +96,7 @@ def _starts_s(file):
 
 @pytest.mark.slow
 @pytest.mark.parametrize("codec, kind, suffix", [("aac", "mkv", ".mkv"), ("aac", "mkv", ".mp4"), ("ac3", "ts", ".mp4")])
-@pytest.mark.ci_cases("aac-mkv-.mkv", "ac3-ts-.mp4")
+@pytest.mark.ci_cases("ac3-ts-.mp4")
 def test_a_recording_is_playable_and_in_sync_with_audio_that_begins_late(codec, kind, suffix, tmp_path, monkeypatch):
     whole = clipmaker.write(tmp_path / "whole.mkv", frames=125, audio=[{}], audio_codec=codec)
     stream = tmp_path / f"late.{kind}"

@@ -40,7 +40,7 @@ def written(tmp_path_factory: pytest.TempPathFactory) -> list[np.ndarray]:
     return [frame_to_ndarray(frame, "rgb24", colour.matrix, colour.range) for frame in read_frames(target)]
 
 
-@pytest.mark.slow
+@pytest.mark.exhaustive
 def test_arrays_are_the_pictures_of_the_file(written: list[np.ndarray]) -> None:
     steady = list(stabilize.steady_frames(CLIP, SHORT))
     assert [round(time_s * 30) for time_s, _ in steady] == list(range(len(written)))
