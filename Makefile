@@ -9,7 +9,7 @@ PIP := $(PY) -m pip install $(PIP_OPTIONS)
 # Many containers set this variable. Every process would then compile its imports again.
 unexport PYTHONDONTWRITEBYTECODE
 
-.PHONY: install install-nets test-weights run test test-slow test-ci test-release test-exhaustive test-sanitisers test-windows test-arm gate benchmarks lint types check samples settings reference site gallery clean
+.PHONY: install install-nets test-weights run test test-slow test-release test-exhaustive test-sanitisers test-windows test-arm gate benchmarks lint types check samples settings reference site gallery clean
 # With -j, two runs of pip would write into .venv at once.
 .NOTPARALLEL:
 
@@ -46,9 +46,6 @@ test: $(call tools,test)  ## the default suite
 
 test-slow: $(call tools,test docs publish)  ## the slow suite, without the exhaustive cases
 	$(PY) -m pytest -m "slow and not exhaustive" -n auto --dist loadfile
-
-test-ci: $(call tools,test docs publish)  ## both suites in one run, which collects the tests and builds their fixtures once
-	$(PY) -m pytest -m "not exhaustive" -n auto --dist loadfile
 
 test-release:  ## what a release needs besides .ci/run: the next four targets, more installations and the whole corpus
 	.ci/release
