@@ -106,25 +106,29 @@ INLINE void move_down(I16 *rows, I16 moves, I16 next) {
 /* Where 16 samples are read in the usual case, which needs no clamping: away from the edges, and within five rows. */
 typedef struct {
     I16 pick, lower;
-    ptrdiff_t offset[2]; /* of each half's first row in the source, in bytes */
+    int16_t corner[2][LANES / 2]; /* each half starts with its first column and its first row in the source */
     int rows; /* 4 or 5; 0 if this is not the usual case */
 } Footprint;
 
 INLINE void find_footprint(Array source, int bits, const Taps *x, const Taps *y, Footprint *out) {
     I16 lefts = lesser_end(x->whole), tops = lesser_end(y->whole), right = sub(x->whole, lefts), lower = sub(y->whole, tops);
     I16 across = bit_or(right, add(right, all(3))), down = bit_or(lower, add(lower, all(LANES - 2)));
-    int fits = !any_beyond(bit_or(across, down), LANES) & (source.rows >= 5);
-    for (int half = 0; half < 2; half++) {
-        int left = first_of_half(lefts, half) - 1, top = first_of_half(tops, half) - 1;
-        fits &= ((unsigned)left <= (unsigned)(source.cols - LANES)) & ((unsigned)top <= (unsigned)(source.rows - 5));
-        out->offset[half] = top * source.stride + (bits == 8 ? 1 : 2) * left;
-    }
-    prefetch(source.data, out->offset[0] + ROWS_AHEAD * source.stride);
-    out->pick = picking(right, bits), out->lower = lower, out->rows = fits ? 4 + any_beyond(lower, 1) : 0;
+    I16 corner = sub(interleave_low(lefts, tops), all(1));
+    I16 corner_max = interleave_low(all(source.cols - LANES), all(source.rows - 5));
+    I16 outside = bit_or(greater(all(0), corner), greater(corner, corner_max));
+    store(out->corner, corner);
+    out->pick = picking(right, bits), out->lower = lower;
+    out->rows = any_beyond(bit_or(bit_or(across, down), outside), LANES) ? 0 : 4 + any_beyond(lower, 1);
+}
+
+INLINE const char *corner_address(Array source, int bits, const int16_t *corner) {
+    return ROW(char, source, corner[1]) + (bits == 8 ? 1 : 2) * corner[0];
 }
 
 INLINE void sample_inside(Array source, int bits, const Taps *x, const Taps *y, const Footprint *footprint, void *out) {
-    const char *low = source.data + footprint->offset[0], *high = source.data + footprint->offset[1];
+    const char *low = corner_address(source, bits, footprint->corner[0]);
+    const char *high = corner_address(source, bits, footprint->corner[1]);
+    prefetch(low, ROWS_AHEAD * source.stride);
     I16 pick[4], rows[4];
     for (int k = 0; k < 4; k++) pick[k] = add(footprint->pick, all(k * (bits == 8 ? 0x0100 : 0x0202)));
     for (int k = 0; k < 4; k++) rows[k] = along_row(low + k * source.stride, high + k * source.stride, bits, pick, x);
@@ -192,11 +196,13 @@ INLINE void warp_row_of_depth(Array source, int bits, const Ramp *ramps, float b
         for (int i = 0; i < count && !linear && !clamped; i++, ramps += 2)
             x[i] = taps(ramps, share, source.cols, 0, 0), y[i] = taps(ramps + 1, share, source.rows, 0, 0);
         for (int i = 0; i < count; i++) find_footprint(source, bits, x + i, y + i, footprints + i);
-        for (int i = 0; i < count; i++) {
-            char *to = out + (bits == 8 ? 1 : 2) * column_of(start + i, cols);
-            prefetch(to, ahead);
-            if (footprints[i].rows) sample_inside(source, bits, x + i, y + i, footprints + i, to);
-            else sample_anywhere(&copy, bits, x + i, y + i, to);
+        for (int i = 0, bytes = bits == 8 ? 1 : 2; i < count; i++) {
+            for (; i < count && footprints[i].rows; i++) { /* a loop without a call keeps its constants in registers */
+                char *to = out + bytes * column_of(start + i, cols);
+                prefetch(to, ahead);
+                sample_inside(source, bits, x + i, y + i, footprints + i, to);
+            }
+            if (i < count) sample_anywhere(&copy, bits, x + i, y + i, out + bytes * column_of(start + i, cols));
         }
     }
 }
