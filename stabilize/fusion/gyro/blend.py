@@ -111,6 +111,8 @@ def _image_displacement(motion: Motion, rotation: RotationFields, pairs: slice) 
     """Return the displacement (m, k, 2) of the nodes that the image would show with a global shutter."""
     extent = motion.geometry.half_extent
     nodes = mesh_nodes(motion)
+    if not motion.measured.any():  # With a log alone the image has no weight, so its shutter does not matter.
+        return nodes_in_next_frame(motion, pairs, nodes) - nodes
     shutter = rotation.shutter(slice(pairs.start, pairs.stop + 1))
     if not shutter.any():
         return nodes_in_next_frame(motion, pairs, nodes) - nodes
