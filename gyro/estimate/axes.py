@@ -9,7 +9,7 @@ from itertools import permutations, product
 import numpy as np
 from scipy.spatial.transform import Rotation
 
-from stabilize.gyro.axis_letters import matrix_to_letters
+from stabilize.gyro.axis_letters import matrix_to_letters, split_mount
 from stabilize.gyro.log import Float
 
 # Below this share of the largest singular value the motion does not tell handedness.
@@ -75,4 +75,4 @@ def align(covariance: Float, improper: bool) -> Rotation:
 def nearest_axes(R_cam_gyro: Rotation, improper: bool) -> str:
     """Return the name of the signed permutation nearest to a rotation; for an improper log, of its mirror image."""
     sign = -1 if improper else 1
-    return rank_axes(sign * R_cam_gyro.as_matrix())[0].name
+    return split_mount(sign * R_cam_gyro.as_matrix())[0]

@@ -3,9 +3,8 @@
 from __future__ import annotations
 
 import numpy as np
-from scipy.spatial.transform import Rotation
 
-from stabilize.gyro.axis_letters import letters_to_matrix
+from stabilize.gyro.axis_letters import split_mount
 from stabilize.gyro.errors import SyncError
 
 from .compare import Match
@@ -23,8 +22,8 @@ def video_start_s(match: Match) -> float:
 
 def misalignment_deg(sync: SyncResult) -> float:
     """Return the angle between sensor and camera that remains after the axes are swapped as `sync.axes` says."""
-    misalignment = Rotation.from_matrix(signed_mount(sync) @ letters_to_matrix(sync.axes).T)
-    return float(np.degrees(misalignment.magnitude()))
+    _, rotvec_deg = split_mount(signed_mount(sync))
+    return float(np.linalg.norm(rotvec_deg))
 
 
 def lens_shift(match: Match) -> LensShift | None:
