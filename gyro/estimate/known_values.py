@@ -116,10 +116,16 @@ def _ois_model(camera: CameraProfile) -> OisModel:
     return OisModel(gain, (across_s, down_s), float(np.radians(stroke_deg)), delay_ms / 1000)
 
 
+def lacks_ois_scale(camera: CameraProfile, log: GyroLog) -> bool:
+    """Whether the log has OIS samples whose scale neither it nor the profile gives."""
+    raw = log.raw_ois
+    return raw is not None and not raw.is_in_pixels and any(name not in camera.values for name in OIS_SCALE)
+
+
 def with_known_ois_scale(camera: CameraProfile, log: GyroLog) -> GyroLog:
     """Convert OIS samples without looking at the video. They stay in `raw_ois` if their scale is unknown."""
     raw = log.raw_ois
-    if raw is None or not (raw.is_in_pixels or all(name in camera.values for name in OIS_SCALE)):
+    if raw is None or lacks_ois_scale(camera, log):
         return log
     time_s, shift_px = merge_repeated_samples(raw.time_s, raw.position)
     if not raw.is_in_pixels:

@@ -12,7 +12,7 @@ from stabilize.gyro.lens.library import choose_lens, video_mode
 from stabilize.gyro.log import GyroLog
 from stabilize.text.messages import Message, Option, join_messages
 
-from .known_values import StatedValues, with_known_ois_scale, with_known_values, with_stated
+from .known_values import StatedValues, lacks_ois_scale, with_known_values, with_stated
 from .priors import priors_with_lens
 from .problem import SyncSettings
 from .stated import (
@@ -127,7 +127,7 @@ def _missing_camera_values(recording: Recording) -> list[Message]:
     has_axes = recording.camera.axes is not None or (log.R_cam_gyro is not None and not log.needs_confirmation)
     has_lens, has_readout = has_lens_and_readout(log, settings)
     has_defaults = log.format == "gpmf"  # the cameras that `with_wide_lens` describes
-    has_ois_scale = with_known_ois_scale(recording.camera, log).raw_ois is None
+    has_ois_scale = not lacks_ois_scale(recording.camera, log)
     needs = [
         (has_axes or log.image is not None, Message("the axes (", Option("--gyro-axes"), ")")),
         (has_lens or has_defaults, Message("the focal length (", Option("--focal"), ")")),
