@@ -25,14 +25,7 @@ from .measured_profile import measured_profile
 from .ois import with_gyro_delay
 from .recording import Recording, describe_recording, has_lens_and_readout, in_real_time, obstacle
 from .seed import SEED_DISTANCE_MIN_S
-from .stated import (
-    TRUSTED_NOTE,
-    assumed_sync,
-    at_logged_times,
-    stated_offset_s,
-    stated_seed,
-    with_wide_lens,
-)
+from .stated import TRUSTED_NOTE, at_logged_times, stated_offset_s, unchecked_sync
 from .tracks import Tracks
 
 NOISE_RATIO_MAX = 1.5  # of the fit with the known values to that without; with more, they are another camera's
@@ -178,7 +171,6 @@ def _assume(recording: Recording) -> Match:
     log, settings = with_known_values(recording.camera, recording.log, recording.settings)
     has_lens, has_readout = has_lens_and_readout(log, settings)
     notes = tuple(filter(None, [recording.lens_note, None if has_lens and has_readout else WIDE_LENS_NOTE]))
-    settings = settings if has_lens else with_wide_lens(settings, frames)
     of_image = log.image is not None
     if log.image is not None:  # Its orientations belong to the frames' timestamps, and there is no rolling shutter.
         notes += (IMAGE_NOTE,)
@@ -186,7 +178,7 @@ def _assume(recording: Recording) -> Match:
         offset_s = stated_offset_s(frames, log) if settings.offset_s is None else settings.offset_s
         settings = replace(settings, offset_s=offset_s, readout_s=0.0, readout_std_s=0.0)
     log, tracks = with_known_ois_scale(recording.camera, log), at_logged_times(frames, log) or in_real_time(recording)
-    sync = assumed_sync(tracks, stated_seed(tracks, log, settings), settings, log.column_readout_s)
+    sync, settings = unchecked_sync(tracks, log, settings, has_lens=has_lens)
     if recording.log.ois is not None:
         sync = with_gyro_delay(sync, tracks, log)
     match = Match(log, tracks, settings, sync, None, notes, frames.time_s, of_image, is_assumed=True)

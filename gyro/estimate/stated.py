@@ -95,11 +95,10 @@ def stated_sync(tracks: Tracks, log: GyroLog, settings: SyncSettings, *, is_trus
     was off and the conventions of its format are certain.
     """
     seed = stated_seed(tracks, log, settings)
-    if not (is_trusted and settings.focal_px):
-        settings = with_wide_lens(settings, tracks)
     readout_std_s = min(settings.readout_std_s, READOUT_STD_S)
     settings = replace(settings, R_cam_gyro=seed.R_cam_gyro, readout_std_s=readout_std_s, bias_std_rad_s=BIAS_STD_RAD_S)
-    assumed = result = assumed_sync(tracks, seed, settings, log.column_readout_s)
+    assumed, settings = unchecked_sync(tracks, log, settings, has_lens=is_trusted and bool(settings.focal_px))
+    result = assumed
     with suppress(SyncError):
         result = _refined(tracks, log, seed, settings)
     is_shown = min(result.evidence.explained, result.evidence.explained_shake) >= EXPLAINED_MIN
@@ -107,6 +106,17 @@ def stated_sync(tracks: Tracks, log: GyroLog, settings: SyncSettings, *, is_trus
         return assumed
     is_certain = log.camera_stabilization is False and not log.needs_confirmation
     return replace(result, refusal=None, notes=()) if is_certain or is_shown else None
+
+
+def unchecked_sync(
+    tracks: Tracks, log: GyroLog, settings: SyncSettings, *, has_lens: bool
+) -> tuple[SyncResult, SyncSettings]:
+    """Return the synchronisation that the known values alone give, and the settings that it used.
+
+    Unless `has_lens`, the wide lens of an action camera stands in for what the settings do not give.
+    """
+    settings = settings if has_lens else with_wide_lens(settings, tracks)
+    return assumed_sync(tracks, stated_seed(tracks, log, settings), settings, log.column_readout_s), settings
 
 
 def with_wide_lens(settings: SyncSettings, tracks: Tracks) -> SyncSettings:
