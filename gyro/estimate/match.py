@@ -69,8 +69,9 @@ def match_logs(
             logger.info("could not compare %s with the video: %s", candidate.log.source, error)
             notes.append(Message("the gyroscope log was not used: ", error, _remedy(recording, None)))
             continue
-        if not match.sync.accepted:
-            match = replace(match, sync=replace(match.sync, refusal=f"{match.sync.refusal}{_remedy(recording, match)}"))
+        if match.sync.refusal is not None:
+            refusal = Message(match.sync.refusal, _remedy(recording, match))
+            match = replace(match, sync=replace(match.sync, refusal=refusal))
         if logger.isEnabledFor(logging.INFO):
             _log_decision(match)
         log_name = Path(match.log.source).name
@@ -95,7 +96,7 @@ def _remedy(recording: Recording, refused: Match | None) -> str:
 
 
 def _refusal_note(match: Match) -> str:
-    return f"the gyroscope log {match.log.source} was not used: {match.sync.refusal_text}"
+    return Message(f"the gyroscope log {match.log.source} was not used: ", match.sync.refusal_text)
 
 
 def _log_decision(match: Match) -> None:

@@ -10,6 +10,7 @@ from scipy.spatial.transform import Rotation
 
 from stabilize.gyro.lens.model import Lens, division_lens
 from stabilize.gyro.log import Float
+from stabilize.text.messages import Message
 
 from .axes import nearest_axes
 from .evidence import ELECTRONIC, ZOOM_MIN, Evidence, refusal_reason
@@ -100,7 +101,8 @@ class SyncResult:
     @property
     def refusal_text(self) -> str:
         """The refusal for a message to the user, without its tag; empty if the log was accepted."""
-        return re.sub(r"^(flat|ambiguous|contradictory): ", "", self.refusal or "")
+        tagged, *rest = Message(self.refusal or "").parts
+        return Message(re.sub(r"^(flat|ambiguous|contradictory): ", "", tagged), *rest)
 
     def log_time(self, t_video_s: Float) -> Float:
         """Convert video times to log times, in seconds."""

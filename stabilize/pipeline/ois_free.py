@@ -45,7 +45,8 @@ def write_ois_free(plan: RunPlan, motion: Motion, match: Match, progress: StageP
     """
     not_written, log = f"{plan.request.target} was not written", match.log
     if not match.sync.accepted:
-        raise SyncError(f"{not_written}, because {log.source} does not match the video: {match.sync.refusal_text}")
+        problem = f"{not_written}, because {log.source} does not match the video: "
+        raise SyncError(Message(problem, match.sync.refusal_text))
     estimated_shift = estimate_unlogged_ois(match, DEFAULT_LOG_PARAMETERS.matching)
     gyro = synced_gyro(Comparison(match=match, estimated_shift=estimated_shift), nudge_ms=0.0)
     if gyro is None or gyro.shift is None:

@@ -123,6 +123,14 @@ def test_exactly_the_missing_value_is_named(field, option):
     assert match is None and options_in(refusal.value) == options_in(note) == {option}
 
 
+def test_the_remedy_of_a_refusal_keeps_its_options():
+    scene = replace(FIRST, duration_s=1, features=25)
+    wrong = Candidate(simulate.log(replace(scene, seed=3)))
+    match, notes = match_logs([wrong, wrong], lambda: simulate.tracks(scene), 520, stated=replace(TRUE, start_s=None))
+    assert options_in(match.sync.refusal_text) == options_in(notes[-1]) == {"--gyro-start"}
+    assert match.sync.refusal_text == match.sync.refusal.split(": ", 1)[1]
+
+
 def test_a_profile_learns_the_shift_of_logged_frame_times(tmp_path):
     early_s = TIME_S + FIRST.offset_s - 0.03
     log = replace(simulate.log(FIRST), frame_time_s=early_s, first_frame_s=early_s[0], has_given_frame_times=True)
