@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import os
 from collections.abc import Callable, Iterable
-from dataclasses import asdict
+from dataclasses import asdict, dataclass
 from functools import cache, partial
 from pathlib import Path
 from typing import TYPE_CHECKING, Annotated
@@ -27,6 +27,7 @@ if TYPE_CHECKING:
     from stabilize.gyro.log import Float, GyroLog
     from stabilize.gyro.readers import Candidate
     from stabilize.runtime.progress import StageProgress
+    from stabilize.settings import GyroConfig
     from stabilize.video.probe import MediaInfo
 
 app = typer.Typer(help="Inspect, synchronise and export gyroscope logs.")
@@ -95,58 +96,85 @@ def sync(  # noqa: PLR0917
     The exit code is 1 if the log does not match the video.
     """
     from stabilize.fusion.gyro.find import with_tables
-    from stabilize.fusion.gyro.match import on_stated_clock
     from stabilize.gyro.estimate import StatedValues
-    from stabilize.gyro.lens.library import folder_profiles
-    from stabilize.gyro.readers import Candidate, find_logs, read_log, side_files
-    from stabilize.gyro.readers.companions import log_files
-    from stabilize.gyro.readers.ois_table import OIS_OFF
+    from stabilize.gyro.readers import Candidate, find_logs, read_log
     from stabilize.settings import GyroConfig
 
     log = _named_log(log, gyro)
-    if ois == OIS_OFF and (ois_free or save_ois):
-        option = "--ois-free" if ois_free else "--save-ois"
-        raise UsageError(f"{option} needs the lens shift that --ois off ignores: remove one of the two")
     options = logs.read_options(columns, gyro_units, accel_units, time_unit, log_format)
     stated = StatedValues(start_s, axes, None if readout_ms is None else readout_ms / 1000)
-    inputs = [video, *filter(None, (lens, frame_times)), *folder_profiles(lens), *([Path(ois)] if ois else [])]
-    inputs += [file for one in (log, *side_files(video)) if one is not None for file in log_files(one)]
-    if plot is not None:
-        from stabilize.gyro.plot import check_ending, plot_sync
-
-        check_ending(plot)
-    outputs = [file for file in (plot, save_ois, save_profile) if file is not None]
-    for index, output in enumerate(outputs):
-        logs.check_output(output, [*inputs, *outputs[:index]], overwrite)
-    candidates: Iterable[Candidate]
-    candidates = find_logs(video, options) if log is None else [Candidate(read_log(log, options))]
+    inputs = _sync_inputs(video, log, lens, frame_times, ois)
+    files = _SyncFiles(inputs, plot, ois_free, save_ois, save_profile, overwrite)
+    _check_outputs(files, ois)
+    found = find_logs(video, options) if log is None else [Candidate(read_log(log, options))]
     config = GyroConfig(ois=ois, start_s=start_s, frame_times=None if frame_times is None else str(frame_times))
-    candidates = with_tables(candidates, config, video)
+    candidates = with_tables(found, config, video)
     info = _inspect_video(video, is_whole_frame=bool(lens or save_profile))
+    synchronise = partial(_match_video, video, candidates, focal_px=focal_px, lens=lens, stated=stated)
+    match, notes = _track_and_sync(info, synchronise, config, files, quiet=as_json)
+    _save_and_print(match, notes, files, as_json=as_json)
 
-    def synchronise(track_features: Callable[[], Tracks]) -> tuple[Match, tuple[str, ...]]:
-        return _match_video(
-            video, candidates, lambda: on_stated_clock(track_features(), config, 0.0), focal_px, lens, stated=stated
-        )
 
-    if ois_free is None:
-        match, notes = synchronise(partial(measure_tracks, info))
-    else:
-        match, notes = _sync_and_remove_ois(
-            info, synchronise, ois_free, [*inputs, *outputs], overwrite=overwrite, quiet=as_json
-        )
-    if plot is not None:
-        plot_sync(match, plot, inputs, overwrite)
-    ois_file = save_ois and _save_lens_shift(match, save_ois, inputs, overwrite)
-    profile = save_profile and _save_profile(match, save_profile, inputs, overwrite)
+@dataclass(frozen=True, slots=True)
+class _SyncFiles:
+    """The files that `sync` may read, and those that it was asked to write."""
+
+    inputs: list[Path]
+    plot: Path | None
+    ois_free: Path | None
+    ois_table: Path | None
+    profile: Path | None
+    overwrite: bool
+
+    @property
+    def results(self) -> list[Path]:
+        """The outputs other than the OIS-free video, which has its own checks."""
+        return [file for file in (self.plot, self.ois_table, self.profile) if file is not None]
+
+
+def _sync_inputs(
+    video: Path, log: Path | None, lens: Path | None, frame_times: Path | None, ois: str | None
+) -> list[Path]:
+    """Return all files that `sync` may read, including those beside the video."""
+    from stabilize.gyro.lens.library import folder_profiles
+    from stabilize.gyro.readers import side_files
+    from stabilize.gyro.readers.companions import log_files
+
+    inputs = [video, *filter(None, (lens, frame_times)), *folder_profiles(lens), *([Path(ois)] if ois else [])]
+    return inputs + [file for one in (log, *side_files(video)) if one is not None for file in log_files(one)]
+
+
+def _check_outputs(files: _SyncFiles, ois: str | None) -> None:
+    """Refuse outputs that cannot be written, before the video is analysed."""
+    from stabilize.gyro.readers.ois_table import OIS_OFF
+
+    if ois == OIS_OFF and (files.ois_free or files.ois_table):
+        option = "--ois-free" if files.ois_free else "--save-ois"
+        raise UsageError(f"{option} needs the lens shift that --ois off ignores: remove one of the two")
+    if files.plot is not None:
+        from stabilize.gyro.plot import check_ending
+
+        check_ending(files.plot)
+    for index, output in enumerate(files.results):
+        logs.check_output(output, [*files.inputs, *files.results[:index]], files.overwrite)
+
+
+def _save_and_print(match: Match, notes: tuple[str, ...], files: _SyncFiles, *, as_json: bool) -> None:
+    """Write and print the results. Then fail if the log was refused, or if a requested file would have no content."""
+    if files.plot is not None:
+        from stabilize.gyro.plot import plot_sync
+
+        plot_sync(match, files.plot, files.inputs, files.overwrite)
+    ois_file = files.ois_table and _save_lens_shift(match, files.ois_table, files.inputs, files.overwrite)
+    profile = files.profile and _save_profile(match, files.profile, files.inputs, files.overwrite)
     notes += logs.profile_notes(match) if profile else ()
-    _print_sync(match, notes, {"ois_free": ois_free, "ois_file": ois_file, "profile": profile}, as_json=as_json)
+    _print_sync(match, notes, {"ois_free": files.ois_free, "ois_file": ois_file, "profile": profile}, as_json=as_json)
     if not match.sync.accepted:
         raise typer.Exit(1)
-    if save_ois and not ois_file:
-        raise SyncError(f"{save_ois} was not written: no OIS was logged or found in the video")
-    if save_profile and not profile:
-        raise SyncError(f"{save_profile} was not written: this clip does not calibrate the camera; {logs.CLIP_ADVICE}")
+    if files.ois_table and not ois_file:
+        raise SyncError(f"{files.ois_table} was not written: no OIS was logged or found in the video")
+    if files.profile and not profile:
+        raise SyncError(f"{files.profile} was not written: this clip does not calibrate the camera; {logs.CLIP_ADVICE}")
 
 
 def _print_sync(match: Match, notes: tuple[str, ...], written: dict[str, Path | None], *, as_json: bool) -> None:
@@ -289,24 +317,25 @@ def _video_path(log: GyroLog, video: Path) -> tuple[Float, Rotation]:
     return match.timestamp_s, camera_orientation(match.log, match.sync).evaluate(match.capture_s)
 
 
-def _sync_and_remove_ois(
+def _track_and_sync(
     info: MediaInfo,
     synchronise: Callable[[Callable[[], Tracks]], tuple[Match, tuple[str, ...]]],
-    target: Path,
-    other_files: Iterable[Path | str],
+    config: GyroConfig,
+    files: _SyncFiles,
     *,
-    overwrite: bool,
     quiet: bool,
 ) -> tuple[Match, tuple[str, ...]]:
-    """Synchronise a log and write the OIS-free video, which must not be one of the `other_files`."""
-    from stabilize.fusion.gyro.match import motion_tracks
+    """Analyse the video and synchronise a log. The OIS-free video, if requested, is written from the same analysis."""
+    from stabilize.fusion.gyro.match import motion_tracks, on_stated_clock
     from stabilize.notes.note import as_notes
     from stabilize.pipeline.ois_free import plan_ois_free, write_ois_free
 
-    plan = plan_ois_free(info, target, other_files, overwrite)
+    if files.ois_free is None:
+        return synchronise(lambda: on_stated_clock(measure_tracks(info), config, 0.0))
+    plan = plan_ois_free(info, files.ois_free, [*files.inputs, *files.results], files.overwrite)
     with progress(not quiet) as step:
         motion = cache(partial(_measure_motion, info, step))  # on demand, so that a missing log is reported first
-        match, notes = synchronise(lambda: motion_tracks(motion()))
+        match, notes = synchronise(lambda: on_stated_clock(motion_tracks(motion()), config, 0.0))
         output_notes = as_notes(write_ois_free(plan, motion(), match, step))
     return match, (*notes, *(note.message for note in output_notes))
 
