@@ -60,12 +60,17 @@ def residual_motion(motion: Motion, path: StablePath) -> Residual:
         jerks[:, between] = np.fmax(jerks[:, between], _jerks(motion, pairs, source, span_frames))
         left = _left(motion, pairs, output, source)
         steps[:, pairs] = _steps(motion, pairs, output, left)
-        local = left - (steps[1, pairs, :1] - 1) * complex_points(output) - steps[1, pairs, 1:]
+        local = _local_motion(left, output, steps[1, pairs])
         local_shake[pairs] = _local_shake(local, motion.measured[pairs], motion.timeline.interval_s)
     steps[:, ~motion.measured] = np.nan
     is_reliable = (motion.status == PairStatus.OK) & (motion.coverage >= COVERAGE_MIN)
     before, after = np.where(is_reliable[:, None], steps, np.nan)
     return Residual(jerks[0], jerks[1], before, after, steps, local_shake)
+
+
+def _local_motion(displacement: Complex, output: Float, steps: Complex) -> Complex:
+    """Return the part of a displacement (m, k) of output points (k, 2) that the similarities (m, 2) do not explain."""
+    return np.asarray(displacement - (steps[:, :1] - 1) * complex_points(output) - steps[:, 1:])
 
 
 def _local_shake(local: Complex, is_measured: NDArray[np.bool_], interval_s: float) -> Float:
@@ -86,8 +91,8 @@ def scene_drift(motion: Motion, path: StablePath, pairs: slice, steps: Complex) 
     total, largest = np.zeros(len(PROBE_POSITIONS), complex), 0.0
     for part in spool.chunks(pairs.stop, motion.mesh, start=pairs.start):
         output, source = trace_to_source(path, slice(part.start, part.stop + 1), PROBE_POSITIONS)
-        left = _left(motion, part, output, source) - (steps[part, :1] - 1) * complex_points(output) - steps[part, 1:]
-        sums = total + np.cumsum(np.nan_to_num(left) * (motion.status[part] == PairStatus.OK)[:, None], axis=0)
+        local = _local_motion(_left(motion, part, output, source), output, steps[part])
+        sums = total + np.cumsum(np.nan_to_num(local) * (motion.status[part] == PairStatus.OK)[:, None], axis=0)
         total, largest = sums[-1], max(largest, float(np.median(np.abs(sums), axis=1).max()))
     return largest
 
