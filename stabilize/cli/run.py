@@ -34,7 +34,7 @@ from stabilize.cli.progress import duration, progress
 from stabilize.errors import InputError, UsageError, file_errors
 from stabilize.files.collisions import File
 from stabilize.files.leftovers import temporary_folder
-from stabilize.runtime.parallel import prepare_process
+from stabilize.runtime.parallel import prepare_process, run_meanwhile
 from stabilize.settings.parsing import parse_clock
 from stabilize.terminal.printing import complain
 from stabilize.terminal.shell import quote
@@ -130,10 +130,18 @@ def run(
         found, request = opened
         if found.file == source and not (join or silent):
             suggest_join(source)
-        plan = plan_run(found.file, config, request)
+        with _preload_gyro_code(config):
+            plan = plan_run(found.file, config, request)
         if preview is not None:
             plan = _plan_preview(plan, preview, silent=silent)
         write_clip(plan, quiet, as_json, warnings=(*warnings, *found.warnings), source=found.argument)
+
+
+def _preload_gyro_code(config: Config) -> AbstractContextManager[None]:
+    """Import the gyro code while the video is probed, if the run has no analysis during which to import it."""
+    from stabilize.pipeline.clip import import_gyro_code
+
+    return run_meanwhile(import_gyro_code) if config.motion.is_log_only else nullcontext()
 
 
 @contextmanager

@@ -57,7 +57,7 @@ Rendering = Callable[[MediaInfo, Solution, PathLike, Config, StageProgress | Non
 """A replacement for `Clip.render`: it writes a solved video and returns warnings."""
 
 
-def _import_gyro_code() -> None:
+def import_gyro_code() -> None:
     """Import what the synchronisation of a log needs, which takes about as long as the synchronisation itself."""
     import_module("scipy.spatial.transform")
     import_module("stabilize.fusion.gyro.synchronised")
@@ -138,7 +138,7 @@ class Clip:
         networks.download_motion_weights(self.config, self.progress)  # first, because the cache's key includes them
         # The analysis leaves a core idle until its first window of frames is tracked. An executor may fork, and
         # its child would wait forever for an import that was under way.
-        imports = run_meanwhile(_import_gyro_code) if self.logs is not None and self._workers is None else nullcontext()
+        imports = run_meanwhile(import_gyro_code) if self.logs is not None and self._workers is None else nullcontext()
         with timed(self._seconds, "analyse"), imports:
             if self._analysis is not None:
                 motion, notes = self._analysis(self._input, self.config, self.progress, self._needs_matches)
