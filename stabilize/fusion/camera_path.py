@@ -24,13 +24,17 @@ from stabilize.fusion.pair_motion import (
 )
 from stabilize.fusion.parameters import DEFAULT_FUSION, FusionParameters
 from stabilize.fusion.pumping import shot_scale_error
+from stabilize.fusion.rectification import InputMotion, add_fast_wobble, rectified_steps
 from stabilize.fusion.warp_model import restrict_wobble
+from stabilize.geometry.capture_time import intervals_from_shifts
 from stabilize.geometry.crop import place
 from stabilize.geometry.frame_selection import originals, select_frames
+from stabilize.geometry.parameters import CaptureTimeParameters
+from stabilize.geometry.similarity import to_complex
 from stabilize.geometry.smoothing import in_frames
 from stabilize.geometry.subject import protect_subject
 from stabilize.geometry.visual_motion import mesh_nodes
-from stabilize.geometry.wobble import accumulate_wobble, limit_wobble, window_wobble
+from stabilize.geometry.wobble import accumulate_wobble, compose_wobble, limit_wobble, window_wobble
 from stabilize.runtime import spool
 from stabilize.settings import FuseConfig
 from stabilize.settings.values import WarpModel
@@ -83,29 +87,30 @@ def camera_path(
         )
         return select_frames(camera, originals(distinct, frame_count), motion.timeline)
 
-    # To save memory, this array first holds the local motion of each pair at its later frame.
-    wobble: Float16 = spool.zeros((len(motion.timeline), *motion.mesh.shape[1:]), np.float16)
-    measurements = measure_pairs(motion, rotation, wobble[1:], parameters)
-    step = measurements.step if tripod else bridged_steps(motion, measurements, parameters)
+    extent, interval_s = motion.geometry.half_extent, motion.timeline.interval_s
+    local: Float16 = spool.zeros(motion.mesh.shape, np.float16)
+    measurements = measure_pairs(motion, rotation, local, parameters)
+    fused = InputMotion(measurements.step if tripod else bridged_steps(motion, measurements, parameters), local, extent)
 
-    interval_s = motion.timeline.interval_s
-    local_motion_to_wobble = window_wobble if is_window else accumulate_wobble
-    for shot in motion.shots:
-        local_motion_to_wobble(wobble[shot], in_frames(config.wobble_s, interval_s))
+    wobble, step = _summed_wobble(motion, local, config.wobble_s, is_window=is_window), fused.step.copy()
     scale_error = np.zeros(len(wobble))
     if config.wobble_s:
         # Live video keeps its breathing, because a window ends before the scale has come back.
         room = None if is_window else _breathing_room(motion, wobble, config, max_crop)
         scale_error = _estimate_scale_error(motion, step, room, parameters)
-    _add_scale_error(wobble, scale_error, mesh_nodes(motion))
+    _add_scale_error(wobble, scale_error, fused.nodes)
     kept_fraction = limit_wobble(wobble, config.wobble_limit)
-    step = _rectify_steps(step, wobble, scale_error * kept_fraction, mesh_nodes(motion))
-
-    if tripod and config.wobble_s and config.wobble_limit:
-        _anchor_perspective(motion, rotation, config, step=step, wobble=wobble, parameters=parameters)
+    if config.wobble_s and config.wobble_limit:
+        if not is_window:  # The filter needs later frames, which live video may not have.
+            _complete_wobble(wobble, scale_error, motion, fused, measurements, config=config, parameters=parameters)
+        for shot in motion.shots:
+            step[pairs_of_shot(shot)] = rectified_steps(fused.part(pairs_of_shot(shot)), wobble[shot])
+        if tripod:
+            _anchor_perspective(motion, fused, config, step=step, wobble=wobble, parameters=parameters)
     if rotation is not None:
         for frames in spool.chunks(len(wobble), wobble, size=CHUNK_FRAMES):
-            wobble[frames] += _rolling_shutter(rotation, frames).astype(np.float16)
+            shutter = _rolling_shutter(rotation, frames)
+            wobble[frames] = compose_wobble(shutter, wobble[frames].astype(np.float64), extent)
     restrict_wobble(step, wobble, mesh_nodes(motion), model)
     if motion.subject is not None and model == "mesh":
         for shot in motion.shots:
@@ -149,6 +154,45 @@ def _rolling_shutter(rotation: RotationFields, frames: slice) -> Float:
     return rotation.shutter(frames).clip(-SHUTTER_UNITS_MAX, SHUTTER_UNITS_MAX)
 
 
+def _summed_wobble(motion: Motion, local: Float16, wobble_s: float, *, is_window: bool) -> Float16:
+    """Return the first estimate (n, rows, cols, 2) of the wobble, from the local motion (n-1, rows, cols, 2)."""
+    wobble: Float16 = spool.zeros((len(motion.timeline), *local.shape[1:]), np.float16)
+    for pairs in spool.chunks(len(local), local, wobble):
+        wobble[1:][pairs] = local[pairs]
+    local_motion_to_wobble = window_wobble if is_window else accumulate_wobble
+    for shot in motion.shots:
+        local_motion_to_wobble(wobble[shot], in_frames(wobble_s, motion.timeline.interval_s))
+    return wobble
+
+
+def _complete_wobble(
+    wobble: Float16,
+    scale_error: Float,
+    motion: Motion,
+    fused: InputMotion,
+    measurements: PairMeasurements,
+    *,
+    config: FuseConfig,
+    parameters: FusionParameters,
+) -> None:
+    """Add, in place, the fast wobble that the first estimate has missed or lost to its limit."""
+    error = np.where(measurements.is_known, 0.0 if measurements.error is None else measurements.error, np.inf)
+    shift = to_complex(fused.step)[:, 1]
+    intervals = intervals_from_shifts(shift, motion.timeline, motion.shots, CaptureTimeParameters())
+    for shot in motion.shots:
+        pairs = pairs_of_shot(shot)
+        add_fast_wobble(
+            wobble[shot],
+            fused.part(pairs),
+            scale_error=scale_error[shot],
+            error=error[pairs],
+            intervals=intervals[pairs],
+            sigma=in_frames(min(parameters.fast_wobble.sigma_s, config.wobble_s), motion.timeline.interval_s),
+            limit=config.wobble_limit if config.is_wobble_limit_hard else parameters.fast_wobble.limit,
+            parameters=parameters.fast_wobble,
+        )
+
+
 def _breathing_room(motion: Motion, wobble: Float16, config: FuseConfig, max_crop: Float | None) -> Float:
     """Return the largest correction (n,) of the scale that fits beside the wobble, within its limit and the crop's."""
     largest = _largest_wobble(wobble)
@@ -186,26 +230,9 @@ def _add_scale_error(wobble: Float16, scale_error: Float, nodes: Float) -> None:
             wobble[frames] += (scale_error[frames, None, None, None] * grid).astype(np.float16)
 
 
-def _rectify_steps(step: Float, wobble: Float16, scale_error: Float, nodes: Float) -> Float:
-    """Convert the steps (n-1, 4) between input frames to steps between rectified frames.
-
-    A wobble that stretches frame t+1 also stretches the measured shift of pair t. That is undone to first order, with
-    the Jacobian of the linear field that best fits the wobble at the nodes (k, 2).
-    """
-    least_squares = np.linalg.pinv(nodes)
-    shift = step[:, 2:].copy()
-    for pairs in spool.chunks(len(step), wobble):
-        later_wobble = wobble[1:][pairs].reshape(len(shift[pairs]), -1, 2)
-        jacobian = least_squares @ later_wobble
-        shift[pairs] -= np.einsum("ni,nij->nj", shift[pairs], jacobian)
-    scale = 1 + scale_error[:, None]
-    zoom_and_roll = step[:, :2] * scale[:-1] / scale[1:]
-    return np.concatenate([zoom_and_roll, shift], axis=1)
-
-
 def _anchor_perspective(
     motion: Motion,
-    rotation: RotationFields | None,
+    fused: InputMotion,
     config: FuseConfig,
     *,
     step: Float,
@@ -213,14 +240,12 @@ def _anchor_perspective(
     parameters: FusionParameters,
 ) -> None:
     """Add each shot's slow drift of perspective to `step` and `wobble` in place."""
-    local: Float16 = spool.zeros(motion.mesh.shape, np.float16)
-    measured_step = measure_pairs(motion, rotation, local, parameters).step
     for shot in motion.shots:
         pairs = pairs_of_shot(shot)
         anchor_shot(
             step[pairs],
             wobble[shot],
-            (measured_step[pairs], local[pairs]),
+            (fused.step[pairs], fused.local[pairs]),
             motion.geometry.half_extent,
             sigma=in_frames(config.wobble_s, motion.timeline.interval_s),
             limit=parameters.anchoring.limit_ratio * config.wobble_limit,
@@ -250,4 +275,4 @@ def _log_decisions(motion: Motion, measurements: PairMeasurements, kept_wobble_f
         for pair, trust in enumerate(measurements.trust):
             logger.debug("%.3f s: error %.3f px, weight of the log %.2f", time_s[pair + 1], error_px[pair], trust)
     if limited := np.count_nonzero(kept_wobble_fraction < 1):
-        logger.info("the wobble of %d frames exceeds fuse.wobble_limit, and is corrected only in part", limited)
+        logger.info("the wobble of %d frames reaches fuse.wobble_limit", limited)

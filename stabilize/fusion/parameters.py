@@ -9,6 +9,7 @@ from stabilize.fusion.depth.parameters import DepthParameters
 from stabilize.fusion.gyro.blend import BlendParameters
 from stabilize.fusion.gyro.parameters import LogParameters
 from stabilize.fusion.pumping import PumpingParameters
+from stabilize.fusion.rectification import FastWobbleParameters
 from stabilize.fusion.uncertainty import UncertaintyParameters
 from stabilize.geometry.parameters import (
     PX,
@@ -83,6 +84,8 @@ class FusionParameters:
     """Which duplicate frames get the warp of their original."""
     sphere: SphereFusionParameters = field(default_factory=SphereFusionParameters)
     """The same weights for 360-degree video."""
+    fast_wobble: FastWobbleParameters = field(default_factory=FastWobbleParameters)
+    """Which wobble is corrected in full."""
 
 
 DEFAULT_FUSION = FusionParameters()

@@ -21,8 +21,8 @@ from stabilize.runtime.parameter_class import parameter_class
 class PumpingParameters:
     """Which changes of the image's scale are removed. A change of 0.001 moves the edge of a 640 px frame by 0.3 px."""
 
-    jitter_sigma_s: float = 0.07
-    """Standard deviation of the high-pass filter. It removes changes above about 3 Hz."""
+    jitter_sigma_s: float = 0.09
+    """Standard deviation of the high-pass filter. It removes changes above about 2 Hz, and 98 % of those at 5 Hz."""
     coverage_range: tuple[float, float] = (0.1, 0.25)
     """The coverage of a pair that is too low to measure breathing, and the coverage that is enough."""
     breathing: BreathingParameters = BreathingParameters()

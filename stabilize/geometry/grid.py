@@ -63,3 +63,12 @@ def sample(values: Float | Float32 | Float16, points: Float, half_extent: tuple[
     upper = flat[top_left] * (1 - right_weight) + flat[top_left + 1] * right_weight
     lower = flat[top_left + cols] * (1 - right_weight) + flat[top_left + cols + 1] * right_weight
     return np.asarray(upper * (1 - lower_weight) + lower * lower_weight)[..., None].view(np.float64)
+
+
+def sample_extrapolated(values: Float, points: Float, half_extent: tuple[float, float]) -> Float:
+    """Like `sample`, but continue each grid beyond the frame with its mean gradient, so an affine field is exact."""
+    nodes = node_points(values.shape[1:3], half_extent)
+    least_squares = (nodes / np.sum(nodes**2, axis=0)).T  # x, y and a constant are orthogonal on a centred grid
+    gradient = least_squares @ values.reshape(-1, *nodes.shape)
+    remainder = values - (nodes @ gradient).reshape(values.shape)
+    return np.asarray(points @ gradient + sample(remainder, points, half_extent))

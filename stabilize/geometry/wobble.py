@@ -14,6 +14,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from stabilize.core import Float, Float16, Float32
+from stabilize.geometry.grid import node_points, sample_extrapolated
 from stabilize.geometry.parameters import StrainParameters
 from stabilize.geometry.smoothing import KERNEL_SIGMAS, gaussian_mean
 from stabilize.runtime import spool
@@ -81,6 +82,13 @@ def _local_regression_matrix(frames: int, sigma: float) -> Float32:
     first_moment, second_moment = ((weight * distance**power).sum(axis=1, keepdims=True) for power in (1, 2))
     weight *= second_moment - distance * first_moment
     return np.asarray(weight / weight.sum(axis=1, keepdims=True), np.float32)
+
+
+def compose_wobble(outer: Float, inner: Float, extent: tuple[float, float]) -> Float:
+    """Return the wobble (n, rows, cols, 2) that displaces a point by `inner`, and the result by `outer`."""
+    nodes = node_points(inner.shape[1:3], extent)
+    displaced = nodes + inner.reshape(-1, *nodes.shape)
+    return inner + sample_extrapolated(outer, displaced, extent).reshape(inner.shape)
 
 
 def limit_wobble(wobble: Float16, limit: float) -> Float:

@@ -11,6 +11,7 @@ from msgspec import Meta
 
 from stabilize._compat.old_names import positional_fields
 from stabilize.errors import UsageError
+from stabilize.runtime.pickling import accepts_older_pickles
 from stabilize.settings.schema import Settings, about
 from stabilize.settings.strength import AxisStrength
 from stabilize.settings.values import (
@@ -30,6 +31,7 @@ from stabilize.text.messages import Message, Option
 
 SMOOTHNESS_S = 1.0
 MAX_INVENTED = 0.02
+WOBBLE_LIMIT = 0.03
 Section = TypeVar("Section", bound=Settings)
 
 
@@ -45,7 +47,9 @@ def _sets_implied(kind: type[Section]) -> type[Section]:
     return kind
 
 
+@accepts_older_pickles
 @positional_fields("wobble_s wobble_limit unused_doubt")
+@_sets_implied
 @dataclass(frozen=True, slots=True, kw_only=True)
 class FuseConfig(Settings):
     """Settings of the local correction that removes wobble: rolling shutter, parallax jitter and lens shift.
@@ -63,10 +67,10 @@ class FuseConfig(Settings):
     quality: Annotated[
         Literal["standard", "high"],
         about(
-            "high: steadier, but slower.",
+            "high: steadier walks, but slower.",
             option="--quality",
             metavar="LEVEL",
-            details="It removes the bob of near objects by their depth, and fine jitter.",
+            details="It removes the bob of near objects in a walk, by their depth.",
         ),
     ] = "standard"
     depth: Annotated[
@@ -94,11 +98,35 @@ class FuseConfig(Settings):
             "Largest wobble correction of a point, as a fraction of half the long side of the frame. "
             "--tripod may correct perspective by up to four times as much."
         ),
-    ] = 0.03
+    ] = WOBBLE_LIMIT
     unused_doubt: Annotated[Share | None, Meta(extra_json_schema={"deprecated": True})] = field(
         default=None, compare=False
     )
     """Deprecated and without effect: the value that was passed as `doubt`."""
+    auto_wobble_limit: Annotated[
+        bool,
+        about(
+            "Let fast, well-measured wobble exceed the default limit.",
+            details="Setting a wobble limit turns this off.",
+        ),
+    ] = True
+
+    @staticmethod
+    def with_implied(values: Mapping[str, Any]) -> Mapping[str, Any]:
+        """Keep the two settings of the wobble limit consistent.
+
+        A given limit is hard, unless it is the default and comes with `auto_wobble_limit`.
+        """
+        if "wobble_limit" not in values:
+            return {**values, "wobble_limit": WOBBLE_LIMIT} if values.get("auto_wobble_limit") is True else values
+        if values["wobble_limit"] == WOBBLE_LIMIT:
+            return {"auto_wobble_limit": False, **values}
+        return {**values, "auto_wobble_limit": False}
+
+    @property
+    def is_wobble_limit_hard(self) -> bool:
+        """Whether `wobble_limit` also applies to fast wobble."""
+        return not self.auto_wobble_limit or self.wobble_limit != WOBBLE_LIMIT  # an old pickle has only the limit
 
     @property
     def doubt(self) -> float:

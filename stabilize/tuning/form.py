@@ -94,6 +94,8 @@ def command(source: Path, config: Config, gyro: Path | None, output: Path) -> st
     base = with_preset(Config(), "tripod") if is_tripod else Config()
     if config.path.smoothness_s != base.path.smoothness_s:  # its option turns automatic smoothing off
         base = updated(base, {"path": {"auto_smoothness": False}})
+    if config.fuse.wobble_limit != base.fuse.wobble_limit:
+        base = updated(base, {"fuse": {"auto_wobble_limit": False}})
     for entry, usual in zip(entries(config), entries(base), strict=True):
         if entry.default != usual.default and not is_dataclass(entry.default) and entry.name != "encode.overwrite":
             words += _words(entry)

@@ -87,6 +87,7 @@ SECTIONS: dict[str, dict[str, str]] = {
         "fuse.dense": "Dense correction",
         "fuse.wobble_s": "Wobble filter window",
         "fuse.wobble_limit": "Maximum wobble correction",
+        "fuse.auto_wobble_limit": "Automatic wobble limit",
         "path.model": "Warp model",
         "path.solver": "Path solver",
         "path.look_ahead": "Look-ahead",

@@ -64,7 +64,7 @@ def main() -> None:
         "--clips",
         nargs="+",
         default=["tuning"],
-        choices=[*GROUPS, *GROUPS["all"]],
+        choices=[*GROUPS, *GROUPS["all"], "racetrack"],
         metavar="NAME",
         help="clips, or tuning (default), reserved or all; never choose anything by the reserved clips",
     )

@@ -19,7 +19,7 @@ from ...tracks import CORNERS_PER_CELL, three_frame_tracks, track_both_ways, tra
 from .withholding import CLEARANCE_PX
 
 CACHE = ROOT / "benchmarks" / "work" / "corpus"
-FOLDERS = ("clips", "hard", "viewing", "everyday")
+FOLDERS = ("clips", "hard", "viewing", "everyday", "violent")
 FRAMES = 240
 CRFS = (16, 14, 15, 17, 18)
 """The encodings of each cut. Comparisons use the first."""

@@ -7,6 +7,8 @@ import { same } from "./state.js";
 const HIGHEST = 100; // of a setting without a maximum
 const FIELD_CHARACTERS = 17, NUMBER_CHARACTERS = 9; // that fit into a text field or a menu, and into a number field
 const TIME = "path.smoothness_s", AUTO = "path.auto_smoothness";
+// Setting a value turns its automatic mode off, and turning the mode on restores the value's default.
+const AUTOMATIC = [[TIME, AUTO], ["fuse.wobble_limit", "fuse.auto_wobble_limit"]];
 const REPLACES = { "encode.crf": "encode.bitrate", "encode.bitrate": "encode.crf" }; // setting one unsets the other
 
 export class Controls {
@@ -70,7 +72,8 @@ export class Controls {
   }
 
   #put(name, value, dragging = false) {
-    const implied = name === TIME ? { [AUTO]: false } : name === AUTO && value ? { [TIME]: this.#controls.get(TIME).default } : {};
+    const [fixed, automatic] = AUTOMATIC.find((names) => names.includes(name)) ?? [];
+    const implied = name === fixed ? { [automatic]: false } : name === automatic && value ? { [fixed]: this.#controls.get(fixed).default } : {};
     if (name in REPLACES && value !== null) implied[REPLACES[name]] = null;
     this.set({ ...implied, [name]: value }, dragging);
   }

@@ -48,8 +48,8 @@ def test_breathing_stays_where_it_cannot_be_corrected():
     wave = 0.01 * np.sin(2 * np.pi * TIME_S)
     assert np.abs(removed(wave, coverage=0.05, parameters=ONLY_BREATHING)).max() < 1e-4
     assert removed(wave, room=0.005) == pytest.approx(wave / 2, abs=0.001)  # scaled, not clipped
-    parameters = replace(DEFAULT_PUMPING, breathing=replace(DEFAULT_PUMPING.breathing, swing_min=0.05))
-    assert np.abs(removed(wave, parameters=parameters)).max() < 0.001
+    parameters = replace(ONLY_BREATHING, breathing=replace(DEFAULT_PUMPING.breathing, swing_min=0.05))
+    assert np.abs(removed(wave, parameters=parameters)).max() < 1e-4
 
 
 def test_breathing_moves_from_the_steps_to_the_wobble():

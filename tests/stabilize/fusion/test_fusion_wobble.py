@@ -49,7 +49,8 @@ def test_a_lasting_zoom_is_only_eased_at_its_ends(zoom: np.ndarray) -> None:
     kept_zoom = np.log(camera.step[:, 0])
     assert np.abs(camera.wobble[abs(TIME_S - 2) > 0.4]).max() < 1e-3
     assert kept_zoom.sum() == pytest.approx(zoom[1:].sum(), abs=1e-4)
-    assert -1e-6 < kept_zoom.min() <= kept_zoom.max() < zoom.max() + 1e-6
+    rounding = float(np.spacing(camera.wobble.max())) / 2 + 1e-6  # the steps follow the wobble, which is float16
+    assert -rounding < kept_zoom.min() <= kept_zoom.max() < zoom.max() + rounding
 
 
 def with_face(shakes_along: bool) -> Motion:
