@@ -42,7 +42,7 @@ PARTS: dict[str, tuple[str, object]] = {
     "dense correction": ("dense.iterations", 0),
     "its distrust of unexplained frames": ("dense.unexplained_range", NEVER),
     "keeping steady acceleration": ("dense.steady_prior_weight", 1e9),
-    "third round": ("dense.outlier_medians", (14.0, 7.0)),
+    "its stiffness": ("dense.bending_weight", 5.0),
     "protection of a moving subject": ("correction.static_fraction_range", ALWAYS),
     "fading out for a still camera": ("correction.shake_range", ALWAYS),
 }

@@ -49,6 +49,8 @@ RETIRED: list[str] = [
     "path.coverage.ease_s",
     "path.coverage.forced_move_smoothness_s",
     "path.diagnosis.evidence_s",
+    "path.diagnosis.fine_jitter",
+    "path.diagnosis.second_layer_max",
     "path.distortion.trial_smoothness_s",
     "path.holds",
     "path.intent",

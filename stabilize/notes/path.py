@@ -12,7 +12,8 @@ SELECT_SUBJECT = Message("select one with ", Option("--subject", "X,Y@TIME"))
 INSTALL_SEGMENTATION = "install person segmentation with `stabilize weights fetch people`"
 GIVE_VIDEO = Message("add ", Option("--video"), " IN to search the frames for a small subject")
 FULL_FRAME = Option("--full-frame", True)
-SUGGESTIONS = ("crop_limit_binds", "single_object", "sharpness_flickers", "fine_jitter")  # kinds of notes
+# Kinds of notes. The last occurs only in the files of earlier releases.
+SUGGESTIONS = ("crop_limit_binds", "single_object", "sharpness_flickers", "near_objects_bob", "fine_jitter")
 WITH_SUGGESTION = ("overlay", "duplicates_stutter", "skips_stutter")  # kinds that report a fact, and suggest an option
 AT_LIMIT_FRAMES = 0.5  # fraction of the frames at the crop limit from which the summary suggests more room
 MAX_CROP_FACTOR, MAX_CROP_LEAST, MAX_CROP_MOST = 1.5, 0.1, 0.6  # of the next crop limit to try
@@ -97,11 +98,10 @@ def crop_limit_binds(option: str = FULL_FRAME) -> Note:
     return Note("crop_limit_binds", "note", "the crop limit leaves some sway in", Message("try ", option))
 
 
-def fine_jitter() -> Note:
-    """The tracks accelerate more than the path does. They cannot tell whether the image or only the tracker jitters."""
-    text = "tracked points deviate slightly from the smoothed path, which is either local jitter or tracking noise"
-    remedy = Message("if you see jitter, try ", Option("--quality", "high"), ", which is slower")
-    return Note("fine_jitter", "note", text, remedy)
+def near_objects_bob() -> Note:
+    """The parallax of a walk remains, because the mesh is too coarse for it."""
+    remedy = Message(Option("--quality", "high"), " reduces that, but is slower")
+    return Note("near_objects_bob", "note", "near objects bob up and down against far ones", remedy)
 
 
 def sharpness_flickers(fraction: float) -> Note:

@@ -13,7 +13,8 @@ from stabilize.core import Float, Motion
 from stabilize.geometry.crop import half_span, output_span
 from stabilize.geometry.frame_rate import rate_factor
 from stabilize.geometry.similarity import Complex, to_complex
-from stabilize.geometry.smoothing import gaussian_mean, in_frames, running_maximum, true_runs
+from stabilize.geometry.smoothing import KERNEL_SIGMAS, gaussian_mean, in_frames, running_maximum, true_runs
+from stabilize.geometry.wobble import overlapping_chunks
 from stabilize.notes import path as notes
 from stabilize.notes.note import Note
 from stabilize.notes.path import AT_LIMIT_FRAMES, MAX_CROP_MOST, larger_max_crop, round_up_limit
@@ -78,16 +79,11 @@ def diagnose(
         if "--subject" in available and _is_one_object(motion, thresholds):
             yield notes.single_object()
         is_blurred = _blurred_frames(motion, thresholds)
-        if is_blurred.mean() >= thresholds.blurred_frames:
-            if not _is_motion_blur(motion, thresholds):
-                return  # streaks of lights, whose changing shapes also pass for jitter
-            if "--deblur" in available:
-                yield notes.sharpness_flickers(float(is_blurred.mean()))
-        can_refine = Option("--quality", "high") in available
-        if can_refine and _has_fine_jitter(
-            motion, residual, _shake_acceleration(path, [slice(0, len(timeline))], residual, None), thresholds
-        ):
-            yield notes.fine_jitter()
+        flickers = is_blurred.mean() >= thresholds.blurred_frames and _is_motion_blur(motion, thresholds)
+        if flickers and "--deblur" in available:
+            yield notes.sharpness_flickers(float(is_blurred.mean()))
+        if Option("--quality", "high") in available and _has_bob(motion, thresholds):
+            yield notes.near_objects_bob()
 
     return (*warnings, *islice(advice(), ADVICE_MAX))
 
@@ -227,16 +223,25 @@ def _shakes_apart(residual: Residual, part: slice, interval_s: float, parameters
     return bool(np.nanmean(background) < parameters.other_layer_fraction * np.nanmean(residual.jerk_before[part]))
 
 
-def _has_fine_jitter(motion: Motion, residual: Residual, own: Float, parameters: DiagnosisParameters) -> bool:
-    """Return whether the scene keeps a visible acceleration that is neither the path's nor a subject's."""
-    known = np.isfinite(residual.jerk_after)
-    second_layer = (np.median(one) for one in (motion.rattle, motion.ambiguity) if one is not None)
-    if known.mean() < 0.5 or max(second_layer, default=0) > parameters.second_layer_max:
-        return False
+def _has_bob(motion: Motion, parameters: DiagnosisParameters) -> bool:
+    """Return whether parts of the scene move up and down against each other at the rate of steps.
+
+    The mesh holds the parallax that no homography explains. Tracking noise and the rolling shutter of a vibration are
+    in it too, but they are mostly faster, and have no preferred direction.
+    """
     has_subject = motion.subject is not None and motion.subject.share.mean() > parameters.subject_fraction
-    left, before = (float(np.median(jerk[known])) for jerk in (residual.jerk_after, residual.jerk_before))
-    is_shake = before > 2 * left  # or the camera stands, and the scene moves by itself
-    return is_shake and not has_subject and bool(left > np.hypot(np.median(own[known]), parameters.fine_jitter))
+    if has_subject or not len(motion.mesh):
+        return False
+    interval_s = motion.timeline.interval_s
+    short_sigma, long_sigma = (in_frames(sigma_s, interval_s) for sigma_s in parameters.step_sigmas_s)
+    mean_squares = []
+    for _, inner, mesh in overlapping_chunks(motion.mesh, round(KERNEL_SIGMAS * long_sigma)):
+        velocity = mesh.astype(np.float64) / interval_s
+        smoothed = gaussian_mean(velocity, short_sigma)
+        bands = smoothed - gaussian_mean(velocity, long_sigma), (velocity - smoothed)[..., 1:]
+        mean_squares.append(np.mean(np.concatenate(bands, axis=-1)[inner] ** 2, axis=(1, 2)))
+    sideways, vertical, faster_vertical = np.sqrt(np.median(np.concatenate(mean_squares), axis=0))
+    return bool(vertical > max(parameters.bob_speed, sideways, faster_vertical))
 
 
 def _blurred_frames(motion: Motion, parameters: DiagnosisParameters) -> NDArray[np.bool_]:

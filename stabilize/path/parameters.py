@@ -51,14 +51,14 @@ class DiagnosisParameters:
     """Distance by which the tracked scene may drift in a locked view, through parallax and accumulated errors."""
     wobble_room: float = 0.03
     """Space reserved for the wobble correction when suggesting a crop limit that would lock the view."""
-    fine_jitter: float = 0.3 * PX
-    """Median acceleration of the tracks, beyond that of the path, from which `--quality high` helps visibly."""
+    bob_speed: float = 6 * PX
+    """RMS vertical speed of the parallax at the rate of steps from which `--quality high` helps, in units/s."""
+    step_sigmas_s: tuple[float, float] = (0.05, 0.2)
+    """Standard deviations of the two Gaussian filters whose difference passes that rate, about 1 to 4 Hz."""
     tracked_fraction: float = 0.2
     """Fraction of the frame with texture below which all of it may belong to a single object."""
-    second_layer_max: float = 0.02
-    """Median `Motion.rattle` or `Motion.ambiguity` above which another layer explains the jitter of the tracks."""
     subject_fraction: float = 0.07
-    """Mean fraction of the frame above which a subject's own motion explains the remaining acceleration."""
+    """Mean fraction of the frame above which a subject's own motion may pass for parallax."""
     blurred_sharpness_ratio: float = 0.89
     """Mean gradient of a frame relative to its sharp neighbours, below which `--deblur` would change it."""
     sharp_reach_frames: int = 4

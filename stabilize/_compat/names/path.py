@@ -3,6 +3,7 @@
 from stabilize._compat.names.rows import Table, Today, moved, renamed
 
 NAMES: Table = {
+    "stabilize.notes.path": renamed(fine_jitter="near_objects_bob"),
     "stabilize.path.whip_pans": renamed(
         stretches="stabilize.geometry.smoothing:true_runs", between_sweeps="between_whip_pans"
     ),

@@ -205,8 +205,11 @@ class DenseParameters:
 
     magnitude_weight: float = 0.02
     """Weight of the squared correction against the squared acceleration, at 30 fps."""
-    bending_weight: float = 5.0
-    """Weight of the thin-plate energy, at 30 fps and 64 cells along the long side."""
+    bending_weight: float = 1000.0
+    """Weight of the thin-plate energy, at 30 fps and 64 cells along the long side.
+
+    A softer field follows the tracker's noise: it looks steadier by the same tracks, and shakes the true scene.
+    """
     untracked_fraction: float = 0.05
     """Fraction of `magnitude_weight` at nodes without a track. It is small, so the field continues without a bend."""
     interval_ratio_range: tuple[float, float] = (0.5, 2.0)
@@ -226,7 +229,7 @@ class DenseParameters:
     """Gaussian window whose mean acceleration is kept as true perspective, as when approaching a wall."""
     steady_prior_weight: float = 0.05
     """Weight of the prior that this mean is zero."""
-    iterations: int = 7
+    iterations: int = 5
     """Conjugate gradient steps per round."""
 
 

@@ -27,17 +27,28 @@ def kinds(motion, *settings):
     return [note.kind for note in notes if note.severity == "note"]
 
 
+def parallax(hz=2, direction=(0, 1)):
+    """A mesh whose lower half oscillates by 3 px against the upper one."""
+    mesh = np.zeros_like(motion_of().mesh)
+    velocity = np.diff(3 * PX * np.sin(2 * np.pi * hz * np.arange(FRAMES) / 30))
+    mesh[:, 5:] = velocity[:, None, None, None] * direction
+    return mesh
+
+
 @pytest.mark.slow
-def test_fine_jitter_of_a_shaking_camera_suggests_high_quality():
-    assert kinds(motion_of(match_residual=JITTER)) == ["fine_jitter"]
-    assert kinds(motion_of(match_residual=JITTER / 4)) == []
+def test_bob_suggests_high_quality_and_tracking_noise_or_vibration_does_not():
+    assert kinds(motion_of(mesh=parallax())) == ["near_objects_bob"]
+    noise = np.random.default_rng(2).normal(0, PX, parallax().shape).astype(np.float16)
+    for mesh in (parallax() / 4, parallax(hz=5), parallax(direction=(1, 0.7)), noise):
+        assert kinds(motion_of(mesh=mesh)) == []
+    assert kinds(motion_of(match_residual=JITTER)) == []
     assert kinds(motion_of(0 * SHIFT, match_residual=JITTER)) == []  # leaves before a tripod
 
 
 @pytest.mark.slow
 @pytest.mark.parametrize("setting", ["path.solver=online", "fuse.wobble_limit=0"])
 def test_high_quality_is_not_suggested_where_it_would_be_refused(setting):
-    assert kinds(motion_of(match_residual=JITTER), setting) == []
+    assert kinds(motion_of(mesh=parallax()), setting) == []
 
 
 @pytest.mark.slow
@@ -75,9 +86,9 @@ def test_one_object_in_an_empty_frame_suggests_a_subject():
 
 @pytest.mark.slow
 def test_at_most_two_options_are_suggested():
-    everything = motion_of(2 * SHIFT + SWAY, match_residual=2 * JITTER, sharpness=flicker(2 * SHIFT + SWAY))
+    everything = motion_of(2 * SHIFT + SWAY, mesh=parallax(), sharpness=flicker(2 * SHIFT + SWAY))
     assert kinds(everything) == ["crop_limit_binds", "sharpness_flickers"]
-    assert kinds(replace(everything, sharpness=np.ones(FRAMES, np.float32))) == ["crop_limit_binds", "fine_jitter"]
+    assert kinds(replace(everything, sharpness=np.ones(FRAMES, np.float32))) == ["crop_limit_binds", "near_objects_bob"]
 
 
 @pytest.mark.slow

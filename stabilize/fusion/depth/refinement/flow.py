@@ -5,7 +5,7 @@ camera's step. The optical flow between them is then small even where the camera
 the camera path.
 
 Precision matters more than range here, so KLT leaves less acceleration than DIS or RAFT. The flow is not stored with
-the motion, because it takes 24 kB per frame.
+the motion, because it takes 27 kB per frame.
 """
 
 from __future__ import annotations
@@ -31,8 +31,8 @@ from stabilize.motion.sources import Follow, Picture, PicturePair, at_points, pr
 
 Complex64 = NDArray[np.complex64]
 Mask = NDArray[np.bool_]
-# Cells of the fine grid along each side of a mesh cell. A fine cell is 10 px of 640, about one tracking window.
-SUBDIVISION = 4
+# Cells of the fine grid along each side of a mesh cell. A fine cell is 13 px of 640, about one tracking window.
+SUBDIVISION = 3
 
 
 @dataclass(frozen=True, slots=True)

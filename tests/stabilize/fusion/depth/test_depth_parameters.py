@@ -53,6 +53,6 @@ def test_the_correction_has_the_given_limit(only_parameters, caplog):
 def test_the_flow_keeps_the_given_distance_from_the_edge(only_parameters):
     images = (np.random.default_rng(0).integers(0, 256, (90, 160), np.uint8),) * 3
     meter = FlowMeter(camera(3, shake_px=0), SOURCES["klt"].open("cpu"))
-    assert meter.measure(1, images).weight[:, :7].any()
+    assert meter.measure(1, images).weight[:, :6].any()
     weight = replace(meter, parameters=only_parameters("flow", edge_distance_min=0.5)).measure(1, images).weight
-    assert weight.any() and not weight[:, :7].any()
+    assert weight.any() and not weight[:, :6].any()

@@ -105,9 +105,9 @@ def test_an_object_that_shakes_by_itself_does_not_drag_the_background():
 
 @pytest.mark.slow
 def test_frames_whose_tracks_are_noise_are_not_warped():
-    noise = np.zeros((20, 37, 65), complex)  # the real grid, whose neighbouring nodes cannot move apart
-    noise[7:13] = 3 * PX * np.random.default_rng(0).normal(size=(6, 37, 65, 2)) @ (1, 1j)
-    assert np.abs(correction_px(noise, shape=(37, 65))).max() < 0.6
+    noise = np.zeros((20, 28, 49), complex)  # the real grid, whose neighbouring nodes cannot move apart
+    noise[7:13] = 3 * PX * np.random.default_rng(0).normal(size=(6, 28, 49, 2)) @ (1, 1j)
+    assert np.abs(correction_px(noise, shape=(28, 49))).max() < 0.6
 
 
 def test_nothing_is_corrected_before_a_camera_that_stands():

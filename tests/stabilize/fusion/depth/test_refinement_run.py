@@ -50,10 +50,12 @@ def test_jello_is_removed_inside_the_crop_and_the_path_can_be_saved(clip, motion
     of_rendered, of_standard = (stabilize.shake(one, residual_motion(motion, one))[1] for one in (loaded, standard))
     assert solution.evidence.shake_after == of_rendered != of_standard
     assert stabilize.cropping_ratio(loaded) > stabilize.cropping_ratio(standard) - 0.02
-    for name, path in (("high", loaded), ("standard", standard)):
+    limited = stabilize.solve(motion, with_settings(stabilize.Config(), ["fuse.wobble_limit=0.03"]))
+    paths = {"high": loaded, "standard": standard, "limited": limited}
+    for name, path in paths.items():
         stabilize.render(clip, path, tmp_path / f"{name}.mp4")
-    high, default = (track_acceleration(tmp_path / f"{name}.mp4").mean_px for name in ("high", "standard"))
-    assert high < 0.5 * default
+    high, default, with_jello = (track_acceleration(tmp_path / f"{name}.mp4").mean_px for name in paths)
+    assert high < default < 0.5 * with_jello
 
 
 @pytest.mark.slow
@@ -100,4 +102,4 @@ def test_the_flow_is_what_the_step_leaves_and_ignores_what_is_not_the_scene(flow
     assert tracked.mean() > 0.2
     assert np.median(np.abs(320 * found.forward[tracked] - 1)) < 0.1
     assert np.median(np.abs(320 * found.backward[tracked] + 1)) < 0.1
-    assert not found.weight[8:10, 6:9].any() and not found.weight[:, 22:].any()
+    assert not found.weight[6:8, 4:7].any() and not found.weight[:, 16:].any()
