@@ -59,7 +59,7 @@ def _smoothing_frames(log_scale: Float, doubt: Float, interval_s: float, paramet
     common_speed = np.abs(np.gradient([upper, lower], axis=1)).min(axis=0)
     lasting_zoom = length * gaussian_mean(common_speed, length / 4)
     # A wider window shows the whole of a zoom in and out, of which the swing is only the tip.
-    whole_swing = _closing(log_scale, 2 * length - 1) + _closing(-log_scale, 2 * length - 1)
+    whole_swing = scale_swing(log_scale, 2 * length - 1)
     too_large = np.interp(whole_swing, parameters.swing_range, (0, 1))
     is_safe = 1 - running_maximum(np.maximum(too_large, doubt), length)
 
@@ -69,6 +69,11 @@ def _smoothing_frames(log_scale: Float, doubt: Float, interval_s: float, paramet
     ratio = gaussian_mean(ratio, in_frames(parameters.ease_s, interval_s))
     longest = in_frames(parameters.smoothing_max_s, interval_s)
     return np.minimum(in_frames(parameters.smoothing_s, interval_s) * ratio**2, longest)
+
+
+def scale_swing(log_scale: Float, length: int) -> Float:
+    """Return the size (n,) of the changes that come back within an odd `length` of frames; 0 in a lasting zoom."""
+    return _closing(log_scale, length) + _closing(-log_scale, length)
 
 
 def _closing(signal: Float, length: int) -> Float:

@@ -12,8 +12,8 @@ from __future__ import annotations
 import numpy as np
 
 from stabilize.core import Float
-from stabilize.fusion.breathing import BreathingParameters, breathing
-from stabilize.geometry.smoothing import high_pass, in_frames, running_sum
+from stabilize.fusion.breathing import BreathingParameters, breathing, scale_swing
+from stabilize.geometry.smoothing import KERNEL_SIGMAS, high_pass, in_frames, running_sum
 from stabilize.runtime.parameter_class import parameter_class
 
 
@@ -27,6 +27,8 @@ class PumpingParameters:
     """The coverage of a pair that is too low to measure breathing, and the coverage that is enough."""
     breathing: BreathingParameters = BreathingParameters()
     """The slower changes that come back."""
+    eased_zoom_max: float = 0.03
+    """Largest correction beyond what comes back. The filter also eases a sudden zoom, which costs this much crop."""
 
 
 def shot_scale_error(
@@ -42,4 +44,6 @@ def shot_scale_error(
     if room is not None:
         doubt = np.append(np.interp(coverage, parameters.coverage_range, (1, 0)), 0)
         slow = breathing(log_scale, doubt, room, interval_s, parameters.breathing)
-    return np.expm1(slow + high_pass(log_scale - slow, in_frames(parameters.jitter_sigma_s, interval_s)))
+    sigma = in_frames(parameters.jitter_sigma_s, interval_s)
+    largest = parameters.eased_zoom_max + scale_swing(log_scale, 2 * round(KERNEL_SIGMAS * sigma / 2) + 1)
+    return np.expm1(slow + high_pass(log_scale - slow, sigma).clip(-largest, largest))

@@ -28,7 +28,7 @@ class FastWobbleParameters:
     """Which wobble is corrected in full. The values were chosen on the tuning clips and on generated vibration."""
 
     sigma_s: float = 0.09
-    """Standard deviation of the high-pass filter. Wobble above about 3 Hz is fast."""
+    """Standard deviation of the high-pass filter. It is applied twice, so wobble above about 3 Hz is fast."""
     rounds: int = 2
     """Number of times that the remaining wobble is computed and removed."""
     half_weight_error: float = 1.25 * PX

@@ -54,7 +54,8 @@ def _sets_implied(kind: type[Section]) -> type[Section]:
 class FuseConfig(Settings):
     """Settings of the local correction that removes wobble: rolling shutter, parallax jitter and lens shift.
 
-    The `fuse` table of `docs/reference/settings.md` describes every field.
+    The `fuse` table of `docs/reference/settings.md` describes every field. `dataclasses.replace` passes all fields, so
+    to make the default limit hard with it, also pass `auto_wobble_limit=False`.
 
     Raises:
         UsageError: If a value is out of range.
@@ -70,7 +71,7 @@ class FuseConfig(Settings):
             "high: steadier walks, but slower.",
             option="--quality",
             metavar="LEVEL",
-            details="It removes the bob of near objects in a walk, by their depth.",
+            details="It removes the bob of near objects by their depth.",
         ),
     ] = "standard"
     depth: Annotated[
@@ -96,6 +97,7 @@ class FuseConfig(Settings):
         Meta(ge=0, le=0.2),
         about(
             "Largest wobble correction of a point, as a fraction of half the long side of the frame. "
+            "Unless you set it, fast wobble may exceed it. "
             "--tripod may correct perspective by up to four times as much."
         ),
     ] = WOBBLE_LIMIT

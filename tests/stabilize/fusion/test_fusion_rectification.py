@@ -1,6 +1,7 @@
 """Strong vibration with a rolling shutter, whose true distortion is known for every frame."""
 
 from dataclasses import replace
+from functools import partial
 
 import numpy as np
 import pytest
@@ -71,8 +72,12 @@ def test_the_crop_limit_is_hard():
 
 @pytest.mark.parametrize(
     "measured",
-    [filmed(poses(hz=0.8, skew=0.2)), filmed(poses(), error=np.full(89, 8 * PX, np.float32))],
-    ids=["slow", "uncertain"],
+    [
+        filmed(poses(hz=0.8, skew=0.2)),
+        filmed(poses(), error=np.full(89, 8 * PX, np.float32)),
+        filmed(poses() + 3 * TIME_S[:, None, None] * np.eye(3, k=2)),
+    ],
+    ids=["slow", "uncertain", "whip pan"],
 )
 def test_other_wobble_stays_near_the_tight_limit(measured):
     assert largest(measured, FuseConfig(wobble_limit=0.2)) > 0.04
@@ -99,4 +104,14 @@ def test_a_wild_mesh_folds_no_cell():
 def test_the_chunks_of_a_long_video_have_no_seams(monkeypatch):
     whole = camera_path(filmed(poses()), FuseConfig())
     monkeypatch.setattr(spool, "CHUNK_FRAMES", 16)
-    assert np.abs(camera_path(filmed(poses()), FuseConfig()).wobble - whole.wobble).max() < 0.03 * PX
+    monkeypatch.setattr(spool, "chunks", partial(spool.chunks, size=16))
+    chunked = camera_path(filmed(poses()), FuseConfig())
+    assert np.abs(chunked.wobble - whole.wobble).max() < 0.03 * PX
+    assert np.abs(chunked.step - whole.step).max() < 0.03 * PX
+
+
+@pytest.mark.parametrize("duration_s", [0.01, 0.3])
+def test_a_sudden_zoom_is_no_fast_wobble(duration_s):
+    A_frame_scene = poses(hz=0, skew=0)
+    A_frame_scene[:, :2] *= np.interp(TIME_S, (1.5, 1.5 + duration_s), (1, 2))[:, None, None]
+    assert largest(filmed(A_frame_scene)) < 0.035
