@@ -296,7 +296,7 @@ def test_samples_on_a_wrong_clock_are_moved_to_the_right_time(late_s):
 
 
 @pytest.mark.skipif(not TEST_DATA.is_dir(), reason=NO_TEST_DATA)
-@pytest.mark.exhaustive
+@pytest.mark.slow
 def test_the_estimated_shift_of_a_real_lens_is_saved_in_a_form_that_ois_reads(dvs_video, log_without_ois, capsys):
     saved, plot = log_without_ois.with_name("ois.csv"), log_without_ois.with_name("sync.png")
     arguments = ["gyro", "sync", str(dvs_video), str(log_without_ois), "--json"]

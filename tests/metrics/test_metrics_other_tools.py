@@ -83,7 +83,8 @@ def test_images_alone_have_the_given_frame_rate(frames, tmp_path):
 
 
 @pytest.mark.parametrize(("delay", "suffix"), [(3, "mkv"), (3, "avi"), (14, "mkv")])  # Matroska rounds its timestamps
-@pytest.mark.exhaustive
+@pytest.mark.slow
+@pytest.mark.ci_cases("14-mkv")
 def test_a_delay_is_found(delay, suffix, tmp_path):
     moving = changing_texture()
     late = scenes.write(tmp_path / "late.mkv", [0 * moving[0]] * delay + moving[:-delay])

@@ -77,7 +77,8 @@ def test_shared_work_and_threads_change_no_result_and_decode_each_video_once(mod
 
 @pytest.mark.parametrize("long_side, decodes", [(640, 1), (100, 2)], ids=["one size", "two sizes"])
 @pytest.mark.usefixtures("cached_sift")
-@pytest.mark.exhaustive
+@pytest.mark.slow
+@pytest.mark.ci_cases("two sizes")
 def test_modes_share_their_frames_and_change_no_result(long_side, decodes, videos, decoded, monkeypatch):
     monkeypatch.setattr(footage.Footage, "analysis_long_side_px", long_side)
     modes = ("dvs", "robust", "difrint", "nndvs")

@@ -43,7 +43,7 @@ def judged(folder: Path, mode: str, clip: str, pair: str) -> Judgement:
 @pytest.mark.slow
 @pytest.mark.timeout(900)
 @pytest.mark.parametrize("mode, clip, pair", CASES)
-@pytest.mark.ci_cases("difrint-corridor-before_after")
+@pytest.mark.ci_cases("difrint-corridor-before_after", "dvs-corridor-before_after")
 def test_every_figure_equals_that_of_the_original_program(mode: str, clip: str, pair: str, data: Path) -> None:
     folder = data / "metrics"
     rows = json.loads((folder / "expected.json").read_text())["rows"]

@@ -108,7 +108,7 @@ def test_contradictions_are_refused(clip, cli, options):
     assert result.code == 2 and all(name in result.err for name in options.split()[::2])
 
 
-@pytest.mark.exhaustive
+@pytest.mark.slow
 def test_flavr_makes_the_pictures_of_a_ramp(tmp_path, monkeypatch, cli):
     torch = pytest.importorskip("torch")
     from stabilize.nets.interpolation.flavr import Flavr

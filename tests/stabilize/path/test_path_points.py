@@ -96,7 +96,7 @@ def test_frames_are_paired_by_index_if_the_timestamps_differ_later_on(clips, tmp
         stabilize.render(turned, path, tmp_path / "refused.mp4", check_source=False)
 
 
-@pytest.mark.exhaustive
+@pytest.mark.slow
 def test_the_command_names_the_flag_for_another_video(clips, tmp_path, capsys):
     def command(*words):
         return run(list(map(str, words)))

@@ -72,7 +72,6 @@ def test_a_cut_starts_a_shot_and_darkness_is_bridged():
     assert angles_deg(room.output_orientations(true, stabilize.solve(motion)), true).max() < 0.05
 
 
-@pytest.mark.exhaustive
 def test_key_frames_reduce_the_drift_of_a_tripod():
     true = shaky(np.arange(150) / RATE)
     frames = np.array(film(true))

@@ -226,7 +226,7 @@ def test_keyframes_survive_a_preset_a_reload_and_undo(browser: Chromium, served:
     assert complaints(browser) == []
 
 
-@pytest.mark.exhaustive
+@pytest.mark.slow
 def test_a_long_clip_shows_a_draft_and_then_the_whole(browser: Chromium, tmp_path: Path) -> None:
     loop = [CLIPS / "handheld.mp4", "-vf", "scale=96:54,loop=4:200", "-frames:v", 720, tmp_path / "long.mp4"]
     program("ffmpeg", "-i", *loop)
