@@ -46,4 +46,4 @@ def shot_scale_error(
         slow = breathing(log_scale, doubt, room, interval_s, parameters.breathing)
     sigma = in_frames(parameters.jitter_sigma_s, interval_s)
     largest = parameters.eased_zoom_max + scale_swing(log_scale, 2 * round(KERNEL_SIGMAS * sigma / 2) + 1)
-    return np.expm1(slow + high_pass(log_scale - slow, sigma).clip(-largest, largest))
+    return np.asarray(np.expm1(slow + high_pass(log_scale - slow, sigma).clip(-largest, largest)))
