@@ -92,7 +92,6 @@ PUBLISHED = {
     "1080p-veryfast": "1080p, 10 s",
     "1080p-full-frame": "the same with `--full-frame`",
     "1080p-high": "the same with `--quality high`",
-    "1080p-log-only": "the same with `--flow none` and a gyro log",
     "4k-veryfast": "4K, 4 s",
     "sphere": "360-degree video at 3840x1920, 5 s",
     "walk": "`walk` at 640x360, 8 s, with its gyro log",
