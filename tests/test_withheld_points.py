@@ -65,7 +65,8 @@ def test_high_quality_measures_nothing_near_a_withheld_point(tmp_path, monkeypat
     monkeypatch.setattr(refine, "_measure_flows", lambda *args: flows.extend(measure_flows(*args)) or iter(flows))
     withholding.solve(withholding.analyse(), stabilize.with_options(quality="high"))
     for flow, points in zip(flows[1:-1], withholding.tracks[1], strict=True):
-        used_px = 10.0 * np.argwhere(flow.weight > 0)[:, ::-1] - 0.5  # up to the wobble, which is a few pixels
+        cell_px = 640 / (flow.weight.shape[1] - 1)
+        used_px = cell_px * np.argwhere(flow.weight > 0)[:, ::-1] - 0.5  # up to the wobble, which is a few pixels
         assert len(used_px) > 1000 and distance_px(used_px, points).min() > 11
 
 
