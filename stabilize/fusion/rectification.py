@@ -12,9 +12,10 @@ from dataclasses import dataclass
 import numpy as np
 
 from stabilize.core import Float, Float16
+from stabilize.geometry.crop import place
 from stabilize.geometry.grid import node_points, sample_extrapolated
 from stabilize.geometry.parameters import PX, StrainParameters
-from stabilize.geometry.similarity import complex_points, nearest_similarity, real_points, to_complex, to_real
+from stabilize.geometry.similarity import complex_points, nearest_similarity, real_points, to_real
 from stabilize.geometry.smoothing import KERNEL_SIGMAS, gaussian_mean, local_mean
 from stabilize.geometry.wobble import compose_wobble, limit_strain, limit_wobble, overlapping_chunks
 from stabilize.runtime import spool
@@ -25,7 +26,7 @@ INVERSION_STEPS = 2  # Each step multiplies the error of the inverse by the wobb
 
 @parameter_class
 class FastWobbleParameters:
-    """Which wobble is corrected in full. The values were chosen on the tuning clips and on generated vibration."""
+    """Which wobble is corrected in full. The values were chosen on tuning clips, violent ones and ground truth."""
 
     sigma_s: float = 0.09
     """Standard deviation of the high-pass filter. It is applied twice, so wobble above about 3 Hz is fast."""
@@ -118,19 +119,15 @@ def add_fast_wobble(
 
 def _rectified_motion(motion: InputMotion, wobble: Float) -> tuple[Float, Float]:
     """Return the steps (m, 4) and the local motion (m, k, 2) between m+1 frames without their wobble."""
-    nodes, extent, step = motion.nodes, motion.extent, to_complex(motion.step)
-
-    def after_step(points: Float) -> Float:
-        return real_points(step[:, :1] * complex_points(points) + step[:, 1:])
-
+    nodes, extent, step = motion.nodes, motion.extent, motion.step
     in_input = nodes + wobble[:-1].reshape(-1, *nodes.shape)
-    in_next_input = after_step(in_input) + sample_extrapolated(motion.local.astype(np.float64), in_input, extent)
-    arrived = by_step = after_step(nodes)
+    in_next_input = place(in_input, step) + sample_extrapolated(motion.local.astype(np.float64), in_input, extent)
+    arrived = by_step = place(nodes, step)
     for _ in range(INVERSION_STEPS):
         arrived = in_next_input - sample_extrapolated(wobble[1:], arrived, extent)
     # Fitting only the difference keeps the step of a still camera exact.
     step_change, local = nearest_similarity(arrived - by_step, nodes)
-    return to_real(step + step_change), real_points(local)
+    return step + to_real(step_change), real_points(local)
 
 
 def _non_rigid_motion(motion: InputMotion, wobble: Float, kept_zoom: Float) -> Float:
