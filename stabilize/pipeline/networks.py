@@ -31,7 +31,7 @@ def download_render_weights(config: Config, progress: StageProgress | None) -> N
 
 def _download(network: str, device: Device, progress: StageProgress | None) -> None:
     for part in filter(downloadable, parts_of(network)):
-        from stabilize.nets.weights.first_use import provide_weights  # imported late: it loads the HTTP client
+        from stabilize.nets.weights.first_use import provide_weights  # imported late: most runs do not need it
 
         require_network(network, device)  # nothing is downloaded for a network that could not run
         provide_weights(part, progress)

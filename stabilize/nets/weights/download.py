@@ -5,40 +5,35 @@ from __future__ import annotations
 import io
 import runpy
 import sys
-import threading
-from collections.abc import Callable, Iterator
-from concurrent.futures import Future, wait
+from collections.abc import Callable
 from contextlib import redirect_stderr, redirect_stdout
-from http.client import HTTPException, HTTPResponse
+from http import HTTPStatus
 from importlib.util import find_spec
-from itertools import islice
 from pathlib import Path
-from typing import Any
-from urllib.error import HTTPError
-from urllib.parse import urlsplit
-from urllib.request import HTTPRedirectHandler, Request, build_opener
+
+from requests import Response
 
 from stabilize.errors import InputError, OutputError, UsageError
 from stabilize.files.leftovers import temporary_folder
 from stabilize.files.locks import Lock, wait_for_lock
 from stabilize.nets.weights import MAX_BYTES, has_published_file, make_folder, manual_instructions, store
 from stabilize.nets.weights.entries import Address, Bundled, Checkpoint, Package, Page, Trained
+from stabilize.nets.weights.http_client import BrokenTransferError, read_chunks, request, without_login
 from stabilize.nets.weights.importing import import_file
-from stabilize.nets.weights.locations import DOWNLOADS_VARIABLE, downloads_allowed, mirror_url
+from stabilize.nets.weights.locations import (
+    DOWNLOADS_VARIABLE,
+    FOLDER_VARIABLE,
+    MIRROR_VARIABLE,
+    downloads_allowed,
+    mirror_url,
+)
 from stabilize.nets.weights.package_index import project_url, wheel_url
 from stabilize.runtime.processes import ChildExitError, ChildProcess
 from stabilize.text.messages import Message, Option
 
 ByteProgress = Callable[[int, int], None]
 """progress(done, total): bytes; `total` is 0 if the server does not state it."""
-TIMEOUT_S = 30.0  # without receiving data
-CHUNK_BYTES = 1 << 16
 INDEX_PAGE_BYTES_MAX = 1 << 24
-RANGE_REFUSED = 416  # HTTP status: nothing follows the part that is already downloaded
-
-
-class BrokenTransferError(InputError):
-    """The connection failed. The partial file is kept, and the next attempt resumes it."""
 
 
 def fetch(
@@ -50,7 +45,7 @@ def fetch(
 ) -> None:
     """Download and store a checkpoint, unless it is already installed. Nothing is stored after an error.
 
-    `timeout_s` limits the wait for a server's answer; None waits as long as for its data.
+    `timeout_s` limits the wait for a server's answer, and makes a missing network fail quickly.
 
     Raises UsageError if its licence must be accepted first or it cannot be fetched safely, InputError if the download
     fails or is not the published file, and OutputError if it cannot be written.
@@ -70,8 +65,12 @@ def fetch(
     if not downloads_allowed():
         advice = f"unset it, or run `stabilize weights import {entry.name} FILE`"
         raise UsageError(f"{entry.name}: {DOWNLOADS_VARIABLE} forbids downloads; {advice}")
+    mirror = mirror_url(entry)
+    if mirror and not mirror.lower().startswith(("http://", "https://")):
+        advice = f"to use a folder of weights, set {FOLDER_VARIABLE} to it"
+        raise InputError(f"{MIRROR_VARIABLE} must begin with http:// or https://; {advice}")
     try:
-        _fetch_origin(entry, Address(url) if (url := mirror_url(entry)) else entry.origin, progress, timeout_s)
+        _fetch_origin(entry, Address(mirror) if mirror else entry.origin, progress, timeout_s)
     except InputError as error:
         download = "wheel" if isinstance(entry.origin, Package) else "file"
         advice = f"if you can get the {download} in another way, run `stabilize weights import {entry.name} FILE`"
@@ -96,14 +95,17 @@ def _is_current(entry: Checkpoint) -> bool:
 
 
 def _is_encrypted(address: Address) -> bool:
-    return urlsplit(address.url).scheme == "https"
+    return address.url.lower().startswith("https://")
 
 
 def _wheel_address(entry: Checkpoint, package: Package, timeout_s: float | None) -> Address:
     """Look up a package's wheel on the index, for an environment without pip, such as one of `uv tool`."""
     url = project_url(package)
-    with _request(url, 0, timeout_s) as answer:
-        page = b"".join(islice(_chunks(answer), INDEX_PAGE_BYTES_MAX // CHUNK_BYTES))
+    with request(url, 0, timeout_s) as answer:
+        page = bytearray()
+        for chunk in read_chunks(answer):
+            page += chunk
+            _check_size(url, len(page), INDEX_PAGE_BYTES_MAX)
         wheel = wheel_url(package, page.decode(errors="replace"), answer.url)
     if wheel is None:
         raise InputError(f"{entry.name}: {url} lists no wheel of {package.name} {package.version}")
@@ -116,7 +118,7 @@ def _fetch_package(entry: Checkpoint, package: Package, timeout_s: float | None)
     with temporary_folder() as temporary:
         options = ["--no-deps", "--only-binary", ":all:", "--disable-pip-version-check", "--dest", str(temporary)]
         options += package.pip_options
-        options += () if timeout_s is None else (f"--timeout={timeout_s}", "--retries=0")
+        options += () if timeout_s is None else (f"--timeout={timeout_s}", "--retries=1")
         try:
             with ChildProcess() as child:
                 has_failed, errors = child.call(_run_pip, ["download", *options, wanted])
@@ -144,7 +146,8 @@ def _run_pip(arguments: list[str]) -> tuple[bool, str]:
 def _fetch_address(entry: Checkpoint, address: Address, progress: ByteProgress, timeout_s: float | None) -> None:
     if not _is_encrypted(address) and entry.sha256 is None:
         own = f"download it yourself, then run `stabilize weights import {entry.name} FILE`"
-        raise UsageError(f"{entry.name}: {address.url} is not encrypted, and no hash is known to verify it; {own}")
+        url = without_login(address.url)
+        raise UsageError(f"{entry.name}: {url} is not encrypted, and no hash is known to verify it; {own}")
     part = make_folder() / f"{entry.name}.part"
     whole = entry.size if address.member is None else None
     with exclusive_lock(part):
@@ -177,31 +180,33 @@ def _download(url: str, part: Path, limit: int, progress: ByteProgress, timeout_
     before = -1
     while (done := _size(part)) > before:
         before = done
-        with _request(url, done, timeout_s) as answer:
+        with request(url, done, timeout_s) as answer:
             if _receive(answer, part, limit, progress):
                 return
     advice = "run the same command again to resume"
-    raise BrokenTransferError(f"{url}: the download was interrupted after {before} bytes; {advice}")
+    raise BrokenTransferError(f"{without_login(url)}: the download was interrupted after {before} bytes; {advice}")
 
 
 def _size(part: Path) -> int:
     return part.stat().st_size if part.exists() else 0
 
 
-def _receive(answer: HTTPResponse, part: Path, limit: int, progress: ByteProgress) -> bool:
+def _receive(answer: Response, part: Path, limit: int, progress: ByteProgress) -> bool:
     """Write a response to the file, appending if the server resumes. Return whether the file is complete."""
-    goes_on = answer.status == 206
+    goes_on = answer.status_code == HTTPStatus.PARTIAL_CONTENT
     done = _size(part) if goes_on else 0
-    length = answer.length or 0  # None if the server does not state it
+    length = answer.raw.length_remaining or 0  # None if the server does not state it
     total = done + length if length else 0
     _check_size(answer.url, max(done, total), limit)
     try:
         with part.open("ab" if goes_on else "wb") as out:
-            for chunk in _chunks(answer):
+            for chunk in read_chunks(answer):
                 done += len(chunk)
                 _check_size(answer.url, done, limit)
                 out.write(chunk)
                 progress(done, total)
+    except BrokenTransferError:
+        return False
     except OSError as error:
         raise OutputError(f"{part}: cannot be written ({error.strerror})") from error
     return done >= total
@@ -209,58 +214,4 @@ def _receive(answer: HTTPResponse, part: Path, limit: int, progress: ByteProgres
 
 def _check_size(url: str, size: int, limit: int) -> None:
     if size > limit:
-        raise InputError(f"{url}: not the published file: it is larger than {limit} bytes")
-
-
-def _chunks(answer: HTTPResponse) -> Iterator[bytes]:
-    """Yield what arrives until the end or a failure; which of them it was shows in the length."""
-    try:
-        while chunk := answer.read(CHUNK_BYTES):
-            yield chunk
-    except (OSError, HTTPException):
-        return
-
-
-def _request(url: str, start: int, timeout_s: float | None) -> Any:
-    """Request a file from byte `start` onwards."""
-    headers = {"User-Agent": "stabilize"} | ({"Range": f"bytes={start}-"} if start else {})
-    try:
-        return _open(Request(url, headers=headers), timeout_s)
-    except HTTPError as error:
-        if error.code == RANGE_REFUSED and start:
-            return _request(url, 0, timeout_s)
-        kind = BrokenTransferError if error.code >= 500 else InputError  # 5xx: trouble that may pass
-        raise kind(f"{url}: the server returned {error.code} ({error.reason})") from error
-    except (OSError, HTTPException, ValueError) as error:  # ValueError: the user's mirror is no URL
-        cause = getattr(error, "reason", error)
-        raise BrokenTransferError(f"{url}: cannot be reached ({getattr(cause, 'strerror', None) or cause})") from error
-
-
-def _open(request: Request, timeout_s: float | None) -> Any:
-    """Open a connection within a total time.
-
-    The socket's own timeout does not cover the name lookup, and starts again for each address of the host.
-    """
-    answer: Future[Any] = Future()
-
-    def connect() -> None:
-        try:
-            answer.set_result(build_opener(_SafeRedirects).open(request, timeout=TIMEOUT_S))
-        except BaseException as error:  # noqa: BLE001 (raised by the waiting thread)
-            answer.set_exception(error)
-
-    threading.Thread(target=connect, name="download", daemon=True).start()
-    if not wait([answer], timeout_s).done:
-        raise TimeoutError(f"no answer within {timeout_s:g} s")
-    return answer.result()
-
-
-class _SafeRedirects(HTTPRedirectHandler):
-    """Follows redirects only to https, or from http to http."""
-
-    def redirect_request(  # noqa: PLR0917 (as in the base class)
-        self, req: Request, fp: Any, code: int, msg: str, headers: Any, newurl: str
-    ) -> Request | None:
-        if urlsplit(newurl).scheme not in ("https", req.type):
-            raise InputError(f"{req.full_url}: redirects to {newurl}, which is not safe to follow")
-        return super().redirect_request(req, fp, code, msg, headers, newurl)
+        raise InputError(f"{without_login(url)}: not the published file: it is larger than {limit} bytes")

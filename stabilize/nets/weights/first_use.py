@@ -7,14 +7,13 @@ from functools import partial
 
 from stabilize.errors import InputError
 from stabilize.nets.weights.availability import downloadable, weights_for
-from stabilize.nets.weights.download import exclusive_lock, fetch
 from stabilize.nets.weights.entries import Address, Checkpoint, Package
 from stabilize.nets.weights.locations import MIRROR_VARIABLE, make_folder, mirror_url
 from stabilize.runtime.progress import DOWNLOAD, StageProgress
 
 logger = logging.getLogger(__name__)
 
-ANSWER_TIMEOUT_S = 4.0  # for each server; the user asked for a video, and may not expect to wait for a network
+ANSWER_TIMEOUT_S = 10.0  # for each server; the user asked for a video, and may not expect to wait for a network
 KB = 1000
 
 
@@ -29,6 +28,8 @@ def provide_weights(network: str, progress: StageProgress | None = None) -> str:
         OutputError: The weights folder cannot be written.
     """
     if downloadable(network):
+        from stabilize.nets.weights.download import exclusive_lock  # imported late: it loads Requests
+
         with exclusive_lock(make_folder() / f"{network}-first-use"):
             if sources := downloadable(network):
                 _fetch_any(sources, progress or (lambda *_: None))
@@ -36,6 +37,8 @@ def provide_weights(network: str, progress: StageProgress | None = None) -> str:
 
 
 def _fetch_any(sources: list[Checkpoint], progress: StageProgress) -> None:
+    from stabilize.nets.weights.download import fetch
+
     failures = []
     for entry in sources:
         logger.info("downloading the weights %s (%s, from %s)", entry.name, entry.licence, entry.source)
@@ -45,6 +48,7 @@ def _fetch_any(sources: list[Checkpoint], progress: StageProgress) -> None:
             fetch(entry, progress=report, timeout_s=ANSWER_TIMEOUT_S)
         except InputError as error:
             failures.append(str(error.__cause__ or error))  # without the advice, which is given once
+            logger.info("the weights %s are not used: %s", entry.name, failures[-1])
         else:
             return
     entry = sources[0]

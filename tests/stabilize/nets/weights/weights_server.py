@@ -3,7 +3,9 @@
 from __future__ import annotations
 
 import re
+import ssl
 import threading
+import time
 from collections.abc import Iterator
 from contextlib import contextmanager, suppress
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
@@ -23,6 +25,11 @@ class FileServer(ThreadingHTTPServer):
         self.states_length = True
         self.redirect: str | None = None
         self.sent = 0
+        self.refusals: list[int] = []  # statuses of the next answers
+        self.retry_after_s = 0
+        self.delay_s = 0.0
+        self.is_chunked = False
+        self.login: str | None = None  # of the last request
 
     @property
     def url(self) -> str:
@@ -36,7 +43,13 @@ class _Answer(BaseHTTPRequestHandler):
         asked = self.headers["Range"]
         self.server.ranges.append(asked)
         start = int(re.findall(r"\d+", asked)[0]) if asked and self.server.knows_ranges else 0
-        if self.server.redirect is not None:
+        self.server.login = self.headers["Authorization"]
+        time.sleep(self.server.delay_s)
+        if self.server.refusals:
+            self.send_response(self.server.refusals.pop(0))
+            self.send_header("Retry-After", str(self.server.retry_after_s))
+            self.end_headers()
+        elif self.server.redirect is not None:
             self.send_response(302)
             self.send_header("Location", self.server.redirect)
             self.end_headers()
@@ -47,7 +60,10 @@ class _Answer(BaseHTTPRequestHandler):
 
     def _send(self, data: bytes, status: int) -> None:
         self.send_response(status)
-        if self.server.states_length:
+        if self.server.is_chunked:
+            self.send_header("Transfer-Encoding", "chunked")
+            data = b"%08x\r\n%b\r\n0\r\n\r\n" % (len(data), data)
+        elif self.server.states_length:
             self.send_header("Content-Length", str(len(data)))
         self.end_headers()
         if self.server.breaks_after:
@@ -62,9 +78,11 @@ class _Answer(BaseHTTPRequestHandler):
 
 
 @contextmanager
-def serving(content: bytes) -> Iterator[FileServer]:
+def serving(content: bytes, tls: ssl.SSLContext | None = None) -> Iterator[FileServer]:
     """A server in a thread of its own, until the block ends."""
     with FileServer(content) as server:
+        if tls is not None:
+            server.socket = tls.wrap_socket(server.socket, server_side=True)
         thread = threading.Thread(target=server.serve_forever, kwargs={"poll_interval": 0.01})
         thread.start()
         try:

@@ -1,0 +1,141 @@
+"""Slow, busy and private mirrors deliver the first choice of weights. All servers are on loopback."""
+
+import base64
+import hashlib
+import socket
+import ssl
+import threading
+import time
+import traceback
+from dataclasses import replace
+from datetime import UTC, datetime
+from ipaddress import ip_address
+
+import pytest
+
+from stabilize.errors import InputError
+from stabilize.nets.weights import availability, http_client
+from stabilize.nets.weights.checkpoints import CHECKPOINTS
+from stabilize.nets.weights.first_use import provide_weights
+from stabilize.nets.weights.locations import MIRROR_VARIABLE
+from tests.stabilize.nets.weights.weights_server import serving
+
+CONTENT = b"\x80" + bytes(range(256)) * 400
+FIRST_CHOICE = "raft-small-torchvision"
+
+
+@pytest.fixture(autouse=True)
+def server(downloads, tmp_path, monkeypatch):
+    known = {"size": len(CONTENT), "sha256": hashlib.sha256(CONTENT).hexdigest()}
+    monkeypatch.setattr(availability, "CHECKPOINTS", [replace(entry, **known) for entry in CHECKPOINTS])
+    monkeypatch.setattr(http_client.RETRIES, "backoff_factor", 0)
+    monkeypatch.setenv("STABILIZE_WEIGHTS", str(tmp_path))
+    monkeypatch.setenv("NETRC", str(tmp_path / "netrc"))
+    monkeypatch.setenv("no_proxy", "127.0.0.1")
+    with serving(CONTENT) as running:
+        monkeypatch.setenv(MIRROR_VARIABLE, running.url)
+        yield running
+
+
+def assert_delivered():
+    assert provide_weights("raft-small") == FIRST_CHOICE
+
+
+def failure(pattern):
+    with pytest.raises(InputError, match=pattern) as failed:
+        provide_weights("raft-small")
+    return "".join(traceback.format_exception(failed.value))
+
+
+@pytest.mark.slow
+def test_an_answer_after_five_seconds_is_awaited(server):
+    server.delay_s = 5
+    assert_delivered()
+
+
+@pytest.mark.slow_after_first
+@pytest.mark.parametrize("status, wait_s", [(503, 0), (429, 1)])
+def test_a_busy_server_is_asked_again_when_it_says(server, status, wait_s):
+    server.refusals, server.retry_after_s, start = [status], wait_s, time.monotonic()
+    assert_delivered()
+    assert time.monotonic() - start >= wait_s
+
+
+def test_the_partial_file_outlasts_a_server_that_stays_busy(server, tmp_path):
+    (tmp_path / f"{FIRST_CHOICE}.part").write_bytes(CONTENT[:1000])
+    server.refusals = [429] * 8
+    failure("returned 429")
+    assert_delivered()
+    assert server.ranges[-1] == "bytes=1000-"
+
+
+def test_a_chunked_answer_is_resumed(server):
+    server.is_chunked, server.breaks_after = True, [70_010]  # 10 bytes state the chunk's size
+    assert_delivered()
+    assert server.ranges == [None, "bytes=70000-"]
+
+
+def test_a_name_lookup_that_hangs_is_given_up(monkeypatch):
+    finished = threading.Event()
+    monkeypatch.setattr(http_client, "CONNECT_TIMEOUT_S", 0.01)
+    monkeypatch.setattr(socket, "getaddrinfo", lambda *_: finished.wait(20) and [])
+    failure("no answer")
+    finished.set()
+
+
+def test_a_folder_as_mirror_is_refused_with_the_alternative(tmp_path, monkeypatch):
+    monkeypatch.setenv(MIRROR_VARIABLE, tmp_path.as_uri())
+    failure("must begin with http.* set STABILIZE_WEIGHTS to it")
+
+
+def test_a_login_is_sent_only_to_the_mirror_and_never_shown(server, monkeypatch):
+    monkeypatch.setenv(MIRROR_VARIABLE, server.url.replace("//", "//me:secret@"))
+    server.refusals, server.content = [401], CONTENT * 2
+    assert "secret" not in failure("returned 401.*larger than")
+    with serving(CONTENT) as other:
+        server.redirect = other.url
+        assert_delivered()
+    assert (server.login, other.login) == ("Basic " + base64.b64encode(b"me:secret").decode(), None)
+
+
+@pytest.mark.parametrize("login", ["", "token@", "me:a/b#c@", "me@work:a@b@"])
+def test_any_login_is_left_out_of_an_address(login):
+    assert http_client.without_login(f"http://{login}127.0.0.1:81/x") == "http://127.0.0.1:81/x"
+
+
+def test_a_proxy_is_used(server, monkeypatch):
+    with serving(CONTENT) as proxy:
+        monkeypatch.setenv("no_proxy", "")
+        monkeypatch.delenv("NO_PROXY", raising=False)
+        monkeypatch.setenv("http_proxy", proxy.url)
+        assert_delivered()
+    assert (proxy.ranges, server.ranges) == ([None], [])
+
+
+def write_certificate(file):
+    """Write a self-signed certificate for loopback, and its key."""
+    from cryptography import x509
+    from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PrivateKey
+    from cryptography.hazmat.primitives.serialization import Encoding, NoEncryption, PrivateFormat
+
+    key, name = Ed25519PrivateKey.generate(), x509.Name.from_rfc4514_string("CN=test")
+    validity = datetime(2020, 1, 1, tzinfo=UTC), datetime(2120, 1, 1, tzinfo=UTC)
+    hosts = x509.SubjectAlternativeName([x509.IPAddress(ip_address("127.0.0.1"))])
+    builder = x509.CertificateBuilder(name, name, key.public_key(), 1, *validity).add_extension(hosts, critical=False)
+    private = key.private_bytes(Encoding.PEM, PrivateFormat.PKCS8, NoEncryption())
+    file.write_bytes(builder.sign(key, None).public_bytes(Encoding.PEM) + private)
+
+
+@pytest.mark.slow
+def test_an_unknown_certificate_names_the_variable_that_makes_it_trusted(server, tmp_path, monkeypatch):
+    write_certificate(file := tmp_path / "certificate.pem")
+    tls = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+    tls.load_cert_chain(file)
+    with serving(CONTENT, tls) as encrypted:
+        monkeypatch.setenv(MIRROR_VARIABLE, encrypted.url.replace("http", "https"))
+        assert "_ssl.c" not in failure("not trusted.*SSL_CERT_FILE")
+        monkeypatch.setenv("SSL_CERT_FILE", str(file))
+        encrypted.redirect = server.url
+        failure("not safe to follow")
+        encrypted.redirect = None
+        assert_delivered()
