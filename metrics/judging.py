@@ -345,8 +345,13 @@ def _measure(
 
 def _damage(video: Footage, name: str) -> tuple[str, ...]:
     notes = []
-    if missing := sum(sequence.missing for sequence in sequences_among(video.info.images)):
-        notes.append(f"{name}: the numbers of the images have gaps ({missing} missing), which count as jerks")
+    for images in sequences_among(video.info.images):
+        if images.missing:
+            notes.append(
+                f"{name}: the numbers of the images have gaps ({images.missing} missing), which count as jerks"
+            )
+        if images.incomplete_marker:
+            notes.append(f"{name}: the image sequence is incomplete, because the run that wrote it has not finished")
     if video.log.damaged:
         notes.append(f"{name}: damaged packets ({video.log.damaged}) {SKIPPED}")
     if video.log.untimed:

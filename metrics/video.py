@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import heapq
-import io
 import struct
 from collections import deque
 from collections.abc import Generator, Iterable, Iterator, Sequence
@@ -114,20 +113,13 @@ def files_of(video: Path) -> tuple[Path, ...]:
 
 def _decode_images(files: Sequence[Path]) -> Iterator[Any]:
     """Yield the images as frames, with their indices as timestamps."""
-    import av
-
     from stabilize.files import read_bytes
-    from stabilize.files.images import DECODE_OPTIONS, PICTURE_BYTES_MAX
+    from stabilize.files.image_decoding import PICTURE_BYTES_MAX, decode_image
 
     sizes = set()
     for index, file in enumerate(files):
-        try:
-            with file_errors():
-                data = io.BytesIO(read_bytes(file, PICTURE_BYTES_MAX, "image"))
-            with av.open(data, "r", options=DECODE_OPTIONS) as container:
-                frame = next(container.decode(video=0))
-        except (av.FFmpegError, ValueError, IndexError, StopIteration) as error:
-            raise VideoReadError(f"{file}: cannot be read as a PNG, JPEG, TIFF, DPX or JPEG 2000 image") from error
+        with file_errors():
+            frame = decode_image(read_bytes(file, PICTURE_BYTES_MAX, "image"), file)
         _check_size(frame.width, frame.height, file)
         sizes.add((frame.width, frame.height))
         if len(sizes) > 1:

@@ -10,7 +10,7 @@ UNIT_BYTES = {"KiB": 1 << 10, "MiB": 1 << 20}
 CONSTANTS = {
     "input or output frame: width or height": "stabilize.files.videos.MAX_SIDE",
     "input or output frame: area": "stabilize.files.videos.MAX_PIXELS",
-    "input image: file size": "stabilize.video.image_sequence.PICTURE_BYTES_MAX",
+    "input image: file size": "stabilize.files.image_decoding.PICTURE_BYTES_MAX",
     "retimed output: length": "stabilize.video.encode.limits.FRAMES_MAX",
     "retimed output: duration": "stabilize.video.encode.limits.HOURS_MAX",
     "retimed output: frames per input frame, on average": "stabilize.video.encode.limits.FRAMES_PER_INPUT_FRAME_MAX",

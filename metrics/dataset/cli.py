@@ -45,6 +45,8 @@ ScoresFolder = Annotated[
 Processes = Annotated[
     int, typer.Option("--jobs", "-j", metavar="N", min=0, help="Number of cores to use; 0 is all of them.")
 ]
+FPS_HELP = "Frame rate of image sequences. The default is that of the input if it is a video, or else 30."
+ImageRate = Annotated[float | None, typer.Option("--fps", help=FPS_HELP, show_default=False)]
 TablesAsJson = Annotated[bool, typer.Option("--json", help="Print JSON instead of tables.")]
 OverwriteScores = Annotated[
     bool, typer.Option("--overwrite", "-y", help="Also overwrite edited tables, and files of other programs.")
@@ -57,6 +59,7 @@ def score_command(
     *,
     mode: Mode = None,
     flat: Flat = False,
+    fps: ImageRate = None,
     to: ScoresFolder = Path("scores"),
     jobs: Processes = 0,
     as_json: TablesAsJson = False,
@@ -67,7 +70,18 @@ def score_command(
     from stabilize.metrics.dataset.run import processes
 
     workers, modes, folders = processes(jobs or usable_cores()), mode or (), results or ()
-    score(dataset, modes, to, workers, as_json=as_json, overwrite=overwrite, quiet=quiet, results=folders, flat=flat)
+    score(
+        dataset,
+        modes,
+        to,
+        workers,
+        as_json=as_json,
+        overwrite=overwrite,
+        quiet=quiet,
+        results=folders,
+        flat=flat,
+        fps=fps,
+    )
 
 
 def score(
@@ -81,6 +95,7 @@ def score(
     quiet: bool,
     results: Sequence[Path] = (),
     flat: bool = False,
+    fps: float | None = None,
 ) -> None:
     """Run the command `score` on workers of any kind."""
     from stabilize.metrics.dataset.headline import reduction_table
@@ -88,13 +103,14 @@ def score(
     from stabilize.metrics.dataset.results import prepare, result_texts, write_results
     from stabilize.metrics.dataset.run import score_dataset
     from stabilize.metrics.dataset.summary import terminal_table
-    from stabilize.metrics.judging import parse_modes
+    from stabilize.metrics.judging import parse_modes, sequence_fps
     from stabilize.metrics.names import PAPER_MODES_HINT
     from stabilize.metrics.progress import progress
     from stabilize.metrics.tables import print_table
 
     modes = parse_modes([mode] if isinstance(mode, str) else mode)
-    pairs = [replace(job, flat=flat) for job in find_jobs(dataset, results)]
+    fps = sequence_fps((), fps)  # refuses an invalid rate before any work
+    pairs = [replace(job, flat=flat, fps=fps) for job in find_jobs(dataset, results)]
     inputs = [dataset, *(path for job in pairs for path in (job.ref, job.out, job.uncropped) if path)]
     for name in modes:
         prepare(to, name, inputs, overwrite)

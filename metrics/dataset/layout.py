@@ -46,6 +46,8 @@ class Job:
     """Whether 360-degree video is measured as flat video on request, and thus without a note."""
     searched: tuple[Path, ...] = field(default=(), kw_only=True, compare=False)
     """For a result that was not found, the paths that it could have had, with any video extension."""
+    fps: float | None = field(default=None, kw_only=True)
+    """Frame rate of image sequences; None means that of the input if it is a video, or else 30."""
 
     def in_mode(self, mode: str) -> Job:
         """Return the job for a mode, with the version of the result that the mode expects."""

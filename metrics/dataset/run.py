@@ -185,7 +185,8 @@ def _pool(jobs: list[Job], workers: Workers, counts: FrameCounts, *, retry: bool
         for task, paths, count in zip(tasks, outs, threads, strict=True):
             files = [counts.file(job) if isinstance(workers, LocalWorkers) else None for job in task]
             ref, modes = os.path.abspath(task[0].ref), [job.mode for job in task]
-            futures[_submit(pool, partial(_judge, flat=task[0].flat), paths, ref, modes, count, files)] = task
+            judge = partial(_judge, flat=task[0].flat, fps=task[0].fps)
+            futures[_submit(pool, judge, paths, ref, modes, count, files)] = task
         for future in _as_completed(futures, counts.show):
             task, error = futures[future], future.exception()
             if retry and isinstance(error, BrokenExecutor):
@@ -199,9 +200,9 @@ def _pool(jobs: list[Job], workers: Workers, counts: FrameCounts, *, retry: bool
 
 def _by_input(jobs: list[Job]) -> list[list[Job]]:
     """Group the jobs, with the largest files first, so that no long task is left for the end."""
-    tasks: dict[tuple[Path, bool], list[Job]] = {}
+    tasks: dict[tuple[Path, bool, float | None], list[Job]] = {}
     for job in jobs:
-        tasks.setdefault((job.ref, job.flat), []).append(job)
+        tasks.setdefault((job.ref, job.flat, job.fps), []).append(job)
     return sorted(tasks.values(), key=lambda task: sum(sum(stamp(job.out)[2:3]) for job in task), reverse=True)
 
 
@@ -225,7 +226,14 @@ def _as_completed(futures: Iterable[Future[Any]], on_poll: Callable[[], None]) -
 
 
 def _judge(
-    outs: list[str], ref: str, modes: list[str], threads: int, progress_files: list[Path | None], *, flat: bool = False
+    outs: list[str],
+    ref: str,
+    modes: list[str],
+    threads: int,
+    progress_files: list[Path | None],
+    *,
+    flat: bool = False,
+    fps: float | None = None,
 ) -> list[Result]:
     """Judge the outputs of one input, in a worker. The lists have an entry per job."""
     from stabilize.metrics.judging import Session, sequence_fps
@@ -234,7 +242,7 @@ def _judge(
     prepare_process()
     results: list[Result] = []
     is_sphere = False if flat else None
-    fps = sequence_fps([Path(ref)])  # not that of an output, on which the scores of the others must not depend
+    fps = sequence_fps([Path(ref)], fps)  # not that of an output, on which the scores of the others must not depend
     session = Session(Path(ref), sorted(set(modes)), len(set(outs)), threads, is_sphere=is_sphere, fps=fps)
     with closing(session):
         for out, mode, file in zip(outs, modes, progress_files, strict=True):

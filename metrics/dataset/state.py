@@ -11,6 +11,7 @@ import msgspec
 
 from stabilize.files import ReadError, local_file, read_text, write_text
 from stabilize.files.errors import reason
+from stabilize.files.images import sequence_at
 from stabilize.metrics.dataset.layout import Job
 from stabilize.metrics.errors import VideoReadError, file_errors
 from stabilize.metrics.model import SCHEMA, VERSION
@@ -59,6 +60,11 @@ def fingerprint(job: Job, mode: str) -> str:
     digest = hashlib.sha256(f"{SCHEMA} {VERSION} {mode}".encode())
     if mode != "robust":  # earlier releases stored these without the retained area and the check of the protocol
         digest.update(b"protocol")
+    with file_errors():
+        sequences = [sequence_at(video) for video in (job.ref, job.out)]
+    for images in filter(None, sequences):
+        if any(facts := (job.fps, images.missing, images.incomplete_marker is not None)):  # they change scores or notes
+            digest.update(repr(facts).encode())
     for path in (file for video in (job.ref, job.out) for file in image_files(video) or (video,)):
         try:
             with file_errors(), local_file(path).open("rb") as file:

@@ -48,6 +48,11 @@ def row_config(row: Row, config: Config) -> Config:
     return listed
 
 
+def is_code_fence(row: Row) -> bool:
+    """Return whether a row is the start or the end of a Markdown code block."""
+    return re.fullmatch(r"(`{3,}|~{3,}) ?\w*", ",".join(row.cells.values())) is not None
+
+
 def is_summary(row: Row) -> bool:
     """Return whether the source of a row is a label, such as "Total", and not a file name with or without extension."""
     name = row.cells.get(SOURCE, "")

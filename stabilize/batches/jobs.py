@@ -14,7 +14,7 @@ from pathlib import Path
 from typing import Any, Self, Unpack
 
 from stabilize import __version__
-from stabilize.batches.clip_list import GYRO, OUTPUT, SOURCE, ignored_columns, is_summary, row_config
+from stabilize.batches.clip_list import GYRO, OUTPUT, SOURCE, ignored_columns, is_code_fence, is_summary, row_config
 from stabilize.batches.tuned import output_name, read_tuned, with_values
 from stabilize.errors import InputError, UsageError, file_errors
 from stabilize.files.datasets import recognise_dataset
@@ -242,8 +242,10 @@ def _jobs(
     elif os.path.isdir(source):  # (Path's own raises OSError where a name is too long)
         folders = list(_folders(source, folder))
         videos = _without_results(source, [video for here in folders for video in videos_in(here)], note)
-        # Beside videos, numbered images are usually photos.
-        for video in videos or filter(is_sequence_folder, folders):
+        image_folders = list(filter(is_sequence_folder, folders))
+        if note and videos and image_folders:  # Beside videos, numbered images are usually photos.
+            note(notes.image_folders_skipped(image_folders))
+        for video in videos or image_folders:
             config = config_of(video)
             yield Job(video, _target(video, home or source, folder, config), config)
     elif os.path.exists(source) or is_pattern(source):
@@ -301,6 +303,10 @@ def _listed(
         rows = read_list(path, LIST_BYTES_MAX, "list of clips", [SOURCE])
     if rows is None:
         raise UsageError(f"{path}: the list needs a header row with a column named `{SOURCE}`")
+    if note:
+        for fence in filter(is_code_fence, rows):
+            note(notes.list_fence_skipped(path, fence.line))
+    rows = [row for row in rows if not is_code_fence(row)]
     try:
         ignored = ignored_columns(rows)
     except UsageError as error:

@@ -59,7 +59,8 @@ def has_footage(job: Job, record: Record) -> bool:
         if "footage" not in record:
             return _resembles_source(job, record)
         return len(record["footage"]) <= len(job.files) and all(
-            fingerprint(video, size_bytes).sha256 == sha256
+            # Version 0.6.0 recorded only the ends of an image.
+            any(fingerprint(video, size_bytes, ends_only=ends).sha256 == sha256 for ends in (False, True))
             for video, (size_bytes, sha256) in zip(job.files, record["footage"], strict=False)
         )
     except InputError:

@@ -33,7 +33,8 @@ if TYPE_CHECKING:
     from stabilize.batches.run import ClipProgress, Result
     from stabilize.settings.config import Config
 
-INPUT_LOSSES = ("sequence_gaps", "unused_images")  # the kinds of warning that are not left to the overview page
+# The kinds of warning that are not left to the overview page.
+INPUT_LOSSES = ("sequence_gaps", "unused_images", "damaged_images", "incomplete_sequence")
 DEFAULT_FOLDER = "stabilized"
 Sources = Annotated[
     list[Path] | None,
@@ -153,7 +154,9 @@ def _job_finder(request: Request, quiet: bool) -> Callable[[], list[Job]]:
     from stabilize.batches.jobs import collect_jobs, with_rate_of
     from stabilize.batches.run import check_jobs
     from stabilize.cli.summary import show_warnings
+    from stabilize.files.images import is_pattern
     from stabilize.video.chapters.detection import find_chapter_pair
+    from stabilize.video.image_sequence import DEFAULT_FPS
 
     folder, inputs = _folder(request.output), [*request.sources, request.config_file]
     suggest_kernels(quiet)
@@ -166,6 +169,9 @@ def _job_finder(request: Request, quiet: bool) -> Callable[[], list[Job]]:
         check_jobs(jobs, folder, inputs, request.logs)
         for job in () if quiet else (job for job in jobs if job.videos[1:]):
             note(notes.chapters_joined(job.videos))
+        for job in () if quiet else (job for job in jobs if is_pattern(job.source) or os.path.isdir(job.source)):
+            fps = job.config.decode.fps
+            note(notes.image_rate(fps or DEFAULT_FPS, is_given=fps is not None))
         if not (request.join or quiet) and (pair := chapter_pair(tuple(job.source for job in jobs))):
             note(notes.chapters_not_joined(*pair))
         return jobs

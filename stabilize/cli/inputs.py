@@ -16,7 +16,7 @@ from stabilize.files.leftovers import temporary_folder
 from stabilize.files.reading import PathLike
 
 if TYPE_CHECKING:
-    from stabilize.files.images import ImageSequence
+    from stabilize.files.image_names import ImageSequence
     from stabilize.settings.config import Config
 
 PIPE = "-"  # standard input or output
@@ -49,8 +49,8 @@ def video_file(source: Path, pictures: ImageSequence | None, output: Path | None
     name = base_name(source, pictures)
     with file_errors(), temporary_folder(scratch_parent(output or name)) as folder:
         file = folder / f"{pictures.stem} {pictures.numbers[0]} to {pictures.numbers[-1]}.mov"
-        write_sequence_video(pictures, config.decode.fps, file)
-        warnings = sequence_warnings(pictures, writes_images=output is not None and is_pattern(output))
+        warnings = write_sequence_video(pictures, config.decode.fps, file)
+        warnings += sequence_warnings(pictures, writes_images=output is not None and is_pattern(output))
         yield Input(file, name, pictures, source, warnings)
 
 

@@ -43,7 +43,7 @@ if TYPE_CHECKING:
     from concurrent.futures import Executor
 
     from stabilize.core import Motion
-    from stabilize.files.images import ImageSequence
+    from stabilize.files.image_names import ImageSequence
     from stabilize.pipeline.plan import RunPlan
     from stabilize.pipeline.request import Request
     from stabilize.reporting.solution import Solution

@@ -7,7 +7,15 @@ from pathlib import Path
 from stabilize.cli.arguments import Scheduler
 from stabilize.metrics.cli import Flat, Mode, Quiet
 from stabilize.metrics.dataset import cli as scoring
-from stabilize.metrics.dataset.cli import Dataset, OverwriteScores, Processes, Results, ScoresFolder, TablesAsJson
+from stabilize.metrics.dataset.cli import (
+    Dataset,
+    ImageRate,
+    OverwriteScores,
+    Processes,
+    Results,
+    ScoresFolder,
+    TablesAsJson,
+)
 
 
 def score(
@@ -16,6 +24,7 @@ def score(
     *,
     mode: Mode = None,
     flat: Flat = False,
+    fps: ImageRate = None,
     to: ScoresFolder = Path("scores"),
     jobs: Processes = 0,
     scheduler: Scheduler = None,
@@ -36,5 +45,14 @@ def score(
     count, modes = jobs or usable_cores(), mode or ()
     workers = processes(count) if scheduler is None else lambda _: cluster_executor(scheduler, count)
     scoring.score(
-        dataset, modes, to, workers, as_json=as_json, overwrite=overwrite, quiet=quiet, results=results or (), flat=flat
+        dataset,
+        modes,
+        to,
+        workers,
+        as_json=as_json,
+        overwrite=overwrite,
+        quiet=quiet,
+        results=results or (),
+        flat=flat,
+        fps=fps,
     )

@@ -1,57 +1,35 @@
-"""Find the numbered images of a sequence: by a pattern such as img%03d.png, or in a folder."""
+"""Find the images of a sequence on disk: by a pattern such as img%03d.png, or in a folder.
+
+All commands get their `ImageSequence` here, so they agree on its files, their order and their numbers.
+"""
 
 from __future__ import annotations
 
 import os
-import re
-from collections.abc import Iterable
-from dataclasses import dataclass, replace
-from itertools import pairwise
+from collections.abc import Iterable, Iterator, Sequence
+from contextlib import contextmanager, suppress
+from dataclasses import replace
 from pathlib import Path
 
 from stabilize.files.errors import ReadError
-from stabilize.files.reading import PathLike
-from stabilize.files.videos import MAX_PIXELS
-
-SUFFIXES = frozenset({".png", ".jpg", ".jpeg", ".tif", ".tiff", ".dpx", ".jp2"})
-DEMUXERS = "png_pipe,jpeg_pipe,tiff_pipe,dpx_pipe,j2k_pipe"
-DECODE_OPTIONS = {"format_whitelist": DEMUXERS, "max_pixels": str(MAX_PIXELS)}
-PICTURE_BYTES_MAX = 1 << 30
-PLACEHOLDER = re.compile(r"%(0\d)?d")
-NUMBERED = re.compile(r"(.*?)(\d{1,18})(\D*)", re.ASCII | re.DOTALL)  # the last number of a name counts
-# A name with a date and usually a time, as cameras give it: IMG_20240501_183005, or 2024-05-01 at 6.30.05.250 PM
-DATED = re.compile(
-    r"(?P<before>.*?)(?<!\d)(?P<date>(?:19|20)\d\d(?:\D?\d\d){2})"
-    r"(?:\D{0,4}(?P<hour>\d\d?)(?P<rest>(?:\D?\d\d){1,2}))?"
-    r"(?:[-_.,( ]{0,2}(?P<fraction>\d{1,9})\)?)?(?:\W?(?P<half>[AP])M\b)?(?P<after>\D*)",
-    re.ASCII | re.DOTALL,
+from stabilize.files.image_names import (
+    PLACEHOLDER,
+    ImageSequence,
+    group_images,
+    matching_digits,
+    numbered,
+    order_by_number,
+    split_by_padding,
 )
+from stabilize.files.reading import PathLike
+from stabilize.files.writing import write_text
+
+# Beside a sequence in one of the main formats, images in the others are taken for thumbnails, masks or depth maps.
+MAIN_SUFFIXES = frozenset({".png", ".jpg", ".jpeg", ".tif", ".tiff", ".dpx", ".jp2"})
+SUFFIXES = MAIN_SUFFIXES | {".bmp", ".pgm", ".ppm", ".webp"}
+INCOMPLETE_SUFFIX = ".incomplete"  # follows the pattern in the name of a marker file
+INCOMPLETE_TEXT = "stabilize has not finished writing this image sequence. It removes this file when it has.\n"
 SEQUENCES_LISTED = 4
-
-
-@dataclass(frozen=True, slots=True)
-class ImageSequence:
-    """Numbered images, sorted by number."""
-
-    pattern: Path
-    """Their common name, with a placeholder such as %04d."""
-    numbers: tuple[int, ...]
-    """Of each, increasing. Images that are named by their time are counted from 1."""
-    files: tuple[Path, ...]
-    others: tuple[Path, ...] = ()
-    """The images that were given with them, but are named differently."""
-
-    @property
-    def stem(self) -> str:
-        """The common name, without the number and the suffix."""
-        return PLACEHOLDER.sub("", self.pattern.stem).strip(" _-.") or self.pattern.absolute().parent.name
-
-    @property
-    def missing(self) -> int:
-        """How many numbers are missing, given the most common step between them."""
-        steps = [b - a for a, b in pairwise(self.numbers)]
-        usual = max(set(steps), key=steps.count, default=1)
-        return sum(max(step // usual - 1, 0) for step in steps)
 
 
 def is_pattern(path: PathLike) -> bool:
@@ -62,21 +40,12 @@ def is_pattern(path: PathLike) -> bool:
 
 def sequence_at(path: Path) -> ImageSequence | None:
     """Return the images of a pattern or a folder, or None for another path. Raises ReadError for none or several."""
-    if is_pattern(path):
-        found = list(filter(None, [images_of_pattern(path)]))
-    elif os.path.isdir(path):
-        found = sequences_among(folder_entries(path))
-    else:
+    if not (is_pattern(path) or os.path.isdir(path)):
         return None
+    found = sequences_of_pattern(path) if is_pattern(path) else sequences_among(folder_entries(path))
     if len(found) != 1:
         raise ReadError(f"{path}: {several_sequences(found) if found else 'has no numbered images'}")
-    return found[0] if is_pattern(path) else with_others(found[0], folder_entries(path))
-
-
-def with_others(sequence: ImageSequence, files: Iterable[Path]) -> ImageSequence:
-    """Return the sequence with the other images among some files, which are not used."""
-    used = set(sequence.files)
-    return replace(sequence, others=tuple(file for file in files if file not in used and is_image(file)))
+    return found[0]
 
 
 def is_sequence_folder(path: Path) -> bool:
@@ -100,10 +69,37 @@ def is_image(file: Path) -> bool:
 def sequences_among(files: Iterable[Path]) -> list[ImageSequence]:
     """Return the sequences of two or more images among some files."""
     images = list(filter(is_image, files))
-    dated = _dated_sequences(images)
-    taken = {file for sequence in dated for file in sequence.files}
-    numbered = _numbered_sequences(file for file in images if file not in taken)
-    return [sequence for sequence in (*dated, *numbered) if len(sequence.files) > 1]
+    found = [sequence for sequence in group_images(images) if len(sequence.files) > 1]
+    found = [sequence for sequence in found if sequence.pattern.suffix.lower() in MAIN_SUFFIXES] or found
+    return [_with_surroundings(found[0], images)] if len(found) == 1 else found
+
+
+def sequences_of_pattern(pattern: Path) -> list[ImageSequence]:
+    """Return the sequences that an input pattern may name. Its placeholder stands for a number or a time.
+
+    %d accepts any padding, and so does %04d if no image has four digits.
+    """
+    files = folder_entries(pattern.parent)
+    digits = matching_digits(pattern, files)
+    if not digits:
+        return [sequence for sequence in group_images(files) if sequence.pattern == pattern]
+    found = split_by_padding(pattern, digits)
+    is_exact = "%d" not in pattern.name or (len(found) > 1 and found[0].pattern == pattern)
+    if is_exact and (exact := output_images(pattern)):
+        sequence = order_by_number(pattern, {file: digits[file] for file in exact})
+        return [_with_surroundings(sequence, list(digits) if len(found) == 1 else ())]
+    return [_with_surroundings(sequence, ()) for sequence in found]
+
+
+def _with_surroundings(sequence: ImageSequence, candidates: Sequence[Path]) -> ImageSequence:
+    """Return the sequence with the candidates that it leaves out, and with the marker of an unfinished run."""
+    used = set(sequence.files)
+    markers = (file for file in folder_entries(sequence.pattern.parent) if file.suffix == INCOMPLETE_SUFFIX)
+    own = (
+        file for file in markers if is_pattern(written := file.with_suffix("")) and used & output_images(written).keys()
+    )
+    others = tuple(file for file in candidates if file not in used)
+    return replace(sequence, others=others, incomplete_marker=next(own, None))
 
 
 def several_sequences(found: list[ImageSequence]) -> str:
@@ -113,70 +109,27 @@ def several_sequences(found: list[ImageSequence]) -> str:
 
 
 def expand_pattern(pattern: Path) -> ImageSequence | None:
-    """Return the existing images that match a pattern; None if there are none, or the folder cannot be listed."""
-    before, after = (re.escape(part) for part in PLACEHOLDER.sub("\0", pattern.name).split("\0"))
-    name = re.compile(f"{before}(\\d{{1,18}}){after}", re.ASCII | re.DOTALL)
-    found = [(int(match[1]), file) for file in folder_entries(pattern.parent) if (match := name.fullmatch(file.name))]
-    return _in_order(pattern, found) if found else None
+    """Return all images that match a pattern with any padding; None if the folder has none or cannot be listed."""
+    digits = matching_digits(pattern, folder_entries(pattern.parent))
+    return order_by_number(pattern, digits) if digits else None
 
 
-def images_of_pattern(pattern: Path) -> ImageSequence | None:
-    """Return the images that an input pattern names. Its placeholder stands for a number, or for a date and time."""
-    dated = (one for one in _dated_sequences(folder_entries(pattern.parent)) if one.pattern == pattern)
-    return expand_pattern(pattern) or next(dated, None)
+def output_images(pattern: Path) -> dict[Path, int]:
+    """Return the existing files that have exactly the names which a pattern writes, in order, with their numbers."""
+    found = expand_pattern(pattern)
+    existing = zip(found.files, found.numbers, strict=True) if found else ()
+    return {file: number for file, number in existing if file == numbered(pattern, number)}
 
 
-def _dated_sequences(files: list[Path]) -> list[ImageSequence]:
-    """Group the images that are named by date and time, unless a counter tells them apart."""
-    groups: dict[Path, dict[Path, re.Match[str]]] = {}
-    for file in files:
-        if parts := DATED.fullmatch(file.stem):
-            groups.setdefault(file.with_name(f"{parts['before']}%d{parts['after']}{file.suffix}"), {})[file] = parts
-    return [
-        _in_order(pattern, list(enumerate(sorted(group, key=lambda file: _time_of(group[file])), 1)))
-        for pattern, group in groups.items()
-        if not _has_counter(group)
-    ]
-
-
-def _time_of(name: re.Match[str]) -> tuple[str, int, str, int]:
-    """Return a key that sorts matches of DATED by their time."""
-    hour = int(name["hour"] or 0)
-    hour = hour % 12 + 12 * (name["half"] == "P") if name["half"] else hour
-    return name["date"], hour, name["rest"] or "", int(name["fraction"] or 0)
-
-
-def _has_counter(names: dict[Path, re.Match[str]]) -> bool:
-    """Return whether dated images differ only in their last number, or form several takes that each count from 1."""
-    takes = _numbered_sequences(names)
-    # Days, minutes and seconds also count up and restart, but they have two digits.
-    may_be_counter = all(name["fraction"] for name in names.values()) or not any(
-        "%02d" in take.pattern.name for take in takes
-    )
-    counts_up = all(take.numbers[0] <= 1 and take.numbers[-1] - take.numbers[0] < len(take.files) for take in takes)
-    if len(takes) == 1:  # As numbers, times have a gap at the end of each minute, hour or month.
-        is_time = not any(
-            name["fraction"] or re.search(r"^(\D?\d\d)?\D?[6-9]", name["rest"] or "") for name in names.values()
-        )
-        return not (is_time and takes[0].missing)
-    return may_be_counter and counts_up and len(takes) < len(names)
-
-
-def _numbered_sequences(files: Iterable[Path]) -> list[ImageSequence]:
-    """Group numbered images by the rest of their names."""
-    groups: dict[tuple[Path, str, str], list[tuple[int, Path]]] = {}
-    for file in files:
-        parts = NUMBERED.fullmatch(file.stem)
-        if parts is not None:
-            groups.setdefault((file.parent, parts[1], parts[3] + file.suffix), []).append((int(parts[2]), file))
-    return [_in_order(folder / f"{a}{_placeholder(a, b, group)}{b}", group) for (folder, a, b), group in groups.items()]
-
-
-def _placeholder(before: str, after: str, group: list[tuple[int, Path]]) -> str:
-    lengths = {len(file.name) - len(before) - len(after) for _, file in group}
-    return f"%0{lengths.pop()}d" if len(lengths) == 1 and lengths != {1} else "%d"
-
-
-def _in_order(pattern: Path, group: list[tuple[int, Path]]) -> ImageSequence:
-    numbers, files = zip(*sorted(group), strict=True)
-    return ImageSequence(pattern, numbers, files)
+@contextmanager
+def mark_incomplete(pattern: Path) -> Iterator[None]:
+    """Keep a marker file beside an output sequence until the body has succeeded. Raises WriteError."""
+    marker, is_finished = pattern.with_name(pattern.name + INCOMPLETE_SUFFIX), False
+    write_text(marker, INCOMPLETE_TEXT, overwrite=True)
+    try:
+        yield
+        is_finished = True
+    finally:
+        if is_finished or not output_images(pattern):
+            with suppress(OSError):  # must not hide the error of the body
+                marker.unlink()

@@ -9,7 +9,8 @@ from typing import Literal
 
 from stabilize.errors import UsageError, file_errors
 from stabilize.files import check_distinct, check_target, write_bytes
-from stabilize.files.images import PLACEHOLDER
+from stabilize.files.image_names import PLACEHOLDER
+from stabilize.files.images import mark_incomplete
 from stabilize.gyro.locations import SIDE_FILES
 from stabilize.handover import mlt, otio, stmap, tables, tracking, trf, tum, vidstab
 from stabilize.handover.footage import Footage
@@ -191,11 +192,12 @@ def _write_target(footage: Footage, target: Path, request: ExportRequest) -> Exp
 def _write_stmaps(footage: Footage, pattern: Path, request: ExportRequest) -> ExportResult:
     names = stmap.stmap_names(footage, pattern)
     _check_writable(names, request)
-    for index, data in enumerate(stmap.stmaps(footage, pattern.suffix.lower(), request.inverse)):
-        _write(names[index], data, request)
-        if footage.progress:
-            footage.progress("stmap", index + 1, len(names))
-    footage.notes += stale_image_warnings(pattern, set(names))
+    with file_errors(), mark_incomplete(pattern):
+        for index, data in enumerate(stmap.stmaps(footage, pattern.suffix.lower(), request.inverse)):
+            _write(names[index], data, request)
+            if footage.progress:
+                footage.progress("stmap", index + 1, len(names))
+    footage.notes += stale_image_warnings(pattern, set(names), request.inputs)
     return ExportResult(
         str(pattern), len(names), f"{len(names)} STmaps; read them as raw data, without colour conversion"
     )

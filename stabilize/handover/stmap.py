@@ -17,10 +17,10 @@ import numpy as np
 
 from stabilize.core import Float32
 from stabilize.errors import OutputError
+from stabilize.files.image_names import numbered
 from stabilize.handover.footage import Footage
 from stabilize.handover.maps import input_size, invert_map, output_size, upsample_map, warp_map
 from stabilize.runtime.parallel import cores, map_in_order
-from stabilize.video.image_sequence import numbered
 
 WORKERS_MAX = 4  # limits memory: each thread holds several floating-point images
 PNG_MAX = 0xFFFF

@@ -107,6 +107,26 @@ def dataset_videos_skipped(root: Path, dataset: str, count: int, example: Path) 
     return Note("dataset_videos_skipped", "note", text)
 
 
+def image_folders_skipped(folders: Sequence[Path]) -> Note:
+    """A folder of a batch holds videos, and also these folders with numbered images."""
+    listed = ", ".join(map(str, folders[:5])) + (f" and {len(folders) - 5} more" if folders[5:] else "")
+    text = f"numbered images beside videos are taken for photos and skipped, in {listed}"
+    return Note(
+        "image_folders_skipped", "note", text, remedy="to stabilise a sequence, name its own folder or its pattern"
+    )
+
+
+def image_rate(fps: float, *, is_given: bool) -> Note:
+    """A batch has image sequences, which state no frame rate."""
+    remedy = None if is_given else Message(Option("--fps"), " sets another rate")
+    return Note("image_rate", "note", f"image sequences are read at {fps:g} fps", remedy=remedy)
+
+
+def list_fence_skipped(clip_list: Path, line: int) -> Note:
+    """A clip list was copied from Markdown together with its code fence."""
+    return Note("list_fence_skipped", "note", f"{clip_list}, line {line}: skipped, because it is a Markdown code fence")
+
+
 def list_columns_ignored(clip_list: Path, ignored: Sequence[str], known: Sequence[str]) -> Note:
     """A clip list has columns that are neither among the `known` ones nor settings."""
     allowed = f"{', '.join(known)}, and settings by their full names, such as path.smoothness_s"

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from collections.abc import Sequence
+
 from stabilize.notes.note import Note, Severity
 from stabilize.text.messages import Message, Option
 
@@ -56,6 +58,17 @@ def ends_early(frames_missing: int, failure: str) -> Note:
 def sequence_gaps(missing: int) -> Note:
     text = f"the image sequence skips frame numbers ({missing} missing); the gaps are closed"
     return Note("sequence_gaps", "warning", text)
+
+
+def damaged_images(names: Sequence[str]) -> Note:
+    listed = ", ".join(names[:5]) + (f" and {len(names) - 5} more" if names[5:] else "")
+    text = f"the frames of damaged images are missing or incomplete ({listed}); the others keep their numbers and times"
+    return Note("damaged_images", "warning", text)
+
+
+def incomplete_sequence(marker: str) -> Note:
+    text = "the image sequence is incomplete, because the run that wrote it has not finished"
+    return Note("incomplete_sequence", "warning", text, remedy=f"repeat that run, or delete {marker} to accept it")
 
 
 def unused_images(count: int, example: str) -> Note:

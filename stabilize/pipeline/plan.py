@@ -140,7 +140,7 @@ def check_outputs(inputs: Iterable[collisions.File], request: Request, overwrite
     if request.is_pipe:
         outputs = [collisions.STDOUT]
     elif target is not None and request.is_sequence:
-        outputs = [*sequence_outputs(Path(target), *request.frame_numbers[:1])]
+        outputs = [*sequence_outputs(Path(target), min(request.frame_numbers, default=1))]
     elif target is not None:
         container_of(target)  # an unknown format is a usage error, whatever lies at that name
         outputs = [target]

@@ -12,6 +12,8 @@ from pathlib import Path
 from typing import Protocol
 
 from stabilize.core.geometry import NO_BARS
+from stabilize.errors import file_errors
+from stabilize.files.images import mark_incomplete
 from stabilize.files.reading import PathLike
 from stabilize.nets.weights import require_network
 from stabilize.path.solvers import check_solver
@@ -30,10 +32,11 @@ from stabilize.video.decode.active_area import within
 from stabilize.video.decode.open_input import OpenInput
 from stabilize.video.encode.constant_rate import ConstantRateFrames, constant_frame_rate
 from stabilize.video.encode.plan import unused_encoder_warnings
-from stabilize.video.encode.sequence_writer import ImageSequenceWriter, stale_image_warnings
+from stabilize.video.encode.sequence_writer import PIX_FMTS, ImageSequenceWriter, stale_image_warnings
 from stabilize.video.encode.writer import VideoWriter
 from stabilize.video.encode.y4m_writer import Y4mOutput
 from stabilize.video.frame import Frame
+from stabilize.video.probe import VideoInfo
 from stabilize.video.stereo_packing import packed_size
 from stabilize.video.y4m import Y4mHeader
 
@@ -93,10 +96,7 @@ def open_sinks(plan: RunPlan, renderer: FrameRenderer, source: OpenInput, stack:
     request, encode, output = plan.request, plan.config.encode, renderer.output
     assert request.target is not None
     if request.is_sequence:
-        logger.info("writing the image sequence %s", request.target)
-        images = ImageSequenceWriter(Path(request.target), output.video, request.frame_numbers, encode.overwrite)
-        images.warnings += unused_encoder_warnings(encode, "an image sequence")
-        return [_Images(images, Path(request.target))]
+        return [_open_images(Path(request.target), plan, output.video, stack)]
     if request.is_pipe:
         if not plan.config.render.has_own_times:
             rate = constant_frame_rate(renderer.path.timeline, output.video.average_rate)
@@ -120,6 +120,19 @@ def open_live_sink(
     if str(target) == PIPE:
         return _open_pipe(source, config, size, header)
     return VideoWriter(source, target, config, size, recording=True)
+
+
+def _open_images(pattern: Path, plan: RunPlan, video: VideoInfo, stack: ExitStack) -> Sink:
+    logger.info("writing the image sequence %s", pattern)
+    encode = plan.config.encode
+    channels = PIX_FMTS.get(encode.pix_fmt or "")
+    writer = ImageSequenceWriter(pattern, video, plan.request.frame_numbers, encode.overwrite, channels=channels)
+    writer.warnings += unused_encoder_warnings(
+        replace(encode, pix_fmt=None) if channels else encode, "an image sequence"
+    )
+    with file_errors():
+        stack.enter_context(mark_incomplete(pattern))
+    return _Images(writer, pattern, plan)
 
 
 def _open_pipe(
@@ -157,13 +170,23 @@ class _Images:
 
     writer: ImageSequenceWriter
     pattern: Path
+    plan: RunPlan
 
     @property
     def warnings(self) -> tuple[str, ...]:
-        return (*self.writer.warnings, *stale_image_warnings(self.pattern, self.writer.written))
+        inputs = run_inputs(None, self.plan.config, self.plan.request.gyro)
+        return (*self.writer.warnings, *stale_image_warnings(self.pattern, self.writer.written, inputs))
 
     def write(self, frame: Frame) -> None:
-        self.writer.write(frame)
+        self.writer.write(frame, self._input_number(frame))
+
+    def _input_number(self, frame: Frame) -> int | None:
+        """Return the number of the input image that a frame shows; None for a video, and for retimed frames."""
+        numbers, video = self.plan.request.frame_numbers, self.plan.source.video
+        is_field_rate = video.frames > len(numbers)  # deinterlacing has made two frames of each image
+        if not numbers or is_field_rate or self.plan.config.render.has_own_times:
+            return None
+        return numbers[round(frame.pts * video.time_base * video.average_rate)]
 
 
 @dataclass(frozen=True, slots=True)

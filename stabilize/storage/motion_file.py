@@ -22,6 +22,8 @@ from stabilize.core.matches import COORDINATE_UNITS_MAX, Matches
 from stabilize.core.source import SourceVideo
 from stabilize.errors import InputError, MotionError, file_errors
 from stabilize.files import local_file
+from stabilize.files.image_decoding import PICTURE_BYTES_MAX
+from stabilize.files.images import is_image
 from stabilize.files.reading import PathLike
 from stabilize.files.videos import hash_of_ends
 from stabilize.fusion.gyro.sync_ranges import sync_time_filter
@@ -52,8 +54,11 @@ class Fingerprint:
     """Hash of the size and the first and last MiB, in hexadecimal."""
 
 
-def fingerprint(path: PathLike, size_bytes: int | None = None) -> Fingerprint:
+def fingerprint(path: PathLike, size_bytes: int | None = None, *, ends_only: bool = False) -> Fingerprint:
     """Compute the fingerprint of a file, or of its first `size_bytes`.
+
+    It covers both ends of a video. Unless `ends_only`, it covers all of an image, because retouching an uncompressed
+    one changes neither its size nor its ends.
 
     Raises InputError unless it is a readable, regular, non-empty file.
     """
@@ -61,7 +66,9 @@ def fingerprint(path: PathLike, size_bytes: int | None = None) -> Fingerprint:
         with file_errors(), local_file(path).open("rb") as file:
             end = file.seek(0, os.SEEK_END)
             size = end if size_bytes is None else min(end, size_bytes)
-            sha256 = hash_of_ends(file, size, SAMPLE_BYTES)
+            is_whole = is_image(Path(path)) and not ends_only
+            half = (min(size, PICTURE_BYTES_MAX) + 1) // 2
+            sha256 = hash_of_ends(file, size, max(SAMPLE_BYTES, half) if is_whole else SAMPLE_BYTES)
     except OSError as error:
         raise InputError(f"{os.fspath(path)}: cannot be read ({error.strerror})") from error
     return Fingerprint(size, sha256)

@@ -1,7 +1,7 @@
 """Read an image sequence as a video: a pattern such as img%03d.png, a folder, or a list of files.
 
-The images are copied without re-encoding into one temporary file with a frame rate, which all stages then read like
-any other video.
+The images are copied into one temporary file with a frame rate, which all stages then read like any other video.
+Each image has its position in the sequence as its timestamp, so a damaged one does not move the others.
 """
 
 from __future__ import annotations
@@ -9,34 +9,32 @@ from __future__ import annotations
 import io
 import os
 import warnings
-from collections.abc import Sequence
+from collections.abc import Iterable, Sequence
+from contextlib import closing
 from fractions import Fraction
 from pathlib import Path
-from typing import Any
 
 import av
 
 from stabilize.errors import InputError, UsageError, file_errors
+from stabilize.files.image_decoding import DECODE_OPTIONS, UndecodableImageError, decode_image
+from stabilize.files.image_names import ImageSequence, numbered
 from stabilize.files.images import (
-    DECODE_OPTIONS,
-    PICTURE_BYTES_MAX,
-    PLACEHOLDER,
-    ImageSequence,
-    expand_pattern,
     folder_entries,
-    images_of_pattern,
     is_image,
     is_pattern,
+    output_images,
     sequences_among,
+    sequences_of_pattern,
     several_sequences,
-    with_others,
 )
-from stabilize.files.reading import read_bytes
 from stabilize.files.writing import copy_newest_time
-from stabilize.notes.input import sequence_gaps, unused_images
+from stabilize.notes.input import damaged_images, incomplete_sequence, sequence_gaps, unused_images
 from stabilize.notes.note import Note
 from stabilize.notes.output import image_metadata_lost
+from stabilize.runtime.parallel import cores, map_in_order
 from stabilize.video.encode.mux import output_errors
+from stabilize.video.image_formats import UNDECODABLE_PACKET, conversion_for, convert_to_png, image_format, read_packet
 
 DEFAULT_FPS = 25.0
 EXIF_TAGS = {0x010F, 0x0132, 0x8769, 0x8825}  # the camera's make, the date, and the directories for Exif and GPS
@@ -51,27 +49,33 @@ def find_images(sources: Sequence[Path]) -> ImageSequence | None:
     """
     first = sources[0]
     if len(sources) == 1 and is_pattern(first):
-        found = images_of_pattern(first)
-        if found is None:
+        found = sequences_of_pattern(first)
+        if not found:
             raise InputError(f"{first}: no images match this pattern")
-        return found
+        return _only_sequence(found)
     files = folder_entries(first) if len(sources) == 1 and os.path.isdir(first) else sources
     pictures = list(filter(is_image, files))
     if not pictures or len(pictures) < len(sources) or not os.path.exists(pictures[0]):
         return None
     found_all = sequences_among(pictures)
-    if len(found_all) > 1:
-        raise UsageError(several_sequences(found_all))
     if not found_all and os.path.isdir(first):
         return None
     if not found_all:
         raise InputError(f"{first}: not an image sequence; give two or more numbered images: img001.png, img002.png")
-    return with_others(found_all[0], pictures)
+    return _only_sequence(found_all)
+
+
+def _only_sequence(found: list[ImageSequence]) -> ImageSequence:
+    if len(found) > 1:
+        raise UsageError(several_sequences(found))
+    return found[0]
 
 
 def sequence_warnings(images: ImageSequence, *, writes_images: bool = False) -> tuple[Note, ...]:
     """Return the warnings about what the temporary video of an image sequence no longer shows."""
     notes = []
+    if images.incomplete_marker:
+        notes.append(incomplete_sequence(images.incomplete_marker.name))
     if images.missing:
         notes.append(sequence_gaps(images.missing))
     if images.others:
@@ -97,16 +101,9 @@ def _metadata_kinds(file: Path) -> list[str]:
         return []
 
 
-def numbered(pattern: Path, number: int) -> Path:
-    """Return the name of one image of a sequence."""
-    return pattern.with_name(PLACEHOLDER.sub(lambda found: found[0] % number, pattern.name))
-
-
 def sequence_outputs(pattern: Path, first: int = 1) -> list[Path]:
     """Return the first file of an output sequence, and all existing files that later frames could replace."""
-    found = expand_pattern(pattern)
-    existing = () if found is None else zip(found.numbers, found.files, strict=True)
-    return [numbered(pattern, first), *(file for n, file in existing if n > first and file == numbered(pattern, n))]
+    return [numbered(pattern, first), *(file for file, number in output_images(pattern).items() if number > first)]
 
 
 def exact_rate(fps: float) -> Fraction:
@@ -115,43 +112,47 @@ def exact_rate(fps: float) -> Fraction:
     return next(near, Fraction(fps).limit_denominator(1000))
 
 
-def write_sequence_video(pictures: ImageSequence, fps: float | None, target: Path) -> None:
-    """Copy the images into a video file without re-encoding them. Raises InputError and OutputError."""
-    rate = exact_rate(fps or DEFAULT_FPS)
+def write_sequence_video(pictures: ImageSequence, fps: float | None, target: Path) -> tuple[Note, ...]:
+    """Put the images into a video file without loss, and return a warning that names the damaged ones.
+
+    Raises InputError and OutputError.
+    """
+    files = pictures.files
+    with file_errors():
+        decoded = zip(files, map_in_order(image_format, files, cores()), strict=True)
+        formats = {file: found for file, found in decoded if found}
+        if not formats:
+            raise UndecodableImageError.of(files[0])
+        channels = conversion_for(list(formats.values()))
+
+        def packet_of(file: Path) -> bytes:
+            if channels is None:
+                return read_packet(file)
+            return convert_to_png(file, channels) if file in formats else UNDECODABLE_PACKET
+
+        with closing(map_in_order(packet_of, files, cores())) as packets:
+            _mux(packets, packet_of(next(iter(formats))), exact_rate(fps or DEFAULT_FPS), target)
+    copy_newest_time(files, target)
+    damaged = [file.name for file in files if file not in formats or not formats[file].is_intact]
+    return (damaged_images(damaged),) if damaged else ()
+
+
+def _mux(images: Iterable[bytes], template: bytes, rate: Fraction, target: Path) -> None:
+    """Write encoded images as the frames of a video that has the format of the image `template`."""
     options = {"video_track_timescale": str(rate.numerator)}
     with output_errors(target), av.open(str(target), "w", format="mov", container_options=options) as output:
-        stream: Any = None
-        for number, file in enumerate(pictures.files):
-            with file_errors():
-                data = read_bytes(file, PICTURE_BYTES_MAX, "picture")
-            if stream is None:
-                stream = _add_stream(output, data, file)
+        with av.open(io.BytesIO(template), options=DECODE_OPTIONS) as container:
+            stream = output.add_stream_from_template(container.streams.video[0])
+        for number, data in enumerate(images):
             packet = av.Packet(data)
             packet.stream, packet.time_base = stream, 1 / rate
             packet.pts = packet.dts = number
             packet.duration, packet.is_keyframe = 1, True
             output.mux(packet)
-    copy_newest_time(pictures.files, target)
 
 
 def image_size(file: Path) -> tuple[int, int]:
     """Return the width and the height of an image. Raises InputError."""
     with file_errors():
-        data = read_bytes(file, PICTURE_BYTES_MAX, "picture")
-    with av.open(io.BytesIO(), "w", format="mov") as unused:
-        stream = _add_stream(unused, data, file)
-        return stream.codec_context.width, stream.codec_context.height
-
-
-def _add_stream(output: Any, data: bytes, file: Path) -> Any:
-    """Add a video stream in the format of this image."""
-    try:
-        with av.open(io.BytesIO(data), options=DECODE_OPTIONS) as container:
-            stream = container.streams.video[0]
-            if not stream.codec_context.width:
-                raise InputError(
-                    f"{file}: FFmpeg cannot decode this kind of image; save it with 8 or 16 bits per sample"
-                )
-            return output.add_stream_from_template(stream)
-    except (av.FFmpegError, ValueError, IndexError) as error:
-        raise InputError(f"{file}: cannot be read as an image; use PNG, JPEG, TIFF, DPX or JPEG 2000") from error
+        frame = decode_image(read_packet(file), file)
+    return frame.width, frame.height

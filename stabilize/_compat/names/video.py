@@ -48,7 +48,8 @@ NAMES: Table = {
     "stabilize.video.image_sequence": {
         "Pictures": Today("ImageSequence"),
         "find_pictures": Today("find_images"),
-        "numbered_like": Today("expand_pattern"),
+        "expand_pattern": Today("stabilize.files.images:expand_pattern"),
+        "numbered_like": Today("stabilize.files.images:expand_pattern"),
         "write_pictures": Today("write_sequence_video"),
     },
     "stabilize.video.buffers": {"picture_of": Today("frame_to_ndarray")},

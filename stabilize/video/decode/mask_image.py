@@ -12,7 +12,7 @@ from numpy.typing import NDArray
 from stabilize.core import UInt8
 from stabilize.errors import InputError, file_errors
 from stabilize.files import read_bytes
-from stabilize.files.images import DECODE_OPTIONS, PICTURE_BYTES_MAX
+from stabilize.files.image_decoding import DECODE_OPTIONS, PICTURE_BYTES_MAX
 
 
 def read_mask_image(file: Path) -> NDArray[np.bool_]:

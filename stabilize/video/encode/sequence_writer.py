@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection, Sequence
+import os
+from collections.abc import Collection, Iterable, Sequence
 from itertools import chain, count
 from pathlib import Path
 from typing import Any
@@ -11,7 +12,9 @@ import cv2
 import numpy as np
 
 from stabilize.errors import OutputError, UsageError, file_errors
-from stabilize.files.images import expand_pattern
+from stabilize.files.collisions import File
+from stabilize.files.image_names import numbered
+from stabilize.files.images import output_images
 from stabilize.files.writing import write_bytes
 from stabilize.notes import files as notes
 from stabilize.notes import output as output_notes
@@ -19,56 +22,73 @@ from stabilize.notes.note import Note
 from stabilize.text.messages import Message, Option
 from stabilize.video.buffers import frame_to_ndarray
 from stabilize.video.frame import Frame
-from stabilize.video.image_sequence import numbered
+from stabilize.video.image_formats import Channels
 from stabilize.video.probe import VideoInfo
 
 DEEP_SUFFIXES = (".png", ".tif", ".tiff", ".jp2")  # formats with up to 16 bits
 ALPHA_SUFFIXES = (".png", ".tif", ".tiff")
 FLAT_SUFFIXES = (".jpg", ".jpeg")
+# The values of `--pix-fmt` that apply to images.
+PIX_FMTS = {
+    "gray": Channels(),
+    "rgb24": Channels(has_colour=True),
+    "rgba": Channels(has_colour=True, has_alpha=True),
+    **dict.fromkeys(("gray16le", "gray16be"), Channels(is_deep=True)),
+    **dict.fromkeys(("rgb48le", "rgb48be"), Channels(has_colour=True, is_deep=True)),
+    **dict.fromkeys(("rgba64le", "rgba64be"), Channels(has_colour=True, has_alpha=True, is_deep=True)),
+}
 
 
 class ImageSequenceWriter:
     """Writes each frame to its own file, upright, with the video's channels and depth where the format holds them.
 
-    `numbers` are the frame numbers of an input sequence; by default they start at 1. Raises UsageError for an
-    unsupported image format, OutputError if files of the sequence exist.
+    `numbers` are the frame numbers of an input sequence; by default they start at 1. `channels` replace those of the
+    video. Raises UsageError for an unsupported image format, OutputError if files of the sequence exist.
     """
 
     warnings: tuple[str, ...] = ()
 
-    def __init__(self, pattern: Path, video: VideoInfo, numbers: Sequence[int] = (), overwrite: bool = False) -> None:
+    def __init__(
+        self,
+        pattern: Path,
+        video: VideoInfo,
+        numbers: Sequence[int] = (),
+        overwrite: bool = False,
+        *,
+        channels: Channels | None = None,
+    ) -> None:
         suffix = pattern.suffix.lower()
         if suffix not in (*DEEP_SUFFIXES, *FLAT_SUFFIXES):
             raise UsageError(f"{pattern}: image sequences must be one of {', '.join((*DEEP_SUFFIXES, *FLAT_SUFFIXES))}")
         self._pattern, self._video, self._overwrite = pattern, video, overwrite
+        numbers = numbers if list(numbers) == sorted(numbers) else ()  # a counter that rolled over cannot be continued
         self._numbers = chain(numbers, count(numbers[-1] + 1 if numbers else 1))
         self.written: set[Path] = set()
         """The files so far."""
         layout = video.layout
-        is_deep, has_alpha = layout.bits > 8 and suffix in DEEP_SUFFIXES, layout.has_alpha and suffix in ALPHA_SUFFIXES
-        formats = ("gray", "gray16le") if len(layout.planes) == 1 else ("bgr24", "bgr48le")
-        self._pix_fmt = (("bgra", "bgra64le") if has_alpha else formats)[is_deep]
-        if layout.bits > 8 and not is_deep:
+        wanted = channels or Channels(len(layout.planes) > 1, layout.has_alpha, layout.bits > 8)
+        is_deep, has_alpha = wanted.is_deep and suffix in DEEP_SUFFIXES, wanted.has_alpha and suffix in ALPHA_SUFFIXES
+        self._pix_fmt = Channels(wanted.has_colour, has_alpha, is_deep).pix_fmt
+        if layout.bits > 8 and wanted.is_deep and not is_deep:
             self.warnings += (output_notes.image_depth_reduced(layout.bits, suffix),)
-        if layout.has_alpha and not has_alpha:
+        if layout.has_alpha and wanted.has_alpha and not has_alpha:
             self.warnings += (output_notes.image_transparency_lost(suffix),)
-        existing = None if overwrite else expand_pattern(pattern)
-        if existing is not None:
+        if not overwrite and (existing := list(output_images(pattern))):
             raise OutputError(
                 Message(
-                    f"{existing.files[0]}: already exists: use ",
+                    f"{existing[0]}: already exists: use ",
                     Option("--overwrite", True),
                     " to replace it, or choose another name",
                 )
             )
 
-    def write(self, frame: Frame) -> None:
-        """Write the next image. Raises OutputError."""
+    def write(self, frame: Frame, number: int | None = None) -> None:
+        """Write the image with this number, by default the next one. Raises OutputError."""
         colour = self._video.colour
         picture: Any = frame_to_ndarray(frame, self._pix_fmt, colour.matrix, colour.range)
         upright = np.ascontiguousarray(np.rot90(picture, -self._video.rotation // 90))
         done, data = cv2.imencode(self._pattern.suffix, upright)
-        target = numbered(self._pattern, next(self._numbers))
+        target = numbered(self._pattern, next(self._numbers) if number is None else number)
         if not done:
             raise OutputError(f"{target}: cannot be encoded as an image")
         with file_errors():
@@ -76,11 +96,11 @@ class ImageSequenceWriter:
         self.written.add(target)
 
 
-def stale_image_warnings(pattern: Path, written: Collection[Path]) -> tuple[Note, ...]:
-    """Return a warning if other files than the `written` ones match the pattern of an output sequence.
+def stale_image_warnings(pattern: Path, written: Collection[Path], inputs: Iterable[File] = ()) -> tuple[Note, ...]:
+    """Return a warning if other files than the `written` ones and the `inputs` match the pattern of an output sequence.
 
     They are not deleted: a name does not tell the tail of an earlier run from a range that was rendered separately.
     """
-    found = expand_pattern(pattern)
-    stale = [file for file in (found.files if found else ()) if file not in written]
+    read = {os.path.realpath(file) for file in inputs if isinstance(file, str | os.PathLike)}
+    stale = [file for file in output_images(pattern) if file not in written and os.path.realpath(file) not in read]
     return (notes.stale_images(stale),) if stale else ()

@@ -5,7 +5,7 @@ from pathlib import Path
 import pytest
 
 from stabilize.files import ReadError
-from stabilize.files.images import expand_pattern, images_of_pattern, sequence_at
+from stabilize.files.images import expand_pattern, sequence_at, sequences_of_pattern
 
 
 def test_a_folder_that_cannot_be_listed_has_no_images(tmp_path, monkeypatch):
@@ -17,6 +17,6 @@ def test_a_folder_that_cannot_be_listed_has_no_images(tmp_path, monkeypatch):
         raise PermissionError(13, "Permission denied", str(folder))
 
     monkeypatch.setattr(Path, "iterdir", refuse)  # permissions would not stop root
-    assert expand_pattern(pattern) is None and images_of_pattern(pattern) is None
+    assert expand_pattern(pattern) is None and sequences_of_pattern(pattern) == []
     with pytest.raises(ReadError, match="has no numbered images"):
         sequence_at(pattern)
