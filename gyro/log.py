@@ -10,7 +10,6 @@ import numpy as np
 from stabilize.gyro.arrays import Float as Float  # noqa: PLC0414
 from stabilize.gyro.arrays import is_increasing
 from stabilize.gyro.errors import NoLogError
-from stabilize.runtime.pickling import accepts_older_pickles
 
 if TYPE_CHECKING:
     from stabilize.gyro.lens import Lens
@@ -58,7 +57,6 @@ class RawOis:
     """Path of their file; empty for that of the gyro log."""
 
 
-@accepts_older_pickles
 @dataclass(frozen=True, slots=True)
 class GyroLog:
     """A gyroscope log with n samples, in SI units."""

@@ -18,7 +18,6 @@ import numpy as np
 from stabilize.gyro.errors import SyncError
 from stabilize.gyro.lens.camera_profile import CameraProfile, Known
 from stabilize.gyro.log import Float, GyroLog
-from stabilize.runtime.pickling import accepts_older_pickles
 
 from .capture import Alignment, capture_times
 from .duplicates import without_duplicates
@@ -51,7 +50,6 @@ CLEAR_MATCHES_MIN, CLEAR_S_MIN = 40, 1.0
 MOVING_FRACTION = 0.5  # of the log's RMS rate
 
 
-@accepts_older_pickles
 @dataclass(frozen=True, slots=True)
 class Match:
     """A log together with the result of synchronising it with a video."""

@@ -17,7 +17,6 @@ from stabilize.gyro.arrays import positions_in_blocks
 from stabilize.gyro.errors import SyncError
 from stabilize.gyro.lens import Lens, resize_lens, undistort
 from stabilize.gyro.log import Float, GyroLog
-from stabilize.runtime.pickling import accepts_older_pickles
 
 from .axes import rank_axes
 from .integrate import find_gaps, in_gaps
@@ -51,7 +50,6 @@ _PAUSE_INTERVALS_MIN = 3  # a pair that lasts this many frame intervals is a pau
     "offset_range_s max_drift focal_px focal_rel_std k1 k1_std readout_s readout_std_s R_cam_gyro rotation_std_rad "
     "stated_rotation_std_rad bias_std_rad_s lens seed",
 )
-@accepts_older_pickles
 @dataclass(frozen=True, slots=True, kw_only=True)
 class SyncSettings:
     """Priors for `synchronize`. None means unknown, and a standard deviation of 0 fixes a value."""

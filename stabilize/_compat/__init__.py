@@ -51,7 +51,7 @@ class _TopLevelFinder:
 
 
 class _AdaptingLoader:
-    """Run a module with its ordinary loader, and then make it accept its released names."""
+    """Run a module with its ordinary loader, and then make it accept its released names and pickles."""
 
     def __init__(self, spec: ModuleSpec, loader: Loader) -> None:
         self._spec, self._loader = spec, loader
@@ -63,6 +63,10 @@ class _AdaptingLoader:
         module.__loader__ = self._spec.loader = self._loader
         self._loader.exec_module(module)
         keep_old_names(module.__name__)
+        if "dataclass" in vars(module):
+            from stabilize._compat.pickling import accept_older_pickles_in
+
+            accept_older_pickles_in(module)
         if module.__name__ in WITH_OLD_NAMES or module.__name__ in WITH_ADDED_PARAMETERS:
             from stabilize._compat.adapting import adapt_definitions
 

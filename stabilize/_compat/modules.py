@@ -26,7 +26,7 @@ OLD_MODULES: Mapping[str, str] = {
     "stabilize.cli.signals": "stabilize.runtime.signals",
     "stabilize.cli.train_pictures": "stabilize.cli.train",
     "stabilize.cli.training": "stabilize.cli.train",
-    "stabilize.core.pickling": "stabilize.runtime.pickling",
+    "stabilize.core.pickling": "stabilize._compat.pickling",
     "stabilize.fields.anchoring": "stabilize.fusion.anchoring",
     "stabilize.fields.banded": "stabilize.geometry.banded",
     "stabilize.fields.coherence": "stabilize.geometry.coherence",

@@ -12,10 +12,8 @@ from stabilize.core.checks import check_array, check_shots, require, require_all
 from stabilize.core.geometry import FrameGeometry
 from stabilize.core.subject import Subject
 from stabilize.core.timeline import Timeline
-from stabilize.runtime.pickling import accepts_older_pickles
 
 
-@accepts_older_pickles
 @dataclass(frozen=True, slots=True)
 class CameraPath:
     """The motion of the input camera over n frames, as passed to a path solver.

@@ -12,7 +12,6 @@ import numpy as np
 
 from stabilize.core.arrays import Float
 from stabilize.core.checks import require
-from stabilize.runtime.pickling import accepts_older_pickles
 
 Sides = tuple[int, int, int, int]  # px at the left, top, right and bottom
 Projection = Literal["equirect"]
@@ -63,7 +62,6 @@ class Bars:
 NO_BARS = Bars()
 
 
-@accepts_older_pickles
 @dataclass(frozen=True, slots=True)
 class FrameGeometry:
     """The size and orientation of a frame, and its unit frame.

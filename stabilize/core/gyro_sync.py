@@ -6,12 +6,9 @@ import math
 from dataclasses import dataclass
 from typing import Literal
 
-from stabilize.runtime.pickling import accepts_older_pickles
-
 OisUse = Literal["logged", "estimated", "none"]
 
 
-@accepts_older_pickles
 @dataclass(frozen=True, slots=True)
 class GyroSync:
     """The timing and calibration with which a run used its gyro log."""

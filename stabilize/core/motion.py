@@ -18,7 +18,6 @@ from stabilize.core.geometry import FrameGeometry
 from stabilize.core.matches import Matches, no_matches
 from stabilize.core.subject import Subject
 from stabilize.core.timeline import Timeline
-from stabilize.runtime.pickling import accepts_older_pickles
 from stabilize.runtime.spool import chunks
 
 MATCH_PARTS = (6, 8)  # rows and columns of the cells of a frame over which point matches are spread evenly
@@ -104,7 +103,6 @@ def shots_of(status: UInt8) -> list[slice]:
     return [slice(a, b) for a, b in pairwise([0, *cuts.tolist(), len(status) + 1])]
 
 
-@accepts_older_pickles
 @dataclass(frozen=True, slots=True)
 class Motion:
     """The estimated motion of a video with n frames and n - 1 frame pairs.

@@ -13,7 +13,6 @@ from numpy.typing import NDArray
 from stabilize.core.checks import require, require_all
 from stabilize.core.source import SourceVideo
 from stabilize.notes.note import describe_ranges
-from stabilize.runtime.pickling import accepts_older_pickles
 
 ROUNDING_TICKS = 1e-3  # rounding error that is tolerated when seconds are converted back to a timestamp
 PTS_RANGE_MAX = 1 << 62  # limit of the difference between two timestamps, so that it fits in 64 bits
@@ -23,7 +22,6 @@ INTERVAL_S_MIN = 1e-4  # a shorter median interval (above 10,000 fps) means that
 INTERVAL_RATIOS = 1e-4, 1e4  # limits of a frame interval, relative to the median
 
 
-@accepts_older_pickles
 @dataclass(frozen=True, slots=True)
 class Timeline:
     """The presentation timestamps (PTS) of n frames."""

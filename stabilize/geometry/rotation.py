@@ -18,7 +18,6 @@ from stabilize.core.checks import check_array
 from stabilize.core.gyro_sync import GyroSync
 from stabilize.geometry.grid import sample
 from stabilize.runtime import spool
-from stabilize.runtime.pickling import accepts_older_pickles
 
 if TYPE_CHECKING:
     from scipy.spatial.transform import Rotation
@@ -63,7 +62,6 @@ class HorizonError:
         return HorizonError(self.roll_rad[frames], self.std_rad[frames])
 
 
-@accepts_older_pickles
 @dataclass(frozen=True, slots=True)
 class CameraRotation:
     """The rotation of a camera over n frames, including its rotation during each readout, and its lens."""

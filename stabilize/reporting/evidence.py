@@ -41,11 +41,9 @@ from stabilize.reporting.holds import held_fraction, output_holds
 from stabilize.reporting.pans import shake_without_pans
 from stabilize.reporting.prediction import predict
 from stabilize.reporting.tracking import SUPPORT_MIN, Tracking, long_runs, pair_count
-from stabilize.runtime.pickling import accepts_older_pickles
 from stabilize.settings import Border
 
 
-@accepts_older_pickles
 @dataclass(frozen=True, slots=True)
 class InterpolatedShake:
     """The fields of `Evidence` that differ once frame interpolation has removed the output's stutter."""
@@ -58,7 +56,6 @@ class InterpolatedShake:
     shake_bound_percent: float | None = None
 
 
-@accepts_older_pickles
 @dataclass(frozen=True, slots=True)
 class Evidence:
     """The statistics of a solved path. A path file stores them."""

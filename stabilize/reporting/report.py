@@ -11,11 +11,9 @@ from stabilize.core.gyro_sync import GyroSync
 from stabilize.notes.motion import Unmeasurable
 from stabilize.notes.note import Note, notes_json
 from stabilize.path.measure import Shake
-from stabilize.runtime.pickling import accepts_older_pickles
 from stabilize.settings import Border
 
 
-@accepts_older_pickles
 @positional_fields(
     "source target mask frames shots margin unmeasured gyro_used crop_kept least_crop_kept shake_before shake_after "
     "crop_breathing crop_limit at_crop_limit border filled most_filled seconds warnings support subject_before "
@@ -76,7 +74,7 @@ class Report:
     seconds: dict[str, float]
     """Duration of each stage, in seconds."""
     warnings: tuple[str, ...]
-    """The lines that a summary prints: each warning, then one line with all notes, which begins with "note: "."""
+    """The messages as lines: each warning, then one line with all notes, which begins with "note: "."""
     support: float = 1.0
     """Median fraction of the frame that supported the camera motion estimate; 1 where a gyro log supplied it."""
     subject_before: Shake | None = None

@@ -17,13 +17,11 @@ from stabilize.path.measure import SolvedPath
 from stabilize.reporting.evidence import Evidence
 from stabilize.reporting.report import Report
 from stabilize.reporting.summary import verdict
-from stabilize.runtime.pickling import accepts_older_pickles
 from stabilize.settings import RenderConfig
 from stabilize.video.chapters.manifest import read_manifest
 from stabilize.video.probe import MediaInfo
 
 
-@accepts_older_pickles
 @dataclass(frozen=True, slots=True)
 class Solution:
     """A solved path with the measurements and timings that its report needs."""

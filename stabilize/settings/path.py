@@ -11,7 +11,6 @@ from msgspec import Meta
 
 from stabilize._compat.old_names import positional_fields
 from stabilize.errors import UsageError
-from stabilize.runtime.pickling import accepts_older_pickles
 from stabilize.settings.schema import Settings, about
 from stabilize.settings.strength import AxisStrength
 from stabilize.settings.values import (
@@ -47,7 +46,6 @@ def _sets_implied(kind: type[Section]) -> type[Section]:
     return kind
 
 
-@accepts_older_pickles
 @positional_fields("wobble_s wobble_limit unused_doubt")
 @_sets_implied
 @dataclass(frozen=True, slots=True, kw_only=True)
