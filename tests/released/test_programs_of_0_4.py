@@ -22,6 +22,19 @@ from tests.released.records import SAVED
 
 pytestmark = pytest.mark.slow
 SPHERE, TAGGED, SMALL = (SAVED / "0eb8903" / f"{name}.mp4" for name in ("sphere", "sphere_tagged", "small"))
+# The orders of 0.6.0. New scores and columns are appended.
+COLUMNS = (
+    "t_s x_out_px y_out_px roll_out_deg zoom_out_percent itf_db x_in_px y_in_px roll_in_deg zoom_in_percent visible "
+    "empty distortion sharpness crop_left crop_right crop_top crop_bottom rest travel mean_zoom_speed "
+    "yaw_shake_out_deg pitch_shake_out_deg roll_shake_out_deg yaw_shake_in_deg pitch_shake_in_deg roll_shake_in_deg"
+)
+ROTATIONAL_SCORES = "rotational_shake yaw_shake pitch_shake roll_shake rotational_jerk rotational_jerk_time"
+FLAT_SCORES = (
+    "stability shake shake_without_pans roll breathing zoom_speed vibration vibration_walk vibration_tremor "
+    "acceleration worst_jerk worst_jerk_time added_jerk rest travel mean_zoom_speed wobble itf itf_aligned visible "
+    "visible_min empty empty_max black_max edge_hits distortion distortion_min sharpness crop_left crop_right "
+    "crop_top crop_bottom"
+)
 
 
 @pytest.fixture
@@ -47,6 +60,7 @@ def decode(file):
 def test_a_tagged_sphere_has_the_flat_and_the_rotational_scores(ref):
     both, flat, sphere = (judge(TAGGED, ref, **choice) for choice in ({}, {"flat": True}, {"projection": "equirect"}))
     assert set(both.scores) == {*flat.scores, *sphere.scores}
+    assert [score.name for score in flat.scores[:4]] == FLAT_SCORES.split()[:4]
     assert both.projection == "equirect" and FLAT_SPHERE_NOTE in both.notes
     np.testing.assert_equal(both.frames, flat.frames | sphere.frames)
 
@@ -55,6 +69,8 @@ def test_a_tagged_sphere_has_the_flat_and_the_rotational_scores(ref):
 def test_the_commands_measure_a_tagged_sphere(command):
     scores = command("metrics", TAGGED, "--ref", SPHERE, "--report", "a.html", "--csv", "a.csv")["scores"]
     assert scores["distortion"]["value"] > 0.9 and scores["rotational_shake"]["value"] < 0.1
+    assert " ".join(scores).startswith(f"{ROTATIONAL_SCORES} {FLAT_SCORES}")
+    assert Path("a.csv").read_text().startswith(COLUMNS.replace(" ", ","))
     assert Path("a.html").stat().st_size
     assert {"yaw_shake_out_deg", "crop_left"} <= {*Path("a.csv").read_text().split(",")}
     words = "metrics", TAGGED, "--ref", SPHERE, "--mode", "difrint"
