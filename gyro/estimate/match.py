@@ -25,6 +25,10 @@ from .tracks import Tracks
 logger = logging.getLogger("stabilize.gyro.estimate")
 
 
+class AcceptedLogNote(Message):
+    """A note on the synchronisation of the log that is used."""
+
+
 def match_logs(
     candidates: Iterable[Candidate],
     track_features: Callable[[], Tracks],
@@ -74,16 +78,21 @@ def match_logs(
             match = replace(match, sync=replace(match.sync, refusal=refusal))
         if logger.isEnabledFor(logging.INFO):
             _log_decision(match)
-        log_name = Path(match.log.source).name
-        notes += [
-            note if isinstance(note, OisNote | Contradiction) else Message(log_name, ": ", note) for note in match.notes
-        ]
+        notes += [_attribute_note(note, match) for note in match.notes]
         if match.sync.accepted:
             return match, (*notes, *([_refusal_note(refused)] if refused else []))
         if refused:
             notes.append(_refusal_note(match))
         refused = refused or match
     return refused, tuple(notes)
+
+
+def _attribute_note(note: str, match: Match) -> Message:
+    """Return a note of a match with the name of its file, and in a type that tells whether the log is used."""
+    if isinstance(note, Contradiction):
+        return note
+    named = note if isinstance(note, OisNote) else Message(Path(match.log.source).name, ": ", note)
+    return AcceptedLogNote(named) if match.sync.accepted else named
 
 
 def _remedy(recording: Recording, refused: Match | None) -> str:

@@ -26,6 +26,10 @@ DROPPED_MAX, UNMARKED_MAX = 0.1, 0.25
 STATISTICS_ROWS = 30_000  # evenly spaced rows on which a sensor is checked for faults
 
 
+class StatedUnitNote(Message):
+    """A note that only repeats a unit which the file states."""
+
+
 def read_columns(
     path: Path, name: str, form: TextForm, columns: Columns, options: ReadOptions, *, mixed: bool = False
 ) -> GyroLog:
@@ -251,9 +255,9 @@ def _unit_finding(
     if scale is None:
         return None
     name = next((unit for unit, s in valid.items() if s == scale), f"units of {scale:.6g}")
-    return units.UnitFinding(
-        scale, f"{what} in {name} ({'as requested' if requested is not None else 'stated in the file'})"
-    )
+    if requested is not None:
+        return units.UnitFinding(scale, f"{what} in {name} (as requested)")
+    return units.UnitFinding(scale, StatedUnitNote(f"{what} in {name} (stated in the file)"))
 
 
 def convert_accel(accel: Float, options: ReadOptions, stated_scale: float | None, notes: list[str]) -> Float | None:

@@ -10,10 +10,10 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from stabilize.cli.inputs import PIPE
-from stabilize.cli.text import say_table
+from stabilize.cli.text import say_table, wrap_line
 from stabilize.core import Motion, PairStatus
-from stabilize.notes.note import as_notes, merge_notes, notes_json
-from stabilize.notes.path import without_suggestions
+from stabilize.notes.note import Note, as_notes, notes_json
+from stabilize.notes.path import SUGGESTIONS, without_suggestions
 from stabilize.reporting.summary import evidence_rows, frames_text, verdict
 from stabilize.terminal.printing import complain, say, say_json
 
@@ -42,7 +42,7 @@ def show_report(report: Report, quiet: bool, as_json: bool) -> None:
             show_warnings(report.notes or report.warnings, quiet)
         elif report.target == PIPE:
             say(f"stabilize: {summary}")
-            show_warnings(report.warnings)
+            show_warnings(report.notes or report.warnings)
         else:
             say_table(report.target, _rows(report, summary))
 
@@ -50,12 +50,22 @@ def show_report(report: Report, quiet: bool, as_json: bool) -> None:
 def show_warnings(warnings: Iterable[str], quiet: bool = False) -> None:
     """Print warnings and notes on stderr; with `quiet`, without the options that they only suggest."""
     for label, text in warning_rows(without_suggestions(warnings) if quiet else warnings):
-        complain(f"{label}: {text}")
+        for line in wrap_line(f"{label}: ", text, sys.stderr):
+            complain(line)
 
 
 def warning_rows(warnings: Iterable[str]) -> list[tuple[str, str]]:
-    """Return (label, text) for each warning, then for one line with all notes."""
-    return [(line.severity, line.message) for line in as_notes(merge_notes(warnings))]
+    """Return (label, text) for each warning and note, the most important first."""
+    return [(note.severity, note.message) for note in sorted(as_notes(warnings), key=_rank)]
+
+
+def _rank(note: Note) -> int:
+    """Order the warnings first, then the notes with a remedy, the other notes, and mere suggestions."""
+    if note.severity == "warning":
+        return 0
+    if note.kind in SUGGESTIONS:
+        return 3
+    return 1 if note.remedy else 2
 
 
 def show_motion(  # noqa: PLR0917
@@ -120,7 +130,7 @@ def _rows(report: Report, summary: str) -> list[tuple[str, str]]:
         *([("mask", report.mask)] if report.mask is not None else []),
         *_weights_rows(report.weights),
         ("seconds", seconds_line(report.seconds, report.frames)),
-        *warning_rows(report.warnings),
+        *warning_rows(report.notes or report.warnings),
     ]
 
 

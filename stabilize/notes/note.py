@@ -92,7 +92,7 @@ def _as_note(message: str) -> Note:
 
 
 def merge_notes(messages: Iterable[str]) -> tuple[str, ...]:
-    """Return the lines of a summary: the distinct warnings in their order, then one line with all notes."""
+    """Return the released form of `warnings`: the distinct warnings in their order, then one line with all notes."""
     notes = as_notes(messages)
     warnings = tuple(note for note in notes if note.severity == "warning")
     expected = "; ".join(note.message for note in notes if note.severity == "note")

@@ -11,7 +11,7 @@ from numpy.typing import NDArray
 from stabilize.gyro.errors import LogError
 from stabilize.gyro.log import Damage, Float, GyroLog, TooFewSamplesError
 from stabilize.gyro.readers import clock
-from stabilize.gyro.readers.assemble import build_log, convert_accel
+from stabilize.gyro.readers.assemble import StatedUnitNote, build_log, convert_accel
 from stabilize.gyro.readers.cameras.quaternions import rotate_into_body, write_rates
 from stabilize.gyro.readers.cameras.series import VALUE_MAX, SampleStream, Series
 from stabilize.gyro.readers.columns import Columns
@@ -86,7 +86,7 @@ def with_samples(
         clock_std_s=built.clock_std_s,
         gaps_s=built.gaps_s,
         damage=(*stated.damage, *(replace(one, line=0) for one in built.damage)),
-        notes=(*stated.notes, *(note for note in built.notes if not note.endswith("(stated in the file)"))),
+        notes=(*stated.notes, *(note for note in built.notes if not isinstance(note, StatedUnitNote))),
         warnings=built.warnings,
     )
 

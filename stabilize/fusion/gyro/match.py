@@ -40,6 +40,7 @@ from stabilize.gyro.estimate import (
     self_calibrated_lens,
 )
 from stabilize.gyro.estimate.contradictions import Contradiction
+from stabilize.gyro.estimate.match import AcceptedLogNote
 from stabilize.gyro.estimate.problem import log_during
 from stabilize.gyro.lens import Lens, refocus_lens
 from stabilize.gyro.log import GyroLog
@@ -110,7 +111,7 @@ def compare_logs(
         match, messages = match_logs(
             candidates, make_tracks, config.focal_px, config.lens, stated=stated_values(config)
         )
-        notes = tuple(_classify_message(message, match) for message in messages)
+        notes = tuple(_classify_message(message) for message in messages)
         if match is None:
             return Comparison(notes)
         if match.sync.accepted:
@@ -140,14 +141,13 @@ def on_stated_clock(tracks: Tracks, config: GyroConfig, skipped_s: float) -> Tra
     return tracks if config.start_s is None and config.frame_times is None else replace(tracks, start_s=skipped_s)
 
 
-def _classify_message(message: str, match: Match | None) -> Note:
+def _classify_message(message: str) -> Note:
     """Convert a message of `match_logs` to a note about either the accepted log or one that was skipped."""
     if isinstance(message, Note):  # `candidate_logs` reports its problems as notes already
         return message
     if isinstance(message, Contradiction):
         return gyro_notes.stated_value_contradicted(message)
-    # A message about the accepted log ends with one of that log's own notes.
-    if match is not None and match.sync.accepted and message.endswith(match.notes):
+    if isinstance(message, AcceptedLogNote):
         return gyro_notes.sync_adjusted(message)
     return gyro_notes.log_passed_over(message)
 
