@@ -32,7 +32,7 @@ def plan_saved(  # noqa: PLR0917
 ) -> tuple[RunPlan, Motion | None, Solution | None]:
     """Load a saved motion or path, and plan a run of the part of the video that it covers."""
     from stabilize.cli.progress import progress
-    from stabilize.pipeline.other_video import for_other_video
+    from stabilize.pipeline.other_video import for_other_video, frame_count_notes
     from stabilize.pipeline.plan import plan_run
     from stabilize.pipeline.source import inspect_video, with_saved_part, with_saved_projection
 
@@ -42,6 +42,7 @@ def plan_saved(  # noqa: PLR0917
     solution = None if path_file is None else solution_of(path_file, info.path if check_source else None)
     if solution is not None and not check_source:
         solution = replace(solution, path=for_other_video(solution.path, info, config.render))
+        solution = solution.after({}, frame_count_notes(solution.path, info, config))
     path = None if solution is None else solution.path
     if (saved := path or motion) is not None:
         config = with_saved_part(with_saved_projection(config, saved.geometry), info, saved.timeline)

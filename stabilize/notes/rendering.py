@@ -11,6 +11,11 @@ def unmatched_frames(count: int) -> Note:
     return Note("unmatched_frames", "warning", text)
 
 
+def frame_counts_differ(video_frames: int, path_frames: int) -> Note:
+    text = f"the video has {video_frames} frames and the path {path_frames}, so only their common part is rendered"
+    return Note("unmatched_frames", "warning", text)
+
+
 def stereo_measured_as_flat() -> Note:
     text = "the motion was measured as 2-D, so both views are warped as one image"
     return Note("stereo_as_flat", "warning", text, remedy=Message("analyse again with ", Option("--stereo")))

@@ -12,8 +12,11 @@ import numpy as np
 
 from stabilize.core import FrameGeometry, StablePath, Timeline
 from stabilize.errors import MotionError
+from stabilize.notes.note import Note
+from stabilize.notes.rendering import frame_counts_differ
 from stabilize.path.similarity import SimilarityPath
-from stabilize.settings import RenderConfig
+from stabilize.settings import PartConfig, RenderConfig
+from stabilize.settings.config import Config
 from stabilize.video.decode.container import open_container
 from stabilize.video.decode.reader import read_luma
 from stabilize.video.probe import MediaInfo
@@ -43,6 +46,16 @@ def for_other_video(path: AnyPath, info: MediaInfo, config: RenderConfig) -> Any
     return path
 
 
+def frame_count_notes(path: StablePath, info: MediaInfo, config: Config) -> tuple[Note, ...]:
+    """Return a warning if a video has fewer frames than the path, or more although no part of it is selected."""
+    if config.render.hyperlapse is not None:
+        return ()
+    video_frames, path_frames = len(_packet_timestamps(info)), len(path.timeline)
+    if video_frames == path_frames or (video_frames > path_frames and config.part != PartConfig()):
+        return ()
+    return (frame_counts_differ(video_frames, path_frames),)
+
+
 def _check_resizable(solved: FrameGeometry, geometry: FrameGeometry, info: MediaInfo) -> None:
     if solved.bars:
         raise MotionError(f"{info.path}: a path of a video with black bars fits only its own frame size")
@@ -58,11 +71,16 @@ def _shares_clock(timeline: Timeline, info: MediaInfo) -> bool:
     """Return whether a video has the timeline's time base, and a packet for each of its timestamps."""
     if timeline.time_base != info.video.time_base:
         return False
-    stored = set[int | None]()
+    return set(_packet_timestamps(info)).issuperset(timeline.pts.tolist())
+
+
+def _packet_timestamps(info: MediaInfo) -> list[int | None]:
+    """Return the timestamp of each packet that is displayed, without decoding."""
+    stored: list[int | None] = []
     with open_container(info.path) as container, suppress(av.FFmpegError):  # decoding will report the damage
-        for packet in container.demux(container.streams[info.video.index]):
-            stored.add(packet.pts)
-    return stored.issuperset(timeline.pts.tolist())
+        packets = container.demux(container.streams[info.video.index])
+        stored.extend(packet.pts for packet in packets if packet.size and not packet.is_discard)
+    return stored
 
 
 def _on_clock_of(info: MediaInfo, path: StablePath) -> StablePath:

@@ -23,7 +23,7 @@ from stabilize.path.measure import SolvedPath
 from stabilize.pipeline.analysis import measure
 from stabilize.pipeline.clip import Clip
 from stabilize.pipeline.focus import with_focus
-from stabilize.pipeline.other_video import for_other_video
+from stabilize.pipeline.other_video import for_other_video, frame_count_notes
 from stabilize.pipeline.parameters import Parameters, parameters_or_default
 from stabilize.pipeline.plan import plan_run
 from stabilize.pipeline.request import Request
@@ -262,7 +262,9 @@ def render(
         path = for_other_video(path, source, config.render)
     plan = plan_run(source, config, Request(target, "render", mask=mask), path)
     check_files_of(plan)  # refuses outputs that cannot be written, before any work is done
-    source_notes = check_source_video(plan.source, path) if check_source else ()
+    source_notes = (
+        check_source_video(plan.source, path) if check_source else frame_count_notes(path, plan.source, config)
+    )
     trimmed_plan = limit_to_path(plan, path)  # only the frames that the path covers
     _, render_notes = Clip(trimmed_plan, progress).render(path)
     return merge_notes((*source_notes, *render_notes))

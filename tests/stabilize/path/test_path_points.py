@@ -125,3 +125,15 @@ def test_the_two_directions_are_inverses_also_outside_the_crop(clips):
 def test_analyse_names_the_function_that_takes_frames():
     with pytest.raises(TypeError, match="stabilize_array"):
         stabilize.analyse(np.zeros((5, 64, 64, 3), np.uint8))
+
+
+def test_a_longer_or_shorter_video_gives_a_warning_with_both_counts(clips, tmp_path, capsys):
+    analysed, out = copy_start(clips[0], tmp_path / "analysed.mp4", 12), tmp_path / "out.mp4"
+    path, motion, saved = stabilize.solve(stabilize.analyse(analysed)), tmp_path / "motion.npz", tmp_path / "path.npz"
+    assert run(["analyse", str(analysed), "-o", str(motion)]) == run(["solve", str(motion), "-o", str(saved)]) == 0
+    for frames in (6, 12, FRAMES):
+        other = copy_start(clips[1], tmp_path / f"{frames}.mp4", frames)
+        warnings = stabilize.render(other, path, out, check_source=False, overwrite=True)
+        assert run(["render", str(other), "--path", str(saved), "--no-check-source", "-o", str(out), "-y", "-q"]) == 0
+        for printed in (" ".join(warnings), capsys.readouterr().err):
+            assert (f"has {frames} frames and the path 12" in printed) == (frames != 12)
