@@ -131,6 +131,9 @@ def metrics_command(
                 write_text(path, text, inputs, overwrite)
     finally:  # print the scores even if the files cannot be written
         _print_results(by_mode, as_json, show_all, explain, is_list=len(failures.outs) * len(modes) > 1)
+    if show_progress:
+        for path in texts:
+            complain(f"wrote {path}")
     failures.raise_if_any()
 
 

@@ -168,7 +168,8 @@ def _save_and_print(match: Match, notes: tuple[str, ...], files: _SyncFiles, *, 
     ois_file = files.ois_table and _save_lens_shift(match, files.ois_table, files.inputs, files.overwrite)
     profile = files.profile and _save_profile(match, files.profile, files.inputs, files.overwrite)
     notes += logs.profile_notes(match) if profile else ()
-    _print_sync(match, notes, {"ois_free": files.ois_free, "ois_file": ois_file, "profile": profile}, as_json=as_json)
+    written = {"ois_free": files.ois_free, "ois_file": ois_file, "profile": profile, "plot": files.plot}
+    _print_sync(match, notes, written, as_json=as_json)
     if not match.sync.accepted:
         raise typer.Exit(1)
     if files.ois_table and not ois_file:
@@ -182,7 +183,7 @@ def _print_sync(match: Match, notes: tuple[str, ...], written: dict[str, Path | 
     if as_json:
         logs.say_json(logs.sync_facts(match, notes) | written)
         return
-    labels = {"ois_free": "OIS-free", "ois_file": "OIS file", "profile": "profile"}
+    labels = {"ois_free": "OIS-free", "ois_file": "OIS file", "profile": "profile", "plot": "plot"}
     lines = logs.sync_lines(match, (*notes, *match.log.warnings))  # The JSON has all notes of the reader.
     for line in [*lines, *(f"{labels[key]:>9}  {file}" for key, file in written.items() if file is not None)]:
         logs.say(line)

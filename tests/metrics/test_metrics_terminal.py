@@ -108,6 +108,7 @@ def test_a_video_is_shown_by_its_file_name(walk_before: Path, tmp_path: Path) ->
     assert "\\x07[red]x[red]\\x9b2J\\u202e<b>.mkv" in done.stdout
     assert is_printable(done.stdout) and is_printable(done.stderr) and is_printable(page.read_text())
     assert "<b>" not in page.read_text()
+    assert f"wrote {page}" in done.stderr
 
 
 def test_results_of_hostile_names_keep_their_columns() -> None:

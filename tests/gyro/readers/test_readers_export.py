@@ -143,6 +143,7 @@ def test_sync_of_a_sample_with_its_side_file(tmp_path):
     """The log beside the clip has a true offset of 0."""
     clip = CLIPS / "handheld.mp4"
     facts = json.loads(run("sync", clip, "--json", "--plot", tmp_path / "sync.png"))
+    assert facts["plot"] == str(tmp_path / "sync.png")
     assert facts["accepted"] and not facts["mirrored"]
     assert abs(facts["offset_s"]) < 5e-4 + 3 * facts["standard_errors"]["offset_s"]
     assert (tmp_path / "sync.png").read_bytes().startswith(b"\x89PNG")
