@@ -208,3 +208,10 @@ def subject_off_centre(percent: float, option: str, *, suffices: bool) -> Note:
     )
     remedy = Message(option, f" gives it {('enough' if suffices else 'more')} room")
     return Note("subject_off_centre", "warning", Message(text, ", because the crop is at its limit"), remedy)
+
+
+def window_off_subject(percent: float) -> Note:
+    """The other aims of a reframed window keep `--center` from centring the subject."""
+    distance = f" leaves the subject up to {percent:.0f} % of the output's size from the centre"
+    reason = ", because the window also keeps its head in view, moves smoothly, and leaves room for stabilisation"
+    return Note("subject_off_centre", "note", Message(Option("--center", True), distance, reason))

@@ -33,6 +33,7 @@ from stabilize.notes.path import (
     no_subject_to_frame,
     round_up_limit,
     subject_off_centre,
+    window_off_subject,
 )
 from stabilize.path.measure import SolvedPath
 from stabilize.path.parameters import DEFAULT_PARAMETERS, PathParameters
@@ -250,10 +251,11 @@ def center_notes(
     if not seen.any():
         return (no_subject_to_center(*remedies),)
     centre = np.zeros((len(seen), 2)) if camera.subject is None else camera.subject.centre
-    away = np.abs((centre if camera.focus is None else np.where(has_focus[:, None], camera.focus[:, :2], centre))[seen])
+    centre = centre if camera.focus is None else np.where(has_focus[:, None], camera.focus[:, :2], centre)
+    away = np.abs(centre[seen])
     lacking = (away - parameters.framing.center_room_fraction * _room(camera, config, window)[seen]).max(axis=1)
     if np.mean(lacking > parameters.framing.off_centre_distance) < parameters.framing.off_centre_fraction:
-        return ()
+        return _window_notes(path, centre, seen, window, parameters.framing) if any(window) else ()
     frame, output = half_span(camera.geometry), output_span(camera.geometry, window)
     needed = np.percentile(away, ADVISED_PERCENTILE, axis=0) / parameters.framing.center_room_fraction
     crop = float((1 - (frame - needed) / output).max())
@@ -268,3 +270,16 @@ def center_notes(
             PERCENT_PER_UNIT * float(np.percentile(lacking, ADVISED_PERCENTILE)), option, suffices=suffices
         ),
     )
+
+
+def _window_notes(
+    path: SimilarityPath, centre: Float, seen: NDArray[np.bool_], window: Margin, parameters: FramingParameters
+) -> tuple[str, ...]:
+    """Return a note if a reframed window stays beside the subject's `centre` (n, 2), relative to its own size."""
+    half_size = path.width_share[:, None] * output_span(path.geometry, window)
+    offset = ((centre - path.crop_pose[:, 2:]) / half_size)[seen]
+    sigma = in_frames(parameters.position_sigma_s, path.timeline.interval_s)
+    distance = np.abs(gaussian_mean(offset, sigma)).max(axis=1)
+    if np.mean(distance > parameters.off_centre_distance) < parameters.off_centre_fraction:
+        return ()
+    return (window_off_subject(PERCENT_PER_UNIT * float(np.percentile(distance, ADVISED_PERCENTILE))),)

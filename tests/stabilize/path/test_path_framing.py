@@ -121,3 +121,14 @@ def test_center_says_that_there_is_no_subject() -> None:
     config = PathConfig(center=True)
     (note,) = center_notes(solve_path(camera_of(steps_of(HAND)), config), config)
     assert "no subject" in note and "--subject" in note
+
+
+@pytest.mark.slow
+def test_a_narrow_window_centres_the_subject_or_says_what_limits_it() -> None:
+    head, config = 0.2 * HAND + np.array([0.3, -0.15]), replace(UPRIGHT, center=True)
+    leaning = portrait(0.2 * HAND, head)
+    (note,) = center_notes(solve_path(leaning, config), config)
+    assert note.kind == "subject_off_centre" and "head" in note
+    assert float(note.split(" %")[0].split()[-1]) == pytest.approx(20, abs=4)
+    path = solve_path(replace(leaning, subject=replace(leaning.subject, centre=head + np.array([0, 0.2]))), config)
+    assert path.crop_pose[:, 2].mean() == pytest.approx(0.3, abs=0.02) and center_notes(path, config) == ()
