@@ -176,13 +176,18 @@ def exclusive_lock(part: Path) -> Lock:
 
 
 def _download(url: str, part: Path, limit: int, progress: ByteProgress, timeout_s: float | None) -> None:
-    """Complete the file `part`, retrying for as long as each transfer makes progress."""
+    """Complete the file `part`, retrying for as long as each transfer makes progress.
+
+    `timeout_s` applies only to the first transfer: a server that has answered gets the full time for its data.
+    """
     before = -1
     while (done := _size(part)) > before:
-        before = done
         with request(url, done, timeout_s) as answer:
             if _receive(answer, part, limit, progress):
                 return
+        if timeout_s is None:
+            before = done
+        timeout_s = None
     advice = "run the same command again to resume"
     raise BrokenTransferError(f"{without_login(url)}: the download was interrupted after {before} bytes; {advice}")
 

@@ -39,8 +39,15 @@ class BrokenTransferError(InputError):
 
 
 def without_login(url: str) -> str:
-    """Return an address for a message. It may be malformed, as with a password that contains a slash."""
-    return re.sub(r"^(\w+://)?+[^/:]*(:.*)?@", r"\1", url)
+    """Return an address for a message, without what precedes its last @, because a login may contain a slash.
+
+    If that part could also be a host and a path, an ellipsis shows that something is left out.
+    """
+    parts = re.fullmatch(r"(?P<scheme>\w+://|)(?P<hidden>.*)@(?P<rest>.*)", url, re.DOTALL)
+    if parts is None:
+        return url
+    may_be_path = re.search(r"(^|@)[^/:@]+(:\d+)?/", parts["hidden"])
+    return parts["scheme"] + ("...@" if may_be_path else "") + parts["rest"]
 
 
 @contextmanager
@@ -51,7 +58,7 @@ def request(url: str, start: int, timeout_s: float | None) -> Iterator[requests.
 
     Raises BrokenTransferError if a later attempt may succeed, and otherwise InputError.
     """
-    with requests.Session() as session:
+    with _UrlLoginSession() as session:
         session.headers.update({"User-Agent": "stabilize", "Accept-Encoding": "identity"})
         session.hooks["response"].append(_check_redirect)
         session.mount("http://", HTTPAdapter(max_retries=RETRIES))
@@ -82,6 +89,19 @@ def read_chunks(response: requests.Response) -> Iterator[bytes]:
             yield chunk
     except urllib3.exceptions.HTTPError as error:
         raise BrokenTransferError(f"{without_login(response.url)}: the download was interrupted") from error
+
+
+class _UrlLoginSession(requests.Session):
+    """Sends only the login in the URL. Requests would prefer `.netrc`, and send its default login to every host."""
+
+    def prepare_request(self, request: Any) -> Any:
+        login = requests.utils.get_auth_from_url(request.url)
+        request.auth = login if any(login) else lambda unchanged: unchanged
+        return super().prepare_request(request)
+
+    def rebuild_auth(self, prepared_request: Any, response: Any) -> None:
+        if self.should_strip_auth(response.request.url, prepared_request.url):
+            prepared_request.headers.pop("Authorization", None)
 
 
 class _SystemTrustAdapter(HTTPAdapter):

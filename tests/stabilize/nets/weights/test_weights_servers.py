@@ -139,3 +139,32 @@ def test_an_unknown_certificate_names_the_variable_that_makes_it_trusted(server,
         failure("not safe to follow")
         encrypted.redirect = None
         assert_delivered()
+
+
+@pytest.mark.parametrize("login", ["", "me:secret@"])
+def test_the_default_login_of_netrc_reaches_no_server(server, tmp_path, monkeypatch, login):
+    (tmp_path / "netrc").write_text("default login other password private\n")
+    monkeypatch.setenv(MIRROR_VARIABLE, server.url.replace("//", f"//{login}"))
+    with serving(CONTENT) as other:
+        server.redirect = other.url
+        assert_delivered()
+    expected = "Basic " + base64.b64encode(b"me:secret").decode() if login else None
+    assert (server.login, other.login) == (expected, None)
+
+
+@pytest.mark.parametrize("start", ["ab/cd", "127.0.0.1:81/a", "me:secret@127.0.0.1/a"])
+def test_what_may_be_a_token_or_a_path_is_visibly_left_out(start):
+    assert http_client.without_login(f"http://{start}@v1/x") == "http://...@v1/x"
+
+
+def test_a_server_that_has_answered_gets_the_full_time_for_its_data(server, monkeypatch):
+    timeouts_s, send = [], http_client.HTTPAdapter.send
+
+    def record_timeout(*arguments, **options):
+        timeouts_s.append(options["timeout"])
+        return send(*arguments, **options)
+
+    monkeypatch.setattr(http_client.HTTPAdapter, "send", record_timeout)
+    server.breaks_after = [0]
+    assert_delivered()
+    assert timeouts_s == [10, 30]
