@@ -63,7 +63,7 @@ class _AdaptingLoader:
         module.__loader__ = self._spec.loader = self._loader
         self._loader.exec_module(module)
         keep_old_names(module.__name__)
-        if "dataclass" in vars(module):
+        if vars(module).keys() & {"dataclass", "dataclasses"}:
             from stabilize._compat.pickling import accept_older_pickles_in
 
             accept_older_pickles_in(module)

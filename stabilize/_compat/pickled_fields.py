@@ -76,6 +76,6 @@ def name_values(kind: type, state: list[object] | dict[str, object]) -> dict[str
         state = [*state[:3], *state[4:]]  # 0.1.0 has as many values as 0.2.0, but a `weight` before the shots
     orders = map(str.split, EARLIER_ORDERS.get(f"{kind.__module__}.{kind.__name__}", []))
     names = next((order for order in orders if len(order) == len(state)), current)
-    if not set(names) <= set(current):
+    if len(state) > len(names) or not set(names) <= set(current):
         raise UnpicklingError(f"this {kind.__name__} is from a version that stored other values; compute it again")
     return dict(zip(names, state, strict=False))

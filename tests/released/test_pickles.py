@@ -78,3 +78,9 @@ def test_a_log_of_0_5_is_synchronised():
     candidate, _ = load(SAVED / "0eb8903" / "pickles.zip", "Candidate")
     match, _ = match_logs([replace(candidate, log=log)], lambda: motion_tracks(motion))
     assert match.sync.accepted
+
+
+def test_surplus_values_are_not_dropped():
+    log, _ = load(SAVED / "329e90d" / "pickles.zip", "GyroLog")
+    with pytest.raises(pickle.UnpicklingError, match="compute it again"):
+        object.__new__(type(log)).__setstate__([*log.__getstate__(), 1])
