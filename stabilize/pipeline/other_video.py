@@ -47,11 +47,18 @@ def for_other_video(path: AnyPath, info: MediaInfo, config: RenderConfig) -> Any
 
 
 def frame_count_notes(path: StablePath, info: MediaInfo, config: Config) -> tuple[Note, ...]:
-    """Return a warning if a video has fewer frames than the path, or more although no part of it is selected."""
+    """Return a warning if a video has fewer frames than the path, or more although no part of it is selected.
+
+    A path that starts within the video selects a part. One that only ends early may also be that of a shorter video.
+    """
     if config.render.hyperlapse is not None:
         return ()
-    video_frames, path_frames = len(_packet_timestamps(info)), len(path.timeline)
-    if video_frames == path_frames or (video_frames > path_frames and config.part != PartConfig()):
+    is_deinterlaced = info.video.interlacing is not None and info.video.interlacing.made_whole
+    timestamps = _frame_timestamps(info) if is_deinterlaced else _packet_timestamps(info)  # fields may become frames
+    video_frames, path_frames = len(timestamps), len(path.timeline)
+    stated, first, last = [pts for pts in timestamps if pts is not None], path.timeline.pts[0], path.timeline.pts[-1]
+    is_part = config.part != PartConfig() or (min(stated, default=first) < first and last <= max(stated))
+    if video_frames == path_frames or (video_frames > path_frames and is_part):
         return ()
     return (frame_counts_differ(video_frames, path_frames),)
 
@@ -83,10 +90,15 @@ def _packet_timestamps(info: MediaInfo) -> list[int | None]:
     return stored
 
 
+def _frame_timestamps(info: MediaInfo) -> list[int]:
+    """Return the timestamp of each decoded frame of the whole video."""
+    with read_luma(replace(info, span=WHOLE), COUNTING_SIZE) as frames:
+        return [pts for pts, _ in frames]
+
+
 def _on_clock_of(info: MediaInfo, path: StablePath) -> StablePath:
     """Give each frame of the path the timestamp of the video's frame with the same index."""
-    with read_luma(replace(info, span=WHOLE), COUNTING_SIZE) as frames:
-        pts = np.array([pts for pts, _ in frames], np.int64)
+    pts = np.array(_frame_timestamps(info), np.int64)
     if len(pts) != len(path.timeline):
         fewer, more = sorted((pts, path.timeline.pts), key=len)
         overlapping = fewer[(more[0] <= fewer) & (fewer <= more[-1])]

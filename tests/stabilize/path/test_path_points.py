@@ -137,3 +137,16 @@ def test_a_longer_or_shorter_video_gives_a_warning_with_both_counts(clips, tmp_p
         assert run(["render", str(other), "--path", str(saved), "--no-check-source", "-o", str(out), "-y", "-q"]) == 0
         for printed in (" ".join(warnings), capsys.readouterr().err):
             assert (f"has {frames} frames and the path 12" in printed) == (frames != 12)
+
+
+def test_a_path_of_a_later_range_fits_the_whole_matte(clips, tmp_path):
+    path = stabilize.solve(stabilize.analyse(clips[0], start=0.2, end=0.5))
+    assert "and the path" not in " ".join(stabilize.render(clips[1], path, tmp_path / "out.mp4", check_source=False))
+
+
+def test_fields_that_become_frames_are_counted_as_frames(clips, tmp_path):
+    video = tmp_path / "interlaced.mp4"
+    ffmpeg("-i", clips[0], "-vf", "interlace", "-flags", "+ildct+ilme", video)
+    path = stabilize.solve(stabilize.analyse(video, deinterlace="field"))
+    warnings = stabilize.render(video, path, tmp_path / "out.mp4", check_source=False, deinterlace="field")
+    assert len(path.timeline) == FRAMES and "and the path" not in " ".join(warnings)
