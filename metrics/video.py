@@ -111,15 +111,17 @@ def files_of(video: Path) -> tuple[Path, ...]:
         return (video,)
 
 
-def _decode_images(files: Sequence[Path]) -> Iterator[Any]:
+def _decode_images(files: Sequence[Path], log: ReadLog) -> Iterator[Any]:
     """Yield the images as frames, with their indices as timestamps."""
     from stabilize.files import read_bytes
-    from stabilize.files.image_decoding import PICTURE_BYTES_MAX, decode_image
+    from stabilize.files.image_decoding import PICTURE_BYTES_MAX, decode_checked
 
     sizes = set()
     for index, file in enumerate(files):
         with file_errors():
-            frame = decode_image(read_bytes(file, PICTURE_BYTES_MAX, "image"), file)
+            frame, is_intact = decode_checked(read_bytes(file, PICTURE_BYTES_MAX, "image"), file)
+        if not is_intact:
+            log.concealed |= {file.name}
         _check_size(frame.width, frame.height, file)
         sizes.add((frame.width, frame.height))
         if len(sizes) > 1:
@@ -138,7 +140,7 @@ def _check_size(width: int, height: int, path: Path) -> None:
 def probe(path: Path, fps: float | None = None) -> VideoInfo:
     """Return size, rate and length of `path`. `fps` is the rate of an image sequence. Raises `VideoReadError`."""
     if images := image_files(path):
-        first, fps = next(_decode_images(images)), fps or DEFAULT_FPS
+        first, fps = next(_decode_images(images, ReadLog())), fps or DEFAULT_FPS
         rotation = _quarter_turns(first) * 90  # from Exif data
         bits = first.format.components[0].bits
         size = (first.height, first.width) if rotation % 180 else (first.width, first.height)
@@ -227,6 +229,7 @@ class ReadLog:
 
     damaged: int = 0  # packets that could not be decoded
     untimed: int = 0  # skipped frames: no timestamp, or an earlier one than the frame before
+    concealed: frozenset[str] = frozenset()  # names of the images that were decoded only in part
 
 
 def _decoded(container: Any, stream: Any, log: ReadLog) -> Iterator[Any]:
@@ -313,7 +316,7 @@ def read_rgb(path: Path, size: Size, fps: float = DEFAULT_FPS) -> Iterator[tuple
 
 def _timed(path: Path, size: Size | None, form: str, log: ReadLog, fps: float) -> Iterator[tuple[float, Gray]]:
     if images := image_files(path):
-        yield from ((frame.pts / fps, _upright(frame, size, form)) for frame in _decode_images(images))
+        yield from ((frame.pts / fps, _upright(frame, size, form)) for frame in _decode_images(images, log))
         return
     with _opened(path) as (container, stream):
         first_pts, last_t = None, -1.0

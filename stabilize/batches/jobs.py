@@ -92,18 +92,18 @@ class Job:
         Raises:
             InputError: A file cannot be read.
         """
-        return self._key(lambda settings: [__version__, settings])
+        return key_with_hashes(self, [fingerprint(file).sha256 for file in self.files])
 
-    def _key(self, describe_settings: Callable[[dict[str, Any]], list[object]]) -> str:
+    def _key(self, hashes: Sequence[str], describe_settings: Callable[[dict[str, Any]], list[object]]) -> str:
         from stabilize.pipeline.networks import weight_files  # imported late: it loads the solvers
 
         named = filter(os.path.isfile, setting_files(self.config))  # a missing one may not be needed
-        files = [fingerprint(file).sha256 for file in (*self.files, *self.logs(), *named, *weight_files(self.config))]
+        files = [fingerprint(file).sha256 for file in (*self.logs(), *named, *weight_files(self.config))]
         encode = replace(self.config.encode, overwrite=False)
         render = replace(self.config.render, lut=None)  # a LUT counts by its content, not by its name
         config = replace(self.config, render=render, encode=encode)
         settings = tomllib.loads(to_toml(config))  # without the comments' wording
-        facts = [*describe_settings(settings), *files, *folder_state(config.gyro.lens)]
+        facts = [*describe_settings(settings), *hashes, *files, *folder_state(config.gyro.lens)]
         facts += filter_digests(self.config.render)
         return hashlib.sha256(json.dumps(facts).encode()).hexdigest()
 
@@ -114,11 +114,16 @@ class Job:
         return [] if self.config.gyro.use == "off" else [log for video in self.videos for log in logs_beside(video)]
 
 
+def key_with_hashes(job: Job, hashes: Sequence[str]) -> str:
+    """Return `job.key()`, given the hashes of `job.files`. Raises InputError."""
+    return job._key(hashes, lambda settings: [__version__, settings])
+
+
 def key_in_version_0_4(job: Job) -> str:
     """Return the key that version 0.4 gave to the same job. Raises InputError."""
     from stabilize._compat.job_keys import key_facts_of_0_4
 
-    return job._key(key_facts_of_0_4)
+    return job._key([fingerprint(file).sha256 for file in job.files], key_facts_of_0_4)
 
 
 def allow_overwrite(job: Job) -> Job:

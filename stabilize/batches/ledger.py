@@ -19,6 +19,7 @@ import msgspec
 
 from stabilize.batches.jobs import LEDGER, Job
 from stabilize.batches.provenance import (
+    Footage,
     TimeRange,
     describe_footage,
     describe_lost_range,
@@ -62,11 +63,11 @@ class Ledger:
     def _name(self, job: Job) -> str:
         return output_name(job.target, self._folder)
 
-    def may_replace(self, job: Job) -> bool:
+    def may_replace(self, job: Job, footage: Footage | None = None) -> bool:
         """Whether the file at a job's target is a batch's unchanged result of the same footage, and may be replaced."""
-        return self._name(job) in self._finished and job.target.exists() and self.conflict(job) is None
+        return self._name(job) in self._finished and job.target.exists() and self.conflict(job, footage) is None
 
-    def conflict(self, job: Job) -> str | None:
+    def conflict(self, job: Job, footage: Footage | None = None) -> str | None:
         """Say why the file at a job's target must not be replaced by it; None if it may, or there is none."""
         record = self._finished.get(self._name(job))
         if record is None:
@@ -75,7 +76,8 @@ class Ledger:
             return None
         if change := output_change(record, job.target):
             return f"was changed after the batch wrote it ({change})"
-        return describe_lost_range(job, record) if has_footage(job, record) else describe_footage(job, record)
+        is_same = has_footage(job, record, footage or ())
+        return describe_lost_range(job, record) if is_same else describe_footage(job, record)
 
     def is_done(self, job: Job, key: str) -> bool:
         """Whether the output is there, was made with this key, and has not changed since."""
@@ -84,7 +86,7 @@ class Ledger:
             return False
         return output_change(record, job.target) is None
 
-    def refresh(self, job: Job, key: str) -> None:
+    def refresh(self, job: Job, key: str, footage: Footage | None = None) -> None:
         """Bring the last record of a job that `is_done` up to date.
 
         A later attempt may have failed, the record may be of an earlier version, or the output may have been copied.
@@ -96,7 +98,7 @@ class Ledger:
         results = ("seconds", "peak_memory_bytes", "resumed", "verdict", "report")
         facts = {name: record[name] for name in results if name in record}
         remove_receipt(job.target)  # it would be that of another attempt
-        self.write(job, key, DONE, **facts, footage=footage_of(job))
+        self.write(job, key, DONE, **facts, footage=footage or footage_of(job))
 
     def write(self, job: Job, key: str, status: str, **facts: Any) -> None:
         """Append a record, which is on the disk when this returns. Raises OutputError."""

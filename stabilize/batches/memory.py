@@ -28,8 +28,8 @@ USABLE_SHARE = 0.8  # of the machine's or the container's memory
 
 def _frame_format(job: Job) -> tuple[int, float]:
     """Return the number of pixels in a frame of a clip, and the time between frames. Raises InputError."""
-    if (first := job.files[0]) != job.source:
-        return math.prod(image_size(first)), 1 / (job.config.decode.fps or DEFAULT_FPS)
+    if (files := job.files) != job.videos:
+        return math.prod(image_size(files)), 1 / (job.config.decode.fps or DEFAULT_FPS)
     video = probe(job.source).video
     return video.geometry.width * video.geometry.height, float(1 / video.average_rate)
 

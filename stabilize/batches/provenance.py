@@ -7,7 +7,7 @@ from __future__ import annotations
 
 import math
 import os
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from contextlib import suppress
 from pathlib import Path
 from typing import Any
@@ -31,6 +31,27 @@ def footage_of(job: Job) -> Footage:
     return [[found.size_bytes, found.sha256] for found in map(fingerprint, job.files)]
 
 
+class FootageCache:
+    """The footage of the jobs of one batch. Images are hashed in full, so they are read again only after a change."""
+
+    def __init__(self) -> None:
+        self._by_state: dict[tuple[tuple[Path, ...], int], Footage] = {}
+
+    def get(self, job: Job) -> Footage:
+        """Return `footage_of(job)`. Raises InputError."""
+        state = job.videos, hash(tuple(map(_file_state, job.files)))
+        if state not in self._by_state:
+            self._by_state[state] = footage_of(job)
+        return self._by_state[state]
+
+
+def _file_state(file: Path) -> tuple[int, ...]:
+    with suppress(OSError, ValueError):  # `fingerprint` reports these
+        status = file.stat()
+        return status.st_ino, status.st_size, status.st_mtime_ns, status.st_ctime_ns
+    return ()
+
+
 def output_state(target: Path) -> dict[str, int]:
     """Return the fields of a record by which `output_change` recognises an output. Raises OSError."""
     status = target.stat()
@@ -50,10 +71,11 @@ def output_change(record: Record, target: Path) -> str | None:
     return None
 
 
-def has_footage(job: Job, record: Record) -> bool:
+def has_footage(job: Job, record: Record, known: Sequence[list[Any]] = ()) -> bool:
     """Return whether a job's videos hold all the footage of a record's output, so that replacing that loses nothing.
 
-    They may hold more: further chapters, or the rest of a file that was still being copied.
+    They may hold more: further chapters, or the rest of a file that was still being copied. `known` is the job's
+    footage, if the caller has it; files that agree with the record there are not read again.
     """
     try:
         if "footage" not in record:
@@ -61,7 +83,8 @@ def has_footage(job: Job, record: Record) -> bool:
         return len(record["footage"]) <= len(job.files) and all(
             # Version 0.6.0 recorded only the ends of an image.
             any(fingerprint(video, size_bytes, ends_only=ends).sha256 == sha256 for ends in (False, True))
-            for video, (size_bytes, sha256) in zip(job.files, record["footage"], strict=False)
+            for index, (video, (size_bytes, sha256)) in enumerate(zip(job.files, record["footage"], strict=False))
+            if [size_bytes, sha256] not in known[index : index + 1]
         )
     except InputError:
         return False

@@ -11,11 +11,11 @@ from pathlib import Path
 from queue import SimpleQueue
 from typing import Any, Literal
 
-from stabilize.batches.jobs import LEDGER, Job, allow_overwrite
+from stabilize.batches.jobs import LEDGER, Job, allow_overwrite, key_with_hashes
 from stabilize.batches.ledger import FAILED, STARTED, Ledger, open_ledger
 from stabilize.batches.memory import memory_bytes, usable_memory_bytes
 from stabilize.batches.page import is_own_page, page
-from stabilize.batches.provenance import Footage, footage_of
+from stabilize.batches.provenance import Footage, FootageCache
 from stabilize.batches.tuned import TUNED
 from stabilize.batches.worker import JobResult, Progress
 from stabilize.batches.workers import Workers, cluster_workers, local_workers
@@ -138,12 +138,13 @@ def batch(
     check_jobs(jobs, folder)
     _prepare_settings(jobs, progress, is_local=scheduler is None)
     events: SimpleQueue[Event] = SimpleQueue()
+    cache = FootageCache()
     with ExitStack() as stack:
         ledger = stack.enter_context(open_ledger(folder))
         with file_errors():
             check_target(folder / PAGE, (), _may_replace_page(jobs, folder))
         if scheduler is None:
-            due = (job for job in jobs if _is_due(job, ledger))
+            due = (job for job in jobs if _is_due(job, ledger, cache))
             workers = stack.enter_context(local_workers(at_once, lambda job, step: events.put((job, step)), due))
             memory_max_bytes = memory_max_bytes or usable_memory_bytes()
         else:
@@ -156,7 +157,7 @@ def batch(
         waiting = next(sized, None)
         while waiting or running:
             while waiting and _has_room(waiting[1], running, workers, memory_max_bytes):
-                result = _start(*waiting, ledger, workers, running, events)
+                result = _start(*waiting, ledger, workers, running, events, cache)
                 waiting = next(sized, None)
                 if result is not None:
                     yield result
@@ -187,9 +188,16 @@ def _may_replace_page(jobs: Sequence[Job], folder: Path) -> bool:
     return is_own_page(folder / PAGE) or {job.config.encode.overwrite for job in jobs} == {True}
 
 
-def _is_due(job: Job, ledger: Ledger) -> bool:
+def _identify(job: Job, cache: FootageCache) -> tuple[str, Footage]:
+    """Return the key and the footage of a job. Raises InputError."""
+    footage = cache.get(job)
+    return key_with_hashes(job, [sha256 for _, sha256 in footage]), footage
+
+
+def _is_due(job: Job, ledger: Ledger, cache: FootageCache) -> bool:
     try:
-        return not ledger.is_done(job, job.key())
+        key, _ = _identify(job, cache)
+        return not ledger.is_done(job, key)
     except (StabilizeError, OSError):  # reported when its turn comes
         return False
 
@@ -209,19 +217,25 @@ def _has_room(size_bytes: int, running: Running, workers: Workers, memory_max_by
 
 
 def _start(  # noqa: PLR0917
-    job: Job, size_bytes: int, ledger: Ledger, workers: Workers, running: Running, events: SimpleQueue[Event]
+    job: Job,
+    size_bytes: int,
+    ledger: Ledger,
+    workers: Workers,
+    running: Running,
+    events: SimpleQueue[Event],
+    cache: FootageCache,
 ) -> Result | None:
     """Start a clip and return None, or return its result at once if it is already done or cannot be started."""
     key, conflict = "", None
     try:
-        key, footage = job.key(), footage_of(job)
+        key, footage = _identify(job, cache)
         if ledger.is_done(job, key):
-            ledger.refresh(job, key)
+            ledger.refresh(job, key, footage)
             return Result(job, "kept")
-        if not job.config.encode.overwrite and (conflict := ledger.conflict(job)):
+        if not job.config.encode.overwrite and (conflict := ledger.conflict(job, footage)):
             remedy = Message("choose another output folder, or use ", Option("--overwrite", True), " to replace it")
             raise OutputError(Message(f"{job.target}: {conflict}; ", remedy))
-        is_replaced = ledger.may_replace(job)
+        is_replaced = ledger.may_replace(job, footage)
         job.target.parent.mkdir(parents=True, exist_ok=True)
     except (StabilizeError, OSError) as error:
         ledger.write(job, key, FAILED, error=str(error))

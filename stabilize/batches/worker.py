@@ -163,7 +163,7 @@ def _stabilize(job: Job, progress: StageProgress) -> Report:
             from stabilize.video.image_sequence import sequence_warnings, write_sequence_video
 
             video = stack.enter_context(temporary_folder(parent)) / f"{images.stem}.mov"
-            notes += write_sequence_video(images, config.decode.fps, video)
+            notes += write_sequence_video(images, config.decode.fps, video, progress)
             # The video now has this rate. Left in the settings, it would ask for the video to be retimed.
             config = replace(config, decode=replace(config.decode, fps=None))
             notes += sequence_warnings(images)

@@ -54,7 +54,7 @@ def analyse(
     target = output_file(output, name.with_name(f"{name.stem}_motion.npz"))
     with file_errors():
         check_files([choices.file, *source_files(source, pictures, config)], [target], overwrite)
-    opened = context.with_resource(video_file(source, pictures, target, config))
+    opened = context.with_resource(video_file(source, pictures, target, config, quiet=quiet or as_json))
     from stabilize.cli.summary import show_motion
     from stabilize.pipeline.analysis import measure
     from stabilize.pipeline.networks import motion_weights, substitution_notes

@@ -38,18 +38,22 @@ class Input:
 
 
 @contextmanager
-def video_file(source: Path, pictures: ImageSequence | None, output: Path | None, config: Config) -> Iterator[Input]:
+def video_file(
+    source: Path, pictures: ImageSequence | None, output: Path | None, config: Config, *, quiet: bool = True
+) -> Iterator[Input]:
     """Yield the source itself, or a temporary video of its images near the output."""
     if pictures is None:
         yield Input(source, source)
         return
+    from stabilize.cli.progress import progress
     from stabilize.files.images import is_pattern
     from stabilize.video.image_sequence import sequence_warnings, write_sequence_video
 
     name = base_name(source, pictures)
     with file_errors(), temporary_folder(scratch_parent(output or name)) as folder:
         file = folder / f"{pictures.stem} {pictures.numbers[0]} to {pictures.numbers[-1]}.mov"
-        warnings = write_sequence_video(pictures, config.decode.fps, file)
+        with progress(not quiet) as step:
+            warnings = write_sequence_video(pictures, config.decode.fps, file, step)
         warnings += sequence_warnings(pictures, writes_images=output is not None and is_pattern(output))
         yield Input(file, name, pictures, source, warnings)
 

@@ -176,8 +176,10 @@ def open_source(
     prepare_process()
     if chapters:
         opened = joined_video(chapters, target, quiet)
+    elif str(source) == PIPE:
+        opened = _from_stdin(target)
     else:
-        opened = _from_stdin(target) if str(source) == PIPE else video_file(source, pictures, target, config)
+        opened = video_file(source, pictures, target, config, quiet=quiet)
     with opened as found:
         yield found, request
 

@@ -70,6 +70,13 @@ def decode_image(data: bytes, file: Path, *, conceal_damage: bool = True) -> Any
     return frame
 
 
+def decode_checked(data: bytes, file: Path) -> tuple[Any, bool]:
+    """Return the frame of `decode_image`, and whether it is intact, so that no damage had to be concealed."""
+    with suppress(UndecodableImageError):
+        return decode_image(data, file, conceal_damage=False), True
+    return decode_image(data, file), False
+
+
 def _check_stated_size(data: bytes, file: Path) -> None:
     """Raise ReadError if the header states a size above the limit, which FFmpeg reports like any invalid data."""
     from PIL import Image

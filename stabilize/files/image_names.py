@@ -21,6 +21,7 @@ DATED = re.compile(
     re.ASCII | re.DOTALL,
 )
 UNIX_TIME_DIGITS_MIN = 9
+EVEN_STEP_RATIO_MAX = Decimal("1.5")  # allows for jitter, but not for a take that starts again at frame 1
 CAMERA_COUNTER_MAX = 9999  # after IMG_9999, a camera continues with IMG_0001
 ROLLOVER_STEP_MAX = 100  # allows for deleted photos around that point
 SplitNames = dict[Path, list[str]]
@@ -65,6 +66,13 @@ def group_images(images: Sequence[Path]) -> list[ImageSequence]:
     taken = {file for sequence in dated for file in sequence.files}
     alike = _alike_names(file for file in images if file not in taken)
     return [*dated, *(sequence for names in alike for sequence in _by_varying_number(names))]
+
+
+def is_numbered_at_end(sequence: ImageSequence) -> bool:
+    """Return whether images are told apart in the usual way: by a date, or by the last number of their names."""
+    if DATED.fullmatch(sequence.files[0].stem):
+        return True
+    return len({tuple(DIGITS.split(file.stem)[:LAST_NUMBER]) for file in sequence.files}) < len(sequence.files)
 
 
 def matching_digits(pattern: Path, files: Iterable[Path]) -> dict[Path, str]:
@@ -121,7 +129,7 @@ def _by_varying_number(names: SplitNames) -> list[ImageSequence]:
         in_time = sorted(names, key=lambda file: Decimal("".join(names[file][last - 2 : last + 1])))
         return [_count_from_one(pattern_from(last - 2), in_time)]
     leading = sorted(int(other[first]) for other in names.values())
-    if first < last and all(b - a == 1 for a, b in pairwise(leading)):  # a counter, followed by a time or an exposure
+    if first < last and min(b - a for a, b in pairwise(leading)) == 1:  # a counter, followed by a time or an exposure
         return [order_by_number(pattern_from(first), {file: other[first] for file, other in names.items()})]
     return min((_by_number_at(names, position) for position in reversed(varying)), key=len)
 
@@ -131,8 +139,17 @@ def _is_decimal_time(names: SplitNames, first: int, last: int) -> bool:
     parts, seconds = next(iter(names.values())), last - 2
     if not 0 < seconds <= first or parts[last - 1] != ".":
         return False
+    if _is_even_across_seconds(sorted(Decimal("".join(other[seconds : last + 1])) for other in names.values())):
+        return True
     may_be_seconds = len(parts[seconds]) >= UNIX_TIME_DIGITS_MIN or (first == seconds and not parts[seconds - 1])
     return may_be_seconds and not any(_usual_step(take.numbers) == 1 for take in _by_number_at(names, last))
+
+
+def _is_even_across_seconds(times_s: Sequence[Decimal]) -> bool:
+    """Return whether sorted times pass a whole second in their usual step. Frame numbers jump between takes."""
+    within = [b - a for a, b in pairwise(times_s) if int(a) == int(b)]
+    across = [b - a for a, b in pairwise(times_s) if int(a) != int(b)]
+    return bool(within and across) and median_low(across) < EVEN_STEP_RATIO_MAX * median_low(within)
 
 
 def _by_number_at(names: SplitNames, position: int) -> list[ImageSequence]:

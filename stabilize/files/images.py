@@ -6,7 +6,7 @@ All commands get their `ImageSequence` here, so they agree on its files, their o
 from __future__ import annotations
 
 import os
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Collection, Iterable, Iterator, Sequence
 from contextlib import contextmanager, suppress
 from dataclasses import replace
 from pathlib import Path
@@ -16,6 +16,7 @@ from stabilize.files.image_names import (
     PLACEHOLDER,
     ImageSequence,
     group_images,
+    is_numbered_at_end,
     matching_digits,
     numbered,
     order_by_number,
@@ -71,23 +72,25 @@ def sequences_among(files: Iterable[Path]) -> list[ImageSequence]:
     images = list(filter(is_image, files))
     found = [sequence for sequence in group_images(images) if len(sequence.files) > 1]
     found = [sequence for sequence in found if sequence.pattern.suffix.lower() in MAIN_SUFFIXES] or found
+    if len(found) > 1:  # Beside a longer sequence, names such as thumb1_640 and thumb2_640 are taken for stills.
+        longest = max((len(sequence.files) for sequence in found if is_numbered_at_end(sequence)), default=0)
+        found = [sequence for sequence in found if len(sequence.files) >= longest or is_numbered_at_end(sequence)]
     return [_with_surroundings(found[0], images)] if len(found) == 1 else found
 
 
 def sequences_of_pattern(pattern: Path) -> list[ImageSequence]:
     """Return the sequences that an input pattern may name. Its placeholder stands for a number or a time.
 
-    %d accepts any padding, and so does %04d if no image has four digits.
+    Its padding matters only if a number occurs twice, as in 001 and 0001.
     """
     files = folder_entries(pattern.parent)
     digits = matching_digits(pattern, files)
     if not digits:
         return [sequence for sequence in group_images(files) if sequence.pattern == pattern]
     found = split_by_padding(pattern, digits)
-    is_exact = "%d" not in pattern.name or (len(found) > 1 and found[0].pattern == pattern)
-    if is_exact and (exact := output_images(pattern)):
-        sequence = order_by_number(pattern, {file: digits[file] for file in exact})
-        return [_with_surroundings(sequence, list(digits) if len(found) == 1 else ())]
+    selects_padding = len(found) > 1 and ("%d" not in pattern.name or found[0].pattern == pattern)
+    if selects_padding and (exact := output_images(pattern)):
+        found = [order_by_number(pattern, {file: digits[file] for file in exact})]
     return [_with_surroundings(sequence, ()) for sequence in found]
 
 
@@ -122,14 +125,26 @@ def output_images(pattern: Path) -> dict[Path, int]:
 
 
 @contextmanager
-def mark_incomplete(pattern: Path) -> Iterator[None]:
-    """Keep a marker file beside an output sequence until the body has succeeded. Raises WriteError."""
+def mark_incomplete(pattern: Path, written: Collection[Path]) -> Iterator[None]:
+    """Keep a marker file beside an output sequence for as long as it holds images of an unfinished run.
+
+    The body adds each image that it writes to `written`. Raises WriteError.
+    """
     marker, is_finished = pattern.with_name(pattern.name + INCOMPLETE_SUFFIX), False
-    write_text(marker, INCOMPLETE_TEXT, overwrite=True)
+    is_inherited = os.path.isfile(marker)
+    if not is_inherited:
+        write_text(marker, INCOMPLETE_TEXT, overwrite=True)
     try:
         yield
         is_finished = True
     finally:
-        if is_finished or not output_images(pattern):
-            with suppress(OSError):  # must not hide the error of the body
+        with suppress(OSError):  # must not hide the error of the body
+            unfinished = _images_since(marker, pattern) if is_inherited else set()
+            if not (unfinished.difference(written) if is_finished else unfinished.union(written)):
                 marker.unlink()
+
+
+def _images_since(marker: Path, pattern: Path) -> set[Path]:
+    """Return the images of an output pattern that are no older than a marker. Raises OSError."""
+    start_ns = marker.stat().st_mtime_ns
+    return {file for file in output_images(pattern) if file.stat().st_mtime_ns >= start_ns}

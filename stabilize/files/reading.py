@@ -20,10 +20,10 @@ _NON_BLOCKING = os.O_RDONLY | getattr(os, "O_NONBLOCK", 0) | getattr(os, "O_NOCT
 _URL = re.compile(r"[A-Za-z][A-Za-z0-9+.-]+:/")  # Path reduces the two slashes of a URL to one
 
 
-def local_file(path: PathLike) -> Path:
+def local_file(path: PathLike, *, may_be_empty: bool = False) -> Path:
     """Return `path` as an absolute path, which cannot be taken for an option or a protocol.
 
-    Raises `ReadError` unless it is a readable, regular, non-empty file.
+    Raises `ReadError` unless it is a readable, regular file that has content or `may_be_empty`.
     """
     shown = os.fspath(path) or "''"
     try:
@@ -31,7 +31,7 @@ def local_file(path: PathLike) -> Path:
             raise ReadError("'': is not a file name")
         file = Path(os.path.abspath(path))  # not resolve(): a link keeps its name and extension
         with open_regular(file, shown) as stream:
-            if os.fstat(stream.fileno()).st_size == 0:
+            if os.fstat(stream.fileno()).st_size == 0 and not may_be_empty:
                 raise ReadError(f"{shown}: the file is empty")
             return file
     except (OSError, ValueError) as error:

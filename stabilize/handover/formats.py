@@ -192,12 +192,14 @@ def _write_target(footage: Footage, target: Path, request: ExportRequest) -> Exp
 def _write_stmaps(footage: Footage, pattern: Path, request: ExportRequest) -> ExportResult:
     names = stmap.stmap_names(footage, pattern)
     _check_writable(names, request)
-    with file_errors(), mark_incomplete(pattern):
+    written: set[Path] = set()
+    with file_errors(), mark_incomplete(pattern, written):
         for index, data in enumerate(stmap.stmaps(footage, pattern.suffix.lower(), request.inverse)):
             _write(names[index], data, request)
+            written.add(names[index])
             if footage.progress:
                 footage.progress("stmap", index + 1, len(names))
-    footage.notes += stale_image_warnings(pattern, set(names), request.inputs)
+    footage.notes += stale_image_warnings(pattern, written, request.inputs)
     return ExportResult(
         str(pattern), len(names), f"{len(names)} STmaps; read them as raw data, without colour conversion"
     )

@@ -131,7 +131,7 @@ def _open_images(pattern: Path, plan: RunPlan, video: VideoInfo, stack: ExitStac
         replace(encode, pix_fmt=None) if channels else encode, "an image sequence"
     )
     with file_errors():
-        stack.enter_context(mark_incomplete(pattern))
+        stack.enter_context(mark_incomplete(pattern, writer.written))
     return _Images(writer, pattern, plan)
 
 

@@ -51,7 +51,7 @@ class Fingerprint:
     size_bytes: int
     """Size of the file."""
     sha256: str
-    """Hash of the size and the first and last MiB, in hexadecimal."""
+    """Hash of the size and the first and last MiB, or all of an image, in hexadecimal."""
 
 
 def fingerprint(path: PathLike, size_bytes: int | None = None, *, ends_only: bool = False) -> Fingerprint:
@@ -60,10 +60,10 @@ def fingerprint(path: PathLike, size_bytes: int | None = None, *, ends_only: boo
     It covers both ends of a video. Unless `ends_only`, it covers all of an image, because retouching an uncompressed
     one changes neither its size nor its ends.
 
-    Raises InputError unless it is a readable, regular, non-empty file.
+    Raises InputError unless it is a readable, regular file. Only an image may be empty: it counts as damaged.
     """
     try:
-        with file_errors(), local_file(path).open("rb") as file:
+        with file_errors(), local_file(path, may_be_empty=is_image(Path(path))).open("rb") as file:
             end = file.seek(0, os.SEEK_END)
             size = end if size_bytes is None else min(end, size_bytes)
             is_whole = is_image(Path(path)) and not ends_only

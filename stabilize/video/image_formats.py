@@ -12,7 +12,13 @@ from typing import Any
 import cv2
 import numpy as np
 
-from stabilize.files.image_decoding import PICTURE_BYTES_MAX, UndecodableImageError, decode_image, image_codec
+from stabilize.files.image_decoding import (
+    PICTURE_BYTES_MAX,
+    UndecodableImageError,
+    decode_checked,
+    decode_image,
+    image_codec,
+)
 from stabilize.files.reading import read_bytes
 from stabilize.video.buffers import frame_layout, to_packed
 
@@ -54,10 +60,9 @@ def image_format(file: Path) -> ImageFormat | None:
     """Decode an image and return its format; None if nothing of it can be decoded. Raises ReadError."""
     data = read_packet(file)
     codec = image_codec(data)
-    for is_intact in (True, False):
-        with suppress(UndecodableImageError):
-            frame = decode_image(data, file, conceal_damage=not is_intact)
-            return ImageFormat(codec, _channels(frame, codec), is_intact)
+    with suppress(UndecodableImageError):
+        frame, is_intact = decode_checked(data, file)
+        return ImageFormat(codec, _channels(frame, codec), is_intact)
     return None
 
 

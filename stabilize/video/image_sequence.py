@@ -9,10 +9,11 @@ from __future__ import annotations
 import io
 import os
 import warnings
-from collections.abc import Iterable, Sequence
-from contextlib import closing
+from collections.abc import Callable, Generator, Iterable, Sequence
+from contextlib import closing, suppress
 from fractions import Fraction
 from pathlib import Path
+from typing import TypeVar
 
 import av
 
@@ -33,10 +34,14 @@ from stabilize.notes.input import damaged_images, incomplete_sequence, sequence_
 from stabilize.notes.note import Note
 from stabilize.notes.output import image_metadata_lost
 from stabilize.runtime.parallel import cores, map_in_order
+from stabilize.runtime.progress import StageProgress
 from stabilize.video.encode.mux import output_errors
 from stabilize.video.image_formats import UNDECODABLE_PACKET, conversion_for, convert_to_png, image_format, read_packet
 
+T = TypeVar("T")
+
 DEFAULT_FPS = 25.0
+WORKERS_MAX = 8  # limits memory: each thread holds a decoded image
 EXIF_TAGS = {0x010F, 0x0132, 0x8769, 0x8825}  # the camera's make, the date, and the directories for Exif and GPS
 # Rates that are written as decimals, and are fractions.
 TELEVISION_RATES = [Fraction(rate * 1000, 1001) for rate in (24, 30, 48, 60, 120)]
@@ -112,14 +117,16 @@ def exact_rate(fps: float) -> Fraction:
     return next(near, Fraction(fps).limit_denominator(1000))
 
 
-def write_sequence_video(pictures: ImageSequence, fps: float | None, target: Path) -> tuple[Note, ...]:
+def write_sequence_video(
+    pictures: ImageSequence, fps: float | None, target: Path, progress: StageProgress | None = None
+) -> tuple[Note, ...]:
     """Put the images into a video file without loss, and return a warning that names the damaged ones.
 
     Raises InputError and OutputError.
     """
     files = pictures.files
     with file_errors():
-        decoded = zip(files, map_in_order(image_format, files, cores()), strict=True)
+        decoded = zip(files, _map_images(image_format, files, "check", progress), strict=True)
         formats = {file: found for file, found in decoded if found}
         if not formats:
             raise UndecodableImageError.of(files[0])
@@ -130,11 +137,22 @@ def write_sequence_video(pictures: ImageSequence, fps: float | None, target: Pat
                 return read_packet(file)
             return convert_to_png(file, channels) if file in formats else UNDECODABLE_PACKET
 
-        with closing(map_in_order(packet_of, files, cores())) as packets:
+        with closing(_map_images(packet_of, files, "copy", progress)) as packets:
             _mux(packets, packet_of(next(iter(formats))), exact_rate(fps or DEFAULT_FPS), target)
     copy_newest_time(files, target)
     damaged = [file.name for file in files if file not in formats or not formats[file].is_intact]
     return (damaged_images(damaged),) if damaged else ()
+
+
+def _map_images(
+    function: Callable[[Path], T], files: Sequence[Path], stage: str, progress: StageProgress | None
+) -> Generator[T]:
+    """Yield `function(file)` for each image in order, computed in threads, and report the progress."""
+    with closing(map_in_order(function, files, min(cores(), WORKERS_MAX))) as results:
+        for done, result in enumerate(results, 1):
+            if progress:
+                progress(stage, done, len(files))
+            yield result
 
 
 def _mux(images: Iterable[bytes], template: bytes, rate: Fraction, target: Path) -> None:
@@ -151,8 +169,11 @@ def _mux(images: Iterable[bytes], template: bytes, rate: Fraction, target: Path)
             output.mux(packet)
 
 
-def image_size(file: Path) -> tuple[int, int]:
-    """Return the width and the height of an image. Raises InputError."""
+def image_size(files: Sequence[Path]) -> tuple[int, int]:
+    """Return the width and the height of the first image that can be decoded. Raises InputError."""
     with file_errors():
-        frame = decode_image(read_packet(file), file)
-    return frame.width, frame.height
+        for file in files:
+            with suppress(UndecodableImageError):
+                frame = decode_image(read_packet(file), file)
+                return frame.width, frame.height
+        raise UndecodableImageError.of(files[0])

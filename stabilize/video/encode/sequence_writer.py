@@ -61,7 +61,8 @@ class ImageSequenceWriter:
         if suffix not in (*DEEP_SUFFIXES, *FLAT_SUFFIXES):
             raise UsageError(f"{pattern}: image sequences must be one of {', '.join((*DEEP_SUFFIXES, *FLAT_SUFFIXES))}")
         self._pattern, self._video, self._overwrite = pattern, video, overwrite
-        numbers = numbers if list(numbers) == sorted(numbers) else ()  # a counter that rolled over cannot be continued
+        if list(numbers) != sorted(numbers):  # a counter that rolled over cannot be continued
+            numbers = [min(numbers)]  # the check for collisions covers no lower number
         self._numbers = chain(numbers, count(numbers[-1] + 1 if numbers else 1))
         self.written: set[Path] = set()
         """The files so far."""

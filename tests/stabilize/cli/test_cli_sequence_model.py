@@ -12,14 +12,16 @@ import cv2
 import numpy as np
 import pytest
 
-from stabilize import Config, find_jobs
+from stabilize import Config, batch, find_jobs
 from stabilize.batches.jobs import Job
-from stabilize.batches.provenance import footage_of, has_footage
+from stabilize.batches.memory import memory_bytes
+from stabilize.batches.provenance import FootageCache, footage_of, has_footage
 from stabilize.errors import OutputError
 from stabilize.files.videos import hash_of_ends
 from stabilize.metrics import video as metrics_video
 from stabilize.metrics.dataset import layout, state
 from stabilize.metrics.errors import VideoReadError
+from stabilize.storage import motion_file
 from stabilize.video.encode.sequence_writer import ImageSequenceWriter
 from tests.stabilize.cli.test_cli_image_sequences import SIZE, write
 from tests.stabilize.video.clipmaker import number_of, picture
@@ -33,6 +35,7 @@ SCHEMES = (
     lambda i: (f"{1305031102.875304 + i / 30:.6f}", None),
     lambda i: (f"IMG_20240501_18{i // 3:02}{i % 3 * 20:02}", None),
     lambda i: (f"{1403636579763555584 + i * 50_000_000}", 1403636579763555584 + i * 50_000_000),
+    lambda i: (f"f{i + 7}_t{8812 + 33 * i}", i + 7),
 )
 SUFFIXES = (".png", ".bmp", ".tif", ".pgm", ".webp")
 
@@ -55,7 +58,7 @@ def shown_by_number(files):
 
 
 @pytest.mark.slow_after_first
-@pytest.mark.parametrize("seed", range(10))
+@pytest.mark.parametrize("seed", range(12))
 def test_any_sequence_keeps_its_files_order_and_numbers(run, tmp_path, seed):
     rng, scheme, suffix = random.Random(seed), SCHEMES[seed % len(SCHEMES)], SUFFIXES[seed % len(SUFFIXES)]
     indices = sorted(rng.sample(range(10), rng.randint(7, 10)))
@@ -195,3 +198,52 @@ def test_batch_and_score_print_the_rate_of_images(cli, tmp_path, monkeypatch):
     assert cli("score", "in", "out", "--fps", "0").code == 2
     (job,) = layout.find_jobs(Path("in"), [Path("out")])
     assert state.fingerprint(job, "robust") != state.fingerprint(replace(job, fps=25), "robust")
+
+
+@pytest.mark.slow
+def test_a_batch_tolerates_an_empty_image_hashes_once_and_redoes_an_edit(tmp_path, monkeypatch):
+    folder, hashed, stages = tmp_path / "in", [], set()
+    write(folder, "%d.bmp", range(6))
+    monkeypatch.setattr(motion_file, "SAMPLE_BYTES", 64)  # so that a small image has a middle
+    monkeypatch.setattr(motion_file, "hash_of_ends", lambda *given: hashed.append(given) or hash_of_ends(*given))
+    (job,) = find_jobs([folder], tmp_path / "out", max_crop=0, overwrite=True)
+
+    def run_batch():
+        hashed.clear()
+        (result,) = batch([job], tmp_path / "out", progress=lambda _, stage, *counts: stages.add(stage))
+        return result
+
+    needed_bytes = memory_bytes(job)
+    (folder / "0.bmp").write_bytes(b"")
+    assert memory_bytes(job) == needed_bytes
+    assert "damaged_images" in {note.kind for note in run_batch().report.notes}
+    assert len(hashed) == 6 and "check" in stages
+    assert run_batch().status == "kept" and len(hashed) == 6
+    data = bytearray((folder / "3.bmp").read_bytes())
+    data[len(data) // 2] ^= 0xFF
+    (folder / "3.bmp").write_bytes(data)
+    assert run_batch().status == "done" and len(hashed) <= 8  # only the edited image is read again
+
+
+def test_an_image_that_changes_while_its_clip_waits_is_hashed_again(tmp_path):
+    write(tmp_path, "%d.png", range(2))
+    job, cache = Job(tmp_path, tmp_path / "out.mp4", Config()), FootageCache()
+    before = cache.get(job)
+    write(tmp_path, "%d.png", [1], deep=True)
+    assert before != cache.get(job) == footage_of(job)
+
+
+@pytest.mark.slow
+def test_retimed_frames_of_a_rolled_over_counter_replace_no_lower_number(run):
+    for number in (9998, 9999, 3, 4):
+        assert cv2.imwrite(f"IMG_{number:04}.png", picture(1, "gray", *SIZE).to_ndarray())
+    run("IMG_%04d.png", "-o", "%d.tif", "--slow", "2")
+    assert min(shown_by_number(Path().glob("*.tif"))) == 3
+
+
+@pytest.mark.slow
+def test_the_metrics_name_an_image_whose_damage_is_concealed(cli, tmp_path):
+    write(tmp_path, "%d.jpg", range(6))
+    data = (tmp_path / "4.jpg").read_bytes()
+    (tmp_path / "4.jpg").write_bytes(data[: int(0.8 * len(data))])
+    assert "damaged images (1, such as 4.jpg)" in cli("metrics", tmp_path, "--json").out

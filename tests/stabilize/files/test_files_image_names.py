@@ -1,15 +1,16 @@
 """Which images form a sequence, in which order and under which numbers."""
 
+import os
 import random
-import time
-from itertools import accumulate
+from contextlib import suppress
+from itertools import accumulate, count
 from pathlib import Path
 
 import pytest
 
-from stabilize.files import ReadError
+from stabilize.files import ReadError, image_names
 from stabilize.files.image_names import ImageSequence
-from stabilize.files.images import sequence_at, sequences_among
+from stabilize.files.images import mark_incomplete, sequence_at, sequences_among
 
 
 def touch(folder, names):
@@ -24,6 +25,8 @@ def touch(folder, names):
     [
         ("1305031102.975304 1305031103.01121 1305031103.043211", (1, 2, 3)),
         ("1305031102.175304 1305031102.211214 1305031102.243211", (1, 2, 3)),
+        ("frame_0.933 frame_0.967 frame_1.000", (1, 2, 3)),
+        ("1305031102.8 1305031102.9 1305031103.0", (1, 2, 3)),
         ("9.933 9.967 10.0", (1, 2, 3)),
         ("1305031102.0007 1305031102.0008", (7, 8)),
         ("1403636579763555584 1403636579813555456", (1403636579763555584, 1403636579813555456)),
@@ -42,7 +45,7 @@ def test_the_number_that_varies_gives_the_order(tmp_path, stems, numbers):
     assert sequence_at(found.pattern) == found
 
 
-@pytest.mark.parametrize("name", ["{}.000{}.png", "shot{}.00{}0.png", "t{1}_z{0}.tif"])
+@pytest.mark.parametrize("name", ["{}.000{}.png", "{}.{}.png", "shot{}.00{}0.png", "t{1}_z{0}.tif"])
 def test_takes_and_slices_stay_apart(name):
     files = [Path(name.format(take, frame)) for take in (1, 2) for frame in (1, 2, 3)]
     assert [list(found.files) for found in sequences_among(files)] == [files[:3], files[3:]]
@@ -62,8 +65,50 @@ def test_depth_maps_do_not_hide_the_frames(tmp_path):
     assert (found.files, found.others) == (frames, maps)
 
 
-def test_gaps_among_irregular_timestamps_are_counted_quickly():
+def test_gaps_among_irregular_timestamps_are_counted_quickly(monkeypatch):
+    class Step(int):
+        __hash__ = int.__hash__
+
+        def __eq__(self, other):
+            assert next(comparisons) < 2 * len(numbers)  # a quadratic count compares all pairs
+            return int(self) == int(other)
+
+    comparisons, steps = count(), image_names._steps
+    monkeypatch.setattr(image_names, "_steps", lambda numbers: list(map(Step, steps(numbers))))
     numbers = tuple(accumulate(random.Random(0).sample(range(30_000_000, 36_000_000), 20_000)))
-    start_s = time.thread_time()
     assert ImageSequence(Path("%d.png"), numbers, ()).missing == 0
-    assert time.thread_time() - start_s < 1  # a quadratic count takes 7 s
+
+
+@pytest.mark.parametrize(("name", "pattern"), [("%d.png", "%04d.png"), ("%04d.png", "%03d.png")])
+def test_a_pattern_with_another_padding_loses_no_image(tmp_path, name, pattern):
+    files = touch(tmp_path, [name % n for n in range(998, 1002)])
+    assert sequence_at(tmp_path / pattern).files == files
+
+
+def test_a_counter_before_a_time_may_have_gaps():
+    (found,) = sequences_among(Path(f"f{n}_t{33 * n}.png") for n in (8, 9, 11, 12))
+    assert (found.numbers, found.missing) == ((8, 9, 11, 12), 1)
+
+
+@pytest.mark.parametrize("second", ["thumb2_640.jpg", "thumb2_320.jpg"])
+def test_stray_stills_do_not_hide_the_frames(tmp_path, second):
+    frames, stills = touch(tmp_path, ["1.png", "2.png", "3.png"]), touch(tmp_path, ["thumb1_640.jpg", second])
+    found = sequence_at(tmp_path)
+    assert (found.files, found.others) == (frames, stills)
+
+
+def test_the_marker_stays_exactly_as_long_as_images_of_an_unfinished_run(tmp_path):
+    def is_marked_after(numbers, *, fails):
+        with suppress(InterruptedError), mark_incomplete(tmp_path / "%d.png", written := set()):
+            written.update(touch(tmp_path, [f"{n}.png" for n in numbers]))
+            if fails:
+                raise InterruptedError
+        return sequence_at(tmp_path).incomplete_marker is not None
+
+    for earlier in touch(tmp_path, ["8.png", "9.png"]):
+        os.utime(earlier, (1e9, 1e9))
+    assert not is_marked_after([], fails=True)
+    assert is_marked_after([1, 2, 3], fails=True)
+    assert is_marked_after([], fails=True)
+    assert is_marked_after([1], fails=False)
+    assert not is_marked_after([1, 2, 3, 4], fails=False)
