@@ -17,8 +17,9 @@ from stabilize.metrics.compat.sift import BYTES_PER_PIXEL
 from stabilize.metrics.errors import UsageError, VideoReadError
 from stabilize.metrics.footage import Footage, index_shift
 from stabilize.metrics.matching import find_timing
-from stabilize.metrics.model import SKIPPED, Judgement, Timing
-from stabilize.metrics.names import ASSUMED_RATE_NOTE_START, FLAT_SPHERE_NOTE, RETIMED_NOTE_END, distinct_names
+from stabilize.metrics.model import Judgement, Timing
+from stabilize.metrics.names import FLAT_SPHERE_NOTE, distinct_names
+from stabilize.metrics.notes import TypedNote
 from stabilize.metrics.pairing import CommonFrames, pair_by_index, span_notes
 from stabilize.metrics.parallel import Work, working
 from stabilize.metrics.progress import Tick
@@ -28,7 +29,7 @@ from stabilize.metrics.sphere.combine import measure_both_ways
 from stabilize.metrics.sphere.footage import SphereFootage
 from stabilize.metrics.sphere.projection import check_seam, choose_sphere, flat_only, sphere_hint
 from stabilize.metrics.spool import Spool
-from stabilize.metrics.storage import UNDONE, refuse_comparison_video, storage_notes, undo_storage
+from stabilize.metrics.storage import refuse_comparison_video, storage_note, storage_notes, undo_storage
 from stabilize.metrics.video import (
     FramePair,
     FramePairs,
@@ -270,7 +271,8 @@ def _judged(out: Path, session: Session, mode: str, tick: Tick | None) -> Judgem
     elif mode == "robust" and not session.is_sphere:
         notes += sphere_hint(output.video.small, source and source.small)
     if mode == "robust" and (clock := (source or output.video).info).images:
-        notes += (f"{ASSUMED_RATE_NOTE_START} {clock.fps:.3g} fps, on which shake and stability depend",)
+        text = f"the images were taken to have {clock.fps:.3g} fps, on which shake and stability depend"
+        notes += (TypedNote("assumed_rate", text),)
     if session.selection and mode == "robust":
         notes += (session.selection.note,)
     return replace(found, out=with_frame_count(output.video.info), notes=notes)
@@ -352,10 +354,13 @@ def _damage(video: Footage, name: str) -> tuple[str, ...]:
             )
         if images.incomplete_marker:
             notes.append(f"{name}: the image sequence is incomplete, because the run that wrote it has not finished")
+    if concealed := video.log.concealed:
+        notes.append(f"{name}: damaged images ({len(concealed)}, such as {min(concealed)}) were decoded only in part")
     if video.log.damaged:
-        notes.append(f"{name}: damaged packets ({video.log.damaged}) {SKIPPED}")
+        notes.append(TypedNote("skipped", f"{name}: damaged packets ({video.log.damaged}) were skipped"))
     if video.log.untimed:
-        notes.append(f"{name}: frames with missing or invalid timestamps ({video.log.untimed}) {SKIPPED}")
+        text = f"{name}: frames with missing or invalid timestamps ({video.log.untimed}) were skipped"
+        notes.append(TypedNote("skipped", text))
     return tuple(notes)
 
 
@@ -363,9 +368,10 @@ def _timing_notes(timing: Timing, out: VideoInfo, ref: VideoInfo) -> tuple[str, 
     names = distinct_names({out.path, ref.path})
     if timing.by_index:
         is_relabelled = abs(timing.speed - 1) > 0.01 and not out.images
-        return (f"output: relabelled as {out.fps:.3g} fps, {UNDONE}",) * is_relabelled
+        return (storage_note(f"output: relabelled as {out.fps:.3g} fps"),) * is_relabelled
     if timing.speed != 1:
-        return (f"{names[out.path]} plays at {timing.speed:.3g}x speed; {RETIMED_NOTE_END}",)
+        text = f"{names[out.path]} plays at {timing.speed:.3g}x speed; the input was measured at that speed too"
+        return (TypedNote("retimed", text),)
     if timing.offset_s < 0:  # `CommonFrames` says which part was measured
         return (f"{names[out.path]} is delayed by {-timing.offset_s:.2f} s",)
     if timing.offset_s == 0:

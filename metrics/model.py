@@ -12,14 +12,13 @@ from numpy.typing import NDArray
 
 from stabilize._compat.old_names import resolve_alias
 from stabilize.metrics.digits import rounded_row
+from stabilize.metrics.notes import kind_of, notes_of_kind
 from stabilize.metrics.video import VideoInfo
 
 SCORES = "stabilize.metrics.model.Judgement.scores"  # the group of their old names
 SCHEMA = 1
 # Increase this whenever a score of any mode changes: stored scores of another version are not reused.
 VERSION = "12"
-SKIPPED = "were skipped"  # ends each note about frames that were not measured, also in stored scores
-SPAN_NOTE_START = "output: it covers the input only from"  # also in stored scores
 
 # The fields of a `Score` in JSON, in their order there.
 _SCORE_KEYS = ("value", "input", "unit", "better", "failures", "total", "note", "uncertainty", "input_uncertainty")
@@ -63,7 +62,7 @@ class Score:
 
 def find_span_note(notes: Iterable[str]) -> str:
     """Return the note on the span that an output covers; empty for the whole input. Equal spans have equal notes."""
-    return next((note for note in notes if note.startswith(SPAN_NOTE_START)), "")
+    return next(iter(notes_of_kind(notes, "span")), "")
 
 
 def finite(value: float | None) -> float | None:
@@ -148,7 +147,8 @@ class Judgement:
             "out": _video_dict(self.out),
             "ref": _video_dict(self.ref) if self.ref else None,
             "scores": {score.name: {key: getattr(score, key) for key in _SCORE_KEYS} for score in self.scores},
-            "says": list(self.notes),
+            "says": list(map(str, self.notes)),
+            "note_kinds": list(map(kind_of, self.notes)),
         }
 
 

@@ -10,8 +10,6 @@ from stabilize.metrics.protocols import UNCROPPED_MODES
 
 HEADLINE = ("stability", "distortion", "visible", "shake", "worst_jerk")
 """Keys of the five main results of the mode `robust`."""
-ASSUMED_RATE_NOTE_START = "the images were taken to have"
-RETIMED_NOTE_END = "the input was measured at that speed too"
 FLAT_SPHERE_NOTE = (
     "360-degree video: metrics such as stability, distortion and cropping ratio treat its frames as flat, "
     "and do not describe what a viewer sees"

@@ -8,8 +8,8 @@ from statistics import fmean
 
 from stabilize.metrics.dataset.run import Outcome
 from stabilize.metrics.dataset.statistics import MIN_CLIPS, duel
-from stabilize.metrics.model import SKIPPED
-from stabilize.metrics.names import ASSUMED_RATE_NOTE_START, RETIMED_NOTE_END, label
+from stabilize.metrics.names import label
+from stabilize.metrics.notes import PARTIAL_KINDS, notes_of_kind
 from stabilize.metrics.storage import UNDONE
 
 FAILED_FRACTION_MAX = 0.1  # of a clip's frames; a cut or a few blurred frames stay below it
@@ -18,7 +18,7 @@ INPUT_FIRST_NOTE = "This formula of stability ranks the unstabilised input first
 
 def assumed_rate_notes(outcomes: Sequence[Outcome]) -> list[str]:
     """Repeat the note on the frame rate of inputs that are images."""
-    notes = {note for outcome in outcomes for note in outcome.notes if note.startswith(ASSUMED_RATE_NOTE_START)}
+    notes = {note for outcome in outcomes for note in notes_of_kind(outcome.notes, "assumed_rate")}
     return [f"For inputs that are folders, {note}." for note in sorted(notes)]
 
 
@@ -34,7 +34,7 @@ def storage_notes(outcomes: Sequence[Outcome]) -> list[str]:
 
 
 def _storage_changes(outcome: Outcome) -> list[str]:
-    job, notes = outcome.job, outcome.notes_ending_with(UNDONE)
+    job, notes = outcome.job, notes_of_kind(outcome.notes, "storage_undone")
     changes = [note.removeprefix("output: ").removesuffix(f", {UNDONE}") for note in notes]
     is_renamed = job.out.parent != job.ref.parent and job.ref.stem != job.out.stem and job.ref.stem in job.out.stem
     if is_renamed:  # beside its input, a result needs another name
@@ -59,9 +59,9 @@ def partial_measurement_notes(outcomes: Sequence[Outcome], names: Sequence[str],
             f"Clips with over {100 * FAILED_FRACTION_MAX:.0f} % of their frames not measured: {failed}. "
             f"The column 'failures' of {mode}.md names them."
         )
-    if skipped := counts(one for one in outcomes if one.notes_ending_with(SKIPPED)):
+    if skipped := counts(one for one in outcomes if notes_of_kind(one.notes, *PARTIAL_KINDS)):
         notes.append(f"Clips of which some frames were skipped: {skipped}. {mode}.json gives the reasons.")
-    if retimed := counts(one for one in outcomes if one.notes_ending_with(RETIMED_NOTE_END)):
+    if retimed := counts(one for one in outcomes if notes_of_kind(one.notes, "retimed")):
         notes.append(
             f"Clips that were measured at another speed than their input's: {retimed}. Their shake and stability "
             f"do not compare with those of other methods. {mode}.json gives the speeds."

@@ -177,7 +177,7 @@ def _ask_if_swapped(outcomes: tuple[Outcome, ...]) -> None:
 
 
 def _report_failures(outcomes: tuple[Outcome, ...]) -> None:
-    from stabilize.metrics.model import SKIPPED
+    from stabilize.metrics.notes import PARTIAL_KINDS, notes_of_kind
     from stabilize.metrics.names import FLAT_SPHERE_NOTE
 
     lines = []
@@ -185,7 +185,7 @@ def _report_failures(outcomes: tuple[Outcome, ...]) -> None:
         name = "/".join(filter(None, (o.job.method, o.job.category, o.job.clip)))
         if o.judgement is None:
             lines.append(f"not scored: {name}: {o.error}")
-        elif skipped := o.notes_ending_with(SKIPPED):
+        elif skipped := notes_of_kind(o.notes, *PARTIAL_KINDS):
             lines.append(f"scored only in part: {name}: {'; '.join(skipped)}")
         if FLAT_SPHERE_NOTE in o.notes:
             lines.append(f"note: {name}: {FLAT_SPHERE_NOTE}")

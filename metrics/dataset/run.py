@@ -19,6 +19,7 @@ from stabilize.metrics.dataset import state
 from stabilize.metrics.dataset.frame_counts import FrameCounts, count_frames, reporter
 from stabilize.metrics.dataset.layout import Job
 from stabilize.metrics.errors import MetricsError, VideoReadError
+from stabilize.metrics.notes import TypedNote
 from stabilize.metrics.progress import Progress
 from stabilize.metrics.video import stamp
 from stabilize.runtime.memory import memory_shortage
@@ -51,11 +52,8 @@ class Outcome:
     @property
     def notes(self) -> Sequence[str]:
         """The remarks of the judgement."""
-        return tuple((self.judgement or {}).get("says", ()))
-
-    def notes_ending_with(self, ending: str) -> list[str]:
-        """Return the remarks of one kind, which share their last words."""
-        return [note for note in self.notes if note.endswith(ending)]
+        texts, kinds = ((self.judgement or {}).get(key, ()) for key in ("says", "note_kinds"))
+        return (*map(TypedNote, kinds, texts), *texts[len(kinds) :])
 
     def score(self, name: str) -> dict[str, Any]:
         """Return the fields of a score; empty if the clip failed or has no such score."""

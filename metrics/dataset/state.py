@@ -53,6 +53,7 @@ class _Judgement(msgspec.Struct, forbid_unknown_fields=True):
     ref: _Video | None
     scores: dict[str, _Score]
     says: list[str]
+    note_kinds: tuple[str, ...] = ()  # scores before version 12 lack them
 
 
 def fingerprint(job: Job, mode: str) -> str:

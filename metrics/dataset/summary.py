@@ -19,8 +19,9 @@ from stabilize.metrics.dataset.caveats import (
 from stabilize.metrics.dataset.run import Outcome
 from stabilize.metrics.dataset.statistics import MIN_CLIPS, Mean, bootstrap, duel
 from stabilize.metrics.digits import NO_VALUE, number, rounded
-from stabilize.metrics.model import SKIPPED, VERSION, Better, find_span_note
-from stabilize.metrics.names import AREA_NOTE, HEADLINE, RETIMED_NOTE_END, definitions, label, unit_label
+from stabilize.metrics.model import VERSION, Better, find_span_note
+from stabilize.metrics.names import AREA_NOTE, HEADLINE, definitions, label, unit_label
+from stabilize.metrics.notes import PARTIAL_KINDS, notes_of_kind
 from stabilize.metrics.protocols import violation
 from stabilize.metrics.tables import ARROWS, Cell, Table, winning_cells
 from stabilize.metrics.winners import Sample
@@ -282,7 +283,8 @@ def _one_per_input(outcomes: Sequence[Outcome]) -> list[Outcome]:
     def coverage(outcome: Outcome) -> tuple[bool, bool, float]:
         out, ref = ((outcome.judgement or {}).get(video) or {} for video in ("out", "ref"))
         frame_count_error = abs(out.get("frames", 0) - ref.get("frames", 0))
-        is_retimed, is_partial = (bool(outcome.notes_ending_with(ending)) for ending in (RETIMED_NOTE_END, SKIPPED))
+        is_retimed = bool(notes_of_kind(outcome.notes, "retimed"))
+        is_partial = bool(notes_of_kind(outcome.notes, *PARTIAL_KINDS))
         return not is_retimed, not is_partial, -frame_count_error
 
     by_clip: dict[tuple[str, str], list[Outcome]] = {}

@@ -6,13 +6,13 @@ from collections.abc import Iterable
 
 import numpy as np
 
+from stabilize.metrics.notes import TypedNote, notes_of_kind
 from stabilize.metrics.robust.motion import Mask
 from stabilize.metrics.robust.series import Signal
 
 SUPPORT_MIN = 0.4  # of the tracked cells; strong parallax leaves 0.6 or more
 WINDOW_S = 1.0  # the support must be lower in most frame pairs of such a window
 RANGES_SHOWN = 3
-NOTE_START = "most of the frame does not share the measured motion"  # the commands recognise the note by this
 
 
 def competing_ranges(t_s: Signal, competes: Mask) -> list[tuple[float, float]]:
@@ -33,7 +33,8 @@ def layer_notes(ranges_by_video: dict[str, list[tuple[float, float]]]) -> tuple[
     """Return one note that gives the `competing_ranges` of the "output" and the "input", if either has any."""
     places = [f"in the {video} ({_ranges_text(ranges)})" for video, ranges in ranges_by_video.items() if ranges]
     consequence = "stability, shake and jerk may be those of a moving object instead of the scene"
-    return (f"{NOTE_START} {' and '.join(places)}, so {consequence}",) if places else ()
+    text = f"most of the frame does not share the measured motion {' and '.join(places)}, so {consequence}"
+    return (TypedNote("competing_layers", text),) if places else ()
 
 
 def _ranges_text(ranges: list[tuple[float, float]]) -> str:
@@ -43,4 +44,4 @@ def _ranges_text(ranges: list[tuple[float, float]]) -> str:
 
 def find_layer_note(notes: Iterable[str]) -> str:
     """Return the note of `layer_notes` among those of a result; empty if there is none."""
-    return next((note for note in notes if note.startswith(NOTE_START)), "")
+    return next(iter(notes_of_kind(notes, "competing_layers")), "")

@@ -12,7 +12,7 @@ from stabilize.metrics.opencv import cv2
 from stabilize.metrics.robust.align import warp
 from stabilize.metrics.scene import Bars, Mask, find_bars, find_overlays
 from stabilize.metrics.similarity import describe, match
-from stabilize.metrics.storage import UNDONE
+from stabilize.metrics.storage import storage_note
 
 MATCH_LONG_SIDE_PX = 256
 SAME_ASPECT = 0.02  # relative difference of two aspect ratios
@@ -34,7 +34,7 @@ class Region:
         has_bars = self.bars != Bars() and not self.is_padded
         found = ["black bars"] * has_bars + ["static overlays"] * (self.overlays is not None)
         excluded = (f"{name}: {' and '.join(found)} were excluded from the measurement",) if found else ()
-        return (f"{name}: padded with bars, {UNDONE}",) * self.is_padded + excluded
+        return (storage_note(f"{name}: padded with bars"),) * self.is_padded + excluded
 
 
 def own_region(video: Footage) -> Region:

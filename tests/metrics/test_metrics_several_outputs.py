@@ -10,7 +10,8 @@ import pytest
 
 from stabilize.metrics.cli import metrics_command
 from stabilize.metrics.errors import MismatchError, VideoReadError
-from stabilize.metrics.model import SPAN_NOTE_START, Judgement, Score
+from stabilize.metrics.model import Judgement, Score
+from stabilize.metrics.notes import TypedNote
 from stabilize.metrics.robust import tracking
 from stabilize.metrics.spool import Spool
 from stabilize.metrics.tables import comparison_table
@@ -26,9 +27,9 @@ def result(name, value, of_input, *notes):
 
 
 def test_only_outputs_of_the_same_span_have_a_winner():
-    cut = result("a.mp4", 1, 9, SPAN_NOTE_START)
+    cut = result("a.mp4", 1, 9, TypedNote("span", "1 to 2 s"))
     assert not comparison_table([cut, result("b.mp4", 2, 9)]).best
-    assert comparison_table([cut, result("b.mp4", 2, 9, SPAN_NOTE_START)]).best == {(0, 1)}
+    assert comparison_table([cut, result("b.mp4", 2, 9, TypedNote("span", "1 to 2 s"))]).best == {(0, 1)}
 
 
 def test_notes_name_their_file_and_give_its_own_input_values():

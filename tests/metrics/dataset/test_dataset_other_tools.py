@@ -1,5 +1,7 @@
 """`score` finds renamed results, and claims only what its numbers show."""
 
+import json
+import pickle
 from dataclasses import replace
 
 import pytest
@@ -10,16 +12,17 @@ from stabilize.metrics.dataset.layout import find_jobs
 from stabilize.metrics.dataset.result_names import original_names
 from stabilize.metrics.dataset.run import processes, score_dataset
 from stabilize.metrics.dataset.summary import paper_table, terminal_table
-from stabilize.metrics.model import SPAN_NOTE_START
-from stabilize.metrics.names import RETIMED_NOTE_END
+from stabilize.metrics.model import Judgement
+from stabilize.metrics.notes import TypedNote, notes_of_kind
 from stabilize.metrics.protocols import ZOOMED_NOTE
 from stabilize.metrics.storage import UNDONE
+from stabilize.metrics.video import VideoInfo
 from stabilize.text.gain import Change, headline_text
 from tests.metrics.dataset.test_dataset_tables import OUTCOMES, added_notes, outcome
 
 
-def with_note(one, note):
-    return replace(one, judgement=one.judgement | {"says": [note]})
+def with_note(one, note, kind="other"):
+    return replace(one, judgement=one.judgement | {"says": [note], "note_kinds": [kind]})
 
 
 @pytest.mark.parametrize("pattern", ["{}_stabilized.mp4", "DUT{}.avi", "out_{}.mp4_v1.mkv"])
@@ -39,7 +42,8 @@ def test_chance_and_ambiguous_names_are_no_results(results):
 
 
 def test_the_summaries_say_what_was_undone():
-    (note,) = added_notes([*OUTCOMES[:3], with_note(OUTCOMES[3], f"output: stretched to 64x48, {UNDONE}")])
+    stretched = with_note(OUTCOMES[3], f"output: stretched to 64x48, {UNDONE}", "storage_undone")
+    (note,) = added_notes([*OUTCOMES[:3], stretched])
     assert "64x48" in note and "1/2" in note
 
 
@@ -51,7 +55,7 @@ def test_renamed_results_are_found_in_a_folder_beside_the_inputs(tmp_path):
 
 
 def test_methods_with_different_spans_have_no_winner():
-    assert not paper_table([*OUTCOMES[:2], *(with_note(one, SPAN_NOTE_START) for one in OUTCOMES[2:])], "robust").best
+    assert not paper_table([*OUTCOMES[:2], *(with_note(one, "cut", "span") for one in OUTCOMES[2:])], "robust").best
 
 
 def test_one_clip_has_no_significant_winner():
@@ -59,7 +63,7 @@ def test_one_clip_has_no_significant_winner():
 
 
 def test_a_retimed_result_does_not_change_the_row_of_the_input():
-    fast = with_note(outcome("z", "run", 0.5, 1.0), RETIMED_NOTE_END)
+    fast = with_note(outcome("z", "run", 0.5, 1.0), "fast", "retimed")
     fast.judgement["scores"]["shake"]["input"] = 5.0
     for scored in ([*OUTCOMES, fast], [fast, *OUTCOMES]):
         assert terminal_table(scored, "robust").rows[-1] == terminal_table(OUTCOMES, "robust").rows[-1]
@@ -94,3 +98,10 @@ def test_the_headline_gives_the_largest_visible_border_of_any_clip(black, is_sho
     scored = [replace(OUTCOMES[0], judgement={"scores": {"black_max": {"value": one}}}) for one in (0, black, None)]
     headline = reduction_table(scored).notes[-1]
     assert ("black borders" in headline) == ("up to 25 %" in headline) == is_shown
+
+
+def test_a_note_keeps_its_kind_in_pickles_and_stored_scores(tmp_path):
+    notes = "some were skipped", TypedNote("skipped", "any words")
+    found = Judgement("robust", VideoInfo(tmp_path, (64, 48), 30, 9, 0.3, 0), None, (), notes)
+    stored = json.dumps(pickle.loads(pickle.dumps(found)).as_dict())  # noqa: S301 (our own data)
+    assert notes_of_kind(replace(OUTCOMES[0], judgement=json.loads(stored)).notes, "skipped") == ["any words"]
