@@ -177,8 +177,8 @@ def _ask_if_swapped(outcomes: tuple[Outcome, ...]) -> None:
 
 
 def _report_failures(outcomes: tuple[Outcome, ...]) -> None:
-    from stabilize.metrics.notes import PARTIAL_KINDS, notes_of_kind
     from stabilize.metrics.names import FLAT_SPHERE_NOTE
+    from stabilize.metrics.notes import PARTIAL_KINDS, notes_of_kind
 
     lines = []
     for o in outcomes:
