@@ -35,6 +35,11 @@ OUTSIDE_RATIO_MAX = 0.25  # brightness just outside an edge over that inside it
 INSIDE_RATIO_MIN = 0.6  # brightness just inside an edge over that further in: a shadow keeps getting brighter
 VOTES_MIN = 1 / 3  # fraction of the frames that must show the edge; in the others the image may be dark there
 JITTER_PX = 2  # of the edge of a tape capture between frames
+BLANKING_FRACTION = 0.15  # of the frame: the widest bar that may jitter, which is that of a 4:3 tape in a 16:9 frame
+SHAKE_FRACTION = 0.1  # of the frame, within which an edge in another frame is taken to be the same one
+CLEAR_STEP_MIN = 48  # height of an edge whose position can be measured; compression smears a dimmer one
+IN_PLACE_PX = 0.7  # range of the measured positions of an edge that stands still
+IN_PLACE_FRACTION_MIN = 0.85  # of the frames that show an edge, in which it must lie in that range
 SOFT_PX_MIN, SOFT_FRACTION = 4, 1 / 160  # width of the softest edge: at least, and as a fraction of the frame
 SETTLED_STEP, VISIBLE_RATIO = 0.04, 0.1  # brightness across an edge, relative to that inside
 AREA_FRACTION_MIN = 1 / 8  # of the width and of the height
@@ -95,6 +100,11 @@ class _Lines:
         across = self.above[line : line + self.soft_px + 1]
         across = across[:, across[-1] > self.tolerance]
         return np.asarray(np.median(across / across[-1], axis=1))
+
+    def position(self, line: int) -> float:
+        """Return where an edge has half of the brightness inside. Unlike its first lit line, that ignores exposure."""
+        rising = np.maximum.accumulate([0, *self.profile(line)])
+        return line + float(np.interp(0.5, rising, np.arange(len(rising))))
 
 
 @dataclass(frozen=True, slots=True)
@@ -203,6 +213,22 @@ def _opposite_edges(near: _Side, far: _Side) -> tuple[_Edge, _Edge]:
     return first if first.clean else mirrored(second, near), second if second.clean else mirrored(first, far)
 
 
+def _stands_still(frames: Sequence[_Lines], edges: Sequence[Sequence[int]], width: int) -> bool:
+    """Return whether the edge at about `width` keeps its position in the frames whose `edges` show it clearly."""
+    line_count, positions = len(frames[0].above), []
+    for frame, lines in zip(frames, edges, strict=True):
+        nearest = min(lines, key=lambda line: abs(line - width), default=None)
+        if nearest is None or abs(nearest - width) > SHAKE_FRACTION * line_count:
+            continue
+        if np.median(frame.above[nearest + frame.soft_px]) >= CLEAR_STEP_MIN:
+            positions.append(frame.position(nearest))
+    if not positions:
+        return True
+    tolerance_px = IN_PLACE_PX + JITTER_PX * (width < BLANKING_FRACTION * line_count)
+    offsets = np.subtract.outer(positions, positions)
+    return bool(((offsets >= 0) & (offsets <= tolerance_px)).mean(axis=0).max() >= IN_PLACE_FRACTION_MIN)
+
+
 def _find_edge(side: _Side) -> _Edge:
     """Return the innermost edge that ends a bar; outer ones are those of subtitles."""
     frames = [lines for lines in side.frames if not lines.is_black.all()]
@@ -215,6 +241,8 @@ def _find_edge(side: _Side) -> _Edge:
         near = ([line for line in lines if width <= line <= width + JITTER_PX] for lines in edges)
         votes = [(frame, lines[-1]) for frame, lines in zip(frames, near, strict=True) if lines]
         if len(votes) >= votes_min and all(frame.allows_bar(width) for frame in frames):
+            if not _stands_still(frames, edges, width):
+                continue
             if side.shows_scene(width):
                 break
             profile = np.median([frame.profile(line) for frame, line in votes], axis=0)

@@ -150,3 +150,14 @@ def test_displayed_pixels_map_to_the_unit_frame_of_the_area(rotation):
     unit = geometry.displayed_to_unit(np.argwhere(displayed == 2)[0, ::-1])
     np.testing.assert_allclose(geometry.to_px(unit), (70 - 40, 33 - 10))
     assert geometry.active_area == cv2.boundingRect(displayed.astype(np.uint8).copy())
+
+
+def test_the_black_around_a_shaking_box_is_not_a_bar():
+    image = np.full((HEIGHT, WIDTH), 16)
+    image[50:130, 100:220] = 235
+    assert not detected(shaking(image))
+
+
+def test_the_blanking_of_a_tape_may_jitter():
+    frames = [barred((8 + number % 3, 0, 0, 0))[number] for number in range(6)]
+    assert detected(frames).sides == (10, 0, 0, 0)
