@@ -40,16 +40,16 @@ def tracking_unreliable(reason: Unmeasurable | None) -> tuple[Note, ...]:
     return (Note("tracking_unreliable", "warning", text, "watch it, or measure it with `stabilize metrics`"),)
 
 
-def mostly_untracked(fraction: float, ranges_s: TimeRanges) -> Note:
+def mostly_untracked(fraction: float, ranges_s: TimeRanges, *, has_log: bool = False) -> Note:
     """At least half of the pairs have no motion."""
     text = f"the camera could not be tracked in {100 * fraction:.0f} % of the frames, so any shake remains there"
-    return Note("untracked", "warning", text, USE_GYRO, ranges_s)
+    return Note("untracked", "warning", text, None if has_log else USE_GYRO, ranges_s)
 
 
-def untracked(ranges_s: TimeRanges) -> Note:
+def untracked(ranges_s: TimeRanges, *, has_log: bool = False) -> Note:
     """Neither the frames nor a gyro log gave the camera's motion."""
     text = f"the camera could not be tracked {describe_ranges(ranges_s)}, so shake remains there"
-    return Note("untracked", "warning", text, USE_GYRO, ranges_s)
+    return Note("untracked", "warning", text, None if has_log else USE_GYRO, ranges_s)
 
 
 def blank(ranges_s: TimeRanges) -> Note:

@@ -204,7 +204,8 @@ class Clip:
         may_analyse_again = self._analysis is None and self._on_frame is None and "motion" not in vars(self)
         if may_analyse_again and self.rotation is None and self.logs is not None:
             self._try_shaking_scene()
-        solution = solve_with(self.motion, self.rotation, self.config, self.progress, self.info)
+        has_log = self.logs is not None
+        solution = solve_with(self.motion, self.rotation, self.config, self.progress, self.info, has_log=has_log)
         return solution.after(self._seconds, self.notes)
 
     def _try_shaking_scene(self) -> None:

@@ -64,12 +64,16 @@ def solve_with(
     video: MediaInfo | None = None,
     *,
     parameters: Parameters = DEFAULT_PARAMETERS,
+    has_log: bool = False,
 ) -> Solution:
-    """Solve the path and collect the evidence for a report. `rotation` is from `rotation_of`. Raises like `solve`."""
+    """Solve the path and collect the evidence for a report. Raises like `solve`.
+
+    `rotation` is from `rotation_of`. `has_log` says that the run has a gyro log, even if that was rejected.
+    """
     if motion.geometry.is_sphere:
         from stabilize.pipeline.sphere_solving import sphere_solution  # imported late: it loads SciPy
 
-        return sphere_solution(motion, rotation, config, progress, parameters)
+        return sphere_solution(motion, rotation, config, progress, parameters, has_log=has_log)
     seconds: dict[str, float] = {}
     is_analysed = not config.motion.is_log_only or bool(motion.measured.any())  # a saved motion ignores the setting
     notes: tuple[str, ...] = horizon_notes(config.path, rotation, parameters=parameters.fusion.log)
@@ -94,7 +98,8 @@ def solve_with(
     can_pin = pinning_conflict(config.render, stereo=stereo, reshaped=any(path.margin)) is None
     if is_analysed:
         notes += ambiguity_warnings(motion, rotation, disputed)
-        notes += untracked_warnings(motion, rotation, config.motion) + overlay_notes(motion, can_pin=can_pin)
+        notes += untracked_warnings(motion, rotation, config.motion, has_log=has_log)
+        notes += overlay_notes(motion, can_pin=can_pin)
         remedies = focus_remedies(motion, config, parameters=parameters)
         is_hyperlapse = config.render.hyperlapse is not None
         notes += center_notes(path, config.path, is_hyperlapse, remedies, parameters=parameters.path)

@@ -26,7 +26,13 @@ from stabilize.settings.config import Config
 
 
 def sphere_solution(
-    motion: Motion, log: CameraRotation | None, config: Config, progress: StageProgress | None, parameters: Parameters
+    motion: Motion,
+    log: CameraRotation | None,
+    config: Config,
+    progress: StageProgress | None,
+    parameters: Parameters,
+    *,
+    has_log: bool = False,
 ) -> Solution:
     """Fuse and smooth the rotations of a sphere. Raises UsageError for a setting that needs flat frames."""
     check_sphere_settings(config)
@@ -36,7 +42,7 @@ def sphere_solution(
         on_shot = partial(progress, "solve") if progress else None
         path = solve_sphere(camera, config.path, on_shot, parameters.path.rotation)
     notes = horizon_notes(config.path, log, parameters=parameters.fusion.log) if camera.up is None else ()
-    notes += untracked_warnings(motion, log, config.motion)
+    notes += untracked_warnings(motion, log, config.motion, has_log=has_log)
     tracking = tracking_of(motion, log, path.timeline)
     facts = evidence(path, path.crop, motion.unmeasured, log is not None, notes, tracking.support, tracking=tracking)
     # The errors are a part of the input's measured shake too, so that limits them.

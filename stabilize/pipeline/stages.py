@@ -307,5 +307,5 @@ def solve_motion(
             if may_have_log
             else (None, ())
         )
-    solution = solve_with(motion, rotation, config, progress, info, parameters=parameters)
+    solution = solve_with(motion, rotation, config, progress, info, parameters=parameters, has_log=gyro is not None)
     return solution.after(stage_times_s, notes)  # adds the timing and the notes of the synchronisation

@@ -19,21 +19,28 @@ DURATION_S_MIN = 0.5
 OVERLAY_S_MIN = 1.0  # in total; a single detection can be a part of the scene
 
 
-def untracked_warnings(motion: Motion, rotation: CameraRotation | None, config: MotionConfig) -> tuple[Note, ...]:
-    """Return a warning or note if neither the frames nor the gyro log give the motion for a noticeable time."""
+def untracked_warnings(
+    motion: Motion, rotation: CameraRotation | None, config: MotionConfig, *, has_log: bool = False
+) -> tuple[Note, ...]:
+    """Return a warning or note if neither the frames nor the gyro log give the motion for a noticeable time.
+
+    `has_log` says that the run has a log, even if it gave no `rotation`, so that the warning does not ask for one.
+    """
+    has_log = has_log or rotation is not None
     has_regions = config.ignore is not None or config.track_region is not None
     if has_regions and motion.unmeasured > UNTRACKED_MAX * len(motion.status):
         return (regions_too_small(),)
     lost, timeline = ~known_pairs(motion, rotation) & (motion.status != PairStatus.CUT), motion.timeline
     if lost.any() and lost.mean() >= UNTRACKED_MAX:
-        return (mostly_untracked(float(lost.mean()), _lost_ranges_s(lost, timeline)),)
+        return (mostly_untracked(float(lost.mean()), _lost_ranges_s(lost, timeline), has_log=has_log),)
 
     def lasting(pairs: NDArray[np.bool_]) -> list[tuple[float, float]]:
         return [(start, end) for start, end in _lost_ranges_s(pairs, timeline) if end - start >= DURATION_S_MIN]
 
     is_blank = np.isin(motion.status, (PairStatus.DARK, PairStatus.TEXTURELESS))
-    found = (untracked, lasting(lost & ~is_blank)), (blank, lasting(lost & is_blank))
-    return tuple(note(ranges_s) for note, ranges_s in found if ranges_s)
+    lost_s, blank_s = lasting(lost & ~is_blank), lasting(lost & is_blank)
+    warnings = (untracked(lost_s, has_log=has_log),) if lost_s else ()
+    return (*warnings, blank(blank_s)) if blank_s else warnings
 
 
 def _lost_ranges_s(lost: NDArray[np.bool_], timeline: Timeline) -> TimeRanges:
