@@ -21,6 +21,7 @@ from stabilize.metrics.index_check import pairs_by_index
 from stabilize.metrics.model import Series, Timing
 from stabilize.metrics.parallel import Work
 from stabilize.metrics.scene import SAMPLED_S, Bars
+from stabilize.metrics.similarity import count_distinctive
 from stabilize.metrics.sphere.footage import SphereFootage
 from stabilize.metrics.sphere.projection import check_seam
 from stabilize.metrics.takes import Moment, are_unrelated, changes, is_degraded
@@ -161,6 +162,12 @@ def _is_other_take(short: Footage, long: Footage, best: _Trial, work: Work) -> b
     return are_unrelated(changes(_closer_look(short, long, work).moments(best.timing)[1]))
 
 
+def _should_match(*frames: Features) -> bool:
+    """Return whether two frames would match if they showed the same scene. A repetitive pattern would not."""
+    has_features = all(len(frame.points) >= FEATURES_MIN for frame in frames)
+    return has_features and any(count_distinctive(frame) >= FEATURES_MIN for frame in frames)
+
+
 def _is_worse(similarity: float, other: float) -> bool:
     """A similarity is a count of matches, so it is uncertain by its square root."""
     return similarity + math.sqrt(similarity) <= OWN_MOMENT_MIN * other
@@ -261,7 +268,7 @@ class _Search:
             max((similarity(one, found[j]) for j in np.flatnonzero(abs(t_s - t) >= OTHER_MOMENT_S)), default=0.0)
             for one, t in zip(own, t_s, strict=True)
         )
-        textured = sum(min(len(a.points), len(b.points)) >= FEATURES_MIN for a, b in zip(own, found, strict=True))
+        textured = sum(map(_should_match, own, found))
         return _Trial(timing, paired, elsewhere, textured > len(self.probes) / 2, moments)
 
     def _offset(self, slack_s: float) -> float:

@@ -17,6 +17,7 @@ FEATURES_MAX = 800
 INLIERS_MIN = 8  # at distinct positions
 AREA_RATIO_MAX = 100.0  # a homography that scales areas by more has collapsed onto a few points
 DESCRIPTOR_SIGMA = 100.0  # SIFT descriptors have a norm of 512
+DISTINCTIVE_DISTANCE_MIN = 150.0  # to the most similar descriptor: typically 300 in real frames, and 20 on a pattern
 
 
 @dataclass(frozen=True)
@@ -63,6 +64,15 @@ def match(first: Features, second: Features) -> Match | None:
     # All matches count, not only the inliers: a mesh warp or parallax correction is not a homography.
     similarity = descriptor_similarity(first.descriptors[source], second.descriptors[target])
     return Match(np.asarray(H, np.float64), similarity)
+
+
+def count_distinctive(features: Features) -> int:
+    """Return the number of features that resemble no other one of their frame. Only those pass the ratio test."""
+    if len(features.points) < 2:
+        return len(features.points)
+    # The nearest descriptor to each is its own.
+    neighbours = cv2.BFMatcher().knnMatch(features.descriptors, features.descriptors, k=2)
+    return sum(other.distance > DISTINCTIVE_DISTANCE_MIN for _, other in neighbours)
 
 
 def descriptor_similarity(first: NDArray[np.float32], second: NDArray[np.float32]) -> float:

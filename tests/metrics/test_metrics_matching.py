@@ -185,3 +185,13 @@ def test_an_added_jerk_needs_both_measurements_and_a_calm_input():
     assert np.isnan(added_jerks(spike, calm, calm)).all()
     assert np.isnan(added_jerks(spike, spike, spike)).all()
     assert np.isnan(added_jerks(calm + 0.05, calm + 0.05, calm)).all()  # constant judder is not one jerk
+
+
+@pytest.mark.slow
+def test_a_chessboard_matches_its_own_input_and_no_other_scene(before, tmp_path):
+    board = ((np.indices(SCENE.shape) // 9).sum(axis=0) % 2 * 180 + 40).astype(np.uint8)
+    zoomed = [cv2.resize(frame[6:-6, 8:-8], (W, H)) for frame in filmed(board, PAN)]
+    out = scenes.write(tmp_path / "out.mkv", zoomed, FPS)
+    assert timing(out, scenes.write(tmp_path / "in.mkv", filmed(board, SHAKY), FPS)) == Timing()
+    with pytest.raises(MismatchError):
+        timing(out, before)
