@@ -44,8 +44,9 @@ class StillFilter:
         self._half_extent, self._tolerance = half_extent, parameters.still_px * pixel
         self._still_s, self._tick_s = parameters.still_s, tick_s
         self._waiting: deque[FrameMotion] = deque()
-        # The timestamp, the flow at the sample points, and the standard error of each pair in the last `still_s`.
+        # The timestamp, the flow at the sample points, and the noise of each pair in the last `still_s`.
         self._window: deque[tuple[int, Complex, float]] = deque()
+        self._is_full = False  # whether that window has been long enough for a decision
 
     def push(self, frame: FrameMotion) -> list[FrameMotion]:
         """Add a frame, and return those that are final now."""
@@ -64,27 +65,34 @@ class StillFilter:
     def _is_still(self, frame: FrameMotion, rate_factor: float) -> bool:
         """Return whether the camera was still in the window that ends with this frame.
 
-        The flow is accumulated, so a slow drift counts as well as shake. At over 75 % of the sample points, each frame
-        must be within twice `still_px` of the first, or within three standard errors of that sum.
+        The flow is accumulated, so a slow drift counts as well as shake. Each frame must be within twice `still_px` of
+        the first at over half of the sample points, since a large, slow object may bend the homography at the others.
+        Otherwise it must be within three standard errors of that sum at over 75 % of them.
         """
         motion = frame.motion
         if motion is None or not motion.measured or frame.row_term is not None:
             self._window.clear()
+            self._is_full = False
             return False
         # Things that move can disturb the acceleration fit a little, so the background counts where it is visible.
         H_next_prev = motion.H_next_prev if frame.H_background is None else frame.H_background
-        self._window.append((frame.pts, self._sample_flow(H_next_prev), motion.error))
+        # An error far beyond the scatter of the matches comes from extrapolation or ambiguity. It is not noise that
+        # could pass for motion, so it must not hide a motion that the matches clearly show.
+        noise = min(motion.error, max(3 * motion.residual, 2 * self._tolerance))
+        self._window.append((frame.pts, self._sample_flow(H_next_prev), noise))
         # Timestamps mark the ends of pairs, so the window also covers its first pair. Make up for a shorter one.
         first_pair_shortfall_s = REFERENCE_INTERVAL_S * (1 - 1 / rate_factor)
         window_ticks = (self._still_s + first_pair_shortfall_s) / self._tick_s
-        while len(self._window) > 2 and frame.pts - self._window[1][0] >= window_ticks:
+        # No pair leaves before its first test, as the first ones could with irregular timestamps.
+        while self._is_full and len(self._window) > 2 and frame.pts - self._window[1][0] >= window_ticks:
             self._window.popleft()
         _, flows, errors = zip(*self._window, strict=True)
-        tolerance = np.maximum(2 * self._tolerance, 3 * np.sqrt(np.cumsum(np.square(errors))))
         # If `still_s` exceeds the look-ahead, as in live video, decide before the oldest frame has to be returned.
-        is_full = frame.pts - self._window[0][0] >= window_ticks or self.look_ahead < len(self._window)
+        self._is_full = frame.pts - self._window[0][0] >= window_ticks or self.look_ahead < len(self._window)
         distances = np.sort(np.abs(np.cumsum(flows, axis=0)))
-        return is_full and bool((distances[:, 3 * distances.shape[1] // 4] < tolerance).all())
+        is_near = distances[:, distances.shape[1] // 2] < 2 * self._tolerance
+        is_noise = distances[:, 3 * distances.shape[1] // 4] < 3 * np.sqrt(np.cumsum(np.square(errors)))
+        return self._is_full and bool((is_near | is_noise).all())
 
     def _sample_flow(self, H_next_prev: Float) -> Complex:
         """Return a homography's displacement x + iy (16,) on a grid over the central 80 % of the width and height.

@@ -102,3 +102,8 @@ def test_frames_come_in_order_and_within_the_declared_look_ahead(look_ahead_max)
         done += stream.push((index, frame))
         assert len(done) > index - stream.look_ahead
     assert [frame.pts for frame in done + stream.finish()] == list(range(len(frames)))
+
+
+def test_a_tripod_is_still_from_its_first_frame_despite_a_gap_in_the_timestamps():
+    frames = zip([*range(10), *range(14, 18)], filmed(at_rest(14)), strict=True)
+    assert (estimate_motion(frames, GEOMETRY, TIME_BASE, MotionConfig()).H_next_prev == np.eye(3)).all()
