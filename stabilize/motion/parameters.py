@@ -24,7 +24,7 @@ from stabilize.motion.layers.parameters import (
 )
 from stabilize.motion.objects.parameters import BoxFlowParameters, BoxTrackParameters
 from stabilize.motion.sphere.parameters import SphereParameters
-from stabilize.motion.tracking.parameters import LucasKanadeParameters, TrackingParameters
+from stabilize.motion.tracking.parameters import LucasKanadeParameters, RivalParameters, TrackingParameters
 from stabilize.runtime.parameter_class import parameter_class
 
 
@@ -77,6 +77,8 @@ class MotionParameters:
     """Standard deviation of zoom, shear and perspective, as a fraction of the shift."""
     support_min: float = 8.0
     """Number of inliers that determines a motion."""
+    precise_support_min: float = field(default=2.0, kw_only=True)
+    """Support with which fewer inliers determine it too: that of about three sharp corners."""
     consensus_min: float = 1.5
     """Smallest squared support over the total weight. Agreement by chance grows with the total's square root."""
     row_gain: float = 0.45
@@ -107,6 +109,8 @@ class MotionParameters:
     """Which matches are used, and when a track continues."""
     lucas_kanade: LucasKanadeParameters = field(default_factory=LucasKanadeParameters, kw_only=True)
     """The built-in tracker and its error model."""
+    rivals: RivalParameters = field(default_factory=RivalParameters, kw_only=True)
+    """The choice between equally good matches, as on a repetitive pattern."""
     camera: CameraParameters = field(default_factory=CameraParameters, kw_only=True)
     """The reasons for a failure, key frames and stereo views."""
     homography: HomographyParameters = field(default_factory=HomographyParameters, kw_only=True)

@@ -115,7 +115,8 @@ class CameraEstimator:
                 matches, weight=matches.weight * np.maximum(1 - view.assignment.foreground[cell], 1e-3) ** 2
             )
         interval_s = max(view.pts - previous.pts, 0) * self._tick_s
-        pair = TrackedPair(matches, cell, self._layers, _scene_cells(previous, view), interval_s)
+        scene_cells = _scene_cells(previous, view)
+        pair = TrackedPair(matches, cell, self._layers, scene_cells, interval_s, view.matches.ambiguity_px)
         background = self._layers.background[cell]  # a copy: measuring the pair updates the layers
         measurement = self._pair_estimator.measure(pair)
         if self._observed:

@@ -48,6 +48,8 @@ class TrackedPair:
     """Number of cells that are not masked."""
     interval_s: float
     """Time between the frames."""
+    ambiguity_px: float = 0.0
+    """The error that all matches share, and that no fit can show (`PointMatches.ambiguity_px`)."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -197,7 +199,8 @@ class PairEstimator:
         H_next_prev, mesh = self._fitter.split(self._reference)
         weight = pair.matches.weight if fits.direct_fit else pair.matches.weight[fits.is_continued]
         direct_variance = fits.direct_variance + self._squared_deviation(fits.direct_fit)
-        standard_error = float(np.sqrt(min(direct_variance, fits.acceleration_variance)))
+        shared_variance = (pair.ambiguity_px * pair.matches.pixel) ** 2
+        standard_error = float(np.sqrt(min(direct_variance, fits.acceleration_variance) + shared_variance))
         is_precise = standard_error < self._parameters.faint_px * pair.matches.pixel
         supporting_cells = float(main_fit.agreement @ np.minimum(weight / self._parameters.tracking.cell_weight, 1))
         return PairMotion(
@@ -212,9 +215,9 @@ class PairEstimator:
 
     def _has_consensus(self, fit: Field, weight: Float) -> bool:
         """Return whether a fit has enough inliers to be determined, and more than would agree by chance."""
-        is_determined = fit.agreement.sum() >= self._parameters.support_min
-        support = weight @ fit.agreement
-        return bool(is_determined and support**2 >= self._parameters.consensus_min * weight.sum())
+        parameters, support = self._parameters, weight @ fit.agreement
+        is_determined = fit.agreement.sum() >= parameters.support_min or support >= parameters.precise_support_min
+        return bool(is_determined and support**2 >= parameters.consensus_min * weight.sum())
 
     def _squared_deviation(self, direct_fit: Field | None) -> float:
         """Return the mean squared distance of the direct fit from the smoother's motion; infinite without that fit."""

@@ -59,7 +59,11 @@ def decide_layers(
     # Some layer must be the background. If neither the classifier nor that preference finds one, the evidence against
     # all is discounted.
     best_background = max(best[BACKGROUND], np.quantile(prior[BACKGROUND, graph.anchors], 1 - BEST_FRACTION))
-    prior[BACKGROUND] *= max(parameters.best_odds_min * (1 - best_background) / best_background, 1)
+    # It must also have enough matches to be measured, which the noise of a plain sky around an aircraft has not. Cells
+    # that stand still gain nothing from that, because a logo in the dark says nothing about the camera.
+    measurable = min(best_background, _least_of_best(prior[BACKGROUND], weight.mean(axis=0), parameters))
+    raised = np.where(2 * shakes > 1, measurable, best_background)
+    prior[BACKGROUND] *= np.maximum(parameters.best_odds_min * (1 - raised) / raised, 1)
     prior = _normalise(prior)
 
     is_rider, posterior = np.zeros(len(shakes), bool), np.tile(prior, (len(steps), 1, 1))
@@ -78,6 +82,14 @@ def decide_layers(
         rattle=float(np.mean(is_rider & (2 * shakes > 1))),
         overlay=fixed_blocks & (np.median(coherence, axis=0) > parameters.coherence_min),
     )
+
+
+def _least_of_best(probability: Float32, weight: Float32, parameters: ClassifierParameters) -> float:
+    """Return the probability (c,) down to which cells are needed for `background_weight_min`, or half of all weight."""
+    order = np.argsort(-probability)
+    cumulative_weight = np.cumsum(weight[order])
+    needed = min(parameters.background_weight_min, cumulative_weight[-1] / 2)
+    return float(probability[order[np.searchsorted(cumulative_weight, needed)]])
 
 
 def _outliers(steps: Cells, membership: Float32) -> Float:

@@ -5,6 +5,8 @@ These are groups of `MotionParameters`. Pixels are those of the analysed frames;
 
 from __future__ import annotations
 
+from dataclasses import field
+
 from stabilize.runtime.parameter_class import parameter_class
 
 
@@ -34,6 +36,8 @@ class ClassifierParameters:
     """Probabilities of not being background between which a match ceases to count as such."""
     best_odds_min: float = 4.0
     """Odds of background to which the most probable cells are raised, and all others by the same factor."""
+    background_weight_min: float = field(default=12.0, kw_only=True)
+    """Total weight of matches that the background needs. The noise of a plain, compressed sky has 3 to 8."""
     ambiguity_range: tuple[float, float] = (0.15, 0.35)
     """Doubts about the most probable background cells between which the choice becomes ambiguous."""
     calm_log_odds: float = 0.7

@@ -43,6 +43,8 @@ class PicturePair:
     """The thresholds of the analysis, which the built-in methods read."""
     is_aligned: bool = field(default=False, kw_only=True)
     """Whether the camera's motion has been removed, so that the points move by a few pixels at most."""
+    expected_shift: tuple[float, float] = field(default=(0.0, 0.0), kw_only=True)
+    """The shift (x, y) in pixels that the preceding pairs suggest. It decides between equally good matches."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -55,6 +57,8 @@ class PointMatches:
     """(k,) confidence from 0 (not found) to 1."""
     error_px: Float32 | None = None
     """(k,) standard error of each position in pixels. With None, it is derived from the weight and the texture."""
+    ambiguity_px: float = field(default=0.0, kw_only=True)
+    """RMS error in pixels that all matches share because others fit as well, as on a repetitive pattern."""
 
 
 @dataclass(frozen=True, slots=True)

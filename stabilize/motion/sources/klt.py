@@ -12,6 +12,7 @@ from stabilize.core import Float32
 from stabilize.motion.parameters import PARAMETERS, MotionParameters
 from stabilize.motion.sources.contract import MotionSource, PicturePair, PointMatches
 from stabilize.motion.sources.picture import COARSE, Picture
+from stabilize.motion.sources.rivals import resolve_rivals
 from stabilize.motion.tracking.lucas_kanade import contrast_pyramid, track_points
 
 ALIGNED_LEVELS = 3  # between aligned frames, coarser pyramid levels gain nothing
@@ -20,13 +21,18 @@ ALIGNED_LEVELS = 3  # between aligned frames, coarser pyramid levels gain nothin
 def klt(pair: PicturePair, guesses: Float32 | None = None) -> PointMatches:
     """Track the points of a pair, from `guesses` (k, 2) if their positions are roughly known."""
     first, second = (picture.pyramid or contrast_pyramid(picture.gray) for picture in (pair.prev, pair.next))
-    if guesses is None:
-        guesses = pair.points if pair.is_aligned else pair.points + common_shift(pair.prev, pair.next, pair.parameters)
-    col, row = (pair.points / COARSE).astype(np.intp).T
-    brightness = pair.prev.coarse.take(row * pair.prev.coarse.shape[1] + col, mode="clip")
+
+    def track(points: Float32, starts: Float32, levels: int) -> tuple[Float32, Float32, Float32]:
+        col, row = (points / COARSE).astype(np.intp).T
+        brightness = pair.prev.coarse.take(row * pair.prev.coarse.shape[1] + col, mode="clip")
+        return track_points(first[:levels], second[:levels], points, starts, brightness, parameters=pair.parameters)
+
     if pair.is_aligned:
-        first, second = first[:ALIGNED_LEVELS], second[:ALIGNED_LEVELS]
-    return PointMatches(*track_points(first, second, pair.points, guesses, brightness, parameters=pair.parameters))
+        return PointMatches(*track(pair.points, pair.points if guesses is None else guesses, ALIGNED_LEVELS))
+    if guesses is not None:
+        return PointMatches(*track(pair.points, guesses, len(first)))
+    guesses = pair.points + common_shift(pair.prev, pair.next, pair.parameters)
+    return resolve_rivals(pair, PointMatches(*track(pair.points, guesses, len(first))), track)
 
 
 def common_shift(prev: Picture, next_: Picture, parameters: MotionParameters = PARAMETERS) -> Float32:

@@ -83,3 +83,33 @@ class LucasKanadeParameters:
     moving_spread_min: float = 0.3
     """Variance of the moving corners' positions divided by that of all points. Above it, they count as a moving scene
     instead of a moving object."""
+
+
+@parameter_class
+class RivalParameters:
+    """The choice between equally good matches (`sources.rivals`). Chosen on generated patterns and the tuning clips."""
+
+    distinct_px: float = 3.0
+    """Distance from which two matches of a point are different ones."""
+    error_ratio_max: float = 2.0
+    """Factor on a match's standard error up to which another is as good. Subpixel position alone changes it so much."""
+    weight_min: float = 0.7
+    """Weight from which a match is precise enough to show a rival. Only the finest pyramid level gives that much."""
+    probes_min: int = 3
+    """Number of the 16 probing points that must find a rival."""
+    search_px: int = 64
+    """Largest distance from the expected position at which rivals are searched for."""
+    correlation_loss_max: float = 0.2
+    """Normalised correlation by which a rival may fall short of the best match."""
+    candidates: int = 4
+    """Number of the nearest rivals whose motions are compared: the corners of one period."""
+    residual_ratio_max: float = 1.5
+    """Factor on the smallest difference between the aligned frames up to which a motion fits as well."""
+    noise_levels: float = 0.5
+    """Noise floor of that difference, in gray levels."""
+    ambiguous_ratio: float = 0.75
+    """A motion's distance from the expected shift divided by its rival's, from which the standard error grows."""
+    continued_fraction: float = 0.5
+    """Fraction of the recent mean shift that is expected to continue. With more, a wrong period would persist."""
+    recent_pairs: float = 5.0
+    """Time constant of that mean, in pairs."""

@@ -54,6 +54,7 @@ class Tracker:
         # Each is opened on first use, because one may load a network.
         self._fallback_openers = [cache(partial(fallback.open, device)) for fallback in fallbacks]
         self._previous_view: View | None = None
+        self._recent_shift = 0j  # moving average of the mean displacement x + iy of the tracks
 
     def track(self, views: Sequence[View], restarts: Callable[[int, int], bool] | None = None) -> list[View]:
         """Return the next views with their matches and tracks, using one call of the source.
@@ -61,10 +62,9 @@ class Tracker:
         All tracks end at a frame for which `restarts(previous timestamp, timestamp)` is true.
         """
         chain = list(views) if self._previous_view is None else [self._previous_view, *views]
-        pairs = [
-            PicturePair(previous.picture, view.picture, previous.corners.points, parameters=self._parameters)
-            for previous, view in pairwise(chain)
-        ]
+        expected = self._parameters.rivals.continued_fraction * self._recent_shift
+        make_pair = partial(PicturePair, parameters=self._parameters, expected_shift=(expected.real, expected.imag))
+        pairs = [make_pair(first.picture, second.picture, first.corners.points) for first, second in pairwise(chain)]
         flows = self._match_pairs(pairs) if pairs else []
         for index, (pair, flow) in enumerate(zip(pairs, flows, strict=True)):
             previous, view = chain[index : index + 2]
@@ -75,6 +75,10 @@ class Tracker:
             corners = view.corners
             if self._continues_tracks and not (restarts and restarts(previous.pts, view.pts)):
                 corners = continue_tracks(previous.corners, matches, corners, self._parameters)
+                shift = complex(*(matches.weight @ (matches.points - pair.points) / (matches.weight.sum() + 1)))
+                self._recent_shift += (shift - self._recent_shift) / self._parameters.rivals.recent_pairs
+            else:
+                self._recent_shift = 0j
             chain[index + 1] = replace(view, corners=corners, matches=matches)
         self._previous_view = chain[-1]
         # Drop the image pyramids: each is three times the size of its frame, and later stages buffer many views.
@@ -209,9 +213,10 @@ def _clean_matches(matches: PointMatches, corners: Corners, parameters: MotionPa
         given = match_arrays(PointMatches(matches.points, weight, error_px))
         clean = [np.empty_like(values) for values in given]
         kernels.compiled.clean_matches(corners.as_arrays()[0], *given, *clean, position_max, thresholds.error_max_px)
-        return PointMatches(*clean)
+        return PointMatches(*clean, ambiguity_px=matches.ambiguity_px)
     is_valid = np.isfinite(weight + error_px) & (_max_norm(matches.points) < position_max)
     points = as_points(np.where(is_valid & (weight > 0), as_complex(matches.points), as_complex(corners.points)))
     weight = np.where(is_valid, weight, 0)
     error_px = np.where(is_valid, error_px, thresholds.error_max_px)
-    return PointMatches(*(np.asarray(values, np.float32) for values in (points, weight, error_px)))
+    clean = [np.asarray(values, np.float32) for values in (points, weight, error_px)]
+    return PointMatches(*clean, ambiguity_px=matches.ambiguity_px)

@@ -115,7 +115,8 @@ class CellHider:
         if self._kept is not None and view.matches is not None:
             points, weight, error = view.matches.points, view.matches.weight, view.matches.error_px
             error = None if error is None else error[self._kept]
-            view = replace(view, matches=PointMatches(points[self._kept], weight[self._kept], error))
+            matches = replace(view.matches, points=points[self._kept], weight=weight[self._kept], error_px=error)
+            view = replace(view, matches=matches)
         if cells is None:
             self._kept = None
             return view

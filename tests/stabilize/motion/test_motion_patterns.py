@@ -1,0 +1,85 @@
+"""Repetitive patterns and lone objects, which are rendered at known offsets."""
+
+from fractions import Fraction
+
+import cv2
+import numpy as np
+import pytest
+
+from stabilize.core import FrameGeometry
+from stabilize.motion.estimate import estimate_motion
+from stabilize.pipeline.tracking_notes import untracked_warnings
+from stabilize.settings import MotionConfig
+
+WIDTH, HEIGHT = 320, 180
+Y, X = np.mgrid[-130:130, -400:400]
+TILES = np.where((X % 24 < 3) | (Y % 24 < 3), 60, 190)
+SCENES = {
+    "chessboard": (X // 11 + Y // 11) % 2 * 200 + 25,
+    "tiles": TILES,
+    "dots": np.where(np.hypot(X % 14 - 7, Y % 14 - 7) < 3, 20, 220),
+    "box": 230 * ((abs(X) < 10) & (abs(Y) < 8)),
+    "planet": 230 * (np.hypot(X, Y) < 9),
+}
+
+
+def film(scene, offsets):
+    """Return the frames of a camera at the offsets (n, 2) in px."""
+    return [cv2.getRectSubPix(scene.astype(np.uint8), (WIDTH, HEIGHT), (400 + x, 130 + y)) for x, y in offsets]
+
+
+def measure(frames):
+    return estimate_motion(enumerate(frames), FrameGeometry(WIDTH, HEIGHT), Fraction(1, 30), MotionConfig())
+
+
+def error_px(motion, offsets):
+    return np.abs(motion.H_next_prev[:, :2, 2] * WIDTH / 2 + np.diff(offsets, axis=0)).max()
+
+
+def shake(count=16):
+    return np.random.default_rng(0).uniform(-2.5, 2.5, (count, 2))
+
+
+@pytest.mark.slow_after_first
+@pytest.mark.parametrize("name", SCENES)
+def test_shake_is_measured(name):
+    assert error_px(measure(film(SCENES[name], shake())), shake()) < 0.3
+
+
+@pytest.mark.slow
+def test_stains_decide_a_pan_of_a_period_per_frame():
+    stains = cv2.GaussianBlur(np.random.default_rng(0).normal(0, 40, X.shape), (0, 0), 4)
+    offsets = shake(10) + np.outer(np.arange(10), (22, 0))
+    motion = measure(film(TILES + stains, offsets))
+    assert error_px(motion, offsets) < 0.3
+    assert motion.error.max() * WIDTH / 2 < 0.3
+
+
+@pytest.mark.slow
+def test_a_pan_is_followed_beyond_half_a_period():
+    offsets = np.outer(np.cumsum(np.linspace(5, 14, 18)), (1, 0))
+    assert error_px(measure(film(TILES, offsets)), offsets) < 0.3
+
+
+@pytest.mark.slow
+def test_a_step_of_half_a_period_is_uncertain_and_does_not_hide_the_others():
+    offsets = np.outer(np.cumsum([0, 11.8, *[-2, 2] * 7]), (1, 0))
+    motion = measure(film(TILES, offsets))
+    assert motion.error[0] * WIDTH / 2 > 10 and motion.error[1:].max() * WIDTH / 2 < 0.3
+    assert motion.H_next_prev[1:, 0, 2] * WIDTH / 2 == pytest.approx([2, -2] * 7, abs=0.3)
+
+
+@pytest.mark.slow
+def test_noise_in_a_plain_sky_does_not_replace_an_aircraft():
+    aircraft = ((abs(X - 40) < 30) & (abs(Y) < 5)) | ((abs(X - 40) < 6) & (abs(Y) < 22))
+    rng, offsets = np.random.default_rng(0), 2 * shake(24)
+    frames = film(np.where(aircraft, 50, 170 + Y / 15), offsets)
+    noisy = ((frame + rng.normal(0, 2, frame.shape)).astype(np.uint8) for frame in frames)
+    frames = [cv2.imdecode(cv2.imencode(".jpg", frame, (cv2.IMWRITE_JPEG_QUALITY, 30))[1], 0) for frame in noisy]
+    assert error_px(measure(frames), offsets) < 0.5
+
+
+@pytest.mark.parametrize("has_log", [False, True])
+def test_a_gyro_log_is_advised_only_if_there_is_none(has_log):
+    (warning,) = untracked_warnings(measure(film(0 * X, shake(4))), None, MotionConfig(), has_log=has_log)
+    assert ("gyro" in warning) != has_log
