@@ -86,3 +86,18 @@ def lower_layer_error_px(lower_px, upper_px, fps, config):
 def test_a_large_overlay_is_found_by_the_same_shake(fps):
     shake_px = 6 * np.sin(np.arange(fps)[:, None] / fps * (15, 11))
     assert lower_layer_error_px(shake_px, 0 * shake_px, fps, MotionConfig()) < 1
+
+
+@pytest.mark.exhaustive
+def test_both_shots_of_a_long_dissolve_keep_their_motion():
+    time_s = np.arange(170) / 120
+    progress = np.clip((time_s - 0.4) / 0.6, 0, 1)
+    offsets = 4 * np.sin(time_s[:, None] * (15, 11))
+    frames = (
+        ((1 - mix) * seen(WORLD, np.zeros(2)) + mix * seen(OTHER, offset)).astype(np.uint8)
+        for mix, offset in zip(progress, offsets, strict=True)
+    )
+    motion = estimate_motion(enumerate(frames), FrameGeometry(WIDTH, HEIGHT), Fraction(1, 120), MotionConfig())
+    steps_px = motion.H_next_prev[:, :2, 2] * WIDTH / 2
+    assert np.abs(steps_px[progress[1:] == 0]).max() < 0.1
+    assert np.abs(steps_px + np.diff(offsets, axis=0))[progress[:-1] == 1].max() < 0.1

@@ -145,3 +145,10 @@ def test_the_same_shake_has_the_same_jerk_at_any_frame_rate(fps, monkeypatch):
     path = solve(motion)
     monkeypatch.setattr(spool, "CHUNK_FRAMES", 20)
     assert residual_motion(motion, path).jerk_before[4:-4] == pytest.approx(PX, rel=0.05)
+
+
+@pytest.mark.slow
+def test_a_good_path_is_left_as_it_is():
+    path = solve(motion_of())
+    assert not path.notes
+    assert np.array_equal(path.crop_pose, solved_path(motion_of(), None, Config()).crop_pose)

@@ -115,3 +115,9 @@ def test_the_crop_limit_does_not_change_an_uncropped_output():
     swaying = sway(times(6), 5)
     paths = [solved(0 * swaying, swaying, PathConfig(border="fill", max_crop=limit))[0] for limit in (0, 0.2)]
     np.testing.assert_array_equal(paths[0].crop_pose, paths[1].crop_pose)
+
+
+@pytest.mark.slow
+def test_sway_too_wide_to_hold_costs_little_crop():
+    path, _ = solved(np.zeros((300, 2)), sway(times(10) / 2, 100), PathConfig())
+    assert np.mean(path.width_share**2) > 0.94

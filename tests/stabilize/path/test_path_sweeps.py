@@ -96,3 +96,30 @@ def test_a_repeated_timestamp_hides_no_frames_from_the_summary():
     pts[70] = pts[69] + 1
     shot = slice(0, FRAMES)
     assert between_whip_pans(np.full(FRAMES - 1, 0.01 + 0j), shot, Timeline(pts, Fraction(1, 1000 * FPS))) == [shot]
+
+
+PANS = {
+    "throughout": np.arange(FRAMES) * 0.04,
+    "for the last two seconds": moved(FRAMES - 60, np.linspace(0, 2, 60)),
+    "in the middle": moved(60, 0.6 * ALONG),
+    "a bump": moved(FRAMES - 8, np.array([0.2, 0.4, 0.2, 0])),
+}
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("name", PANS)
+@pytest.mark.ci_cases("for the last two seconds", "a bump")
+def test_a_shot_with_a_pan_is_stabilised_to_its_end(name):
+    place = CALM_HAND + np.outer(PANS[name], [1, 0])
+    shown = place + solve_path(camera_of(steps_of(place)), PathConfig()).crop_pose[:, 2:]
+    before, after = (np.diff(path[-MOMENT:], 2, axis=0).std(axis=0) for path in (place, shown))
+    assert (after < 0.05 * before).all()
+
+
+@pytest.mark.slow
+def test_a_sweep_ends_with_its_shot():
+    step = steps_of(np.concatenate([HAND + np.outer(SWEEPS["lowered at the end"][1], [0, 1]), HAND]))
+    step[FRAMES - 1] = 1, 0, 0, 0  # the cut
+    both = solve_path(camera_of(step, shots=(slice(0, FRAMES), slice(FRAMES, 2 * FRAMES))), PathConfig())
+    alone = solve_path(camera_of(step[FRAMES:]), PathConfig())
+    np.testing.assert_allclose(both.crop_pose[FRAMES:], alone.crop_pose, atol=1e-6)
