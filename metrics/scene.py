@@ -17,6 +17,7 @@ SAMPLED_S, SAMPLED_FRAMES = 20.0, 2400  # only the start is sampled, so a long v
 BLACK_MAX = 24  # grey level of a bar
 BAR_PERCENTILE = 75  # of a row or column, which leaves room for subtitles in a bar
 BAR_STEP_MIN = 16  # grey levels; a dark part of the scene has no straight, abrupt edge
+LIT_RATIO_MAX = 2 / 3  # lit pixels just outside an edge over those inside it; a round object on black has more
 RIM_PX = 2  # next to a bar, blurred by scaling and compression
 CORNER_WINDOW_PX = 7
 CORNER_MIN = 2.0  # smaller eigenvalue of the structure tensor, (grey levels / px)^2
@@ -81,11 +82,14 @@ def _bar_widths(rows: Gray, with_rim: bool) -> tuple[int, int]:
     """Return the number of rows in the first and in the last bar."""
     level = np.percentile(rows, BAR_PERCENTILE, axis=1)
     widths = []
-    for inwards in (level, level[::-1]):
+    for inwards, lines in ((level, rows), (level[::-1], rows[::-1])):
         black = int(np.argmax(inwards > BLACK_MAX))
-        outside, inside = inwards[max(black - RIM_PX, 0)], inwards[min(black + RIM_PX, len(level) - 1)]
+        across = [max(black - RIM_PX, 0), min(black + RIM_PX, len(level) - 1)]
+        outside, inside = inwards[across]
+        lit_outside, lit_inside = (lines[across] > BLACK_MAX).sum(axis=1)
+        is_edge = inside - outside >= BAR_STEP_MIN and lit_outside <= LIT_RATIO_MAX * lit_inside
         width = black + RIM_PX if with_rim else int(np.argmax(inwards > (outside + inside) / 2))
-        widths.append(width if black and inside - outside >= BAR_STEP_MIN else 0)
+        widths.append(width if black and is_edge else 0)
     return (widths[0], widths[1]) if len(rows) - sum(widths) >= MIN_SIDE_PX else (0, 0)
 
 

@@ -9,7 +9,7 @@ import numpy as np
 
 from stabilize.metrics.model import Better, Score, Series
 from stabilize.metrics.robust import path
-from stabilize.metrics.robust.departure import Departure, departure
+from stabilize.metrics.robust.departure import Departure, departure, reliable_path
 from stabilize.metrics.robust.jerk import added_jerks, jerks, worst
 from stabilize.metrics.robust.measure import Measured
 from stabilize.metrics.robust.sweeps import split_at, sweeps
@@ -66,7 +66,7 @@ def motion(
     source = track if filmed is None or len(filmed.t_s) < 3 else filmed
     skipped = sweeps(*source.arrays)
     whole, other = (
-        path.integrate(np.array(one.t_s), split_at(skipped, *one.arrays))
+        reliable_path(np.array(one.t_s), split_at(skipped, *one.arrays))
         for one in (track, output if output and len(output.t_s) >= 3 else source)
     )
     windows, away = path.windows(whole), departure(whole, other)

@@ -16,8 +16,8 @@ from stabilize.metrics.robust.motion import (
     Mask,
     Points,
     forward_backward_px,
-    lucas_kanade,
 )
+from stabilize.metrics.robust.repetition import track_unambiguously
 from stabilize.metrics.video import Gray
 
 CELL_COUNT, CELL_MIN_PX = 220, 12  # A frame of 640x360 has cells of 32 px.
@@ -107,7 +107,7 @@ def track_cells(prev: Gray, following: Gray, corners: Corners) -> CellTracks:
     tracks[:, :2] = corners.points
     is_textured = corners.confidence > 0
     start = corners.points[is_textured]
-    end, difference = lucas_kanade(prev, following, start)
+    end, difference = track_unambiguously(prev, following, start)
     noise_ratio = NOISE_CORNER * difference**2 / corners.strength[is_textured]
     error_ratio = forward_backward_px(prev, following, start, end) / FORWARD_BACKWARD_MAX_PX
     is_found = np.maximum(noise_ratio, error_ratio) < RATIO_MAX

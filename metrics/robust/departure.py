@@ -6,7 +6,7 @@ from dataclasses import dataclass
 
 import numpy as np
 
-from stabilize.metrics.robust.path import MIN_WINDOW_S, Path, in_frames
+from stabilize.metrics.robust.path import CUT, MIN_WINDOW_S, Path, in_frames, integrate
 from stabilize.metrics.robust.series import TRUNCATE, Signal, gaussian, usual_interval_s
 
 SMOOTH_S = 0.5  # standard deviation of the smooth path; what is slower is the camera's intended motion
@@ -15,6 +15,10 @@ SPEED_SMOOTH_S = 0.1  # of the scale, before its speed is taken: what is quicker
 PAN_RADIUS_S, PAN_TRAVEL = 1.0, (0.04, 0.08)
 # Repeating a Gaussian high-pass filter steepens it. This one passes half at 1 Hz, where vibration starts.
 VIBRATION_SIGMA_S, VIBRATION_PASSES = 0.355, 8
+# Interpolated steps may add an RMS error of this fraction of the shake, which raises it by 5 %, or else of this
+# fraction of the long side, which is 0.5 px at 640.
+BRIDGING_RATIO_MAX, BRIDGING_ERROR_SMALL = 0.3, 0.0008
+STEP_ENERGY = (2**0.5 - 1) / np.pi**0.5  # integral of the squared departure of a unit step, per standard deviation
 
 
 @dataclass(frozen=True)
@@ -54,6 +58,24 @@ def departure(path: Path, other: Path | None = None) -> Departure | None:
     speed = max(_zoom_speed(t_s, x) for t_s, x in pieces)
     shift_without_pans = float(np.sqrt((without_pans**2).sum(axis=1).mean()))
     return Departure(float(np.hypot(across, down)), float(roll), float(log_scale), speed, shift_without_pans)
+
+
+def reliable_path(t_s: Signal, step: Signal) -> Path:
+    """Return the path of `integrate`, but split at every failed pair if interpolating them would falsify the shake.
+
+    That happens under jitter, where a step cannot be predicted from its neighbours.
+    """
+    path, is_failed = integrate(t_s, step), np.isnan(step).any(axis=1)
+    shift = np.where(np.isfinite(step[:, :2]), step[:, :2], np.nan)
+    squared_errors = np.square(np.diff(shift, 2, axis=0) / 2).sum(axis=1)  # of interpolating the measured steps
+    if not is_failed.any() or np.isnan(squared_errors).all() or (away := departure(path)) is None:
+        return path
+    pair_count = sum(len(times) - 1 for times, _ in path.pieces)
+    bridged_fraction = max(1 - np.isfinite(shift[:, 0]).sum() / pair_count, 0)
+    error = np.sqrt(np.nanmedian(squared_errors) * bridged_fraction * STEP_ENERGY * in_frames(SMOOTH_S, t_s))
+    if error <= max(BRIDGING_RATIO_MAX * away.shift, BRIDGING_ERROR_SMALL):
+        return path
+    return integrate(t_s, np.where(is_failed[:, None], CUT, step))
 
 
 def _pan_weights(t_s: Signal, x: Signal) -> Signal:

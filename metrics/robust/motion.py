@@ -44,16 +44,22 @@ class PairMotion:
     """Which tracks agree with the homography."""
 
 
-def lucas_kanade(prev: Gray, following: Gray, points: Points, near: bool = False) -> tuple[Points, Signal]:
+def lucas_kanade(
+    prev: Gray, following: Gray, points: Points, near: bool = False, *, guesses: Signal | None = None
+) -> tuple[Points, Signal]:
     """Track points (N, 2) of `prev` into `following`. `near`: the frames are aligned, so fine levels suffice.
 
+    With `guesses` (N, 2) of their new positions, only the finest level is used.
     Returns their new positions, and the mean differences between their windows in grey levels: infinite if lost.
     """
     if not len(points):
         return points, np.empty(0)
     window, levels = (NEAR_WINDOW_PX, 1) if near else (LK_WINDOW_PX, LK_PYRAMID_LEVELS)
+    start, flags = None, 0
+    if guesses is not None:
+        start, flags, levels = guesses.astype(np.float32), cv2.OPTFLOW_USE_INITIAL_FLOW, 0
     moved, status, difference = cv2.calcOpticalFlowPyrLK(
-        prev, following, points, None, winSize=window, maxLevel=levels, criteria=LK_CRITERIA
+        prev, following, points, start, winSize=window, maxLevel=levels, criteria=LK_CRITERIA, flags=flags
     )
     is_found = (status.ravel() == 1) & ((moved >= 0) & (moved < following.shape[::-1])).all(axis=1)
     return moved, np.where(is_found, difference.ravel(), np.inf).astype(float)

@@ -13,6 +13,7 @@ from stabilize.metrics.robust.common_motion import CommonMotion, fit_common_moti
 from stabilize.metrics.robust.fidelity import aligned_itf_db, itf_db
 from stabilize.metrics.robust.motion import PairMotion, fit, is_cut
 from stabilize.metrics.robust.path import CUT
+from stabilize.metrics.robust.repetition import pattern_shifts
 from stabilize.metrics.robust.rest import KeyStep
 from stabilize.metrics.robust.series import Signal
 from stabilize.metrics.robust.wobble import COLUMNS, ROWS, residuals
@@ -20,6 +21,7 @@ from stabilize.metrics.spool import Spool
 from stabilize.metrics.video import Gray, Size
 
 WOBBLE_CONFIDENCE_MIN = 0.9  # relative to the best track; the noise of weaker ones would count as wobble
+AMBIGUOUS_S = 1.0  # Within this time of a step of half a period, larger steps are likely, which pass for small ones.
 
 
 @dataclass(frozen=True)
@@ -35,6 +37,8 @@ class Step:
     """The `wobble.residuals`, if they were asked for."""
     itf_db: float = np.nan
     aligned_itf_db: float = np.nan
+    is_ambiguous: bool = False
+    """Whether the tracks are lost because a repetitive pattern allows several motions."""
 
 
 def measure_step(prev: Gray, gray: Gray, corners: Corners, main_only: bool = False) -> Step:
@@ -42,6 +46,7 @@ def measure_step(prev: Gray, gray: Gray, corners: Corners, main_only: bool = Fal
     cells = track_cells(prev, gray, corners)
     motion = fit(*confident_tracks(cells))
     step = Step((gray.shape[1], gray.shape[0]), cells, motion, motion is None and is_cut(prev, gray))
+    step = replace(step, is_ambiguous=not cells[:, 4].any() and pattern_shifts(prev, gray) is not None)
     if main_only:
         return step
     step = replace(step, itf_db=itf_db(prev, gray))
@@ -74,6 +79,7 @@ class Track:
     """As in `CommonMotion`."""
     halves: list[Track] = field(default_factory=list)
     """The times and steps that each half of the cells gives by itself."""
+    is_ambiguous: list[bool] = field(default_factory=list)
 
     def add(self, t_s: float, step: Step | None, key_step: KeyStep | None = None) -> None:
         """Add a frame with the step that leads to it, which the first frame lacks."""
@@ -85,6 +91,7 @@ class Track:
         self.size = step.size
         self.cells.append(step.cells)
         self.is_cut.append(step.is_cut)
+        self.is_ambiguous.append(step.is_ambiguous)
         if step.grid is not None:
             self.grid.append(step.grid)
             self.itf_db.append(step.itf_db)
@@ -94,7 +101,10 @@ class Track:
         """Return the track with the camera's motion: `step`, `support` and `halves`. Equal tracks share a `cache`."""
         if not self.cells:
             return self
-        arrays = np.array(self.t_s), np.array(self.cells), np.array(self.is_cut)
+        t_s, cells = np.array(self.t_s), np.array(self.cells)
+        for pair in np.flatnonzero(self.is_ambiguous):
+            cells[np.abs(t_s[:-1] - t_s[pair]) <= AMBIGUOUS_S, :, 4] = 0
+        arrays = t_s, cells, np.array(self.is_cut)
         key = "fit", self.size, *(hashlib.sha256(array.data).digest() for array in arrays)
         whole, steps = (cache or Spool(enabled=False)).cached(key, _fit_whole_and_halves, *arrays, self.size)
         # With other gaps than the whole, a half would be scored over other times.
