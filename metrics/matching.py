@@ -21,7 +21,7 @@ from stabilize.metrics.index_check import pairs_by_index
 from stabilize.metrics.model import Series, Timing
 from stabilize.metrics.parallel import Work
 from stabilize.metrics.scene import SAMPLED_S, Bars
-from stabilize.metrics.similarity import count_distinctive
+from stabilize.metrics.similarity import count_distinctive, look_alike
 from stabilize.metrics.sphere.footage import SphereFootage
 from stabilize.metrics.sphere.projection import check_seam
 from stabilize.metrics.takes import Moment, are_unrelated, changes, is_degraded
@@ -128,7 +128,7 @@ def _is_longer(long: VideoInfo, short: VideoInfo) -> bool:
 
 def _flat_mismatch(short: Footage, long: Footage, best: _Trial, work: Work) -> str:
     """Return why two flat videos do not match at their best timing; empty if they do."""
-    if best.is_textured and _is_worse(best.similarity, best.elsewhere) and not is_degraded(changes(best.moments)):
+    if _is_worse(best.similarity, best.elsewhere) and best.is_conclusive() and not is_degraded(changes(best.moments)):
         return OTHER_TAKE if best.elsewhere else OTHER_SCENE
     if _is_other_take(short, long, best, work):
         return OTHER_TAKE
@@ -138,7 +138,7 @@ def _flat_mismatch(short: Footage, long: Footage, best: _Trial, work: Work) -> s
 
 def _sphere_mismatch(best: _Trial) -> str:
     """Return why two spheres do not match at their best timing; empty if they do."""
-    if not best.is_textured or best.similarity > SPHERE_OWN_MOMENT_MIN * best.elsewhere:
+    if best.similarity > SPHERE_OWN_MOMENT_MIN * best.elsewhere or not best.is_conclusive():
         return ""
     return OTHER_TAKE if best.elsewhere else f"{OTHER_SCENE}, or only one of them is a whole sphere"
 
@@ -162,10 +162,11 @@ def _is_other_take(short: Footage, long: Footage, best: _Trial, work: Work) -> b
     return are_unrelated(changes(_closer_look(short, long, work).moments(best.timing)[1]))
 
 
-def _should_match(*frames: Features) -> bool:
-    """Return whether two frames would match if they showed the same scene. A repetitive pattern would not."""
-    has_features = all(len(frame.points) >= FEATURES_MIN for frame in frames)
-    return has_features and any(count_distinctive(frame) >= FEATURES_MIN for frame in frames)
+def _is_conclusive(first: Features, second: Features) -> bool:
+    """Return whether a failed match proves that two frames differ. Two views of a repetitive pattern fail too."""
+    if min(len(first.points), len(second.points)) < FEATURES_MIN:
+        return False
+    return any(count_distinctive(frame) >= FEATURES_MIN for frame in (first, second)) or not look_alike(first, second)
 
 
 def _is_worse(similarity: float, other: float) -> bool:
@@ -180,10 +181,14 @@ class _Trial:
     """Total similarity of the probes to the frames that this timing pairs them with."""
     elsewhere: float
     """Total similarity of the probes to their best frames at other moments."""
-    is_textured: bool
-    """Whether most frames have enough features for a failed match to prove something."""
+    probe_count: int
+    """Number of probes, including those without a paired frame."""
     moments: list[Moment]
     """The paired frames."""
+
+    def is_conclusive(self) -> bool:
+        """Return whether a failed match proves something for most probes. This compares all pairs of features."""
+        return sum(_is_conclusive(*moment.features) for moment in self.moments) > self.probe_count / 2
 
 
 @dataclass(frozen=True)
@@ -268,8 +273,7 @@ class _Search:
             max((similarity(one, found[j]) for j in np.flatnonzero(abs(t_s - t) >= OTHER_MOMENT_S)), default=0.0)
             for one, t in zip(own, t_s, strict=True)
         )
-        textured = sum(map(_should_match, own, found))
-        return _Trial(timing, paired, elsewhere, textured > len(self.probes) / 2, moments)
+        return _Trial(timing, paired, elsewhere, len(self.probes), moments)
 
     def _offset(self, slack_s: float) -> float:
         margin_s = 2 * pairing_tolerance_s(self.video.info)

@@ -75,6 +75,13 @@ def count_distinctive(features: Features) -> int:
     return sum(other.distance > DISTINCTIVE_DISTANCE_MIN for _, other in neighbours)
 
 
+def look_alike(first: Features, second: Features) -> bool:
+    """Return whether most features of one of two frames resemble a feature of the other, at any position."""
+    matcher = cv2.BFMatcher()
+    both_ways = (matcher.match(one.descriptors, other.descriptors) for one, other in ((first, second), (second, first)))
+    return any(np.median([one.distance for one in nearest]) < DISTINCTIVE_DISTANCE_MIN for nearest in both_ways)
+
+
 def descriptor_similarity(first: NDArray[np.float32], second: NDArray[np.float32]) -> float:
     """Return the number of matched descriptors (N, 128), weighted by how alike they are."""
     distance = np.linalg.norm(first - second, axis=1)

@@ -193,5 +193,7 @@ def test_a_chessboard_matches_its_own_input_and_no_other_scene(before, tmp_path)
     zoomed = [cv2.resize(frame[6:-6, 8:-8], (W, H)) for frame in filmed(board, PAN)]
     out = scenes.write(tmp_path / "out.mkv", zoomed, FPS)
     assert timing(out, scenes.write(tmp_path / "in.mkv", filmed(board, SHAKY), FPS)) == Timing()
-    with pytest.raises(MismatchError):
-        timing(out, before)
+    dots = np.where(np.hypot(*(np.indices(SCENE.shape) % 20 - 10)) < 4, 40, 220).astype(np.uint8)
+    for other in (before, scenes.write(tmp_path / "dots.mkv", filmed(dots, SHAKY), FPS)):
+        with pytest.raises(MismatchError):
+            timing(out, other)
