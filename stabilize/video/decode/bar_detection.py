@@ -101,6 +101,11 @@ class _Lines:
         across = across[:, across[-1] > self.tolerance]
         return np.asarray(np.median(across / across[-1], axis=1))
 
+    def is_plain(self) -> bool:
+        """Return whether most of what is lit has one level, like a shape on black and unlike a scene."""
+        lit = self.above[self.above > self.above.max() / 4]
+        return bool(lit.size and np.ptp(np.percentile(lit, (25, 75))) <= 2 * self.tolerance)
+
     def position(self, line: int) -> float:
         """Return where an edge has half of the brightness inside. Unlike its first lit line, that ignores exposure."""
         rising = np.maximum.accumulate([0, *self.profile(line)])
@@ -214,7 +219,11 @@ def _opposite_edges(near: _Side, far: _Side) -> tuple[_Edge, _Edge]:
 
 
 def _stands_still(frames: Sequence[_Lines], edges: Sequence[Sequence[int]], width: int) -> bool:
-    """Return whether the edge at about `width` keeps its position in the frames whose `edges` show it clearly."""
+    """Return whether the edge at about `width` keeps its position in the frames whose `edges` show it clearly.
+
+    The outline of a plain shape must keep it exactly. That of a scene may weave like the gate of a film scan. It has
+    moved only if the opposite edge has moved along; otherwise a dark part of the scene hides it.
+    """
     line_count, positions = len(frames[0].above), []
     for frame, lines in zip(frames, edges, strict=True):
         nearest = min(lines, key=lambda line: abs(line - width), default=None)
@@ -224,7 +233,12 @@ def _stands_still(frames: Sequence[_Lines], edges: Sequence[Sequence[int]], widt
             positions.append(frame.position(nearest))
     if not positions:
         return True
-    tolerance_px = IN_PLACE_PX + JITTER_PX * (width < BLANKING_FRACTION * line_count)
+    if all(frame.is_plain() for frame in frames):
+        tolerance_px = IN_PLACE_PX + JITTER_PX * (width < BLANKING_FRACTION * line_count)
+    elif np.ptp([np.ptp(np.flatnonzero(~frame.is_black)) for frame in frames]) <= JITTER_PX:
+        tolerance_px = IN_PLACE_PX + frames[0].soft_px
+    else:
+        return True
     offsets = np.subtract.outer(positions, positions)
     return bool(((offsets >= 0) & (offsets <= tolerance_px)).mean(axis=0).max() >= IN_PLACE_FRACTION_MIN)
 

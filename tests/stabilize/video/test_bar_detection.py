@@ -161,3 +161,26 @@ def test_the_black_around_a_shaking_box_is_not_a_bar():
 def test_the_blanking_of_a_tape_may_jitter():
     frames = [barred((8 + number % 3, 0, 0, 0))[number] for number in range(6)]
     assert detected(frames).sides == (10, 0, 0, 0)
+
+
+def test_a_dark_wall_beside_a_pillarbox_does_not_move_its_edge():
+    frames = barred((40, 0, 40, 0))
+    frames[:2, :, :55] = frames[1:3, :, -62:] = 16
+    assert detected(frames).sides == (40, 0, 40, 0)
+
+
+def test_a_subtitle_under_a_dark_scene_does_not_move_the_edge():
+    frames = barred((0, 0, 0, 30))
+    frames[:2, 120:] = 16
+    frames[:2, 155:163, 40:280] = np.where(np.arange(240) % 8 < 6, 235, 16)
+    assert detected(frames).sides == (0, 0, 0, 30)
+
+
+def test_the_gate_of_a_windowboxed_film_may_weave():
+    frames = [np.roll(frame, number % 3 - 1, (0, 1)) for number, frame in enumerate(barred((60, 30, 60, 30)))]
+    assert detected(frames).sides == (61, 31, 61, 31)
+
+
+def test_the_black_around_a_shaking_photograph_is_not_a_bar():
+    image = barred((100, 50, 100, 50), count=1)[0]
+    assert not detected(np.roll(image, shift, (0, 1)) for shift in (-6, 5, 0, -5, 6, 2))
