@@ -172,7 +172,7 @@ def gyro_rotation(
     """
     config = with_options(config, **options)
     parameters = parameters_or_default(parameters)
-    rotation, notes = _synchronise_log(motion, source, log, config, progress, parameters=parameters)
+    rotation, notes, _ = _synchronise_log(motion, source, log, config, progress, parameters=parameters)
     return rotation, (*notes, *horizon_notes(config.path, rotation, parameters=parameters.fusion.log))
 
 
@@ -187,17 +187,21 @@ def _synchronise_log(
     progress: StageProgress | None,
     *,
     parameters: Parameters,
-) -> tuple[CameraRotation | None, tuple[str, ...]]:
-    """Find the video's log and synchronise it. Returns the rotation (None without a usable log) and the notes."""
+) -> tuple[CameraRotation | None, tuple[str, ...], bool]:
+    """Find the video's log and synchronise it.
+
+    Returns the rotation (None without a usable log), the notes, and whether a log was given or found, usable or not.
+    """
     logs = candidate_logs(Path(video), None if log is None else Path(log), config.gyro, geometry=motion.geometry)
     if logs is None:
-        return None, switched_off_notes(Path(video), config.gyro)
+        return None, switched_off_notes(Path(video), config.gyro), False
     from stabilize.fusion.gyro.synchronised import synchronised_rotation  # imported late: most videos have no log
 
     fusion, skipped_s = parameters.fusion, _skipped_s(motion, video)
-    return synchronised_rotation(
+    rotation, notes = synchronised_rotation(
         motion, logs, config.gyro, progress, parameters=fusion.log, uncertainty=fusion.uncertainty, skipped_s=skipped_s
     )
+    return rotation, notes, True
 
 
 def _skipped_s(motion: Motion, video: PathLike) -> float:
@@ -302,10 +306,10 @@ def solve_motion(
         may_have_log = gyro is not None or video is not None
         if not may_have_log:
             check_needs_no_log(config.gyro)
-        rotation, notes = (
+        rotation, notes, has_log = (
             _synchronise_log(motion, video or "", gyro, config, progress, parameters=parameters)
             if may_have_log
-            else (None, ())
+            else (None, (), False)
         )
-    solution = solve_with(motion, rotation, config, progress, info, parameters=parameters, has_log=gyro is not None)
+    solution = solve_with(motion, rotation, config, progress, info, parameters=parameters, has_log=has_log)
     return solution.after(stage_times_s, notes)  # adds the timing and the notes of the synchronisation

@@ -102,7 +102,8 @@ class Clip:
                 # High quality would read all frames again after every edit, so only Render applies it.
                 previewed = replace(config, fuse=replace(config.fuse, quality="standard"))
                 motion = self._motion(known, config, may_search=True)
-                solution = solve_with(*slice_motion(motion, rotation, frames), previewed, video=info)
+                has_log = bool(analysis.has_logs)
+                solution = solve_with(*slice_motion(motion, rotation, frames), previewed, video=info, has_log=has_log)
             solution = solution.after({}, (*known.notes, *notes))
             solved = Solved(next(self._numbers), config, solution, known, frames.start)
         self._solved.append(solved)
