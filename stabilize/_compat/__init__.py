@@ -11,7 +11,7 @@ import os
 import sys
 from importlib.machinery import ModuleSpec, PathFinder
 
-from stabilize._compat.adapted import WITH_ADDED_PARAMETERS, WITH_OLD_NAMES
+from stabilize._compat.adapted import FORMER_CLASSES, WITH_ADDED_PARAMETERS, WITH_OLD_NAMES
 from stabilize.runtime.import_path import ROOT, ROOT_PACKAGES
 
 TYPE_CHECKING = False
@@ -67,6 +67,10 @@ class _AdaptingLoader:
             from stabilize._compat.pickling import accept_older_pickles_in
 
             accept_older_pickles_in(module)
+        if module.__name__ in FORMER_CLASSES:
+            from stabilize._compat.pickling import redirect_pickles
+
+            redirect_pickles(module, *FORMER_CLASSES[module.__name__])
         if module.__name__ in WITH_OLD_NAMES or module.__name__ in WITH_ADDED_PARAMETERS:
             from stabilize._compat.adapting import adapt_definitions
 

@@ -3,6 +3,9 @@
 Each list maps a module to space-separated names in it. Unlike the tables of old names, these lists are always loaded.
 """
 
+FORMER_CLASSES = {"stabilize.core.stable_path": ("StablePath", "stabilize.path.similarity:SimilarityPath")}
+"""Module -> a protocol that was released as a class, and the class that its pickles load as."""
+
 WITH_OLD_NAMES = {
     "stabilize.batches.ledger": "Ledger",
     "stabilize.gyro.estimate.integrate": "OrientationTrack",

@@ -9,6 +9,7 @@ OLD_PACKAGES = frozenset(
         "stabilize.options",
         "stabilize.refinement",
         "stabilize.structure",
+        "stabilize.warp",
     }
 )
 """Released packages that held nothing but modules, all of which have a row in `OLD_MODULES`."""
@@ -44,6 +45,7 @@ OLD_MODULES: Mapping[str, str] = {
     "stabilize.fields.warp": "stabilize.geometry.warp",
     "stabilize.fields.wobble": "stabilize.geometry.wobble",
     "stabilize.fuse": "stabilize.fusion.camera_path",
+    "stabilize.gyro_settings": "stabilize.settings.motion",
     "stabilize.gyroscope.agreement": "stabilize.fusion.gyro.agreement",
     "stabilize.gyroscope.blend": "stabilize.fusion.gyro.blend",
     "stabilize.gyroscope.camera": "stabilize.fusion.gyro.camera_info",
@@ -80,6 +82,7 @@ OLD_MODULES: Mapping[str, str] = {
     "stabilize.motion.overlay_boxes": "stabilize.motion.layers.overlay_boxes",
     "stabilize.motion.overlays": "stabilize.motion.layers.overlays",
     "stabilize.motion.regions": "stabilize.motion.layers.regions",
+    "stabilize.motion.settings": "stabilize.settings.motion",
     "stabilize.motion.subject": "stabilize.motion.layers.subject",
     "stabilize.motion.template": "stabilize.motion.objects.template",
     "stabilize.motion.tracker": "stabilize.motion.objects.tracker",
@@ -167,6 +170,7 @@ OLD_MODULES: Mapping[str, str] = {
     "stabilize.path.prepare.capture_time": "stabilize.geometry.capture_time",
     "stabilize.path.prepare.sweeps": "stabilize.path.whip_pans",
     "stabilize.path.rotation_solver": "stabilize.path.rotation.solver",
+    "stabilize.path.settings": "stabilize.settings.path",
     "stabilize.path.shrink": "stabilize.path.crop_solver.shrink",
     "stabilize.path.solve": "stabilize.path.crop_solver.solve",
     "stabilize.path.subject": "stabilize.path.prepare.subject",
@@ -274,6 +278,7 @@ OLD_MODULES: Mapping[str, str] = {
     "stabilize.video.texts": "stabilize.video.encode.subtitles",
     "stabilize.video.timestamps": "stabilize.video.decode.timestamps",
     "stabilize.video.writer": "stabilize.video.encode.writer",
+    "stabilize.warp.planes": "stabilize.rendering.warp.cpu_backend",
     "stabilize_aliases.generic_names": "stabilize._compat.top_level._stabilize_old_imports",
 }
 """Released import path -> current import path."""

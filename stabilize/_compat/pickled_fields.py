@@ -38,7 +38,10 @@ EARLIER_ORDERS = {
         )
     ],
     "stabilize.settings.motion.GyroConfig": ["use columns gyro_unit time_unit focal_px lens nudge_ms"],
-    "stabilize.settings.motion.MotionConfig": ["long_side flow device mesh reference flat subject"],
+    "stabilize.settings.motion.MotionConfig": [
+        "long_side flow mesh reference",
+        "long_side flow device mesh reference flat subject",
+    ],
     "stabilize.settings.output.RenderConfig": [
         "interpolation backend device scale size deblur",
         (
@@ -48,6 +51,7 @@ EARLIER_ORDERS = {
     ],
     "stabilize.settings.path.FuseConfig": ["wobble_s wobble_limit", "wobble_s wobble_limit unused_doubt"],
     "stabilize.settings.path.PathConfig": [
+        "smoothness_s max_crop zoom unused_loss tripod strength horizon_deg",
         (
             "solver look_ahead smoothness_s max_crop zoom frame border max_fill tripod strength lens_correction "
             "horizon_deg"

@@ -25,6 +25,19 @@ def accepts_older_pickles(kind: type[T]) -> type[T]:
     return kind
 
 
+def redirect_pickles(module: ModuleType, name: str, successor: str) -> None:
+    """Load the pickles that name a protocol as the class `successor`, which is given as "module:name"."""
+    protocol = vars(module)[name]
+
+    def create(kind: type, *values: object, **named: object) -> object:
+        from pkgutil import resolve_name
+
+        is_pickled = kind is protocol and not (values or named)
+        return object.__new__(resolve_name(successor) if is_pickled else kind)
+
+    protocol.__new__ = staticmethod(create)
+
+
 def _restore(instance: Any, state: list[object] | dict[str, object]) -> None:
     """Set the fields from a pickle, which has their names only if the class has no slots."""
     names = [field.name for field in fields(instance)]
@@ -32,9 +45,18 @@ def _restore(instance: Any, state: list[object] | dict[str, object]) -> None:
         from stabilize._compat.pickled_fields import name_values
 
         state = name_values(type(instance), state)
+        state = _implied_settings(instance, state) | state
         for field in fields(instance):
             if field.name not in state:
                 default = field.default if field.default_factory is MISSING else field.default_factory()
                 state[field.name] = None if default is MISSING else default
     for name, value in state.items() if isinstance(state, dict) else zip(names, state, strict=True):
         object.__setattr__(instance, name, value)
+
+
+def _implied_settings(instance: Any, state: dict[str, object]) -> dict[str, object]:
+    """Return what the user's choices imply for newer settings: a chosen smoothing time must not become automatic."""
+    if not hasattr(type(instance), "with_implied"):
+        return {}
+    defaults = {field.name: field.default for field in fields(instance)}
+    return dict(instance.with_implied({name: value for name, value in state.items() if value != defaults.get(name)}))

@@ -18,7 +18,7 @@ pytestmark = pytest.mark.filterwarnings("ignore::stabilize._compat.old_names.Old
 ARCHIVES = saved("*/pickles.zip")
 # The ends of the names of classes that were redesigned, or whose modules were lost, before 0.2.0.
 UNSUPPORTED = {
-    "ee707d0": ("Config", "AxisStrength", "StablePath", "flow.Tracks", "RotationFields"),
+    "ee707d0": ("flow.Tracks", "RotationFields"),
     "ba5d727": ("RotationFields",),
 }
 
@@ -67,8 +67,22 @@ def test_a_redesigned_class_is_refused():
 def test_reports_scores_and_paths_can_be_used(file):
     assert load(file, "Report")[0].record()["frames"] > 0
     assert load(file, "Judgement")[0].as_dict()["scores"]
-    if file.parent.name != "ee707d0":
-        assert np.isfinite(stabilize.points_to_output(load(file, "SimilarityPath")[0], 3, np.ones((1, 2)))).all()
+    path, _ = load(file, "StablePath" if file.parent.name == "ee707d0" else "SimilarityPath")
+    assert np.isfinite(stabilize.points_to_output(path, 3, np.ones((1, 2)))).all()
+
+
+@pytest.mark.parametrize(
+    "release, kind, name, switch",
+    [
+        ("ba5d727", "PathConfig", "smoothness_s", "auto_smoothness"),
+        ("329e90d", "FuseConfig", "wobble_limit", "auto_wobble_limit"),
+    ],
+)
+def test_a_chosen_value_is_not_overridden_by_a_newer_automatic_setting(release, kind, name, switch):
+    settings, stored = load(SAVED / release / "pickles.zip", kind)
+    assert getattr(settings, switch)
+    settings.__setstate__(list((stored | {name: stored[name] / 2}).values()))
+    assert not getattr(settings, switch)
 
 
 @pytest.mark.slow

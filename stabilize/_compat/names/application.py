@@ -15,6 +15,7 @@ NAMES: Table = {
     "stabilize.inspection.path_plot": moved("stabilize.reporting.displayed", "scene_motion")
     | moved("stabilize.charts.panels", "colour"),
     "stabilize.notes.note": renamed(NOTE="NOTE_PREFIX"),
+    "stabilize.rendering.warp.cpu_backend": {"WarpConfig": Today("stabilize.settings.output:RenderConfig")},
     "stabilize.settings.config.Config": {"warp": Today("render")},
     "stabilize.settings.path.FuseConfig": {
         "doubt": Today("unused_doubt", "no longer has any effect: all motion estimates have the same weight"),
