@@ -190,7 +190,7 @@ def info(
     default = default_output(base_name(source, pictures).absolute(), config.encode.named_codec)
     target = output_file(output, default, create=False)
     opened = context.with_resource(video_file(source, pictures, target, config))
-    planned = plan(opened.file, target, config, opened.pictures.numbers if opened.pictures else ())
+    planned = plan(opened.file, target, config, opened.pictures.numbers if opened.pictures else (), opened.warnings)
     if as_json:
         say_json(as_dict(planned) | ({"path": str(source)} if opened.pictures else {}))
     else:

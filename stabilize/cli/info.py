@@ -12,7 +12,7 @@ from stabilize.cli.capabilities import capabilities, capability_rows
 from stabilize.core.geometry import turned_sides
 from stabilize.fusion.gyro.camera_info import CameraFacts, camera_facts
 from stabilize.notes import output as output_notes
-from stabilize.notes.note import Note, notes_json
+from stabilize.notes.note import Note, as_notes, notes_json
 from stabilize.pipeline.plan import plan_run
 from stabilize.pipeline.preview import detected_overlays, proposed_preset
 from stabilize.pipeline.request import Request
@@ -44,11 +44,14 @@ class Plan:
     """Left, top, width and height of each detected overlay, in pixels of the displayed frame."""
 
 
-def plan(source: Source, target: Path, config: Config, frame_numbers: Sequence[int] = ()) -> Plan:
+def plan(
+    source: Source, target: Path, config: Config, frame_numbers: Sequence[int] = (), input_notes: Sequence[str] = ()
+) -> Plan:
     """Inspect a video and plan its run. Raises UsageError or InputError for what `run` would refuse."""
     run = plan_run(source, config, Request(target, frame_numbers=tuple(frame_numbers)))
     info, config = run.source, run.config
     output = plan_output(run.output, target, config.encode, run.size)
+    output = replace(output, warnings=(*as_notes(input_notes), *output.warnings))
     if config.path.frame == "expand":
         output = replace(output, warnings=(*output.warnings, output_notes.larger_than_shown()))
     elif config.render.no_enlarge and run.border == "crop":

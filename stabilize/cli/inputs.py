@@ -95,10 +95,13 @@ def find_sequence(sources: Sequence[Path]) -> ImageSequence | None:
 def _is_folder_of_videos(sources: Sequence[Path]) -> bool:
     if not os.path.isdir(sources[0]):
         return False
-    from stabilize.batches.jobs import VIDEO_SUFFIXES
+    from stabilize.batches.jobs import videos_in
 
-    below = (name for _, _, names in os.walk(sources[0]) for name in names)
-    return len(sources) > 1 or any(Path(name).suffix.lower() in VIDEO_SUFFIXES for name in below)
+    for place, folders, _ in os.walk(sources[0]):
+        if videos_in(Path(place)):
+            return True
+        folders[:] = [name for name in folders if not name.startswith(".")]  # a killed run leaves its video in one
+    return len(sources) > 1
 
 
 def describe(pictures: ImageSequence, config: Config) -> Iterator[str]:
