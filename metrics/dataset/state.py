@@ -11,11 +11,12 @@ import msgspec
 
 from stabilize.files import ReadError, local_file, read_text, write_text
 from stabilize.files.errors import reason
+from stabilize.files.fingerprints import size_and_hash
+from stabilize.files.image_names import ImageSequence
 from stabilize.files.images import sequence_at
 from stabilize.metrics.dataset.layout import Job
 from stabilize.metrics.errors import VideoReadError, file_errors
 from stabilize.metrics.model import SCHEMA, VERSION
-from stabilize.metrics.video import image_files
 
 MAX_CLIP_FILE_BYTES = 1 << 20  # typical files have some kilobytes
 _Number = Annotated[float, msgspec.Meta(gt=-1e300, lt=1e300)]  # finite, and small enough to be summed
@@ -62,17 +63,23 @@ def fingerprint(job: Job, mode: str) -> str:
     if mode != "robust":  # earlier releases stored these without the retained area and the check of the protocol
         digest.update(b"protocol")
     with file_errors():
-        sequences = [sequence_at(video) for video in (job.ref, job.out)]
-    for images in filter(None, sequences):
-        if any(facts := (job.fps, images.missing, images.incomplete_marker is not None)):  # they change scores or notes
-            digest.update(repr(facts).encode())
-    for path in (file for video in (job.ref, job.out) for file in image_files(video) or (video,)):
-        try:
-            with file_errors(), local_file(path).open("rb") as file:
-                digest.update(hashlib.file_digest(file, "sha256").digest())
-        except OSError as error:
-            raise VideoReadError(f"{path}: cannot be read ({reason(error)})") from error
+        for video in job.ref, job.out:
+            images = sequence_at(video)
+            digest.update(_describe_sequence(images, job.fps) if images else _hash_video(video))
     return digest.hexdigest()[:32]
+
+
+def _describe_sequence(images: ImageSequence, fps: float | None) -> bytes:
+    """Return all that the scores and notes of a sequence depend on. Raises ReadError."""
+    return repr((fps, images.missing, images.incomplete_marker is not None, *map(size_and_hash, images.files))).encode()
+
+
+def _hash_video(path: Path) -> bytes:
+    try:
+        with local_file(path).open("rb") as file:
+            return hashlib.file_digest(file, "sha256").digest()
+    except OSError as error:
+        raise VideoReadError(f"{path}: cannot be read ({reason(error)})") from error
 
 
 def load(folder: Path, key: str) -> dict[str, Any] | None:

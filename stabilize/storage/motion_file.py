@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import os
 import re
 from contextlib import suppress
 from dataclasses import asdict, dataclass, fields
@@ -20,12 +19,9 @@ from stabilize.core.checks import require
 from stabilize.core.geometry import NO_BARS, Bars
 from stabilize.core.matches import COORDINATE_UNITS_MAX, Matches
 from stabilize.core.source import SourceVideo
-from stabilize.errors import InputError, MotionError, file_errors
-from stabilize.files import local_file
-from stabilize.files.image_decoding import PICTURE_BYTES_MAX
-from stabilize.files.images import is_image
+from stabilize.errors import MotionError, file_errors
+from stabilize.files.fingerprints import size_and_hash
 from stabilize.files.reading import PathLike
-from stabilize.files.videos import hash_of_ends
 from stabilize.fusion.gyro.sync_ranges import sync_time_filter
 from stabilize.geometry.grid import node_positions, sample
 from stabilize.geometry.visual_motion import apply_homographies
@@ -34,7 +30,6 @@ from stabilize.runtime import spool
 from stabilize.runtime.opencv_packages import OPENCV_PACKAGES
 from stabilize.storage.archive import Archive, FileKind, Shape, read_archive, write_archive
 
-SAMPLE_BYTES = 1 << 20
 MATCHES_MAX = 1 << 24  # 240 per pair in 200 s at 340 frames/s
 MOTION_ARRAYS = ("H_next_prev", "mesh", "status", "model", "coverage", "residual", "sharpness")
 MATCH_ARRAYS = tuple(f.name for f in fields(Matches))  # stored as matches_pair and so on
@@ -55,23 +50,9 @@ class Fingerprint:
 
 
 def fingerprint(path: PathLike, size_bytes: int | None = None, *, ends_only: bool = False) -> Fingerprint:
-    """Compute the fingerprint of a file, or of its first `size_bytes`.
-
-    It covers both ends of a video. Unless `ends_only`, it covers all of an image, because retouching an uncompressed
-    one changes neither its size nor its ends.
-
-    Raises InputError unless it is a readable, regular file. Only an image may be empty: it counts as damaged.
-    """
-    try:
-        with file_errors(), local_file(path, may_be_empty=is_image(Path(path))).open("rb") as file:
-            end = file.seek(0, os.SEEK_END)
-            size = end if size_bytes is None else min(end, size_bytes)
-            is_whole = is_image(Path(path)) and not ends_only
-            half = (min(size, PICTURE_BYTES_MAX) + 1) // 2
-            sha256 = hash_of_ends(file, size, max(SAMPLE_BYTES, half) if is_whole else SAMPLE_BYTES)
-    except OSError as error:
-        raise InputError(f"{os.fspath(path)}: cannot be read ({error.strerror})") from error
-    return Fingerprint(size, sha256)
+    """Compute the fingerprint of a file, with the arguments of `size_and_hash`. Raises InputError."""
+    with file_errors():
+        return Fingerprint(*size_and_hash(path, size_bytes, ends_only=ends_only))
 
 
 def check_origin(video: Path, origin: Fingerprint | None, file: Path, alternative: str = "") -> None:

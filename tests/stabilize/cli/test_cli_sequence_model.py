@@ -17,11 +17,11 @@ from stabilize.batches.jobs import Job
 from stabilize.batches.memory import memory_bytes
 from stabilize.batches.provenance import FootageCache, footage_of, has_footage
 from stabilize.errors import OutputError
+from stabilize.files import fingerprints
 from stabilize.files.videos import hash_of_ends
 from stabilize.metrics import video as metrics_video
 from stabilize.metrics.dataset import layout, state
 from stabilize.metrics.errors import VideoReadError
-from stabilize.storage import motion_file
 from stabilize.video.encode.sequence_writer import ImageSequenceWriter
 from tests.stabilize.cli.test_cli_image_sequences import SIZE, write
 from tests.stabilize.video.clipmaker import number_of, picture
@@ -204,8 +204,8 @@ def test_batch_and_score_print_the_rate_of_images(cli, tmp_path, monkeypatch):
 def test_a_batch_tolerates_an_empty_image_hashes_once_and_redoes_an_edit(tmp_path, monkeypatch):
     folder, hashed, stages = tmp_path / "in", [], set()
     write(folder, "%d.bmp", range(6))
-    monkeypatch.setattr(motion_file, "SAMPLE_BYTES", 64)  # so that a small image has a middle
-    monkeypatch.setattr(motion_file, "hash_of_ends", lambda *given: hashed.append(given) or hash_of_ends(*given))
+    monkeypatch.setattr(fingerprints, "SAMPLE_BYTES", 64)  # so that a small image has a middle
+    monkeypatch.setattr(fingerprints, "hash_of_ends", lambda *given: hashed.append(given) or hash_of_ends(*given))
     (job,) = find_jobs([folder], tmp_path / "out", max_crop=0, overwrite=True)
 
     def run_batch():
@@ -247,3 +247,13 @@ def test_the_metrics_name_an_image_whose_damage_is_concealed(cli, tmp_path):
     data = (tmp_path / "4.jpg").read_bytes()
     (tmp_path / "4.jpg").write_bytes(data[: int(0.8 * len(data))])
     assert "damaged images (1, such as 4.jpg)" in cli("metrics", tmp_path, "--json").out
+
+
+@pytest.mark.slow
+def test_the_folder_of_a_killed_run_is_an_incomplete_sequence(cli, tmp_path):
+    write(tmp_path / "out", "%03d.png", range(3))
+    (tmp_path / "out" / ".0.stabilize-tmp.parts").mkdir()
+    for name in "%03d.png.incomplete", ".0.stabilize-tmp.parts/in 1 to 9.mov", "._clip.mp4":
+        (tmp_path / "out" / name).write_text("left over")
+    notes = json.loads(cli("info", tmp_path / "out", "--json").out)["typed_notes"]
+    assert "incomplete_sequence" in {note["kind"] for note in notes}

@@ -124,7 +124,7 @@ def test_a_temporal_filter_has_no_seams(walk, tmp_path):
 
 
 def test_a_batch_notices_changed_files(chart, lut, monkeypatch):
-    monkeypatch.setattr("stabilize.storage.motion_file.SAMPLE_BYTES", 100)  # as for a large LUT
+    monkeypatch.setattr("stabilize.files.fingerprints.SAMPLE_BYTES", 100)  # as for a large LUT
     clips = chart.with_name("clips.csv")
     clips.write_text(f"source,render.lut\n{chart.name},{lut.name}\n")
     jobs = [*find_jobs([clips], lut.parent / "out"), *find_jobs([chart], lut.parent / "out", vf=f"lut3d=file={lut}")]
