@@ -123,7 +123,7 @@ def test_the_other_commands_read_pictures_too(tmp_path, monkeypatch, cli):
     monkeypatch.chdir(tmp_path)
     assert "4 frames" in cli("info", "in/a%03d.png").out
     assert cli("analyse", "in/a%03d.png", "-o", "m.npz").code == 0
-    assert cli("render", "in/a%03d.png", "--motion", "m.npz", "-o", "out.mkv", "-q").code == 0
+    assert cli("render", "in/a%03d.png", "--motion", "m.npz", "-o", "out.mkv", *STILL).code == 0
     assert shown(tmp_path / "out.mkv") == [0, 1, 2, 3]
 
 
