@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from concurrent.futures import Future
 from contextlib import ExitStack
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from functools import partial
 from pathlib import Path
 from queue import SimpleQueue
@@ -23,6 +23,7 @@ from stabilize.errors import ClusterError, OutputError, StabilizeError, UsageErr
 from stabilize.files.collisions import File, check_distinct
 from stabilize.files.images import is_pattern
 from stabilize.files.writing import check_target, write_text
+from stabilize.notes.note import Note
 from stabilize.pipeline.networks import download_motion_weights, download_render_weights
 from stabilize.reporting.report import Report
 from stabilize.reporting.summary import verdict
@@ -32,6 +33,7 @@ from stabilize.text.messages import Message, Option
 PAGE = "stabilize-batch.html"
 ClipProgress = Callable[[Job, str, int, int], None]
 """Progress callback of a batch, called as `progress(job, stage, done, total)`; see `StageProgress`."""
+NotesByTarget = dict[Path, tuple[Note, ...]]
 Running = dict[Future[JobResult], "_Running"]
 Event = tuple[Job, Progress] | Future[JobResult]
 
@@ -136,7 +138,7 @@ def batch(
         ```
     """
     check_jobs(jobs, folder)
-    _prepare_settings(jobs, progress, is_local=scheduler is None)
+    download_notes = _prepare_settings(jobs, progress, is_local=scheduler is None)
     events: SimpleQueue[Event] = SimpleQueue()
     cache = FootageCache()
     with ExitStack() as stack:
@@ -157,7 +159,7 @@ def batch(
         waiting = next(sized, None)
         while waiting or running:
             while waiting and _has_room(waiting[1], running, workers, memory_max_bytes):
-                result = _start(*waiting, ledger, workers, running, events, cache)
+                result = _start(*waiting, ledger, workers, running, events, cache, download_notes)
                 waiting = next(sized, None)
                 if result is not None:
                     yield result
@@ -169,19 +171,22 @@ def batch(
             write_text(folder / PAGE, page(ledger.records(), folder), overwrite=_may_replace_page(jobs, folder))
 
 
-def _prepare_settings(jobs: Sequence[Job], progress: ClipProgress | None, *, is_local: bool) -> None:
+def _prepare_settings(jobs: Sequence[Job], progress: ClipProgress | None, *, is_local: bool) -> NotesByTarget:
     """Read a LUT that all clips share, and download weights, so that a failure is reported once and before any work.
 
-    The ledger's key of a clip includes its weights, so they must not arrive while it runs.
+    The ledger's key of a clip includes its weights, so they must not arrive while it runs. Returns the notes of
+    the downloads, for the first clip that needs each.
     """
     luts = {job.config.render.lut for job in jobs}
     if len(luts) == 1 and (lut := luts.pop()) is not None:
         from stabilize.rendering.filters.cube import read_cube
 
         read_cube(lut)
+    notes: NotesByTarget = {}
     for job in jobs if is_local else ():
-        for download in (download_motion_weights, download_render_weights):
-            download(job.config, progress and partial(progress, job))
+        step = progress and partial(progress, job)
+        notes[job.target] = download_motion_weights(job.config, step) + download_render_weights(job.config, step)
+    return notes
 
 
 def _may_replace_page(jobs: Sequence[Job], folder: Path) -> bool:
@@ -224,6 +229,7 @@ def _start(  # noqa: PLR0917
     running: Running,
     events: SimpleQueue[Event],
     cache: FootageCache,
+    download_notes: NotesByTarget,
 ) -> Result | None:
     """Start a clip and return None, or return its result at once if it is already done or cannot be started."""
     key, conflict = "", None
@@ -241,7 +247,8 @@ def _start(  # noqa: PLR0917
         ledger.write(job, key, FAILED, error=str(error))
         return Result(job, "failed", error=str(error), is_refused=conflict is not None)
     ledger.write(job, key, STARTED, footage=footage)
-    future = workers.start(allow_overwrite(job) if is_replaced else job)
+    with_notes = replace(job, notes=(*job.notes, *notes)) if (notes := download_notes.get(job.target)) else job
+    future = workers.start(allow_overwrite(with_notes) if is_replaced else with_notes)
     running[future] = _Running(job, key, footage, size_bytes)
     future.add_done_callback(events.put)
     return None

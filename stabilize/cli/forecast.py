@@ -38,11 +38,12 @@ def _say_slow_encoder(plan: RunPlan) -> None:
 
 
 def _say_network_costs(plan: RunPlan) -> None:
+    from stabilize.cli.summary import show_warnings
     from stabilize.pipeline.networks import download_render_weights
     from stabilize.rendering.network_costs import network_costs
 
     with progress(True) as step:  # the estimate runs the networks
-        download_render_weights(plan.config, step)
+        show_warnings(download_render_weights(plan.config, step))
     render, frames = plan.config.render, plan.output.video.frames
     for name, cost in network_costs(render, plan.size, frames / max(plan.info.video.frames, 1)).items():
         if not frames or frames * cost.seconds >= LONG_S:

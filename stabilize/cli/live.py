@@ -132,12 +132,12 @@ def live(
 def _prepare_network(config: Config, *, shown: bool) -> None:
     """Download the flow network's weights on its first use, and say if another network stands in for it."""
     from stabilize.cli.progress import progress
+    from stabilize.cli.summary import show_warnings
     from stabilize.pipeline.networks import download_motion_weights, substitution_notes
 
     with progress(shown) as step:
-        download_motion_weights(config, step)
-    for note in substitution_notes(config):
-        complain(note)
+        notes = download_motion_weights(config, step)
+    show_warnings(notes + substitution_notes(config))
 
 
 def _show(passed: Passed, target: str, quiet: bool, as_json: bool) -> None:

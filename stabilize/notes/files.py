@@ -138,3 +138,9 @@ def list_summary_skipped(clip_list: Path, line: int, label: str) -> Note:
     """The last row of a clip list is a spreadsheet's total."""
     text = f"{clip_list}, line {line}: skipped as a summary row, because {label!r} is not a file"
     return Note("list_summary_skipped", "note", text)
+
+
+def other_weights(used: str, wanted: str, reason: str) -> Note:
+    """The first choice of a network's weights could not be downloaded, but another checkpoint could."""
+    text = f"this and later runs use the weights {used}, because {wanted} could not be downloaded ({reason})"
+    return Note("other_weights", "warning", text, f"to try again, run `stabilize weights remove {used}`")

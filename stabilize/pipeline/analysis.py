@@ -69,7 +69,7 @@ def measure(
     """
     info = source.info if isinstance(source, OpenInput) else source
     analyser = Analyser(info, config, matches, parameters, observed=on_pair is not None, on_flow=on_flow)
-    download_motion_weights(config, progress)
+    download_notes = download_motion_weights(config, progress)
     frame_progress = (lambda done: progress("analyse", done, info.video.frames)) if progress else None
     layout = LayoutCheck(info, flat=config.motion.flat)
     with (
@@ -78,7 +78,7 @@ def measure(
         closing(analyser.estimate(layout.watch(images), frame_progress)) as frames,
     ):
         motion = analyser.collect(_report_pairs(frames, on_pair), on_frame)
-    return motion, (*reader.report.warnings, *layout.notes, *analyser.warnings(motion))
+    return motion, (*download_notes, *reader.report.warnings, *layout.notes, *analyser.warnings(motion))
 
 
 def unmeasured_motion(info: MediaInfo) -> Motion:

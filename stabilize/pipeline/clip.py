@@ -135,7 +135,7 @@ class Clip:
                 raise no_log_error(Option("--flow", "none"))
             with timed(self._seconds, "analyse"):
                 return unmeasured_motion(self.info)
-        networks.download_motion_weights(self.config, self.progress)  # first, because the cache's key includes them
+        self.notes += networks.download_motion_weights(self.config, self.progress)  # the cache's key includes them
         # The analysis leaves a core idle until its first window of frames is tracked. An executor may fork, and
         # its child would wait forever for an import that was under way.
         imports = run_meanwhile(import_gyro_code) if self.logs is not None and self._workers is None else nullcontext()
@@ -250,7 +250,7 @@ class Clip:
         """Write all but the comparison. The checkpoints are removed with the `stack`."""
         with reopen(self.info) as self._input:  # the analysis reads on from the same open file
             sinks.check_sinks(self.plan, self._input)
-            networks.download_render_weights(self.config, self.progress)  # a failure should precede the analysis
+            self.notes += networks.download_render_weights(self.config, self.progress)  # fail before the analysis
             stack.enter_context(self._resumable())
             solution = self.solution
         self._release()

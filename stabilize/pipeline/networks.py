@@ -11,30 +11,33 @@ from stabilize.nets.weights import find, path_of, require_network, weights_for
 from stabilize.nets.weights.availability import downloadable
 from stabilize.nets.weights.checkpoints import checkpoint, parts_of
 from stabilize.notes.motion import bundled_pwc
+from stabilize.notes.note import Note
 from stabilize.path.solvers import NETWORKS as SOLVER_NETWORKS
 from stabilize.runtime.progress import StageProgress
 from stabilize.settings import Device, RenderConfig
 from stabilize.settings.config import Config
 
 
-def download_motion_weights(config: Config, progress: StageProgress | None) -> None:
-    """Download the weights of the flow network on its first use. Raises like `provide_weights`."""
-    if (flow := flow_in_use(config.motion.flow)) in FLOW_NETWORKS:
-        _download(flow, config.motion.device, progress)
+def download_motion_weights(config: Config, progress: StageProgress | None) -> tuple[Note, ...]:
+    """Download the weights of the flow network on its first use, like `download_missing`."""
+    flow = flow_in_use(config.motion.flow)
+    return _download([flow], config.motion.device, progress) if flow in FLOW_NETWORKS else ()
 
 
-def download_render_weights(config: Config, progress: StageProgress | None) -> None:
-    """Download the weights of the renderer's networks on their first use. Raises like `provide_weights`."""
-    for network in _render_networks(config.render):
-        _download(network, config.render.device, progress)
+def download_render_weights(config: Config, progress: StageProgress | None) -> tuple[Note, ...]:
+    """Download the weights of the renderer's networks on their first use, like `download_missing`."""
+    return _download(_render_networks(config.render), config.render.device, progress)
 
 
-def _download(network: str, device: Device, progress: StageProgress | None) -> None:
-    for part in filter(downloadable, parts_of(network)):
-        from stabilize.nets.weights.first_use import provide_weights  # imported late: most runs do not need it
+def _download(networks: list[str], device: Device, progress: StageProgress | None) -> tuple[Note, ...]:
+    notes: tuple[Note, ...] = ()
+    for network in networks:
+        for part in filter(downloadable, parts_of(network)):
+            from stabilize.nets.weights.first_use import download_missing  # imported late: most runs do not need it
 
-        require_network(network, device)  # nothing is downloaded for a network that could not run
-        provide_weights(part, progress)
+            require_network(network, device)  # nothing is downloaded for a network that could not run
+            notes += download_missing(part, progress)
+    return notes
 
 
 def substitution_notes(config: Config) -> tuple[str, ...]:

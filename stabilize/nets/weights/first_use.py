@@ -9,6 +9,8 @@ from stabilize.errors import InputError
 from stabilize.nets.weights.availability import downloadable, weights_for
 from stabilize.nets.weights.entries import Address, Checkpoint, Package
 from stabilize.nets.weights.locations import MIRROR_VARIABLE, make_folder, mirror_url
+from stabilize.notes.files import other_weights
+from stabilize.notes.note import Note
 from stabilize.runtime.progress import DOWNLOAD, StageProgress
 
 logger = logging.getLogger(__name__)
@@ -27,16 +29,22 @@ def provide_weights(network: str, progress: StageProgress | None = None) -> str:
         InputError: No source delivered the published file.
         OutputError: The weights folder cannot be written.
     """
+    download_missing(network, progress)
+    return weights_for(network)
+
+
+def download_missing(network: str, progress: StageProgress | None = None) -> tuple[Note, ...]:
+    """Download and raise like `provide_weights`. Return a warning if the weights are not the first choice."""
     if downloadable(network):
         from stabilize.nets.weights.download import exclusive_lock  # imported late: it loads Requests
 
         with exclusive_lock(make_folder() / f"{network}-first-use"):
             if sources := downloadable(network):
-                _fetch_any(sources, progress or (lambda *_: None))
-    return weights_for(network)
+                return _fetch_any(sources, progress or (lambda *_: None))
+    return ()
 
 
-def _fetch_any(sources: list[Checkpoint], progress: StageProgress) -> None:
+def _fetch_any(sources: list[Checkpoint], progress: StageProgress) -> tuple[Note, ...]:
     from stabilize.nets.weights.download import fetch
 
     failures = []
@@ -50,7 +58,7 @@ def _fetch_any(sources: list[Checkpoint], progress: StageProgress) -> None:
             failures.append(str(error.__cause__ or error))  # without the advice, which is given once
             logger.info("the weights %s are not used: %s", entry.name, failures[-1])
         else:
-            return
+            return (other_weights(entry.name, sources[0].name, failures[0]),) if failures else ()
     entry = sources[0]
     origin = f" from {MIRROR_VARIABLE}" if mirror_url(entry) else ""
     raise InputError(

@@ -14,10 +14,13 @@ from ipaddress import ip_address
 import pytest
 
 from stabilize.errors import InputError
-from stabilize.nets.weights import availability, http_client
+from stabilize.nets.weights import availability, first_use, http_client
 from stabilize.nets.weights.checkpoints import CHECKPOINTS
 from stabilize.nets.weights.first_use import provide_weights
 from stabilize.nets.weights.locations import MIRROR_VARIABLE
+from stabilize.pipeline import networks
+from stabilize.settings import MotionConfig
+from stabilize.settings.config import Config
 from tests.stabilize.nets.weights.weights_server import serving
 
 CONTENT = b"\x80" + bytes(range(256)) * 400
@@ -48,9 +51,23 @@ def failure(pattern):
 
 
 @pytest.mark.slow
-def test_an_answer_after_five_seconds_is_awaited(server):
-    server.delay_s = 5
+def test_an_answer_after_five_seconds_is_awaited(server, monkeypatch):
+    speed_up = 10  # of the server's delay and of every limit alike
+    for module, limit in (
+        (first_use, "ANSWER_TIMEOUT_S"),
+        (http_client, "CONNECT_TIMEOUT_S"),
+        (http_client, "TIMEOUT_S"),
+    ):
+        monkeypatch.setattr(module, limit, getattr(module, limit) / speed_up)
+    server.delay_s = 5 / speed_up
     assert_delivered()
+
+
+def test_second_choice_weights_are_named_with_the_reason(server, monkeypatch):
+    monkeypatch.setattr(networks, "require_network", lambda *_: None)  # the download needs no PyTorch
+    server.refusals = [404]
+    (note,) = networks.download_motion_weights(Config(motion=MotionConfig(flow="raft-small")), None)
+    assert note.kind == "other_weights" and f"raft-small, because {FIRST_CHOICE}" in note and "404" in note
 
 
 @pytest.mark.slow_after_first
