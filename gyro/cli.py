@@ -4,6 +4,7 @@ Commands parse, call and print; a failure is a GyroError, which the program that
 
 from __future__ import annotations
 
+import sys
 from collections.abc import Iterable
 from dataclasses import asdict, replace
 from math import floor, inf, log10
@@ -253,7 +254,9 @@ def sync_lines(match: Match, notes: tuple[str, ...]) -> list[str]:
             lines.append(f"{'OIS':>9}  not logged; {found}")
         lines += _residual_lines(match)
         notes += (*result.notes, *_clock_notes(match))
-    lines += [f"{'warning' if isinstance(note, Contradiction) else 'note':>9}  {note}" for note in notes]
+    for note in sorted(notes, key=lambda note: not isinstance(note, Contradiction)):
+        label = "warning" if isinstance(note, Contradiction) else "note"
+        lines += printing.wrap_line(f"{label:>9}  ", note, sys.stdout)
     verdict = "the log is used, but the video does not confirm it" if match.is_assumed else "the log matches this video"
     return [*lines, f"{'result':>9}  {result.refusal_text or verdict}"]
 

@@ -17,7 +17,7 @@ import typer
 from stabilize.files import check_files, write_text
 from stabilize.metrics.errors import MetricsError, MismatchError, UsageError, VideoReadError, file_errors
 from stabilize.metrics.protocols import violation, violation_warning
-from stabilize.terminal.printing import complain, say, say_json
+from stabilize.terminal.printing import complain, print_note, say, say_json
 from stabilize.text.messages import Message
 
 if TYPE_CHECKING:
@@ -107,7 +107,7 @@ def metrics_command(
     outs = _readable(outs, ref, failures)
     if ref is None and not no_ref:
         with progress("checking the input", None, show_progress):
-            ref = choose_input(outs, candidates, complain, projection, flat=flat)
+            ref = choose_input(outs, candidates, print_note, projection, flat=flat)
     if projection == "equirect" and (report or has_regions):
         raise flat_only("--report" if report else "--ignore" if ignore else "--track-region")
     if csv is not None and ref is None and modes[0] not in ("robust", "flow"):
@@ -236,7 +236,7 @@ def _warn_of_violations(judgements: list[Judgement]) -> None:
         if note := violation(judgement.notes):
             outputs.setdefault((judgement.mode, note), []).append(str(judgement.out.path))
     for (mode, note), names in outputs.items():
-        complain(violation_warning("each of " * (len(names) > 1) + ", ".join(names), mode, note))
+        print_note(violation_warning("each of " * (len(names) > 1) + ", ".join(names), mode, note))
 
 
 def _warn_of_layers(judgements: list[Judgement]) -> None:
@@ -245,15 +245,15 @@ def _warn_of_layers(judgements: list[Judgement]) -> None:
     for judgement in judgements:
         if note := find_layer_note(judgement.notes):
             remedy = "Select the scene with --track-region, or exclude the object with --ignore"
-            complain(f"warning: {judgement.out.path}: {note}. {remedy}")
+            print_note(f"warning: {judgement.out.path}: {note}. {remedy}")
 
 
 def _ask_if_swapped(judgements: list[Judgement]) -> None:
-    from stabilize.metrics.swap import SWAPPED_NOTE
+    from stabilize.metrics.notes import notes_of_kind
 
-    pairs = ((one.out.path, one.ref.path) for one in judgements if one.ref and SWAPPED_NOTE in one.notes)
+    pairs = ((one.out.path, one.ref.path) for one in judgements if one.ref and notes_of_kind(one.notes, "swapped"))
     for out, ref in dict.fromkeys(pairs):
-        complain(
+        print_note(
             f"warning: are the arguments swapped? {out} shakes more than {ref} and shows a wider view. "
             "The stabilised video comes first, and --ref takes its input"
         )

@@ -146,10 +146,14 @@ class Judgement:
             "mode": self.mode,
             "out": _video_dict(self.out),
             "ref": _video_dict(self.ref) if self.ref else None,
-            "scores": {score.name: {key: getattr(score, key) for key in _SCORE_KEYS} for score in self.scores},
+            "scores": {score.name: _score_dict(score) for score in self.scores},
             "says": list(map(str, self.notes)),
             "note_kinds": list(map(kind_of, self.notes)),
         }
+
+
+def _score_dict(score: Score) -> dict[str, Any]:
+    return {key: getattr(score, key) for key in _SCORE_KEYS} | {"note": str(score.note)}
 
 
 def _video_dict(info: VideoInfo) -> dict[str, Any]:

@@ -6,13 +6,15 @@ from collections.abc import Sequence, Set
 from pathlib import Path
 
 from stabilize.metrics.model import VERSION, Judgement
+from stabilize.metrics.notes import TypedNote
 from stabilize.metrics.protocols import UNCROPPED_MODES
 
 HEADLINE = ("stability", "distortion", "visible", "shake", "worst_jerk")
 """Keys of the five main results of the mode `robust`."""
-FLAT_SPHERE_NOTE = (
+FLAT_SPHERE_NOTE = TypedNote(
+    "flat_sphere",
     "360-degree video: metrics such as stability, distortion and cropping ratio treat its frames as flat, "
-    "and do not describe what a viewer sees"
+    "and do not describe what a viewer sees",
 )
 SPHERE_KEYS = ("rotational_shake", "yaw_shake", "pitch_shake", "roll_shake", "rotational_jerk", "rotational_jerk_time")
 """Keys of all results for 360-degree video."""

@@ -5,7 +5,22 @@ from __future__ import annotations
 from collections.abc import Iterable
 from typing import Any, Literal, Self
 
-NoteKind = Literal["span", "skipped", "retimed", "assumed_rate", "competing_layers", "storage_undone", "other"]
+NoteKind = Literal[
+    "span",
+    "skipped",
+    "retimed",
+    "assumed_rate",
+    "competing_layers",
+    "storage_undone",
+    "swapped",
+    "flat_sphere",
+    "zoomed",
+    "black_borders",
+    "script_caveat",
+    "input_swamped",
+    "output_swamped",
+    "other",
+]
 PARTIAL_KINDS: tuple[NoteKind, ...] = ("span", "skipped")  # some frames were not measured
 
 

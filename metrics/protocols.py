@@ -8,18 +8,22 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 
+from stabilize.metrics.notes import NoteKind, TypedNote, kind_of
 from stabilize.text.messages import Message, Option
 
 UNCROPPED_MODES = frozenset({"dvs", "nndvs"})
-# Stored scores contain these notes, and are recognised by them.
-ZOOMED_NOTE = "zoomed in, but the script expects uncropped video and does not count the area lost to a zoom"
-BORDERS_NOTE = "bordered with black, but the script expects cropped or filled video and does not count borders"
-REMEDIES = {
-    ZOOMED_NOTE: Message("Stabilise with ", Option("--uncropped", True), ", or use ", Option("--mode", "robust")),
-    BORDERS_NOTE: Message("Measure the cropped video, or use ", Option("--mode", "robust")),
+ZOOMED_NOTE = TypedNote(
+    "zoomed", "zoomed in, but the script expects uncropped video and does not count the area lost to a zoom"
+)
+BORDERS_NOTE = TypedNote(
+    "black_borders", "bordered with black, but the script expects cropped or filled video and does not count borders"
+)
+REMEDIES: dict[NoteKind, Message] = {
+    "zoomed": Message("Stabilise with ", Option("--uncropped", True), ", or use ", Option("--mode", "robust")),
+    "black_borders": Message("Measure the cropped video, or use ", Option("--mode", "robust")),
 }
 # What each mode reproduces, and its quirks. They hold for every video, so a table shows them only on request.
-SCRIPT_NOTES: dict[str, tuple[str, ...]] = {
+_CAVEATS: dict[str, tuple[str, ...]] = {
     "difrint-v0": (
         "difrint-v0 reproduces DIFRINT's first metrics.py, with SIFT instead of SURF (not in free OpenCV builds)",
         "as in that script, every second cropping value is inverted, distortion is computed from eigenvalues, the"
@@ -46,13 +50,14 @@ SCRIPT_NOTES: dict[str, tuple[str, ...]] = {
         " magnification of a crop raise it, and a higher frame rate of the input lowers it",
     ),
 }
+SCRIPT_NOTES = {mode: tuple(TypedNote("script_caveat", text) for text in texts) for mode, texts in _CAVEATS.items()}
 
 
 def violation(notes: Iterable[str]) -> str:
     """Return the note that says how an output violates the protocol of its mode; empty if there is none."""
-    return next((note for note in notes if note in REMEDIES), "")
+    return next((note for note in notes if kind_of(note) in REMEDIES), "")
 
 
 def violation_warning(output: str, mode: str, note: str) -> str:
     """Return the warning for an output with this `violation`."""
-    return Message(f"warning: mode {mode}: {output} is {note}. ", REMEDIES[note])
+    return Message(f"warning: mode {mode}: {output} is {note}. ", REMEDIES[kind_of(note)])

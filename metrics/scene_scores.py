@@ -13,10 +13,11 @@ import numpy as np
 from stabilize.metrics.compat.accumulated_flow import judge_flow
 from stabilize.metrics.footage import Footage
 from stabilize.metrics.model import Judgement, Score, Timing
+from stabilize.metrics.notes import kind_of
 from stabilize.metrics.parallel import Work
 from stabilize.metrics.robust.regions import Region, output_region, own_region
 from stabilize.metrics.robust.selection import Selection
-from stabilize.metrics.robust.uncertainty import SWAMPED_NOTE
+from stabilize.metrics.robust.uncertainty import INPUT_SWAMPED_NOTE
 from stabilize.metrics.scene import Bars, Mask
 from stabilize.metrics.video import (
     FramePairs,
@@ -102,10 +103,10 @@ def _with_input_scores(found: Judgement, of_input: Judgement) -> Judgement:
 
 def _with_input(score: Score, alone: Score) -> Score:
     """Replace the input's value of a score, and the reason why it has none."""
-    note = "" if score.note == SWAMPED_NOTE.format("input") else score.note
+    note = "" if kind_of(score.note) == "input_swamped" else score.note
     if alone.value is None and alone.note and score.value is not None:
-        is_swamped = alone.note == SWAMPED_NOTE.format("output")  # a video that is measured alone counts as an output
-        note = SWAMPED_NOTE.format("input") if is_swamped else f"input: {alone.note}"
+        is_swamped = kind_of(alone.note) == "output_swamped"  # a video that is measured alone counts as an output
+        note = INPUT_SWAMPED_NOTE if is_swamped else f"input: {alone.note}"
     return replace(score, input=alone.value, input_uncertainty=alone.uncertainty, note=note)
 
 

@@ -2,7 +2,11 @@
 
 from __future__ import annotations
 
-SWAPPED_NOTE = "the output shakes more than the input and shows a wider view: are the two videos swapped?"
+from stabilize.metrics.notes import TypedNote
+
+SWAPPED_NOTE = TypedNote(
+    "swapped", "the output shakes more than the input and shows a wider view: are the two videos swapped?"
+)
 SHAKE_RATIO_MIN = 1.05  # a smaller change is not visible
 AREA_RATIO_MIN = 1.02  # well above the error of an alignment, which is about 0.003
 

@@ -23,9 +23,8 @@ from stabilize.metrics.names import (
     unit_label,
     video_names,
 )
-from stabilize.metrics.protocols import REMEDIES, SCRIPT_NOTES, violation
-from stabilize.metrics.robust.layers import find_layer_note
-from stabilize.metrics.swap import SWAPPED_NOTE
+from stabilize.metrics.notes import NoteKind, kind_of
+from stabilize.metrics.protocols import REMEDIES, violation
 from stabilize.metrics.winners import Sample, beats
 from stabilize.text.escaping import clean
 from stabilize.text.gain import NOT_MEASURABLE
@@ -101,8 +100,7 @@ def headline_table(judgements: list[Judgement], *, explain: bool = True) -> Tabl
     elif "visible" in keys:
         legend = [AREA_NOTE]
     if not explain and is_flat:
-        caveats = {f"note: {note}" for note in SCRIPT_NOTES.get(first.mode, ())}
-        table, legend = replace(table, caption="", notes=tuple(n for n in table.notes if n not in caveats)), []
+        table, legend = replace(table, caption="", notes=_notes(judgements, keys, "script_caveat")), []
     hints = _hints(first, explain)
     if not is_flat:
         hints = ["Measured as 360-degree video." + " Use --all for the flat metrics." * ("stability" in first)]
@@ -187,12 +185,12 @@ def _with_name(note: str, name: str) -> str:
     return note if note.startswith(f"{name} ") else f"{name}: {note.removeprefix('output: ')}"
 
 
-def _notes(judgements: list[Judgement], keys: list[str]) -> tuple[str, ...]:
-    warnings = {SWAPPED_NOTE, *REMEDIES}  # the commands print these separately
+def _notes(judgements: list[Judgement], keys: list[str], *hidden: NoteKind) -> tuple[str, ...]:
+    hidden += ("swapped", "competing_layers", *REMEDIES)  # the commands print these separately
     by_output = [
         _score_notes(one, keys)
         + _input_notes(one, judgements[0], keys)
-        + [note for note in one.notes if note not in warnings and not find_layer_note([note])]
+        + [note for note in one.notes if kind_of(note) not in hidden]
         for one in judgements
     ]
     notes = [

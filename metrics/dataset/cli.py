@@ -18,7 +18,7 @@ import typer
 from stabilize.metrics.cli import Flat, Mode, Quiet
 from stabilize.metrics.protocols import violation, violation_warning
 from stabilize.runtime.resources import usable_cores
-from stabilize.terminal.printing import complain, say, say_json
+from stabilize.terminal.printing import print_note, say, say_json
 
 if TYPE_CHECKING:
     from stabilize.metrics.dataset.run import Outcome, Workers
@@ -148,7 +148,7 @@ def _warn_of_violations(outcomes: tuple[Outcome, ...]) -> None:
             totals, counts = (Counter(o.job.method for o in group) for group in (scored, violating))
             methods = ", ".join(f"{method} ({count} of {totals[method]} clips)" for method, count in counts.items())
             output = f"the output of {methods}, such as {violating[0].job.out},"
-            complain(violation_warning(output, mode, violation(violating[0].notes)))
+            print_note(violation_warning(output, mode, violation(violating[0].notes)))
 
 
 def _warn_of_layers(outcomes: tuple[Outcome, ...]) -> None:
@@ -159,17 +159,17 @@ def _warn_of_layers(outcomes: tuple[Outcome, ...]) -> None:
         out, note = next(iter(notes.items()))
         others = f" (and {len(notes) - 1} more, see robust.json)" if len(notes) > 1 else ""
         remedy = "Measure such a clip with `stabilize metrics` and --track-region or --ignore"
-        complain(f"warning: {out}{others}: {note}. {remedy}")
+        print_note(f"warning: {out}{others}: {note}. {remedy}")
 
 
 def _ask_if_swapped(outcomes: tuple[Outcome, ...]) -> None:
-    from stabilize.metrics.swap import SWAPPED_NOTE
+    from stabilize.metrics.notes import notes_of_kind
 
     for method in dict.fromkeys(o.job.method for o in outcomes):
         scored = [o for o in outcomes if o.job.method == method and o.judgement]
-        if swapped := {o.job.out: o.job.ref for o in scored if SWAPPED_NOTE in o.notes}:
+        if swapped := {o.job.out: o.job.ref for o in scored if notes_of_kind(o.notes, "swapped")}:
             out, ref = next(iter(swapped.items()))
-            complain(
+            print_note(
                 f"warning: are inputs and results swapped? On {len(swapped)} of {len({o.job.out for o in scored})} "
                 f"clips, {method} shakes more than the input and shows a wider view, such as {out} against {ref}. "
                 "The dataset comes first, then the results"
@@ -177,7 +177,6 @@ def _ask_if_swapped(outcomes: tuple[Outcome, ...]) -> None:
 
 
 def _report_failures(outcomes: tuple[Outcome, ...]) -> None:
-    from stabilize.metrics.names import FLAT_SPHERE_NOTE
     from stabilize.metrics.notes import PARTIAL_KINDS, notes_of_kind
 
     lines = []
@@ -185,11 +184,9 @@ def _report_failures(outcomes: tuple[Outcome, ...]) -> None:
         name = "/".join(filter(None, (o.job.method, o.job.category, o.job.clip)))
         if o.judgement is None:
             lines.append(f"not scored: {name}: {o.error}")
-        elif skipped := notes_of_kind(o.notes, *PARTIAL_KINDS):
-            lines.append(f"scored only in part: {name}: {'; '.join(skipped)}")
-        if FLAT_SPHERE_NOTE in o.notes:
-            lines.append(f"note: {name}: {FLAT_SPHERE_NOTE}")
+        lines += [f"scored only in part: {name}: {note}" for note in notes_of_kind(o.notes, *PARTIAL_KINDS)]
+        lines += [f"note: {name}: {note}" for note in notes_of_kind(o.notes, "flat_sphere")]
     for line in dict.fromkeys(lines):  # once for all modes
-        complain(line)
+        print_note(line)
     if any(o.judgement is None for o in outcomes):
         raise typer.Exit(SOME_CLIPS_FAILED)

@@ -7,12 +7,14 @@ from dataclasses import replace
 import numpy as np
 
 from stabilize.metrics.model import Score
+from stabilize.metrics.notes import TypedNote
 
 COVERAGE_FACTOR = 2.5  # turns a standard error into an uncertainty of about 95 %, for so few halves
 STABILITY_UNCERTAINTY_MAX = 0.2
 # These scores need an uncertainty below their value, or else below this one, which is 0.5 px at a long side of 640.
 SMALL_UNCERTAINTY = {"vibration": 1.5, "shake": 0.08}
-SWAMPED_NOTE = "the parts of the {}'s frames have too little motion in common"
+INPUT_SWAMPED_NOTE = TypedNote("input_swamped", "the parts of the input's frames have too little motion in common")
+OUTPUT_SWAMPED_NOTE = TypedNote("output_swamped", "the parts of the output's frames have too little motion in common")
 
 
 def with_uncertainty(scores: list[Score], of_halves: list[list[Score]]) -> list[Score]:
@@ -38,9 +40,9 @@ def _uncertainty(value: float | None, of_halves: list[float | None]) -> float | 
 
 def _withhold_if_swamped(score: Score) -> Score:
     if _is_swamped(score.name, score.input, score.input_uncertainty):
-        score = replace(score, input=None, input_uncertainty=None, note=score.note or SWAMPED_NOTE.format("input"))
+        score = replace(score, input=None, input_uncertainty=None, note=score.note or INPUT_SWAMPED_NOTE)
     if _is_swamped(score.name, score.value, score.uncertainty):
-        score = replace(score, value=None, uncertainty=None, note=SWAMPED_NOTE.format("output"))
+        score = replace(score, value=None, uncertainty=None, note=OUTPUT_SWAMPED_NOTE)
     return score
 
 

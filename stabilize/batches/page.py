@@ -22,6 +22,7 @@ from stabilize.batches.tuned import read_tuned
 from stabilize.files import local_file
 from stabilize.files.errors import LocalFileError
 from stabilize.files.videos import open_video
+from stabilize.notes.note import Note
 from stabilize.text.escaping import clean
 
 PICTURE_PX = 320  # width
@@ -86,9 +87,15 @@ def _item(record: Mapping[str, Any], folder: Path, tuning: Mapping[str, str]) ->
         source = _shown(record["source"])
         source = source if address is None else f'<a href="{address}">{source}</a>'
         return f'<li class="failed">{source}<br>{_shown(record.get("error") or "did not finish")}'
-    warnings = "".join(f"<br>{escape(warning)}" for warning in (record["report"] or {"warnings": ()})["warnings"])
+    warnings = "".join(f"<br>{escape(warning)}" for warning in _note_lines(record["report"] or {}))
     link = f'<a href="{address or quote(os.fsencode(name.as_posix()))}">{_picture(folder / name)}{_shown(name)}</a>'
     return f"<li>{link}<br>{escape(record['verdict'])}{warnings}"
+
+
+def _note_lines(report: Mapping[str, Any]) -> list[str]:
+    """Return a line for each warning, and then for each note. Early versions recorded only their text."""
+    notes = [Note(**record) for record in report.get("notes", ())]
+    return [*sorted(notes, key=lambda note: note.severity != "warning")] or list(report.get("warnings", ()))
 
 
 def _settings(values: Mapping[str, Any] | None) -> str:

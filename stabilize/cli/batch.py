@@ -22,7 +22,7 @@ from stabilize.notes import files as notes
 from stabilize.notes.note import as_notes
 from stabilize.runtime.signals import Interrupted
 from stabilize.terminal.bars import bar_display, on_terminal
-from stabilize.terminal.printing import complain, say, say_json
+from stabilize.terminal.printing import complain, print_note, say, say_json
 from stabilize.text.escaping import clean
 
 # The library is imported inside the functions, so that --help is fast.
@@ -34,7 +34,7 @@ if TYPE_CHECKING:
     from stabilize.settings.config import Config
 
 # The kinds of warning that are not left to the overview page.
-INPUT_LOSSES = ("sequence_gaps", "unused_images", "damaged_images", "incomplete_sequence")
+ALWAYS_SHOWN = ("sequence_gaps", "unused_images", "damaged_images", "incomplete_sequence", "other_weights")
 DEFAULT_FOLDER = "stabilized"
 Sources = Annotated[
     list[Path] | None,
@@ -305,9 +305,10 @@ def _show(result: Result, quiet: bool, as_json: bool) -> None:
             if operands := operands_text(result.report):
                 say(f"  {operands}")
             needs_decision = result.report.shake_unknown == "ambiguous"
-            shown = [note for note in as_notes(result.report.warnings) if needs_decision or note.kind in INPUT_LOSSES]
+            of_clip = as_notes(result.report.notes or result.report.warnings)
+            shown = [note for note in of_clip if needs_decision or note.kind in ALWAYS_SHOWN]
             for label, text in warning_rows(shown):
-                complain(f"{label}: {result.job.source}: {text}")
+                print_note(f"{result.job.source}: {text}", f"{label}: ")
 
 
 @contextmanager

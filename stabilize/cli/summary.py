@@ -10,12 +10,12 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from stabilize.cli.inputs import PIPE
-from stabilize.cli.text import say_table, wrap_line
+from stabilize.cli.text import say_table
 from stabilize.core import Motion, PairStatus
 from stabilize.notes.note import Note, as_notes, notes_json
 from stabilize.notes.path import SUGGESTIONS, without_suggestions
 from stabilize.reporting.summary import evidence_rows, frames_text, verdict
-from stabilize.terminal.printing import complain, say, say_json
+from stabilize.terminal.printing import print_note, say, say_json
 
 if TYPE_CHECKING:
     from stabilize.reporting.report import Report
@@ -50,8 +50,7 @@ def show_report(report: Report, quiet: bool, as_json: bool) -> None:
 def show_warnings(warnings: Iterable[str], quiet: bool = False) -> None:
     """Print warnings and notes on stderr; with `quiet`, without the options that they only suggest."""
     for label, text in warning_rows(without_suggestions(warnings) if quiet else warnings):
-        for line in wrap_line(f"{label}: ", text, sys.stderr):
-            complain(line)
+        print_note(text, f"{label}: ")
 
 
 def warning_rows(warnings: Iterable[str]) -> list[tuple[str, str]]:

@@ -4,9 +4,11 @@ from __future__ import annotations
 
 import json
 import math
+import shutil
 import sys
+import textwrap
 from collections.abc import Mapping
-from typing import Any
+from typing import Any, TextIO
 
 from stabilize.text.escaping import clean
 
@@ -19,6 +21,26 @@ def say(line: object) -> None:
 def complain(line: object) -> None:
     """Print a line on stderr, like `say`."""
     print(clean(line), file=sys.stderr, flush=True)
+
+
+def print_note(text: str, label: str = "") -> None:
+    """Print a warning or note on stderr, wrapped like `wrap_line`."""
+    for line in wrap_line(label, text, sys.stderr):
+        complain(line)
+
+
+def wrap_line(label: str, text: str, stream: TextIO | None) -> list[str]:
+    """Wrap a text to the terminal, with a hanging indent. In a file or a pipe it stays one line, for searching."""
+    if not text or stream is None or not stream.isatty():
+        return [label + text]
+    return textwrap.wrap(
+        clean(text),
+        shutil.get_terminal_size().columns,
+        initial_indent=label,
+        subsequent_indent=" " * (len(label) + 2),
+        break_long_words=False,  # file names and options can still be copied
+        break_on_hyphens=False,
+    )
 
 
 def say_json(value: Any) -> None:

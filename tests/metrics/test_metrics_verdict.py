@@ -10,7 +10,7 @@ import pytest
 
 from stabilize.metrics.model import Judgement, Score
 from stabilize.metrics.protocols import SCRIPT_NOTES, ZOOMED_NOTE
-from stabilize.metrics.robust.uncertainty import SWAMPED_NOTE, with_uncertainty
+from stabilize.metrics.robust.uncertainty import INPUT_SWAMPED_NOTE, OUTPUT_SWAMPED_NOTE, with_uncertainty
 from stabilize.metrics.scene_scores import _with_input_scores
 from stabilize.metrics.tables import comparison_table, headline_table
 from stabilize.metrics.verdict import verdict
@@ -38,7 +38,7 @@ def test_a_residual_shake_below_its_uncertainty_gives_no_ratio(of_half, expected
 
 def test_an_input_that_was_measured_alone_keeps_the_reason_for_a_missing_score():
     found = judgement(shake=(0.2, 0.8))
-    for note, reason in (("too foggy", "input: too foggy"), map(SWAMPED_NOTE.format, ("output", "input"))):
+    for note, reason in (("too foggy", "input: too foggy"), (OUTPUT_SWAMPED_NOTE, INPUT_SWAMPED_NOTE)):
         alone = replace(found, scores=(Score("shake", None, "%", "lower", None, note=note),))
         assert verdict(_with_input_scores(found, alone)).endswith(f"; {reason}")
 

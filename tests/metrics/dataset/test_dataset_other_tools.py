@@ -80,7 +80,7 @@ def test_the_headline_divides_printed_means_over_the_same_clips():
 
 
 def test_all_methods_share_one_warning_about_the_protocol(capsys):
-    _warn_of_violations([with_note(one, ZOOMED_NOTE) for one in OUTCOMES])
+    _warn_of_violations([with_note(one, str(ZOOMED_NOTE), "zoomed") for one in OUTCOMES])
     assert capsys.readouterr().err.count("\n") == 1
 
 

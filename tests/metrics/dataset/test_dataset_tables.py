@@ -14,7 +14,6 @@ from stabilize.metrics.dataset.run import Outcome
 from stabilize.metrics.dataset.summary import terminal_table
 from stabilize.metrics.judging import MODES, judge
 from stabilize.metrics.model import VERSION
-from stabilize.metrics.protocols import REMEDIES
 
 
 def outcome(method, category, stability, shake, failures=0):
@@ -106,7 +105,9 @@ def test_the_summaries_say_if_one_clip_decides_the_best_mean():
     skewed = scored(a=(0.1, 0.1, 11.0), b=(0.9, 0.7, 7.0))
     (note,) = added_notes(skewed)
     assert "shake" in note and "a is better on 2 of 3 clips" in note
-    unranked = [replace(one, judgement=one.judgement | {"says": [*REMEDIES][:1]}) for one in skewed]
+    unranked = [
+        replace(one, judgement=one.judgement | {"says": ["any words"], "note_kinds": ["zoomed"]}) for one in skewed
+    ]
     assert note not in terminal_table(unranked, "robust").notes
 
 

@@ -3,9 +3,14 @@
 import sys
 from dataclasses import replace
 
+from stabilize.batches.page import page
+from stabilize.cli.batch import _show
 from stabilize.cli.summary import show_report, show_warnings
 from stabilize.fusion.gyro.match import _classify_message
+from stabilize.gyro.cli import sync_lines
 from stabilize.gyro.estimate import match as matching
+from stabilize.metrics.cli import _ask_if_swapped
+from stabilize.metrics.notes import TypedNote
 from stabilize.notes.gyro import log_passed_over, sync_adjusted
 from stabilize.notes.note import Note, merge_notes
 from tests.released.records import SAVED
@@ -45,3 +50,29 @@ def test_the_same_words_about_a_refused_and_an_accepted_log_get_different_kinds(
     _, messages = matching.match_logs([candidate] * 2, lambda: match.tracks)
     kinds = [_classify_message(message).kind for message in messages[:2]]
     assert kinds == [log_passed_over("").kind, sync_adjusted("").kind]
+
+
+def test_a_batch_gives_each_note_a_line_on_the_terminal_and_on_its_page(capsys, tmp_path):
+    result, _ = load(SAVED / "329e90d" / "pickles.zip", "Result")
+    report = replace(result.report, notes=NOTES, warnings=merge_notes(NOTES), shake_unknown="ambiguous")
+    _show(replace(result, report=report), quiet=False, as_json=False)
+    assert len(capsys.readouterr().err.splitlines()) == len(NOTES)
+    record = {"status": "done", "target": "a.mp4", "verdict": "", "report": report.record()}
+    assert "<br>failure<br>note: suggestion: try<br>note: fact<br>" in page([record], tmp_path)
+
+
+def test_gyro_sync_wraps_each_note(capsys, monkeypatch):
+    match, _ = load(SAVED / "329e90d" / "pickles.zip", "Match")
+    monkeypatch.setenv("COLUMNS", "20")
+    monkeypatch.setattr(sys.stdout, "isatty", lambda: True)
+    assert "note  one two\n             three\n     note  four" in "\n".join(
+        sync_lines(match, ("one two three", "four"))
+    )
+
+
+def test_metrics_warns_by_the_kind_of_a_note_and_wraps_the_warning(capsys, monkeypatch):
+    found, _ = load(SAVED / "329e90d" / "pickles.zip", "Judgement")
+    monkeypatch.setenv("COLUMNS", "40")
+    monkeypatch.setattr(sys.stderr, "isatty", lambda: True)
+    _ask_if_swapped([replace(found, notes=(TypedNote("swapped", "any words"),))])
+    assert max(map(len, capsys.readouterr().err.splitlines())) <= 40
