@@ -99,6 +99,6 @@ def lens_shift_px(spec: ClipSpec, t_s: Float) -> Float:
     """
     if spec.ois is None:
         return np.zeros((len(t_s), 2))
-    pitch, yaw = tremor(spec).at(t_s)[:, :2].T
+    pitch, yaw = tremor(spec).at(t_s, channels=slice(2)).T
     against = (spec.ois.gain * focal_px(spec, t_s) * np.stack([yaw, -pitch])).T
-    return np.asarray(against + _wander(spec, spec.ois.wander_px).at(t_s)[:, :2])
+    return np.asarray(against + _wander(spec, spec.ois.wander_px).at(t_s, channels=slice(2)))

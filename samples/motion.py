@@ -36,6 +36,7 @@ MOTIONS = {
     "turning": CameraMotion(tremor_deg=0.35, drift_deg=0.8),  # rotation only: an exact homography in front of any world
     "strong": CameraMotion(tremor_deg=2.2, tremor_hz=(1, 6), drift_deg=3),
 }
+ANGLES, POSITION = slice(0, 3), slice(3, 6)  # channels of `Harmonics`
 
 
 @dataclass(frozen=True, slots=True)
@@ -48,11 +49,15 @@ class Harmonics:
     amplitude: Float
     phase: Float
 
-    def at(self, t_s: Float, derivative: int = 0) -> Float:
-        """Value or time derivative at (n,) times: (n, 6)."""
+    def at(self, t_s: Float, derivative: int = 0, channels: slice = slice(None)) -> Float:
+        """Value or time derivative at (n,) times: (n, 6), or only some of the channels."""
+        if len(t_s) > 1 and (t_s == t_s[0]).all():  # the points of a frame with a global shutter
+            return np.repeat(self.at(t_s[:1], derivative, channels), len(t_s), axis=0)
         omega = 2 * np.pi * self.freq_hz
-        angle = omega[:, None] * t_s[:, None, None] + self.phase + derivative * np.pi / 2
-        return np.asarray(np.einsum("nkc,kc->nc", np.sin(angle), self.amplitude * omega[:, None] ** derivative))
+        amplitude = self.amplitude[:, channels] * omega[:, None] ** derivative
+        used = amplitude.any(axis=1)
+        angle = omega[used, None] * t_s[:, None, None] + self.phase[used, channels] + derivative * np.pi / 2
+        return np.asarray(np.einsum("nkc,kc->nc", np.sin(angle), amplitude[used]))
 
 
 def _term(freq_hz: float, phase: float, **amplitude: float) -> tuple[float, list[float], float]:
@@ -112,12 +117,12 @@ class CameraTrack:
 
     def rotation_world_cam(self, t_s: Float) -> Rotation:
         """Yaw about the vertical, then pitch, then roll; maps camera vectors to the world."""
-        pitch, yaw, roll = self.motion.at(t_s)[:, :3].T
+        pitch, yaw, roll = self.motion.at(t_s, channels=ANGLES).T
         return Rotation.from_euler("YXZ", np.stack([yaw, pitch, roll], axis=1))
 
     def position_m(self, t_s: Float) -> Float:
         """Camera centre in the world, (n, 3)."""
-        return np.asarray(self.motion.at(t_s)[:, 3:] + t_s[:, None] * self.velocity_m_s)
+        return np.asarray(self.motion.at(t_s, channels=POSITION) + t_s[:, None] * self.velocity_m_s)
 
     def rate_cam_rad_s(self, t_s: Float, h: float = 1e-5) -> Float:
         """Body rate in camera axes, (n, 3), by a central difference of the rotation (error below 1e-6 of it)."""
@@ -126,7 +131,7 @@ class CameraTrack:
 
     def specific_force_cam_m_s2(self, t_s: Float) -> Float:
         """Return the specific force in camera axes (n, 3): (0, -g, 0) at rest and upright."""
-        force_world = self.motion.at(t_s, derivative=2)[:, 3:] - np.array([0, GRAVITY_M_S2, 0])
+        force_world = self.motion.at(t_s, derivative=2, channels=POSITION) - np.array([0, GRAVITY_M_S2, 0])
         return np.asarray(self.rotation_world_cam(t_s).inv().apply(force_world))
 
 

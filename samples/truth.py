@@ -126,8 +126,8 @@ def _range_to(surface: Surface, origin_m: Float, direction: Float, t_s: Float, t
     range_m = np.divide(-start[:, 2], step[:, 2], out=np.zeros(len(step)), where=step[:, 2] != 0)
     on_plane_m = start[:, :2] + range_m[:, None] * step[:, :2]
     hit = (range_m > NEAR_PLANE_M) & (np.abs(on_plane_m) < surface.half_m).all(axis=1)
-    texture = surface.texture_at(time_s)
-    if texture.image.shape[2] == 4:
+    if not surface.is_opaque:
+        texture = surface.texture_at(time_s)
         texels = on_plane_m[hit] * surface.texels_per_m + np.array([texture.width, texture.height]) / 2
         x, y = (texels + texture.origin[0]).astype(int).T
         hit[hit] = texture.image[y, x, 3] > 255 / 2

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable
 from dataclasses import dataclass
-from functools import lru_cache
+from functools import cache, lru_cache, partial
 
 import numpy as np
 from numpy.typing import NDArray
@@ -24,13 +24,14 @@ class Surface:
     down and normal.
 
     `half_m` is its half size (infinite for a ground); `textures` are the phases of a moving figure, else one; a card's
-    texture spans it once, a periodic one has `texels_per_m`.
+    texture spans it once, a periodic one has `texels_per_m`. An opaque surface may have a function instead, which
+    draws its texture on demand: that takes up to two seconds, and the ground truth does not need it.
     """
 
     origin_m: Float
     axes: Float
     half_m: tuple[float, float]
-    textures: tuple[Atlas, ...]
+    textures: tuple[Atlas, ...] | Callable[[], Atlas]
     texels_per_m: tuple[float, float]
     mover: Mover | None = None
 
@@ -41,8 +42,15 @@ class Surface:
         R, centre = self.mover.pose(t_s)
         return np.asarray(R @ self.axes), centre
 
+    @property
+    def is_opaque(self) -> bool:
+        """Whether its texture has no alpha channel."""
+        return callable(self.textures) or self.textures[0].image.shape[2] == 3
+
     def texture_at(self, t_s: float) -> Atlas:
         """Return the texture of the gait phase at a time; figures start at different phases."""
+        if callable(self.textures):
+            return self.textures()
         turn = GAIT_HZ * t_s + float(self.origin_m[0])
         return self.textures[int(turn * len(self.textures)) % len(self.textures)]
 
@@ -101,7 +109,7 @@ def _plane(
     yaw: float = 0.0,
     pitch: float = 0.0,
 ) -> Surface:
-    return Surface(np.array(at, float), _axes(yaw, pitch), half, (_texture(name, seed),), (per_m, per_m))
+    return Surface(np.array(at, float), _axes(yaw, pitch), half, cache(partial(_texture, name, seed)), (per_m, per_m))
 
 
 def _card(

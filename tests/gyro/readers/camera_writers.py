@@ -8,6 +8,7 @@ from __future__ import annotations
 import struct
 from dataclasses import dataclass
 from fractions import Fraction
+from functools import cached_property
 from pathlib import Path
 
 import av
@@ -30,25 +31,29 @@ class Capture:
     mount: tuple[float, float, float] = (0.0, 0.0, 0.0)
     """Rotation vector, in degrees, by which the sensor's axes are off."""
 
+    @cached_property
+    def _truth(self):
+        return samples.truth(self.spec)
+
     @property
     def frame_s(self):
-        return samples.truth(self.spec).time_s
+        return self._truth.time_s
 
     @property
     def _mount(self):
         return Rotation.from_rotvec(self.mount, degrees=True)
 
     def rate(self, t_s: np.ndarray) -> np.ndarray:
-        return self._mount.inv().apply(samples.truth(self.spec).track.rate_cam_rad_s(t_s - self.late_s))
+        return self._mount.inv().apply(self._truth.track.rate_cam_rad_s(t_s - self.late_s))
 
     def force(self, t_s: np.ndarray) -> np.ndarray:
-        return self._mount.inv().apply(samples.truth(self.spec).track.specific_force_cam_m_s2(t_s - self.late_s))
+        return self._mount.inv().apply(self._truth.track.specific_force_cam_m_s2(t_s - self.late_s))
 
     def orientation(self, t_s):
-        return samples.truth(self.spec).rotation_world_cam(t_s - self.late_s) * self._mount
+        return self._truth.rotation_world_cam(t_s - self.late_s) * self._mount
 
     def shift_px(self, t_s):
-        return samples.truth(self.spec).lens_shift_px(t_s - self.late_s)
+        return self._truth.lens_shift_px(t_s - self.late_s)
 
 
 def mux(video: Path, path: Path, code: bytes, packets, handler="meta") -> Path:
