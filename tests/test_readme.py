@@ -38,6 +38,7 @@ def clone(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
 
 
 @pytest.mark.slow
+@pytest.mark.usefixtures("cached_sift", "score_in_process")
 def test_everything_in_the_readme_can_be_pasted(clone: Path) -> None:
     def files() -> set[Path]:
         inside = (path.relative_to(clone) for path in clone.rglob("*"))

@@ -36,6 +36,15 @@ LIBRARIES = [
     "stabilize.gyro.estimate",
     "stabilize.gyro.readers",
     "gyro.lens",
+    "stabilize.cli.ffmpeg_options",
+    "stabilize.handover.footage",
+    "stabilize.handover.formats",
+    "stabilize.inspection.run",
+    "stabilize.storage.path_file",
+    "stabilize.streaming.relay",
+    "stabilize.video.chapters.detection",
+    "platformdirs",
+    "rich.console",
     "rich.table",
 ]
 COMMANDS = ["run", "analyse", "solve", "render", "info", "metrics", "score", "gyro", "calibrate"]

@@ -238,6 +238,7 @@ def test_every_error_has_a_documented_code() -> None:
 
 
 @pytest.mark.slow
+@pytest.mark.usefixtures("score_in_process")
 def test_a_damaged_result_is_named(tmp_path: Path) -> None:
     (tmp_path / "ours").mkdir()
     clip = write_small("handheld", tmp_path / "x.mp4", 30, (192, 108))

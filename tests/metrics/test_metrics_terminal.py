@@ -80,6 +80,7 @@ def is_printable(text: str) -> bool:
 
 
 @pytest.mark.slow
+@pytest.mark.usefixtures("score_in_process")
 def test_names_are_escaped_on_the_terminal_and_in_tables(
     walk_before: Path, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:

@@ -162,7 +162,7 @@ def test_a_batch_continues_with_its_tuned_settings_without_overwrite():
 
 
 @pytest.mark.slow
-@pytest.mark.usefixtures("batch")
+@pytest.mark.usefixtures("batch", "cached_sift", "score_in_process")
 @pytest.mark.parametrize("folder", [SAVED / release for release in (*RELEASES, "7e37de3")], ids=lambda path: path.name)
 @pytest.mark.ci_cases("5eb91fd", "329e90d")
 def test_scoring_continues_and_its_tables_keep_their_columns_and_keys():
