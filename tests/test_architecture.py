@@ -44,6 +44,7 @@ ALIAS_SUPPORT = tuple(
     f"stabilize._compat.{module}" for module in ("old_names", "names", "modules", "retiring", "retired_parameters")
 )
 OTHER_HOOKS = {"pipeline": ["stabilize._compat.solve_rotation"], "batches": ["stabilize._compat.job_keys"]}
+LEAVES = (ast.Name, ast.Constant, ast.expr_context)  # most nodes are of these kinds, which cannot import
 IMPORTERS = {"import_module", "__import__"}  # functions that import by name
 COMPUTED = "?"  # a module whose name is not written where it is imported
 MAY_COMPUTE = {"__init__", "cli", "_compat", "old_names"}  # they import by tables of names
@@ -54,10 +55,10 @@ def _imports(source: str, package: Package) -> Iterator[tuple[str, bool]]:
     """What a module of `package` imports, by absolute dotted names that go on to the imported names themselves, and
     whether at import time.
     """
-    tree = ast.parse(source)
-    aliases = {alias.asname or alias.name for node in ast.walk(tree) for alias in _importers_in(node)}
-    for node, eager in _walk(tree, True):
-        for name in _named(node, package, IMPORTERS | aliases):
+    nodes = list(_walk(ast.parse(source), True))
+    importers = IMPORTERS | {alias.asname or alias.name for node, _ in nodes for alias in _importers_in(node)}
+    for node, eager in nodes:
+        for name in _named(node, package, importers):
             yield name, eager
 
 
@@ -66,13 +67,15 @@ def _importers_in(node: ast.AST) -> list[ast.alias]:
 
 
 def _walk(node: ast.AST, eager: bool) -> Iterator[tuple[ast.AST, bool]]:
-    """All nodes below, and whether they run when the module is imported."""
+    """All nodes below, except `LEAVES`, and whether they run when the module is imported."""
     late: list[ast.AST] = []
     if isinstance(node, ast.FunctionDef | ast.AsyncFunctionDef | ast.Lambda):
         late = list(ast.iter_child_nodes(node))
     elif isinstance(node, ast.If) and ast.unparse(node.test).rpartition(".")[2] == "TYPE_CHECKING":
         late = list(node.body)
     for child in ast.iter_child_nodes(node):
+        if isinstance(child, LEAVES):
+            continue
         now = eager and child not in late
         yield child, now
         yield from _walk(child, now)

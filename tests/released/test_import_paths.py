@@ -50,8 +50,8 @@ def current_path(path):
 
 def test_every_released_module_is_accounted_for():
     current, without_row = module_paths(), MODULES - set(OLD_MODULES) - OLD_PACKAGES
-    without_row -= set(filter(held_retired_class, without_row))
-    assert {path for path in without_row if own_name(path) not in current and not is_removed(path)} == set(), REMEDY
+    missing = {path for path in without_row if own_name(path) not in current and not is_removed(path)}
+    assert {path for path in missing if not held_retired_class(path)} == set(), REMEDY
 
 
 @uses_old_names

@@ -78,6 +78,7 @@ def test_json_of_training_and_export_keeps_its_keys(monkeypatch):
     for package in ("torch", "onnx", "onnxruntime"):
         pytest.importorskip(package)
     monkeypatch.setattr("stabilize.training.flow.HELD_OUT", 2)
+    monkeypatch.setattr("stabilize.nets.flow.pwc_fine.LEVELS", 2)  # further levels only repeat nodes
     monkeypatch.setattr("stabilize.cli.export.COMPARISONS", 1)
     monkeypatch.setattr("stabilize.cli.export.COMPARED_PX", (192, 256))
     assert lost("network_json", record.network_json_keys()) == {}

@@ -94,7 +94,7 @@ def dataset(clips: Path) -> Path:
         for folder, share in (("", 1.0), ("none", 1.0), ("half", 0.5)):
             path = root / folder / "walk" / f"{number}.mkv"
             path.parent.mkdir(parents=True, exist_ok=True)
-            scenes.write(path, (scenes.view(scenes.similarity(x * share, y * share)) for x, y in paths))
+            scenes.write(path, (scenes.small_view(scenes.similarity(x * share, y * share)) for x, y in paths))
     (root / "none" / "walk" / "2.mkv").write_bytes(b"this is no video")
     return root
 

@@ -16,8 +16,10 @@ from stabilize.training.stored_options import options_of, with_stored_options  #
 
 
 @pytest.fixture(autouse=True)
-def _short_sequences(monkeypatch):
+def _little_data(monkeypatch):
     monkeypatch.setattr("stabilize.training.yu2020.FRAMES", 4)
+    for task in ("meshes", "yu2020"):
+        monkeypatch.setattr(f"stabilize.training.{task}.HELD_OUT", 2)
 
 
 @pytest.mark.slow
