@@ -65,7 +65,8 @@ def reliable_path(t_s: Signal, step: Signal) -> Path:
 
     That happens under jitter, where a step cannot be predicted from its neighbours.
     """
-    path, is_failed = integrate(t_s, step), np.isnan(step).any(axis=1)
+    path = integrate(t_s, step)
+    is_failed = np.asarray(np.isnan(step).any(axis=1))
     shift = np.where(np.isfinite(step[:, :2]), step[:, :2], np.nan)
     squared_errors = np.square(np.diff(shift, 2, axis=0) / 2).sum(axis=1)  # of interpolating the measured steps
     if not is_failed.any() or np.isnan(squared_errors).all() or (away := departure(path)) is None:
