@@ -12,10 +12,11 @@ from stabilize.core import Float32
 from stabilize.motion.parameters import PARAMETERS, MotionParameters
 from stabilize.motion.sources.contract import MotionSource, PicturePair, PointMatches
 from stabilize.motion.sources.picture import COARSE, Picture
-from stabilize.motion.sources.rivals import resolve_rivals
+from stabilize.motion.sources.rivals import PROBES, TrackFrom, resolve_rivals
 from stabilize.motion.tracking.lucas_kanade import contrast_pyramid, track_points
 
 ALIGNED_LEVELS = 3  # between aligned frames, coarser pyramid levels gain nothing
+FINE_LEVELS = 2  # enough to correct the error of the global shift
 
 
 def klt(pair: PicturePair, guesses: Float32 | None = None) -> PointMatches:
@@ -30,9 +31,27 @@ def klt(pair: PicturePair, guesses: Float32 | None = None) -> PointMatches:
     if pair.is_aligned:
         return PointMatches(*track(pair.points, pair.points if guesses is None else guesses, ALIGNED_LEVELS))
     if guesses is not None:
-        return PointMatches(*track(pair.points, guesses, len(first)))
+        return _track_coarse_to_fine(pair, guesses, len(first), track)
     guesses = pair.points + common_shift(pair.prev, pair.next, pair.parameters)
-    return resolve_rivals(pair, PointMatches(*track(pair.points, guesses, len(first))), track)
+    return resolve_rivals(pair, _track_coarse_to_fine(pair, guesses, len(first), track), track)
+
+
+def _track_coarse_to_fine(pair: PicturePair, guesses: Float32, levels: int, track: TrackFrom) -> PointMatches:
+    """Track on all levels, and again without the coarse ones if a few points show that those have misled the search.
+
+    Fine texture vanishes on the coarse levels, which then follow whatever remains, such as bands of flicker.
+    """
+    thresholds = pair.parameters.tracking
+    points, weight, error_px = track(pair.points, guesses, levels)
+    if len(points) and weight.mean() < thresholds.retry_weight_max:
+        probes = slice(None, None, len(points) // PROBES + 1)
+        _, probe_weight, _ = track(pair.points[probes], guesses[probes], FINE_LEVELS)
+        if np.mean(probe_weight - weight[probes]) > thresholds.retry_gain_min:
+            fine_points, fine_weight, fine_error_px = track(pair.points, guesses, FINE_LEVELS)
+            is_better = fine_weight > weight
+            points = np.where(is_better[:, None], fine_points, points)
+            weight, error_px = np.maximum(fine_weight, weight), np.where(is_better, fine_error_px, error_px)
+    return PointMatches(points, weight, error_px)
 
 
 def common_shift(prev: Picture, next_: Picture, parameters: MotionParameters = PARAMETERS) -> Float32:

@@ -38,6 +38,10 @@ class TrackingParameters:
     noise_laplacian_ratio: float = 0.3
     """Mean absolute Laplacian at half size divided by that at full size, below which a frame is too noisy for OpenCV's
     DIS optical flow. Pure noise has 0.2."""
+    retry_weight_max: float = field(default=0.4, kw_only=True)
+    """Mean weight of the matches below which a few points are also tracked on the fine pyramid levels alone."""
+    retry_gain_min: float = field(default=0.2, kw_only=True)
+    """Mean weight that those points must gain for all to be tracked that way."""
 
 
 @parameter_class
