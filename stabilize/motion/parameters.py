@@ -102,6 +102,8 @@ class MotionParameters:
     """Half the distance that a still camera may seem to move."""
     still_s: float = 0.33
     """Time for which it must stay there."""
+    settled_s: float = field(default=3.0, kw_only=True)
+    """Time of rest over which that distance grows to twice its value."""
     duplicate_px: float = 0.08
     """Mean displacement of the tracks below which a frame may be a duplicate."""
 

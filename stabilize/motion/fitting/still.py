@@ -27,7 +27,7 @@ class StillFilter:
         half_extent: Half the width and half the height of the frame, in units.
         pixel: The side of a pixel of the analysed frames, in units.
         tick_s: The time base, in seconds per unit of the timestamps.
-        parameters: Gives `still_px` and `still_s`.
+        parameters: Gives `still_px`, `still_s` and `settled_s`.
         look_ahead: Number of later frames that each frame waits for at 30 fps. It grows with the frame rate.
     """
 
@@ -47,6 +47,8 @@ class StillFilter:
         # The timestamp, the flow at the sample points, and the noise of each pair in the last `still_s`.
         self._window: deque[tuple[int, Complex, float]] = deque()
         self._is_full = False  # whether that window has been long enough for a decision
+        self._settled_s = parameters.settled_s
+        self._still_since: int | None = None  # the timestamp since which every window has been still
 
     def push(self, frame: FrameMotion) -> list[FrameMotion]:
         """Add a frame, and return those that are final now."""
@@ -56,6 +58,10 @@ class StillFilter:
         if self._is_still(frame, rate_factor):
             since = self._window[0][0]
             self._waiting = deque(_without_motion(one) if one.pts >= since else one for one in self._waiting)
+            if self._still_since is None:
+                self._still_since = frame.pts
+        else:
+            self._still_since = None
         return [self._waiting.popleft() for _ in range(len(self._waiting) - self.look_ahead)]
 
     def finish(self) -> list[FrameMotion]:
@@ -90,7 +96,10 @@ class StillFilter:
         # If `still_s` exceeds the look-ahead, as in live video, decide before the oldest frame has to be returned.
         self._is_full = frame.pts - self._window[0][0] >= window_ticks or self.look_ahead < len(self._window)
         distances = np.sort(np.abs(np.cumsum(flows, axis=0)))
-        is_near = distances[:, distances.shape[1] // 2] < 2 * self._tolerance
+        # The longer a camera has rested, the likelier it is that a small motion comes from something in the scene.
+        rested_s = 0.0 if self._still_since is None else (frame.pts - self._still_since) * self._tick_s
+        distance_max = 2 * self._tolerance * (1 + min(rested_s / self._settled_s, 1))
+        is_near = distances[:, distances.shape[1] // 2] < distance_max
         is_noise = distances[:, 3 * distances.shape[1] // 4] < 3 * np.sqrt(np.cumsum(np.square(errors)))
         return self._is_full and bool((is_near | is_noise).all())
 

@@ -107,3 +107,11 @@ def test_frames_come_in_order_and_within_the_declared_look_ahead(look_ahead_max)
 def test_a_tripod_is_still_from_its_first_frame_despite_a_gap_in_the_timestamps():
     frames = zip([*range(10), *range(14, 18)], filmed(at_rest(14)), strict=True)
     assert (estimate_motion(frames, GEOMETRY, TIME_BASE, MotionConfig()).H_next_prev == np.eye(3)).all()
+
+
+@pytest.mark.slow
+def test_a_long_rest_outweighs_a_fraction_of_a_pixel_but_not_a_bump():
+    offsets = np.vstack([at_rest(100), shaking(8, 0.25), at_rest(14), shaking(12, 1), at_rest(2)])
+    steps_px = measured(filmed(offsets))[1]
+    assert not steps_px[:120].any()
+    assert np.abs(steps_px - np.diff(offsets, axis=0))[123:].max() < 0.2
