@@ -8,6 +8,7 @@ import pytest
 
 from stabilize.core import FrameGeometry
 from stabilize.motion.estimate import estimate_motion
+from stabilize.pipeline import solve
 from stabilize.pipeline.tracking_notes import untracked_warnings
 from stabilize.settings import MotionConfig
 
@@ -83,3 +84,12 @@ def test_noise_in_a_plain_sky_does_not_replace_an_aircraft():
 def test_a_gyro_log_is_advised_only_if_there_is_none(has_log):
     (warning,) = untracked_warnings(measure(film(0 * X, shake(4))), None, MotionConfig(), has_log=has_log)
     assert ("gyro" in warning) != has_log
+
+
+@pytest.mark.slow
+def test_a_lone_object_loses_its_jitter_and_keeps_its_travel():
+    travel = np.outer(np.arange(-20, 20), (4, 0))
+    offsets = travel + shake(40)
+    correction_px = solve(measure(film(SCENES["box"], offsets))).crop_pose[:, 2:] * WIDTH / 2
+    assert np.abs(correction_px).max() < 5
+    assert np.diff(offsets + correction_px, 2, axis=0).std() < 0.2 * np.diff(offsets, 2, axis=0).std()
