@@ -32,8 +32,11 @@ def redirect_pickles(module: ModuleType, name: str, successor: str) -> None:
     def create(kind: type, *values: object, **named: object) -> object:
         from pkgutil import resolve_name
 
-        is_pickled = kind is protocol and not (values or named)
-        return object.__new__(resolve_name(successor) if is_pickled else kind)
+        if kind is protocol and not (values or named):
+            return object.__new__(resolve_name(successor))
+        later_bases = kind.__mro__[kind.__mro__.index(protocol) + 1 :]
+        inherited = next(vars(base)["__new__"] for base in later_bases if "__new__" in vars(base))
+        return inherited(kind) if inherited is object.__new__ else inherited(kind, *values, **named)
 
     protocol.__new__ = staticmethod(create)
 

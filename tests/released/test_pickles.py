@@ -98,3 +98,10 @@ def test_surplus_values_are_not_dropped():
     log, _ = load(SAVED / "329e90d" / "pickles.zip", "GyroLog")
     with pytest.raises(pickle.UnpicklingError, match="compute it again"):
         object.__new__(type(log)).__setstate__([*log.__getstate__(), 1])
+
+
+def test_a_users_path_may_inherit_its_constructor():
+    class OwnPath(stabilize.core.StablePath, tuple):
+        pass
+
+    assert OwnPath((1, 2)) == (1, 2)
