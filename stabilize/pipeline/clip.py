@@ -217,7 +217,8 @@ class Clip:
         other = Clip(replace(self.plan, config=config), self.progress, logs=self._spare_logs)
         if other.rotation is not None:
             vars(self).update(motion=other.motion, comparison=other.comparison, rotation=other.rotation)
-            self.notes = (*other.notes, scene_chosen_by_log())
+            download_notes = [note for note in self.notes if getattr(note, "kind", None) == "other_weights"]
+            self.notes = (*download_notes, *other.notes, scene_chosen_by_log())
         self._seconds |= {stage: self._seconds[stage] + spent_s for stage, spent_s in other._seconds.items()}
 
     def start_s(self, timeline: Timeline) -> float:

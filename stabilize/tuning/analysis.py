@@ -17,6 +17,7 @@ from stabilize.gyro.errors import GyroError
 from stabilize.motion.records import Records
 from stabilize.pipeline.analysis import measure
 from stabilize.pipeline.clip import Clip
+from stabilize.pipeline.networks import download_motion_weights
 from stabilize.pipeline.plan import plan_run
 from stabilize.pipeline.request import Request
 from stabilize.runtime.memory import memory_shortage
@@ -121,6 +122,7 @@ class Analysis:
         clip = Clip(plan, self._report, on_frame=self._heard)
         self.has_logs = clip.logs is not None
         if self.info.video.frames > GLIMPSED_FRAMES_MIN:
+            clip.notes += download_motion_weights(config, self._report)  # the glimpse would drop its notes
             self._glimpse()
         known = Known(clip.motion, notes=clip.notes)
         if self.has_logs:
