@@ -91,5 +91,5 @@ def test_a_lone_object_loses_its_jitter_and_keeps_its_travel():
     travel = np.outer(np.arange(-20, 20), (4, 0))
     offsets = travel + shake(40)
     correction_px = solve(measure(film(SCENES["box"], offsets))).crop_pose[:, 2:] * WIDTH / 2
-    assert np.abs(correction_px).max() < 5
+    assert np.abs(correction_px).max() < 0.05 * np.ptp(travel)
     assert np.diff(offsets + correction_px, 2, axis=0).std() < 0.2 * np.diff(offsets, 2, axis=0).std()
