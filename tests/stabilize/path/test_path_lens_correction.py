@@ -44,7 +44,7 @@ lenses = pytest.mark.parametrize("lens", LENSES.values(), ids=LENSES.keys())
 
 def _straight(lens: UnitFrameLens, points: np.ndarray) -> np.ndarray:
     """x / z and y / z of the rays of points (k, 2) of the frame, by OpenCV."""
-    model, K, d = lens.lens.model, lens.lens.K, np.array(lens.lens.coefficients)
+    model, K, d = lens.lens.model, lens.lens.K, np.array(lens.lens.coefficients, float)
     pixels = (points * HALF_PX + MIDDLE).reshape(-1, 1, 2)
     stop = (cv2.TERM_CRITERIA_EPS | cv2.TERM_CRITERIA_MAX_ITER, 500, 1e-12)
     if model == "opencv_fisheye":
@@ -97,7 +97,7 @@ def test_corrected_frames_move_as_those_of_a_pinhole_camera(tmp_path: Path) -> N
     lens, turn = LENSES["barrel"], Rotation.from_euler("xyz", [1.0, -1.5, 1.0], degrees=True)
     nodes = node_positions(10, 17, HD.half_extent).reshape(-1, 2)
     plane = _straight(lens, nodes)
-    K, d = lens.lens.K, np.array(lens.lens.coefficients)
+    K, d = lens.lens.K, np.array(lens.lens.coefficients, float)
     seen = cv2.projectPoints(np.column_stack([plane, np.ones(len(plane))]), turn.as_rotvec(), np.zeros(3), K, d)[0]
     moved = (np.asarray(seen).reshape(-1, 2) - MIDDLE) / HALF_PX - nodes
     motion = Motion(
