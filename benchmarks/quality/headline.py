@@ -16,9 +16,13 @@ def measure(clip: str, folder: Path) -> dict[str, Score]:
     return score_versions(source, {PEER: write_vidstab(source, folder), OURS: write_ours(source, folder)})
 
 
+def _untuned(results: Results) -> Results:
+    return {clip: versions for clip, versions in results.items() if clip in UNTUNED}
+
+
 def corpus_table(results: Results) -> str:
     """Write the medians of all clips, and how often vid.stab is better on those that no version was tuned on."""
-    untuned = {clip: versions for clip, versions in results.items() if clip in UNTUNED}
+    untuned = _untuned(results)
     shake, view = (wins(untuned, metric, PEER, OURS) for metric in ("shake", "cropping_ratio"))
     return (
         f"{summary(results)}\n\nNo defaults were tuned on {len(untuned)} of these clips, although some led to fixes. "
@@ -28,7 +32,7 @@ def corpus_table(results: Results) -> str:
 
 def headline(results: Results) -> str:
     """Write the README's sentence on the clips that no defaults were tuned on."""
-    untuned = {clip: versions for clip, versions in results.items() if clip in UNTUNED}
+    untuned = _untuned(results)
     shake, view = wins(untuned, "shake", PEER, OURS), wins(untuned, "cropping_ratio", OURS, PEER)
     return (
         f"Of {len(untuned)} clips that we did not tune on, vid.stab leaves less shake on {shake}, "

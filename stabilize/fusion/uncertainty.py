@@ -13,7 +13,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from stabilize.core import MATCH_PARTS, Float, Motion, MotionModel, PairStatus
-from stabilize.geometry.grid import node_positions
+from stabilize.geometry.grid import cell_centres
 from stabilize.geometry.parameters import PX
 from stabilize.geometry.smoothing import in_frames, running_maximum
 from stabilize.geometry.visual_motion import mesh_nodes
@@ -90,14 +90,11 @@ def node_support(motion: Motion, pairs: slice, parameters: UncertaintyParameters
 
     The error of a node's motion is the pair's error divided by its support.
     """
-    extent = motion.geometry.half_extent
     nodes = mesh_nodes(motion)
     if motion.match_residual is None:
         return np.ones((pairs.stop - pairs.start, len(nodes)))
     # The analysis divides the frame into coarse regions, and stores a residual of NaN for those without a match.
-    rows, columns = MATCH_PARTS
-    outermost_centre = extent[0] * (1 - 1 / columns), extent[1] * (1 - 1 / rows)
-    region_centres = node_positions(rows, columns, outermost_centre).reshape(-1, 1, 2)
+    region_centres = cell_centres(MATCH_PARTS, motion.geometry.half_extent)[:, None]
     squared_distance = np.sum((region_centres - nodes) ** 2, axis=-1)
     proximity = np.exp(-0.5 * squared_distance / parameters.support_sigma**2)
     has_matches = np.isfinite(motion.match_residual[pairs][..., 0]).reshape(-1, len(region_centres))

@@ -28,6 +28,13 @@ def node_points(shape: tuple[int, ...], half_extent: tuple[float, float]) -> Flo
     return node_positions(shape[0], shape[1], half_extent).reshape(-1, 2)
 
 
+def cell_centres(shape: tuple[int, int], half_extent: tuple[float, float]) -> Float:
+    """Return the centres (rows * cols, 2) of (rows, cols) cells of equal size that cover the frame, row by row."""
+    rows, cols = shape
+    outermost_centre = half_extent[0] * (1 - 1 / cols), half_extent[1] * (1 - 1 / rows)
+    return node_points(shape, outermost_centre)
+
+
 def cells_of(
     points: Float, shape: tuple[int, ...], half_extent: tuple[float, float]
 ) -> tuple[NDArray[np.intp], NDArray[np.intp]]:

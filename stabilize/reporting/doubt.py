@@ -14,7 +14,7 @@ from numpy.typing import NDArray
 
 from stabilize.core import MATCH_PARTS, Float, Motion
 from stabilize.geometry.frame_rate import rate_factor
-from stabilize.geometry.grid import node_points, sample
+from stabilize.geometry.grid import cell_centres, sample
 from stabilize.geometry.visual_motion import apply_homographies
 from stabilize.path.residual import PROBES_MIN
 from stabilize.runtime import spool
@@ -71,10 +71,8 @@ def fit_quality(motion: Motion, pairs: NDArray[np.intp]) -> FitQuality:
     lag = round(rate_factor(motion.timeline.interval_s * len(pairs) / len(moving)))
 
     # `Motion.match_residual` is the matches' deviation from the homography in each of a few parts of the frame.
-    rows, cols = MATCH_PARTS
     extent = motion.geometry.half_extent
-    centres = node_points(MATCH_PARTS, (extent[0] * (1 - 1 / cols), extent[1] * (1 - 1 / rows)))
-    start = np.tile(centres, (len(moving), 1, 1))
+    start = np.tile(cell_centres(MATCH_PARTS, extent), (len(moving), 1, 1))
     mesh_flow = sample(motion.mesh[moving].astype(np.float64), start, extent)
     fitted_flow = apply_homographies(motion.H_next_prev[moving], start) + mesh_flow - start
     unexplained = 0.0

@@ -96,8 +96,9 @@ def tracking_of(
         is_gap[run] = True
     frames = np.searchsorted(motion.timeline.pts, timeline.pts)
     gaps_so_far = np.concatenate([[0], np.cumsum(is_gap)])[frames]
-    support = np.where(_logged_pairs(motion, rotation), 1.0, motion.coverage)[known]
-    visual = np.where(_logged_pairs(motion, rotation), motion.status == PairStatus.OK, motion.measured)
+    is_logged = _logged_pairs(motion, rotation)
+    support = np.where(is_logged, 1.0, motion.coverage)[known]
+    visual = np.where(is_logged, motion.status == PairStatus.OK, motion.measured)
     sync = None if rotation is None or not len(visual) else rotation.sync
     measured_s = np.count_nonzero(motion.measured) * motion.timeline.interval_s
     is_assumed = sync is not None and (sync.is_assumed or bool(measured_s < RUN_S_MIN))
@@ -105,8 +106,7 @@ def tracking_of(
     if motion.error is not None:
         variance = np.where(visual, motion.error, 0).astype(np.float64) ** 2
         error = np.sqrt(np.diff(running_sum(variance)[frames]))
-    is_unlogged = ~_logged_pairs(motion, rotation)
-    rests_on_matches = 2 * np.count_nonzero(is_unlogged) > len(is_unlogged) and not motion.geometry.is_sphere
+    rests_on_matches = 2 * np.count_nonzero(is_logged) < len(is_logged) and not motion.geometry.is_sphere
     return Tracking(
         np.diff(gaps_so_far) == 0,
         np.count_nonzero(~known & (motion.status != PairStatus.CUT)) / max(len(known), 1),
@@ -116,7 +116,7 @@ def tracking_of(
         visual,
         error,
         is_unconfirmed=is_assumed and bool(np.mean(visual) < UNTRACKED_MAX),
-        is_doubtful=bool(rests_on_matches and is_doubtful(motion, is_unlogged & ~is_gap)),
+        is_doubtful=bool(rests_on_matches and is_doubtful(motion, ~is_logged & ~is_gap)),
     )
 
 
