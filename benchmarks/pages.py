@@ -8,7 +8,7 @@ the page's results were measured.
 from __future__ import annotations
 
 import re
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from operator import itemgetter
 from pathlib import Path
 from typing import Any
@@ -67,18 +67,21 @@ def fill_blocks(text: str, blocks: Mapping[str, str]) -> str:
 
 
 def describe_source(records: Mapping[str, Mapping[str, Any] | None]) -> str:
-    """Name the versions, dates and machines that measured some studies, and the studies without results."""
+    """Name the versions, commits and dates that each machine measured, and the studies without results."""
     sources = sorted((record["source"] for record in records.values() if record), key=itemgetter("date"))
-
-    def listed(key: str, separator: str = " and ") -> str:
-        return separator.join(dict.fromkeys(source[key] for source in sources if source.get(key)))
-
-    commits = f" (at {listed('commit', ', ')})" if listed("commit") else ""
-    version = f"version {listed('version')}{commits}"
-    text = f"Measured by `python -m benchmarks` with {version} on {listed('date')}, on {listed('machine')}."
+    machines = dict.fromkeys(source["machine"] for source in sources)
+    text = " ".join(_describe_runs([one for one in sources if one["machine"] == machine]) for machine in machines)
     if missing := [f"`{name}`" for name, record in records.items() if not record]:
         text += f" The figures of {', '.join(missing)} predate that version."
     return text
+
+
+def _describe_runs(sources: Sequence[Mapping[str, str]]) -> str:
+    def listed(key: str, separator: str = " and ") -> str:
+        return separator.join(dict.fromkeys(source[key] for source in sources if source.get(key)))
+
+    commits = f" ({listed('commit', ', ')})" if listed("commit") else ""
+    return f"Version {listed('version')}{commits} was measured on {listed('date')} ({listed('machine')})."
 
 
 def write_pages(root: Path) -> list[Path]:

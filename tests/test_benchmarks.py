@@ -160,7 +160,9 @@ def test_the_source_line_names_every_commit_date_and_machine():
     runs.append(("decade2", "2001-02-05", "an abacus"))
     sources = [dict(zip(("commit", "date", "machine"), run, strict=True), version="9.9") for run in runs]
     line = pages.describe_source({str(index): {"source": source} for index, source in enumerate(sources)})
-    assert all(fact in line for run in runs for fact in run) and line.count("c0ffee1") == 1
+    abacus, slide_rule = line.split(". ")
+    assert all(fact in abacus for fact in runs[0] + runs[2]) and abacus.count("9.9") == 1
+    assert all(fact in slide_rule for fact in runs[1]) and "decade2" not in slide_rule
 
 
 @pytest.mark.slow
