@@ -5,6 +5,7 @@ from __future__ import annotations
 import json
 import math
 import runpy
+import subprocess
 import sys
 from pathlib import Path
 from xml.etree import ElementTree
@@ -17,6 +18,7 @@ from benchmarks.__main__ import main
 from benchmarks.peers import ROOT, PeerError
 from benchmarks.quality import comparison, published
 from benchmarks.records import RESULTS, load_record, save_record, to_json
+from benchmarks.speed import scaling
 from benchmarks.speed.peer_range import describe_range
 from benchmarks.study import STUDIES, load_study, range_table
 from tests.source_tree import PACKAGES
@@ -153,6 +155,15 @@ def test_the_code_digest_covers_sources_and_weights_but_not_results(tmp_path):
     assert all(map(changes_digest, ["stabilize/a.py", "stabilize/a.py", "stabilize/b.so", "metrics/c/d.safetensors"]))
     assert all(changes_digest(f"{package}/a.py") for package in PACKAGES)
     assert not any(map(changes_digest, ["benchmarks/results/a.json", "benchmarks/work/b", "gyro/__pycache__/c.pyc"]))
+
+
+@pytest.mark.slow
+def test_the_projection_to_more_cores_sees_every_phase_of_a_run(tmp_path):
+    run = ["run", "samples/demo.mp4", "--end", "0.3", "-o", tmp_path / "out.mp4", "--json"]
+    command = [sys.executable, "-c", scaling.PROGRAM, "2", *run]
+    printed = subprocess.check_output(command, cwd=ROOT, stdin=subprocess.DEVNULL, text=True)
+    announced, brace, report = printed.partition("{")
+    assert announced.split() == list(json.loads(brace + report)["seconds"])
 
 
 def test_the_source_line_names_every_commit_date_and_machine():

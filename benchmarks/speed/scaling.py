@@ -39,7 +39,7 @@ SAMPLES_PER_S = 50
 PY_SPY = shutil.which("py-spy", path=Path(sys.executable).parent) or "py-spy"  # `make` does not activate .venv
 # The command line, on a machine with more cores. It announces each phase and waits for an answer.
 PROGRAM = """
-import contextlib, os, sys
+import os, sys
 if os.path.isfile("stabilize/runtime/resources.py"):
     import stabilize.runtime.resources as resources
 else:  # an older checkout, in which the new name would import the installed version
@@ -47,15 +47,22 @@ else:  # an older checkout, in which the new name would import the installed ver
 cores = int(sys.argv.pop(1))
 resources.scheduled_cores, resources.cpu_quota = lambda: cores + 1, lambda: cores  # a quota reaches the encoder, too
 from stabilize.cli import main
-import stabilize.reporting.solution as solution
-timed = solution.timed
-@contextlib.contextmanager
-def announced(seconds, stage):
-    os.write(1, stage.encode() + b"\\n")
-    os.read(0, 1)
-    with timed(seconds, stage):
-        yield
-solution.timed = announced
+def announce(module, name, phase=None):
+    function = getattr(module, name)
+    def announced(*args, **kwargs):
+        os.write(1, (phase or args[-1]).encode() + b"\\n")
+        os.read(0, 1)
+        return function(*args, **kwargs)
+    setattr(module, name, announced)
+if os.path.isfile("stabilize/pipeline/route.py"):
+    import stabilize.pipeline.route as route
+    announce(route, "analyse_motion", "analyse")
+    announce(route, "synchronise_run", "gyro")
+    announce(route, "fuse_and_smooth", "solve")
+    announce(route, "render_output", "render")
+else:  # up to 0.6.0, each phase begins with timed(seconds, phase)
+    import stabilize.reporting.solution as solution
+    announce(solution, "timed")
 main()
 """
 
