@@ -22,6 +22,8 @@ IMPORTS = (
     "matplotlib.figure, matplotlib.style, matplotlib.backends.backend_agg, matplotlib.backends.backend_svg, "
     "starlette.applications, uvicorn",
 )
+# Exits with 1 if the kernels are missing for a reason that the user can remove.
+KERNEL_CHECK = "from stabilize.kernels.status import kernel_status; raise SystemExit(bool(kernel_status().remedy))"
 
 
 def run_python(*arguments: str, **variables: str) -> bool:
@@ -54,3 +56,9 @@ if not project_installed.result():
     sys.exit("The project could not be installed; pip gives the reason above.")
 if not all(one.result() for one in compiled):
     print("Some modules could not be compiled in advance, so commands may start more slowly.", file=sys.stderr)
+if not run_python("-c", KERNEL_CHECK):
+    print(
+        "The C kernels are missing, so runs are several times slower. `.venv/bin/stabilize --version` says what they "
+        "need. Then install again with `make -B run`.",
+        file=sys.stderr,
+    )
