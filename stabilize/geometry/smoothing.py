@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from functools import lru_cache
 from typing import Literal, TypeVar
 
 import cv2
@@ -34,6 +35,13 @@ def frame_count(seconds: float, interval_s: float) -> int:
     return max(round(in_frames(seconds, interval_s)), 1)
 
 
+@lru_cache(maxsize=64)
+def _gaussian_kernel(sigma: float) -> Float:
+    """Return the weights of a Gaussian filter. OpenCV takes longer to compute them than to filter a short signal."""
+    length = 2 * round(KERNEL_SIGMAS * sigma) + 1
+    return np.asarray(cv2.getGaussianKernel(length, max(sigma, 1e-3), cv2.CV_64F), np.float64)
+
+
 def gaussian_mean(signal: Float, sigma: float, border: int = cv2.BORDER_REPLICATE) -> Float:
     """Smooth `signal` (n, ...) along its first axis with a Gaussian of `sigma` samples.
 
@@ -42,13 +50,12 @@ def gaussian_mean(signal: Float, sigma: float, border: int = cv2.BORDER_REPLICAT
     if not signal.size:
         return signal
     flat = np.ascontiguousarray(signal, np.float64).reshape(len(signal), -1)
-    length = 2 * round(KERNEL_SIGMAS * sigma) + 1
-    sigma = max(sigma, 1e-3)
+    kernel, unfiltered = _gaussian_kernel(float(sigma) if len(signal) > 1 else 0.0), _gaussian_kernel(0.0)
     if flat.shape[1] <= NARROW_COLUMNS_MAX:
         rows = np.ascontiguousarray(flat.T)
-        mean = cv2.GaussianBlur(rows, (length, 1), sigmaX=sigma, sigmaY=1, borderType=border).T.copy()
+        mean = cv2.sepFilter2D(rows, -1, kernel, unfiltered, borderType=border).T.copy()
     else:
-        mean = cv2.GaussianBlur(flat, (1, length), sigmaX=1, sigmaY=sigma, borderType=border)
+        mean = cv2.sepFilter2D(flat, -1, unfiltered, kernel, borderType=border)
     return np.asarray(mean, np.float64).reshape(signal.shape)
 
 
