@@ -33,6 +33,7 @@ os.environ["STABILIZE_MOTIONS"] = ""  # an analysis of an earlier run would hide
 for variable in ("OPENBLAS_NUM_THREADS", "OMP_NUM_THREADS", "OPENCV_FOR_THREADS_NUM"):
     os.environ.setdefault(variable, "1")
 heap.reuse()  # as the command line does
+gc.set_threshold(20_000)  # at the default of 700, the collector takes about 3 % of the time
 if signal.getsignal(signal.SIGINT) == signal.SIG_IGN:
     # A shell starts background jobs so, and the commands that tests stop with Ctrl-C would inherit it.
     signal.signal(signal.SIGINT, signal.default_int_handler)

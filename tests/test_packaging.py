@@ -140,7 +140,7 @@ print(sys.modules["stabilize.nets.weights"].BUNDLED_FOLDER)
 """
 
 
-@pytest.mark.slow
+@pytest.mark.exhaustive  # CI checks that the wheel has these files, and runs the networks from the clone
 def test_every_bundled_network_runs_from_the_wheel_offline(site: Path, tmp_path: Path) -> None:
     pytest.importorskip("torch")
     if not (clip := TEST_DATA / "clips" / "hippo.mp4").exists():
