@@ -20,10 +20,10 @@ def pytest_collection_modifyitems(items):
 
 @pytest.hookimpl(wrapper=True)
 def pytest_pycollect_makeitem():
-    """Refuse `ci_cases` with an unknown ID. Renaming a case would otherwise take it out of CI unnoticed."""
+    """Refuse `ci_cases` with an ID that is unknown or exhaustive. Such a case would leave CI unnoticed."""
     cases = yield
     if isinstance(cases, list) and cases and (in_ci := cases[0].get_closest_marker("ci_cases")):
-        known = [case.callspec.id for case in cases]
+        known = [case.callspec.id for case in cases if not case.get_closest_marker("exhaustive")]
         has_no_cases = known == ["NOTSET"]  # pytest's placeholder, as for the real clips without the test data
         if not in_ci.args or (set(in_ci.args) - set(known) and not has_no_cases):
             pytest.fail(f"ci_cases of {cases[0].originalname} must name some of {known}", pytrace=False)

@@ -51,6 +51,12 @@ def test_a_renamed_case_cannot_drop_out_of_ci(collect):
     assert result.ret != 0 and "test_sampled" in result.stdout.str()
 
 
+@pytest.mark.slow
+def test_an_exhaustive_case_cannot_be_named_for_ci(collect):
+    result = collect(TESTS.replace('ci_cases("h")', 'ci_cases("h", "i")'), "slow")
+    assert result.ret != 0 and "test_sampled" in result.stdout.str()
+
+
 def test_ci_runs_every_pair_of_a_matrix():
     def pairs(rows):
         return {pair for row in rows for pair in combinations(row, 2)}

@@ -32,21 +32,15 @@ ROOT = Path(__file__).parents[2]
 WALK_FRAMES = {"ee707d0": 240, "ba5d727": TWO_SECONDS, "5eb91fd": TWO_SECONDS}
 # These only pass `handheld.mp4` to a batch, or do not read it.
 SHORT_HANDHELD = {*WALK_FRAMES, "0b6750e"}
+PROGRAMS = saved("*/program.py.txt")
+# Commits that were recorded but not published. CI runs the programs of all others.
+CANDIDATES = ("ec619e2", "50b9f34", "e3f5380")
 
 
 @pytest.mark.slow
 @pytest.mark.timeout(900)
-@pytest.mark.parametrize("program", saved("*/program.py.txt"))
-@pytest.mark.ci_cases(
-    "0b6750e/program.py.txt",
-    "0eb8903/program.py.txt",
-    "5eb91fd/program.py.txt",
-    "7e37de3/program.py.txt",
-    "ba5d727/program.py.txt",
-    "ee707d0/program.py.txt",
-    "329e90d/program.py.txt",
-    "ee8d662/program.py.txt",
-)
+@pytest.mark.parametrize("program", PROGRAMS)
+@pytest.mark.ci_cases(*(program.id for program in PROGRAMS if not program.id.startswith(CANDIDATES)))
 def test_a_program_runs_to_its_end(program: Path, tmp_path: Path) -> None:
     for file in (ROOT / "samples" / "clips").iterdir():
         shutil.copy(file, tmp_path)
