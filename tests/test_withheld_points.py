@@ -77,6 +77,21 @@ def test_settings_that_would_show_the_points_are_refused(setting):
         withholding.analyse(stabilize.with_options(set=[setting]))
 
 
+@pytest.mark.parametrize("corrected", [0, 0.75, 1])
+def test_withheld_points_show_the_shake_that_a_known_warp_leaves(corrected):
+    """The camera jumps between two places, so every second difference is twice their distance."""
+    jump_px, zoom = 3 + 4j, 1.25
+    camera_px = jump_px * (np.arange(12) % 2)
+    scene_px = np.random.default_rng(0).uniform((200, 100), (440, 260), (WITHHELD_POINTS, 2)) @ (1, 1j)
+    points_px = scene_px + camera_px[:, None]
+    tracks = np.stack([points_px[:-2], points_px[1:-1], points_px[2:]])
+    window_px = (np.linspace(-320, 320, 5) + 1j * np.linspace(-180, 180, 3)[:, None]) / zoom + (319.5 + 179.5j)
+    source_px = window_px + corrected * camera_px[:, None, None]
+    scores = score_withheld(tracks, Warps.from_fields(np.stack([source_px.real, source_px.imag], -1), (640, 360)))
+    expected_px = 2 * abs(jump_px) * (1 - corrected) * zoom
+    assert scores == pytest.approx({"withheld_acceleration": expected_px, "withheld_jerk": expected_px}, abs=1e-3)
+
+
 @pytest.mark.exhaustive
 def test_a_mesh_that_fits_noise_gains_only_at_points_that_it_has_seen(tmp_path):
     _, withholding = tracked(copy_start(CLIPS / "walk.mp4", tmp_path / "in.mp4"))
@@ -93,7 +108,6 @@ def test_a_mesh_that_fits_noise_gains_only_at_points_that_it_has_seen(tmp_path):
 
 
 @pytest.mark.skipif(not shutil.which("ffmpeg"), reason="needs ffmpeg with vid.stab")
-@pytest.mark.exhaustive
 def test_the_recovered_warps_of_vidstab_predict_its_output(tmp_path):
     video = Scene(WALK, frames=24).write(tmp_path / "in.mp4")
     vidstab(video, tmp_path / "out.mp4", Encoder("ultrafast", 0))

@@ -3,10 +3,12 @@
 from __future__ import annotations
 
 import itertools
+import shutil
 import socket
 import struct
 import subprocess
 import sys
+import weakref
 from pathlib import Path
 
 import av
@@ -208,6 +210,24 @@ def test_pairs_are_the_nearest_in_time_and_none_beyond_the_tolerance() -> None:
 def test_an_unknown_mode_is_an_error(walk_before: Path) -> None:
     with pytest.raises(MetricsError, match="robust"):
         judge(walk_before, mode="magic")
+
+
+@pytest.mark.slow
+def test_decoded_frames_are_released_while_a_video_is_measured(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    images, alive = [], []
+
+    def watched(*args, **kwargs):
+        for frame in read_gray(*args, **kwargs):
+            images.append(weakref.ref(frame.gray))
+            alive.append(sum(image() is not None for image in images))
+            yield frame
+
+    monkeypatch.setattr("stabilize.metrics.footage.read_gray", watched)
+    monkeypatch.setattr("stabilize.metrics.judging.usable_cores", lambda: 2)  # each thread holds a few frames
+    count, views = 150, [scenes.small_view(scenes.similarity(i)) for i in range(7)]
+    clip = scenes.write(tmp_path / "long.mkv", (views[i % 7] for i in range(count)))
+    judge(clip, shutil.copy(clip, tmp_path / "input.mkv"))
+    assert len(images) >= count and max(alive) < count / 3
 
 
 @pytest.mark.exhaustive

@@ -45,7 +45,7 @@ def test_stability_has_no_meaning_for_a_still_or_very_short_output(count, pan_px
 @pytest.mark.parametrize(
     "mode, frames, wrong", [("dvs", 2, "zoomed"), ("nndvs", 32, "zoomed"), ("difrint", 2, "black")]
 )
-@pytest.mark.ci_cases("difrint-2-black")
+@pytest.mark.ci_cases("dvs-2-zoomed", "difrint-2-black")
 def test_the_wrong_kind_of_output_wins_nothing(mode, frames, wrong, tmp_path):
     ref = scenes.write(tmp_path / "in.mkv", [scenes.view(np.eye(3))] * frames)
     filled = scenes.view(scenes.similarity(dx=32))

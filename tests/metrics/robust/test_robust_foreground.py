@@ -69,8 +69,9 @@ def moved(H: Float, x: float, y: float) -> Float:
     return np.asarray(there[:, :2] / there[:, 2:] - [x, y])
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("share", [0.20, 0.70])
-@pytest.mark.exhaustive
+@pytest.mark.ci_cases("0.2")
 def test_both_shakes_are_the_known_ones(share: float) -> None:
     spec = CLIPS[f"person-{100 * share:.0f}"]
     spec = replace(spec, width=320, height=180, lens=replace(spec.lens, f_px=260), duration_s=5)

@@ -182,7 +182,7 @@ def test_a_full_disk_leaves_no_files(command, tmp_path, forked, content):
 
 @pytest.mark.slow
 @pytest.mark.parametrize("number", [signal.SIGINT, signal.SIGTERM, signal.SIGHUP], ids=lambda n: n.name)
-@pytest.mark.ci_cases("SIGINT")
+@pytest.mark.ci_cases("SIGINT", "SIGHUP")
 def test_a_stopped_run_leaves_no_files(number, tmp_path, content):
     clip = clipmaker.write(tmp_path / "clip.mp4", frames=60, size=(480, 270))
     before = content(tmp_path)

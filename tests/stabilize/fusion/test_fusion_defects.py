@@ -51,7 +51,7 @@ def assert_bridges_the_dark(truth, motion, rotation):
     ],
     ids=["every image twice", "repeats and drops", "many drops", "wrong frame rate", "30 converted to 25"],
 )
-@pytest.mark.ci_cases("repeats and drops", "wrong frame rate", "30 converted to 25")
+@pytest.mark.ci_cases("every image twice", "repeats and drops", "wrong frame rate", "30 converted to 25")
 def test_frames_get_their_capture_times(defects, tmp_path):
     spec = replace(CLIP, defects=defects)
     truth = true_motion(spec)

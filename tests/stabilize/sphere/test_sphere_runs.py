@@ -41,7 +41,7 @@ def decode(file):
 
 
 @pytest.mark.parametrize("kind", ["csv", "camm rates", "camm orientations"])
-@pytest.mark.ci_cases("csv")
+@pytest.mark.ci_cases("csv", "camm orientations")
 def test_a_log_bridges_darkness_and_levels_the_horizon(frames, tmp_path, kind):
     video, log = room.write(tmp_path / "dark.mp4", frames * (np.abs(TIME_S - 2) > 0.2)[:, None, None]), None
     log_s = np.arange(-0.7 * (kind == "csv"), 4, 0.005)
