@@ -46,8 +46,12 @@ def all_methods(results: Results) -> str:
 def headline(results: Results) -> str:
     """Write the README's comparison with DVS. It uses the online solver, because DVS cannot see the whole clip."""
 
-    shake, view = (wins(results, metric, ONLINE, "DVS") for metric in ("shake", "cropping_ratio"))
-    roll = wins(results, "roll", "DVS", ONLINE)
+    def clips_won(metric: str, winner: str, loser: str) -> str:
+        count = wins(results, metric, winner, loser)
+        return "both" if count == len(results) == 2 else str(count)
+
+    shake, view = (clips_won(metric, ONLINE, "DVS") for metric in ("shake", "cropping_ratio"))
+    roll = clips_won("roll", "DVS", ONLINE)
     return (
         "We could compare with [the published videos](docs/internals/benchmarks/quality.md#published-results) of Deep "
         f"Online Fused Video Stabilization (DVS) on only {len(results)} clips. With its look-ahead but without its "
