@@ -9,6 +9,7 @@ otherwise compile its imports again. pip can only compile whole libraries, with 
 import os
 import subprocess
 import sys
+import sysconfig
 import tomllib
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
@@ -22,6 +23,8 @@ IMPORTS = (
     "matplotlib.figure, matplotlib.style, matplotlib.backends.backend_agg, matplotlib.backends.backend_svg, "
     "starlette.applications, uvicorn",
 )
+# These are compiled as a whole. Rich imports some of its modules only when it prints.
+COMPILED_FOLDERS = ("stabilize", "gyro", "metrics", str(Path(sysconfig.get_path("purelib"), "rich")))
 # Exits with 1 if the kernels are missing for a reason that the user can remove.
 KERNEL_CHECK = "from stabilize.kernels.status import kernel_status; raise SystemExit(bool(kernel_status().remedy))"
 
@@ -51,7 +54,7 @@ with ThreadPoolExecutor() as pool:
         sys.exit("The libraries could not be installed; pip gives the reason above.")
     print("Compiling the Python modules that the commands import", flush=True)
     compiled = [pool.submit(run_python, "-c", f"import {modules}") for modules in IMPORTS]
-    compiled.append(pool.submit(run_python, "-m", "compileall", "-q", "stabilize", "gyro", "metrics"))
+    compiled.append(pool.submit(run_python, "-m", "compileall", "-q", *COMPILED_FOLDERS))
 if not project_installed.result():
     sys.exit("The project could not be installed; pip gives the reason above.")
 if not all(one.result() for one in compiled):
