@@ -54,6 +54,9 @@ CORPUS = (*TUNING, *RESERVED)
 ALL_CASES = (*TRUE_CLIPS, *CORPUS, *CASES)
 DEFAULT_CASES = (*TRUE_CLIPS, *CORPUS_SAMPLE, *(name for name in CASES if name not in REPEATED_CASES))
 TRUE_RUNS = tuple(run for name in TRUE_CLIPS for run in run_names(name))
+LEGEND = """Changes are relative to the baseline. A ratio above 1 is worse, and so is a signed difference below 0.
+benchmarks/README.md defines the metrics and their units.
+"""
 T = TypeVar("T")
 
 
@@ -189,13 +192,15 @@ def main(arguments: Sequence[str]) -> int:
     if unavailable and args.cases:
         print(f"The test data is needed for {', '.join(unavailable)}: {HOW_TO_GET}.", file=sys.stderr)
         return 2
+    print(LEGEND)
     passed = _passes_baseline(names, args.jobs, update=args.update)
     if not args.cases:
         disturbed = DISTURBED + MORE_DISTURBED if args.all else DISTURBED
         passed &= _passes_disturbed(disturbed if has_data else GENERATED_DISTURBED, args.jobs)
         if not has_data:
             _print_left_out(unavailable)
-    print(f"The quality gate {'passed' if passed else 'FAILED'}.")
+    scope = f" on the {len(names)} selected of its {len(ALL_CASES)} cases" if args.cases else ""
+    print(f"The quality gate {'passed' if passed else 'FAILED'}{scope}.")
     return 0 if passed else 1
 
 

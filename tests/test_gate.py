@@ -118,6 +118,12 @@ def test_cases_are_left_out_only_without_the_test_data(has_data, passes, options
     assert ("hallway" in printed) == (recordings.HOW_TO_GET in printed) == (not has_data)
 
 
+def test_a_selection_says_how_few_cases_have_passed(monkeypatch, capsys):
+    monkeypatch.setattr(gate, "_passes_baseline", lambda *_, **__: True)
+    assert gate.main(["--cases", "true_pan", "true_noise"]) == 0
+    assert {"2", str(len(gate.ALL_CASES))} <= set(capsys.readouterr().out.splitlines()[-1].split())
+
+
 def test_missing_recordings_are_an_error_if_they_were_asked_for(monkeypatch, tmp_path, capsys):
     monkeypatch.setattr(recordings, "TEST_DATA", tmp_path)
     assert gate.main([]) == 2
