@@ -80,3 +80,15 @@ def test_info_plans_a_folder_and_no_audio_without_writing(cli, clip, tmp_path):
 def test_exporting_a_video_writes_the_editors_file(cli, clip, tmp_path):
     assert cli("export", clip, "-o", tmp_path / "clip.mlt").code == 0
     assert "<mlt" in (tmp_path / "clip.mlt").read_text()
+
+
+@pytest.mark.parametrize("flag", ["--watch", "--json", "--join"])
+def test_tuning_a_batch_refuses_what_it_cannot_show_before_any_work(flag, cli, clip, tmp_path):
+    done = cli("batch", clip, "-o", tmp_path / "out", "--tune", "--no-browser", flag)
+    assert done.code == 2 and flag in done.out + done.err
+    assert not (tmp_path / "out").exists()
+
+
+def test_a_batch_without_an_input_writes_nothing(cli, tmp_path):
+    assert cli("batch", "-o", tmp_path / "out").code == 2
+    assert not (tmp_path / "out").exists()
