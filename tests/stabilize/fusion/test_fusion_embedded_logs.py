@@ -152,7 +152,7 @@ def test_embedded_data_bridges_a_dark_second(tmp_path, write, spec):
     ],
     ids=["axes", "axes and timing", "timing", "axes and timing with IBIS", "sign of IBIS"],
 )
-@pytest.mark.ci_cases("axes and timing", "timing", "sign of IBIS")
+@pytest.mark.ci_cases("axes and timing", "sign of IBIS")
 def test_wrong_conventions_are_corrected_or_rejected(tmp_path, write, capture):
     for name, rotation, notes, with_log, without in errors_with_and_without_log(tmp_path, write, capture):
         assert with_log < without + 0.03, name
