@@ -8,6 +8,7 @@ from pathlib import Path
 
 import av
 import numpy as np
+from av.video.reformatter import VideoReformatter
 
 CLIPS = Path(__file__).parents[1] / "samples" / "clips"
 SMALL = (256, 144)  # at which the committed clips still agree with their logs
@@ -28,9 +29,10 @@ def copy_start(source: Path, target: Path, packets: int = TWO_SECONDS, rotation:
 
 def small_pictures(name: str | Path, count: int, size: tuple[int, int]) -> Iterator[np.ndarray]:
     """The first RGB pictures of a committed clip or a file, at `size` (width, height)."""
+    reformatter = VideoReformatter()  # a frame would prepare its own, which takes ten times as long as scaling
     with av.open(str(name if isinstance(name, Path) else CLIPS / f"{name}.mp4")) as clip:
         for frame in islice(clip.decode(video=0), count):
-            yield frame.to_ndarray(format="rgb24", width=size[0], height=size[1], interpolation="AREA")
+            yield reformatter.reformat(frame, *size, "rgb24", interpolation="AREA").to_ndarray()
 
 
 def write_small(name: str | Path, target: Path, count: int, size: tuple[int, int]) -> Path:

@@ -28,6 +28,7 @@ from stabilize.settings import GyroConfig
 from stabilize.settings.config import Config
 from stabilize.storage.input_files import with_absolute_files
 from stabilize.video.probe import probe
+from tests.gray import to_gray
 from tests.gyro import dvs_recording as dvs
 from tests.gyro.commandline import CLIPS
 from tests.gyro.dvs_recording import write_table
@@ -230,7 +231,7 @@ def displacement_px(video, reference):
     with av.open(str(video)) as first, av.open(str(reference)) as second:
         for frames in zip(first.decode(video=0), second.decode(video=0), strict=False):
             assert frames[0].time == frames[1].time
-            images = [frame.to_ndarray(format="gray") for frame in frames]
+            images = [to_gray(frame) for frame in frames]
             displacements.append(cv2.calcOpticalFlowPyrLK(*images, points, None)[0] - points)
     return np.array(displacements)
 

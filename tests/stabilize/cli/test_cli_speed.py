@@ -14,6 +14,7 @@ import pytest
 from stabilize.core import CameraPath, FrameGeometry, Timeline
 from stabilize.path.crop_solver.hyperlapse import solve_hyperlapse
 from stabilize.settings import PathConfig
+from tests.gray import to_gray
 from tests.stabilize.nets.formula import weights_by_formula
 from tests.stabilize.video.clipmaker import write
 
@@ -34,7 +35,7 @@ def _film(path: Path, places: Iterable[tuple[int, int]]) -> Path:
 
 def _shown(path: Path) -> dict[Fraction, np.ndarray]:
     with av.open(str(path)) as file:
-        return {(f.pts or 0) * Fraction(f.time_base or 0): f.to_ndarray(format="gray") for f in file.decode(video=0)}
+        return {(f.pts or 0) * Fraction(f.time_base or 0): to_gray(f) for f in file.decode(video=0)}
 
 
 @pytest.mark.slow

@@ -30,6 +30,7 @@ from stabilize.pipeline import path_stage
 from stabilize.runtime import spool
 from stabilize.runtime.parallel import prefetch
 from stabilize.storage.motion_file import load_motion, save_motion
+from tests.gray import to_gray
 from tests.recordings import TEST_DATA
 
 CLIP = Path(__file__).parents[3] / "samples" / "clips" / "handheld.mp4"
@@ -40,7 +41,7 @@ HOSTILE = TEST_DATA / "hostile"
 def _gray_frames(path: Path, count: int = 60) -> list[np.ndarray]:
     with av.open(str(path)) as container:
         container.streams.video[0].thread_type = "SLICE"
-        return [f.to_ndarray(format="gray") for f, _ in zip(container.decode(video=0), range(count), strict=False)]
+        return [to_gray(f) for f, _ in zip(container.decode(video=0), range(count), strict=False)]
 
 
 def _acceleration(frames: list[np.ndarray]) -> float:

@@ -15,6 +15,7 @@ from scipy.spatial.transform import Rotation
 from stabilize import Config, stabilize_video
 from stabilize.errors import UsageError
 from stabilize.settings import GyroConfig, PathConfig, SolverName
+from tests.gray import to_gray
 
 WIDTH, HEIGHT, F_PX, K1 = 640, 360, 400.0, -0.17
 MIDDLE = np.array([(WIDTH - 1) / 2, (HEIGHT - 1) / 2])
@@ -83,7 +84,7 @@ def _run(clip: Path, target: Path, share: float, solver: SolverName = "l1", lens
 
 def _frames(path: Path) -> list[np.ndarray]:
     with av.open(str(path)) as container:
-        return [frame.to_ndarray(format="gray") for frame in container.decode(video=0)]
+        return [to_gray(frame) for frame in container.decode(video=0)]
 
 
 def _bend_px(picture: np.ndarray) -> float:

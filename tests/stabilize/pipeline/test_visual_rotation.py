@@ -20,6 +20,7 @@ from stabilize.core import Motion
 from stabilize.path.rotation.path import RotationPath
 from stabilize.settings import EncodeConfig, GyroConfig, PathConfig
 from tests.generated import generated_clip, motion_of
+from tests.gray import to_gray
 
 F_PX, WIDTH, HEIGHT = 520.0, 640, 360
 MIDDLE = np.array([(WIDTH - 1) / 2, (HEIGHT - 1) / 2])
@@ -49,7 +50,7 @@ def _solved(motion: Motion, config: Config) -> RotationPath:
 
 def _frames(path: Path) -> list[np.ndarray]:
     with av.open(str(path)) as container:
-        return [frame.to_ndarray(format="gray") for frame in container.decode(video=0)]
+        return [to_gray(frame) for frame in container.decode(video=0)]
 
 
 def _homography(before: np.ndarray, after: np.ndarray) -> np.ndarray:

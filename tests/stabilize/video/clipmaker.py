@@ -16,6 +16,8 @@ from typing import Any
 import av
 import numpy as np
 
+from tests.gray import to_gray
+
 BITS = 6  # of the bar code: 64 frames
 _PLAIN: dict[str, bytes] = {}
 
@@ -166,4 +168,4 @@ def decoded(path: Path) -> list[tuple[int | None, int]]:
     """Return (pts, number) of all frames, decoded with PyAV only."""
     with av.open(str(path)) as container:
         frames = container.decode(video=0)
-        return [(f.pts, number_of(f.to_ndarray(format="gray"))) for f in frames]
+        return [(f.pts, number_of(to_gray(f))) for f in frames]
