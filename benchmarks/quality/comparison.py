@@ -26,6 +26,7 @@ METRICS = {
     "distortion": "distortion (1 is none)",
 }
 HIGHER_IS_BETTER = ("cropping_ratio", "distortion")
+TIE_RATIO = 1.005  # a clip that neither program corrects must not count as a win
 CHART, EQUAL_CROP_CHART = "shake-and-view.svg", "equal-crop.svg"
 
 
@@ -52,9 +53,11 @@ def medians(results: Results, metric: str) -> list[str]:
 
 
 def wins(results: Results, metric: str, winner: str, loser: str) -> int:
-    """Count the clips on which one version has the better value of a metric."""
-    sign = 1 if metric in HIGHER_IS_BETTER else -1
-    return sum(sign * (clip[winner][metric] - clip[loser][metric]) > 0 for clip in results.values())
+    """Count the clips on which one version has the better value of a metric. Nearly equal motion is a tie."""
+    pairs = [(clip[winner][metric], clip[loser][metric]) for clip in results.values()]
+    if metric in HIGHER_IS_BETTER:
+        return sum(own > other for own, other in pairs)
+    return sum(own * TIE_RATIO < other for own, other in pairs)
 
 
 def _per_clip(results: Results, metric: str) -> str:

@@ -7,7 +7,7 @@ from pathlib import Path
 from ..study import Results, Study
 from .comparison import OURS, PEER, summary, wins
 from .corpus.clips import RESERVED, TUNING, UNTUNED, cut_of
-from .versions import Score, score_versions, write_ours, write_vidstab
+from .versions import INPUT, Score, score_versions, write_ours, write_vidstab
 
 
 def measure(clip: str, folder: Path) -> dict[str, Score]:
@@ -21,11 +21,14 @@ def _untuned(results: Results) -> Results:
 
 
 def corpus_table(results: Results) -> str:
-    """Write the medians of all clips, and how often vid.stab is better on those that no version was tuned on."""
+    """Write the medians of all clips, how often we add shake, and how vid.stab does on the untuned clips."""
+    worst_ratio = max(clip[OURS]["shake"] / clip[INPUT]["shake"] for clip in results.values())
+    shakier = wins(results, "shake", INPUT, OURS)
+    added = f"We add shake to {shakier} clips, by at most {100 * (worst_ratio - 1):.0f} %. " if shakier else ""
     untuned = _untuned(results)
     shake, view = (wins(untuned, metric, PEER, OURS) for metric in ("shake", "cropping_ratio"))
     return (
-        f"{summary(results)}\n\nNo defaults were tuned on {len(untuned)} of these clips, although some led to fixes. "
+        f"{summary(results)}\n\n{added}No defaults were tuned on {len(untuned)} clips, although some led to fixes. "
         f"vid.stab leaves less shake on {shake} of them, and crops less on {view}."
     )
 
@@ -35,8 +38,8 @@ def headline(results: Results) -> str:
     untuned = _untuned(results)
     shake, view = wins(untuned, "shake", PEER, OURS), wins(untuned, "cropping_ratio", OURS, PEER)
     return (
-        f"Of {len(untuned)} clips that we did not tune on, vid.stab leaves less shake on {shake}, "
-        f"but crops more on {view}."
+        f"Of {len(untuned)} clips that we did not tune on, although some led to fixes, "
+        f"vid.stab leaves less shake on {shake}, but crops more on {view}."
     )
 
 
