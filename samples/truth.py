@@ -20,6 +20,7 @@ from .world import Surface, shots
 Float = NDArray[np.float64]
 Bool = NDArray[np.bool_]
 BACKDROP_M = 1e6  # stands for infinity: a walk of 10 m moves it by less than 0.01 px
+CONVERGED_PX = 1e-4  # a step of the iteration for the line times; the error that remains is a fraction of it
 
 
 @dataclass(frozen=True, slots=True)
@@ -93,7 +94,9 @@ class Truth:
         for _ in range(8 if self.spec.shutter.readout_s else 1):
             t_s = self.line_times_s(frame, np.nan_to_num(xy))
             local = self.track.rotation_world_cam(t_s).inv().apply(points_world_m - self.track.position_m(t_s))
-            xy = project(lens, local, middle + lens_shift_px(self.spec, t_s))
+            previous, xy = xy, project(lens, local, middle + lens_shift_px(self.spec, t_s))
+            if not (np.abs(xy - previous) > CONVERGED_PX).any():
+                break
         return xy
 
     def directions_world(self, xy_px: Float, frame: int) -> Float:
@@ -121,8 +124,11 @@ class Truth:
 
 def _range_to(surface: Surface, origin_m: Float, direction: Float, t_s: Float, time_s: float) -> Float:
     """Return the distance (n,) along rays to a surface; infinite where they miss it or it is transparent."""
-    axes, centre_m = surface.pose(t_s)
-    start, step = (np.einsum("ni,nij->nj", vector, axes) for vector in (origin_m - centre_m, direction))
+    if surface.mover is None:  # one pose for all rays is several times faster
+        start, step = (origin_m - surface.origin_m) @ surface.axes, direction @ surface.axes
+    else:
+        axes, centre_m = surface.pose(t_s)
+        start, step = (np.einsum("ni,nij->nj", vector, axes) for vector in (origin_m - centre_m, direction))
     range_m = np.divide(-start[:, 2], step[:, 2], out=np.zeros(len(step)), where=step[:, 2] != 0)
     on_plane_m = start[:, :2] + range_m[:, None] * step[:, :2]
     hit = (range_m > NEAR_PLANE_M) & (np.abs(on_plane_m) < surface.half_m).all(axis=1)
