@@ -77,11 +77,17 @@ def describe_source(records: Mapping[str, Mapping[str, Any] | None]) -> str:
 
 
 def _describe_runs(sources: Sequence[Mapping[str, str]]) -> str:
-    def listed(key: str, separator: str = " and ") -> str:
-        return separator.join(dict.fromkeys(source[key] for source in sources if source.get(key)))
+    """Say which versions and commits one machine has measured, and when."""
 
-    commits = f" ({listed('commit', ', ')})" if listed("commit") else ""
-    return f"Version {listed('version')}{commits} was measured on {listed('date')} ({listed('machine')})."
+    def with_commits(version: str) -> str:
+        commits = dict.fromkeys(one["commit"] for one in sources if one["version"] == version and one.get("commit"))
+        return f"{version} ({', '.join(commits)})" if commits else version
+
+    versions = " and ".join(map(with_commits, sorted({one["version"] for one in sources})))
+    subject = f"Versions {versions} were" if " and " in versions else f"Version {versions} was"
+    first_day, last_day = min(one["date"] for one in sources), max(one["date"] for one in sources)
+    days = f"on {first_day}" if first_day == last_day else f"from {first_day} to {last_day}"
+    return f"{subject} measured {days} ({sources[0]['machine']})."
 
 
 def write_pages(root: Path) -> list[Path]:
