@@ -4,6 +4,8 @@ from __future__ import annotations
 
 from pathlib import Path
 
+import cv2
+import numpy as np
 import pytest
 
 torch = pytest.importorskip("torch")
@@ -12,6 +14,7 @@ from benchmarks.features import interpolation  # noqa: E402
 from benchmarks.features.held_out import judge_frames  # noqa: E402
 from benchmarks.networks import restoration  # noqa: E402
 from benchmarks.peers import CLIPS  # noqa: E402
+from stabilize.nets.frame_network import load_frame_network  # noqa: E402
 from stabilize.rendering.compose import COMPOSERS  # noqa: E402
 from stabilize.rendering.restore.networks import with_restoration  # noqa: E402
 
@@ -42,3 +45,7 @@ def test_film_follows_motion_about_as_well_as_the_default() -> None:
     blending, flow, film = (interpolation.score(one, frames[1::2]).psnr_db for one in made)
     assert film > blending + 3  # the untrained network blends
     assert film > flow - 0.5
+
+    scene = cv2.cvtColor(frames[0], cv2.COLOR_YUV2RGB_I420)[:192] / np.float32(255)
+    pan = np.stack([scene[:, :384], scene[:, 32:416]])  # exactly one pixel of the coarsest scale
+    assert np.abs(load_frame_network("film")(pan) - scene[:, 16:400])[:, 32:-32].mean() < 0.01
