@@ -107,6 +107,15 @@ def test_the_comparison_at_equal_crop_interpolates_but_does_not_extrapolate(crop
     assert comparison.shake_ratio_at_equal_crop(clip) == pytest.approx(expected)
 
 
+def test_nearly_equal_shake_is_a_win_for_neither_program():
+    shakes = {"uncorrected": (1.0, 1.001), "steadier": (1.0, 1.1)}
+    results = {
+        clip: {"first": {"shake": first}, "second": {"shake": second}} for clip, (first, second) in shakes.items()
+    }
+    assert comparison.wins(results, "shake", "first", "second") == 1
+    assert comparison.wins(results, "shake", "second", "first") == 0
+
+
 def test_the_readmes_table_chart_and_counts_are_all_at_equal_crop():
     def score(view, shake):
         return {"cropping_ratio": view, "shake": shake, "acceleration": shake, "distortion": 1}
@@ -174,6 +183,13 @@ def test_the_source_line_names_every_commit_date_and_machine():
     abacus, slide_rule = line.split(". ")
     assert all(fact in abacus for fact in runs[0] + runs[2]) and abacus.count("9.9") == 1
     assert all(fact in slide_rule for fact in runs[1]) and "decade2" not in slide_rule
+
+
+def test_the_source_line_keeps_each_commit_beside_its_version():
+    runs = [("0.9", "decade2", "2001-02-03"), ("0.8", "c0ffee1", "2001-02-04")]
+    sources = [dict(zip(("version", "commit", "date"), run, strict=True), machine="an abacus") for run in runs]
+    line = pages.describe_source({str(index): {"source": source} for index, source in enumerate(sources)})
+    assert line.index("0.8") < line.index("c0ffee1") < line.index("0.9") < line.index("decade2")
 
 
 @pytest.mark.slow

@@ -15,7 +15,7 @@ from scipy.spatial.transform import Rotation
 from stabilize import Config, stabilize_video
 from stabilize.errors import UsageError
 from stabilize.settings import GyroConfig, PathConfig, SolverName
-from tests.gray import to_gray
+from tests.gray import read_gray_frames
 
 WIDTH, HEIGHT, F_PX, K1 = 640, 360, 400.0, -0.17
 MIDDLE = np.array([(WIDTH - 1) / 2, (HEIGHT - 1) / 2])
@@ -79,12 +79,7 @@ def clip(tmp_path_factory: pytest.TempPathFactory) -> Path:
 def _run(clip: Path, target: Path, share: float, solver: SolverName = "l1", lens: bool = True) -> list[np.ndarray]:
     gyro = GyroConfig(lens=str(clip.parent / "lens.json") if lens else None)
     stabilize_video(clip, target, Config(gyro=gyro, path=PathConfig(solver=solver, lens_correction=share)))
-    return _frames(target)
-
-
-def _frames(path: Path) -> list[np.ndarray]:
-    with av.open(str(path)) as container:
-        return [to_gray(frame) for frame in container.decode(video=0)]
+    return read_gray_frames(target)
 
 
 def _bend_px(picture: np.ndarray) -> float:
@@ -104,7 +99,7 @@ def _bend_px(picture: np.ndarray) -> float:
 @pytest.mark.parametrize("solver", ["l1", "rotation"])
 @pytest.mark.ci_cases("l1")
 def test_straight_lines_become_straight(clip: Path, tmp_path: Path, solver: SolverName) -> None:
-    bent = np.median([_bend_px(frame) for frame in _frames(clip)])
+    bent = np.median([_bend_px(frame) for frame in read_gray_frames(clip)])
     whole, half = (
         np.median([_bend_px(f) for f in _run(clip, tmp_path / f"{share}.mkv", share, solver)]) for share in (1.0, 0.5)
     )

@@ -7,7 +7,6 @@ from dataclasses import replace
 from itertools import pairwise
 from pathlib import Path
 
-import av
 import cv2
 import numpy as np
 import pytest
@@ -20,7 +19,7 @@ from stabilize.core import Motion
 from stabilize.path.rotation.path import RotationPath
 from stabilize.settings import EncodeConfig, GyroConfig, PathConfig
 from tests.generated import generated_clip, motion_of
-from tests.gray import to_gray
+from tests.gray import read_gray_frames
 
 F_PX, WIDTH, HEIGHT = 520.0, 640, 360
 MIDDLE = np.array([(WIDTH - 1) / 2, (HEIGHT - 1) / 2])
@@ -46,11 +45,6 @@ def _solved(motion: Motion, config: Config) -> RotationPath:
     path = solve(motion, config)
     assert isinstance(path, RotationPath)
     return path
-
-
-def _frames(path: Path) -> list[np.ndarray]:
-    with av.open(str(path)) as container:
-        return [to_gray(frame) for frame in container.decode(video=0)]
 
 
 def _homography(before: np.ndarray, after: np.ndarray) -> np.ndarray:
@@ -104,7 +98,7 @@ def test_the_output_stands_still_and_differs_from_the_input_by_rotations(clip, m
     assert ("focal_estimated", "note") in [(note.kind, note.severity) for note in report.notes]
     l1 = Config(path=replace(STILL, solver="l1"), encode=encode)
     render(clip, solve(motion, l1), flat, l1)
-    before, after, similar = (_frames(path) for path in (clip, turned, flat))
+    before, after, similar = (read_gray_frames(path) for path in (clip, turned, flat))
     assert _steps_px(after) < 0.15 * _steps_px(before)
     tilts = Rotation.from_matrix(samples.truth(SPEC).R_world_cam).magnitude()
     strongest = np.argsort(tilts)[-3:]

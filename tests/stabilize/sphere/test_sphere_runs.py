@@ -11,7 +11,7 @@ from scipy.spatial.transform import Rotation
 import stabilize
 from stabilize.errors import InputError, UsageError
 from stabilize.video.decode.sphere_detection import detect_layout
-from tests.gray import to_gray
+from tests.gray import read_gray_frames
 from tests.gyro.readers.camera_writers import mux
 from tests.recordings import NO_TEST_DATA, TEST_DATA
 from tests.stabilize.sphere import room
@@ -37,8 +37,7 @@ def clip(frames, tmp_path_factory):
 
 
 def decode(file):
-    with av.open(file) as container:
-        return np.array([to_gray(frame) for frame in container.decode(video=0)], float)
+    return np.array(read_gray_frames(file), float)
 
 
 @pytest.mark.parametrize("kind", ["csv", "camm rates", "camm orientations"])
