@@ -1,7 +1,8 @@
 """Find cuts and duplicate frames.
 
 At a cut nothing of the previous frame is found again: not by the point tracker, not by a search over the shifts of a
-thumbnail, not a moment later, as after a flash, and, where there is doubt, not in its histogram.
+thumbnail, not a moment later, as after a flash, and, where there is doubt, not in its histogram. Frames of pure
+noise differ just as much, so the frames on at least one side of a cut must also resemble each other.
 
 A dissolve or wipe is not treated as a cut, because that would need a quick zoom between the crops of the two shots.
 """
@@ -12,6 +13,7 @@ import logging
 from collections import deque
 from collections.abc import Sequence
 from dataclasses import dataclass, replace
+from itertools import pairwise
 
 import cv2
 import numpy as np
@@ -81,7 +83,15 @@ def is_cut(
     ):
         return False
     # After a flash the scene comes back; before the end of one, the scene before it is the scene after.
-    return all(likeness(b, a) < thresholds.same_scene_correlation for b in reversed(before) for a in after)
+    if any(likeness(b, a) >= thresholds.same_scene_correlation for b in reversed(before) for a in after):
+        return False
+    return is_isolated or _shows_a_scene(before, after, thresholds.same_scene_correlation)
+
+
+def _shows_a_scene(before: Sequence[UInt8], after: Sequence[UInt8], correlation_min: float) -> bool:
+    """Return whether two adjacent thumbnails on either side are alike. Single frames are assumed to show a scene."""
+    neighbours = [*pairwise(before), *pairwise(after)]
+    return not neighbours or any(likeness(one, other) >= correlation_min for one, other in neighbours)
 
 
 @dataclass(frozen=True, slots=True)

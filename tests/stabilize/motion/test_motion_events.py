@@ -171,3 +171,10 @@ def test_a_jolt_among_tripled_frames_is_no_cut(jolt_pair):
     frames = [seen(WORLD, offset) for offset in offsets]
     frames[jolt_pair + 1] = cv2.blur(frames[jolt_pair + 1], (21, 21))
     assert PairStatus.CUT not in measure(np.repeat(frames, 3, axis=0))[0].status
+
+
+def test_frames_of_coarse_noise_are_one_shot():
+    """No two of these frames are alike, as in a black recording at a high gain."""
+    grains = np.random.default_rng(0).normal(20, 6, (10, HEIGHT // 4, WIDTH // 4))
+    frames = [cv2.resize(grain, (WIDTH, HEIGHT)) for grain in grains]
+    assert PairStatus.CUT not in measure(frames)[0].status
