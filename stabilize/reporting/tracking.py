@@ -51,6 +51,9 @@ class Tracking:
     """Whether most steps come from a log whose timing is assumed, and would seem just as steady if that were wrong."""
     is_doubtful: bool = False
     """Whether most steps come from the frames alone, and their matches disagree with them (`reporting.doubt`)."""
+    rests_on_log: bool = False
+    """Whether most steps come from a log and were not tracked precisely. A log cannot show the translation that it
+    misses or its own errors, which can be most of the remaining shake, so no bound follows from it."""
 
     def runs(self, parts: Sequence[slice], interval_s: float) -> list[slice]:
         """Return the ranges of known pairs, inside the given frame ranges, that are long enough to show shake."""
@@ -78,6 +81,8 @@ class Tracking:
         if not (possible := pair_count(ideal.runs(parts, interval_s))):
             return "fast"
         if pair_count(self.runs(parts, interval_s)) >= (1 - UNTRACKED_MAX) * possible:
+            if self.rests_on_log:
+                return "faint"
             return "doubtful" if self.is_doubtful else None
         gaps = len(true_runs(~self.known)) - (len(shots) - 1)  # a cut is none
         return "interrupted" if gaps > 1 else "short"
@@ -117,6 +122,7 @@ def tracking_of(
         error,
         is_unconfirmed=is_assumed and bool(np.mean(visual) < UNTRACKED_MAX),
         is_doubtful=bool(rests_on_matches and is_doubtful(motion, ~is_logged & ~is_gap)),
+        rests_on_log=bool(2 * np.count_nonzero(is_logged & ~visual) > len(visual)),
     )
 
 
