@@ -54,8 +54,8 @@ def headline(results: Results) -> str:
     roll = clips_won("roll", "DVS", ONLINE)
     return (
         "We could compare with [the published videos](docs/internals/benchmarks/quality.md#published-results) of Deep "
-        f"Online Fused Video Stabilization (DVS) on only {len(results)} clips. With its look-ahead but without its "
-        f"gyro logs, we leave less shake on {shake} and crop less on {view}; DVS leaves less roll on {roll}."
+        f"Online Fused Video Stabilization (DVS) on only {len(results)} clips. Using the same look-ahead but no "
+        f"gyro log, we leave less shake on {shake} and crop less on {view}; DVS leaves less roll on {roll}."
     )
 
 
