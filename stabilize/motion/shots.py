@@ -89,9 +89,13 @@ def is_cut(
 
 
 def _shows_a_scene(before: Sequence[UInt8], after: Sequence[UInt8], correlation_min: float) -> bool:
-    """Return whether two adjacent thumbnails on either side are alike. Single frames are assumed to show a scene."""
-    neighbours = [*pairwise(before), *pairwise(after)]
-    return not neighbours or any(likeness(one, other) >= correlation_min for one, other in neighbours)
+    """Return whether, on one side, each thumbnail resembles the next. One similar pair could be a duplicate frame.
+
+    A side that the video's end or the look-ahead has shortened does not count. Without look-ahead, a cut out of a
+    whip pan is therefore only an untracked pair.
+    """
+    full_sides = (side for side in (before, after) if len(side) == max(len(before), len(after)))
+    return any(all(likeness(*pair) >= correlation_min for pair in pairwise(side)) for side in full_sides)
 
 
 @dataclass(frozen=True, slots=True)

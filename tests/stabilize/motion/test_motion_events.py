@@ -173,8 +173,10 @@ def test_a_jolt_among_tripled_frames_is_no_cut(jolt_pair):
     assert PairStatus.CUT not in measure(np.repeat(frames, 3, axis=0))[0].status
 
 
-def test_frames_of_coarse_noise_are_one_shot():
-    """No two of these frames are alike, as in a black recording at a high gain."""
-    grains = np.random.default_rng(0).normal(20, 6, (10, HEIGHT // 4, WIDTH // 4))
-    frames = [cv2.resize(grain, (WIDTH, HEIGHT)) for grain in grains]
-    assert PairStatus.CUT not in measure(frames)[0].status
+@pytest.mark.parametrize("copies", [1, 2])
+def test_frames_of_noise_are_one_shot_until_a_scene_appears(copies):
+    """No two of these images are alike, as in a black recording at a high gain. Some cameras store each one twice."""
+    grains = np.random.default_rng(0).normal(20, 6, (8 // copies, HEIGHT // 4, WIDTH // 4))
+    noise = [cv2.resize(grain, (WIDTH, HEIGHT)) for grain in np.repeat(grains, copies, axis=0)]
+    motion = measure(noise + [seen(WORLD, offset) for offset in shake(4)])[0]
+    assert np.flatnonzero(motion.status == PairStatus.CUT).tolist() == [7]
