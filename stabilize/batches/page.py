@@ -77,7 +77,7 @@ def _needs_a_look(record: Mapping[str, Any]) -> tuple[bool, float]:
     if record["status"] != DONE or record["report"] is None:
         return record["status"] == DONE, -math.inf
     if cause := record["report"].get("shake_unknown"):  # its shake is no measurement
-        return True, 0.0 if cause in ("short", "unchecked") else -math.inf
+        return True, 0.0 if cause in ("short", "imprecise", "unchecked") else -math.inf
     return True, -float(record["report"]["shake_after"]["shift_percent"])
 
 

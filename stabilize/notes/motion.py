@@ -19,7 +19,7 @@ Unmeasurable = Literal[
     "unchecked",
     "unconfirmed",
     "doubtful",
-    "faint",
+    "imprecise",
 ]
 """Why the shake of a clip is unknown."""
 
@@ -34,7 +34,7 @@ UNMEASURABLE: dict[Unmeasurable, str] = {
     "unchecked": "stabilised from the gyro log alone (nothing was checked against the image)",
     "unconfirmed": "stabilised from a gyro log that the image could not confirm",
     "doubtful": "the tracked motion is too uncertain to predict the result",
-    "faint": "stabilised from the gyro log (the image is too faint or blurred to measure the result)",
+    "imprecise": "stabilised from the gyro log (the image could not be tracked well enough to predict the result)",
 }
 USE_GYRO = Message("if you have a gyro log of the recording, pass it with ", Option("--gyro"))
 

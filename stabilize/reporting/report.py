@@ -91,7 +91,7 @@ class Report:
     """Names of the network weights that this run used, as in `stabilize weights list`."""
     shake_unknown: Unmeasurable | None = None
     """None if the shake was measured. Otherwise its values are not measurements, and this gives the cause: "short",
-    "fast", "untracked", "interrupted", "texture", "inconsistent", "doubtful", "ambiguous", "faint",
+    "fast", "untracked", "interrupted", "texture", "inconsistent", "doubtful", "ambiguous", "imprecise",
     "unconfirmed" or "unchecked"."""
     shake_fraction: float | None = None
     """Fraction of the frame pairs over which the shake was measured; None for a path saved by an earlier version."""

@@ -81,7 +81,7 @@ class Tracking:
         if not (possible := pair_count(ideal.runs(parts, interval_s))):
             return "fast"
         if pair_count(self.runs(parts, interval_s)) >= (1 - UNTRACKED_MAX) * possible:
-            return "faint" if self.rests_on_log else "doubtful" if self.is_doubtful else None
+            return "imprecise" if self.rests_on_log else "doubtful" if self.is_doubtful else None
         gaps = len(true_runs(~self.known)) - (len(shots) - 1)  # a cut is none
         return "interrupted" if gaps > 1 else "short"
 

@@ -73,12 +73,12 @@ def test_half_a_second_of_tracks_does_not_confirm_a_log(tracked_pairs, is_unconf
     assert tracking_of(motion, rotation, motion.timeline).is_unconfirmed == is_unconfirmed
 
 
-@pytest.mark.parametrize(("rough_fraction", "cause"), [(0.3, None), (0.7, "faint")])
+@pytest.mark.parametrize(("rough_fraction", "cause"), [(0.3, None), (0.7, "imprecise")])
 def test_a_log_alone_gives_no_bound_of_the_result(rough_fraction, cause):
     status = np.where(rough_fraction * len(PAIRS) > PAIRS, PairStatus.FAINT, PairStatus.OK).astype(np.uint8)
     evidence = evidence_of(motion_of(SHIFT, status=status), rotation=wrong_gyro()[1])
     assert evidence.shake_unknown == cause
-    assert (evidence.vibration_bound_px is None) == (cause == "faint")
+    assert (evidence.vibration_bound_px is None) == (cause == "imprecise")
 
 
 @pytest.mark.parametrize("fps", [30, 60, 120])

@@ -81,7 +81,7 @@ def test_a_larger_crop_is_suggested_only_for_measured_shake_that_is_left():
 
 def test_a_gyro_log_covers_dark_frames_but_cannot_check_its_own_result():
     evidence = evidence_of(losing(PAIRS >= 0, PairStatus.DARK), rotation=wrong_gyro()[1])
-    assert evidence.shake_unknown == "faint" and "untracked" not in kinds(evidence)
+    assert evidence.shake_unknown == "imprecise" and "untracked" not in kinds(evidence)
 
 
 @pytest.mark.slow
