@@ -22,7 +22,7 @@ from ..scenes import Scene
 from ..study import TEXT, Results, Study, finite_median, table
 from .flow import RAFT_SMALL
 
-# The clips of the corpus in which the default leaves the most acceleration.
+# Clips of the corpus in which the default leaves much acceleration.
 CLIPS = ("snowmobile", "firetruck", "selfie", "confetti", "whip", "freight", "fpv", "rotated180", "runselfie", "gig")
 FLOWS = ("klt", "dis", "pwc-small", "raft-small")
 FRAMES = 30
