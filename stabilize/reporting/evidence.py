@@ -170,8 +170,6 @@ def evidence(  # noqa: PLR0917
     prediction = predict(runs, path, residual, tracking) if runs and not path.geometry.is_sphere else None
     least_gain = before.shift_percent / prediction.shake_bound_percent if residual and prediction else 0.0
     unknown = tracking.unmeasurable(path.shots, parts, interval_s, least_gain=least_gain)
-    if tracking.is_unconfirmed or not tracking.is_analysed:
-        unknown = "unconfirmed" if tracking.is_analysed else "unchecked"
     if unknown:  # programs read these values regardless, so they get the estimate over all frames
         before, after = shake(path, residual)
     without_pans = (None, None) if unknown else shake_without_pans(runs, path, measured_steps(path, residual))

@@ -70,6 +70,16 @@ class Tracking:
         `least_gain` is the input's shake divided by the upper bound of the output's. A clear gain needs no more
         support, provided that the bound includes the errors of the steps.
         """
+        if not self.is_analysed:
+            return "unchecked"
+        if self.is_unconfirmed:
+            return "unconfirmed"
+        return self._weakness_of_steps(shots, parts, interval_s, least_gain)
+
+    def _weakness_of_steps(
+        self, shots: Sequence[slice], parts: Sequence[slice], interval_s: float, least_gain: float
+    ) -> Unmeasurable | None:
+        """Return why the known steps are too few or too uncertain to show the shake, or None if they suffice."""
         is_supported = self.support >= SUPPORT_MIN or (least_gain >= CLEAR_GAIN and self.error is not None)
         ideal = Tracking(np.ones_like(self.known))
         if self.untracked >= UNTRACKED_MAX or self.ambiguous >= AMBIGUOUS_MAX:
