@@ -50,7 +50,7 @@ def tracking_unreliable(reason: Unmeasurable | None) -> tuple[Note, ...]:
     if reason is None or reason not in causes:
         return ()
     text = f"{causes[reason]}, so the output may not be steadier"
-    return (Note("tracking_unreliable", "warning", text, "watch it, or measure it with `stabilize metrics`"),)
+    return (Note("tracking_unreliable", "warning", text, "watch it; `stabilize metrics` may be able to measure it"),)
 
 
 def mostly_untracked(fraction: float, ranges_s: TimeRanges, *, has_log: bool = False) -> Note:
