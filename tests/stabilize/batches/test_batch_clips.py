@@ -153,8 +153,9 @@ def test_the_page_lists_poorly_tracked_clips_before_the_measured_ones(tmp_path: 
 
     records = [record("steady", 0.1), record("shaky", 2.0), record("dark", 0.0, shake_unknown="untracked")]
     records += [record("brief", 5.0, shake_unknown="short"), record("broken", 0.0) | {"status": "failed"}]
+    records += [record("logged", 5.0, shake_unknown="imprecise")]  # It is stabilised, only without a prediction.
     text = page.page(records, tmp_path)
-    order = ["broken", "dark", "shaky", "steady", "brief"]
+    order = ["broken", "dark", "shaky", "steady", "brief", "logged"]
     assert sorted(order, key=lambda name: text.index(f">{name}<")) == order
 
 
