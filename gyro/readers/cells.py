@@ -17,6 +17,7 @@ _MAGNITUDE = r"\s*((?:\d+(?:\.\d*)?|\.\d+)(?:[eE][-+]?\d+)?)\s*"
 _ACCOUNTING_NEGATIVE = re.compile(rf"\({_MAGNITUDE}\)|{_MAGNITUDE}-")
 # A timestamp with thousands separators. Shorter numbers are not accepted, because their column could also hold 1.234.
 _GROUPED_INTEGER = re.compile(r"\d{1,3}([,.'\s])\d{3}(?:\1\d{3}){2,}")
+_COMMENT_MARKER = re.compile(r"\A\s*(?:#+|%+|//+)\s*")  # as NumPy, MATLAB and C programs write them
 _EPOCH_DAY = date(1970, 1, 1).toordinal()
 DAY_S = 86400.0
 
@@ -34,6 +35,16 @@ def split_cells(line: str, delimiter: str | None) -> list[str]:
 def unquoted(cell: str) -> str:
     """Return the text of a cell without white space and quotes around it."""
     return cell.strip().strip('"').strip()
+
+
+def is_comment(line: str) -> bool:
+    """Whether a line starts with a comment marker."""
+    return _COMMENT_MARKER.match(line) is not None
+
+
+def without_comment_marker(text: str) -> str:
+    """Return a line or its first cell without the comment marker at its start."""
+    return _COMMENT_MARKER.sub("", text)
 
 
 def number(cell: str) -> float | None:

@@ -9,6 +9,7 @@ import numpy as np
 
 from stabilize.gyro.errors import LogError, UsageError
 from stabilize.gyro.log import Float
+from stabilize.gyro.readers.cells import without_comment_marker
 from stabilize.gyro.readers.labels import Label, Quantity, read_label
 from stabilize.gyro.readers.programs import Program
 from stabilize.text.messages import Message, Option
@@ -51,8 +52,9 @@ def requested_columns(wanted: tuple[str, ...], header: list[str], program: Progr
 
 
 def _column_index(entry: str, names: list[str]) -> int:
-    if entry.lower() in names:
-        return names.index(entry.lower())
+    for name in (entry.lower(), without_comment_marker(entry.lower())):  # the header is read without its marker
+        if name in names:
+            return names.index(name)
     if entry.isdecimal() and 1 <= int(entry) <= 10_000:
         return int(entry) - 1
     raise UsageError(

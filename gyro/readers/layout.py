@@ -14,7 +14,15 @@ import numpy as np
 
 from stabilize.gyro.errors import LogError
 from stabilize.gyro.log import Float
-from stabilize.gyro.readers.cells import moment, number, number_and_unit, split_cells, value
+from stabilize.gyro.readers.cells import (
+    is_comment,
+    moment,
+    number,
+    number_and_unit,
+    split_cells,
+    value,
+    without_comment_marker,
+)
 from stabilize.gyro.readers.labels import read_label, read_unit
 from stabilize.gyro.readers.table import MAX_LINE_BYTES, TextForm
 from stabilize.gyro.readers.text import HEAD_BYTES, head_text, open_log
@@ -25,6 +33,8 @@ HEADER_LINES_MAX = 5  # between the names and the first row: units, blank lines,
 HEADER_SCAN_LINES = 200
 NUMBERS_MIN = 4  # of a row: time and three rates
 SENSORS_MAX = 3  # gyroscopes that one file numbers (gyro1, gyro2); more numbers than this count the rows
+ROW_COUNTER_MAX = 1e9  # larger whole numbers are timestamps
+DELIMITERS = (",", ";", "\t", None)  # None: white space
 
 
 class TooManyColumnsError(LogError):
@@ -78,7 +88,7 @@ def inspect_head(text: str, name: str, whole: bool = True, numbers_min: int = NU
         )
     units = _cell_units(cells, form)
     form = replace(form, clocks=_clocks(cells), units=tuple(sorted(set(units.values()))))
-    header, above = _header(lines[: form.skip], form, cells[0])
+    header, above = _header(lines[: form.skip], form, cells)
     if units:
         header = [*header, *[""] * (width - len(header))]
         header = [_with_unit(name, units.get(i, "")) for i, name in enumerate(header)]
@@ -96,14 +106,17 @@ def _form(lines: list[str], numbers_min: int) -> TextForm | None:
         score = len(rows), sum(numbers for _, _, numbers in rows)
         if score > best_score:
             width = Counter(cells for _, cells, _ in rows).most_common(1)[0][0]
-            best, best_score = replace(form, skip=next(i for i, cells, _ in rows if cells == width)), score
+            full_rows = [i for i, cells, _ in rows if cells == width]
+            # A comment such as `#fps 30` can look like a row, but some loggers start every row with a marker.
+            first_row = next((i for i in full_rows if not is_comment(lines[i])), full_rows[0])
+            best, best_score = replace(form, skip=first_row), score
     return best
 
 
 def _possible_forms(text: str) -> Iterator[TextForm]:
     """Yield the forms that the signs in a text allow. A comma separates cells or decimals, or both between quotes."""
     comma = "," in text
-    for delimiter in (",", ";", "\t", None):
+    for delimiter in DELIMITERS:
         if delimiter is None or delimiter in text:
             yield TextForm(delimiter)
             if comma and (delimiter != "," or '"' in text):
@@ -131,7 +144,7 @@ def _cell_value(cell: str, form: TextForm) -> float | None:
 def lone_header(text: str) -> str | None:
     """Return what is wrong with a text that names rates but has no rows; None for any other."""
     for line in text.split("\n")[:HEADER_SCAN_LINES]:
-        if any(_names_rates(split_cells(line[:MAX_LINE_BYTES], delimiter)) for delimiter in (",", ";", "\t", None)):
+        if any(_names_rates(split_cells(line[:MAX_LINE_BYTES], delimiter)) for delimiter in DELIMITERS):
             return f"has a header but no rows of numbers below it ({line.strip()[:60]})"
     return None
 
@@ -170,15 +183,16 @@ def _with_unit(name: str, unit: str) -> str:
     return f"{name} ({unit})".strip() if unit and read_label(name).scale is None else name
 
 
-def _header(lines: list[str], form: TextForm, row: list[str]) -> tuple[list[str], list[str]]:
+def _header(lines: list[str], form: TextForm, rows: list[list[str]]) -> tuple[list[str], list[str]]:
     """Return the names above the first row, if there is one for each of its numbers, and the lines above them.
 
     A line of units below the names is added to them.
     """
+    row = rows[0]
     numbers = sum(_cell_value(cell, form) is not None for cell in row)
     units: list[str] = []
     for i in range(len(lines) - 1, max(len(lines) - 1 - HEADER_LINES_MAX, -1), -1):
-        names = split_cells(lines[i], form.delimiter)
+        names = _column_names(lines[i], form, rows)
         given = [name for name in names if name]
         enough = len(given) >= numbers - 1 and len(names) >= len(row) - 1
         if not any(map(str.isalpha, lines[i])) or not (enough or _names_rates(names)):
@@ -193,6 +207,54 @@ def _header(lines: list[str], form: TextForm, row: list[str]) -> tuple[list[str]
             names = [_with_unit(name, unit.strip("()[]")) for name, unit in zip(names, units, strict=False)]
         return names, lines[:i]
     return units, lines
+
+
+def _column_names(line: str, form: TextForm, rows: list[list[str]]) -> list[str]:
+    """Split a line above the rows into names. A comment marker is neither a name nor a part of one."""
+    names = _split_names(line, form.delimiter)
+    if not (names and is_comment(names[0])) or _marker_names_a_column(names, form, rows):
+        return names
+    first_name = without_comment_marker(names[0])
+    names = [first_name, *names[1:]] if first_name else names[1:]
+    width = _filled_width(rows[0])
+    if _filled_width(names) == width:
+        return names
+    # `numpy.savetxt` copies its header as it is, so that may have another delimiter than the rows.
+    for delimiter in DELIMITERS:
+        other_names = _split_names(without_comment_marker(line), delimiter)
+        has_time = delimiter is not None and any(read_label(name).quantity == "time" for name in other_names[:width])
+        if len(other_names) == width and (has_time or _names_rates(other_names)):  # or else it is a remark
+            return other_names
+    return names
+
+
+def _split_names(line: str, delimiter: str | None) -> list[str]:
+    """Split a line into names. Where white space separates them, the unit in `t [s]` is no name of its own."""
+    names: list[str] = []
+    for cell in split_cells(line, delimiter):
+        is_unit = delimiter is None and cell.startswith(("(", "[")) and read_unit(cell.strip("()[],")) is not None
+        if is_unit and names and names[-1][-1:].isalnum():
+            names[-1] += f" {cell}"
+        else:
+            names.append(cell)
+    return names
+
+
+def _marker_names_a_column(names: list[str], form: TextForm, rows: list[list[str]]) -> bool:
+    """Whether the marker that starts a line is the name of the first column, as `#` is for a row counter."""
+    if without_comment_marker(names[0]):
+        return False
+    if form.delimiter is not None:
+        return _filled_width(names) <= max(map(len, rows))
+    # The numbers of names and cells also agree if a comment leaves the last column unnamed.
+    counts = [count for row in rows if (count := number(row[0])) is not None]
+    is_counter = all(count.is_integer() and count < ROW_COUNTER_MAX for count in counts)
+    return is_counter and len(names) == len(rows[0])
+
+
+def _filled_width(cells: list[str]) -> int:
+    """Return the number of cells without the empty ones that trailing delimiters leave."""
+    return max((i + 1 for i, cell in enumerate(cells) if cell), default=0)
 
 
 def _are_units(cells: list[str]) -> bool:
