@@ -207,7 +207,11 @@ def _parse_chunk(  # noqa: PLR0917
         return values, np.arange(first, first + len(values)), []
     rows = text.removesuffix("\n").split("\n")
     if max(map(len, rows)) >= MAX_LINE_BYTES:
-        raise LogError(f"{path.name}: a line longer than 64 KiB near line {first}: not a text log")
+        overlong = next(number for number, row in enumerate(rows, first) if len(row) >= MAX_LINE_BYTES)
+        raise LogError(
+            f"{path.name}: line {overlong} is longer than {MAX_LINE_BYTES >> 10} KiB, so the file is damaged or not a "
+            "text log; remove that line"
+        )
     line = np.arange(first, first + len(rows))
     if form.marks:
         line = line[[form.reads(row) for row in rows]]

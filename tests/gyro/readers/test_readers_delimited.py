@@ -194,3 +194,11 @@ def test_euroc_table_states_its_units(recording):
     assert log.gyro_rad_s[0] == pytest.approx([-0.002094, 0.017453, 0.077493])
     assert log.accel_m_s2 is not None
     assert log.accel_m_s2[0] == pytest.approx([9.087496, 0.130755, -3.693838])
+
+
+@pytest.mark.parametrize("line", [9002, 40_002])  # in the first chunk that is read, and in a later one
+def test_an_overlong_line_is_reported_with_its_number(tmp_path, line):
+    rows = [[f"{i / 200:.3f}", "0.1", "0.2", "0.3"] for i in range(line + 10)]
+    rows[line - 2] = ["x" * 70_000]
+    with pytest.raises(LogError, match=rf"line {line}\b"):
+        read_log(write(tmp_path / "log.csv", rows, NAMES[:4]))
