@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import os
+import re
 from pathlib import Path
 
 from stabilize.gyro.readers.text import HEAD_BYTES, open_log
@@ -11,6 +12,11 @@ BETAFLIGHT = (
     "this is a binary Betaflight log; export as CSV with the Blackbox Explorer or blackbox_decode, or install the "
     "extra `telemetry`"
 )
+GYROFLOW_PROJECT = (
+    "this is a Gyroflow project, not a gyroscope log; give the file from which the project takes its motion data (the "
+    "camera's original video, or a log such as a .gcsv file), or export the camera data from Gyroflow as CSV"
+)
+_PROJECT_KEYS = re.compile(rb'"title"\s*:\s*"Gyroflow data file"|"gyro_source"\s*:\s*\{')
 _OTHERS = (
     (b"H Product:", BETAFLIGHT),
     (b"ULog\x01", "this is a PX4 ULog; convert it with ulog2csv of pyulog, and give the file of sensor_combined"),
@@ -25,10 +31,18 @@ def advice(head: bytes) -> str | None:
     return next((text for signature, text in _OTHERS if head.startswith(signature)), None)
 
 
+def is_gyroflow_project(head: bytes, path: Path) -> bool:
+    """Whether a file is a project of Gyroflow, from its first bytes and its name."""
+    is_json = head.lstrip().startswith(b"{")
+    return is_json and (path.suffix.lower() == ".gyroflow" or _PROJECT_KEYS.search(head) is not None)
+
+
 def is_lens_profile(path: Path) -> bool:
     """Whether a file is a camera profile or one of Gyroflow's lens profiles. Raises InputError if it is unreadable."""
     if path.suffix.lower() not in (".json", ".toml") or not os.path.isfile(path):
         return False
     with open_log(path) as file:
         head = file.read(HEAD_BYTES)
+    if is_gyroflow_project(head, path):  # which contains a profile
+        return False
     return b'"fisheye_params"' in head or b"camera_profile" in head

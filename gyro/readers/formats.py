@@ -157,6 +157,8 @@ def detect_format(path: Path) -> str:
     head, known = read_head(path), ", ".join(READERS)
     if is_own_table(head):
         raise NoLogError(f"{path.name}: not a gyroscope log, but a table written by this program")
+    if foreign.is_gyroflow_project(head, path):
+        raise NoLogError(f"{path.name}: {foreign.GYROFLOW_PROJECT}")
     if (gyroscope := dvs.gyroscope_of(path)) is not None:
         raise NoLogError(f"{path.name}: not a gyroscope log, but a companion file of {gyroscope.name}; give that file")
     for name, reader in READERS.items():
