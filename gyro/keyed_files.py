@@ -14,12 +14,12 @@ import yaml
 from yaml.composer import ComposerError
 from yaml.constructor import ConstructorError
 
+from stabilize.files.toml import MAX_DEPTH
 from stabilize.gyro.errors import LogError
 
 Value: TypeAlias = "float | str | list[Value] | dict[str, Value] | None"
 """What a key maps to. Every number is a float."""
 
-MAX_DEPTH = 20
 MAX_YAML_CHARACTERS = 1 << 20  # PyYAML needs up to 12 s for as many
 _YAML_DIRECTIVE = re.compile(r"\A\s*%YAML[^\n]*")  # OpenCV writes "%YAML:1.0", which no YAML parser accepts
 _TAG = "tag:yaml.org,2002:"

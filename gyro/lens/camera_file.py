@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import json
 import re
-import tomllib
 from collections.abc import Iterable
 from math import isfinite
 from pathlib import Path
@@ -14,6 +13,7 @@ import msgspec
 import numpy as np
 
 from stabilize.files import write_text
+from stabilize.files.toml import parse_toml
 from stabilize.gyro.axis_letters import letters_to_matrix
 from stabilize.gyro.errors import LensError, file_errors
 from stabilize.gyro.lens.camera_profile import MISALIGNMENT, QUANTITIES, CameraProfile, Known
@@ -62,7 +62,7 @@ def is_camera_profile(path: Path, text: str) -> bool:
 def parse_camera_profile(text: str) -> CameraProfile:
     """Parse and validate a profile. Raises LensError."""
     try:
-        keys = json.loads(text) if text.lstrip().startswith("{") else tomllib.loads(text)
+        keys = json.loads(text) if text.lstrip().startswith("{") else parse_toml(text)
         if isinstance(version := keys.get(VERSION_KEY), int) and version > VERSION:
             raise LensError(f"the camera profile has version {version} of the format; upgrade stabilize to read it")
         values = {name: _parse_value(name, keys.pop(name)) for name in QUANTITIES if name in keys}
