@@ -5,7 +5,7 @@ from __future__ import annotations
 import json
 import os
 from contextlib import suppress
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from itertools import chain, islice
 from pathlib import Path
 from typing import Any
@@ -18,6 +18,7 @@ from stabilize.gyro.lens.modes import (
     CAMERA_ALIASES,
     Profile,
     VideoMode,
+    as_recorded,
     has_shape,
     lens_mode,
     nearest,
@@ -25,7 +26,7 @@ from stabilize.gyro.lens.modes import (
     profile_modes,
     stabilization_mode,
 )
-from stabilize.gyro.lens.profiles import MALFORMED, MAX_BYTES, load_lens, load_profile
+from stabilize.gyro.lens.profiles import MALFORMED, MAX_BYTES, read_profile
 from stabilize.gyro.log import GyroLog
 from stabilize.text.messages import Message, Option
 
@@ -40,7 +41,7 @@ class LensChoice:
 
     lens: Lens | None = None
     note: str | None = None
-    """Which file of a folder was selected, or why none was."""
+    """Which file of a folder was selected or why none was, and what of a profile was changed or left out."""
     camera: CameraProfile | None = None
     """What the file states beyond the lens, at the video's size."""
 
@@ -48,16 +49,14 @@ class LensChoice:
 def check_lens(given: Path | str, size: tuple[int, int] | None = None) -> None:
     """Raise InputError or LensError unless `given` is a usable profile, or a folder that has a Gyroflow profile.
 
-    A camera profile must also fit frames of `size`.
+    A single profile must also fit frames of `size`.
     """
     if not os.path.isdir(given):
-        _, camera = load_profile(given)
-        if camera is not None and size is not None:
-            load_profile(given, video_mode(size, None, None))
+        read_profile(given, None if size is None else video_mode(size, None, None))
         return
     with file_errors():
         files = _profile_files(Path(given))
-    if not any(map(_read_profile, files)):
+    if not any(map(_read_gyroflow_profile, files)):
         raise InputError(f"{given}: not a regular file, nor a folder of Gyroflow lens profiles{_unreadable(files)}")
 
 
@@ -92,19 +91,25 @@ def choose_lens(given: Path | str | None, video: VideoMode) -> LensChoice:
     Raises InputError or LensError if a given file cannot be used.
     """
     if given is not None and not os.path.isdir(given):
-        lens, camera = load_profile(given, video)
-        return LensChoice(lens, _shape_note(lens, video) if lens and camera else None, camera)
+        contents = read_profile(given, video)
+        shape_note = _shape_note(contents.lens, video) if contents.lens and contents.camera else None
+        return LensChoice(contents.lens, _join_notes(*contents.notes, shape_note), contents.camera)
     folder = given or (os.environ.get(FOLDER_VARIABLE) if video.lens or video.profile else None)
     if not folder:
         return LensChoice()
     try:
         with file_errors():
             file = _select(Path(folder), video)
-        lens = load_lens(file, video)
+        contents = read_profile(file, video)
     except GyroError as error:
         return LensChoice(None, Message(f"no lens profile in {folder} was used: ", error))
     unchecked = "" if video.lens or video.profile else "; check its lens mode, which the video does not state"
-    return LensChoice(lens, f"the lens profile {file.name} was selected for {video}{unchecked}")
+    selection_note = f"the lens profile {file.name} was selected for {video}{unchecked}"
+    return LensChoice(contents.lens, _join_notes(selection_note, *contents.notes))
+
+
+def _join_notes(*notes: str | None) -> str | None:
+    return "; ".join(filter(None, notes)) or None
 
 
 def _shape_note(lens: Lens, video: VideoMode) -> str | None:
@@ -112,7 +117,7 @@ def _shape_note(lens: Lens, video: VideoMode) -> str | None:
     if abs(lens.width * video.height / (lens.height * video.width) - 1) <= ASPECT_TOLERANCE:
         return None
     sizes = f"{lens.width}x{lens.height}, but the video stores {video.width}x{video.height}"
-    return f"the calibration is for frames of {sizes}; it is wrong if the video was rotated or cropped at the sides"
+    return f"the calibration is for frames of {sizes}; it is wrong if the video was cropped at the sides"
 
 
 def _select(folder: Path, video: VideoMode) -> Path:
@@ -124,6 +129,8 @@ def _select(folder: Path, video: VideoMode) -> Path:
     if video.camera is None:
         raise LensError(Message("the video does not name its camera; give the profile's file with ", Option("--lens")))
     found = [(file, mode) for file in files for mode in _fitting_modes(file, video)]
+    # A profile of the video's own orientation is preferred to one that has to be rotated.
+    found = [(file, mode) for file, mode in found if has_shape(mode, video)] or found
     if not found:
         raise LensError(f"none is for {video}{_unreadable(files)}")
     official = [(file, mode) for file, mode in found if mode.get("official")]
@@ -145,7 +152,8 @@ def _select(folder: Path, video: VideoMode) -> Path:
             Message(f"{video} fits several modes, such as {listed}; give the profile's file with ", Option("--lens"))
         )
     stated = [mode for _, mode in found if stabilization_mode(mode)]
-    best = nearest(stated or [mode for _, mode in found], video)
+    recorded = video if has_shape(found[0][1], video) else replace(video, width=video.height, height=video.width)
+    best = nearest(stated or [mode for _, mode in found], recorded)
     return next(file for file, mode in found if mode is best)
 
 
@@ -164,7 +172,7 @@ def _read_json(file: Path) -> Any:
         return json.loads(read_text(file, MAX_BYTES, "lens profile"))
 
 
-def _read_profile(file: Path) -> Profile | None:
+def _read_gyroflow_profile(file: Path) -> Profile | None:
     with suppress(GyroError, *MALFORMED):
         profile = _read_json(file)
         return dict(profile) if profile.get("fisheye_params") else None
@@ -183,10 +191,11 @@ def _unreadable(files: list[Path]) -> str:
 
 def _fitting_modes(file: Path, video: VideoMode) -> list[Profile]:
     """Return the modes of a file that agree with all that is known of a video; none if it is not a profile."""
-    profile = _read_profile(file)
+    profile = _read_gyroflow_profile(file)
     with suppress(*MALFORMED):
         if profile and lens_mode(profile, video.camera) is not None and not _needs_lens_mod(file, profile, video):
-            modes = [mode for mode in profile_modes(profile) if _fits(mode, video)]
+            recorded = as_recorded(video, profile)
+            modes = [mode for mode in profile_modes(profile) if _fits(mode, recorded)]
             return [nearest([mode], video) for mode in modes]  # which raises here if a size or a rate is no number
     return []
 

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from dataclasses import dataclass, replace
+from itertools import permutations
 
 import numpy as np
 
@@ -17,6 +18,7 @@ MAX_SIDE = 1 << 16
 FOCAL_RATIO_MAX = 1e4  # of the focal length to the frame's long side, and its inverse
 DISTORTION_MAX = 1e6  # of each term within the frame; a telephoto lens has huge coefficients, but small terms
 READOUT_MAX_S = 1.0
+SQUARE_TOLERANCE = 0.02  # of the aspect ratio; a frame this close to a square is neither landscape nor portrait
 _ITERATIONS = 30
 _RAMP_STEPS = 6  # steps in which Newton's target moves from the centre to its place
 _TOLERANCE = 1e-10
@@ -119,6 +121,10 @@ def resize_lens(lens: Lens, width: int, height: int) -> Lens:
     The frame is scaled to the new width, then cropped or extended equally at the top and bottom, because cameras keep
     the sensor's width when they change the aspect ratio. A profile for the exact mode is more accurate.
 
+    Between landscape and portrait, the frame is taken to be rotated by 90 degrees, and is scaled by its long side.
+    The sizes do not tell the direction of that rotation, so the result has its principal point at the centre, no
+    tangential distortion, and no readout time except that of a global shutter.
+
     Args:
         lens: The lens.
         width: New frame width in pixels.
@@ -127,12 +133,37 @@ def resize_lens(lens: Lens, width: int, height: int) -> Lens:
     Returns:
         The lens for that size.
     """
+    if is_other_orientation((lens.width, lens.height), (width, height)):
+        # Scale in landscape orientation, in which the frame's width is the sensor's.
+        if width > height:
+            return resize_lens(rotate_lens(lens), width, height)
+        return rotate_lens(resize_lens(lens, height, width))
     s = width / lens.width
     K = lens.K.copy()
     K[:2, :2] *= s
     K[:2, 2] = (K[:2, 2] + 0.5) * s - 0.5
     K[1, 2] += (height - lens.height * s) / 2
     return replace(lens, width=width, height=height, K=K)
+
+
+def is_other_orientation(size: tuple[float, float], other_size: tuple[float, float]) -> bool:
+    """Return whether one of two sizes (width, height) is landscape and the other is portrait."""
+
+    def is_landscape(width: float, height: float) -> bool:
+        return width > (1 + SQUARE_TOLERANCE) * height
+
+    return any(is_landscape(*one) and is_landscape(*other[::-1]) for one, other in permutations((size, other_size)))
+
+
+def rotate_lens(lens: Lens) -> Lens:
+    """Return the lens of frames that are rotated by 90 degrees, without all that depends on the direction."""
+    width, height = lens.height, lens.width
+    K = np.array([[lens.K[1, 1], 0, (width - 1) / 2], [0, lens.K[0, 0], (height - 1) / 2], [0, 0, 1.0]])
+    coefficients = lens.coefficients
+    if lens.model == "polynomial":
+        coefficients = (*coefficients[:2], 0.0, 0.0, *coefficients[4:])
+    readout_s = 0.0 if lens.readout_s == 0 else None
+    return replace(lens, width=width, height=height, K=K, coefficients=coefficients, readout_s=readout_s)
 
 
 def project(lens: Lens, rays: Float) -> Float:

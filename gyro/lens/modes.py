@@ -8,10 +8,12 @@ from __future__ import annotations
 
 import re
 from collections.abc import Iterable
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from typing import Any
 
 import numpy as np
+
+from stabilize.gyro.lens.model import is_other_orientation
 
 Profile = dict[str, Any]
 ASPECT_TOLERANCE = 0.015  # relative; proxies round their size, as 848x480 does for 16:9
@@ -88,6 +90,7 @@ def mode_for(profile: Profile, video: VideoMode) -> Profile:
 
     Where the video does not state a stabilisation that the profile knows, that of the calibration is assumed.
     """
+    video = as_recorded(video, profile)
     modes = [mode for mode in profile_modes(profile) if has_shape(mode, video)]
     named = [mode for mode in modes if video.lens and lens_mode(mode, video.camera) == plain(video.lens)]
     modes = named or [mode for mode in modes if mode.get("digital_lens") == profile.get("digital_lens")]
@@ -95,6 +98,14 @@ def mode_for(profile: Profile, video: VideoMode) -> Profile:
         if same := [mode for mode in modes if stabilization_mode(mode) == wanted]:
             return nearest(same, video)
     return nearest(modes, video) if modes else profile
+
+
+def as_recorded(video: VideoMode, profile: Profile) -> VideoMode:
+    """Return a video's mode before it was rotated, if only a rotation explains its orientation for this profile."""
+    has_own_mode = any(has_shape(mode, video) for mode in profile_modes(profile))
+    if has_own_mode or not is_other_orientation(_size(profile), (video.width, video.height)):
+        return video
+    return replace(video, width=video.height, height=video.width)
 
 
 def nearest(modes: Iterable[Profile], video: VideoMode) -> Profile:

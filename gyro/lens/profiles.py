@@ -4,17 +4,20 @@ from __future__ import annotations
 
 import json
 from collections.abc import Iterable
+from math import isfinite
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 import numpy as np
 
 from stabilize.files import read_text, write_text
+from stabilize.gyro.arrays import Float
 from stabilize.gyro.axis_letters import split_mount
 from stabilize.gyro.errors import GyroError, LensError, file_errors
 from stabilize.gyro.lens.camera_file import is_camera_profile, parse_camera_profile
-from stabilize.gyro.lens.camera_profile import MISALIGNMENT, CameraProfile, Known, resize_profile
-from stabilize.gyro.lens.model import MAX_SIDE, MODELS, Lens, resize_lens
+from stabilize.gyro.lens.camera_profile import MISALIGNMENT, CameraProfile, Known
+from stabilize.gyro.lens.fitting import ProfileContents, fit_to_frames
+from stabilize.gyro.lens.model import MAX_SIDE, MODELS, Lens
 from stabilize.gyro.lens.modes import VideoMode, mode_for
 
 if TYPE_CHECKING:
@@ -25,7 +28,12 @@ MESSAGE_TEXT_MAX = 60  # characters of a file that a message quotes
 OWN_VERSION = "stabilize"  # what `save_lens` states as its program
 NEGLIGIBLE_K1 = 1e-9  # keeps an equidistant lens a fisheye in Gyroflow, which takes zeros for no distortion
 KALIBR_STD_DEG, KALIBR_STD_MS = 0.5, 1.0  # assumed, because its files state no uncertainty
+TRANSFORM_TOLERANCE = 0.02  # accepts a rotation matrix that is rounded to two decimals
 MALFORMED = (KeyError, TypeError, ValueError, IndexError, AttributeError, ArithmeticError, RecursionError)
+# The keys of Kalibr, OpenVINS and EuRoC for the transform between IMU and camera, and its direction. EuRoC's maps the
+# sensor to the body, whose frame is that of the IMU.
+_MAPS_IMU_TO_CAMERA = {"T_cam_imu": True, "T_imu_cam": False, "T_BS": False}
+_UNSUPPORTED_CAMERA_MODELS = ("omni", "ds", "eucm")  # Kalibr's unified, double sphere and extended unified models
 _GYROFLOW_MODELS = {"": "opencv_fisheye", "opencv_fisheye": "opencv_fisheye", "opencv_standard": "polynomial"}
 _YAML_MODELS = {
     "radial-tangential": "polynomial",
@@ -46,11 +54,12 @@ def load_lens(path: Path | str, video: VideoMode | None = None) -> Lens:
             that was calibrated.
 
     Returns:
-        The lens, at the frame size of the profile; see `resize_lens`.
+        The lens, at the frame size of the profile; see `resize_lens`. A camera profile, and a profile that was rotated
+        because only one of it and `video` is in portrait orientation, give the lens at the video's size.
 
     Raises:
         InputError: The file cannot be read.
-        LensError: The file is not a usable profile.
+        LensError: The file is not a usable profile, or cannot be fitted to the frames of `video`.
     """
     lens, _ = load_profile(path, video)
     if lens is None:
@@ -60,29 +69,39 @@ def load_lens(path: Path | str, video: VideoMode | None = None) -> Lens:
 
 def load_profile(path: Path | str, video: VideoMode | None = None) -> tuple[Lens | None, CameraProfile | None]:
     """Return the lens of a file, and what else it states of the camera, at the video's size. Raises as `load_lens`."""
-    from stabilize.gyro.keyed_files import parse_keys  # loaded on demand: few runs have a profile
+    contents = read_profile(path, video)
+    return contents.lens, contents.camera
 
+
+def read_profile(path: Path | str, video: VideoMode | None = None) -> ProfileContents:
+    """Read a profile of any format, and fit it to the frames of a video. Raises as `load_lens`."""
     path = Path(path)
     with file_errors():
         text = read_text(path, MAX_BYTES, "lens profile")
     try:
-        if is_camera_profile(path, text):
-            camera = parse_camera_profile(text)
-            camera = camera if video is None else resize_profile(camera, video.width, video.height)
-            return camera.lens, camera
-        keys = parse_keys(text)
-        if "fisheye_params" in keys:
-            return _from_gyroflow(keys if video is None else mode_for(keys, video), path.stem), None
-        first_camera = keys.get("cam0")
-        keys = first_camera if isinstance(first_camera, dict) else keys
-        lens = _from_calibration_tool(keys, path.stem)
-        return lens, _from_kalibr(keys, lens if video is None else resize_lens(lens, video.width, video.height))
+        contents = _parse_profile(path, text, video)
+        return contents if video is None else fit_to_frames(contents, video.width, video.height)
     except MALFORMED as error:
         raise LensError(
             f"{path.name}: not a lens profile of a known format ({repr(error)[:MESSAGE_TEXT_MAX]})"
         ) from error
     except GyroError as error:
         raise LensError(f"{path.name}: {error}") from error
+
+
+def _parse_profile(path: Path, text: str, video: VideoMode | None) -> ProfileContents:
+    """Return what a file states, at its own frame size. `video` only selects one of a Gyroflow profile's modes."""
+    from stabilize.gyro.keyed_files import parse_keys  # loaded on demand: few runs have a profile
+
+    if is_camera_profile(path, text):
+        camera = parse_camera_profile(text)
+        return ProfileContents(camera.lens, camera, is_for_one_mode=True)
+    keys = parse_keys(text)
+    if "fisheye_params" in keys:
+        return ProfileContents(_from_gyroflow(keys if video is None else mode_for(keys, video), path.stem))
+    first_camera = keys.get("cam0")
+    keys = first_camera if isinstance(first_camera, dict) else keys
+    return _with_imu_calibration(keys, _from_calibration_tool(keys, path.stem))
 
 
 def save_lens(
@@ -188,6 +207,7 @@ def _readout_s(profile: dict[str, Any]) -> float | None:
 def _from_calibration_tool(keys: dict[str, Value], stem: str) -> Lens:
     """Convert the keys of EuRoC (one camera), Kalibr (cam0 of a chain) or OpenCV (camera_matrix, ...)."""
     if "intrinsics" in keys:
+        _check_camera_model(keys)
         fx, fy, cx, cy = _floats(keys["intrinsics"])
         width, height = _floats(keys["resolution"])
         K = np.array([[fx, 0, cx], [0, fy, cy], [0, 0, 1]])
@@ -207,22 +227,55 @@ def _from_calibration_tool(keys: dict[str, Value], stem: str) -> Lens:
     return Lens(_frame_side(width), _frame_side(height), K, model, coefficients, stem)
 
 
-def _from_kalibr(keys: dict[str, Value], lens: Lens) -> CameraProfile | None:
-    """Return the result of Kalibr's calibration with an IMU, whose clock is t_imu = t_cam + timeshift_cam_imu.
+def _check_camera_model(keys: dict[str, Value]) -> None:
+    """Raise LensError unless Kalibr's `intrinsics` are those of a pinhole: fx, fy, cx and cy."""
+    model, count = str(keys.get("camera_model", "pinhole")), len(_floats(keys["intrinsics"]))
+    if model in _UNSUPPORTED_CAMERA_MODELS or (model != "pinhole" and count != 4):
+        raise LensError(
+            f"the camera model {model[:MESSAGE_TEXT_MAX]!r} is not supported; calibrate with Kalibr's model "
+            "pinhole-radtan, or pinhole-equi for a fisheye lens"
+        )
+    if count != 4:
+        raise LensError(f"not a lens profile of a known format: intrinsics needs fx, fy, cx and cy, but lists {count}")
 
-    It is None without a valid rotation, because the lens is usable by itself.
+
+def _with_imu_calibration(keys: dict[str, Value], lens: Lens) -> ProfileContents:
+    """Add the rotation and the time shift between camera and IMU, where t_imu = t_cam + timeshift_cam_imu.
+
+    An invalid transform is left out with a note, because the lens and the time shift are usable without it.
     """
-    try:
-        R_cam_imu = np.reshape(_floats(keys.get("T_cam_imu")), (4, 4))[:3, :3]
-    except (LensError, ValueError):
-        return None
-    if not np.allclose(R_cam_imu @ R_cam_imu.T, np.eye(3), atol=0.02):
-        return None
-    axes, angles_deg = split_mount(R_cam_imu)
-    values = {name: Known(angle, KALIBR_STD_DEG) for name, angle in zip(MISALIGNMENT, angles_deg, strict=True)}
+    axes: str | None = None
+    values: dict[str, Known] = {}
+    notes: list[str] = []
+    for key in filter(keys.__contains__, _MAPS_IMU_TO_CAMERA):
+        rotation = _transform_rotation(keys, key)
+        if rotation is None:
+            notes.append(f"{key} of the lens profile was not used, because it is not a rigid 4 x 4 transform")
+        elif axes is None:
+            R_cam_imu = rotation if _MAPS_IMU_TO_CAMERA[key] else rotation.T
+            axes, angles_deg = split_mount(R_cam_imu)
+            values = {name: Known(angle, KALIBR_STD_DEG) for name, angle in zip(MISALIGNMENT, angles_deg, strict=True)}
     if "timeshift_cam_imu" in keys:
-        values["time_shift_ms"] = Known(1000 * _floats(keys["timeshift_cam_imu"])[0], KALIBR_STD_MS)
-    return CameraProfile(lens.width, lens.height, values, axes, calibrated_lens=lens)
+        time_shift_ms = 1000 * _floats(keys["timeshift_cam_imu"])[0]
+        if not isfinite(time_shift_ms):
+            raise LensError("timeshift_cam_imu is not a finite number of seconds")
+        values["time_shift_ms"] = Known(time_shift_ms, KALIBR_STD_MS)
+    camera = CameraProfile(lens.width, lens.height, values, axes, calibrated_lens=lens) if values else None
+    return ProfileContents(lens, camera, tuple(notes))
+
+
+def _transform_rotation(keys: dict[str, Value], key: str) -> Float | None:
+    """Return the orthogonal part (3, 3) of a homogeneous transform; None if the key holds anything else."""
+    try:
+        transform = np.reshape(_floats(_data(keys, key)), (4, 4))
+    except (LensError, KeyError, ValueError):
+        return None
+    rotation = transform[:3, :3]
+    is_bounded = np.abs(rotation).max() <= 1 + TRANSFORM_TOLERANCE  # so that the product cannot overflow
+    is_orthogonal = is_bounded and np.allclose(rotation @ rotation.T, np.eye(3), atol=TRANSFORM_TOLERANCE)
+    # A transposed transform has its translation in the last row, and would give the inverse rotation.
+    is_affine = np.allclose(transform[3], (0, 0, 0, 1))
+    return rotation if is_orthogonal and is_affine else None
 
 
 def _shape(model: str, coefficients: list[float]) -> tuple[str, tuple[float, ...]]:

@@ -142,10 +142,10 @@ def lens_of_settings(
     metadata is used.
 
     Returns:
-        The lens, or None if none is known; and a note on the selection if a folder was searched.
+        The lens, or None if none is known; and a note if a folder was searched or the profile had to be changed.
 
     Raises:
-        GyroError: The profile cannot be read.
+        GyroError: The profile cannot be read, or does not fit the frames.
     """
     geometry, choice = motion.geometry, LensChoice()
     size = _size_in_square_pixels(geometry)
