@@ -17,6 +17,8 @@ GYROFLOW_PROJECT = (
     "camera's original video, or a log such as a .gcsv file), or export the camera data from Gyroflow as CSV"
 )
 _PROJECT_KEYS = re.compile(rb'"title"\s*:\s*"Gyroflow data file"|"gyro_source"\s*:\s*\{')
+_CALIBRATION_SUFFIXES = (".yaml", ".yml", ".xml")  # of Kalibr, EuRoC and OpenCV; no log has them
+_CALIBRATION_KEYS = re.compile(rb"intrinsics|camera_?matrix", re.IGNORECASE)
 _OTHERS = (
     (b"H Product:", BETAFLIGHT),
     (b"ULog\x01", "this is a PX4 ULog; convert it with ulog2csv of pyulog, and give the file of sensor_combined"),
@@ -38,11 +40,14 @@ def is_gyroflow_project(head: bytes, path: Path) -> bool:
 
 
 def is_lens_profile(path: Path) -> bool:
-    """Whether a file is a camera profile or one of Gyroflow's lens profiles. Raises InputError if it is unreadable."""
-    if path.suffix.lower() not in (".json", ".toml") or not os.path.isfile(path):
+    """Whether a file is a camera profile or a lens profile. Raises InputError if it is unreadable."""
+    suffix = path.suffix.lower()
+    if suffix not in (".json", ".toml", *_CALIBRATION_SUFFIXES) or not os.path.isfile(path):
         return False
     with open_log(path) as file:
         head = file.read(HEAD_BYTES)
+    if suffix in _CALIBRATION_SUFFIXES:
+        return _CALIBRATION_KEYS.search(head) is not None
     if is_gyroflow_project(head, path):  # which contains a profile
         return False
     return b'"fisheye_params"' in head or b"camera_profile" in head

@@ -1,9 +1,12 @@
 """The camera-IMU calibrations of Kalibr, OpenVINS and EuRoC."""
 
+import json
+
 import numpy as np
 import pytest
 from scipy.spatial.transform import Rotation
 
+from stabilize.cli.boundary import run
 from stabilize.gyro.axis_letters import letters_to_matrix
 from stabilize.gyro.errors import LensError
 from stabilize.gyro.lens import VideoMode, load_lens
@@ -71,3 +74,9 @@ def test_an_invalid_transform_is_named_and_the_rest_is_used(tmp_path, transform)
 def test_an_unsupported_camera_model_is_named(tmp_path, model, extra):
     with pytest.raises(LensError, match=f"'{model}'.*pinhole"):
         load_lens(write_chain(tmp_path, camera_model=model, intrinsics=[*extra, 400, 400, 320, 240]))
+
+
+def test_gyro_info_shows_the_axes_of_a_calibration(tmp_path, capsys):
+    right_along_y = [[0, -1, 0, 0], [1, 0, 0, 0], [0, 0, 1, 0], [0, 0, 0, 1]]
+    assert run(["gyro", "info", str(write_chain(tmp_path, T_imu_cam=right_along_y)), "--json"]) == 0
+    assert json.loads(capsys.readouterr().out)["axes"] == "YxZ"
