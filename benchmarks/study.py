@@ -21,7 +21,7 @@ STUDIES = (
     "features.fill_ablation",
     *(f"speed.{name}" for name in ("runs", "footage", "scaling", "scoring", "stages", "long_recordings", "live")),
     "speed.log_only",
-    *(f"gyro.{name}" for name in ("recordings", "unlogged_ois", "reading", "excerpts", "log_alone")),
+    *(f"gyro.{name}" for name in ("recordings", "unlogged_ois", "reading", "excerpts", "log_alone", "log_check")),
     *(f"features.{name}" for name in ("fill", "deblurring", "interpolation", "stereo", "sphere", "trajectory")),
     *(f"networks.{name}" for name in ("flow", "end_to_end", "solvers", "dvs", "fill", "restoration", "film", "cost")),
 )

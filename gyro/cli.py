@@ -100,12 +100,14 @@ def _file_facts(path: Path, options: ReadOptions) -> dict[str, object]:
 
 def _profile_facts(path: Path) -> dict[str, object]:
     from stabilize.gyro.describe import lens_text
-    from stabilize.gyro.lens.profiles import load_profile
+    from stabilize.gyro.lens.profiles import read_profile
 
-    lens, camera = load_profile(path)
+    contents = read_profile(path)
+    lens, camera = contents.lens, contents.camera
     readout = None if lens is None or lens.readout_s is None else f"{lens.readout_s * 1000:.5g} ms"
     facts: dict[str, object] = {"source": str(path), "format": "camera profile" if camera else "lens profile"}
     facts |= {"readout": readout, "lens": lens and lens_text(lens)}
+    facts |= {"note": list(contents.notes)} if contents.notes else {}
     if camera is None:
         return facts
     return facts | {
@@ -225,8 +227,8 @@ def sync_facts(match: Match, notes: tuple[str, ...] = ()) -> dict[str, object]:
 def sync_lines(match: Match, notes: tuple[str, ...]) -> list[str]:
     """Return the lines of a synchronisation: values with standard errors, and whether the clip determines them."""
     from stabilize.gyro.describe import ois_text
-    from stabilize.gyro.estimate.contradictions import Contradiction
     from stabilize.gyro.estimate.diagnostics import misalignment_deg, video_start_s
+    from stabilize.gyro.estimate.known.contradictions import Contradiction
 
     result, log = match.sync, match.log
 
@@ -262,9 +264,13 @@ def sync_lines(match: Match, notes: tuple[str, ...]) -> list[str]:
 
 
 def profile_notes(match: Match) -> tuple[str, ...]:
-    """Name the values that a log needs without the image, and that the measured profile lacks."""
+    """Warn of a clip that was used before, or name the values that the profile lacks for a run without the image."""
+    from stabilize.gyro.estimate.known.contradictions import Contradiction
+
     profile = match.profile
     assert profile is not None
+    if match.repeats_clip:
+        return (Contradiction("the profile was made from this clip, so it is unchanged; refine it with another one"),)
     needed: dict[str, object] = {"focal length": profile.lens}
     if not match.of_image:
         needed |= {"axes": profile.axes, "readout time": profile.values.get("readout_ms", match.log.readout_s)}

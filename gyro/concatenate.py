@@ -60,6 +60,7 @@ def concatenate_logs(logs: Sequence[GyroLog], starts_s: Sequence[float]) -> Gyro
         raw_ois=_concatenate_raw_ois(logs, shifts_s),
         beside=tuple(file for log in logs for file in log.files)[1:],
         frame_time_s=_merge(frames_s, shifts_s)[0] if has_frames else None,
+        recorded_stamps=None,
         warnings=tuple(dict.fromkeys(warning for log in logs for warning in log.warnings)),
         video_frames=None,
         image=concatenate_logs([log for log, _ in images], [start_s for _, start_s in images]) if images else None,

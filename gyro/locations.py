@@ -23,6 +23,8 @@ _NUMBERED_LOGS = ("RC_GyroData{}.csv", "gyroDate{}.csv", "gyroData{}.csv")
 # The Android app VideoIMUCapture and the DVS dataset (Shi et al. 2022) keep one recording in each folder.
 VIDEOIMU_LOG, VIDEOIMU_STEM = "video_meta.pb3", "video_recording"
 DVS_LOG_START = "gyro_log"
+# MARS Logger writes a row for each encoded frame into the first table, and for each captured one into the second.
+MARS_TABLES = ("frame_timestamps.txt", "movie_metadata.csv")
 ENTRIES_MAX = 1000  # of a folder that are searched: that of a clip has about ten
 INSTA360_SIGNATURE = b"8db42d694ccc418790edff439fe026bf"  # the last bytes of a video with such a camera's trailer
 
@@ -58,6 +60,12 @@ def side_files(video: Path | str) -> Iterator[Path]:
         yield from filter(None, (file_beside(video, name.format(numbered[1])) for name in _NUMBERED_LOGS))
     app_log = file_beside(video, VIDEOIMU_LOG) if video.stem == VIDEOIMU_STEM else None
     yield from filter(None, [app_log, only_text_file(video.parent, DVS_LOG_START)])
+
+
+def mars_tables(table: Path) -> tuple[Path, ...]:
+    """Return both `MARS_TABLES` if a table of frame times is one of them and the other lies beside it; else nothing."""
+    files = tuple(filter(None, (file_beside(table, name) for name in MARS_TABLES)))
+    return files if table.name in MARS_TABLES and len(files) == len(MARS_TABLES) else ()
 
 
 def file_beside(path: Path, name: str) -> Path | None:

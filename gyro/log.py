@@ -13,6 +13,7 @@ from stabilize.gyro.errors import NoLogError
 
 if TYPE_CHECKING:
     from stabilize.gyro.lens import Lens
+    from stabilize.gyro.timing import FrameStamps
 
 OIS_COUNTS_PER_FRAME = (4032.0, 2272.0)  # across the width and the height of the frame, as in the DVS dataset
 
@@ -146,9 +147,11 @@ class GyroLog:
     may_have_ois: bool = field(default=True, kw_only=True)
     """Whether synchronisation looks for OIS that is not in the log."""
     has_given_frame_times: bool = field(default=False, kw_only=True)
-    """Whether the user supplied `frame_time_s`. They are then taken to be the times of each frame's first line."""
+    """Whether the user supplied `frame_time_s`. They are then the timestamps as recorded, not the frames' middles."""
     frame_timestamp_s: Float | None = field(default=None, kw_only=True)
     """The video's own time of each frame, from 0, if it may differ from `frame_time_s`. It locates a trimmed part."""
+    recorded_stamps: FrameStamps | None = field(default=None, kw_only=True)
+    """The recorded timestamps from which a reader has derived `frame_time_s`. They are ignored if that was changed."""
 
     def __post_init__(self) -> None:
         n = len(self.time_s)

@@ -58,6 +58,7 @@ CONSTANTS = {
     "lens profile: file size": "stabilize.gyro.lens.profiles.MAX_BYTES",
     "lens profile as YAML: length": "stabilize.gyro.keyed_files.MAX_YAML_CHARACTERS",
     "folder of lens profiles: files": "stabilize.gyro.lens.library.MAX_FILES",
+    "camera profile as TOML: length": "stabilize.files.toml.MAX_CHARACTERS",
     "lens profile: nesting depth": "stabilize.gyro.keyed_files.MAX_DEPTH",
     "lens profile: width or height": "stabilize.gyro.lens.model.MAX_SIDE",
     "EuRoC `sensor.yaml`: file size": "stabilize.gyro.readers.euroc.MAX_SENSOR_BYTES",

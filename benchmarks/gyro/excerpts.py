@@ -14,7 +14,7 @@ import numpy as np
 from stabilize import pipeline
 from stabilize.fusion.gyro.match import motion_tracks
 from stabilize.gyro.estimate import Match, StatedValues, Tracks, match_logs
-from stabilize.gyro.estimate.contradictions import Contradiction
+from stabilize.gyro.estimate.known.contradictions import Contradiction
 from stabilize.gyro.estimate.problem import log_during
 from stabilize.gyro.lens import save_camera_profile
 from stabilize.gyro.log import GyroLog

@@ -68,7 +68,7 @@ def _generated(case: str, folder: Path) -> dict[str, float]:
 
     log, ois = _write_logs(second, folder, logs_ois=case == "logged OIS")
     size, black = (second.width, second.height), folder / "black.mp4"
-    _ffmpeg("-f", "lavfi", "-i", f"color=s={size[0]}x{size[1]}:r={second.fps}:d={second.duration_s}", black)
+    run_ffmpeg("-f", "lavfi", "-i", f"color=s={size[0]}x{size[1]}:r={second.fps}:d={second.duration_s}", black)
     assert second.gyro is not None
     config = Config(gyro=GyroConfig(lens=str(profile), ois=ois, start_s=second.gyro.pad_s))
     path, points = (
@@ -93,16 +93,16 @@ def _real(case: str, folder: Path) -> dict[str, float]:
     assert match is not None
     config = Config(gyro=GyroConfig(lens=str(profile), start_s=video_start_s(match)))
     if case == FOG_CASE:
-        _ffmpeg("-i", video, "-vf", FOG, "-frames:v", FOG_FRAMES, "-preset", "ultrafast", folder / "fog.mp4")
+        run_ffmpeg("-i", video, "-vf", FOG, "-frames:v", FOG_FRAMES, "-preset", "ultrafast", folder / "fog.mp4")
         path = pipeline.solve_motion(pipeline.analyse(folder / "fog.mp4"), config, gyro=log_file).path
-        return {"alone": _remaining(withheld[:, : FOG_FRAMES - 2], path)}
+        return {"alone": remaining_acceleration(withheld[:, : FOG_FRAMES - 2], path)}
     plan = plan_run(video, replace(config, motion=MotionConfig(flow="none")), Request(gyro=log_file))
     alone = solve_run(Run(plan)).solution.path
     fused = pipeline.solve_motion(motion, gyro=log_file).path
-    return {"alone": _remaining(withheld, alone), "fused": _remaining(withheld, fused)}
+    return {"alone": remaining_acceleration(withheld, alone), "fused": remaining_acceleration(withheld, fused)}
 
 
-def _remaining(withheld: np.ndarray, path: StablePath) -> float:
+def remaining_acceleration(withheld: np.ndarray, path: StablePath) -> float:
     source_px, (width, height) = warp_fields(path)
     scale = judge.LONG_SIDE / max(width, height)
     size = round(width * scale), round(height * scale)
@@ -112,7 +112,7 @@ def _remaining(withheld: np.ndarray, path: StablePath) -> float:
     return float(after / before)
 
 
-def _ffmpeg(*arguments: object) -> None:
+def run_ffmpeg(*arguments: object) -> None:
     subprocess.run(["ffmpeg", "-nostdin", "-v", "error", "-y", *map(str, arguments)], check=True)
 
 

@@ -65,7 +65,9 @@ class Case:
 CASES = {
     "1080p": Case(partial(scaled, SELFIE, 1080, 300), ratio_max=1.25),
     "1080p-veryfast": Case(partial(scaled, SELFIE, 1080, 300), "veryfast", 1.35, main_thread_max=0.15),
-    "1080p-log-only": Case(partial(scaled, SELFIE, 1080, 300), "veryfast", 1.2, is_log_only=True),
+    "1080p-log-only": Case(
+        partial(scaled, SELFIE, 1080, 300), "veryfast", 1.2, options=("--set", "gyro.check=false"), is_log_only=True
+    ),
     "1080p-full-frame": Case(partial(scaled, SELFIE, 1080, 300), "veryfast", 2.3, options=("--full-frame",)),
     "1080p-high": Case(partial(scaled, SELFIE, 1080, 300), "veryfast", options=("--quality", "high")),
     "4k-veryfast": Case(partial(scaled, SELFIE, 2160, 120), "veryfast", 1.8),

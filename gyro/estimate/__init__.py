@@ -2,14 +2,14 @@
 
 from .compare import Match
 from .integrate import OrientationTrack, integrate
-from .known_values import StatedValues
+from .known.fit import assume_log
+from .known.priors import check_priors, prior_settings
+from .known.sources import StatedValues
 from .match import match_logs
 from .ois import LensShift, logged_shift, remove_lens_shift, synchronize_with_ois
 from .ois_from_video import estimate_shift
 from .orientation import camera_orientation
 from .places import Place, VideoTurns, choose_places, find_places, video_turns
-from .prior_sync import assume_log
-from .priors import check_priors, prior_settings
 from .problem import SyncSettings
 from .result import SyncResult, self_calibrated_lens
 from .rows import band_rotations, band_times, principal_points

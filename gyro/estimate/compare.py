@@ -22,6 +22,8 @@ from stabilize.gyro.log import Float, GyroLog
 from .capture import Alignment, capture_times
 from .duplicates import without_duplicates
 from .frame_rate import fitting_time_scale
+from .known.assumed import NOTE, TRUSTED_NOTE, can_assume, stated_sync
+from .known.clock import at_logged_times, stated_offset_s
 from .ois import synchronize_with_ois, with_gyro_delay
 from .ois_calibration import synchronize_with_raw_ois
 from .ois_from_video import with_lens_motion
@@ -30,7 +32,6 @@ from .result import SyncResult, signed_mount
 from .scale import in_other_unit, in_unit_of_video
 from .seed import OVERLAP_FRACTION_MIN
 from .stabilized import image_sync
-from .stated import NOTE, TRUSTED_NOTE, at_logged_times, can_assume, stated_offset_s, stated_sync
 from .sync import SEED_SCORE_RATIO_MIN, search_offsets
 from .tracks import Int, Tracks
 
@@ -71,11 +72,13 @@ class Match:
     of_image: bool = False
     """Whether `log` is the `GyroLog.image` of the file's log, and so includes the camera's own stabilisation."""
     is_assumed: bool = False
-    """Whether `sync` rests on known values, because the video showed too little or was not analysed."""
+    """Whether `sync` rests on known values, because the video showed too little or only excerpts were analysed."""
     profile: CameraProfile | None = None
     """The camera as this video measures it, combined with the given profile; None if it measures nothing by itself."""
     ois_calibration: tuple[tuple[str, Known], ...] = ()
     """The scale and the delay of logged OIS samples, under their keys in a profile."""
+    repeats_clip: bool = False
+    """Whether the given profile was made from this clip. `profile` is then that one, unchanged."""
 
     @property
     def capture_s(self) -> Float:

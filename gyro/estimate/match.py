@@ -12,12 +12,12 @@ from stabilize.gyro.readers import Candidate
 from stabilize.text.messages import Message, Option
 
 from .compare import Match, is_contradicted
-from .contradictions import Contradiction
-from .known_values import StatedValues
+from .known.contradictions import Contradiction
+from .known.fit import match_recording
+from .known.missing import obstacle
+from .known.sources import Recording, StatedValues, describe_recording
 from .ois import SyncWithOis
 from .ois_calibration import OisNote
-from .prior_sync import match_recording
-from .recording import Recording, describe_recording, obstacle
 from .residuals import MotionModel
 from .result import SyncResult
 from .tracks import Tracks
@@ -44,7 +44,7 @@ def match_logs(
         track_features: Returns the video's feature matches. It is called at most once, and only if there is a log.
         focal_px: Focal length in pixels, if it is known.
         lens: Path of a camera or lens profile, or of a folder of lens profiles. None: the folder in `STABILIZE_LENSES`.
-        stated: The start, axes and readout time, where they are known.
+        stated: The start, axes, readout time and exposure time, where they are known.
 
     Returns:
         match: The first log that matches, else the first that could be compared, else None. Check
@@ -100,7 +100,7 @@ def _remedy(recording: Recording, refused: Match | None) -> str:
     if recording.log.camera_stabilization or (refused is not None and is_contradicted(refused)):
         return ""
     return Message(
-        "; ", obstacle(recording) or Message("to use the log unchecked, run with ", Option("--flow", "none"))
+        "; ", obstacle(recording) or Message("to use the log alone, run with ", Option("--flow", "none"))
     )
 
 

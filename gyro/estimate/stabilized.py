@@ -17,11 +17,11 @@ from stabilize.gyro.log import Float, GyroLog
 
 from .evidence import EXPLAINED_SHARE_MIN, LOG_RATE_MIN_DEG_S, shake_frames
 from .integrate import integrals
+from .known.assumed import PAIRS_MIN, assumed_sync, fit_from_prior, with_wide_lens
 from .problem import NormalizedMatches, SyncSettings, make_problems, normalize_points, visual_rates
 from .result import SyncResult, make_result
 from .seed import Seed
 from .smoothing import running_mean
-from .stated import PAIRS_MIN, assumed_sync, fit_from_prior, with_wide_lens
 from .tracks import Tracks
 
 # An editor that copies the tracks of a recording can move them against each other by some frames.

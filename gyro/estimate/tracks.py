@@ -53,9 +53,11 @@ class Tracks:
     down, the shift to the left, and the counterclockwise roll at a quarter of the long side from the centre. NaN where
     it was not measured. Without it, duplicate and dropped frames are not found."""
     start_s: float = 0.0
-    """Time of the first frame in seconds, if the tracks cover only a part of the video."""
+    """Timestamp of the first frame in seconds, if the tracks cover only a part of the video."""
     image_error_px: Float | None = None
     """(n - 1,) standard error of `image_motion_px`; None if it is negligible."""
+    origin_s: float = 0.0
+    """Timestamp of the whole video's first frame, in seconds."""
 
     def __post_init__(self) -> None:
         m = len(self.pair)
@@ -72,6 +74,11 @@ class Tracks:
     def centre_px(self) -> Float:
         """Centre of the frame."""
         return np.array([(self.width - 1) / 2, (self.height - 1) / 2])
+
+    @property
+    def skipped_s(self) -> float:
+        """Time from the first frame of the whole video to that of the tracks."""
+        return self.start_s - self.origin_s
 
     @property
     def interval_s(self) -> float:

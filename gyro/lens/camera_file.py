@@ -15,16 +15,19 @@ import numpy as np
 from stabilize.files import write_text
 from stabilize.files.toml import parse_toml
 from stabilize.gyro.axis_letters import letters_to_matrix
-from stabilize.gyro.errors import LensError, file_errors
-from stabilize.gyro.lens.camera_profile import MISALIGNMENT, QUANTITIES, CameraProfile, Known
+from stabilize.gyro.errors import LensError, UsageError, file_errors
+from stabilize.gyro.lens.camera_profile import MISALIGNMENT, QUANTITIES, CameraProfile, Clip, Known, ShiftOrigin
 from stabilize.gyro.lens.model import MAX_SIDE, Lens
 
-VERSION_KEY, VERSION = "camera_profile", 1
+VERSION_KEY, VERSION = "camera_profile", 2
+KEYS_SINCE_VERSION_2 = {"exposure_ms", "time_shift_from", "clips"}
 HEADING = "# A camera profile for `stabilize --lens`. Delete a line to have its value estimated from each clip."
 COMMENTS = {
     VERSION_KEY: "version of this format",
     "axes": "the log's axes along the image's right, down and forward; lower case is negated",
     "gyro_unit": "for logs that do not state it",
+    "time_shift_from": "the moment of a frame that time_shift_ms counts from",
+    "clips": "that were measured: their log, and their range in it in seconds",
     **{name: quantity.meaning for name, quantity in QUANTITIES.items()},
 }
 _Side = Annotated[int, msgspec.Meta(ge=1, le=MAX_SIDE)]
@@ -45,13 +48,15 @@ class _Lens(msgspec.Struct, forbid_unknown_fields=True):
 class _Header(msgspec.Struct, forbid_unknown_fields=True):
     """All keys except the `QUANTITIES`."""
 
-    camera_profile: Literal[1]
+    camera_profile: Literal[1, 2]
     width: _Side
     height: _Side
     axes: str | None = None
     readout_axis: Literal["rows", "columns"] = "rows"
     lens: _Lens | None = None
     gyro_unit: str | None = None
+    time_shift_from: ShiftOrigin | None = None
+    clips: tuple[Clip, ...] = ()
 
 
 def is_camera_profile(path: Path, text: str) -> bool:
@@ -68,6 +73,7 @@ def parse_camera_profile(text: str) -> CameraProfile:
         values = {name: _parse_value(name, keys.pop(name)) for name in QUANTITIES if name in keys}
         header = msgspec.convert(keys, _Header)
         _check_axes(header.axes)
+        _check_unit(header.gyro_unit)
     except (ValueError, msgspec.ValidationError, RecursionError) as error:
         raise LensError(
             f"the camera profile is damaged: {str(error)[:200]}; correct it, or write it again with "
@@ -77,7 +83,19 @@ def parse_camera_profile(text: str) -> CameraProfile:
         values = {name: known for name, known in values.items() if name not in MISALIGNMENT}
     size, table = (header.width, header.height), header.lens
     lens = None if table is None else Lens(*size, np.array(table.camera_matrix), table.model, table.coefficients)
-    return CameraProfile(*size, values, header.axes, header.readout_axis, lens, header.gyro_unit)
+    return CameraProfile(
+        *size, values, header.axes, header.readout_axis, lens, header.gyro_unit, header.time_shift_from, header.clips
+    )
+
+
+def _check_unit(unit: str | None) -> None:
+    from stabilize.gyro.readers.options import GUESSED_GYRO_UNITS, GYRO_UNITS, unit_scale  # the readers import lenses
+
+    try:
+        if unit is not None and unit not in GUESSED_GYRO_UNITS:
+            unit_scale(unit, GYRO_UNITS)
+    except UsageError as error:
+        raise ValueError(f"gyro_unit has an {error}") from error
 
 
 def _check_axes(axes: str | None) -> None:
@@ -140,7 +158,11 @@ def _profile_keys(profile: CameraProfile) -> dict[str, Any]:
             keys[name] = {"value": value, "std": float(f"{known.std:.2g}")}
     if (lens := profile.calibrated_lens) is not None:
         keys["lens"] = {"model": lens.model, "camera_matrix": lens.K.tolist(), "coefficients": lens.coefficients}
-    return keys
+    if profile.time_shift_from is not None and "time_shift_ms" in profile.values:
+        keys["time_shift_from"] = profile.time_shift_from
+    if profile.clips:
+        keys["clips"] = profile.clips
+    return keys if KEYS_SINCE_VERSION_2 & keys.keys() else keys | {VERSION_KEY: 1}
 
 
 def _assignment(key: str, value: object) -> str:

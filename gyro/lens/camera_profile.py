@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, field, replace
 from math import hypot, inf
-from typing import NamedTuple
+from typing import Literal, NamedTuple
 
 from stabilize.gyro.errors import LensError
 from stabilize.gyro.lens.model import Lens, division_lens, refocus_lens, resize_lens
@@ -28,6 +28,22 @@ class Known(NamedTuple):
         return Known(self.value + weight * (other.value - self.value), self.std * other.std / total_std)
 
 
+class Clip(NamedTuple):
+    """A clip that a profile was made from, identified by the part of its log that it shows."""
+
+    log: str
+    """A digest of the log's angular rates."""
+    from_s: float
+    """Time of the first frame, in seconds from the log's first sample."""
+    to_s: float
+    """Time of the last frame."""
+
+    def overlaps(self, other: Clip) -> bool:
+        """Whether more than half of the `other` clip is a part of this one."""
+        shared_s = min(self.to_s, other.to_s) - max(self.from_s, other.from_s)
+        return self.log == other.log and shared_s > (other.to_s - other.from_s) / 2
+
+
 class Quantity(NamedTuple):
     """The description of one number of a profile."""
 
@@ -37,6 +53,7 @@ class Quantity(NamedTuple):
     is_in_pixels: bool = False
 
 
+ShiftOrigin = Literal["timestamp", "middle"]
 MISALIGNMENT = tuple(f"misalignment_{axis}_deg" for axis in "xyz")
 OIS_MODEL = ("ois_gain", "ois_centring_x_s", "ois_centring_y_s", "ois_stroke_deg", "ois_delay_ms")
 OIS_SCALE = ("ois_right_per_x", "ois_right_per_y", "ois_down_per_x", "ois_down_per_y")
@@ -46,6 +63,7 @@ QUANTITIES = {
     "readout_ms": Quantity("rolling shutter, from the first line to the last", -200, 200),
     **dict.fromkeys(MISALIGNMENT, Quantity("rotation of the sensor that remains after `axes`", -180, 180)),
     "time_shift_ms": Quantity("added to the frame times that a log or a table states", -1e6, 1e6),
+    "exposure_ms": Quantity("of the calibration, and of clips that state none", 0, 1000),
     "drift_percent": Quantity("by which the log's clock runs faster than the video's", -10, 10),
     "time_scale": Quantity("real seconds per second of video, as in slow motion", 0.001, 1000),
     "ois_gain": Quantity("fraction of a fast rotation that the lens cancels; 0 without OIS", 0, 5),
@@ -76,6 +94,13 @@ class CameraProfile:
     """A lens from another calibration. It takes the place of "k1", and "focal_px" scales it."""
     gyro_unit: str | None = None
     """Name of the unit of the angular rates, for logs that do not state it."""
+    time_shift_from: ShiftOrigin | None = None
+    """Whether "time_shift_ms" counts from a frame's recorded "timestamp" or from the "middle" of its exposure.
+
+    None means the former for a table of frame times, and the latter for a log that has its own.
+    """
+    clips: tuple[Clip, ...] = ()
+    """The clips that the values were measured on, so that none is counted twice."""
 
     def __post_init__(self) -> None:
         object.__setattr__(self, "values", {name: Known(*pair) for name, pair in self.values.items()})
@@ -130,4 +155,12 @@ def refine_profile(prior: CameraProfile, measured: CameraProfile) -> CameraProfi
         values[name] = values[name].combined(known) if name in values else known
     readout_axis = (prior if "readout_ms" in prior.values else measured).readout_axis
     axes, gyro_unit = prior.axes or measured.axes, measured.gyro_unit or prior.gyro_unit
-    return replace(measured, values=values, axes=axes, readout_axis=readout_axis, gyro_unit=gyro_unit)
+    return replace(
+        measured,
+        values=values,
+        axes=axes,
+        readout_axis=readout_axis,
+        gyro_unit=gyro_unit,
+        time_shift_from=measured.time_shift_from or prior.time_shift_from,
+        clips=(*prior.clips, *measured.clips),
+    )

@@ -260,8 +260,9 @@ def _with_imu_calibration(keys: dict[str, Value], lens: Lens) -> ProfileContents
         if not isfinite(time_shift_ms):
             raise LensError("timeshift_cam_imu is not a finite number of seconds")
         values["time_shift_ms"] = Known(time_shift_ms, KALIBR_STD_MS)
-    camera = CameraProfile(lens.width, lens.height, values, axes, calibrated_lens=lens) if values else None
-    return ProfileContents(lens, camera, tuple(notes))
+    # Kalibr knows nothing of exposure and readout, so its shift starts at the timestamps that it was given.
+    camera = CameraProfile(lens.width, lens.height, values, axes, calibrated_lens=lens, time_shift_from="timestamp")
+    return ProfileContents(lens, camera if values else None, tuple(notes))
 
 
 def _transform_rotation(keys: dict[str, Value], key: str) -> Float | None:

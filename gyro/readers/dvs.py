@@ -23,6 +23,7 @@ from stabilize.gyro.readers.columns import Columns
 from stabilize.gyro.readers.options import ReadOptions
 from stabilize.gyro.readers.table import TextForm, read_table
 from stabilize.gyro.readers.units import READOUT_MAX_S
+from stabilize.gyro.timing import FrameStamps, Line, Moment, mid_exposure_s, with_stamps
 
 GYRO_END, OIS_END, FRAME_END = "_gyro.txt", "_ois.txt", "_frame.txt"
 GYRO_START, OIS_START, FRAME_START = DVS_LOG_START, "ois_log", "frame_timestamps"
@@ -104,20 +105,16 @@ def _with_frames(log: GyroLog, path: Path) -> GyroLog:
     readout_s = float(np.median(readout_ns)) * 1e-9
     if not 0 <= readout_s <= READOUT_MAX_S:
         raise LogError(f"{path.name}: a rolling-shutter readout time of {readout_s * 1e3:.4g} ms is implausible")
-    frame_time_s = _seconds(time_ns - exposure_ns / 2, log.origin_s) + readout_s / 2
+    exposures_s, readouts_s = exposure_ns * 1e-9, np.full(len(time_ns), readout_s)
+    stamps = FrameStamps(_seconds(time_ns, log.origin_s), Line.FIRST, Moment.END, None, exposures_s, readouts_s)
+    frame_time_s = mid_exposure_s(stamps)
     if np.any(np.diff(frame_time_s) <= 0):
         raise LogError(f"{path.name}: frame times do not increase")
     if frame_time_s[0] > log.time_s[-1] or frame_time_s[-1] < log.time_s[0]:
         raise LogError(f"{path.name}: its frames were not recorded during the gyroscope log")
     ois = log.ois and replace(log.ois, time_s=log.ois.time_s + float(np.median(time_ns - ois_ns)) * 1e-9)
-    return replace(
-        log,
-        readout_s=readout_s,
-        ois=ois,
-        frame_time_s=frame_time_s,
-        first_frame_s=float(frame_time_s[0]),
-        notes=(*log.notes, f"readout {readout_s * 1e3:.2f} ms and {len(frame_time_s)} frame times from {path.name}"),
-    )
+    log = with_stamps(replace(log, readout_s=readout_s, ois=ois), stamps)
+    return with_note(log, f"readout {readout_s * 1e3:.2f} ms and {len(frame_time_s)} frame times from {path.name}")
 
 
 def _with_lens(log: GyroLog, path: Path) -> GyroLog:

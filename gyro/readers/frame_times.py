@@ -1,81 +1,121 @@
-"""Read a table with the timestamp of each video frame on the clock of a gyro log, as capture apps write it.
+"""Read a table with the timestamp of each video frame, as capture apps write it.
 
 Such tables often have no header, or several clocks, so the column and the unit are those that place the frames within
-the log. The timestamps are returned as they are: the synchronisation decides which moment of a frame they mark.
+the log. The reader states what the timestamps mean, and leaves their conversion to `stabilize.gyro.timing`.
 """
 
 from __future__ import annotations
 
+import re
 from dataclasses import replace
 from pathlib import Path
 
 import numpy as np
+from numpy.typing import NDArray
 
+from stabilize.gyro.arrays import is_increasing
 from stabilize.gyro.errors import InputError, LogError
+from stabilize.gyro.locations import mars_tables
 from stabilize.gyro.log import Float, GyroLog
 from stabilize.gyro.readers.assemble import with_note
 from stabilize.gyro.readers.labels import read_label
 from stabilize.gyro.readers.layout import Head, read_head
 from stabilize.gyro.readers.options import TIME_UNITS
 from stabilize.gyro.readers.table import read_table
+from stabilize.gyro.readers.text import open_text
+from stabilize.gyro.timing import FrameStamps, Line, Moment, mid_exposure_s, usable_durations, with_stamps
 from stabilize.text.messages import Message, Option
 
 # Frame rates from which an unstated unit is detected. They exclude a column of frame numbers, which would give 1 frame
 # per second as seconds, and 1000 as milliseconds.
 RATE_MIN_HZ, RATE_MAX_HZ = 1.5, 990.0
+DURATION_MIN_S = 1e-5  # an exposure that would be shorter in the unit of the timestamps has another unit
+SAME_FRAME_S = 1e-4  # MARS Logger's two tables round the timestamp of a frame differently
+_EXPOSURE, _READOUT = re.compile(r"(?!.*(start|end|stamp)).*exposure.*"), re.compile(r".*(readout|skew).*")
+_FRAME_NUMBER = re.compile(r"(frame)?(no|nr|num|number|id|idx|index)?")
+_RASPBERRY_PI = re.compile(r"# timecode format v2|.*\bSensorTimestamp\b")  # the first line of its two kinds of table
 
 
-def with_frame_times(log: GyroLog, path: Path | str) -> GyroLog:
+def with_frame_times(
+    log: GyroLog, path: Path | str, video_s: Float | None = None, *, needs_log_clock: bool = True
+) -> GyroLog:
     """Return a log with the frame times of a table, in place of any that it has.
 
     Args:
         log: The gyro log.
-        path: A text table with one row for each frame of the whole video, and a column of timestamps on the log's
-            clock, in s, ms, us or ns. Other columns, such as a frame number or a file name, are ignored.
+        path: A text table with a column of timestamps in s, ms, us or ns. Columns with the frame's number, exposure
+            time and readout time are found by their names.
+        video_s: (n,) the timestamps of all frames of the video, if they are known. They show which rows are missing.
+        needs_log_clock: Whether the timestamps must lie within the log. Otherwise their intervals may suffice.
 
     Raises:
         InputError: The file cannot be read.
-        LogError: The table is damaged, or none of its columns holds frame times within the log.
+        LogError: The table is damaged, or none of its columns holds usable frame times.
     """
     path = Path(path)
+    files = mars_tables(path) or (path,)
     try:
-        time_s = _read_times(path, log)
+        stamps = _read_stamps(files[0], log, needs_log_clock=needs_log_clock)
+        if len(files) > 1:
+            stamps = _with_durations_of(stamps, _read_stamps(files[1], log, needs_log_clock=False))
     except OSError as error:
         raise InputError(f"{path}: {error.strerror or error}") from error
     except LogError as error:
-        advice = " needs a table with one timestamp per frame, on the clock of the gyro log"
-        raise LogError(Message(error, "; ", Option("--frame-times"), advice)) from error
-    log = replace(
-        log,
-        frame_time_s=time_s,
-        first_frame_s=float(time_s[0]),
-        beside=(*log.beside, str(path)),
-        has_given_frame_times=True,
-    )
-    return with_note(log, f"{len(time_s)} frame times from {path.name}")
+        advice = " needs a table with one timestamp per frame, on the clock of the gyro log or together with "
+        raise LogError(Message(error, "; ", Option("--frame-times"), advice, Option("--gyro-start"))) from error
+    frame, doubt = (None, "") if video_s is None else _frame_indices(stamps, video_s)
+    log = replace(log, beside=(*log.beside, *map(str, files)), has_given_frame_times=True)
+    log = with_stamps(log, replace(stamps, frame=frame))
+    log = with_note(log, f"{len(stamps.time_s)} frame times from {files[0].name}")
+    return with_note(log, f"{files[0].name} {doubt}", is_warning=True) if doubt else log
 
 
-def _read_times(path: Path, log: GyroLog) -> Float:
-    """Return the log times (m,) of the first column of timestamps that overlaps the log."""
+def _read_stamps(path: Path, log: GyroLog, *, needs_log_clock: bool) -> FrameStamps:
+    """Read a table. The `frame` of the result is its column of frame numbers, whatever they count."""
     head = read_head(path, numbers_min=1)
-    scales = {column: scale for column in _time_columns(head) if (scale := _seconds_per_count(head, column))}
-    if not scales:
+    time_s, time_unit_s, is_on_log_clock = _read_times(path, head, log)
+    if needs_log_clock and not is_on_log_clock:
+        frames, samples = _span_text(time_s, log.origin_s), _span_text(log.time_s, log.origin_s)
+        raise LogError(f"{path.name}: its frames ({frames}) do not overlap the gyro log ({samples})")
+    with open_text(path) as file:
+        is_raspberry_pi = _RASPBERRY_PI.match(file.readline(1 << 12)) is not None
+    likely_unit_s = TIME_UNITS["us"] if is_raspberry_pi else time_unit_s
+    exposure_s, readout_s = (_read_durations(path, head, name, time_s, likely_unit_s) for name in (_EXPOSURE, _READOUT))
+    moment = Moment.END if is_raspberry_pi else Moment.START
+    stamps = FrameStamps(time_s, Line.FIRST, moment, _read_numbers(path, head), exposure_s, readout_s, is_on_log_clock)
+    if not is_increasing(mid_exposure_s(stamps)):
+        raise LogError(f"{path.name}: its exposure or readout times put the frames out of order")
+    return stamps
+
+
+def _read_times(path: Path, head: Head, log: GyroLog) -> tuple[Float, float, bool]:
+    """Return the timestamps (m,) in seconds from the log's origin, their unit, and whether they overlap the log.
+
+    They are those of the first column that does, or else of the first column of timestamps.
+    """
+    units_s = {column: unit_s for column in _time_columns(head) if (unit_s := _seconds_per_count(head, column))}
+    if not units_s:
         raise LogError(f"{path.name}: no column increases like the timestamps of a video")
-    spans = []
-    for column, scale in scales.items():
-        time_s = (_read_column(path, head, column) - log.origin_s / scale) * scale
+    on_other_clocks = []
+    for column, unit_s in units_s.items():
+        time_s = (_read_increasing(path, head, column) - log.origin_s / unit_s) * unit_s
         if time_s[0] <= log.time_s[-1] and time_s[-1] >= log.time_s[0]:
-            return time_s
-        spans.append(_span_text(time_s, log.origin_s))
-    log_span = _span_text(log.time_s, log.origin_s)
-    raise LogError(f"{path.name}: its frames ({spans[0]}) do not overlap the gyro log ({log_span})")
+            return time_s, unit_s, True
+        on_other_clocks.append((time_s, unit_s, False))
+    return on_other_clocks[0]
 
 
 def _time_columns(head: Head) -> list[int]:
-    """Return the columns that are named like a time, or else all of them."""
-    width = head.sample.shape[1]
-    named = [i for i, name in enumerate(head.header[:width]) if read_label(name).quantity == "time"]
-    return named or list(range(width))
+    """Return the columns that are named like a time, or else all of them; never those of durations."""
+    durations = _named_columns(head, _EXPOSURE) + _named_columns(head, _READOUT)
+    columns = [column for column in range(head.sample.shape[1]) if column not in durations]
+    return [i for i in columns if i < len(head.header) and read_label(head.header[i]).quantity == "time"] or columns
+
+
+def _named_columns(head: Head, pattern: re.Pattern[str]) -> list[int]:
+    """Return the columns whose names match, without case, punctuation and units."""
+    names = ("".join(read_label(name).stem) for name in head.header[: head.sample.shape[1]])
+    return [column for column, name in enumerate(names) if name and pattern.fullmatch(name)]
 
 
 def _seconds_per_count(head: Head, column: int) -> float | None:
@@ -91,7 +131,7 @@ def _seconds_per_count(head: Head, column: int) -> float | None:
     return stated or next((scale for scale in TIME_UNITS.values() if RATE_MIN_HZ <= rate / scale <= RATE_MAX_HZ), None)
 
 
-def _read_column(path: Path, head: Head, column: int) -> Float:
+def _read_increasing(path: Path, head: Head, column: int) -> Float:
     """Read strictly increasing timestamps. No row may be skipped, because every later frame would get a wrong time."""
     table = read_table(path, head.form, (column,), required=1)
     if table.bad:
@@ -101,6 +141,75 @@ def _read_column(path: Path, head: Head, column: int) -> Float:
     if len(unordered):
         raise LogError(f"{path.name}: line {table.line[unordered[0] + 1]}: the timestamp does not increase")
     return stamps
+
+
+def _read_optional(path: Path, head: Head, column: int) -> Float:
+    """Read a column (m,) with NaN in place of cells that are not numbers."""
+    return read_table(path, head.form, (column,), required=0).values[:, 0]
+
+
+def _read_durations(path: Path, head: Head, name: re.Pattern[str], time_s: Float, likely_unit_s: float) -> Float | None:
+    """Read exposure or readout times (m,) in seconds. An unstated unit is the likely one, or the largest that fits."""
+    for column in _named_columns(head, name):
+        counts, stated_unit_s = _read_optional(path, head, column), read_label(head.header[column]).scale
+        units_s = [*TIME_UNITS.values()]
+        if np.any(counts * likely_unit_s >= DURATION_MIN_S):
+            units_s.insert(0, likely_unit_s)
+        for unit_s in [stated_unit_s] if stated_unit_s else units_s:
+            if (duration_s := usable_durations(counts * unit_s, time_s)) is not None:
+                return duration_s
+    return None
+
+
+def _read_numbers(path: Path, head: Head) -> NDArray[np.int64] | None:
+    """Read the frame numbers (m,); None unless a column of that name has increasing whole numbers."""
+    for column in _named_columns(head, _FRAME_NUMBER):
+        numbers = _read_optional(path, head, column)
+        if np.all((numbers == np.rint(numbers)) & (numbers >= 0) & (numbers < 2**53)) and is_increasing(numbers):
+            return numbers.astype(np.int64)
+    return None
+
+
+def _with_durations_of(frames: FrameStamps, captures: FrameStamps) -> FrameStamps:
+    """Give each encoded frame the exposure and readout time of its capture. Either table may lack rows of the other."""
+    nearest = np.rint(np.interp(frames.time_s, captures.time_s, np.arange(len(captures.time_s)))).astype(np.intp)
+    is_same = np.abs(captures.time_s[nearest] - frames.time_s) < SAME_FRAME_S
+    exposure_s, readout_s = (
+        None if duration_s is None else usable_durations(duration_s[nearest] * is_same, frames.time_s)
+        for duration_s in (captures.exposure_s, captures.readout_s)
+    )
+    return replace(frames, exposure_s=exposure_s, readout_s=readout_s)
+
+
+def _frame_indices(stamps: FrameStamps, video_s: Float) -> tuple[NDArray[np.int64] | None, str]:
+    """Pair the rows of a table with the frames of a video.
+
+    Frame numbers may count from 0, from 1, or from when the camera was opened, so they are used only where the order
+    of the rows cannot be right.
+
+    Returns:
+        The index of each row's frame, or None for the order of the rows; and what is doubtful about that, if anything.
+    """
+    numbers, row_count, frame_count = stamps.frame, len(stamps.time_s), len(video_s)
+    if row_count == frame_count:
+        return None, ""
+    counts = f"has {row_count} frame times, but the video has {frame_count} frames"
+    if row_count > frame_count:
+        return None, f"{counts}; check that both begin with the same frame"
+    if numbers is not None and numbers[-1] < frame_count:
+        return numbers, f"{counts}; check that its frame numbers count from 0" * bool(numbers[0] == 1)
+    if numbers is not None and numbers[-1] == frame_count and numbers[0] > 0:
+        return numbers - 1, ""
+    # Rows are missing in between if the table has gaps that the video lacks, and both end together.
+    row_ticks, frame_ticks = _ticks(stamps.time_s), _ticks(video_s)
+    has_gaps = row_ticks[-1] == frame_ticks[-1] and np.isin(row_ticks, frame_ticks).all()
+    return np.searchsorted(frame_ticks, row_ticks) if has_gaps else None, ""
+
+
+def _ticks(time_s: Float) -> Float:
+    """Count increasing times (m,) in whole frame intervals from the first."""
+    intervals_s = np.diff(time_s)
+    return np.append(0, np.cumsum(np.maximum(np.rint(intervals_s / np.median(intervals_s)), 1)))
 
 
 def _span_text(time_s: Float, origin_s: float) -> str:

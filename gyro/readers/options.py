@@ -12,6 +12,10 @@ TIME_UNITS = {"s": 1.0, "ms": 1e-3, "us": 1e-6, "ns": 1e-9}
 GYRO_UNITS = {"rad/s": 1.0, "deg/s": math.pi / 180, "mrad/s": 1e-3, "mdeg/s": math.pi / 180e3}
 # Counts of 16 bits at common full scales
 COUNT_UNITS = {f"counts of +-{full} deg/s": math.radians(full / 32768) for full in (125, 250, 500, 1000, 2000, 4000)}
+# The sensors of ST give 4.375 mdeg/s a count at 125 deg/s, and so on.
+_ST_UNITS = {f"counts of {4.375 * 2**i:g} mdeg/s": math.radians(0.004375 * 2**i) for i in range(6)}
+_DECIMAL_UNITS = {"0.1 deg/s": math.radians(0.1), "0.01 deg/s": math.radians(0.01)}
+GUESSED_GYRO_UNITS = GYRO_UNITS | COUNT_UNITS | _ST_UNITS | _DECIMAL_UNITS  # of a log that states none
 G_M_S2 = 9.80665
 ACCEL_UNITS = {"m/s2": 1.0, "g": G_M_S2, "mg": G_M_S2 / 1000}
 PREVIEW_SAMPLES = 100_000  # read by a preview: 50 s at 2 kHz

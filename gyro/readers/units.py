@@ -10,7 +10,7 @@ import numpy as np
 from stabilize.gyro.errors import LogError
 from stabilize.gyro.log import Float
 from stabilize.gyro.readers.clock import median_period, row_chunks
-from stabilize.gyro.readers.options import ACCEL_UNITS, COUNT_UNITS, G_M_S2, GYRO_UNITS, TIME_UNITS
+from stabilize.gyro.readers.options import ACCEL_UNITS, COUNT_UNITS, G_M_S2, GUESSED_GYRO_UNITS, GYRO_UNITS, TIME_UNITS
 from stabilize.text.messages import Message, Option
 
 SAMPLES_MAX = 200_000
@@ -19,9 +19,6 @@ RATE_MAX_RAD_S = 1e4  # thirty times the full scale of the fastest gyroscopes
 EPOCH_S = (1.0e9, 2.2e9)  # 2001 to 2039
 EPOCH_STEP_MAX_S = 1.1  # a Unix time at 1 Hz is more likely a slow sensor than a smaller unit since boot
 BUNCH_SAMPLES = 64  # over which a step is measured: timestamps taken on arrival come in bunches
-# The sensors of ST give 4.375 mdeg/s a count at 125 deg/s, and so on.
-_ST_UNITS = {f"counts of {4.375 * 2**i:g} mdeg/s": math.radians(0.004375 * 2**i) for i in range(6)}
-_DECIMAL_UNITS = {"0.1 deg/s": math.radians(0.1), "0.01 deg/s": math.radians(0.01)}
 
 
 @dataclass(frozen=True, slots=True)
@@ -148,7 +145,7 @@ def _regress_changes(predicted: Float, measured: Float, lag: int) -> tuple[float
 def _gyro_unit_by_size(gyro: Float, counts: bool) -> UnitFinding:
     """Guess from the fastest motion: a handheld camera rotates at about 1 rad/s, which is 60 deg/s."""
     fast = float(np.percentile(_lengths(gyro), 95))
-    possible = tuple({**GYRO_UNITS, **(COUNT_UNITS | _ST_UNITS | _DECIMAL_UNITS if counts else {})}.items())
+    possible = tuple((GUESSED_GYRO_UNITS if counts else GYRO_UNITS).items())
     if counts and float(np.max(np.abs(gyro))) > 4000:
         scale, guess = math.radians(2000 / 32768), "raw counts, assumed to be 16 bits for +-2000 deg/s (guess"
     else:

@@ -15,6 +15,7 @@ from pathlib import Path
 import numpy as np
 
 from stabilize.files import read_bytes
+from stabilize.gyro.arrays import is_increasing
 from stabilize.gyro.errors import LensError, LogError, NoLogError, file_errors
 from stabilize.gyro.lens.model import Lens, simple_lens
 from stabilize.gyro.log import OIS_COUNTS_PER_FRAME, Float, GyroLog, OisLog
@@ -25,10 +26,12 @@ from stabilize.gyro.readers.options import ReadOptions
 from stabilize.gyro.readers.protobuf import Message, fields
 from stabilize.gyro.readers.table import table_of
 from stabilize.gyro.readers.units import plausible_readout
+from stabilize.gyro.timing import FrameStamps, Line, Moment, mid_exposure_s, usable_durations, with_stamps
 
 MAX_BYTES = 1 << 27  # four hours at the app's 100 Hz
 MESSAGE_BYTES_MIN = 16  # in the mean: a sample with a time and three rates has more
 SHIFT_MAX = 0.1  # of the frame's long side, a few times what a lens can do
+UNSTAMPED_FRAMES_MAX = 100_000  # about an hour; a larger frame number is damage
 _CAMERA, _IMU, _FRAME = 2, 4, 5
 _START = re.compile(rb'\n[\x06-\x0c]\x08.{0,1000}\{Sensor name="', re.DOTALL)  # the date, then the sensors' names
 # Android's axes are x right, y up and z out of the screen; the back camera looks along -z.
@@ -44,7 +47,7 @@ class _Capture:
     imu: array[float] = field(default_factory=lambda: array("d"))
     """Time, rates, their bias, acceleration, its bias."""
     frames: array[float] = field(default_factory=lambda: array("d"))
-    """Time, exposure, readout, focal length in pixels."""
+    """Time, exposure, readout, focal length in pixels, index in the video."""
     ois: array[float] = field(default_factory=lambda: array("d"))
     """Time, x and y in pixels of the video."""
     damage: str = ""
@@ -69,7 +72,7 @@ def read(path: Path, options: ReadOptions) -> GyroLog:
     log = build_log(path, "videoimu", table_of(values, 4, path), columns, options)
     if capture.damage:
         log = with_note(log, f"only its first {len(imu)} samples were read{capture.damage}", is_warning=True)
-    frames = _rows(capture.frames, 4)
+    frames = _rows(capture.frames, 5)
     log = _with_frames(log, frames, capture.camera)
     return _with_camera(log, capture, frames[:, 3]) if capture.camera.parts else log
 
@@ -92,7 +95,7 @@ def _collect(capture: _Capture, number: int, one: Message) -> None:
         rates, accel = one.floats(2, 3, math.nan), one.floats(4, 3, math.nan)
         capture.imu.extend((one.integer(1), *rates, *one.floats(3, 3), *accel, *one.floats(5, 3)))
     elif number == _FRAME:
-        capture.frames.extend((one.integer(1), one.integer(3), one.integer(5), *one.floats(8, 1)))
+        capture.frames.extend((one.integer(1), one.integer(3), one.integer(5), *one.floats(8, 1), one.integer(2)))
         for sample in one.messages(10):
             capture.ois.extend((sample.integer(1), *sample.floats(2, 1), *sample.floats(3, 1)))
     else:
@@ -110,8 +113,8 @@ def _size(camera: Message, number: int) -> tuple[int, int]:
 
 
 def _with_frames(log: GyroLog, frames: Float, camera: Message) -> GyroLog:
-    """Add readout and frame times. Android's timestamp is the start of the exposure of the sensor's first line, and its
-    readout time that of the whole sensor, of which a wider video leaves out some lines."""
+    """Add readout and frame times. Android's readout time is that of the whole sensor, of which a wider video leaves
+    out some lines."""
     if not len(frames):
         return log
     sensor_s, notes = plausible_readout(float(np.median(frames[:, 2])) * 1e-9)
@@ -122,11 +125,21 @@ def _with_frames(log: GyroLog, frames: Float, camera: Message) -> GyroLog:
         rotation_deg = camera.integer(14)  # clockwise, from the sensor's image to the video
         readout_s = sensor_s * used * (-1 if rotation_deg in (90, 180) else 1)
         log = replace(log, column_readout_s=readout_s) if rotation_deg % 180 else replace(log, readout_s=readout_s)
-    time_s = (frames[:, 0] + frames[:, 1] / 2) * 1e-9 + (sensor_s or 0) / 2 - log.origin_s
-    time_s = time_s[clock.increasing_rows(time_s)]
-    if time_s[0] > log.time_s[-1] or time_s[-1] < log.time_s[0]:
+    stamps = _stamps(frames[clock.increasing_rows(frames[:, 0] * 1e-9 - log.origin_s)], log.origin_s)
+    if stamps.time_s[0] > log.time_s[-1] or stamps.time_s[-1] < log.time_s[0]:
         return with_note(log, "the frame times are not on the gyroscope's clock: not used")
-    return replace(log, frame_time_s=time_s, first_frame_s=float(time_s[0]))
+    if not is_increasing(mid_exposure_s(stamps)):
+        return with_note(log, "the exposure times put the frames out of order: the frame times were not used")
+    return with_stamps(log, stamps)
+
+
+def _stamps(frames: Float, origin_s: float) -> FrameStamps:
+    """Describe the records of the frames. The app omits a record if it cannot pair a frame with its capture."""
+    time_s, numbers = frames[:, 0] * 1e-9 - origin_s, frames[:, 4]
+    is_numbered = is_increasing(numbers) and numbers[-1] < len(numbers) + UNSTAMPED_FRAMES_MAX
+    exposure_s, readout_s = (usable_durations(frames[:, column] * 1e-9, time_s) for column in (1, 2))
+    frame = numbers.astype(np.int64) if is_numbered else None
+    return FrameStamps(time_s, Line.FIRST, Moment.START, frame, exposure_s, readout_s)
 
 
 def _with_camera(log: GyroLog, capture: _Capture, focal_px: Float) -> GyroLog:

@@ -27,7 +27,6 @@ if TYPE_CHECKING:
     from stabilize.gyro.log import Float, GyroLog
     from stabilize.gyro.readers import Candidate
     from stabilize.runtime.progress import StageProgress
-    from stabilize.settings import GyroConfig
     from stabilize.video.probe import MediaInfo
 
 app = typer.Typer(help="Inspect, synchronise and export gyroscope logs.")
@@ -88,6 +87,9 @@ def sync(  # noqa: PLR0917
     frame_times: Annotated[
         Path | None, typer.Option("--frame-times", metavar="FILE", help="Table of frame times on the log's clock.")
     ] = None,
+    exposure_ms: Annotated[
+        float | None, typer.Option("--exposure", metavar="MS", help="Exposure time, if the frame times lack it.")
+    ] = None,
 ) -> None:
     """Synchronise a gyroscope log with a video.
 
@@ -96,13 +98,14 @@ def sync(  # noqa: PLR0917
     The exit code is 1 if the log does not match the video.
     """
     from stabilize.fusion.gyro.find import with_tables
-    from stabilize.gyro.estimate import StatedValues
+    from stabilize.gyro.estimate import StatedValues, check_priors
     from stabilize.gyro.readers import Candidate, find_logs, read_log
     from stabilize.settings import GyroConfig
+    from stabilize.video.metadata.stereo import one_eye
 
     log = _named_log(log, gyro)
     options = logs.read_options(columns, gyro_units, accel_units, time_unit, log_format)
-    stated = StatedValues(start_s, axes, None if readout_ms is None else readout_ms / 1000)
+    stated = StatedValues(start_s, axes, *(None if ms is None else ms / 1000 for ms in (readout_ms, exposure_ms)))
     inputs = _sync_inputs(video, log, lens, frame_times, ois)
     files = _SyncFiles(inputs, plot, ois_free, save_ois, save_profile, overwrite)
     _check_outputs(files, ois)
@@ -110,8 +113,10 @@ def sync(  # noqa: PLR0917
     config = GyroConfig(ois=ois, start_s=start_s, frame_times=None if frame_times is None else str(frame_times))
     candidates = with_tables(found, config, video)
     info = _inspect_video(video, is_whole_frame=bool(lens or save_profile))
+    geometry = one_eye(info.video).geometry
+    check_priors(focal_px, lens, (round(geometry.width * geometry.pixel_aspect), geometry.height))
     synchronise = partial(_match_video, video, candidates, focal_px=focal_px, lens=lens, stated=stated)
-    match, notes = _track_and_sync(info, synchronise, config, files, quiet=as_json)
+    match, notes = _track_and_sync(info, synchronise, files, quiet=as_json)
     _save_and_print(match, notes, files, as_json=as_json)
 
 
@@ -137,10 +142,11 @@ def _sync_inputs(
 ) -> list[Path]:
     """Return all files that `sync` may read, including those beside the video."""
     from stabilize.gyro.lens.library import folder_profiles
-    from stabilize.gyro.readers import side_files
+    from stabilize.gyro.locations import mars_tables, side_files
     from stabilize.gyro.readers.companions import log_files
 
     inputs = [video, *filter(None, (lens, frame_times)), *folder_profiles(lens), *([Path(ois)] if ois else [])]
+    inputs += mars_tables(frame_times) if frame_times else ()
     return inputs + [file for one in (log, *side_files(video)) if one is not None for file in log_files(one)]
 
 
@@ -321,22 +327,21 @@ def _video_path(log: GyroLog, video: Path) -> tuple[Float, Rotation]:
 def _track_and_sync(
     info: MediaInfo,
     synchronise: Callable[[Callable[[], Tracks]], tuple[Match, tuple[str, ...]]],
-    config: GyroConfig,
     files: _SyncFiles,
     *,
     quiet: bool,
 ) -> tuple[Match, tuple[str, ...]]:
     """Analyse the video and synchronise a log. The OIS-free video, if requested, is written from the same analysis."""
-    from stabilize.fusion.gyro.match import motion_tracks, on_stated_clock
+    from stabilize.fusion.gyro.match import motion_tracks
     from stabilize.notes.note import as_notes
     from stabilize.pipeline.ois_free import plan_ois_free, write_ois_free
 
     if files.ois_free is None:
-        return synchronise(lambda: on_stated_clock(measure_tracks(info), config, 0.0))
+        return synchronise(partial(measure_tracks, info))
     plan = plan_ois_free(info, files.ois_free, [*files.inputs, *files.results], files.overwrite)
     with progress(not quiet) as step:
         motion = cache(partial(_measure_motion, info, step))  # on demand, so that a missing log is reported first
-        match, notes = synchronise(lambda: on_stated_clock(motion_tracks(motion()), config, 0.0))
+        match, notes = synchronise(lambda: motion_tracks(motion(), skipped_s=0.0))
         output_notes = as_notes(write_ois_free(plan, motion(), match, step))
     return match, (*notes, *(note.message for note in output_notes))
 
@@ -363,9 +368,8 @@ def _match_video(
 
     Raises LogError if there is none, InputError if the video cannot be read.
     """
-    from stabilize.gyro.estimate import check_priors, match_logs
+    from stabilize.gyro.estimate import match_logs
 
-    check_priors(focal_px, lens)
     match, notes = match_logs(candidates, track_features, focal_px, lens, stated=stated)
     if match is None:
         raise LogError(
@@ -379,7 +383,7 @@ def measure_tracks(info: MediaInfo) -> Tracks:
     """Matches between the frames of a video, from the same analysis that `run` uses."""
     from stabilize.fusion.gyro.match import motion_tracks
 
-    return motion_tracks(_measure_motion(info))
+    return motion_tracks(_measure_motion(info), skipped_s=0.0)
 
 
 def _measure_motion(info: MediaInfo, progress: StageProgress | None = None) -> Motion:

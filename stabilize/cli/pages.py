@@ -35,7 +35,7 @@ OPTION_GROUPS = {
     "Checking the result": "--preview --compare --mask",
     "Input": "--join --fps --deinterlace --active-area --stereo --eye-resolution --projection --flat",
     "Lens and gyroscope log": "--lens --lens-correction --horizon --focal --gyro-start --gyro-axes --readout "
-    "--frame-times --gyro-nudge --gyro-columns --gyro-units --time-unit --ois",
+    "--frame-times --exposure --gyro-nudge --gyro-columns --gyro-units --time-unit --ois",
     "Settings and reports": "--config --set --print-config --print-schema --quiet --verbose --json --help --help-all",
     "Performance": "--cache --workers --max-memory --scheduler --hwaccel --backend --device",
     "Algorithms and neural networks": "--solver --look-ahead --interpolator --fill-net --restore",

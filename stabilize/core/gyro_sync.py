@@ -27,7 +27,7 @@ class GyroSync:
     """Seconds from the log's first sample to the first frame of the whole video, as `--gyro-start` takes them. None for
     a path saved by an earlier version."""
     is_assumed: bool = False
-    """Whether these are known values that the video has not confirmed."""
+    """Whether these rest on known values, which at most a few seconds of the video have checked."""
 
     def __post_init__(self) -> None:
         values = self.offset_s, self.video_start_s, self.readout_s, self.focal_px, self.start_s or 0

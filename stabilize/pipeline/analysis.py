@@ -5,11 +5,12 @@ from __future__ import annotations
 import logging
 from collections.abc import Generator, Iterable, Iterator
 from contextlib import closing
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 
 import numpy as np
 
-from stabilize.core import FrameGeometry, Motion, MotionModel, PairStatus
+from stabilize.core import FrameGeometry, Motion, MotionModel, PairStatus, Timeline
+from stabilize.errors import InputError, MotionError
 from stabilize.fusion.gyro.sync_ranges import sync_time_filter
 from stabilize.motion.estimate import estimate_frames
 from stabilize.motion.fitting.mesh import mesh_shape
@@ -29,6 +30,7 @@ from stabilize.pipeline.sphere_rules import check_sphere_settings
 from stabilize.runtime import spool
 from stabilize.runtime.parallel import prefetch
 from stabilize.runtime.progress import FrameProgress, StageProgress
+from stabilize.settings import MotionConfig
 from stabilize.settings.config import Config
 from stabilize.storage.input_files import setting_files
 from stabilize.storage.keys import result_key
@@ -48,6 +50,7 @@ logger = logging.getLogger(__name__)
 
 READERS = {"gray": read_luma, "rgb": read_rgb}
 READ_AHEAD_FRAMES = 16  # decoded before the analysis needs them
+EXCERPT_LONG_SIDE_PX = 480  # The check of a log needs only the rotation, not the detail of local motion.
 
 
 def measure(
@@ -97,6 +100,24 @@ def unmeasured_motion(info: MediaInfo) -> Motion:
         residual=np.zeros(pairs, np.float32),
         error=np.zeros(pairs, np.float32),
     )
+
+
+def measure_excerpt(info: MediaInfo, config: Config, timeline: Timeline, frames: slice) -> Motion | None:
+    """Measure the motion of some frames of a timeline, for a run whose settings skip the analysis.
+
+    The result is None if those frames cannot be decoded. The renderer reports such damage.
+    """
+    pts = timeline.pts[frames]
+    logger.info("the log is checked from %.2f to %.2f s", *timeline.time_s[frames][[0, -1]])
+    excerpt = replace(info, span=replace(info.span, start=int(pts[0]), stop=int(pts[-1]) + 1))
+    long_side = min(config.motion.long_side, EXCERPT_LONG_SIDE_PX)
+    tracking = replace(config.motion, flow=MotionConfig().flow, long_side=long_side, mesh=False)
+    try:
+        motion, _ = measure(excerpt, Config(motion=tracking, decode=config.decode))
+    except (InputError, MotionError) as error:
+        logger.info("these frames cannot be analysed: %s", error)
+        return None
+    return motion if np.array_equal(motion.timeline.pts, pts) else None
 
 
 def _report_pairs(frames: Iterable[tuple[int, FrameMotion]], on_pair: PairCallback | None) -> Iterator[FrameMotion]:

@@ -85,7 +85,7 @@ def assess_path(path: SolvedPath, fused: FusedMotion | SphereCamera, inputs: Sol
     config, parameters = inputs.config, inputs.parameters
     is_analysed = not config.motion.is_log_only or bool(motion.measured.any())  # a saved motion ignores the setting
     notes: tuple[str, ...] = horizon_notes(config.path, rotation, parameters=parameters.fusion.log)
-    notes += ignored_settings(config.path) + _unused_lens_notes(config, rotation)
+    notes += ignored_settings(config.path) + _unused_lens_notes(config, rotation) + _lens_correction_notes(inputs)
     if config.motion.subject_point is not None:
         unused = config.path.solver in ROTATION_SOLVERS or config.render.hyperlapse is not None
         backwards = motion_look_ahead(config) is None
@@ -128,6 +128,17 @@ def _unused_lens_notes(config: Config, rotation: CameraRotation | None) -> tuple
         return ()
     values = {Option("--lens"): config.gyro.lens, Option("--focal"): config.gyro.focal_px}
     return tuple(lens_not_used(option) for option, value in values.items() if value is not None)
+
+
+def _lens_correction_notes(inputs: SolveInputs) -> tuple[Note, ...]:
+    """Return the notes on a profile that only the lens correction uses. A rotation carries them itself."""
+    config = inputs.config
+    if inputs.gyro is not None or config.path.lens_correction == 0 or config.path.solver in ROTATION_SOLVERS:
+        return ()
+    from stabilize.fusion.rotation_from_motion import lens_of_settings  # imported late: most runs do not need it
+
+    _, notes = lens_of_settings(config.gyro, inputs.motion, None if inputs.video is None else inputs.video.path)
+    return notes
 
 
 def _unused_options(config: Config, stereo: bool) -> list[str]:

@@ -5,6 +5,7 @@ from __future__ import annotations
 import time
 from collections.abc import Iterator
 from dataclasses import dataclass
+from functools import partial
 from importlib import import_module
 from pathlib import Path
 from typing import TYPE_CHECKING
@@ -13,6 +14,7 @@ from stabilize.core import Motion
 from stabilize.fusion.gyro.find import candidate_logs, switched_off_notes
 from stabilize.fusion.parameters import FusionParameters
 from stabilize.geometry.rotation import CameraRotation
+from stabilize.pipeline.analysis import measure_excerpt
 from stabilize.pipeline.context import Run
 from stabilize.pipeline.parameters import DEFAULT_PARAMETERS
 from stabilize.runtime.progress import StageProgress
@@ -20,6 +22,7 @@ from stabilize.settings import GyroConfig
 from stabilize.video.metadata.stereo import one_eye
 
 if TYPE_CHECKING:
+    from stabilize.fusion.gyro.log_only import AnalyseFrames
     from stabilize.fusion.gyro.match import Comparison
     from stabilize.gyro.readers import Candidate
 
@@ -57,9 +60,11 @@ def synchronise_run(run: Run, motion: Motion, logs: Iterator[Candidate] | None) 
     """Synchronise the result of `find_gyro_logs` with the motion of a run."""
     if logs is None:
         return GyroResult(notes=switched_off_notes(run.info.path, run.config.gyro))
-    skipped_s = run.start_s(motion.timeline)
+    config, skipped_s = run.config.gyro, run.start_s(motion.timeline)
+    has_check = run.is_log_only and config.check
+    analyse = partial(measure_excerpt, run.info, run.config, motion.timeline) if has_check else None
     return synchronise_logs(
-        motion, logs, run.config.gyro, run.progress, skipped_s=skipped_s, is_log_only=run.is_log_only
+        motion, logs, config, run.progress, skipped_s=skipped_s, is_log_only=run.is_log_only, analyse=analyse
     )
 
 
@@ -71,6 +76,7 @@ def synchronise_logs(
     *,
     skipped_s: float = 0.0,
     is_log_only: bool = False,
+    analyse: AnalyseFrames | None = None,
     parameters: FusionParameters = DEFAULT_PARAMETERS.fusion,
 ) -> GyroResult:
     """Return the camera's rotation from the first log that fits the visual motion.
@@ -81,7 +87,8 @@ def synchronise_logs(
         config: The gyro settings.
         progress: Called at the start and at the end.
         skipped_s: The time from the first frame of the whole video to that of the motion.
-        is_log_only: Whether the motion has no estimates, so that the log is accepted without a comparison.
+        is_log_only: Whether the motion has no estimates, so that the log is accepted by its known values.
+        analyse: Estimates the motion of the excerpts that check those values; None to leave them unchecked.
         parameters: The tunable thresholds.
     """
     start_s = time.perf_counter()
@@ -91,7 +98,9 @@ def synchronise_logs(
     frames = len(motion.timeline)
     if progress:
         progress("gyro", 0, frames)
-    comparison = choose_log(motion, logs, config, skipped_s=skipped_s, is_log_only=is_log_only, parameters=parameters)
+    comparison = choose_log(
+        motion, logs, config, skipped_s=skipped_s, is_log_only=is_log_only, analyse=analyse, parameters=parameters
+    )
     rotation: CameraRotation | None
     if is_log_only:
         rotation, notes = unchecked_rotation(motion, comparison, config.nudge_ms, parameters=parameters.log)
@@ -111,15 +120,15 @@ def choose_log(
     *,
     skipped_s: float,
     is_log_only: bool,
+    analyse: AnalyseFrames | None = None,
     parameters: FusionParameters = DEFAULT_PARAMETERS.fusion,
 ) -> Comparison:
     """Find the log that fits the motion, with its time offset. The arguments are those of `synchronise_logs`."""
     from stabilize.fusion.gyro.log_only import assume_first_log  # imported late: most videos have no log
     from stabilize.fusion.gyro.match import compare_logs
 
-    if is_log_only:
-        return assume_first_log(motion, logs, config, parameters=parameters.log, skipped_s=skipped_s)
-    return compare_logs(
+    choose = partial(assume_first_log, analyse=analyse) if is_log_only else compare_logs
+    return choose(
         motion, logs, config, parameters=parameters.log, uncertainty=parameters.uncertainty, skipped_s=skipped_s
     )
 

@@ -286,3 +286,14 @@ class GyroConfig(Settings):
             none="from the log or the video",
         ),
     ] = None
+    exposure_ms: Annotated[
+        Annotated[float, Meta(ge=0, le=1000)] | None,
+        about(
+            "Exposure time in milliseconds, for frame times that come without one.",
+            "--exposure",
+            "ms",
+            "MS",
+            "from the camera profile",
+        ),
+    ] = None
+    check: Annotated[bool, about("With `--flow none`, check the log on three seconds of the video.")] = True

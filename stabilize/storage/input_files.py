@@ -11,7 +11,7 @@ from pathlib import Path
 
 from stabilize.errors import file_errors
 from stabilize.files.reading import PathLike, local_file
-from stabilize.gyro.locations import side_files
+from stabilize.gyro.locations import mars_tables, side_files
 from stabilize.settings import RenderConfig
 from stabilize.settings.config import Config
 from stabilize.settings.regions import IMAGE_SUFFIXES, SEPARATOR, split_regions
@@ -38,6 +38,8 @@ def setting_files(config: Config, section: str = "") -> list[Path]:
     """Return the files that the settings name, or those of one section."""
     names = (name for name in FILE_SETTINGS if name.startswith(section))
     files = [Path(value) for name in names for value in _values(config, name) if _is_file(name, value)]
+    if "gyro.frame_times".startswith(section) and (table := config.gyro.frame_times):
+        files += [file for file in mars_tables(Path(table)) if file.name != Path(table).name]
     return [*files, *_chain_files(config.render)] if section in ("", "render") else files
 
 

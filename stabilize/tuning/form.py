@@ -29,6 +29,7 @@ from stabilize.video.encode.containers import default_output
 # Which frames there are, and files of this machine, are chosen on the command line alone.
 FIXED_SECTIONS = ("part", "decode")
 FIXED: tuple[str, ...] = ("gyro.lens", "gyro.ois", "gyro.frame_times", "render.hyperlapse", "encode.overwrite")
+FIXED += ("gyro.check",)  # the page always analyses the whole video
 FIXED += ("render.lut", "render.vf")  # filters can read and write files
 # These describe the result of those two.
 FIXED += ("render.color", "render.color_primaries", "render.color_trc", "render.colorspace", "render.color_range")

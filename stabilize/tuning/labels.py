@@ -15,6 +15,7 @@ SECTIONS: dict[str, dict[str, str]] = {
         "gyro.start_s": "Video start in the log",
         "gyro.axes": "Gyro axes",
         "gyro.readout_ms": "Readout time",
+        "gyro.exposure_ms": "Exposure time",
         "gyro.columns": "Log columns",
         "gyro.gyro_unit": "Angular rate unit",
         "gyro.time_unit": "Timestamp unit",

@@ -22,6 +22,7 @@ from stabilize.gyro.readers.cameras.tracks import has_track, open_track
 from stabilize.gyro.readers.clock import Index
 from stabilize.gyro.readers.options import ReadOptions
 from stabilize.gyro.readers.table import check_sample_count
+from stabilize.gyro.timing import FrameStamps, Line, Moment
 
 NEIGHBOURS = 5  # orientations on either side of a zero record that show how fast the camera rotates
 JUMP_STEPS_MIN = 3.0  # a step to zero is a jump if it is this many times the largest step between those neighbours
@@ -57,14 +58,14 @@ def read(path: Path, options: ReadOptions) -> GyroLog:
     zeroed_s = orientation.select(is_zeroed).collect().time_s
     damage += [Damage(0, time_s, "a record contains only zeros") for time_s in zeroed_s.tolist()]
     orientation = orientation.select(~is_zeroed)
-    # Exposure and readout time in ns, at the start of the first line
-    exposure = records[_EXPOSURE].stream(channels=2).collect()
+    exposure = records[_EXPOSURE].stream(channels=2).collect()  # exposure and readout time, in ns
     log = empty_log(
         path, "camm", track.camera, float(np.median(exposure.values[:, 1])) * 1e-9 if len(exposure) else None
     )
     log = replace(log, axes="camera axes", R_cam_gyro=np.eye(3), first_frame_s=track.start_s, video_frames=track.frames)
     if len(exposure) == track.frames:
-        log = with_frame_times(log, exposure.time_s + exposure.values.sum(axis=1) / 2 * 1e-9)
+        exposure_s, readout_s = exposure.values.T * 1e-9
+        log = with_frame_times(log, FrameStamps(exposure.time_s, Line.FIRST, Moment.START, None, exposure_s, readout_s))
     rotation = gyro if len(gyro) >= len(orientation) else orientation.map_vectors(_quaternions, channels=4)
     return with_samples(with_damage(log, damage, packets), rotation, accel, options, down=_DOWN)
 

@@ -23,6 +23,7 @@ from stabilize.gyro.readers.options import G_M_S2, ReadOptions
 from stabilize.gyro.readers.protobuf import Message
 from stabilize.gyro.readers.table import check_sample_count
 from stabilize.gyro.readers.text import open_log
+from stabilize.gyro.timing import FrameStamps, Line, Moment
 
 ANGLE_MAX_RAD, ANGLES = np.radians(100), 200  # the widest lenses see 200 degrees
 _SETTINGS, _IMU, _EXPOSURES = 1, 3, 4
@@ -58,7 +59,8 @@ def read(path: Path, options: ReadOptions) -> GyroLog:
     log = replace(_stated(path, settings), origin_s=first * tick_s)
     if first:  # a photo has none
         exposures = exposures[exposures["t"] >= first]
-        log = with_frame_times(replace(log, first_frame_s=0.0), (exposures["t"] - first) * tick_s - exposures["v"] / 2)
+        stamps = FrameStamps((exposures["t"] - first) * tick_s, Line.MIDDLE, Moment.END, exposure_s=exposures["v"])
+        log = with_frame_times(replace(log, first_frame_s=0.0), stamps)
     imu = _imu_stream(path, settings, tick_s, options.samples_wanted)
     gyro, accel = imu.map_vectors(lambda values: values[:, 3:]), imu.map_vectors(lambda values: values[:, :3] * G_M_S2)
     return with_samples(log, gyro, accel, options)

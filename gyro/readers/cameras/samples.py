@@ -19,6 +19,7 @@ from stabilize.gyro.readers.options import G_M_S2, ReadOptions
 from stabilize.gyro.readers.orientation import LENGTH_TOLERANCE
 from stabilize.gyro.readers.table import table_of
 from stabilize.gyro.readers.units import plausible_readout
+from stabilize.gyro.timing import FrameStamps, mid_exposure_s, with_stamps
 from stabilize.runtime.memory import trim_heap
 
 LARGE_LOG_BYTES = 1 << 26  # size above which freed memory is released before the log is completed
@@ -31,11 +32,13 @@ def empty_log(path: Path, name: str, camera: str | None, readout_s: float | None
     return replace(log, readout_s=readout_s, notes=notes)
 
 
-def with_frame_times(log: GyroLog, time_s: Float) -> GyroLog:
-    """Add the times (m,) of the frames' middle lines at mid-exposure, unless they are damaged."""
-    if not len(time_s) or not np.all(np.abs(time_s) < VALUE_MAX) or not np.all(np.diff(time_s) > 0):
+def with_frame_times(log: GyroLog, time_s: Float | FrameStamps) -> GyroLog:
+    """Add the frames' timestamps, unless they are damaged. Plain times (m,) are those of the frames' middles."""
+    stamps = time_s if isinstance(time_s, FrameStamps) else FrameStamps(time_s)
+    middle_s = mid_exposure_s(stamps)
+    if not len(middle_s) or not np.all(np.abs(middle_s) < VALUE_MAX) or not np.all(np.diff(middle_s) > 0):
         return log
-    return replace(log, frame_time_s=time_s, first_frame_s=float(time_s[0]))
+    return with_stamps(log, stamps)
 
 
 def with_damage(log: GyroLog, damage: list[Damage], packets: int) -> GyroLog:

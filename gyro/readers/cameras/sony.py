@@ -28,6 +28,7 @@ from stabilize.gyro.readers.clock import row_chunks
 from stabilize.gyro.readers.options import G_M_S2, ReadOptions
 from stabilize.gyro.readers.table import check_sample_count
 from stabilize.gyro.readers.text import HEAD_BYTES, open_log
+from stabilize.gyro.timing import FrameStamps, Line, Moment
 
 PROBED_FRAMES = 120  # without gyroscope data, after which the rest of the track is not read
 SPEED_TOLERANCE = 0.03  # beyond which the video does not play in real time (Slow & Quick)
@@ -61,7 +62,7 @@ class _Recording:
     sensors: dict[int, SampleBlocks]
     first: Tags = field(default_factory=lambda: Tags({}))
     frames: ArraySpool = field(default_factory=ArraySpool)
-    """Rows of packet time, frame time, focal length, and the capture area's centre and size."""
+    """Rows of packet time, timestamp, focal length, the capture area's centre and size, exposure and readout time."""
     tables: dict[int, ArraySpool] = field(default_factory=lambda: {tag: ArraySpool() for tag in _TABLES})
     """Packet times (k,), times (k,) and raw values (k, 3)."""
     corrects_skew: bool = False
@@ -120,8 +121,9 @@ def _collect(recording: _Recording, tags: TagBatch, packet_s: Float) -> None:
     has_samples = {sensor: counts > 0 for sensor, (_, counts) in samples.items()}
     conversions = {sensor: _offset_and_scale(tags, sensor, has_samples[sensor]) for sensor in _UNITS}
     sensor_defects = set(tags.defects)  # the other tags matter only in packets with gyroscope data
-    middle_s = (tags.number(_EXPOSURE_END) + (tags.number(_READOUT) - tags.number(_EXPOSURE)) / 2) * 1e-6
-    frames = np.column_stack([packet_s, middle_s, sony_lens.focal_nm(tags), *sony_lens.capture_area(tags)])
+    stamp_s, exposure_s, readout_s = (tags.number(tag) * 1e-6 for tag in (_EXPOSURE_END, _EXPOSURE, _READOUT))
+    optics = sony_lens.focal_nm(tags), *sony_lens.capture_area(tags)
+    frames = np.column_stack([packet_s, stamp_s, *optics, exposure_s, readout_s])
     tables = {tag: (*tags.table(tag, row), tags.number(clock, default=1e6)) for tag, (row, clock) in _TABLES.items()}
     skew, skew_counts = tags.table(_SKEW_CORRECTION, "i2 i2", start=8)
 
@@ -176,8 +178,10 @@ def _content(
     log = empty_log(path, "rtmd", camera, sensor_readout_s * sony_lens.recorded_height_fraction(first))
     notes = [_timecode_note(track.timecode)] if track.timecode else []
     notes += [f"the lens data in the file was not used: {lens_problem}"] if lens_problem else []
+    packet_s, stamp_s, exposure_s, readout_s = track.shown(frames[:, 0], frames[:, [0, 1, -2, -1]]).T
+    stamps = FrameStamps(packet_s * pace + stamp_s, Line.FIRST, Moment.END, None, exposure_s, readout_s)
     log = replace(
-        with_frame_times(log, track.shown(frames[:, 0], frames[:, 0] * pace + frames[:, 1])),
+        with_frame_times(log, stamps),
         axes=axes,
         R_cam_gyro=R_cam_gyro,
         camera_lens=None if lens_problem or not track.size else sony_lens.stated_lens(first, track.size),

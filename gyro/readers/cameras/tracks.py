@@ -44,7 +44,7 @@ class DataTrack:
     timecode: str | None = None
 
     def shown(self, packet_s: Float, frame_s: Float) -> Float:
-        """Return those of the frame times (n,) whose packets (n,) an edit list does not hide."""
+        """Return those of the frames' values (n, ...) whose packets (n,) an edit list does not hide."""
         step_s = float(np.median(np.diff(packet_s))) if len(packet_s) > 1 else 1.0
         return frame_s[packet_s > self.start_s - step_s / 2]
 

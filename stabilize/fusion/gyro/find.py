@@ -6,13 +6,14 @@ import logging
 import os
 from collections.abc import Iterable, Iterator
 from dataclasses import replace
+from functools import partial
 from itertools import chain, islice
 from pathlib import Path
 from typing import TYPE_CHECKING
 
 import numpy as np
 
-from stabilize.core import FrameGeometry
+from stabilize.core import Float, FrameGeometry
 from stabilize.errors import UsageError
 from stabilize.gyro.locations import may_have_log
 from stabilize.notes import gyro as gyro_notes
@@ -84,10 +85,11 @@ def candidate_logs(
     options = ReadOptions(
         columns=parse_columns(config.columns), gyro_unit=config.gyro_unit, time_unit=config.time_unit, preview=preview
     )
-    tables = GyroConfig() if preview else config  # the start of a log need not overlap the other tables
+    # The start of a log need not overlap the other tables.
+    add_tables = iter if preview else partial(with_tables, config=config, video=video)
     if log is not None:
         file = select_log(log, video) if os.path.isdir(log) else log
-        return _insert_warnings(with_tables([_read_given_log(file, video, options)], tables, video))
+        return _insert_warnings(add_tables([_read_given_log(file, video, options)]))
     candidates = chapter_logs(video, options) if is_joined else find_logs(video, options, may_contain_log)
     first = next(candidates, None)
     if first is None:
@@ -95,7 +97,7 @@ def candidate_logs(
             check_needs_no_log(config)
         logger.info(NO_LOG_FOUND, video)
         return None
-    return _insert_warnings(with_tables(chain((first,), candidates), tables, video))
+    return _insert_warnings(add_tables(chain((first,), candidates)))
 
 
 def check_needs_no_log(config: GyroConfig) -> None:
@@ -105,6 +107,7 @@ def check_needs_no_log(config: GyroConfig) -> None:
         Option("--gyro-start"): config.start_s,
         Option("--gyro-axes"): config.axes,
         Option("--readout"): config.readout_ms,
+        Option("--exposure"): config.exposure_ms,
         Option("--frame-times"): config.frame_times,
     }
     for option, value in values.items():
@@ -119,22 +122,28 @@ def no_log_error(option: Option) -> UsageError:
 
 def with_tables(candidates: Iterable[Candidate], config: GyroConfig, video: Path | None = None) -> Iterator[Candidate]:
     """Apply `--frame-times` and `--ois` to each log. Raises like `with_selected_ois`."""
-    if (table := config.frame_times) is not None:
-        candidates = (replace(one, log=one.log and _with_frame_table(one.log, table, video)) for one in candidates)
-    return with_selected_ois(candidates, config.ois)
+    timed = (replace(one, log=one.log and _with_frame_times(one.log, config, video)) for one in candidates)
+    return with_selected_ois(timed, config.ois)
 
 
-def _with_frame_table(log: GyroLog, table: str, video: Path | None) -> GyroLog:
-    """Read a table of frame times, and pair its rows with the video's frames if its packets give their timestamps."""
+def _with_frame_times(log: GyroLog, config: GyroConfig, video: Path | None) -> GyroLog:
+    """Read the table of frame times, if there is one. Frame times from another file are paired with the video's."""
     from stabilize.gyro.readers.frame_times import with_frame_times
 
-    log, info = with_frame_times(log, table), probe(video) if video and os.path.isfile(video) else None
-    if info is None or log.frame_time_s is None or not (pts := packet_timestamps(info)):
+    if config.frame_times is None and (log.frame_time_s is None or log.embedded):
         return log
-    if len(pts) != len(log.frame_time_s):
-        counts = f"{Path(table).name} has {len(log.frame_time_s)} frame times, but the video has {len(pts)} frames"
-        log = replace(log, warnings=(*log.warnings, f"{counts}; check that both begin with the same frame"))
-    return replace(log, frame_timestamp_s=np.subtract(pts, pts[0]) * float(info.video.time_base))
+    video_s = None if video is None else _video_timestamps_s(video)
+    if config.frame_times is not None:
+        log = with_frame_times(log, config.frame_times, video_s, needs_log_clock=config.start_s is None)
+    return replace(log, frame_timestamp_s=video_s)
+
+
+def _video_timestamps_s(video: Path) -> Float | None:
+    """Return the time of each frame from 0; None if the video is absent, or its packets do not give them."""
+    info = probe(video) if os.path.isfile(video) else None
+    if info is None or not (pts := packet_timestamps(info)):
+        return None
+    return np.subtract(pts, pts[0]) * float(info.video.time_base)
 
 
 def with_selected_ois(candidates: Iterable[Candidate], ois: str | None) -> Iterator[Candidate]:

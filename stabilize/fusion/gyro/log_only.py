@@ -1,12 +1,12 @@
 """Take the camera's rotation from a gyro log alone, for `--flow none`.
 
 There is no visual motion to synchronise the log with, or to fall back to. Its timing, axes and lens must therefore be
-known, and a log that cannot be used is an error instead of a note.
+known, and a log that cannot be used is an error instead of a note. A few seconds of the video check those values.
 """
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Callable, Iterable
 from dataclasses import replace
 
 import numpy as np
@@ -17,23 +17,30 @@ from stabilize.fusion.gyro.match import (
     Comparison,
     estimate_unlogged_ois,
     motion_tracks,
-    on_stated_clock,
     stated_values,
     synced_gyro,
 )
 from stabilize.fusion.gyro.parameters import DEFAULT_LOG_PARAMETERS, LogParameters
 from stabilize.fusion.gyro.rotation import camera_rotation
 from stabilize.fusion.gyro.synchronised import summarize_sync
+from stabilize.fusion.uncertainty import DEFAULT_UNCERTAINTY, UncertaintyParameters
 from stabilize.geometry.rotation import CameraRotation
 from stabilize.geometry.smoothing import true_runs
 from stabilize.gyro.errors import SyncError
-from stabilize.gyro.estimate import assume_log
+from stabilize.gyro.estimate import Tracks
+from stabilize.gyro.estimate.known.check import Unchecked, check_recording
+from stabilize.gyro.estimate.known.contradictions import Contradiction
+from stabilize.gyro.estimate.known.fit import assume_recording
+from stabilize.gyro.estimate.known.sources import describe_recording
 from stabilize.gyro.readers import Candidate
 from stabilize.gyro.readers.ois_table import OIS_OFF
 from stabilize.notes import gyro as gyro_notes
 from stabilize.notes.note import Note, describe_ranges
 from stabilize.settings import GyroConfig
 from stabilize.text.messages import Message, Option
+
+AnalyseFrames = Callable[[slice], Motion | None]
+"""Estimates the motion of a range of a run's frames; None if they cannot be read."""
 
 # A log with a longer gap, or with gaps in a larger fraction of the frames, does not cover the video.
 GAP_MAX_S, GAP_FRACTION_MAX = 0.5, 0.25
@@ -46,31 +53,47 @@ def assume_first_log(
     config: GyroConfig,
     *,
     parameters: LogParameters = DEFAULT_LOG_PARAMETERS,
+    uncertainty: UncertaintyParameters = DEFAULT_UNCERTAINTY,
     skipped_s: float = 0.0,
+    analyse: AnalyseFrames | None = None,
 ) -> Comparison:
     """Accept the first candidate for which all values are known. It takes the place of `compare_logs`.
 
+    With `analyse`, the log must also fit excerpts of the video.
+
     Raises SyncError with the reason why the preferred log cannot be used, if none can.
     """
-    frames = on_stated_clock(replace(motion_tracks(motion), image_motion_px=None), config, skipped_s)
+
+    def track(excerpt: slice) -> Tracks | None:
+        measured = None if analyse is None else analyse(excerpt)
+        return None if measured is None else motion_tracks(measured, parameters=parameters, uncertainty=uncertainty)
+
+    frames = replace(motion_tracks(motion, skipped_s=skipped_s), image_motion_px=None)
     problems: list[str] = []
     errors: list[SyncError] = []
     for candidate in candidates:
         if candidate.log is None:
             problems.append(candidate.problem)
             continue
+        recording = describe_recording(frames, candidate.log, config.focal_px, config.lens, stated_values(config))
         try:
-            match = assume_log(candidate.log, frames, config.focal_px, config.lens, stated_values(config))
+            match = assume_recording(recording) if analyse is None else check_recording(recording, track)
         except SyncError as error:
             errors.append(error)
             problems.append(Message(f"the gyroscope log {candidate.log.source} was not used: ", error))
             continue
         notes = [one if isinstance(one, Note) else gyro_notes.log_passed_over(one) for one in problems]
-        notes += map(gyro_notes.sync_adjusted, match.notes)
+        notes += map(_classify_message, match.notes)
         notes += [gyro_notes.unit_guessed()] if match.log.possible_units else []
         shift = None if config.ois == OIS_OFF else estimate_unlogged_ois(match, parameters.matching)
         return Comparison(tuple(notes), match, shift, skipped_s)
     raise errors[0] if errors else SyncError(Message(Option("--flow", "none"), " has no usable log: ", *problems[:1]))
+
+
+def _classify_message(message: str) -> Note:
+    if isinstance(message, Contradiction):
+        return gyro_notes.stated_value_contradicted(message)
+    return gyro_notes.log_unchecked(message) if isinstance(message, Unchecked) else gyro_notes.sync_adjusted(message)
 
 
 def unchecked_rotation(

@@ -39,7 +39,7 @@ from stabilize.gyro.estimate import (
     match_logs,
     self_calibrated_lens,
 )
-from stabilize.gyro.estimate.contradictions import Contradiction
+from stabilize.gyro.estimate.known.contradictions import Contradiction
 from stabilize.gyro.estimate.match import AcceptedLogNote
 from stabilize.gyro.estimate.problem import log_during
 from stabilize.gyro.lens import Lens, refocus_lens
@@ -105,7 +105,7 @@ def compare_logs(
         config = replace(config, focal_px=motion.geometry.half_long_px, lens=None, ois=OIS_OFF)
 
     def make_tracks() -> Tracks:
-        return on_stated_clock(motion_tracks(motion, parameters=parameters, uncertainty=uncertainty), config, skipped_s)
+        return motion_tracks(motion, parameters=parameters, uncertainty=uncertainty, skipped_s=skipped_s)
 
     try:
         match, messages = match_logs(
@@ -129,16 +129,8 @@ def compare_logs(
 
 def stated_values(config: GyroConfig) -> StatedValues:
     """Return the timing and the axes that the user has given."""
-    readout_s = None if config.readout_ms is None else config.readout_ms / 1000
-    return StatedValues(start_s=config.start_s, axes=config.axes, readout_s=readout_s)
-
-
-def on_stated_clock(tracks: Tracks, config: GyroConfig, skipped_s: float) -> Tracks:
-    """Count the start of the tracks from the video's first frame, if the user has stated when that was captured.
-
-    Otherwise it stays a timestamp of the container, which is the clock of embedded logs and need not start at 0.
-    """
-    return tracks if config.start_s is None and config.frame_times is None else replace(tracks, start_s=skipped_s)
+    readout_s, exposure_s = (None if ms is None else ms / 1000 for ms in (config.readout_ms, config.exposure_ms))
+    return StatedValues(config.start_s, config.axes, readout_s, exposure_s)
 
 
 def _classify_message(message: str) -> Note:
@@ -182,10 +174,12 @@ def motion_tracks(
     *,
     parameters: LogParameters = DEFAULT_LOG_PARAMETERS,
     uncertainty: UncertaintyParameters = DEFAULT_UNCERTAINTY,
+    skipped_s: float | None = None,
 ) -> Tracks:
     """Convert the background's feature matches from the unit frame to square pixels at full frame size.
 
     Pairs in which the tracker followed noise or blur are left out, because they falsely appear to stand still.
+    `skipped_s` is the time from the first frame of the whole video to that of the motion; None if that has time 0.
     """
     geometry, matches = motion.geometry, view_matches(motion) if motion.geometry.is_sphere else motion.matches
     is_reliable_pair = ~misleading_pairs(motion, uncertainty)
@@ -203,7 +197,9 @@ def motion_tracks(
     start_s = float(int(timeline.pts[0]) * timeline.time_base)
     image_motion_px = np.where((motion.measured & is_reliable_pair)[:, None], _image_motion_px(motion), np.nan)
     error_px = image_error(motion, uncertainty) * geometry.half_long_px
-    return Tracks(timeline.time_s, width, geometry.height, pair, prev_px, next_px, image_motion_px, start_s, error_px)
+    origin_s = 0.0 if skipped_s is None else start_s - skipped_s
+    size = width, geometry.height
+    return Tracks(timeline.time_s, *size, pair, prev_px, next_px, image_motion_px, start_s, error_px, origin_s)
 
 
 def _image_motion_px(motion: Motion) -> Float:

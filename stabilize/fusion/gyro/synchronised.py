@@ -16,7 +16,7 @@ from stabilize.fusion.gyro.rotation import camera_rotation
 from stabilize.fusion.uncertainty import DEFAULT_UNCERTAINTY, UncertaintyParameters
 from stabilize.geometry.rotation import CameraRotation
 from stabilize.gyro.errors import SyncError
-from stabilize.gyro.estimate.stated import skipped_log_s
+from stabilize.gyro.estimate.known.clock import skipped_log_s
 from stabilize.notes import gyro as gyro_notes
 from stabilize.notes.note import Note
 from stabilize.text.messages import Message
@@ -59,13 +59,12 @@ def summarize_sync(comparison: Comparison, nudge_ms: float) -> GyroSync:
     assert match is not None
     offset_s = float(match.sync.offset_s + nudge_ms / 1000)
     unlogged_ois: OisUse = "none" if comparison.estimated_shift is None else "estimated"
-    part = replace(match.tracks, start_s=comparison.skipped_s)
     return GyroSync(
         offset_s=offset_s,
         video_start_s=offset_s - float(match.log.time_s[0]),
         readout_s=float(match.sync.readout_s),
         focal_px=float(match.sync.focal_px),
         ois=unlogged_ois if match.log.ois is None else "logged",
-        start_s=offset_s - float(match.log.time_s[0]) - skipped_log_s(part, match.log, match.settings.drift),
+        start_s=offset_s - float(match.log.time_s[0]) - skipped_log_s(match.tracks, match.log, match.settings.drift),
         is_assumed=match.is_assumed,
     )

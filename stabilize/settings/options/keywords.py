@@ -82,6 +82,7 @@ class _Gyro(TypedDict, total=False):
     gyro_axes: str | None
     readout: Number | None
     frame_times: PathLike | None
+    exposure: Number | None
 
 
 class GyroOptions(CommonOptions, _Gyro, total=False):

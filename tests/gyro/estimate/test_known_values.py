@@ -6,11 +6,13 @@ import numpy as np
 import pytest
 from scipy.spatial.transform import Rotation
 
+from stabilize.gyro.cli import profile_notes
 from stabilize.gyro.errors import SyncError
 from stabilize.gyro.estimate import StatedValues, Tracks, assume_log, camera_orientation, match_logs
-from stabilize.gyro.estimate.contradictions import Contradiction
 from stabilize.gyro.estimate.diagnostics import lens_shift
-from stabilize.gyro.lens import save_camera_profile
+from stabilize.gyro.estimate.known.contradictions import Contradiction
+from stabilize.gyro.lens import CameraProfile, save_camera_profile
+from stabilize.gyro.lens.profiles import load_profile
 from stabilize.gyro.log import GyroLog, RawOis
 from stabilize.gyro.readers import Candidate
 from stabilize.text.messages import Message, Option
@@ -79,6 +81,25 @@ def test_a_further_clip_refines_a_profile(tmp_path):
         assert abs(value - true) / 3 < std < 0.9 * before.values[name].std
 
 
+@pytest.mark.parametrize("version", [1, 2])
+def test_a_clip_that_a_profile_contains_does_not_refine_it(tmp_path, version):
+    profile = synchronised(FIRST)[0].profile
+    save_camera_profile(profile if version == 2 else replace(profile, clips=()), tmp_path / "camera.toml")
+    again, other = (synchronised(replace(FIRST, seed=seed), lens=tmp_path / "camera.toml")[0] for seed in (0, 1))
+    assert again.repeats_clip and again.profile == load_profile(tmp_path / "camera.toml")[1]
+    assert isinstance(profile_notes(again)[0], Contradiction)
+    assert not other.repeats_clip and len(other.profile.clips) == version
+
+
+@pytest.mark.parametrize("unit", ["deg/s", str(np.pi / 180)])
+def test_a_profile_states_its_unit_like_the_option(tmp_path, unit):
+    true = simulate.log(FIRST)
+    log = replace(true, gyro_rad_s=np.degrees(true.gyro_rad_s), possible_units=(("rad/s", 1.0), ("deg/s", np.pi / 180)))
+    save_camera_profile(CameraProfile(640, 360, gyro_unit=unit), tmp_path / "camera.toml")
+    match = assume_log(log, BLACK, 520, tmp_path / "camera.toml", TRUE)
+    assert match.log.gyro_rad_s == pytest.approx(true.gyro_rad_s)
+
+
 def test_a_readout_time_that_the_clip_cannot_show_is_not_saved():
     tracks = simulate.tracks(replace(FIRST, height=4, readout_s=0.0))
     down = np.array([0, 178])  # All matches lie on the middle rows.
@@ -143,7 +164,7 @@ def test_a_profile_learns_the_shift_of_logged_frame_times(tmp_path):
 
 def test_a_log_pickled_before_it_had_its_last_fields_is_usable():
     old = object.__new__(GyroLog)
-    old.__setstate__(simulate.log(FIRST).__getstate__()[:-4])
+    old.__setstate__(simulate.log(FIRST).__getstate__()[:-5])
     assert old.may_have_ois and assume_log(old, BLACK, 520, stated=TRUE).sync.accepted
 
 

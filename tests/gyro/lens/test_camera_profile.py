@@ -5,7 +5,7 @@ import pytest
 from scipy.spatial.transform import Rotation
 
 from stabilize.gyro.errors import LensError, OutputError
-from stabilize.gyro.estimate.known_values import mount_of
+from stabilize.gyro.estimate.known.priors import mount_of
 from stabilize.gyro.lens import CameraProfile, VideoMode, load_lens, save_camera_profile, simple_lens
 from stabilize.gyro.lens.camera_file import parse_camera_profile
 from stabilize.gyro.lens.camera_profile import Known
@@ -46,7 +46,9 @@ def test_an_edited_profile_scales_with_the_frame_but_keeps_its_aspect_ratio(tmp_
 @pytest.mark.parametrize(
     ("old", "new", "named"),
     [
-        ("profile = 1", "profile = 2", "version 2"),
+        ("profile = 1", "profile = 3", "version 3"),
+        ("readout_ms = 20", 'gyro_unit = "deg/sec"', "deg/sec"),
+        ("readout_ms = 20", 'time_shift_from = "end"', "time_shift_from"),
         ("camera_profile = 1", "", "camera_profile"),
         ("readout_ms", "readout", "readout"),
         ("= 20", "= nan", "readout_ms"),

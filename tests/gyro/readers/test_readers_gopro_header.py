@@ -12,7 +12,7 @@ import av
 import numpy as np
 import pytest
 
-from stabilize.gyro.estimate.priors import prior_settings
+from stabilize.gyro.estimate.known.priors import prior_settings
 from stabilize.gyro.lens import project
 from stabilize.gyro.readers import read_log
 from stabilize.gyro.readers.discovery import stated_by_camera

@@ -35,6 +35,7 @@ SPEC = replace(
     gyro=samples.Gyro(offset_s=OFFSET_S, axes="yxz", pad_s=1.0),
 )
 KNOWN = {"flow": "none", "gyro_start": 1.0, "gyro_axes": "yxz", "readout": 15, "focal": 104, "gyro_units": "rad/s"}
+KNOWN["set"] = "gyro.check=false"  # test_log_check.py tests the check
 
 
 @pytest.fixture(scope="module")
@@ -70,8 +71,9 @@ def acceleration_ratio(path, first=0):
 @pytest.mark.slow_after_first
 @pytest.mark.parametrize("solver", ["l1", "rotation", "online"])
 def test_the_log_alone_removes_the_shake_without_decoding(recording, solver, monkeypatch):
-    clip = solve_clip(recording, solver=solver)
+    plan = plan_run(recording[0], with_options(None, **KNOWN, solver=solver), Request(gyro=recording[1]))
     monkeypatch.setattr(FrameReader, "__next__", lambda _: pytest.fail("a frame was decoded"))
+    clip = solve_run(Run(plan))
     assert acceleration_ratio(clip.solution.path) < 0.15
     assert clip.solution.evidence.notes == ()
 
@@ -93,7 +95,7 @@ def test_a_run_in_segments_claims_no_measurement(recording, tmp_path, monkeypatc
     report = stabilize.stabilize_video(recording[0], tmp_path / "out.mkv", gyro=recording[1], codec="ffv1", **KNOWN)
     assert (report.frames, report.warnings, report.shake_unknown) == (FRAMES, (), "unchecked")
     table = str(evidence_rows(report, report.verdict, FRAMES, 1))
-    assert "nothing was checked against the image" in table
+    assert "not checked against the image" in table
     assert not re.search("predicted|lower|tracked|held", table)
 
 
@@ -130,10 +132,11 @@ def test_errors_come_before_any_output(recording, tmp_path, options, error, reas
     assert not list(tmp_path.iterdir())
 
 
-@pytest.mark.parametrize("name", ["flow", "gyro_start", "gyro_axes", "readout", "frame_times"])
+@pytest.mark.parametrize("name", ["flow", "gyro_start", "gyro_axes", "readout", "exposure", "frame_times"])
 def test_a_value_without_a_log_is_an_error(recording, tmp_path, name):
+    values = KNOWN | {"exposure": 9, "frame_times": recording[2]}
     with pytest.raises(UsageError, match=f"{name}.* needs a gyro log"):
-        stabilize.stabilize_video(recording[0], tmp_path / "out.mp4", **{name: KNOWN.get(name, recording[2])})
+        stabilize.stabilize_video(recording[0], tmp_path / "out.mp4", **{name: values[name]})
 
 
 def test_entry_points_that_need_the_analysis_refuse(recording):

@@ -12,17 +12,18 @@ import numpy as np
 from scipy.spatial.transform import Rotation
 
 from stabilize.gyro.errors import SyncError
+from stabilize.gyro.estimate.axes import nearest_axes
+from stabilize.gyro.estimate.evidence import Evidence, measure_evidence
+from stabilize.gyro.estimate.model import INDEX
+from stabilize.gyro.estimate.problem import Problem, SyncSettings, make_problems, normalize_points
+from stabilize.gyro.estimate.residuals import MotionModel
+from stabilize.gyro.estimate.result import SyncResult, make_result
+from stabilize.gyro.estimate.seed import Seed
+from stabilize.gyro.estimate.solve import ITERATIONS_MAX, Fit, solve
+from stabilize.gyro.estimate.tracks import Tracks
 from stabilize.gyro.log import GyroLog
 
-from .axes import nearest_axes
-from .evidence import Evidence, measure_evidence
-from .model import INDEX
-from .problem import Problem, SyncSettings, make_problems, normalize_points
-from .residuals import MotionModel
-from .result import SyncResult, make_result
-from .seed import Seed
-from .solve import ITERATIONS_MAX, Fit, solve
-from .tracks import Tracks
+from .clock import has_all_frames, stated_offset_s
 
 # Synchronised recordings of HERO5 to HERO7 show their frames 8 to 13 ms before the timestamp.
 LEAD_S, OFFSET_STD_S = 0.01, 0.01
@@ -35,45 +36,12 @@ NOTE = "the video shows too little motion to synchronise the log, so the timing 
 TRUSTED_NOTE = "too little motion can be tracked to synchronise the log, so the given values are used"
 
 
-def stated_offset_s(tracks: Tracks, log: GyroLog) -> float | None:
-    """Return the log time of the first frame of the tracks, if the log states that of the video's first frame."""
-    if log.first_frame_s is None:
-        return None
-    if log.frame_time_s is None:  # the log is on the container's clock
-        return max(log.first_frame_s, tracks.start_s)
-    return float(log.frame_time_s[_first_logged_frame(tracks, log)])
-
-
-def _first_logged_frame(tracks: Tracks, log: GyroLog) -> int:
-    assert log.frame_time_s is not None
-    video_s = log.frame_time_s - log.frame_time_s[0] if log.frame_timestamp_s is None else log.frame_timestamp_s
-    return int(np.abs(video_s[: len(log.frame_time_s)] - tracks.start_s).argmin())
-
-
-def skipped_log_s(tracks: Tracks, log: GyroLog, drift: float) -> float:
-    """Return the log time from the first frame of the whole video to that of the tracks."""
-    if log.frame_time_s is None:
-        return tracks.start_s * (1 + drift)
-    return float(log.frame_time_s[_first_logged_frame(tracks, log)] - log.frame_time_s[0])
-
-
-def at_logged_times(frames: Tracks, log: GyroLog) -> Tracks | None:
-    """Return the tracks of all frames at the times that the log states; None if it does not state them all."""
-    if log.frame_time_s is None:
-        return None
-    logged_s = log.frame_time_s[_first_logged_frame(frames, log) :][: len(frames.time_s)]
-    if len(logged_s) < len(frames.time_s):
-        return None
-    return replace(frames, time_s=logged_s - logged_s[0])
-
-
 def can_assume(frames: Tracks, log: GyroLog) -> bool:
     """Whether the log is this video's, states its timing and axes, and does not say that the video was stabilised.
 
-    A log from another file must be of exactly as many frames: nothing else would reveal a wrong one.
+    A log from another file must be of as many frames: nothing else would reveal a wrong one.
     """
-    count = log.video_frames if log.frame_time_s is None else len(log.frame_time_s)
-    is_own = log.embedded or count == len(frames.time_s)
+    is_own = log.embedded or has_all_frames(frames, log)
     return is_own and log.first_frame_s is not None and log.R_cam_gyro is not None and not log.camera_stabilization
 
 

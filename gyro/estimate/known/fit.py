@@ -14,25 +14,29 @@ from pathlib import Path
 import numpy as np
 
 from stabilize.gyro.errors import SyncError
+from stabilize.gyro.estimate.compare import Match, compare, is_contradicted, may_fit_by_chance
+from stabilize.gyro.estimate.ois import with_gyro_delay
+from stabilize.gyro.estimate.seed import SEED_DISTANCE_MIN_S
+from stabilize.gyro.estimate.tracks import Tracks
 from stabilize.gyro.lens.camera_profile import MISALIGNMENT, CameraProfile, refine_profile, without_values
 from stabilize.gyro.log import GyroLog
 from stabilize.text.messages import Message, Option
 
-from .compare import Match, compare, is_contradicted, may_fit_by_chance
-from .contradictions import Contradiction, contradicted_focal, contradicted_timing, contradicted_values
-from .known_values import StatedValues, with_known_ois_scale, with_known_values
-from .measured_profile import measured_profile
-from .ois import with_gyro_delay
-from .recording import Recording, describe_recording, has_lens_and_readout, in_real_time, obstacle
-from .seed import SEED_DISTANCE_MIN_S
-from .stated import TRUSTED_NOTE, at_logged_times, stated_offset_s, unchecked_sync
-from .tracks import Tracks
+from .assumed import TRUSTED_NOTE, unchecked_sync
+from .clock import at_logged_times, stated_offset_s
+from .contradictions import Contradiction, contradicted_focal, contradicted_offset, contradicted_values
+from .measured import contains_clip, measured_profile
+from .missing import has_lens_and_readout, obstacle
+from .priors import with_known_ois_scale, with_known_values
+from .sources import Recording, StatedValues, describe_recording
 
 NOISE_RATIO_MAX = 1.5  # of the fit with the known values to that without; with more, they are another camera's
+SHAKE_RATIO_MAX = 1.25  # likewise, of the unexplained energy of the shake
 IDLE_CENTRING_S = 0.02
 SHAKE_TOLERANCE = 0.05  # two fits whose explained fractions of the shake differ by less are equally good
 # Two fits are two chances for a wrong log. One that alone accepts it must explain this fraction of the shake.
 SECOND_CHANCE_SHAKE_MIN = 0.6
+TIMING_FIELDS = ("offset_s", "drift", "mid_s", "mid_offset_std_s", "evidence")  # of a `SyncResult`
 IMAGE_NOTE = "the camera has stabilised the video, so its log alone removes little more; optical flow does better"
 WIDE_LENS_NOTE = Message(
     "the video does not state its lens or readout time, so typical values are assumed; give a profile with ",
@@ -43,23 +47,34 @@ MISFIT = Contradiction("the video fits clearly better without the given values o
 
 def match_recording(recording: Recording) -> Match:
     """Return the synchronisation of a recording, accepted or not. Raises SyncError if there is nothing to compare."""
+    match = match_values(recording)
+    warnings = contradicted_offset(recording, match) if match.sync.accepted else ()
+    return replace(match, notes=(*warnings, *match.notes))
+
+
+def match_values(recording: Recording, assumed: Match | None = None) -> Match:
+    """Return `match_recording` without its warning about the timing.
+
+    If the first fit confirms the values of `assumed`, it only gives them its timing. That saves the second fit.
+    """
     if recording.camera.values or recording.camera.axes:
-        match = _match_known_camera(recording)
+        match = _match_known_camera(recording, assumed)
     else:
         match = _fit_with_priors(recording)
-        match = replace(match, profile=measured_profile(match, recording.log)) if _is_measured(match) else match
+        match = replace(match, profile=measured_profile(match, recording)) if _is_measured(match) else match
     if not match.sync.accepted:
         return match
-    warnings = contradicted_timing(match, recording.stated) + contradicted_focal(match, recording.focal_px)
-    notes = *warnings, *match.notes, *filter(None, [recording.lens_note])
-    return replace(match, notes=notes)
+    return replace(match, notes=(*contradicted_focal(match, recording.focal_px), *match.notes, *recording.notes))
 
 
-def _match_known_camera(recording: Recording) -> Match:
+def _match_known_camera(recording: Recording, assumed: Match | None) -> Match:
     try:
         informed = independent = compare(recording.frames, recording.log, recording.settings)
     except SyncError:
         return _fit_with_priors(recording)
+    if assumed is not None and _confirms(independent, assumed, recording):
+        timing = {name: getattr(independent.sync, name) for name in TIMING_FIELDS}
+        return replace(independent, settings=assumed.settings, sync=replace(assumed.sync, **timing))
     with suppress(SyncError):
         informed = _fit_with_priors(recording)
     if not _is_measured(independent):
@@ -67,18 +82,37 @@ def _match_known_camera(recording: Recording) -> Match:
     if _is_misled(independent, informed):
         return informed
 
-    measured = measured_profile(independent, recording.log)
+    measured = measured_profile(independent, recording)
     warnings = contradicted_values(recording.camera, measured, recording.stated)
     camera = without_values(recording.camera, warnings)
     if warnings:
         informed = _fit_with_priors(replace(recording, camera=camera))
-    noise_max_px = NOISE_RATIO_MAX * independent.sync.evidence.noise_px
-    if not _is_measured(informed) or informed.sync.evidence.noise_px > noise_max_px or _has_idle_lens(informed):
+    if not _is_measured(informed) or _fits_worse(informed, independent) or _has_idle_lens(informed):
         return replace(independent, notes=(*(warnings.values() or [MISFIT]), *independent.notes), profile=measured)
     # Whether the clip determines a value shows only without its prior.
     sync = replace(informed.sync, unobservable=independent.sync.unobservable)
     notes = *warnings.values(), *informed.notes
-    return replace(informed, sync=sync, notes=notes, profile=refine_profile(camera, measured))
+    repeats_clip = not warnings and contains_clip(camera, measured)
+    profile = camera if repeats_clip else refine_profile(camera, measured)
+    return replace(informed, sync=sync, notes=notes, profile=profile, repeats_clip=repeats_clip)
+
+
+def _confirms(independent: Match, assumed: Match, recording: Recording) -> bool:
+    """Whether a fit without the known values agrees with all of them. OIS would have biased its timing."""
+    sync = independent.sync
+    has_ois = sync.ois_model or assumed.sync.ois_model or recording.log.ois or recording.log.raw_ois
+    if has_ois or not _is_measured(independent) or sync.axes != assumed.sync.axes:
+        return False
+    is_explained = sync.evidence.explained_shake >= SECOND_CHANCE_SHAKE_MIN
+    warnings = contradicted_values(recording.camera, measured_profile(independent, recording), recording.stated)
+    return is_explained and not warnings and not contradicted_focal(independent, assumed.sync.focal_px)
+
+
+def _fits_worse(informed: Match, independent: Match) -> bool:
+    """Whether the known values leave clearly more noise, and more shake. Under parallax, the noise alone varies."""
+    known, free = informed.sync.evidence, independent.sync.evidence
+    leaves_more_shake = 1 - known.explained_shake > SHAKE_RATIO_MAX * (1 - free.explained_shake)
+    return leaves_more_shake and known.noise_px > NOISE_RATIO_MAX * free.noise_px
 
 
 def _is_misled(independent: Match, informed: Match) -> bool:
@@ -104,7 +138,7 @@ def _second_chance(recording: Recording, independent: Match, informed: Match) ->
     if not _is_measured(informed) or informed.sync.evidence.explained_shake >= SECOND_CHANCE_SHAKE_MIN:
         return informed
     if _is_trusted(recording) and not is_contradicted(independent):
-        return replace(_assume(recording), notes=(TRUSTED_NOTE,))
+        return replace(assume_recording(recording), notes=(TRUSTED_NOTE,))
     return independent
 
 
@@ -124,7 +158,7 @@ def _is_trusted(recording: Recording) -> bool:
 def _fit_with_priors(recording: Recording) -> Match:
     log, settings = with_known_values(recording.camera, recording.log, recording.settings)
     trusted_log = with_known_ois_scale(recording.camera, log) if _is_trusted(recording) else None
-    match = compare(in_real_time(recording), log, settings, trusted_log)
+    match = compare(recording.real_time_frames, log, settings, trusted_log)
     timestamp_s = recording.frames.time_s if match.sync.accepted else None
     return _with_known_errors(replace(match, timestamp_s=timestamp_s), recording.camera)
 
@@ -151,7 +185,7 @@ def assume_log(
         frames: The video's frame times and size. It needs no feature matches.
         focal_px: Focal length in pixels, if it is known.
         lens: Path of a camera or lens profile, or of a folder of lens profiles.
-        stated: The start, axes and readout time, where neither the log nor the profile gives them.
+        stated: The start, axes, readout time and exposure time, where they are known.
 
     Returns:
         An accepted match.
@@ -160,24 +194,25 @@ def assume_log(
         SyncError: A value is missing, or the camera has stabilised the video without recording how.
         GyroError: The profile cannot be used.
     """
-    recording = describe_recording(frames, log, focal_px, lens, stated)
+    return assume_recording(describe_recording(frames, log, focal_px, lens, stated))
+
+
+def assume_recording(recording: Recording) -> Match:
+    """Return the synchronisation that the known values alone give. Raises SyncError if one of them is missing."""
     if (reason := obstacle(recording)) is not None:
-        raise SyncError(Message(f"{log.source}: ", reason))
-    return _assume(recording)
-
-
-def _assume(recording: Recording) -> Match:
+        raise SyncError(Message(f"{recording.log.source}: ", reason))
     frames = recording.frames
     log, settings = with_known_values(recording.camera, recording.log, recording.settings)
-    has_lens, has_readout = has_lens_and_readout(log, settings)
-    notes = tuple(filter(None, [recording.lens_note, None if has_lens and has_readout else WIDE_LENS_NOTE]))
+    has_lens, has_readout = has_lens_and_readout(frames, log, settings)
+    notes = recording.notes if has_lens and has_readout else (*recording.notes, WIDE_LENS_NOTE)
     of_image = log.image is not None
     if log.image is not None:  # Its orientations belong to the frames' timestamps, and there is no rolling shutter.
         notes += (IMAGE_NOTE,)
         log = replace(log.image, may_have_ois=False, R_cam_gyro=np.eye(3))
         offset_s = stated_offset_s(frames, log) if settings.offset_s is None else settings.offset_s
         settings = replace(settings, offset_s=offset_s, readout_s=0.0, readout_std_s=0.0)
-    log, tracks = with_known_ois_scale(recording.camera, log), at_logged_times(frames, log) or in_real_time(recording)
+    tracks = at_logged_times(frames, log) or recording.real_time_frames
+    log = with_known_ois_scale(recording.camera, log)
     sync, settings = unchecked_sync(tracks, log, settings, has_lens=has_lens)
     if recording.log.ois is not None:
         sync = with_gyro_delay(sync, tracks, log)

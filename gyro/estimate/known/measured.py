@@ -2,18 +2,22 @@
 
 from __future__ import annotations
 
+import hashlib
+
 import numpy as np
 
 from stabilize.gyro.axis_letters import split_mount
-from stabilize.gyro.lens.camera_profile import MISALIGNMENT, OIS_MODEL, QUANTITIES, CameraProfile, Known
+from stabilize.gyro.estimate.compare import Match
+from stabilize.gyro.estimate.model import OIS, PARAMETERS
+from stabilize.gyro.estimate.ois_detection import TYPICAL_LENS
+from stabilize.gyro.estimate.result import SyncResult, signed_mount, zooms
+from stabilize.gyro.lens.camera_profile import MISALIGNMENT, OIS_MODEL, QUANTITIES, CameraProfile, Clip, Known
 from stabilize.gyro.log import GyroLog
+from stabilize.gyro.timing import Moment, frame_stamps, mid_exposure_s
 
-from .compare import Match
-from .known_values import ois_values
-from .model import OIS, PARAMETERS
-from .ois_detection import TYPICAL_LENS
-from .result import SyncResult, signed_mount, zooms
-from .stated import stated_offset_s
+from .clock import shift_origin
+from .priors import ois_values
+from .sources import EXPOSURE_MAX_S, Recording, time_shift_origin_s
 
 # A value counts as determined up to this standard error, which is about a third of its spread among cameras.
 FOCAL_REL_STD_MAX, AXES_STD_MAX_DEG, OIS_REL_STD_MAX = 0.12, 15.0, 0.6
@@ -22,12 +26,16 @@ OIS_FOCAL_REL_STD_MAX = 0.35
 STD_MAX = {"k1": 0.06, "readout_ms": 7.0, "ois_delay_ms": 2.0} | dict.fromkeys(MISALIGNMENT, 2.0)
 SIGMAS = 3.0  # A value that is this many standard errors from 0 is better than none, whatever its error.
 TIME_SHIFT_MAX_S = 0.25  # a larger difference from the stated time belongs to an edited clip, not to the camera
+EXPOSURE_TOLERANCE_S = 0.006  # by which an exposure time that is inferred from a shift may be impossible
+IDENTIFYING_SAMPLES = 100_000
+# Independent measurements of this many values agree within so many standard errors in under 1 of 1,000 cases.
+REPEATED_VALUES_MIN, REPEATED_SIGMAS = 4, 0.25
 
 
-def measured_profile(match: Match, given: GyroLog) -> CameraProfile:
-    """Return what an accepted synchronisation of the `given` log has measured."""
+def measured_profile(match: Match, recording: Recording) -> CameraProfile:
+    """Return what an accepted synchronisation has measured. Its time shift counts like that of the known profile."""
     sync, lens = match.sync, match.settings.lens
-    values = _timing(match) | _ois(sync) | dict(match.ois_calibration)
+    values = _timing(match, recording) | _ois(sync) | dict(match.ois_calibration)
     focal_std_max_px = sync.focal_px * (OIS_FOCAL_REL_STD_MAX if sync.ois_model else FOCAL_REL_STD_MAX)
     if sync.std.get("focal_px", 0.0) < focal_std_max_px and not zooms(sync.evidence):
         values["focal_px"] = Known(sync.focal_px, sync.std.get("focal_px", 0.0))
@@ -40,13 +48,50 @@ def measured_profile(match: Match, given: GyroLog) -> CameraProfile:
         values.update(zip(MISALIGNMENT, map(Known, misalignment_deg, rotation_std_deg), strict=True))
     held = {"readout_ms" if name == "readout_s" else name for name in sync.unobservable}  # they repeat their priors
     values = {name: known for name, known in values.items() if name not in held and _is_determined(name, known)}
-    size = match.tracks.width, match.tracks.height
-    return CameraProfile(*size, values, axes if has_axes else None, sync.readout_axis, lens, _unit(given, match.log))
+    has_shift = "time_shift_ms" in values
+    if has_shift and (exposure_s := _exposure_s(match, recording, values["time_shift_ms"].value / 1000)) is not None:
+        values["exposure_ms"] = Known(1000 * exposure_s)
+    return CameraProfile(
+        match.tracks.width,
+        match.tracks.height,
+        values,
+        axes if has_axes else None,
+        sync.readout_axis,
+        lens,
+        _unit(recording.log, match.log),
+        shift_origin(recording.camera, recording.log) if has_shift else None,
+        (_clip(match, recording.log),),
+    )
+
+
+def contains_clip(profile: CameraProfile, measured: CameraProfile) -> bool:
+    """Whether a profile was made from the clip of a measurement. Using that twice would understate every error.
+
+    A profile of format 1 lists no clips. It is recognised by values that agree far better than their errors allow.
+    """
+    if profile.clips:
+        return any(known.overlaps(clip) for known in profile.clips for clip in measured.clips)
+    pairs = [(known, measured.values[name]) for name, known in profile.values.items() if name in measured.values]
+    is_repeated = [abs(known.value - again.value) < REPEATED_SIGMAS * known.std for known, again in pairs]
+    return len(pairs) >= REPEATED_VALUES_MIN and all(is_repeated)
+
+
+def _clip(match: Match, log: GyroLog) -> Clip:
+    """Identify a clip by the part of the log that it shows. The directions of changes do not depend on the unit."""
+    is_rising = np.diff(log.gyro_rad_s[:IDENTIFYING_SAMPLES], axis=0) > 0
+    digest = hashlib.sha256(np.packbits(is_rising).tobytes()).hexdigest()[:12]
+    from_s, to_s = match.sync.log_time(match.tracks.time_s[[0, -1]]) - log.time_s[0]
+    return Clip(digest, round(float(from_s), 2), round(float(to_s), 2))
+
+
+def unit_factor(given: GyroLog, corrected: GyroLog) -> float:
+    """Return the factor by which a synchronisation has corrected the rates of a log."""
+    return float(np.linalg.norm(corrected.gyro_rad_s) / (np.linalg.norm(given.gyro_rad_s) or 1.0))
 
 
 def _unit(given: GyroLog, corrected: GyroLog) -> str | None:
     """Name the unit that the synchronisation has chosen; None if the log states its own."""
-    factor = np.linalg.norm(corrected.gyro_rad_s) / (np.linalg.norm(given.gyro_rad_s) or 1.0)
+    factor = unit_factor(given, corrected)
     return next((name for name, one in given.possible_units if np.isclose(one, factor, atol=0)), None)
 
 
@@ -56,10 +101,28 @@ def _is_determined(name: str, known: Known) -> bool:
     return is_possible and 0 < known.std < max(STD_MAX.get(name, np.inf), abs(known.value) / SIGMAS)
 
 
-def _timing(match: Match) -> dict[str, Known]:
+def _exposure_s(match: Match, recording: Recording, shift_s: float) -> float | None:
+    """Return the exposure time at which a measured time shift holds; None if it does not matter or is unknown."""
+    stamps, camera = frame_stamps(recording.log), recording.camera
+    if "exposure_ms" in camera.values:
+        return camera.value("exposure_ms") / 1000
+    if stamps is None or stamps.moment is Moment.MIDDLE:
+        return None
+    if stamps.exposure_s is not None:
+        return min(float(np.median(stamps.exposure_s)), EXPOSURE_MAX_S)
+    if recording.exposure_s is not None or shift_origin(camera, recording.log) == "middle":
+        return recording.exposure_s
+    # On a shared clock, the shift consists mostly of the conversion, which therefore shows the exposure time.
+    readout_part_s = float(np.median(mid_exposure_s(stamps, 0.0, match.sync.readout_s) - stamps.time_s))
+    exposure_s = (shift_s - readout_part_s) / stamps.moment.value
+    possible_s = float(np.clip(exposure_s, 0, min(match.tracks.interval_s, EXPOSURE_MAX_S)))
+    return possible_s if abs(exposure_s - possible_s) < EXPOSURE_TOLERANCE_S else None
+
+
+def _timing(match: Match, recording: Recording) -> dict[str, Known]:
     sync = match.sync
     values = {"readout_ms": Known(1000 * sync.readout_s, 1000 * sync.std.get("readout_s", 0.0))}
-    stated_s = stated_offset_s(match.tracks, match.log)
+    stated_s = time_shift_origin_s(recording)
     if stated_s is not None and abs(sync.offset_s - stated_s) < TIME_SHIFT_MAX_S:
         values["time_shift_ms"] = Known(1000 * (sync.offset_s - stated_s), 1000 * sync.std.get("offset_s", 0.0))
     if match.timestamp_s is not None and match.log.frame_time_s is None:

@@ -6,11 +6,12 @@ from math import hypot
 
 import numpy as np
 
+from stabilize.gyro.estimate.compare import Match
 from stabilize.gyro.lens.camera_profile import MISALIGNMENT, CameraProfile, Known
 from stabilize.text.messages import Message, Option
 
-from .compare import Match
-from .known_values import StatedValues, mount_of
+from .priors import mount_of
+from .sources import Recording, StatedValues
 
 SIGMAS = 3.0
 # Smaller differences hardly change the result, however significant they are.
@@ -54,20 +55,29 @@ def contradicted_values(
     return found
 
 
-def contradicted_timing(match: Match, stated: StatedValues) -> tuple[Contradiction, ...]:
-    """Return a warning if a measured offset is far from the stated start, or from the given frame times."""
+def contradicted_offset(recording: Recording, match: Match) -> tuple[Contradiction, ...]:
+    """Return a warning if the synchronisation of a whole video has left its known timing far behind."""
     sync, known_s = match.sync, match.settings.offset_s
     if known_s is None or match.is_assumed or match.of_image:
         return ()
     error = Known(sync.offset_s - known_s, sync.std.get("offset_s", 0.0))
-    if stated.start_s is None:
-        is_wrong = match.log.has_given_frame_times and _differ(Known(0.0), error, TABLE_TOLERANCE_S)
-        return (contradiction(Option("--frame-times"), f"a shift of {error.value:+.3f} s"),) if is_wrong else ()
     # Before a trimmed part, the clocks may have drifted apart.
     drift_max = abs(sync.drift - match.settings.drift) + SIGMAS * sync.std.get("drift", 0.0)
-    if not _differ(Known(0.0), error, START_TOLERANCE_S + drift_max * match.tracks.start_s):
+    return contradicted_timing(recording, error, drift_max * match.tracks.skipped_s)
+
+
+def contradicted_timing(recording: Recording, error: Known, allowance_s: float) -> tuple[Contradiction, ...]:
+    """Return a warning if a frame's measured time is far from the one by the stated start or the given frame times.
+
+    `error` is their difference in seconds. `allowance_s` of it can arise between a right start and that frame.
+    """
+    start_s = recording.stated.start_s
+    if start_s is None:
+        is_wrong = recording.log.has_given_frame_times and _differ(Known(0.0), error, TABLE_TOLERANCE_S)
+        return (contradiction(Option("--frame-times"), f"a shift of {error.value:+.3f} s"),) if is_wrong else ()
+    if not _differ(Known(0.0), error, START_TOLERANCE_S + allowance_s):
         return ()
-    return (contradiction(Option("--gyro-start", stated.start_s), f"{stated.start_s + error.value:.4f}"),)
+    return (contradiction(Option("--gyro-start", start_s), f"{start_s + error.value:.4f}"),)
 
 
 def contradicted_focal(match: Match, focal_px: float | None) -> tuple[Contradiction, ...]:
