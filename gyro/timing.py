@@ -16,13 +16,13 @@ docs/reference/gyro-logs.md lists the convention of each source.
 
 from __future__ import annotations
 
-from dataclasses import dataclass, replace
+from dataclasses import dataclass
 from enum import Enum
 
 import numpy as np
 from numpy.typing import NDArray
 
-from stabilize.gyro.log import Float, GyroLog
+from stabilize.gyro.arrays import Float
 
 # The frame rate of a table is measured over this many rows, so that timestamps in whole milliseconds do not bias it.
 RATE_ROWS = 6
@@ -97,29 +97,6 @@ def frame_times_s(stamps: FrameStamps, time_s: Float, video_s: Float | None = No
     rate = np.median((time_s[rows:] - time_s[:-rows]) / (stamped_s[rows:] - stamped_s[:-rows])) if rows else 1.0
     beyond_s = video_s - video_s.clip(stamped_s[0], stamped_s[-1])
     return np.asarray(np.interp(video_s, stamped_s, time_s) + rate * beyond_s)
-
-
-def with_stamps(log: GyroLog, stamps: FrameStamps) -> GyroLog:
-    """Return a log with the timestamps of its video's frames, in place of any that it has."""
-    time_s = _published_times_s(log, stamps)
-    first_frame_s = float(time_s[0]) if stamps.is_on_log_clock else None
-    return replace(log, frame_time_s=time_s, first_frame_s=first_frame_s, recorded_stamps=stamps)
-
-
-def frame_stamps(log: GyroLog) -> FrameStamps | None:
-    """Return the timestamps of the video's frames with their meaning; None if the log has none."""
-    if log.frame_time_s is None:
-        return None
-    recorded = log.recorded_stamps
-    if recorded is not None and np.array_equal(log.frame_time_s, _published_times_s(log, recorded)):
-        return recorded
-    # The times were set directly, so they mean what the fields say.
-    line, moment = (Line.FIRST, Moment.START) if log.has_given_frame_times else (Line.MIDDLE, Moment.MIDDLE)
-    return FrameStamps(log.frame_time_s, line, moment)
-
-
-def _published_times_s(log: GyroLog, stamps: FrameStamps) -> Float:
-    return frame_times_s(stamps, stamps.time_s if log.has_given_frame_times else mid_exposure_s(stamps))
 
 
 def usable_durations(duration_s: Float, time_s: Float) -> Float | None:

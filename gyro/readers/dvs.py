@@ -17,13 +17,14 @@ from stabilize.gyro.errors import LogError, file_errors
 from stabilize.gyro.lens.model import simple_lens
 from stabilize.gyro.locations import DVS_LOG_START, file_beside, is_text_name, only_text_file
 from stabilize.gyro.log import Float, GyroLog, OisLog
+from stabilize.gyro.log_stamps import with_stamps
 from stabilize.gyro.readers.assemble import add_from_file, read_columns, with_note
 from stabilize.gyro.readers.cells import number
 from stabilize.gyro.readers.columns import Columns
 from stabilize.gyro.readers.options import ReadOptions
 from stabilize.gyro.readers.table import TextForm, read_table
 from stabilize.gyro.readers.units import READOUT_MAX_S
-from stabilize.gyro.timing import FrameStamps, Line, Moment, mid_exposure_s, with_stamps
+from stabilize.gyro.timing import FrameStamps, Line, Moment, mid_exposure_s
 
 GYRO_END, OIS_END, FRAME_END = "_gyro.txt", "_ois.txt", "_frame.txt"
 GYRO_START, OIS_START, FRAME_START = DVS_LOG_START, "ois_log", "frame_timestamps"

@@ -17,13 +17,14 @@ from stabilize.gyro.arrays import is_increasing
 from stabilize.gyro.errors import InputError, LogError
 from stabilize.gyro.locations import mars_tables
 from stabilize.gyro.log import Float, GyroLog
+from stabilize.gyro.log_stamps import with_stamps
 from stabilize.gyro.readers.assemble import with_note
 from stabilize.gyro.readers.labels import read_label
 from stabilize.gyro.readers.layout import Head, read_head
 from stabilize.gyro.readers.options import TIME_UNITS
 from stabilize.gyro.readers.table import read_table
 from stabilize.gyro.readers.text import open_text
-from stabilize.gyro.timing import FrameStamps, Line, Moment, mid_exposure_s, usable_durations, with_stamps
+from stabilize.gyro.timing import FrameStamps, Line, Moment, mid_exposure_s, usable_durations
 from stabilize.text.messages import Message, Option
 
 # Frame rates from which an unstated unit is detected. They exclude a column of frame numbers, which would give 1 frame

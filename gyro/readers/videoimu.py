@@ -19,6 +19,7 @@ from stabilize.gyro.arrays import is_increasing
 from stabilize.gyro.errors import LensError, LogError, NoLogError, file_errors
 from stabilize.gyro.lens.model import Lens, simple_lens
 from stabilize.gyro.log import OIS_COUNTS_PER_FRAME, Float, GyroLog, OisLog
+from stabilize.gyro.log_stamps import with_stamps
 from stabilize.gyro.readers import clock
 from stabilize.gyro.readers.assemble import build_log, with_note
 from stabilize.gyro.readers.columns import Columns
@@ -26,7 +27,7 @@ from stabilize.gyro.readers.options import ReadOptions
 from stabilize.gyro.readers.protobuf import Message, fields
 from stabilize.gyro.readers.table import table_of
 from stabilize.gyro.readers.units import plausible_readout
-from stabilize.gyro.timing import FrameStamps, Line, Moment, mid_exposure_s, usable_durations, with_stamps
+from stabilize.gyro.timing import FrameStamps, Line, Moment, mid_exposure_s, usable_durations
 
 MAX_BYTES = 1 << 27  # four hours at the app's 100 Hz
 MESSAGE_BYTES_MIN = 16  # in the mean: a sample with a time and three rates has more

@@ -49,7 +49,7 @@ def current_path(path):
 
 
 def test_every_released_module_is_accounted_for():
-    current, without_row = module_paths(), MODULES - set(OLD_MODULES) - OLD_PACKAGES
+    current, without_row = module_paths() | set(OLD_MODULES), MODULES - set(OLD_MODULES) - OLD_PACKAGES
     missing = {path for path in without_row if own_name(path) not in current and not is_removed(path)}
     assert {path for path in missing if not held_retired_class(path)} == set(), REMEDY
 
@@ -85,7 +85,8 @@ def test_only_internal_code_that_is_gone_is_listed_as_removed():
 
 
 def test_the_table_leads_from_released_modules_that_have_moved_to_current_ones():
-    assert {*OLD_MODULES, *OLD_PACKAGES} <= (MODULES | PUBLIC_MODULES) - module_paths()
+    released = MODULES | PUBLIC_MODULES | set(map(own_name, MODULES))  # `gyro.X` is also `stabilize.gyro.X`
+    assert {*OLD_MODULES, *OLD_PACKAGES} <= released - module_paths()
     assert set(OLD_MODULES.values()) <= module_paths()
 
 

@@ -17,7 +17,8 @@ import numpy as np
 from stabilize.gyro.estimate.tracks import Tracks
 from stabilize.gyro.lens.camera_profile import CameraProfile, ShiftOrigin
 from stabilize.gyro.log import Float, GyroLog
-from stabilize.gyro.timing import FrameStamps, frame_stamps, frame_times_s, mid_exposure_s
+from stabilize.gyro.log_stamps import frame_stamps
+from stabilize.gyro.timing import FrameStamps, frame_times_s, mid_exposure_s
 
 UNSTAMPED_MAX_S = 1.0  # of video after the last timestamp; a table that ends earlier belongs to another video
 
@@ -112,7 +113,7 @@ def _times_and_first_frame(tracks: Tracks, log: GyroLog, stamps: FrameStamps, st
         video_s = log.frame_timestamp_s
         time_s = frame_times_s(stamps, stamped_s, video_s)
     else:  # The video is taken to play in real time.
-        even_s = tracks.interval_s * np.arange(stamps.frame_count + _unstamped_frames_max(tracks))
+        even_s = tracks.interval_s * np.arange(stamps.frame_count + _unstamped_frames_max(tracks), dtype=np.float64)
         time_s = frame_times_s(stamps, stamped_s, even_s)
         video_s = time_s - time_s[0]
     return time_s, int(np.abs(video_s - tracks.skipped_s).argmin())

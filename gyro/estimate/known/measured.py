@@ -13,7 +13,8 @@ from stabilize.gyro.estimate.ois_detection import TYPICAL_LENS
 from stabilize.gyro.estimate.result import SyncResult, signed_mount, zooms
 from stabilize.gyro.lens.camera_profile import MISALIGNMENT, OIS_MODEL, QUANTITIES, CameraProfile, Clip, Known
 from stabilize.gyro.log import GyroLog
-from stabilize.gyro.timing import Moment, frame_stamps, mid_exposure_s
+from stabilize.gyro.log_stamps import frame_stamps
+from stabilize.gyro.timing import Moment, mid_exposure_s
 
 from .clock import shift_origin
 from .priors import ois_values

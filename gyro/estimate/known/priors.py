@@ -18,8 +18,8 @@ from stabilize.gyro.lens import Lens, refocus_lens, resize_lens
 from stabilize.gyro.lens.camera_profile import MISALIGNMENT, OIS_MODEL, OIS_SCALE, CameraProfile
 from stabilize.gyro.lens.library import check_lens, choose_lens, video_mode
 from stabilize.gyro.log import OIS_COUNTS_PER_FRAME, Float, GyroLog, OisLog
+from stabilize.gyro.log_stamps import frame_stamps
 from stabilize.gyro.readers.options import GUESSED_GYRO_UNITS, unit_scale
-from stabilize.gyro.timing import frame_stamps
 
 FOCAL_MAX_PX = 1e6
 # Prior standard deviations: profiles and stated readout times are measured values, not truth.

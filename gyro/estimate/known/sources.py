@@ -14,7 +14,8 @@ from stabilize.gyro.lens.camera_profile import QUANTITIES, CameraProfile, Known,
 from stabilize.gyro.lens.library import choose_lens, video_mode
 from stabilize.gyro.lens.model import READOUT_MAX_S
 from stabilize.gyro.log import GyroLog
-from stabilize.gyro.timing import Moment, frame_stamps
+from stabilize.gyro.log_stamps import frame_stamps
+from stabilize.gyro.timing import Moment
 from stabilize.text.messages import Message, Option
 
 from .clock import (

@@ -10,6 +10,7 @@ from numpy.typing import NDArray
 
 from stabilize.gyro.errors import LogError
 from stabilize.gyro.log import Damage, Float, GyroLog, TooFewSamplesError
+from stabilize.gyro.log_stamps import with_stamps
 from stabilize.gyro.readers import clock
 from stabilize.gyro.readers.assemble import StatedUnitNote, build_log, convert_accel
 from stabilize.gyro.readers.cameras.quaternions import rotate_into_body, write_rates
@@ -19,7 +20,7 @@ from stabilize.gyro.readers.options import G_M_S2, ReadOptions
 from stabilize.gyro.readers.orientation import LENGTH_TOLERANCE
 from stabilize.gyro.readers.table import table_of
 from stabilize.gyro.readers.units import plausible_readout
-from stabilize.gyro.timing import FrameStamps, mid_exposure_s, with_stamps
+from stabilize.gyro.timing import FrameStamps, mid_exposure_s
 from stabilize.runtime.memory import trim_heap
 
 LARGE_LOG_BYTES = 1 << 26  # size above which freed memory is released before the log is completed

@@ -14,7 +14,7 @@ from typing import TYPE_CHECKING
 import numpy as np
 
 from stabilize.core import Float, FrameGeometry
-from stabilize.errors import UsageError
+from stabilize.errors import InputError, UsageError
 from stabilize.gyro.locations import may_have_log
 from stabilize.notes import gyro as gyro_notes
 from stabilize.notes.note import Note
@@ -139,11 +139,13 @@ def _with_frame_times(log: GyroLog, config: GyroConfig, video: Path | None) -> G
 
 
 def _video_timestamps_s(video: Path) -> Float | None:
-    """Return the time of each frame from 0; None if the video is absent, or its packets do not give them."""
-    info = probe(video) if os.path.isfile(video) else None
-    if info is None or not (pts := packet_timestamps(info)):
+    """Return the time of each frame from 0; None if the video cannot be read, or its packets do not give them."""
+    try:
+        info = probe(video)
+        pts = packet_timestamps(info)
+    except InputError:  # A saved motion can be solved without its video, and any other run reports the error.
         return None
-    return np.subtract(pts, pts[0]) * float(info.video.time_base)
+    return np.subtract(pts, pts[0]) * float(info.video.time_base) if pts else None
 
 
 def with_selected_ois(candidates: Iterable[Candidate], ois: str | None) -> Iterator[Candidate]:

@@ -88,6 +88,7 @@ def test_every_setting_has_a_control_or_is_left_to_the_command_line() -> None:
         "render.master_display",
         "render.max_cll",
         "gyro.lens",
+        "gyro.check",
         "gyro.ois",
         "gyro.frame_times",
         "encode.overwrite",
