@@ -264,18 +264,25 @@ def sync_lines(match: Match, notes: tuple[str, ...]) -> list[str]:
 
 
 def profile_notes(match: Match) -> tuple[str, ...]:
-    """Warn of a clip that was used before, or name the values that the profile lacks for a run without the image."""
+    """Warn of a clip that was used before, and name what the profile lacks for a run without the image."""
     from stabilize.gyro.estimate.known.contradictions import Contradiction
 
     profile = match.profile
     assert profile is not None
+    notes: list[str] = []
     if match.repeats_clip:
-        return (Contradiction("the profile was made from this clip, so it is unchanged; refine it with another one"),)
+        notes += [Contradiction("the profile was made from this clip, so its values are kept; refine it with another")]
+    if "exposure_ms" in profile.values and profile.values["exposure_ms"].std:
+        notes += [
+            f"the exposure time was estimated as {profile.value('exposure_ms'):.0f} ms, which may include a delay of "
+            "the gyroscope; for a profile that also holds at other exposure times, make it with --exposure"
+        ]
     needed: dict[str, object] = {"focal length": profile.lens}
     if not match.of_image:
         needed |= {"axes": profile.axes, "readout time": profile.values.get("readout_ms", match.log.readout_s)}
-    missing = ", ".join(name for name, value in needed.items() if value is None)
-    return (f"the profile lacks what this clip does not determine ({missing}); {CLIP_ADVICE}",) if missing else ()
+    if missing := ", ".join(name for name, value in needed.items() if value is None):
+        notes += [f"the profile lacks what this clip does not determine ({missing}); {CLIP_ADVICE}"]
+    return tuple(notes)
 
 
 def _with_error(value: float, std: float) -> str:

@@ -78,7 +78,7 @@ class Match:
     ois_calibration: tuple[tuple[str, Known], ...] = ()
     """The scale and the delay of logged OIS samples, under their keys in a profile."""
     repeats_clip: bool = False
-    """Whether the given profile was made from this clip. `profile` is then that one, unchanged."""
+    """Whether the given profile was made from this clip. `profile` then only adds what that one lacks."""
 
     @property
     def capture_s(self) -> Float:

@@ -15,6 +15,7 @@ import numpy as np
 from stabilize.gyro.arrays import rms_length
 from stabilize.gyro.log import OIS_COUNTS_PER_FRAME, Float, GyroLog, OisLog
 
+from .known.clock import stated_offset_s
 from .problem import SyncSettings
 from .result import SyncResult
 from .sync import synchronize
@@ -166,13 +167,14 @@ def synchronize_with_ois(tracks: Tracks, log: GyroLog, settings: SyncSettings | 
 def _synchronize_by_frame_times(
     tracks: Tracks, log: GyroLog, ois: OisLog, settings: SyncSettings | None
 ) -> SyncResult | None:
-    """Remove the OIS shift on the assumption that the video starts at the first logged frame time, and synchronise.
+    """Remove the OIS shift on the assumption that the logged frame times are those of the video, and synchronise.
 
     Returns None if the log has no frame times, or if the result does not confirm that assumption.
     """
     if log.mid_frame_time_s is None:
         return None
-    first_frame_s = log.mid_frame_time_s[0]
+    stated_s = stated_offset_s(tracks, log)
+    first_frame_s = log.mid_frame_time_s[0] if stated_s is None else stated_s
     shift = _shift_from_counts(ois.time_s - first_frame_s, ois.shift, tracks.width, tracks.height)
     readout = (log.column_readout_s, "columns") if log.column_readout_s else (log.readout_s or 0.0, "rows")
     sync = synchronize(_subtract_shift(tracks, shift, *readout), log, settings)

@@ -62,7 +62,7 @@ QUANTITIES = {
     "k1": Quantity("radial distortion in the division model", -3, 3),
     "readout_ms": Quantity("rolling shutter, from the first line to the last", -200, 200),
     **dict.fromkeys(MISALIGNMENT, Quantity("rotation of the sensor that remains after `axes`", -180, 180)),
-    "time_shift_ms": Quantity("added to the frame times that a log or a table states", -1e6, 1e6),
+    "time_shift_ms": Quantity("added to the frame times; see time_shift_from", -1e6, 1e6),
     "exposure_ms": Quantity("of the calibration, and of clips that state none", 0, 1000),
     "drift_percent": Quantity("by which the log's clock runs faster than the video's", -10, 10),
     "time_scale": Quantity("real seconds per second of video, as in slow motion", 0.001, 1000),
@@ -150,6 +150,8 @@ def refine_profile(prior: CameraProfile, measured: CameraProfile) -> CameraProfi
         measured = without_values(measured, ["axes"])
     if "readout_ms" in prior.values and prior.readout_axis != measured.readout_axis:
         measured = without_values(measured, ["readout_ms"])
+    if "exposure_ms" in prior.values:  # The new time shift was converted to it, so it was not measured again.
+        measured = without_values(measured, ["exposure_ms"])
     values = dict(prior.values)
     for name, known in measured.values.items():
         values[name] = values[name].combined(known) if name in values else known

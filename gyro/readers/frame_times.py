@@ -30,7 +30,9 @@ from stabilize.text.messages import Message, Option
 # Frame rates from which an unstated unit is detected. They exclude a column of frame numbers, which would give 1 frame
 # per second as seconds, and 1000 as milliseconds.
 RATE_MIN_HZ, RATE_MAX_HZ = 1.5, 990.0
-DURATION_MIN_S = 1e-5  # an exposure that would be shorter in the unit of the timestamps has another unit
+# Exposures that would all be shorter in the unit of the timestamps have another unit. The longest exposure of a video
+# in microseconds stays below this if it is read as nanoseconds.
+DURATION_MIN_S = 1e-4
 SAME_FRAME_S = 1e-4  # MARS Logger's two tables round the timestamp of a frame differently
 _EXPOSURE, _READOUT = re.compile(r"(?!.*(start|end|stamp)).*exposure.*"), re.compile(r".*(readout|skew).*")
 _FRAME_NUMBER = re.compile(r"(frame)?(no|nr|num|number|id|idx|index)?")
@@ -67,8 +69,18 @@ def with_frame_times(
     frame, doubt = (None, "") if video_s is None else _frame_indices(stamps, video_s)
     log = replace(log, beside=(*log.beside, *map(str, files)), has_given_frame_times=True)
     log = with_stamps(log, replace(stamps, frame=frame))
-    log = with_note(log, f"{len(stamps.time_s)} frame times from {files[0].name}")
-    return with_note(log, f"{files[0].name} {doubt}", is_warning=True) if doubt else log
+    exposure = "" if stamps.exposure_s is None else f", exposed for about {1000 * np.median(stamps.exposure_s):.3g} ms"
+    log = with_note(log, f"{len(stamps.time_s)} frame times from {files[0].name}{exposure}")
+    for warning in filter(None, (doubt, needs_log_clock and _doubt_about_clock(stamps, log))):
+        log = with_note(log, f"{files[0].name} {warning}", is_warning=True)
+    return log
+
+
+def _doubt_about_clock(stamps: FrameStamps, log: GyroLog) -> str:
+    """A table that counts from its first frame overlaps any log that counts from its first sample."""
+    if stamps.time_s[0] + log.origin_s != 0 or log.time_s[0] + log.origin_s < 0:
+        return ""
+    return "begins at 0, so it may have its own clock; give --gyro-start unless the log began with the first frame"
 
 
 def _read_stamps(path: Path, log: GyroLog, *, needs_log_clock: bool) -> FrameStamps:
@@ -80,8 +92,10 @@ def _read_stamps(path: Path, log: GyroLog, *, needs_log_clock: bool) -> FrameSta
         raise LogError(f"{path.name}: its frames ({frames}) do not overlap the gyro log ({samples})")
     with open_text(path) as file:
         is_raspberry_pi = _RASPBERRY_PI.match(file.readline(1 << 12)) is not None
-    likely_unit_s = TIME_UNITS["us"] if is_raspberry_pi else time_unit_s
-    exposure_s, readout_s = (_read_durations(path, head, name, time_s, likely_unit_s) for name in (_EXPOSURE, _READOUT))
+    exposure_s, readout_s = (
+        _read_durations(path, head, name, time_s, time_unit_s, is_in_us=is_raspberry_pi)
+        for name in (_EXPOSURE, _READOUT)
+    )
     moment = Moment.END if is_raspberry_pi else Moment.START
     stamps = FrameStamps(time_s, Line.FIRST, moment, _read_numbers(path, head), exposure_s, readout_s, is_on_log_clock)
     if not is_increasing(mid_exposure_s(stamps)):
@@ -149,13 +163,19 @@ def _read_optional(path: Path, head: Head, column: int) -> Float:
     return read_table(path, head.form, (column,), required=0).values[:, 0]
 
 
-def _read_durations(path: Path, head: Head, name: re.Pattern[str], time_s: Float, likely_unit_s: float) -> Float | None:
-    """Read exposure or readout times (m,) in seconds. An unstated unit is the likely one, or the largest that fits."""
+def _read_durations(
+    path: Path, head: Head, name: re.Pattern[str], time_s: Float, time_unit_s: float, *, is_in_us: bool
+) -> Float | None:
+    """Read exposure or readout times (m,) in seconds.
+
+    A unit that neither the header nor the format states is that of the timestamps, or else the largest that fits.
+    """
     for column in _named_columns(head, name):
-        counts, stated_unit_s = _read_optional(path, head, column), read_label(head.header[column]).scale
+        counts = _read_optional(path, head, column)
+        stated_unit_s = read_label(head.header[column]).scale or (TIME_UNITS["us"] if is_in_us else None)
         units_s = [*TIME_UNITS.values()]
-        if np.any(counts * likely_unit_s >= DURATION_MIN_S):
-            units_s.insert(0, likely_unit_s)
+        if np.any(counts * time_unit_s >= DURATION_MIN_S):
+            units_s.insert(0, time_unit_s)
         for unit_s in [stated_unit_s] if stated_unit_s else units_s:
             if (duration_s := usable_durations(counts * unit_s, time_s)) is not None:
                 return duration_s
@@ -185,8 +205,8 @@ def _with_durations_of(frames: FrameStamps, captures: FrameStamps) -> FrameStamp
 def _frame_indices(stamps: FrameStamps, video_s: Float) -> tuple[NDArray[np.int64] | None, str]:
     """Pair the rows of a table with the frames of a video.
 
-    Frame numbers may count from 0, from 1, or from when the camera was opened, so they are used only where the order
-    of the rows cannot be right.
+    Frame numbers may count from 0, from 1, or from when the camera was opened, so they are used only if rows are
+    missing, and if they then fit the number of frames.
 
     Returns:
         The index of each row's frame, or None for the order of the rows; and what is doubtful about that, if anything.
@@ -198,7 +218,7 @@ def _frame_indices(stamps: FrameStamps, video_s: Float) -> tuple[NDArray[np.int6
     if row_count > frame_count:
         return None, f"{counts}; check that both begin with the same frame"
     if numbers is not None and numbers[-1] < frame_count:
-        return numbers, f"{counts}; check that its frame numbers count from 0" * bool(numbers[0] == 1)
+        return numbers, f"{counts}; check that its frame numbers count from 0" * bool(numbers[0] > 0)
     if numbers is not None and numbers[-1] == frame_count and numbers[0] > 0:
         return numbers - 1, ""
     # Rows are missing in between if the table has gaps that the video lacks, and both end together.

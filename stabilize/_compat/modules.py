@@ -45,6 +45,8 @@ OLD_MODULES: Mapping[str, str] = {
     "stabilize.fields.warp": "stabilize.geometry.warp",
     "stabilize.fields.wobble": "stabilize.geometry.wobble",
     "stabilize.fuse": "stabilize.fusion.camera_path",
+    "stabilize.gyro.estimate.contradictions": "stabilize.gyro.estimate.known.contradictions",
+    "stabilize.gyro.estimate.known_values": "stabilize.gyro.estimate.known.sources",
     "stabilize.gyro.estimate.priors": "stabilize.gyro.estimate.known.priors",
     "stabilize.gyro.estimate.stated": "stabilize.gyro.estimate.known.assumed",
     "stabilize.gyro_settings": "stabilize.settings.motion",

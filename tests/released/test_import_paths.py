@@ -30,6 +30,8 @@ LOST = lost_before_0_3()
 INTERNAL = {module: names for module, names in released_definitions().items() if module not in LOST}
 MODULES = {*INTERNAL, *(path for version in VERSIONS for path in recorded(version, "modules").get("", ()))}
 PUBLIC_MODULES = {module for version in VERSIONS for module in recorded(version, "names")}
+# Internal modules of later versions, which the pickles of public classes name
+PICKLED_MODULES = {"stabilize.gyro.estimate.known_values", "stabilize.gyro.estimate.contradictions"}
 ALIASES = {
     (owner, name) for version in VERSIONS for owner, names in recorded(version, "aliases").items() for name in names
 }
@@ -85,7 +87,8 @@ def test_only_internal_code_that_is_gone_is_listed_as_removed():
 
 
 def test_the_table_leads_from_released_modules_that_have_moved_to_current_ones():
-    released = MODULES | PUBLIC_MODULES | set(map(own_name, MODULES))  # `gyro.X` is also `stabilize.gyro.X`
+    released = MODULES | PUBLIC_MODULES | PICKLED_MODULES
+    released |= set(map(own_name, MODULES))  # `gyro.X` is also `stabilize.gyro.X`
     assert {*OLD_MODULES, *OLD_PACKAGES} <= released - module_paths()
     assert set(OLD_MODULES.values()) <= module_paths()
 
@@ -137,6 +140,16 @@ def test_pickles_that_name_an_old_path_load():
     from stabilize.reporting.report import Report
 
     assert pickle.loads(b"cstabilize.report\nReport\n.") is Report  # noqa: S301
+
+
+@uses_old_names
+def test_stated_values_and_warnings_that_0_7_pickled_load():
+    from stabilize.gyro.estimate import StatedValues
+    from stabilize.gyro.estimate.known.contradictions import Contradiction
+
+    stated = b"cstabilize.gyro.estimate.known_values\nStatedValues\n)\x81(F1.5\nVXYZ\nF0.02\nlb."
+    assert pickle.loads(stated) == StatedValues(1.5, "XYZ", 0.02)  # noqa: S301
+    assert pickle.loads(b"cstabilize.gyro.estimate.contradictions\nContradiction\n.") is Contradiction  # noqa: S301
 
 
 @uses_old_names

@@ -10,6 +10,8 @@ A value can come from the log's file, from a profile, or from an option. The fir
     exposure time  file (for each frame), --exposure, profile
     start          --gyro-start; else the middle of the first frame by its timestamp, plus the profile's time shift
 
+A profile says whether its time shift counts from that middle or from the recorded timestamp; see `clock`.
+
 `sources.describe_recording` applies this table, and returns a `Recording`. No other module asks where a value came
 from, except to word a message. A recording is then used in one of three ways:
 

@@ -64,6 +64,9 @@ def check_recording(recording: Recording, track: TrackExcerpt) -> Match:
     excerpts = choose_excerpts(assumed)
     span = slice(excerpts[0].start, excerpts[-1].stop)
     tracks = _join_excerpts(recording.frames, excerpts, [track(frames) for frames in excerpts])
+    if recording.log.frame_time_s is not None and recording.log.frame_timestamp_s is None:
+        # Such a log locates a part by the real time before it, which differs from the timestamps in slow motion.
+        tracks = replace(tracks, start_s=recording.frames.start_s + float(assumed.capture_s[span.start]))
     known_s = assumed.sync.log_time(assumed.capture_s)
     log = log_during(recording.log, known_s[span][0] - LOG_MARGIN_S, known_s[span][-1] + LOG_MARGIN_S)
     part = replace(with_frames(recording, tracks), log=log)
@@ -221,7 +224,7 @@ def _timing_notes(part: Recording, error: Known, allowance_s: float, largest_s: 
 
 
 def _unchecked(assumed: Match, reason: str) -> Match:
-    note = Unchecked(f"the gyroscope log was used unchecked, because {reason} where it shows the most shake")
+    note = Unchecked(f"the gyroscope log could not be checked: {reason} in the frames with the most logged shake")
     return replace(assumed, notes=(*assumed.notes, note))
 
 

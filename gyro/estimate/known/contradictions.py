@@ -74,7 +74,8 @@ def contradicted_timing(recording: Recording, error: Known, allowance_s: float) 
     start_s = recording.stated.start_s
     if start_s is None:
         is_wrong = recording.log.has_given_frame_times and _differ(Known(0.0), error, TABLE_TOLERANCE_S)
-        return (contradiction(Option("--frame-times"), f"a shift of {error.value:+.3f} s"),) if is_wrong else ()
+        remedy = f", so those were shifted by {error.value:+.3f} s"
+        return (Contradiction("the video contradicts ", Option("--frame-times"), remedy),) if is_wrong else ()
     if not _differ(Known(0.0), error, START_TOLERANCE_S + allowance_s):
         return ()
     return (contradiction(Option("--gyro-start", start_s), f"{start_s + error.value:.4f}"),)

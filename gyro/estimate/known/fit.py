@@ -93,7 +93,9 @@ def _match_known_camera(recording: Recording, assumed: Match | None) -> Match:
     sync = replace(informed.sync, unobservable=independent.sync.unobservable)
     notes = *warnings.values(), *informed.notes
     repeats_clip = not warnings and contains_clip(camera, measured)
-    profile = camera if repeats_clip else refine_profile(camera, measured)
+    if repeats_clip:  # It can only add the values that the profile lacks.
+        measured = replace(without_values(measured, camera.values), clips=())
+    profile = refine_profile(camera, measured)
     return replace(informed, sync=sync, notes=notes, profile=profile, repeats_clip=repeats_clip)
 
 

@@ -27,7 +27,7 @@ OIS_FOCAL_REL_STD_MAX = 0.35
 STD_MAX = {"k1": 0.06, "readout_ms": 7.0, "ois_delay_ms": 2.0} | dict.fromkeys(MISALIGNMENT, 2.0)
 SIGMAS = 3.0  # A value that is this many standard errors from 0 is better than none, whatever its error.
 TIME_SHIFT_MAX_S = 0.25  # a larger difference from the stated time belongs to an edited clip, not to the camera
-EXPOSURE_TOLERANCE_S = 0.006  # by which an exposure time that is inferred from a shift may be impossible
+INFERRED_EXPOSURE_STD_S = 0.006  # an exposure time that is inferred from a shift includes twice the gyroscope's delay
 IDENTIFYING_SAMPLES = 100_000
 # Independent measurements of this many values agree within so many standard errors in under 1 of 1,000 cases.
 REPEATED_VALUES_MIN, REPEATED_SIGMAS = 4, 0.25
@@ -50,8 +50,8 @@ def measured_profile(match: Match, recording: Recording) -> CameraProfile:
     held = {"readout_ms" if name == "readout_s" else name for name in sync.unobservable}  # they repeat their priors
     values = {name: known for name, known in values.items() if name not in held and _is_determined(name, known)}
     has_shift = "time_shift_ms" in values
-    if has_shift and (exposure_s := _exposure_s(match, recording, values["time_shift_ms"].value / 1000)) is not None:
-        values["exposure_ms"] = Known(1000 * exposure_s)
+    if has_shift and (exposure := _exposure_ms(match, recording, values["time_shift_ms"].value / 1000)) is not None:
+        values["exposure_ms"] = exposure
     return CameraProfile(
         match.tracks.width,
         match.tracks.height,
@@ -102,22 +102,25 @@ def _is_determined(name: str, known: Known) -> bool:
     return is_possible and 0 < known.std < max(STD_MAX.get(name, np.inf), abs(known.value) / SIGMAS)
 
 
-def _exposure_s(match: Match, recording: Recording, shift_s: float) -> float | None:
+def _exposure_ms(match: Match, recording: Recording, shift_s: float) -> Known | None:
     """Return the exposure time at which a measured time shift holds; None if it does not matter or is unknown."""
     stamps, camera = frame_stamps(recording.log), recording.camera
     if "exposure_ms" in camera.values:
-        return camera.value("exposure_ms") / 1000
+        return camera.values["exposure_ms"]
     if stamps is None or stamps.moment is Moment.MIDDLE:
         return None
     if stamps.exposure_s is not None:
-        return min(float(np.median(stamps.exposure_s)), EXPOSURE_MAX_S)
-    if recording.exposure_s is not None or shift_origin(camera, recording.log) == "middle":
-        return recording.exposure_s
+        return Known(1000 * min(float(np.median(stamps.exposure_s)), EXPOSURE_MAX_S))
+    if recording.exposure_s is not None:
+        return Known(1000 * recording.exposure_s)
+    if shift_origin(camera, recording.log) == "middle":
+        return None
     # On a shared clock, the shift consists mostly of the conversion, which therefore shows the exposure time.
     readout_part_s = float(np.median(mid_exposure_s(stamps, 0.0, match.sync.readout_s) - stamps.time_s))
     exposure_s = (shift_s - readout_part_s) / stamps.moment.value
     possible_s = float(np.clip(exposure_s, 0, min(match.tracks.interval_s, EXPOSURE_MAX_S)))
-    return possible_s if abs(exposure_s - possible_s) < EXPOSURE_TOLERANCE_S else None
+    is_possible = abs(exposure_s - possible_s) < INFERRED_EXPOSURE_STD_S
+    return Known(1000 * possible_s, 1000 * INFERRED_EXPOSURE_STD_S) if is_possible else None
 
 
 def _timing(match: Match, recording: Recording) -> dict[str, Known]:

@@ -77,6 +77,16 @@ def test_a_wrong_frame_rate_is_corrected_between_the_excerpts_and_refused_beyond
         checked(scene=replace(SCENE, duration_s=20), frames=replace(timeline(600), time_s=np.arange(600) / 28.5))
 
 
+@pytest.mark.slow
+def test_excerpts_of_slow_motion_are_found_by_the_logged_frame_times():
+    scene = replace(SCENE, duration_s=20)
+    log, true_s = simulate.log(scene), scene.offset_s + np.arange(600) / 30
+    log = replace(log, frame_time_s=true_s + 0.004, first_frame_s=true_s[0] + 0.004, embedded=True)
+    log = replace(log, gyro_rad_s=log.gyro_rad_s * (log.time_s > 6)[:, None])  # so that the excerpts come late
+    match = checked(log, scene, replace(timeline(600), time_s=np.arange(600) / 15), start_s=None)
+    assert match.sync.log_time(match.capture_s) == pytest.approx(true_s, abs=0.001)
+
+
 def test_frames_that_cannot_be_tracked_leave_the_known_values():
     recording = describe_recording(timeline(240), simulate.log(SCENE), SCENE.focal_px, None, TRUE)
     match = check_recording(recording, lambda _: None)

@@ -7,6 +7,7 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
+from stabilize.gyro.cli import profile_notes
 from stabilize.gyro.errors import SyncError
 from stabilize.gyro.estimate import StatedValues, Tracks, assume_log, match_logs
 from stabilize.gyro.lens import CameraProfile, save_camera_profile
@@ -27,6 +28,7 @@ TABLES = {
         False,
     ),
     "no units": ("frame,timestamp,exposure\n", "{index},{ns},{exposure_ms:.6f}", False),
+    "microseconds": ("frame,timestamp,exposure\n", "{index},{ns},{exposure_us:.3f}", False),
     "Picamera2": ("SensorTimestamp,ExposureTime\n", "{ns},{exposure_us:.3f}", True),
     "rpicam-vid": ("# timecode format v2\n", "{ms:.6f}", True),
 }
@@ -158,15 +160,20 @@ def test_frame_times_that_a_program_sets_replace_the_recorded_ones(tmp_path):
 
 
 @pytest.mark.slow_after_first
-@pytest.mark.parametrize("layout", ["Android", "plain"])
-def test_a_profile_made_by_day_holds_at_night(tmp_path, layout):
+@pytest.mark.parametrize(
+    ("layout", "day_s", "delay_s"), [("Android", None, 0.005), ("plain", 0.006, 0.005), ("plain", None, 0)]
+)
+def test_a_profile_made_by_day_holds_at_night(tmp_path, layout, day_s, delay_s):
     scene = simulate.Scene("hand", duration_s=2, translate=False, features=40)
     middle_s, log = scene.offset_s + VIDEO_S, simulate.log(scene)
+    stamped_s = middle_s - delay_s
     day, night = (
-        with_frame_times(log, write_table(tmp_path / f"{seconds}.csv", layout, middle_s, seconds, scene.readout_s))
+        with_frame_times(log, write_table(tmp_path / f"{seconds}.csv", layout, stamped_s, seconds, scene.readout_s))
         for seconds in (0.006, 0.033)
     )
-    match, _ = match_logs([Candidate(day)], lambda: simulate.tracks(scene))
+    match, _ = match_logs([Candidate(day)], lambda: simulate.tracks(scene), stated=StatedValues(exposure_s=day_s))
+    is_estimated = layout == "plain" and day_s is None
+    assert any("--exposure" in note for note in profile_notes(match)) == is_estimated
     save_camera_profile(match.profile, tmp_path / "camera.toml")
     exposure_s = 0.033 if layout == "plain" else None
     found_s = frame_times_s(night, black(VIDEO_S), tmp_path / "camera.toml", exposure_s=exposure_s)
@@ -200,6 +207,13 @@ def test_a_short_table_is_extended_with_a_note_and_a_much_shorter_one_is_named(t
     assert len(match(FRAMES - 2).notes) == 1 and not match(FRAMES).notes
     with pytest.raises(SyncError, match=r"times\.csv"):
         match(20)
+
+
+@pytest.mark.parametrize(("log_start_s", "needs_log_clock", "warnings"), [(0, True, 1), (0, False, 0), (-1, True, 0)])
+def test_a_table_and_a_log_that_both_count_from_0_may_have_two_clocks(tmp_path, log_start_s, needs_log_clock, warnings):
+    log = replace(still_log(), time_s=log_start_s + np.arange(1000) / 200)
+    table = write_table(tmp_path / "pts.txt", "rpicam-vid", VIDEO_S, 0, 0)
+    assert len(with_frame_times(log, table, VIDEO_S, needs_log_clock=needs_log_clock).warnings) == warnings
 
 
 def test_an_exposure_time_without_effect_is_mentioned():

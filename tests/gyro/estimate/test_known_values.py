@@ -12,6 +12,7 @@ from stabilize.gyro.estimate import StatedValues, Tracks, assume_log, camera_ori
 from stabilize.gyro.estimate.diagnostics import lens_shift
 from stabilize.gyro.estimate.known.contradictions import Contradiction
 from stabilize.gyro.lens import CameraProfile, save_camera_profile
+from stabilize.gyro.lens.camera_profile import without_values
 from stabilize.gyro.lens.profiles import load_profile
 from stabilize.gyro.log import GyroLog, RawOis
 from stabilize.gyro.readers import Candidate
@@ -89,6 +90,15 @@ def test_a_clip_that_a_profile_contains_does_not_refine_it(tmp_path, version):
     assert again.repeats_clip and again.profile == load_profile(tmp_path / "camera.toml")[1]
     assert isinstance(profile_notes(again)[0], Contradiction)
     assert not other.repeats_clip and len(other.profile.clips) == version
+
+
+def test_a_clip_that_a_profile_contains_adds_what_the_profile_lacks(tmp_path):
+    whole = synchronised(FIRST)[0].profile
+    save_camera_profile(without_values(whole, ["readout_ms"]), tmp_path / "camera.toml")
+    before = load_profile(tmp_path / "camera.toml")[1]
+    after = synchronised(FIRST, lens=tmp_path / "camera.toml")[0].profile
+    assert without_values(after, ["readout_ms"]) == before
+    assert after.value("readout_ms") == pytest.approx(1000 * FIRST.readout_s, abs=2)
 
 
 @pytest.mark.parametrize("unit", ["deg/s", str(np.pi / 180)])

@@ -109,6 +109,18 @@ def test_straight_lines_become_straight(clip: Path, tmp_path: Path, solver: Solv
 
 
 @pytest.mark.slow
+def test_a_profile_of_the_other_orientation_is_rotated_with_a_note(clip: Path, tmp_path: Path) -> None:
+    with av.open(str(portrait := tmp_path / "portrait.mkv"), "w") as out:
+        stream = out.add_stream("ffv1", rate=30, width=HEIGHT, height=WIDTH)
+        for frame in read_gray_frames(clip):
+            out.mux(stream.encode(av.VideoFrame.from_ndarray(np.rot90(frame).copy(), format="gray")))
+        out.mux(stream.encode(None))
+    report = stabilize_video(portrait, tmp_path / "out.mkv", lens=clip.parent / "lens.json", lens_correction=1)
+    assert np.median([_bend_px(np.rot90(frame, -1).copy()) for frame in read_gray_frames(tmp_path / "out.mkv")]) < 0.3
+    assert "gyro_adjusted" in [note.kind for note in report.notes]
+
+
+@pytest.mark.slow
 def test_a_share_of_0_is_as_without_a_lens(clip: Path, tmp_path: Path) -> None:
     off, unknown = _run(clip, tmp_path / "off.mkv", 0.0), _run(clip, tmp_path / "unknown.mkv", 0.0, lens=False)
     np.testing.assert_array_equal(off, unknown)
