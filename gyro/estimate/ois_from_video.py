@@ -54,7 +54,7 @@ def estimate_shift(tracks: Tracks, log: GyroLog, sync: SyncResult, settings: Syn
     if sync.ois_model is None:
         return LensShift(tracks.time_s, np.zeros((len(tracks.time_s), 2)), False, gain=0.0, spread=1.0, rms_px=0.0)
     time_s, predicted_rad = predict_shift(log, sync, tracks.time_s)
-    if sync.evidence.pairs < PAIRS_MIN:  # the model comes from a profile, and the video cannot correct it
+    if sync.evidence.pairs < PAIRS_MIN or not len(tracks.pair):  # the model comes from a profile or from excerpts
         shift_px = sync.focal_px * predicted_rad
         return LensShift(time_s, shift_px, helps=True, gain=0.0, spread=1.0, rms_px=rms_length(shift_px))
     obs, spline, camera = synchronized_model(tracks, log, sync, settings or SyncSettings(), MATCHES_MAX)

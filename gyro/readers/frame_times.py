@@ -34,7 +34,8 @@ RATE_MIN_HZ, RATE_MAX_HZ = 1.5, 990.0
 # in microseconds stays below this if it is read as nanoseconds.
 DURATION_MIN_S = 1e-4
 SAME_FRAME_S = 1e-4  # MARS Logger's two tables round the timestamp of a frame differently
-_EXPOSURE, _READOUT = re.compile(r"(?!.*(start|end|stamp)).*exposure.*"), re.compile(r".*(readout|skew).*")
+_EXPOSURE = re.compile(r"(android)?(sensor|frame|camera|actual)?exposure(time|duration|length)?")
+_READOUT = re.compile(r".*(readout|skew).*")
 _FRAME_NUMBER = re.compile(r"(frame)?(no|nr|num|number|id|idx|index)?")
 _RASPBERRY_PI = re.compile(r"# timecode format v2|.*\bSensorTimestamp\b")  # the first line of its two kinds of table
 
@@ -61,6 +62,7 @@ def with_frame_times(
         stamps = _read_stamps(files[0], log, needs_log_clock=needs_log_clock)
         if len(files) > 1:
             stamps = _with_durations_of(stamps, _read_stamps(files[1], log, needs_log_clock=False))
+        has_exposure_column = bool(_named_columns(read_head(files[-1], numbers_min=1), _EXPOSURE))
     except OSError as error:
         raise InputError(f"{path}: {error.strerror or error}") from error
     except LogError as error:
@@ -71,7 +73,8 @@ def with_frame_times(
     log = with_stamps(log, replace(stamps, frame=frame))
     exposure = "" if stamps.exposure_s is None else f", exposed for about {1000 * np.median(stamps.exposure_s):.3g} ms"
     log = with_note(log, f"{len(stamps.time_s)} frame times from {files[0].name}{exposure}")
-    for warning in filter(None, (doubt, needs_log_clock and _doubt_about_clock(stamps, log))):
+    unusable = "has no usable exposure times, so give --exposure" * (has_exposure_column and not exposure)
+    for warning in filter(None, (doubt, unusable, needs_log_clock and _doubt_about_clock(stamps, log))):
         log = with_note(log, f"{files[0].name} {warning}", is_warning=True)
     return log
 

@@ -31,7 +31,7 @@ UNMEASURABLE: dict[Unmeasurable, str] = {
     "texture": "too little texture to measure the shake",
     "inconsistent": "too little texture could be tracked consistently to measure the shake",
     "ambiguous": "the shake depends on which layer is the background",
-    "unchecked": "stabilised from the gyro log alone (the result was not checked against the image)",
+    "unchecked": "stabilised from the gyro log alone (the result was not measured)",
     "unconfirmed": "stabilised from a gyro log that the image could not confirm",
     "doubtful": "the tracked motion is too uncertain to predict the result",
     "imprecise": "stabilised from the gyro log (the image could not be tracked well enough to predict the result)",

@@ -14,11 +14,19 @@ from dataclasses import replace
 import numpy as np
 
 from stabilize.gyro.errors import SyncError
-from stabilize.gyro.estimate.compare import CLEAR_MATCHES_MIN, STATED_REACH_S, Match, is_contradicted, may_fit_by_chance
-from stabilize.gyro.estimate.evidence import EXPLAINED_SHARE_MIN, Evidence, shake_frames
+from stabilize.gyro.estimate.compare import (
+    CLEAR_MATCHES_MIN,
+    CLEAR_S_MIN,
+    STATED_REACH_S,
+    Match,
+    is_contradicted,
+    may_fit_by_chance,
+)
+from stabilize.gyro.estimate.evidence import EXPLAINED_SHARE_MIN, shake_frames
 from stabilize.gyro.estimate.integrate import integrals
 from stabilize.gyro.estimate.ois import with_gyro_delay
 from stabilize.gyro.estimate.problem import SyncSettings, log_during, normalize_points
+from stabilize.gyro.estimate.result import signed_mount
 from stabilize.gyro.estimate.smoothing import running_mean
 from stabilize.gyro.estimate.tracks import Int, Tracks
 from stabilize.gyro.lens.camera_profile import Known
@@ -44,7 +52,8 @@ STRONG_SHAKE_FRACTION = 0.4  # of the most shake in any second; that of steady w
 STRAY_S, DRIFT_MAX = 0.01, 0.001
 SIGMAS = 2.0  # a measured timing within this many standard errors of the known one does not improve on it
 ADDED_SHAKE_EXPLAINED = -1.0  # below this explained fraction, the log more than doubles the energy of the shake
-VISIBLE_SHAKE = 0.5 / 640  # long sides per frame; the vibration of a sensor on a gimbal is less
+VISIBLE_ACCELERATION = 0.4 / 640  # long sides per frame squared; the vibration of a sensor on a gimbal is less
+DRIFT_NOTE_S = 30.0  # this far from the excerpts, two ordinary clocks can have drifted apart by 3 ms
 CHECK_OFF = Option("--set", "gyro.check=false")
 
 
@@ -75,28 +84,42 @@ def check_recording(recording: Recording, track: TrackExcerpt) -> Match:
     except SyncError as error:
         logger.info("the excerpts cannot be synchronised: %s", error)
         return _unchecked(assumed, "too little motion can be tracked")
-    if is_contradicted(measured) and _is_harmful(measured.sync.evidence, _shake_in_image(assumed, excerpts)):
-        raise _misfit(recording.log, measured.sync.refusal_text)
-    if not measured.sync.accepted or measured.is_assumed:
-        logger.info("the excerpts do not decide: %s", measured.sync.refusal_text or "too little can be tracked")
-        return _unchecked(assumed, "the tracked motion is too weak or too uncertain")
-    return _corrected(recording, assumed, part, measured, span)
+    if measured.sync.accepted and not measured.is_assumed:
+        return _corrected(recording, assumed, part, measured, span)
+    logger.info("the excerpts do not synchronise: %s", measured.sync.refusal_text or "too little can be tracked")
+    if reason := _reason_to_refuse(measured, *_accelerations(assumed, tracks, span)):
+        raise _misfit(recording.log, reason)
+    return _unchecked(assumed, "the tracked motion is too weak or too uncertain")
 
 
-def _is_harmful(evidence: Evidence, logged_shake: float) -> bool:
-    """Whether a refused log would add visible shake, or explains nothing of the video.
+def _accelerations(assumed: Match, tracks: Tracks, span: slice) -> tuple[Float, Float]:
+    """Return the acceleration (k, 2) of the tracked frames by the image and by the known values, in long sides."""
+    assert tracks.image_motion_px is not None
+    logged_px = assumed.sync.focal_px * _logged_steps(assumed, span) @ signed_mount(assumed.sync).T
+    image, logged = np.diff([tracks.image_motion_px, logged_px], axis=1)[..., :2] / max(tracks.width, tracks.height)
+    is_tracked = np.isfinite(image[:, 0])
+    return image[is_tracked], logged[is_tracked]
 
-    A right log can be refused too: parallax hides the slow rotation, and on a gimbal there is no shake to explain.
+
+def _reason_to_refuse(measured: Match, image: Float, logged: Float) -> str | None:
+    """Say why a log that could not be synchronised must not be used, given both `_accelerations`; None if it may be.
+
+    A right log can fail too: parallax hides the slow rotation, and on a gimbal there is no shake to explain.
     """
+    if len(image) * measured.tracks.interval_s < CLEAR_S_MIN:
+        return None
+    image_size, logged_size = np.linalg.norm([image, logged], axis=2)
+    image_shakes, log_shakes = np.median([image_size, logged_size], axis=1) > VISIBLE_ACCELERATION
+    evidence = measured.sync.evidence
     explains_nothing = evidence.explained < EXPLAINED_SHARE_MIN and evidence.explained_shake < SECOND_CHANCE_SHAKE_MIN
-    return explains_nothing or (evidence.explained_shake < ADDED_SHAKE_EXPLAINED and logged_shake > VISIBLE_SHAKE)
-
-
-def _shake_in_image(assumed: Match, excerpts: Sequence[slice]) -> float:
-    """Return the RMS displacement per frame by the logged shake in the excerpts, in long sides of the frame."""
-    shake_rad = _logged_shake(assumed)
-    rms_rad = np.sqrt(np.mean(np.concatenate([shake_rad[frames] for frames in excerpts]) ** 2))
-    return float(rms_rad * assumed.sync.focal_px / max(assumed.tracks.width, assumed.tracks.height))
+    adds_shake = log_shakes and evidence.explained_shake < ADDED_SHAKE_EXPLAINED
+    if is_contradicted(measured) and (adds_shake or (explains_nothing and (image_shakes or log_shakes))):
+        return measured.sync.refusal_text
+    # A steady vibration fits at many times, so it cannot be synchronised. It still shows whether the known one fits.
+    cosine = np.sum(image * logged, axis=1) / np.maximum(image_size * logged_size, 1e-20)
+    if image_shakes and log_shakes and cosine.mean() < 0 and evidence.explained_shake >= SECOND_CHANCE_SHAKE_MIN:
+        return "with the known timing and axes, it would add to the shake"
+    return None
 
 
 def choose_excerpts(assumed: Match) -> list[slice]:
@@ -122,11 +145,16 @@ def choose_excerpts(assumed: Match) -> list[slice]:
 
 def _logged_shake(assumed: Match) -> Float:
     """Return the angle (n - 1,) by which the logged rotation of each frame pair differs from its running mean."""
-    time_s = assumed.sync.log_time(assumed.capture_s)
-    log = log_during(assumed.log, time_s[0], time_s[-1])
-    step_rad = integrals(log.time_s, log.gyro_rad_s, time_s[:-1], time_s[1:])
+    step_rad = _logged_steps(assumed, slice(None))
     slow_step_rad = running_mean(step_rad, shake_frames(assumed.tracks.interval_s, len(step_rad)))
     return np.asarray(np.linalg.norm(step_rad - slow_step_rad, axis=1))
+
+
+def _logged_steps(assumed: Match, frames: slice) -> Float:
+    """Return the logged rotation (m - 1, 3) between each two of m frames, about the log's axes."""
+    time_s = assumed.sync.log_time(assumed.capture_s[frames])
+    log = log_during(assumed.log, time_s[0], time_s[-1])
+    return integrals(log.time_s, log.gyro_rad_s, time_s[:-1], time_s[1:])
 
 
 def _join_excerpts(frames: Tracks, excerpts: Sequence[slice], tracked: Sequence[Tracks | None]) -> Tracks:
@@ -174,6 +202,7 @@ def _corrected(recording: Recording, assumed: Match, part: Recording, measured: 
     elapsed_s = part.frames.skipped_s + part.frames.time_s[frames[0] - span.start]
     allowance_s = STRAY_S + DRIFT_MAX * elapsed_s
     notes = _timing_notes(part, Known(float(error_s[0]), std_s), allowance_s, float(np.abs(error_s).max()))
+    notes += _drift_notes(recording, span)
     logger.info("the excerpts fit the log %+.1f to %+.1f ms from the known times", *1000 * error_s[[0, -1]])
     return replace(
         assumed,
@@ -223,8 +252,23 @@ def _timing_notes(part: Recording, error: Known, allowance_s: float, largest_s: 
     return (f"the timing of the gyroscope log was adjusted by up to {1000 * largest_s:.0f} ms to fit the video",)
 
 
+def _drift_notes(recording: Recording, span: slice) -> tuple[str, ...]:
+    """Return a note if the video has its own clock, and goes on far beyond the frames `span` that were checked."""
+    time_s = recording.frames.skipped_s + recording.frames.time_s
+    first_s, last_s = time_s[span][[0, -1]]
+    shares_clock = recording.log.embedded or recording.log.frame_time_s is not None
+    if shares_clock or max(first_s - time_s[0], time_s[-1] - last_s) < DRIFT_NOTE_S:
+        return ()
+    finding = f"the gyroscope log was checked only from {first_s:.0f} to {last_s:.0f} s; if other parts shake, "
+    remedy = Message("give ", Option("--frame-times"), " or remove ", Option("--flow", "none"))
+    return (Unchecked(finding, "its clock drifts or frames were dropped, so ", remedy),)
+
+
 def _unchecked(assumed: Match, reason: str) -> Match:
-    note = Unchecked(f"the gyroscope log could not be checked: {reason} in the frames with the most logged shake")
+    note = Unchecked(
+        f"the gyroscope log could not be checked, because {reason} in the frames with the most logged shake; "
+        "if the result shakes, measure the start with `stabilize gyro sync`"
+    )
     return replace(assumed, notes=(*assumed.notes, note))
 
 

@@ -33,7 +33,8 @@ def _impossible_value(recording: Recording) -> Message | None:
     log, frames, stated = recording.log, recording.frames, recording.stated
     if log.frame_time_s is not None and log.image is None and at_logged_times(frames, log) is None:
         table = Path(log.beside[-1]).name if log.has_given_frame_times and log.beside else "the log"
-        return Message(f"{table} has the times of only {len(log.frame_time_s)} frames, but the video is much longer")
+        counts = f"has the times of only {len(log.frame_time_s)} frames, but {len(frames.time_s)} are to be stabilised"
+        return Message(f"{table} {counts}: check that it is this video's, or stop earlier with ", Option("--end"))
     earliest_s, offset_s = log.time_s[0] - recording.real_time_frames.time_s[-1], recording.settings.offset_s or 0.0
     if stated.start_s is not None and not earliest_s < offset_s < log.time_s[-1]:
         lasting = f"the log lasts {np.ptp(log.time_s):.1f} s, and does not cover the video with "

@@ -1,5 +1,6 @@
 """The check of known values on excerpts, against the ground truth of simulated recordings."""
 
+from contextlib import suppress
 from dataclasses import replace
 
 import numpy as np
@@ -7,6 +8,7 @@ import pytest
 
 from stabilize.gyro.errors import SyncError
 from stabilize.gyro.estimate import StatedValues, Tracks, camera_orientation
+from stabilize.gyro.estimate.diagnostics import lens_shift
 from stabilize.gyro.estimate.known.check import Unchecked, check_recording, choose_excerpts
 from stabilize.gyro.estimate.known.contradictions import Contradiction
 from stabilize.gyro.estimate.known.fit import assume_recording
@@ -85,6 +87,31 @@ def test_excerpts_of_slow_motion_are_found_by_the_logged_frame_times():
     log = replace(log, gyro_rad_s=log.gyro_rad_s * (log.time_s > 6)[:, None])  # so that the excerpts come late
     match = checked(log, scene, replace(timeline(600), time_s=np.arange(600) / 15), start_s=None)
     assert match.sync.log_time(match.capture_s) == pytest.approx(true_s, abs=0.001)
+
+
+@pytest.mark.slow
+def test_ois_that_the_excerpts_show_is_predicted_for_all_frames():
+    scene = replace(SCENE, ois_gain=0.7)
+    match, time_s = checked(scene=scene), np.arange(240) / 30
+    true_px = scene.focal_px * simulate.World(scene).lens_shift(time_s)
+    error, true = (np.diff(shift, axis=0) for shift in (lens_shift(match).at(time_s) - true_px, true_px))
+    assert np.linalg.norm(error) < 0.4 * np.linalg.norm(true)
+
+
+@pytest.mark.slow
+def test_a_long_video_on_its_own_clock_is_said_to_be_checked_in_part():
+    assert [type(note) for note in checked(scene=replace(SCENE, duration_s=80, features=45)).notes] == [Unchecked]
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("start_s", [2.0, 2.04])
+def test_a_steady_vibration_is_never_used_out_of_phase(monkeypatch, start_s):
+    """It fits once in each period, so its synchronisation may be ambiguous."""
+    monkeypatch.setattr(simulate, "_tones", lambda *_: (np.array([12.0]), np.array([0.003]), np.zeros(1)))
+    scene = replace(SCENE, seed=12)
+    with suppress(*[SyncError] * (start_s != 2)):  # a wrong start may be refused or corrected
+        periods = 12 * (checked(scene=scene, start_s=start_s).sync.offset_s - scene.offset_s)
+        assert periods == pytest.approx(round(periods), abs=0.02)
 
 
 def test_frames_that_cannot_be_tracked_leave_the_known_values():

@@ -29,6 +29,7 @@ TABLES = {
     ),
     "no units": ("frame,timestamp,exposure\n", "{index},{ns},{exposure_ms:.6f}", False),
     "microseconds": ("frame,timestamp,exposure\n", "{index},{ns},{exposure_us:.3f}", False),
+    "other exposure columns": ("t_ns,exposure_compensation,exposure_time_ns\n", "{ns},1,{exposure_ns}", False),
     "Picamera2": ("SensorTimestamp,ExposureTime\n", "{ns},{exposure_us:.3f}", True),
     "rpicam-vid": ("# timecode format v2\n", "{ms:.6f}", True),
 }

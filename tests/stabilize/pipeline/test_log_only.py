@@ -95,7 +95,7 @@ def test_a_run_in_segments_claims_no_measurement(recording, tmp_path, monkeypatc
     report = stabilize.stabilize_video(recording[0], tmp_path / "out.mkv", gyro=recording[1], codec="ffv1", **KNOWN)
     assert (report.frames, report.warnings, report.shake_unknown) == (FRAMES, (), "unchecked")
     table = str(evidence_rows(report, report.verdict, FRAMES, 1))
-    assert "not checked against the image" in table
+    assert "not measured" in table
     assert not re.search("predicted|lower|tracked|held", table)
 
 
