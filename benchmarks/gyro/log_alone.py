@@ -87,7 +87,8 @@ def _real(case: str, folder: Path) -> dict[str, float]:
     frames = list(judge.frames(video))
     withheld = choose_withheld(frames, track_frames(frames, judge.frame_rate(video)))
     motion, log = Withholding(video, withheld).analyse(), read_log(log_file)
-    tracks = motion_tracks(motion)
+    # The calibration and the start are too few values to fit the withheld points, so they may use all matches.
+    tracks = motion_tracks(pipeline.analyse(video))
     profile = write_profile(phone_tracks(OTHER[name]) if name in OTHER else tracks, log, folder / "camera.toml")
     match = accepted_match(tracks, log)
     assert match is not None
@@ -98,8 +99,10 @@ def _real(case: str, folder: Path) -> dict[str, float]:
         return {"alone": remaining_acceleration(withheld[:, : FOG_FRAMES - 2], path)}
     plan = plan_run(video, replace(config, motion=MotionConfig(flow="none")), Request(gyro=log_file))
     alone = solve_run(Run(plan)).solution.path
-    fused = pipeline.solve_motion(motion, gyro=log_file).path
-    return {"alone": remaining_acceleration(withheld, alone), "fused": remaining_acceleration(withheld, fused)}
+    scores = {"alone": remaining_acceleration(withheld, alone)}
+    if accepted_match(motion_tracks(motion), log):  # Otherwise the result would be that of the image alone.
+        scores["fused"] = remaining_acceleration(withheld, pipeline.solve_motion(motion, gyro=log_file).path)
+    return scores
 
 
 def remaining_acceleration(withheld: np.ndarray, path: StablePath) -> float:
