@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 from dataclasses import dataclass
+from functools import lru_cache
 from typing import Any
 
 import numpy as np
@@ -11,6 +12,9 @@ import numpy as np
 from stabilize.core import Float, FrameGeometry
 from stabilize.gyro.errors import LensError
 from stabilize.gyro.lens import Lens, project, unproject
+
+# Inverting a distortion takes milliseconds, and online fusion asks for the rays of the same mesh nodes in every frame.
+CACHED_POINTS_MAX = 1000
 
 
 @dataclass(frozen=True, slots=True)
@@ -29,7 +33,11 @@ class UnitFrameLens:
 
     def rays(self, points: Float) -> Float:
         """Unproject points (..., 2) to unit rays (..., 3); NaN for points outside the lens's image circle."""
-        return unproject(self.lens, points * self.half_long_px + self._centre_px)
+        lens, points_px = self.lens, points * self.half_long_px + self._centre_px
+        if points_px.size > 2 * CACHED_POINTS_MAX:
+            return unproject(lens, points_px)
+        numbers = (np.asarray(one, np.float64).tobytes() for one in (lens.K, lens.coefficients, points_px))
+        return _cached_rays(lens.width, lens.height, lens.model, *numbers).reshape(*points_px.shape[:-1], 3).copy()
 
     def points(self, rays: Float) -> Float:
         """Project rays (..., 3) to points (..., 2); NaN for rays outside the lens's field of view."""
@@ -44,6 +52,15 @@ class UnitFrameLens:
     @property
     def _centre_px(self) -> Float:
         return np.array([(self.lens.width - 1) / 2, (self.lens.height - 1) / 2])
+
+
+@lru_cache(8)
+def _cached_rays(  # noqa: PLR0917
+    width: int, height: int, model: str, K: bytes, coefficients: bytes, points_px: bytes
+) -> Float:
+    """Return the rays (k, 3) of k points. The arrays are given as bytes of float64, which can be hashed."""
+    lens = Lens(width, height, np.frombuffer(K).reshape(3, 3), model, tuple(np.frombuffer(coefficients).tolist()))
+    return unproject(lens, np.frombuffer(points_px).reshape(-1, 2))
 
 
 def lens_from_json(facts: Mapping[str, Any], geometry: FrameGeometry) -> UnitFrameLens:
