@@ -10,6 +10,7 @@ import torch
 from safetensors.torch import save_file
 
 from pretraining.corpus import build_corpus
+from pretraining.online.recipes import CLOSED_LOOP
 from pretraining.recipes import CORPUS_FRAMES, RECIPES
 from stabilize.nets.weights import BUNDLED_FOLDER
 from stabilize.training.job import TrainingJob
@@ -20,13 +21,18 @@ WORK = Path(__file__).resolve().parents[1] / "build" / "pretraining"
 
 def main() -> None:
     parser = argparse.ArgumentParser(prog="python -m pretraining", description=__doc__)
-    parser.add_argument("name", choices=RECIPES)
+    parser.add_argument("name", choices=[*RECIPES, *CLOSED_LOOP])
     parser.add_argument("--resume", action="store_true", help="continue an interrupted run")
     arguments = parser.parse_args()
-    name, recipe = arguments.name, RECIPES[arguments.name]
-
     torch.set_num_threads(1)  # the result depends on the number of threads
     WORK.mkdir(parents=True, exist_ok=True)
+    if (name := arguments.name) in CLOSED_LOOP:
+        if arguments.resume:
+            parser.error(f"{name} cannot be resumed")
+        target = CLOSED_LOOP[name](WORK)
+        print(f"{target}: {target.stat().st_size / 1e3:.0f} kB, {time.process_time() / 60:.1f} CPU minutes")
+        return
+    recipe = RECIPES[name]
     if recipe.corpus:
         build_corpus(WORK / "corpus")
     options = {"frames": CORPUS_FRAMES, "device": "cpu", **recipe.options}

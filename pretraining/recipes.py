@@ -1,4 +1,4 @@
-"""How each bundled network is trained."""
+"""How each bundled network is trained, apart from those of `pretraining.online`."""
 
 from __future__ import annotations
 
@@ -26,8 +26,6 @@ RECIPES: dict[str, Recipe] = {
     # Motion estimation
     "pwc-small": Recipe(8000, {"bf16": True, "loss": {"census": 0, "smoothness": 0, "consistency": 0}}),
     "multigrid": Recipe(2500, {"bf16": True}),
-    # Virtual camera
-    "dvs": Recipe(2400, corpus=False),
     # Mesh warps
     "xu2018": Recipe(4000),
     "yu2020": Recipe(1200, corpus=False),

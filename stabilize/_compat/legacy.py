@@ -8,7 +8,6 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator
 from contextlib import closing
 from dataclasses import replace
-from functools import partial
 
 import numpy as np
 
@@ -22,12 +21,15 @@ from stabilize.geometry.warp import window_margin
 from stabilize.path.crop_solver.shrink import shrink_into_frame
 from stabilize.path.learned.flow_networks import solve_by_flow
 from stabilize.path.measure import SolvedPath
-from stabilize.path.online.horizon import solve_causally
 from stabilize.path.online.planner import Planner
-from stabilize.path.online.window import Window
+from stabilize.path.online.solver import solve_outlooks
+from stabilize.path.online.windows import outlook_at, window_outlooks
+from stabilize.path.parameters import DEFAULT_PARAMETERS as DEFAULT_PATH_PARAMETERS
+from stabilize.path.parameters import PathParameters
 from stabilize.path.similarity import SimilarityPath
+from stabilize.path.solvers import WindowCamera
 from stabilize.pipeline import render, solve_video
-from stabilize.pipeline.online import window_camera
+from stabilize.pipeline.online import motion_outlooks, stream_settings
 from stabilize.pipeline.plan import check_outputs, plan_run
 from stabilize.pipeline.request import Request
 from stabilize.pipeline.rules import check_rules
@@ -129,20 +131,39 @@ def vertex_paths(camera: CameraPath, frames: slice, nodes: Float) -> Float32:
 def solve_online(
     motion: Motion, config: Config, rotation: RotationFields | None = None, progress: SolverProgress | None = None
 ) -> SimilarityPath:
-    model = config.path.model
-    camera_of = partial(window_camera, motion, config.fuse, rotation, model=model)
-    camera = camera_path(motion, config.fuse, rotation, model=model)
-    return solve_causally(camera, camera_of, config.held_path, progress)
+    camera = camera_path(motion, config.fuse, rotation, model=config.path.model)
+    settings = stream_settings(motion.geometry, motion.timeline.time_base, config)
+    outlooks = motion_outlooks(motion, rotation, settings, config.path.look_ahead)
+    return solve_outlooks(camera, outlooks, config.held_path, progress)
+
+
+def solve_causally(
+    camera: CameraPath,
+    camera_of: WindowCamera,
+    config: PathConfig,
+    progress: SolverProgress | None = None,
+    *,
+    parameters: PathParameters = DEFAULT_PATH_PARAMETERS,
+) -> SimilarityPath:
+    outlooks = window_outlooks(camera, camera_of, config.look_ahead, parameters)
+    return solve_outlooks(camera, outlooks, config, progress, parameters=parameters)
 
 
 def next_poses(camera: CameraPath, shown: Float, count: int, config: PathConfig, expected: Float) -> Float:
     """Return the crop poses of all frames of one shot, twice (m, 2, 4). They continue from those `shown` (k, 4)."""
     config = settings_at(config, float(camera.timeline.time_s[min(len(shown), len(camera.timeline) - 1)]))
-    planner, poses, known = Planner(), list(shown), Window.of(camera, config)
-    if len(shown):
-        planner.resume(known, shown)
-    while len(poses) < len(camera.timeline):
-        poses.append(planner.decide(known, np.array(poses).reshape(-1, 4))[0])
+    if len(shown):  # the crop keeps its scale
+        config = replace(
+            config, zoom="static", max_crop=min(max(1 - float(np.hypot(*shown[-1, :2])), 0), config.max_crop)
+        )
+    planner, poses, whole = Planner(camera.geometry, config), list(shown), outlook_at(camera, 0)
+    for position, wobble in enumerate(camera.wobble):
+        outlook = replace(whole, position=position, wobble=wobble)
+        pose, _ = planner.decide(outlook, config)
+        if position < len(shown):
+            planner.continue_from(shown[position], outlook)
+        else:
+            poses.append(pose)
     crop, soon = np.array(poses), slice(len(shown), len(shown) + count)
     window = window_margin(camera.geometry, config.width_over_height)
     crop[soon] = shrink_into_frame(camera, soon, crop[soon], window=window)  # the caller applies all of the wobble

@@ -148,6 +148,7 @@ OLD_MODULES: Mapping[str, str] = {
     "stabilize.nets.xu2018": "stabilize.nets.path.xu2018",
     "stabilize.nets.yu2020": "stabilize.nets.path.yu2020",
     "stabilize.online": "stabilize.pipeline.online",
+    "stabilize.path.online.horizon": "stabilize.path.online.solver",
     "stabilize.options.advice": "stabilize.settings.options.advice",
     "stabilize.options.calls": "stabilize.settings.options.calls",
     "stabilize.options.choices": "stabilize.settings.options.choices",

@@ -5,7 +5,7 @@ from __future__ import annotations
 import re
 from dataclasses import asdict, dataclass
 from pathlib import Path
-from typing import TYPE_CHECKING, Annotated
+from typing import TYPE_CHECKING, Annotated, Any
 
 import typer
 
@@ -22,12 +22,14 @@ from stabilize.terminal.printing import complain, say, say_json
 if TYPE_CHECKING:
     from stabilize.core import Float32
     from stabilize.nets.export import Comparison, Exportable
+    from stabilize.nets.path.dvs import Dvs, NarrowDvs
     from stabilize.training.shots import Shots
 
 FLOWS = ("pwc-small", "raft-small", "raft", "pwc")
 PICTURES = ("rife", "film", "sttn", "nafssr", "ovs", "fusta-small", "difrint-small")
 EXPORTABLE = (*FLOWS, *PICTURES, "dvs")
-SHOWN = ", ".join(name for name in EXPORTABLE if name not in DEPRECATED_NETWORKS)
+POLICY = "online"  # the online solver's, which has no checkpoints
+SHOWN = ", ".join(name for name in (*EXPORTABLE, POLICY) if name not in DEPRECATED_NETWORKS)
 OPSET_MIN, OPSET_MAX = 13, 20  # the first with per-channel quantisation; the last that PyTorch's tracer writes
 SLOW_INT8_NOTE = (
     "note: on this CPU, the int8 model is slower than PyTorch in float32. Only convolutions are quantised, and the "
@@ -78,6 +80,8 @@ class _Result:
     """What the comparison's times refer to."""
     static_size: tuple[int, int] | None = None
     """Width and height of the frames of a static graph, in px."""
+    reference: str = "PyTorch"
+    """What ran the network for the comparison."""
 
 
 def export(
@@ -98,9 +102,9 @@ def export(
     """
     size_px = None if size is None else _parse_size(size)
     file = Path(net) if net.lower().endswith(CHECKPOINT_SUFFIXES) else None
-    if file is None and net not in EXPORTABLE:
+    if file is None and net not in (*EXPORTABLE, POLICY):
         raise UsageError(f"{net!r} cannot be exported; choose one of {SHOWN}, or give a checkpoint FILE.pth")
-    if int8 and clip is None and net != "dvs":
+    if int8 and clip is None and net not in ("dvs", POLICY):
         raise UsageError("--int8 needs real frames for calibration: give a typical video with --clip")
     require_torch("export")
     for package in ("onnx", "onnxruntime"):
@@ -116,18 +120,15 @@ def export(
     with file_errors():
         check_files([file, *stored_files(), *footage_files([clip] if clip else [])], [target], overwrite)
     from stabilize.nets.export import exportable
-    from stabilize.nets.export_dvs import dvs_to_onnx
-    from stabilize.nets.network_file import load_network_file
-    from stabilize.nets.validation import installed_network
 
-    net, network = load_network_file(file, EXPORTABLE) if file else (net, installed_network(net))
-    if net != "dvs":
+    net, network = _load_network(net, file)
+    if net not in ("dvs", POLICY):
         shown = not (quiet or as_json)
         result = _export_frames(exportable(net, network), size_px, opset, int8=int8, clip=clip, shown=shown)
     elif size or int8 or clip:
-        raise UsageError("dvs takes no frames and is always a static float32 graph: omit --size, --int8 and --clip")
+        raise UsageError(f"{net} takes no frames and is always a static float32 graph: omit --size, --int8 and --clip")
     else:
-        result = _Result(*dvs_to_onnx(network, opset))
+        result = _export_step(network, opset)
     with file_errors():
         write_bytes(target, result.model, overwrite=overwrite)
     if int8 and result.comparison.onnx_ms > result.comparison.torch_ms and not (quiet or as_json):
@@ -141,12 +142,30 @@ def export(
         say_table(str(target), _summary(result, opset, int8, clip).items())
 
 
+def _load_network(net: str, file: Path | None) -> tuple[str, Any]:
+    """Return the name and the network of a checkpoint or an installed one. The policy needs no loading, and is None."""
+    from stabilize.nets.network_file import load_network_file
+    from stabilize.nets.validation import installed_network
+
+    if file:
+        return load_network_file(file, EXPORTABLE)
+    return net, None if net == POLICY else installed_network(net)
+
+
+def _export_step(dvs: Dvs | NarrowDvs | None, opset: int) -> _Result:
+    """Export one step of the DVS network, or else of the online solver's policy."""
+    from stabilize.nets.export_dvs import dvs_to_onnx
+    from stabilize.training.export_policy import policy_to_onnx
+
+    return _Result(*policy_to_onnx(opset), reference="NumPy") if dvs is None else _Result(*dvs_to_onnx(dvs, opset))
+
+
 def _summary(result: _Result, opset: int, int8: bool, clip: Path | None) -> dict[str, str]:
     found = result.comparison
     rows = {
         "size": f"{len(result.model) / 1e6:.2f} MB, {'int8' if int8 else 'float32'}, opset {opset}",
-        "error": f"{found.error:.2g} {result.unit}, against PyTorch on {clip or 'a test pattern'}",
-        "time": f"{found.onnx_ms:.2f} ms {result.timed}; PyTorch {found.torch_ms:.2f} ms",
+        "error": f"{found.error:.2g} {result.unit}, against {result.reference} on {clip or 'a test pattern'}",
+        "time": f"{found.onnx_ms:.2f} ms {result.timed}; {result.reference} {found.torch_ms:.2f} ms",
     }
     if result.static_size:
         width, height = result.static_size

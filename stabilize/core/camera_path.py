@@ -58,7 +58,7 @@ class CameraPath:
     duplicate: NDArray[np.bool_] | None = field(default=None, kw_only=True)
     """(n-1,) whether the later frame of each pair repeats the earlier one and should get its warp; None if never.
 
-    A window of live video marks all duplicates, because the online solver chooses among them.
+    The review of an `Outlook` marks all duplicates, because the online solver chooses among them.
     """
     mismatch: Float32 | None = field(default=None, kw_only=True)
     """(n, k) running total of the change that step and wobble do not explain, at k points around the frame's outline.

@@ -35,7 +35,7 @@ from stabilize.geometry.similarity import to_complex
 from stabilize.geometry.smoothing import in_frames
 from stabilize.geometry.subject import protect_subject
 from stabilize.geometry.visual_motion import mesh_nodes
-from stabilize.geometry.wobble import accumulate_wobble, compose_wobble, limit_wobble, window_wobble
+from stabilize.geometry.wobble import accumulate_wobble, compose_wobble, limit_wobble
 from stabilize.runtime import spool
 from stabilize.settings import FuseConfig
 from stabilize.settings.values import WarpModel
@@ -50,7 +50,6 @@ def camera_path(
     rotation: RotationFields | None = None,
     *,
     tripod: bool = False,
-    is_window: bool = False,
     hold_duplicates: NDArray[np.bool_] | bool = False,
     max_crop: Float | None = None,
     model: WarpModel = "mesh",
@@ -64,14 +63,13 @@ def camera_path(
         rotation: The rotation from a gyro log, which may cover only some frames; None without a log.
         tripod: Whether the view will be locked. If so, unknown motion is taken to be zero, because an interpolation
             error would displace all later frames. The wobble then also includes the slow change of perspective.
-        is_window: Whether the motion is a short part of live video, whose last frames are not the end of the shot.
         hold_duplicates: Whether to freeze duplicate frames, for all pairs or for each (n-1,). A frozen one gets its
             original's wobble and no motion, and is marked in `CameraPath.duplicate`.
         max_crop: (n,) crop limit of each frame, which bounds the removal of breathing; None if nothing is cropped.
         model: The family of warps to which the wobble is restricted.
         parameters: The tunable thresholds.
     """
-    fuse = partial(_fuse_frames, config=config, tripod=tripod, is_window=is_window, model=model, parameters=parameters)
+    fuse = partial(_fuse_frames, config=config, tripod=tripod, model=model, parameters=parameters)
     distinct = distinct_frames(motion, hold_duplicates)
     if distinct is None:
         return fuse(motion, rotation, max_crop)
@@ -92,7 +90,6 @@ def _fuse_frames(
     *,
     config: FuseConfig,
     tripod: bool,
-    is_window: bool,
     model: WarpModel,
     parameters: FusionParameters,
 ) -> CameraPath:
@@ -103,7 +100,7 @@ def _fuse_frames(
     fused = InputMotion(input_step, local, motion.geometry.half_extent)
 
     wobble, kept_fraction = _estimate_wobble(
-        motion, fused, measurements, max_crop, config=config, is_window=is_window, parameters=parameters
+        motion, fused, measurements, max_crop, config=config, parameters=parameters
     )
     step = input_step.copy()
     if config.wobble_s and config.wobble_limit:
@@ -115,15 +112,14 @@ def _fuse_frames(
 
     if rotation is not None:
         for frames in spool.chunks(len(wobble), wobble, size=CHUNK_FRAMES):
-            shutter = _rolling_shutter(rotation, frames)
+            shutter = rolling_shutter(rotation, frames)
             wobble[frames] = compose_wobble(shutter, wobble[frames].astype(np.float64), motion.geometry.half_extent)
     restrict_wobble(step, wobble, mesh_nodes(motion), model)
     if motion.subject is not None and model == "mesh":
         interval_s = motion.timeline.interval_s
         for shot in motion.shots:
             protect_subject(wobble, step, motion.subject, shot, interval_s, parameters=parameters.subject)
-    if not is_window:
-        _log_decisions(motion, measurements, kept_fraction)
+    _log_decisions(motion, measurements, kept_fraction)
     return CameraPath(
         motion.timeline,
         motion.geometry,
@@ -152,11 +148,11 @@ def vertex_flow(
         flow[pairs] += step_flow.reshape(flow[pairs].shape)
         if rotation is not None:  # the fused motion is that of frames without rolling shutter
             frames = slice(pairs.start, pairs.stop + 1)
-            flow[pairs] += np.diff(_rolling_shutter(rotation, frames), axis=0)
+            flow[pairs] += np.diff(rolling_shutter(rotation, frames), axis=0)
     return flow
 
 
-def _rolling_shutter(rotation: RotationFields, frames: slice) -> Float:
+def rolling_shutter(rotation: RotationFields, frames: slice) -> Float:
     """Return the displacement (m, rows, cols, 2) by the rolling shutter that the log predicts, in units."""
     return rotation.shutter(frames).clip(-SHUTTER_UNITS_MAX, SHUTTER_UNITS_MAX)
 
@@ -168,32 +164,28 @@ def _estimate_wobble(
     max_crop: Float | None,
     *,
     config: FuseConfig,
-    is_window: bool,
     parameters: FusionParameters,
 ) -> tuple[Float16, Float]:
     """Return the wobble (n, rows, cols, 2), and the fraction (n,) of its first estimate that the limit has kept."""
-    wobble = _summed_wobble(motion, fused.local, config.wobble_s, is_window=is_window)
+    wobble = _summed_wobble(motion, fused.local, config.wobble_s)
     scale_error = np.zeros(len(wobble))
     if config.wobble_s:
-        # Live video keeps its breathing, because a window ends before the scale has come back.
-        room = None if is_window else _breathing_room(motion, wobble, config, max_crop)
+        room = _breathing_room(motion, wobble, config, max_crop)
         scale_error = _estimate_scale_error(motion, fused.step, room, parameters)
     _add_scale_error(wobble, scale_error, fused.nodes)
     kept_fraction = limit_wobble(wobble, config.wobble_limit)
-    # The filter of the fast wobble needs later frames, which live video may not have.
-    if config.wobble_s and config.wobble_limit and not is_window:
+    if config.wobble_s and config.wobble_limit:
         _complete_wobble(wobble, scale_error, motion, fused, measurements, config=config, parameters=parameters)
     return wobble, kept_fraction
 
 
-def _summed_wobble(motion: Motion, local: Float16, wobble_s: float, *, is_window: bool) -> Float16:
+def _summed_wobble(motion: Motion, local: Float16, wobble_s: float) -> Float16:
     """Return the first estimate (n, rows, cols, 2) of the wobble, from the local motion (n-1, rows, cols, 2)."""
     wobble: Float16 = spool.zeros((len(motion.timeline), *local.shape[1:]), np.float16)
     for pairs in spool.chunks(len(local), local, wobble):
         wobble[1:][pairs] = local[pairs]
-    local_motion_to_wobble = window_wobble if is_window else accumulate_wobble
     for shot in motion.shots:
-        local_motion_to_wobble(wobble[shot], in_frames(wobble_s, motion.timeline.interval_s))
+        accumulate_wobble(wobble[shot], in_frames(wobble_s, motion.timeline.interval_s))
     return wobble
 
 
@@ -242,15 +234,14 @@ def _largest_wobble(wobble: Float16) -> Float:
     return np.concatenate(largest, dtype=np.float64)
 
 
-def _estimate_scale_error(motion: Motion, step: Float, room: Float | None, parameters: FusionParameters) -> Float:
+def _estimate_scale_error(motion: Motion, step: Float, room: Float, parameters: FusionParameters) -> Float:
     """Return the fraction (n,) by which pumping and breathing enlarge each frame; see `shot_scale_error`."""
     interval_s = motion.timeline.interval_s
     coverage = np.where(motion.status == PairStatus.OK, motion.coverage, 0).astype(np.float64)
     scale_error = np.zeros(len(motion.timeline))
     for shot in motion.shots:
         pairs = pairs_of_shot(shot)
-        shot_room = None if room is None else room[shot]
-        scale_error[shot] = shot_scale_error(step[pairs], coverage[pairs], shot_room, interval_s, parameters.pumping)
+        scale_error[shot] = shot_scale_error(step[pairs], coverage[pairs], room[shot], interval_s, parameters.pumping)
     return scale_error
 
 

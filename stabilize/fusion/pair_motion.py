@@ -21,7 +21,7 @@ from stabilize.fusion.gyro.rotation_fields import RotationFields
 from stabilize.fusion.parameters import FusionParameters
 from stabilize.fusion.uncertainty import image_error
 from stabilize.geometry.crop import IDENTITY
-from stabilize.geometry.similarity import nearest_similarity, to_real
+from stabilize.geometry.similarity import nearest_similarity, real_points, to_real
 from stabilize.geometry.visual_motion import bridge_gaps, mesh_nodes, nodes_in_next_frame
 from stabilize.geometry.wobble import LOCAL_UNITS_MAX
 from stabilize.runtime import spool
@@ -56,18 +56,23 @@ def measure_pairs(
     step = np.zeros((len(local), 4))
     chunks = _visual_chunks(motion) if rotation is None else _blended_chunks(motion, rotation, parameters)
     for pairs, moved_nodes in chunks:
-        similarity, remainder = nearest_similarity(moved_nodes, nodes)
-        step[pairs] = to_real(similarity)
-        local[pairs] = to_real(remainder).clip(-LOCAL_UNITS_MAX, LOCAL_UNITS_MAX).reshape(local[pairs].shape)
+        step[pairs], remainder = split_motion(moved_nodes, nodes)
+        local[pairs] = remainder.reshape(local[pairs].shape)
         spool.release(local)
 
     trust = np.zeros(len(step)) if rotation is None else rotation.trust
-    is_known = (motion.measured | (trust > 0)) & _is_plausible(step)
+    is_known = (motion.measured | (trust > 0)) & is_plausible_step(step)
     step[~is_known] = IDENTITY
     local[~is_known] = 0
     trust = trust * is_known
     log_precision = trust / parameters.log_error**2
     return PairMeasurements(step, is_known, trust, _combined_error(motion, log_precision))
+
+
+def split_motion(moved_nodes: Float, nodes: Float) -> tuple[Float, Float]:
+    """Split m motions (m, k, 2) of the nodes (k, 2) into the nearest steps (m, 4) and the local motion (m, k, 2)."""
+    similarity, remainder = nearest_similarity(moved_nodes, nodes)
+    return to_real(similarity), real_points(remainder).clip(-LOCAL_UNITS_MAX, LOCAL_UNITS_MAX)
 
 
 def bridged_steps(motion: Motion, measurements: PairMeasurements, parameters: FusionParameters) -> Float:
@@ -124,7 +129,7 @@ def _combined_error(motion: Motion, log_precision: Float) -> Float | None:
     return np.where(log_precision > 0, combined, visual_error)
 
 
-def _is_plausible(step: Float) -> NDArray[np.bool_]:
+def is_plausible_step(step: Float) -> NDArray[np.bool_]:
     """Return which of the steps (m, 4) a camera can have made."""
     scale, shift = np.hypot(step[:, 0], step[:, 1]), np.hypot(step[:, 2], step[:, 3])
     return np.asarray((scale > SCALE_MIN) & (scale < SCALE_MAX) & (shift < SHIFT_UNITS_MAX))

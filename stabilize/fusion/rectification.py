@@ -71,7 +71,7 @@ def rectified_steps(motion: InputMotion, wobble: Float16) -> Float:
     step = np.empty_like(motion.step)
     for pairs in spool.chunks(len(step), wobble, motion.local):
         frames = slice(pairs.start, pairs.stop + 1)
-        step[pairs], _ = _rectified_motion(motion.part(pairs), wobble[frames].astype(np.float64))
+        step[pairs], _ = rectified_motion(motion.part(pairs), wobble[frames].astype(np.float64))
     return step
 
 
@@ -117,7 +117,7 @@ def add_fast_wobble(
     limit_wobble(wobble, limit)
 
 
-def _rectified_motion(motion: InputMotion, wobble: Float) -> tuple[Float, Float]:
+def rectified_motion(motion: InputMotion, wobble: Float) -> tuple[Float, Float]:
     """Return the steps (m, 4) and the local motion (m, k, 2) between m+1 frames without their wobble."""
     nodes, extent, step = motion.nodes, motion.extent, motion.step
     in_input = nodes + wobble[:-1].reshape(-1, *nodes.shape)
@@ -132,7 +132,7 @@ def _rectified_motion(motion: InputMotion, wobble: Float) -> tuple[Float, Float]
 
 def _non_rigid_motion(motion: InputMotion, wobble: Float, kept_zoom: Float) -> Float:
     """Return the motion (m, 2k) of the rectified nodes apart from shift, roll and the zoom factor (m,) to keep."""
-    step, local = _rectified_motion(motion, wobble)
+    step, local = rectified_motion(motion, wobble)
     zoom = np.hypot(step[:, 0], step[:, 1]) - kept_zoom
     return np.asarray(local + zoom[:, None, None] * motion.nodes).reshape(len(step), -1)
 

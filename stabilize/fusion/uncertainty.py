@@ -12,7 +12,7 @@ from __future__ import annotations
 import numpy as np
 from numpy.typing import NDArray
 
-from stabilize.core import MATCH_PARTS, Float, Motion, MotionModel, PairStatus
+from stabilize.core import MATCH_PARTS, Float, Float16, Float32, Motion, MotionModel, PairStatus
 from stabilize.geometry.grid import cell_centres
 from stabilize.geometry.parameters import PX
 from stabilize.geometry.smoothing import in_frames, running_maximum
@@ -51,20 +51,29 @@ DEFAULT_UNCERTAINTY = UncertaintyParameters()
 
 def image_error(motion: Motion, parameters: UncertaintyParameters = DEFAULT_UNCERTAINTY) -> Float:
     """Return the standard error (n-1,) of each pair's motion near its matches, in units; infinite if unmeasured."""
-    blur_factor = _blur_ratio(motion, parameters) ** parameters.blur_exponent
-    error = _error_from_coverage(motion, parameters) * blur_factor
-    if motion.error is not None:
-        # The fit's error already grows with the noise of blurred matches. Blur adds a bias that the fit cannot see.
-        fit_error = np.hypot(parameters.error_min * blur_factor, parameters.local_error_ratio * motion.error)
-        error = np.where(motion.error > 0, fit_error, error)
+    is_faint = motion.status == PairStatus.FAINT
+    error = error_of_pairs(_blur_ratio(motion, parameters), motion.coverage, is_faint, motion.error, parameters)
     return np.where(motion.measured, error, np.inf)
 
 
-def _error_from_coverage(motion: Motion, parameters: UncertaintyParameters) -> Float:
-    """Estimate the error (n-1,) for pairs that have none, as in old motion files and imported motion."""
-    shortfall = np.maximum(parameters.full_coverage / np.maximum(motion.coverage, 1e-3), 1.0)
-    error = parameters.error_min * shortfall**parameters.coverage_exponent
-    return np.where(motion.status == PairStatus.FAINT, parameters.faint_factor, 1.0) * error
+def error_of_pairs(
+    blur_ratio: Float,
+    coverage: Float | Float32,
+    is_faint: NDArray[np.bool_],
+    fit_error: Float | Float32 | None,
+    parameters: UncertaintyParameters,
+) -> Float:
+    """Return the `image_error` (m,) of measured pairs, from arrays (m,) of their properties."""
+    blur_factor = blur_ratio**parameters.blur_exponent
+    # The coverage stands in for the error of a fit that has recorded none, as in old files and imported motion.
+    shortfall = np.maximum(parameters.full_coverage / np.maximum(coverage, 1e-3), 1.0)
+    by_coverage = parameters.error_min * shortfall**parameters.coverage_exponent
+    error = np.where(is_faint, parameters.faint_factor, 1.0) * by_coverage * blur_factor
+    if fit_error is None:
+        return np.asarray(error)
+    # The fit's error already grows with the noise of blurred matches. Blur adds a bias that the fit cannot see.
+    by_fit = np.hypot(parameters.error_min * blur_factor, parameters.local_error_ratio * fit_error)
+    return np.where(fit_error > 0, by_fit, error)
 
 
 def misleading_pairs(motion: Motion, parameters: UncertaintyParameters = DEFAULT_UNCERTAINTY) -> NDArray[np.bool_]:
@@ -93,9 +102,16 @@ def node_support(motion: Motion, pairs: slice, parameters: UncertaintyParameters
     nodes = mesh_nodes(motion)
     if motion.match_residual is None:
         return np.ones((pairs.stop - pairs.start, len(nodes)))
+    return support_of_matches(motion.match_residual[pairs], nodes, motion.geometry.half_extent, parameters)
+
+
+def support_of_matches(
+    match_residual: Float16, nodes: Float, half_extent: tuple[float, float], parameters: UncertaintyParameters
+) -> Float:
+    """Return the `node_support` (m, k) of the nodes (k, 2), from the `Motion.match_residual` of m pairs."""
     # The analysis divides the frame into coarse regions, and stores a residual of NaN for those without a match.
-    region_centres = cell_centres(MATCH_PARTS, motion.geometry.half_extent)[:, None]
+    region_centres = cell_centres(MATCH_PARTS, half_extent)[:, None]
     squared_distance = np.sum((region_centres - nodes) ** 2, axis=-1)
     proximity = np.exp(-0.5 * squared_distance / parameters.support_sigma**2)
-    has_matches = np.isfinite(motion.match_residual[pairs][..., 0]).reshape(-1, len(region_centres))
+    has_matches = np.isfinite(match_residual[..., 0]).reshape(-1, len(region_centres))
     return np.asarray((has_matches @ proximity).clip(parameters.support_min, 1))

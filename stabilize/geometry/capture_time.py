@@ -37,6 +37,20 @@ def intervals_from_shifts(
     return np.asarray(intervals)
 
 
+def newest_interval(
+    stated: Float, earlier: Float, shift: Complex, interval_s: float, parameters: CaptureTimeParameters
+) -> float:
+    """Return the true interval of the newest of n pairs of a stream, relative to the typical `interval_s`.
+
+    `stated` (n,) are the relative intervals by the timestamps, `earlier` (n-1,) the estimates for the earlier pairs,
+    and `shift` (n,) the image's translations x + iy.
+    """
+    stated = stated.clip(INTERVAL_MIN, INTERVAL_MAX)
+    evidence = _log_likelihood_ratio(stated, np.append(earlier, 1), shift, parameters)
+    probability = _probability_of_stated(evidence, in_frames(parameters.evidence_sigma_s, interval_s), parameters)
+    return float(stated[-1] ** probability[-1])
+
+
 def _shot_intervals(stated: Float, shift: Complex, sigma_frames: float, parameters: CaptureTimeParameters) -> Float:
     """Estimate one shot's intervals (n,) from those that its timestamps state and from the image's shifts (n,).
 

@@ -14,7 +14,7 @@ from dataclasses import replace
 
 import numpy as np
 
-from stabilize.core import CameraPath, Float, FrameGeometry
+from stabilize.core import CameraPath, Float, Float16, FrameGeometry
 from stabilize.geometry.grid import sample
 from stabilize.geometry.warp import Margin, nodes_for
 from stabilize.runtime import spool
@@ -136,14 +136,20 @@ def relax_edge_wobble(camera: CameraPath, yield_units: float = YIELD_UNITS) -> C
     at the outermost nodes, and this reduction fades linearly towards the inside.
     """
     wobble = spool.resized(camera.wobble, len(camera.wobble))
+    for chunk in spool.chunks(len(wobble), wobble):
+        relax_edges(wobble[chunk], yield_units)
+    return replace(camera, wobble=wobble)
+
+
+def relax_edges(wobble: Float16, yield_units: float = YIELD_UNITS) -> Float16:
+    """Apply `relax_edge_wobble` to meshes (n, rows, cols, 2) in place, and return them."""
     cells = max((max(wobble.shape[1:3]) - 1) // YIELD_PARTS, 1)
     fade = (1 - np.arange(cells) / cells).astype(np.float16)
-    for chunk in spool.chunks(len(wobble), wobble):
-        # The component normal to the edge: x for the left and right edges, then y for the top and bottom.
-        for normal in (wobble[chunk, :, :, 0], wobble[chunk, :, :, 1].swapaxes(1, 2)):
-            normal[..., :cells] -= fade * normal[..., :1].clip(-yield_units, 0)
-            normal[..., -cells:] -= fade[::-1] * normal[..., -1:].clip(0, yield_units)
-    return replace(camera, wobble=wobble)
+    # The component normal to the edge: x for the left and right edges, then y for the top and bottom.
+    for normal in (wobble[..., 0], wobble[..., 1].swapaxes(1, 2)):
+        normal[..., :cells] -= fade * normal[..., :1].clip(-yield_units, 0)
+        normal[..., -cells:] -= fade[::-1] * normal[..., -1:].clip(0, yield_units)
+    return wobble
 
 
 def margins(camera: CameraPath, pose: Float, part: slice, window: Margin = (0, 0)) -> tuple[Float, Float]:

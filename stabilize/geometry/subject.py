@@ -53,13 +53,13 @@ def protect_subject(
     if subject.cover is None or shot.stop - shot.start < 2 or area.max() <= parameters.area_range[0]:
         return
     strength = np.interp(area, parameters.area_range, (0, 1))[:, None, None, None]
-    tremor_gain, swing_gain = _shake_gains(step, subject, shot, interval_s, parameters).T[..., None, None, None]
+    tremor_gain, swing_gain = shake_gains(step, subject, shot, interval_s, parameters).T[..., None, None, None]
     wobble, cover = wobble[shot], subject.cover[shot]
     sigma = in_frames(parameters.tremor_sigma_s, interval_s)
     # `padded` is the chunk with enough frames around it for the filter, and `padded[inner]` is the chunk itself.
     for chunk, inner, padded in overlapping_chunks(wobble, int(KERNEL_SIGMAS * sigma) + 2):
         padded_cover = cover[chunk.start - inner.start :][: len(padded)]
-        mask = gaussian_mean(_node_mask(padded_cover, parameters.edge_cells), sigma)[inner, ..., None]
+        mask = gaussian_mean(node_mask(padded_cover, parameters.edge_cells), sigma)[inner, ..., None]
         swings = gaussian_mean(padded.astype(np.float64), sigma)[inner]
         tremor = padded[inner] - swings
         affine = nearest_affine(tremor_gain[chunk] * tremor + swing_gain[chunk] * swings, mask)
@@ -78,13 +78,13 @@ def subject_weight(
     area = subject.share[frames]
     if subject.cover is None or area.max() <= parameters.area_range[0]:
         return None
-    mask = _node_mask(subject.cover[frames], parameters.edge_cells)
+    mask = node_mask(subject.cover[frames], parameters.edge_cells)
     mask = gaussian_mean(mask, in_frames(parameters.tremor_sigma_s, interval_s))
     strength = np.interp(area, parameters.area_range, (0, 1))
     return np.asarray(strength[:, None, None] * mask)
 
 
-def _shake_gains(
+def shake_gains(
     step: Float, subject: Subject, shot: slice, interval_s: float, parameters: SubjectProtectionParameters
 ) -> Float:
     """Return the fractions (n, 2) of the background's tremor and swings that the subject has around each frame.
@@ -117,7 +117,7 @@ def nearest_affine(fields: Float, weight: Float) -> Float:
     return np.asarray(design @ coefficients).reshape(fields.shape)
 
 
-def _node_mask(cover: UInt8, edge_cells: int) -> Float:
+def node_mask(cover: UInt8, edge_cells: int) -> Float:
     """Convert the subject's cover of each mesh cell, from 0 to 255, to a soft mask (n, rows, cols) of the nodes.
 
     The mask is 1 at the corners of cells that are at least half covered, and falls to 0 within `edge_cells` cells.

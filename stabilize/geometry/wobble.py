@@ -8,12 +8,11 @@ units of half the frame's long side.
 from __future__ import annotations
 
 from collections.abc import Iterator
-from functools import lru_cache
 
 import numpy as np
 from numpy.typing import NDArray
 
-from stabilize.core import Float, Float16, Float32
+from stabilize.core import Float, Float16
 from stabilize.geometry.grid import node_points, sample_extrapolated
 from stabilize.geometry.parameters import StrainParameters
 from stabilize.geometry.smoothing import KERNEL_SIGMAS, gaussian_mean
@@ -56,32 +55,6 @@ def accumulate_wobble(wobble: Float16, sigma: float) -> None:
         profile = np.cumsum(local, axis=0, dtype=np.float64)
         profile -= gaussian_mean(profile, sigma)
         wobble[chunk] = profile[inner]
-
-
-def window_wobble(wobble: Float16, sigma: float) -> None:
-    """Convert local motion to wobble in a short window of live video, with the arguments of `accumulate_wobble`.
-
-    The newest frame has no later neighbours, so the profiles are smoothed by local linear regression. A Gaussian filter
-    that repeats the last value would give that value half of the weight, and so miss half of its wobble.
-    """
-    wobble[0] = 0
-    if sigma <= 0 or len(wobble) < 2:
-        wobble[:] = 0
-        return
-    profile = np.cumsum(wobble.reshape(len(wobble), -1).astype(np.float32), axis=0)
-    # Rounding lets windows with slightly different frame rates share a cached matrix.
-    smoothed = _local_regression_matrix(len(wobble), round(sigma, 1)) @ profile
-    wobble[:] = (profile - smoothed).reshape(wobble.shape)
-
-
-@lru_cache(8)
-def _local_regression_matrix(frames: int, sigma: float) -> Float32:
-    """Return the matrix (n, n) of local linear regression with a Gaussian of `sigma` frames."""
-    distance = np.arange(frames) - np.arange(frames)[:, None]
-    weight = np.exp(-0.5 * (distance / max(sigma, 0.2)) ** 2)  # to fit a line, the neighbours need some weight
-    first_moment, second_moment = ((weight * distance**power).sum(axis=1, keepdims=True) for power in (1, 2))
-    weight *= second_moment - distance * first_moment
-    return np.asarray(weight / weight.sum(axis=1, keepdims=True), np.float32)
 
 
 def compose_wobble(outer: Float, inner: Float, extent: tuple[float, float]) -> Float:

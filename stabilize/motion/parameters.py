@@ -52,7 +52,7 @@ class LookAheadParameters:
     smoother_frames: int = 30
     """Look-ahead of the Kalman smoother of the camera fit. Its errors add up per pair, so this is not a time."""
     live_smoother_frames: int = 4
-    """The smoother's part of a limited look-ahead. The rest is left to the path solver."""
+    """The smoother's largest part of a limited look-ahead. The online solver leaves it none: the path needs those."""
     still_frames: int = 12
     """Look-ahead of the detection of a still camera at 30 fps; faster video gets the same time."""
     drift_frames: int = 150

@@ -111,9 +111,18 @@ class ShotFilter:
     """Marks the views that begin a shot or repeat the previous frame, `look_ahead` frames late.
 
     Given `tick_s`, the time base in seconds, that number and the length of a flash grow with the frame rate.
+    If `is_eager`, a view waits only while it may begin a shot, so the cuts are the same but most views are not late.
     """
 
-    def __init__(self, parameters: MotionParameters, look_ahead: int, *, tick_s: float = REFERENCE_INTERVAL_S) -> None:
+    def __init__(
+        self,
+        parameters: MotionParameters,
+        look_ahead: int,
+        *,
+        tick_s: float = REFERENCE_INTERVAL_S,
+        is_eager: bool = False,
+    ) -> None:
+        self._is_eager = is_eager
         self.look_ahead = self._reference_look_ahead = look_ahead
         self._rate = RateMeter(tick_s)
         self._stride = 1  # frames between the thumbnails that are compared
@@ -137,11 +146,25 @@ class ShotFilter:
         self._waiting.append(_Pair(view, found, displacement_px))
         self._stride = round(self._rate.push(view.pts))
         self.look_ahead = self._reference_look_ahead * self._stride
-        return [self._next() for _ in range(len(self._waiting) - self.look_ahead)]
+        decided = []
+        while len(self._waiting) > self.look_ahead or (self._is_eager and self._waiting and not self._may_be_cut()):
+            decided.append(self._next())
+        return decided
 
     def finish(self) -> list[View]:
         """Return the views that are waiting."""
         return [self._next() for _ in range(len(self._waiting))]
+
+    def _may_be_cut(self) -> bool:
+        """Return whether any later frames could make `is_cut` true for the first waiting pair."""
+        pair, found_min = self._waiting[0], self._parameters.tracking.found_fraction_min
+        may_be_isolated = self._found_before > 2 * (pair.found + found_min)
+        if not self._past or (pair.found >= found_min and not may_be_isolated):
+            return False
+        thumbnails, thresholds = (self._past[-1], pair.view.thumbnail), self._parameters.shots
+        if may_be_isolated and likeness(*map(_detail, thumbnails)) < thresholds.same_scene_correlation:
+            return True
+        return pair.found < found_min and likeness(*thumbnails) < thresholds.same_scene_correlation
 
     def _next(self) -> View:
         latest_first = list(self._past)[:: -self._stride][: self._parameters.shots.flash_frames]
@@ -167,7 +190,8 @@ class ShotFilter:
         following pairs are not known yet, as in live video, the motion is assumed to go on.
         """
         before_px, pairs_left = self._moving_px, REPEATS_MAX - self._repeats
-        following_px = [one.displacement_px for one in self._waiting] + [before_px] * (REPEATS_MAX - self.look_ahead)
+        unknown = REPEATS_MAX - (len(self._waiting) if self._is_eager else self.look_ahead)
+        following_px = [one.displacement_px for one in self._waiting] + [before_px] * unknown
         moving_px = min(before_px, max(following_px[:pairs_left], default=0))
         limit_px = min(self._parameters.duplicate_px, self._parameters.shots.duplicate_ratio * moving_px)
         is_duplicate = pair.displacement_px < limit_px and moving_px > 2 * self._parameters.duplicate_px

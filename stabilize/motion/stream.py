@@ -11,6 +11,7 @@ from typing import Any
 import numpy as np
 
 from stabilize.core import FrameGeometry, UInt8
+from stabilize.geometry.frame_rate import REFERENCE_INTERVAL_S
 from stabilize.motion.fitting.camera import CameraEstimator
 from stabilize.motion.fitting.still import StillFilter
 from stabilize.motion.layers.assignment import LayerAssigner
@@ -98,7 +99,9 @@ class MotionStream:
         budget = parameters.shots.flash_frames + delays.smoother_frames if look_ahead_max is None else look_ahead_max
         flash_delay = min(parameters.shots.flash_frames - 1, budget)
         # The budget of live video is in frames, so its delay must not follow the frame rate.
-        shots = ShotFilter(parameters, flash_delay, tick_s=tick_s) if is_whole else ShotFilter(parameters, flash_delay)
+        shots = ShotFilter(
+            parameters, flash_delay, tick_s=tick_s if is_whole else REFERENCE_INTERVAL_S, is_eager=not is_whole
+        )
         # The stage of the camera turns each `View` into a `FrameMotion`.
         self._stages: list[Stage[Any, Any]] = [shots]
         if geometry.is_sphere:

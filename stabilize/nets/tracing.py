@@ -33,7 +33,7 @@ class _TraceableMethods(torch.overrides.TorchFunctionMode):
             return torch.stack(args[1]).to(args[0].dtype)
         if func is Tensor.sinh:
             return (args[0].exp() - (-args[0]).exp()) / 2
-        if func is Tensor.asinh:
+        if func in (Tensor.asinh, torch.asinh):
             magnitude = args[0].abs()  # the formula loses precision for negative values
             return args[0].sign() * (magnitude + (magnitude * magnitude + 1).sqrt()).log()
         if getattr(func, "__self__", None) is Tensor.mT:

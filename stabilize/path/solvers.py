@@ -2,14 +2,14 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Iterable
 from contextvars import ContextVar
 from dataclasses import dataclass, field, replace
-from typing import TYPE_CHECKING
 
 import numpy as np
 
 from stabilize.core import CameraPath, Float, Float32, Timeline
+from stabilize.core.outlook import Outlook
 from stabilize.errors import UsageError
 from stabilize.geometry.frame_selection import frames_without, originals, select_frames
 from stabilize.geometry.lens_correction import LensCorrection
@@ -31,9 +31,11 @@ from stabilize.settings.values import LEAST_SQUARES
 from stabilize.text.messages import Message, Option
 from stabilize.video.probe import MediaInfo
 
-if TYPE_CHECKING:
-    from stabilize.path.online.horizon import WindowCamera
+WindowCamera = Callable[[slice, int], CameraPath]
+"""camera_of(frames, pending) returns the camera path of some frames of one shot, computed from their motion alone.
 
+A number of `pending` frames have arrived without their motion. The path goes on into those that a gyroscope covers.
+"""
 Solver = Callable[
     [CameraPath, CameraRotation | None, LensCorrection | None, PathConfig, SolverProgress | None], SolvedPath
 ]
@@ -74,6 +76,8 @@ class SolverTask:
     """Speed-up factor and output frame rate."""
     parameters: PathParameters = DEFAULT_PARAMETERS
     """The tunable thresholds."""
+    outlooks: Callable[[int], Iterable[Outlook]] | None = None
+    """Fuses the frames one by one, and yields what is known when each is due at a given look-ahead."""
 
 
 # The task of the plug-in that is running. Its five arguments cannot carry the rest to a solver that it calls.
@@ -109,8 +113,8 @@ def _complete_task(task: SolverTask, outer: SolverTask) -> SolverTask:
     task = replace(task, fuse=outer.fuse, parameters=outer.parameters)
     if np.array_equal(task.camera.timeline.pts, outer.camera.timeline.pts):
         task = replace(task, jitter=outer.jitter, transition=outer.transition, video=outer.video)
-    if task.camera is outer.camera:  # these two would ignore the plug-in's changes to the motion
-        task = replace(task, flow=outer.flow, window_camera=outer.window_camera)
+    if task.camera is outer.camera:  # these would ignore the plug-in's changes to the motion
+        task = replace(task, flow=outer.flow, window_camera=outer.window_camera, outlooks=outer.outlooks)
     return task
 
 
@@ -196,11 +200,16 @@ def _solve_distinct_frames(task: SolverTask, rendered: Timeline | None = None) -
 
 # The other solvers are imported on demand, because they take time to load.
 def _online(task: SolverTask) -> SolvedPath:
-    from stabilize.path.online.horizon import solve_causally
+    from stabilize.path.online.solver import solve_outlooks
+    from stabilize.path.online.windows import window_outlooks
 
-    if task.window_camera is None:
+    if task.outlooks is not None:
+        outlooks = task.outlooks(task.config.look_ahead)
+    elif task.window_camera is not None:
+        outlooks = window_outlooks(task.camera, task.window_camera, task.config.look_ahead, task.parameters)
+    else:
         raise UsageError("the solver 'online' needs the motion of each frame pair: call it through stabilize.solve")
-    path = solve_causally(task.camera, task.window_camera, task.config, task.progress, parameters=task.parameters)
+    path = solve_outlooks(task.camera, outlooks, task.config, task.progress, parameters=task.parameters)
     return finished(path, task.correction, task.config)
 
 

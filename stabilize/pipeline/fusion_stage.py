@@ -15,6 +15,7 @@ from stabilize.fusion.camera_path import camera_path
 from stabilize.fusion.duplicates import frozen_duplicates, hard_to_shift
 from stabilize.fusion.gyro.rotation_fields import RotationFields, rotation_fields
 from stabilize.fusion.parameters import FusionParameters
+from stabilize.geometry.crop import IDENTITY
 from stabilize.geometry.lens_correction import LensCorrection
 from stabilize.geometry.rotation import CameraRotation
 from stabilize.path.crop_solver.hyperlapse import scale_wobble_window
@@ -23,6 +24,7 @@ from stabilize.pipeline.parameters import DEFAULT_PARAMETERS, Parameters
 from stabilize.pipeline.rules import check_model, check_quality
 from stabilize.pipeline.sphere_rules import check_sphere_settings
 from stabilize.rendering.warp.size import reframed_geometry, with_output_aspect
+from stabilize.runtime import spool
 from stabilize.runtime.progress import StageProgress
 from stabilize.settings.config import Config
 from stabilize.settings.keyframes import values_at
@@ -57,7 +59,7 @@ class FusedMotion:
     """The result of the fusion stage for flat video. Some solvers also use what the camera path was made from."""
 
     camera: CameraPath
-    """The path that the camera took."""
+    """The path that the camera took. For the online solver, it has only the frames and the shots."""
     rotation: CameraRotation | None
     """The camera's rotation and lens, if there is a gyro log or the solver needs them."""
     correction: LensCorrection | None
@@ -79,11 +81,33 @@ def fuse_motion(inputs: SolveInputs) -> FusedMotion | SphereCamera:
         return sphere_camera(inputs.motion, inputs.gyro, inputs.parameters.fusion.sphere)
     if inputs.config.fuse.quality == "high":
         return _fuse_high_quality(inputs)
+    if inputs.config.path.solver == "online":  # It fuses the frames one by one; see `pipeline.online`.
+        return _prepare_fusion(inputs)
     return fuse_standard_quality(inputs)
 
 
 def fuse_standard_quality(inputs: SolveInputs) -> FusedMotion:
     """Fuse the motion of flat video, without reading its frames again."""
+    prepared, parameters = _prepare_fusion(inputs), inputs.parameters.fusion
+    motion, config = prepared.motion, prepared.config
+    # The other built-in solvers, and a hyperlapse, neither freeze duplicates nor hold the perspective of a tripod.
+    is_default_task = is_default_or_plugin(config.path.solver) and config.render.hyperlapse is None
+    max_crop = values_at(config.path.max_crop, motion.timeline.time_s) if config.path.output_border == "crop" else None
+    camera = camera_path(
+        motion,
+        config.fuse,
+        prepared.fields,
+        tripod=is_default_task and config.path.tripod,
+        hold_duplicates=_duplicates_to_freeze(motion, config, parameters) & is_default_task,
+        max_crop=max_crop,
+        model=config.path.model,
+        parameters=parameters,
+    )
+    return replace(prepared, camera=camera)
+
+
+def _prepare_fusion(inputs: SolveInputs) -> FusedMotion:
+    """Return all that the camera path is made from. The camera of the result stands still."""
     check_model(inputs.config, stereo=inputs.is_stereo)
     motion, gyro, parameters = inputs.motion, inputs.gyro, inputs.parameters.fusion
     file = None if inputs.video is None else inputs.video.path
@@ -103,19 +127,9 @@ def fuse_standard_quality(inputs: SolveInputs) -> FusedMotion:
     speed_up = config.render.hyperlapse
     if speed_up is not None:
         config = replace(config, fuse=scale_wobble_window(config.fuse, speed_up, parameters=inputs.parameters.path))
-    # The other built-in solvers, and a hyperlapse, neither freeze duplicates nor hold the perspective of a tripod.
-    is_default_task = is_default_or_plugin(config.path.solver) and speed_up is None
-    max_crop = values_at(config.path.max_crop, motion.timeline.time_s) if config.path.output_border == "crop" else None
-    camera = camera_path(
-        motion,
-        config.fuse,
-        fields,
-        tripod=is_default_task and config.path.tripod,
-        hold_duplicates=_duplicates_to_freeze(motion, config, parameters) & is_default_task,
-        max_crop=max_crop,
-        model=config.path.model,
-        parameters=parameters,
-    )
+    step = np.tile(IDENTITY, (len(motion.timeline) - 1, 1))
+    wobble = spool.zeros((len(motion.timeline), *motion.mesh_shape, 2), np.float16)
+    camera = CameraPath(motion.timeline, motion.geometry, step, wobble, tuple(motion.shots), subject=motion.subject)
     return FusedMotion(camera, rotation, correction, motion, fields, config)
 
 

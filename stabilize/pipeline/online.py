@@ -1,31 +1,33 @@
-"""Give the online solver the camera path of a few frames at a time, from a whole motion or from live video."""
+"""Feed the online solver: pass the frames of a whole motion or of live video through online fusion."""
 
 from __future__ import annotations
 
 from collections import deque
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
 from dataclasses import replace
 from fractions import Fraction
-from itertools import islice
 
 import numpy as np
 
 from stabilize.core import CameraPath, FrameGeometry, Motion, MotionModel, PairMotion, PairStatus, Subject, Timeline
-from stabilize.fusion.camera_path import camera_path
+from stabilize.core.outlook import Outlook
 from stabilize.fusion.gyro.rotation_fields import RotationFields
+from stabilize.fusion.online.stream import FusionStream, StreamSettings
 from stabilize.fusion.parameters import DEFAULT_FUSION, FusionParameters
 from stabilize.motion.fitting.mesh import mesh_shape
 from stabilize.motion.observation import NOTHING as NOTHING_FOLLOWED
 from stabilize.motion.observation import FrameMotion, SubjectObservation, unmeasured
 from stabilize.motion.records import subject_among
 from stabilize.path.online.budget import split_look_ahead
-from stabilize.path.online.horizon import RecedingHorizon, SteadyFrame
+from stabilize.path.online.solver import OnlineSolver, SteadyFrame
+from stabilize.pipeline.parameters import DEFAULT_PARAMETERS, Parameters
+from stabilize.runtime import spool
 from stabilize.settings import FuseConfig
 from stabilize.settings.config import Config
 from stabilize.settings.values import WarpModel
 
 RotationOf = Callable[[int, int], RotationFields]
-"""Returns the gyro log's rotation for a first frame and a number of frames."""
+"""Returns the gyro log's rotation for a first frame and a number of frames. The first frame never goes back."""
 
 
 def frames_ahead(config: Config) -> int:
@@ -33,8 +35,66 @@ def frames_ahead(config: Config) -> int:
     return sum(split_look_ahead(config.path.look_ahead))
 
 
+def stream_settings(
+    geometry: FrameGeometry, time_base: Fraction, config: Config, parameters: Parameters = DEFAULT_PARAMETERS
+) -> StreamSettings:
+    """Return the settings of online fusion for a video."""
+    return StreamSettings(
+        geometry,
+        time_base,
+        mesh_shape(geometry.half_extent),
+        config.fuse,
+        config.path.model,
+        parameters.fusion,
+        parameters.path.capture_time,
+        parameters.path.online.past_s,
+    )
+
+
+class OutlookFeed:
+    """Gives online fusion the frames within the look-ahead of the due one, and no others, even if they are known.
+
+    A pair that cannot be measured may still turn out to be a cut, so it and the later ones wait for that decision. In
+    the meantime, a gyro log stands in for them. A file thus gets the same result as live video, with one exception:
+    live video also waits for the rare pair that looks like a cut but can be measured. A motion does not record that.
+    """
+
+    def __init__(self, settings: StreamSettings, look_ahead: int, rotation: RotationOf | None) -> None:
+        self._stream, self._look_ahead, self._rotation = FusionStream(settings), split_look_ahead(look_ahead), rotation
+        self._waiting: deque[FrameMotion] = deque()  # whose motion is final, but not fused
+        self._due = self._fused = self._announced = 0  # numbers of frames
+
+    def announce(self) -> None:
+        """Note that a frame has arrived, and that the rotation covers it. It is added later, with its motion."""
+        self._announced += 1
+
+    def add(self, frame: FrameMotion) -> None:
+        """Append a frame whose motion is final."""
+        self._waiting.append(frame)
+        self._announced = max(self._announced, self._fused + len(self._waiting))
+
+    def next(self) -> Outlook:
+        """Return the outlook of the next frame."""
+        last_decided = self._due + self._look_ahead.path  # the last frame that is known to be a cut or not
+        stop = min(last_decided + self._look_ahead.motion + 1, self._announced)
+        while self._waiting and self._fused < stop:
+            pair = self._waiting[0].motion
+            if self._fused > last_decided and pair is not None and not pair.measured:
+                break
+            self._stream.add(self._waiting.popleft(), self._rotation_of(max(self._fused - 1, 0), self._fused + 1))
+            self._fused += 1
+        self._due += 1
+        return self._stream.next(self._rotation_of(self._fused - 1, stop) if self._fused < stop else None)
+
+    def _rotation_of(self, start: int, stop: int) -> RotationFields | None:
+        return None if self._rotation is None else self._rotation(start, stop - start)
+
+
 class OnlinePath:
-    """A `RecedingHorizon` that holds the motion of the frames that it still needs."""
+    """Fusion and path of live video: `add` each frame when its motion is known, and take the `next` when it is due.
+
+    Keyframes of settings count from `first_pts`, by default from the first frame.
+    """
 
     def __init__(
         self,
@@ -44,44 +104,42 @@ class OnlinePath:
         rotation: RotationOf | None = None,
         first_pts: int | None = None,
     ) -> None:
-        self._geometry, self._time_base, self._fuse, self._rotation = geometry, time_base, config.fuse, rotation
-        self._model = config.path.model
-        self._horizon = RecedingHorizon(self._camera, time_base, config.path, first_pts)
-        self._frames: deque[FrameMotion] = deque()
-        self._first = 0  # index of the first of these
-        self._arrived: deque[int] = deque()  # pts of the announced frames whose motion is not known yet
+        self._solver = OnlineSolver(geometry, config.path)
+        self._feed = OutlookFeed(stream_settings(geometry, time_base, config), config.path.look_ahead, rotation)
+        self._tick_s, self._first_pts = float(time_base), first_pts
+        self._pts: deque[int] = deque()  # of the added frames that have not been due
 
     def announce(self, pts: int) -> None:
         """Note that a frame has arrived, and that `rotation` covers it. It is added later, with its motion."""
-        self._arrived.append(pts)
+        self._first_pts = pts if self._first_pts is None else self._first_pts
+        self._feed.announce()
 
     def add(self, frame: FrameMotion) -> None:
         """Append a frame."""
-        self._frames.append(frame)
-        if self._arrived:
-            self._arrived.popleft()
-        self._horizon.add(frame.pts, after_cut=_is_cut(frame))
+        self._pts.append(frame.pts)
+        self._feed.add(frame)
 
     def next(self) -> SteadyFrame:
         """Return the warp of the next frame."""
-        return self._horizon.next()
+        pts = self._pts.popleft()
+        self._first_pts = pts if self._first_pts is None else self._first_pts
+        return self._solver.decide(self._feed.next(), (pts - self._first_pts) * self._tick_s)
 
-    def _camera(self, frames: slice, pending: int) -> CameraPath:
-        for _ in range(frames.start - self._first):
-            self._frames.popleft()
-        self._first, count = frames.start, frames.stop - frames.start
-        known = list(islice(self._frames, count))
-        arrived = [*(frame.pts for frame in islice(self._frames, count, None)), *self._arrived][:pending]
-        rotation = None if self._rotation is None else self._rotation(self._first, count + len(arrived))
-        return _camera_path(
-            known,
-            arrived,
-            rotation,
-            (self._geometry, self._time_base),
-            self._fuse,
-            model=self._model,
-            parameters=DEFAULT_FUSION,
-        )
+
+def motion_outlooks(
+    motion: Motion, rotation: RotationFields | None, settings: StreamSettings, look_ahead: int
+) -> Iterator[Outlook]:
+    """Yield the outlook of each frame of a whole motion, as live video would have it."""
+    settings, count = replace(settings, mesh_shape=motion.mesh_shape), len(motion.timeline)
+    feed = OutlookFeed(settings, look_ahead, None if rotation is None else rotation.part)
+    ahead = sum(split_look_ahead(look_ahead))
+    for index in range(count + ahead):
+        if index < count:
+            feed.add(_frame(motion, index))
+        if index % spool.CHUNK_FRAMES == 0:
+            spool.release(motion.mesh)
+        if index >= ahead:
+            yield feed.next()
 
 
 def window_camera(
@@ -94,56 +152,30 @@ def window_camera(
     model: WarpModel = "mesh",
     parameters: FusionParameters = DEFAULT_FUSION,
 ) -> CameraPath:
-    """Return the camera path of some frames of one shot, as live video would compute it; see `WindowCamera`."""
+    """Return the camera path of some frames of one shot from their motion alone; see `solvers.WindowCamera`."""
     known = [_frame(motion, index) for index in range(frames.start, frames.stop)]
-    arrived = motion.timeline.pts[frames.stop : frames.stop + pending].tolist()
-    part = None if rotation is None else rotation.part(frames.start, len(known) + len(arrived))
-    return _camera_path(
-        known, arrived, part, (motion.geometry, motion.timeline.time_base), config, model=model, parameters=parameters
-    )
-
-
-def _camera_path(
-    known: list[FrameMotion],
-    arrived: list[int],
-    rotation: RotationFields | None,
-    video: tuple[FrameGeometry, Fraction],
-    config: FuseConfig,
-    *,
-    model: WarpModel,
-    parameters: FusionParameters,
-) -> CameraPath:
-    """Return the path of the `known` frames, and of those with the timestamps `arrived` that the rotation covers."""
     if rotation is not None:
-        covered = int(np.cumprod(rotation.trust[len(known) - 1 :] > 0).sum())
-        unknown = unmeasured(PairStatus.NO_CONSENSUS, mesh_shape(video[0].half_extent))
-        followed = replace(known[-1].followed, weight=0.0)
-        known = [*known, *(FrameMotion(pts, known[-1].sharpness, unknown, None, followed) for pts in arrived[:covered])]
-        rotation = rotation.part(0, len(known))
-    camera = camera_path(_motion(known, *video), config, rotation, is_window=True, model=model, parameters=parameters)
-    return replace(camera, duplicate=np.array([frame.is_duplicate for frame in known[1:]], bool))
-
-
-def _is_cut(frame: FrameMotion) -> bool:
-    return frame.motion is not None and frame.motion.status == PairStatus.CUT
-
-
-def _motion(frames: list[FrameMotion], geometry: FrameGeometry, time_base: Fraction) -> Motion:
-    """The motion of some frames of one shot."""
-    pairs = [frame.motion for frame in frames[1:] if frame.motion is not None]
-    mesh = np.array([pair.mesh for pair in pairs], np.float16).reshape(-1, *mesh_shape(geometry.half_extent), 2)
-    timeline = Timeline(np.array([frame.pts for frame in frames], np.int64), time_base)
-    return Motion(
+        covered = int(np.cumprod(rotation.trust[frames.stop - 1 :][:pending] > 0).sum())
+        unknown = unmeasured(PairStatus.NO_CONSENSUS, motion.mesh_shape)
+        known += [FrameMotion(int(pts), 0.0, unknown) for pts in motion.timeline.pts[frames.stop :][:covered]]
+        rotation = rotation.part(frames.start, len(known))
+    geometry, time_base = motion.geometry, motion.timeline.time_base
+    settings = stream_settings(geometry, time_base, Config(fuse=config))
+    settings = replace(settings, mesh_shape=motion.mesh_shape, model=model, parameters=parameters)
+    feed = OutlookFeed(settings, len(known) + 2, None if rotation is None else rotation.part)
+    for frame in known:
+        feed.add(frame)
+    outlooks = [feed.next() for _ in known]
+    timeline = Timeline(np.array([frame.pts for frame in known], np.int64), time_base)
+    return CameraPath(
         timeline,
         geometry,
-        np.array([pair.H_next_prev for pair in pairs]).reshape(-1, 3, 3),
-        mesh,
-        np.array([pair.status for pair in pairs], np.uint8),
-        np.array([pair.model for pair in pairs], np.uint8),
-        np.array([pair.coverage for pair in pairs], np.float32),
-        np.array([pair.residual for pair in pairs], np.float32),
-        np.array([frame.sharpness for frame in frames], np.float32),
-        subject=subject_among(frames, timeline, geometry),
+        np.array([outlook.step[outlook.position] for outlook in outlooks])[1:],
+        np.array([outlook.wobble for outlook in outlooks]),
+        (slice(0, len(known)),),
+        level=None if rotation is None else rotation.level,
+        subject=subject_among(known, timeline, geometry),
+        duplicate=np.array([frame.is_duplicate for frame in known[1:]], bool),
     )
 
 
@@ -162,7 +194,9 @@ def _frame(motion: Motion, index: int) -> FrameMotion:
             np.array(motion.mesh[pair]),
             float(motion.coverage[pair]),
             float(motion.residual[pair]),
+            0.0 if motion.error is None else float(motion.error[pair]),
         ),
+        match_residual=None if motion.match_residual is None else np.array(motion.match_residual[pair]),
         followed=_followed(motion.subject, index),
         is_duplicate=motion.duplicate is not None and bool(motion.duplicate[pair]),
     )

@@ -5,11 +5,13 @@ The solver enforces the crop limit. For the default one, see `frame_constraints`
 
 from __future__ import annotations
 
+from collections.abc import Iterator
 from functools import partial
 
 import numpy as np
 
 from stabilize.core import CameraPath
+from stabilize.core.outlook import Outlook
 from stabilize.core.sphere_camera import SphereCamera
 from stabilize.fusion.camera_path import vertex_flow
 from stabilize.fusion.parameters import FusionParameters
@@ -17,6 +19,7 @@ from stabilize.path.measure import SolvedPath
 from stabilize.path.mismatch import with_mismatch
 from stabilize.path.solvers import SolverTask, run_solver
 from stabilize.pipeline.fusion_stage import FusedMotion, SolveInputs
+from stabilize.pipeline.parameters import Parameters
 
 
 def smooth_path(fused: FusedMotion | SphereCamera, inputs: SolveInputs) -> SolvedPath:
@@ -47,13 +50,23 @@ def smooth_path(fused: FusedMotion | SphereCamera, inputs: SolveInputs) -> Solve
         video=inputs.video,
         hyperlapse=None if speed_up is None else (speed_up, config.render.fps),
         parameters=parameters.path,
+        outlooks=partial(_fuse_stream, fused, parameters),
     )
     return run_solver(task)
 
 
+def _fuse_stream(fused: FusedMotion, parameters: Parameters, look_ahead: int) -> Iterator[Outlook]:
+    """Yield what live video would know of the camera when each frame is due."""
+    from stabilize.pipeline.online import motion_outlooks, stream_settings  # imported late: few solvers need them
+
+    motion = fused.motion
+    settings = stream_settings(motion.geometry, motion.timeline.time_base, fused.config, parameters)
+    return motion_outlooks(motion, fused.fields, settings, look_ahead)
+
+
 def _fuse_window(fused: FusedMotion, parameters: FusionParameters, frames: slice, pending: int = 0) -> CameraPath:
     """Return the camera path of some frames alone, for a solver that must not use later ones."""
-    from stabilize.pipeline.online import window_camera  # imported late: only the online solver needs it
+    from stabilize.pipeline.online import window_camera  # imported late: only plug-ins need it
 
     config = fused.config
     return window_camera(

@@ -25,7 +25,7 @@ from stabilize.motion.stream import MotionStream, picture_size, tracker_paramete
 from stabilize.motion.tracking.tracks import follow_views
 from stabilize.motion.tracking.view import View, prepare_view
 from stabilize.path.online.budget import split_look_ahead
-from stabilize.path.online.horizon import SteadyFrame
+from stabilize.path.online.solver import SteadyFrame
 from stabilize.path.similarity import SimilarityPath
 from stabilize.pipeline.online import OnlinePath, frames_ahead
 from stabilize.pipeline.plan import RunPlan

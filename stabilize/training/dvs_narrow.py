@@ -71,7 +71,12 @@ def narrow_task(cameras: CameraMaker, weights: Mapping[str, float]) -> Task:
 def make_shots(rng: np.random.Generator, cameras: CameraMaker, count: int, steps: int) -> Shots:
     """Draw shots, each with its own motion, pinhole lens, crop and readout time, and with or without flow and OIS."""
     drawn = cameras(rng, count, steps)
-    angles = varied_angles(rng, drawn)
+    return shots_of_angles(rng, varied_angles(rng, drawn), drawn.shift)[0]
+
+
+def shots_of_angles(rng: np.random.Generator, angles: Float, shift: Float | None = None) -> tuple[Shots, Float]:
+    """Return `make_shots` for given pitch, yaw and roll (shots, steps, 3), and the margins (shots, 3) in radians."""
+    count = len(angles)
     focal, crop = (log_uniform(rng, limits, count)[:, None] for limits in (FOCAL_UNITS, CROP))
     extent = rng.choice(HALF_EXTENTS, count)[:, None]
     slopes = _pinhole_slopes(BORDER * extent * (1 - crop[..., None] / 2), focal)
@@ -83,11 +88,12 @@ def make_shots(rng: np.random.Generator, cameras: CameraMaker, count: int, steps
     used += rng.uniform(0, PEAK_FRACTION, used.shape) * (
         np.gradient(np.gradient(angles, axis=1), axis=1) @ per_angle
     ).clip(0)
-    angles[..., :2] += has_flow * drawn.shift[..., ::-1] * [1, -1]
+    if shift is not None:
+        angles = angles + has_flow * np.pad(shift[..., ::-1] * [1, -1], ((0, 0), (0, 0), (0, 1)))
     slopes, margin = in_margins(slopes)
     scale = margin * np.column_stack([focal, focal, np.full(count, ROLL_RADIUS)]) / crop
     parts = (angles - angles[:, :1]) / margin[:, None], slopes, used, scale[:, None]
-    return Shots(*(torch.tensor(part, dtype=torch.float32) for part in parts))
+    return Shots(*(torch.tensor(part, dtype=torch.float32) for part in parts)), margin
 
 
 def _lens_shift(rng: np.random.Generator, angles: Float) -> Float:
@@ -150,10 +156,15 @@ def remaining_acceleration(net: NarrowNet, batch: Batch) -> Tensor:
 
 
 def _output_acceleration(shots: Shots, path: Tensor, acceleration: Tensor) -> Tensor:
-    """Add what the solver causes where it turns a virtual camera back towards the real one to keep the crop."""
+    """Add what the solver causes where it keeps the crop."""
+    return acceleration[:, 1:-1] + (within_crop(shots, path) - path).diff(n=2, dim=1)
+
+
+def within_crop(shots: Shots, path: Tensor) -> Tensor:
+    """Turn virtual cameras (shots, steps, 3) back towards the real ones until the crop fits, as the solver does."""
     deviation = path - shots.poses
     excess = (deviation @ shots.slopes.mT / (1 - shots.used).clamp(min=0.05)).amax(dim=2, keepdim=True).clamp(min=1)
-    return acceleration[:, 1:-1] + (deviation / excess - deviation).diff(n=2, dim=1)
+    return path + (deviation / excess - deviation)
 
 
 def _rms(values: Tensor) -> Tensor:

@@ -50,6 +50,8 @@ NAMES: Table = {
     | moved("stabilize.geometry.smoothing", "running_sum")
     | renamed(from_smooth="stabilize.geometry.smoothing:high_pass"),
     "stabilize.path.online": moved("stabilize._compat.legacy", "next_poses"),
+    "stabilize.path.online.solver": moved("stabilize._compat.legacy", "solve_causally"),
+    "stabilize.path.online.zoom": moved("stabilize.path.online.shake", "recent_sway"),
     "stabilize.path.prepare.subject": moved("stabilize.reporting.evidence", "subject_shake"),
     "stabilize.path.rotation": moved("stabilize.path.rotation.path", "RotationPath"),
     "stabilize.path.learned.frame_networks": {

@@ -22,21 +22,33 @@ from __future__ import annotations
 from dataclasses import dataclass
 
 import numpy as np
+from numpy.typing import NDArray
 
-from stabilize.core import Float, Motion
+from stabilize.core import Float, Float16, Motion
 from stabilize.fusion.gyro.rotation_fields import RotationFields
 from stabilize.fusion.uncertainty import DEFAULT_UNCERTAINTY, UncertaintyParameters, node_support
 from stabilize.geometry import banded
-from stabilize.geometry.grid import sample
+from stabilize.geometry.grid import node_points, sample
 from stabilize.geometry.parameters import PX
 from stabilize.geometry.smoothing import gaussian_mean, in_frames, running_median
-from stabilize.geometry.visual_motion import mesh_nodes, moved_points, nodes_in_next_frame
+from stabilize.geometry.visual_motion import apply_homographies, mesh_nodes, nodes_in_next_frame
 from stabilize.runtime.parameter_class import parameter_class
 
 # Pairs that are further apart than this multiple of `parallax_memory_s` have no noticeable effect on each other.
 REACH_MEMORIES = 5.0
 DURATION_RANGE = 0.5, 4.0  # Bounds on a pair's duration in typical frame intervals, which guard against bad timestamps.
 REGULARISATION = 1e-3  # A precision in 1 / units^2 that keeps the system solvable where neither source measures.
+# What the weights of a pair depend on. All are velocities, averaged over the nodes.
+PAIR_SUMMARY = np.dtype(
+    [
+        ("error", np.float64),  # of the image
+        ("trust", np.float64),
+        ("image_speed", np.float64),
+        ("log_speed", np.float64),
+        ("parallax", np.float64, (2,)),
+        ("prediction_error", np.float64),  # squared and per axis, of the log's change since the previous pair
+    ]
+)
 
 
 @parameter_class
@@ -109,15 +121,20 @@ def pair_fields(
 
 def _image_displacement(motion: Motion, rotation: RotationFields, pairs: slice) -> Float:
     """Return the displacement (m, k, 2) of the nodes that the image would show with a global shutter."""
-    extent = motion.geometry.half_extent
-    nodes = mesh_nodes(motion)
     if not motion.measured.any():  # With a log alone the image has no weight, so its shutter does not matter.
+        nodes = mesh_nodes(motion)
         return nodes_in_next_frame(motion, pairs, nodes) - nodes
     shutter = rotation.shutter(slice(pairs.start, pairs.stop + 1))
+    return without_shutter(motion.H_next_prev[pairs], motion.mesh[pairs], shutter, motion.geometry.half_extent)
+
+
+def without_shutter(H_next_prev: Float, mesh: Float16, shutter: Float, extent: tuple[float, float]) -> Float:
+    """Return the displacement (m, k, 2) of the nodes in m pairs, less the frames' `shutter` (m+1, rows, cols, 2)."""
+    nodes = node_points(mesh.shape[1:3], extent)
     if not shutter.any():
-        return nodes_in_next_frame(motion, pairs, nodes) - nodes
+        return np.asarray(apply_homographies(H_next_prev, nodes) + mesh.reshape(-1, len(nodes), 2) - nodes)
     in_previous = nodes + shutter[:-1].reshape(-1, len(nodes), 2)
-    in_next = moved_points(motion, pairs, in_previous)
+    in_next = apply_homographies(H_next_prev, in_previous) + sample(mesh, in_previous, extent)
     # Two fixed-point iterations invert the next frame's rolling shutter.
     first_guess = in_next - sample(shutter[1:], in_next, extent)
     return in_next - sample(shutter[1:], first_guess, extent) - nodes
@@ -186,13 +203,36 @@ def _term_weights(
     fields: PairFields, error: Float, trust: Float, interval_s: float, parameters: BlendParameters
 ) -> tuple[Float, Float, Float]:
     """Return the weights of the image (k, m), of the log's changes (m-1,) and of the decay of parallax (m,)."""
+    error, change_weight, decay_weight = term_weights(summarise_pairs(fields, error, trust), interval_s, parameters)
+    return (fields.support / error[:, None]).T ** 2, change_weight, decay_weight
+
+
+def summarise_pairs(
+    fields: PairFields, error: Float, trust: Float, before: PairFields | None = None
+) -> NDArray[np.void]:
+    """Return the `PAIR_SUMMARY` (m,) of some velocities. `before` is the pair that precedes them."""
+    summary, parallax = np.zeros(len(error), PAIR_SUMMARY), fields.image - fields.log
+    summary["error"], summary["trust"] = error, trust
+    summary["image_speed"], summary["log_speed"] = fields.rms(fields.image), fields.rms(fields.log)
+    for axis in range(2):
+        summary["parallax"][:, axis] = fields.mean(parallax[..., axis])
+    summary["prediction_error"][1:] = fields.mean(np.sum(np.diff(parallax, axis=0) ** 2, axis=-1)) / 2
+    if before is not None:
+        change = parallax[:1] - (before.image - before.log)
+        summary["prediction_error"][:1] = before.mean(np.sum(change**2, axis=-1)) / 2
+    return summary
+
+
+def term_weights(pairs: NDArray[np.void], interval_s: float, parameters: BlendParameters) -> tuple[Float, Float, Float]:
+    """Return the image's error (m,), and the weights of the log's changes (m-1,) and of the decay of parallax (m,)."""
+    trust = pairs["trust"]
     change_trust = np.minimum(trust[1:], trust[:-1])
-    typical_variance, variance = _prediction_variance(fields, error, change_trust, interval_s, parameters)
-    missed = trust * _missed_motion(fields, error, parameters)
-    error = np.hypot(_inflate_outlier_errors(fields, error, typical_variance, parameters), missed)
+    typical_variance, variance = _prediction_variance(pairs, change_trust, interval_s, parameters)
+    missed = trust * _missed_motion(pairs, parameters)
+    error = np.hypot(_inflate_outlier_errors(pairs, typical_variance, parameters), missed)
     log_precision = trust / _repeat_last(variance, if_empty=1.0)
     memory_frames = max(in_frames(parameters.parallax_memory_s, interval_s), 1.0)
-    return (fields.support / error[:, None]).T ** 2, change_trust / variance, log_precision / memory_frames**2
+    return error, change_trust / variance, log_precision / memory_frames**2
 
 
 def _smooth_velocities(
@@ -216,14 +256,13 @@ def _smooth_velocities(
 
 
 def _prediction_variance(
-    fields: PairFields, error: Float, change_trust: Float, interval_s: float, parameters: BlendParameters
+    pairs: NDArray[np.void], change_trust: Float, interval_s: float, parameters: BlendParameters
 ) -> tuple[Float, Float]:
     """Return the variance (m-1,) with which the log predicts each change: its typical value, and that with spikes.
 
     A spike is a single prediction that a credible image contradicts, as after a glitch of the sensor or its clock.
     """
-    parallax_change = np.diff(fields.image - fields.log, axis=0)
-    squared_prediction_error = fields.mean(np.sum(parallax_change**2, axis=-1)) / 2  # per axis
+    error, squared_prediction_error = pairs["error"], pairs["prediction_error"][1:]
     image_variance = error[1:] ** 2 + error[:-1] ** 2
     beyond_noise = np.maximum(squared_prediction_error - image_variance, 0)
 
@@ -235,7 +274,7 @@ def _prediction_variance(
     logarithm = np.log1p(beyond_noise / variance_min)
     total_weight = gaussian_mean(weight, sigma_frames) + parameters.prediction_prior_weight
     typical = variance_min * np.exp(gaussian_mean(weight * logarithm, sigma_frames) / total_weight)
-    speed_variance = (1 - reliability) * (parameters.relative_error_min * fields.rms(fields.log)) ** 2
+    speed_variance = (1 - reliability) * (parameters.relative_error_min * pairs["log_speed"]) ** 2
     typical = np.maximum(typical, (speed_variance[1:] + speed_variance[:-1]) / 2)
 
     spike = np.maximum(squared_prediction_error - parameters.spike_sigmas**2 * image_variance, 0)
@@ -243,16 +282,14 @@ def _prediction_variance(
     return typical, np.maximum(typical, np.minimum(credibility[1:], credibility[:-1]) * spike)
 
 
-def _inflate_outlier_errors(
-    fields: PairFields, error: Float, typical_variance: Float, parameters: BlendParameters
-) -> Float:
+def _inflate_outlier_errors(pairs: NDArray[np.void], typical_variance: Float, parameters: BlendParameters) -> Float:
     """Return the image's error (m,), raised where the parallax jumps and the image is too uncertain to be believed."""
-    parallax = fields.image - fields.log
+    error = pairs["error"]
     measured = np.flatnonzero(np.isfinite(error))
     squared_deviation = np.zeros(len(error))
     if len(measured):
         for axis in range(2):
-            mean_parallax = fields.mean(parallax[..., axis])[measured]
+            mean_parallax = pairs["parallax"][measured, axis]
             typical_parallax = running_median(mean_parallax, parameters.outlier_window_pairs, "symmetric")
             squared_deviation[measured] += (mean_parallax - typical_parallax) ** 2
     tolerated = parameters.outlier_sigmas**2 * _repeat_last(typical_variance, if_empty=0.0)
@@ -261,10 +298,10 @@ def _inflate_outlier_errors(
     return np.asarray(np.sqrt(error**2 + (1 - credibility) * excess))
 
 
-def _missed_motion(fields: PairFields, error: Float, parameters: BlendParameters) -> Float:
+def _missed_motion(pairs: NDArray[np.void], parameters: BlendParameters) -> Float:
     """Return the logged motion (m,) that an unreliable image fails to show. It adds to the image's error."""
-    shortfall = np.maximum(fields.rms(fields.log) - fields.rms(fields.image) / parameters.shown_fraction_min, 0)
-    return np.asarray((1 - _soft_below(error, parameters.reliable_error)) * shortfall)
+    shortfall = np.maximum(pairs["log_speed"] - pairs["image_speed"] / parameters.shown_fraction_min, 0)
+    return np.asarray((1 - _soft_below(pairs["error"], parameters.reliable_error)) * shortfall)
 
 
 def _soft_below(values: Float, threshold: float) -> Float:

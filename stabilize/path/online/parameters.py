@@ -9,75 +9,24 @@ from stabilize.runtime.parameter_class import parameter_class
 
 
 @parameter_class
-class ForecastParameters:
-    """The autoregressive model of the camera's velocity. Chosen for the least forecast error on real clips."""
-
-    memory_s: float = 6.0
-    """Length of the past that the model is fitted to. The oldest sample has 1/e of the newest one's weight."""
-    order_s: float = 0.6
-    """Length of the past from which it predicts a sample: one step of a walk."""
-    prior_samples: float = 5.0
-    """Samples per lag that count as evidence for no correlation, so that a short past gives a simple model."""
-    horizon_s: float = 1.5
-    """How far the forecast reaches beyond the last known frame."""
-    rate_max_hz: float = 32.0
-    """Above this frame rate, a sample is the mean of several frames, so that the model is alike at all rates."""
-
-
-@parameter_class
 class ControlParameters:
-    """The cost of a path, against a weight of 1 for its squared acceleration. Chosen in closed loop on real clips.
+    """The limits within which the policy moves the crop. Its objective is in `pretraining.online.objective`."""
 
-    Each weight is given as a time. Shift and roll have the same ones.
-    """
-
-    hold_s: float = 0.02
-    """A speed costs as much as the acceleration that reaches it in this time. This term damps the response."""
-    hold_growth: float = 0.07
-    """Fraction of the known time ahead that is added to it: an output that knows more can ease its moves."""
-    return_s: float = 3.2
-    """In a move, the crop's offset costs as much as the speed that covers it in this many smoothing times."""
-    tripod_return_s: float = 300.0
-    """The same for a tripod, in seconds."""
-    tripod_carry: float = 2.0
-    """A tripod that has to move goes on until its offset is the room over this, so that it then has room to hold."""
-    follow_s: tuple[float, float] = (0.25, 0.8)
-    """`hold_s` and `return_s`, in seconds, of a crop that follows a subject: it must ease into its moves."""
-    limit_s: float = 0.032
-    """A distance beyond the room costs as much as that distance over the square of this time, as an acceleration."""
-    softness: float = 0.05
-    """Half the width of the band around the limit in which its weight sets in, as a fraction of the room."""
-    softness_errors: float = 0.9
-    """Standard errors of the forecast by which that band widens."""
-    softness_max: float = 0.3
-    """Largest half width. The rest of the room stays free, or an uncertain forecast would shake a hold after a pan."""
-    tripod_softness_max: float = 0.1
-    """The same for a tripod, which moves only when it must."""
-    forecast_gain: float = 0.8
-    """Fraction of the forecast motion that is believed."""
-    onset_s: float = 0.2
-    """At the start of a shot, in which the output takes up the speed of a pan at a lower cost."""
-    roll_room: float = 0.37
+    roll_room: float = 0.5
     """Fraction of the room that the roll may take. The shift gets whatever the roll does not use."""
     level_room: float = 0.9
     """The same while the horizon is levelled."""
     revision_s: float = 0.3
-    """Time constant with which a revised estimate of a subject's motion takes effect."""
-    carry: float = 0.4
-    """As `tripod_carry`, without a tripod. It eases the output into a hold, and away from the edge of the room."""
-    carry_s: float = 0.5
-    """Time constant with which the output's speed is averaged for `carry` and for the zoom."""
-    stop_carry: float = 1.0
-    """Is added to `carry` as a move ends, so that the output catches up before the hold and not during it."""
-    stop_ease_s: float = 0.15
-    """Time constant with which the output follows a stop of the camera. The known time ahead is added to it."""
-    catch_up_s: float = 1.5
-    """The adopted velocity takes at least this long to reach the camera, so the output never overshoots a pan."""
+    """Time constant with which a revised estimate of a subject's position or of the horizon takes effect."""
+    centre_slack: float = 0.04
+    """How far the crop may be from a subject that it centres, in units."""
+    tremor_room: float = 0.02
+    """Width that the corridor around a subject keeps at the edge of the frame, in units."""
 
 
 @parameter_class
 class IntentParameters:
-    """How shake, holds and moves are told apart. Chosen in closed loop on real clips and generated moves."""
+    """How the dynamic zoom tells shake from intended moves. Chosen in closed loop on real clips and generated moves."""
 
     window_s: float = 4.0
     """Length of the latest known motion that is examined."""
@@ -93,24 +42,6 @@ class IntentParameters:
     """Sizes between which a jolt begins to count. A pan that is rounded to whole pixels stays below them."""
     noise_speed: float = 0.001
     """Tracking noise that is subtracted from the speed of the shake, in units per second."""
-    noise_units: float = 0.0001
-    """Tracking noise of a position."""
-    straightness: tuple[float, float] = (2.1, 8.5)
-    """Distance travelled over the RMS distance from an even motion: the most of a hold, and the least of a move."""
-    half_adopted_straightness: float = 12.0
-    """Straightness at which the output adopts half of the camera's velocity without waiting for an offset."""
-    stop_slowdown: tuple[float, float] = (1.5, 4.0)
-    """Speed over a longer time divided by that of the latest frames: the most in a move, and the least after a stop."""
-    stop_speed_max: float = 0.08
-    """Bounds that earlier speed, in quadrature with the shake's, so a pan that only slows down goes on. In units/s."""
-    stop_doubt_s: float = 0.05
-    """Shake can cancel a move for a moment, so positions spread at least as far as the shake travels in this time."""
-    stop_doubt_units: float = 0.7 * PX
-    """Distance that is added to that, so that an uneven slow pan does not stop and go."""
-    moving_speed: float = 0.005
-    """Intended speed, in units per second, from which the camera fully counts as moving."""
-    radius: float = 0.26
-    """Distance from the centre, in units, at which roll and zoom count towards that speed."""
 
 
 @parameter_class
@@ -149,6 +80,12 @@ class ZoomParameters:
     """The output uses the room of at most this multiple of the needed crop, so a steady move keeps its timing."""
     opening_s: float = 0.8
     """Start of a shot in which shake cannot be told from a move. The limit of `usable` fades in during it."""
+    output_s: float = 0.5
+    """Time constant with which the output's speed is averaged."""
+    first_known_s_min: float = 0.09
+    """If no more than this is known of a shot at its start, the first crop is the crop limit."""
+    full_room: float = 0.9
+    """Fraction of its room from which the crop is about to be pushed, so that `resting_shortfall` does not apply."""
 
 
 @parameter_class
@@ -163,10 +100,8 @@ class FreezeParameters:
 class OnlineParameters:
     """All parameters of the online solver. They are a group of `PathParameters`."""
 
-    forecast: ForecastParameters = field(default_factory=ForecastParameters)
-    """Predicts the camera's motion beyond the look-ahead."""
     control: ControlParameters = field(default_factory=ControlParameters)
-    """Chooses the shift and roll of the crop."""
+    """Limits the shift and roll of the crop."""
     zoom: ZoomParameters = field(default_factory=ZoomParameters)
     """Chooses the scale of the crop."""
     past_s: float = 0.75
@@ -174,6 +109,6 @@ class OnlineParameters:
     wobble_reserve_max: float = 0.3
     """Largest fraction of the crop's freedom of movement that is reserved for the wobble correction."""
     intent: IntentParameters = field(default_factory=IntentParameters)
-    """Tells shake, holds and moves apart."""
+    """Measures the shake for the zoom."""
     freeze: FreezeParameters = field(default_factory=FreezeParameters)
     """Finds the duplicate frames that are not shifted along the path."""

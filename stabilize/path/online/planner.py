@@ -1,233 +1,170 @@
-"""Decide the crop of one shot frame by frame: estimate the intent, choose the zoom, and control roll and shift.
+"""Decide the crop of one shot frame by frame: choose its scale, ask the policy, and enforce the limits.
 
-The roll is planned first, within a part of the room. The shift gets the room that this roll leaves. Only the first
-frame of each plan is used.
-
-More room for the roll would leave more shake, and planning the axes separately keeps each optimisation small.
+The roll may take a part of the room, and the shift gets what the roll leaves. The axes are x, y and roll, in this
+order. An *offset* is the crop's distance from the frame's centre, in units and radians.
 """
 
 from __future__ import annotations
 
-from dataclasses import replace
-
 import numpy as np
 
-from stabilize.core import Float, Float16
-from stabilize.geometry.crop import half_span
-from stabilize.geometry.similarity import real_points, to_complex
-from stabilize.geometry.subject import displacement_at
+from stabilize.core import Float, Float16, FrameGeometry
+from stabilize.core.outlook import Outlook
+from stabilize.geometry.crop import half_span, output_span, relax_edges
+from stabilize.geometry.similarity import to_complex
+from stabilize.geometry.warp import window_margin
 from stabilize.path.crop_solver.inputs import apply_strength, stored_strength
-from stabilize.path.online.controller import AxisProblem, plan_axis
-from stabilize.path.online.forecast import forecast_motion, in_samples
-from stabilize.path.online.intent import Intent, estimate_intent
-from stabilize.path.online.room import fitting_wobble, roll_room, scaled_wobble, shift_room, without_reserve
-from stabilize.path.online.targets import (
-    AxisTarget,
-    continued_framing,
-    known_level,
-    roll_target,
-    shift_target,
-    tilt_limit,
-)
-from stabilize.path.online.window import ROLL, SCALE, Prediction, Window
-from stabilize.path.online.zoom import Zoom, crop_for_travel, first_crop, needed_crop
+from stabilize.path.online.corridor import Corridor, CorridorFollower, HorizonFollower, within_room
+from stabilize.path.online.following import SubjectFollowing
+from stabilize.path.online.policy import SAMPLE_TIMES_S, STATE_SIZE, Observation, advise, bundled_weights
+from stabilize.path.online.room import fitting_wobble, roll_room, scaled_wobble, shift_room, wobble_reach
+from stabilize.path.online.zoom import DynamicZoom
 from stabilize.path.parameters import DEFAULT_PARAMETERS, PathParameters
-from stabilize.path.prepare.framing import Framing, within_reach
+from stabilize.settings import PathConfig
 
-SOFTNESS_MIN = 1e-5  # units or radians; a crop limit of 0 leaves no room
-REST_WEIGHT_MIN = 1e-10  # keeps the first frame's system positive definite at any frame rate
+ROLL = 2
+# The policy was trained within these ranges. A slower video is treated as if it played faster.
+INTERVAL_MAX_S, SCALE_MIN, LOG_SMOOTHNESS_MAX = 1 / 12, 0.002, 3.0
 
 
 class Planner:
     """The controller of one shot."""
 
-    def __init__(self, *, parameters: PathParameters = DEFAULT_PARAMETERS) -> None:
-        self._online, self._framing_parameters = parameters.online, parameters.framing
-        self._offset = np.zeros(3)  # of the crop from the centre
-        self._zoom: Zoom | None = None
-        self._velocity = np.zeros(3)  # of the output, per second
-        self._mean_velocity = np.zeros(3)  # its recent average
-        self._past = np.zeros((4, 0))  # velocities of the camera, per second
-        self._followed = 0j  # what following a subject added to the last shift
-        self._corridor: Float | None = None  # (3, 2) its last middle and slack, and how far it was moved to the crop
-        self._stopped = 0.0  # `Intent.stopped`, delayed from the newest known frame to the one that is decided
-        self._age = 0  # frames decided
+    def __init__(
+        self, geometry: FrameGeometry, config: PathConfig, *, parameters: PathParameters = DEFAULT_PARAMETERS
+    ) -> None:
+        margin = window_margin(geometry, config.width_over_height)
+        self._geometry, self._online = geometry, parameters.online
+        self._frame, self._output = half_span(geometry), output_span(geometry, margin)
+        self._following = SubjectFollowing(parameters.subject)
+        self._framing = CorridorFollower(margin, parameters)
+        self._horizon = HorizonFollower(parameters.online.control.revision_s)
+        self._zoom = DynamicZoom(self._frame, self._output, parameters.online)
+        self._offset, self._velocity = np.zeros(3), np.zeros(3)  # of the crop, and of the output per second
+        self._middle = np.zeros(3)  # of the last frame's room
+        self._used = 0.0  # the largest fraction of that room which the last shift used
+        self._state = np.zeros((3, STATE_SIZE))  # of the policy
+        self._age_s = 0.0
+        self._reach = np.zeros(2)  # how far the wobble has lately moved the frame's edges outwards
 
-    def resume(self, window: Window, shown: Float) -> None:
-        """Continue from the first frames of a window, which were `shown` with these poses (k, 4); k is at least 1."""
-        self._age, self._zoom = len(shown), Zoom(1 - float(np.hypot(*shown[-1, :2])), parameters=self._online.zoom)
-        self._offset = np.array([*shown[-1, 2:], np.arctan2(shown[-1, 1], shown[-1, 0])])
-        if len(shown) > 1:
-            pairs = slice(0, len(shown) - 1)
-            time_s = window.intervals[pairs] * window.camera.timeline.interval_s
-            self._past = _moves(window.followed[pairs], window, shown[-1, 2:]) / time_s
-            before, after = to_complex(shown[-2:])
-            shift, roll = after[1] - before[1], np.angle(after[0] / before[0])
-            self._velocity = self._past[:SCALE, -1] - np.array([shift.real, shift.imag, roll]) / time_s[-1]
-            self._mean_velocity = self._velocity.copy()
-            self._followed = complex(*(window.followed - window.camera.step)[pairs][-1, 2:])
+    def continue_from(self, pose: Float, outlook: Outlook) -> None:
+        """Go on from the crop pose (4,) with which the last frame was shown, if that is not the decided one."""
+        offset = np.array([*pose[2:], np.arctan2(pose[1], pose[0])])
+        if outlook.position:
+            self._velocity += (self._offset - offset) / min(outlook.interval_s[outlook.position], INTERVAL_MAX_S)
+        self._offset = offset
 
-    def decide(self, window: Window, shown: Float) -> tuple[Float, Float16]:
-        """Return the next frame's crop pose (4,), and its wobble (rows, cols, 2). Their warp is inside the frame.
+    def decide(self, outlook: Outlook, config: PathConfig) -> tuple[Float, Float16]:
+        """Return the due frame's crop pose (4,), and its wobble (rows, cols, 2). Their warp is inside the frame.
 
-        The first frames of the window were `shown` with these poses (k, 4): at least two, or else the whole shot.
+        `config` has no keyframes.
         """
-        control = self._online.control
-        camera, config, position = window.camera, window.config, len(shown)
-        frame, output = half_span(camera.geometry), window.output
-        prediction, velocity = self._predict(window, position)
-        framing = window.framing and self._reachable(continued_framing(window.framing, prediction), window, shown)
-        level = known_level(camera, position, config)
-        intent = estimate_intent(velocity, prediction.interval_s, parameters=self._online)
-        delay_s = control.stop_ease_s + prediction.lead_s
-        self._stopped += (intent.stopped - self._stopped) * min(prediction.interval_s / delay_s, 1)
-        scale = 1 - self._crop(window, prediction, velocity[:SCALE], intent, level)
-        usable = self._zoom.usable_fraction if self._zoom and framing is None else 1.0
+        is_first, intervals_s = not outlook.position, outlook.interval_s[outlook.position :]
+        wobble = relax_edges(outlook.wobble[None].copy())[0] if config.model == "mesh" else outlook.wobble
+        gain = 1.0 if is_first else min(intervals_s[0] / self._online.past_s, 1)
+        self._reach += gain * (wobble_reach(wobble[None]) - self._reach)
 
-        upright = shift_room(frame, output, scale, np.zeros(len(scale)))
-        room = roll_room(upright, output, scale) * (control.roll_room if level is None else control.level_room)
-        target = roll_target(prediction, level, config, parameters=control)
-        roll = self._control(ROLL, prediction, target, intent, room=usable * room, limit=room[0])
-        room = shift_room(frame, output, scale, roll)
-        for axis, usual in enumerate(without_reserve(room, window.reach, parameters=self._online).T):
-            target = shift_target(prediction, framing, axis, config, parameters=control)
-            self._control(axis, prediction, target, intent, room=usable * usual, limit=room[0, axis])
-        self._mean_velocity += (self._velocity - self._mean_velocity) * min(prediction.interval_s / control.carry_s, 1)
-        self._age += 1
-        pose = np.array([scale[0] * np.cos(roll[0]), scale[0] * np.sin(roll[0]), *self._offset[:ROLL]])
+        moves = self._moves(outlook, config)
+        framing, horizon, framed_scale = self._corridors(outlook, config)
+        reserved = self._reach + self._room_for_tilt(horizon) * self._output[::-1]
+        crop = self._zoom.advance(
+            outlook, config, moves, self._velocity, reserved=reserved, framed=1 - framed_scale, used=self._used
+        )
+        usable = self._zoom.usable_fraction if framing is None else 1.0
+
+        still = self._offset[:, None] + np.cumsum(moves, axis=1)  # the offsets if the output stood still
+        self._move(outlook, config, still, 1 - crop, usable=usable, corridors=(framing, horizon))
+        scale, roll = 1 - crop[0], self._offset[ROLL]
+        pose = np.array([scale * np.cos(roll), scale * np.sin(roll), *self._offset[:ROLL]])
         fit = fitting_wobble if config.model == "mesh" else scaled_wobble
-        return pose, fit(camera.wobble[position], pose, camera.geometry, output)
+        return pose, fit(wobble, pose, self._geometry, self._output)
 
-    def _predict(self, window: Window, position: int) -> tuple[Prediction, Float]:
-        """Return the prediction from a frame on, and all known velocities (4, m) of the camera, per second."""
-        interval_s, is_first = window.camera.timeline.interval_s, position == 0
-        moves = _moves(self._steps(window, position), window, self._offset[:ROLL])
-        intervals = window.intervals[max(position - 1, 0) :]
-        velocity = np.hstack([self._past, moves / (intervals * interval_s)])
-        if not is_first:
-            memory = in_samples(self._online.forecast.memory_s, interval_s, parameters=self._online.forecast)
-            self._past = velocity[:, : self._past.shape[1] + 1][:, -memory:]
-        forecast = forecast_motion(velocity[:SCALE] * interval_s, interval_s, parameters=self._online.forecast)
-        known = len(intervals) + is_first
-        expected = self._online.control.forecast_gain * forecast.velocity
-        moves = np.hstack([np.zeros((3, int(is_first))), moves[:SCALE], expected])
-        intervals = np.concatenate([np.ones(int(is_first)), intervals, np.ones(forecast.error.shape[1])])
-        offset = self._offset[:, None] + np.cumsum(moves, axis=1)
-        error = np.hstack([np.zeros((3, known)), forecast.error])
-        return Prediction(known, interval_s, intervals, offset, error), velocity
+    def _moves(self, outlook: Outlook, config: PathConfig) -> Float:
+        """Return the motion (3, n) at the crop's centre that is to be stabilised, into the due and the later frames."""
+        step = self._following.steps(outlook, config)
+        step = apply_strength(step, stored_strength(config.strength, self._geometry), np.zeros(len(step)))
+        factor, shift = to_complex(step).T
+        shift = shift + (factor - 1) * complex(*self._offset[:ROLL])
+        return np.array([shift.real, shift.imag, np.angle(factor)])
 
-    def _steps(self, window: Window, position: int) -> Float:
-        """Return the steps (m, 4) of camera and subject, from the one into a frame on.
-
-        The weight of a subject is estimated again for every window. A change of it fades in, or it would be a jerk.
-        """
-        camera, step, first = window.camera, window.followed.copy(), max(position - 1, 0)
-        followed = to_complex(step - camera.step)[:, 1]
-        if position > 1:
-            later_s = np.arange(1, len(step) - first + 1) * camera.timeline.interval_s
-            revision = (self._followed - followed[first - 1]) * np.exp(-later_s / self._online.control.revision_s)
-            step[first:, 2:] += real_points(revision)
-        if position:
-            self._followed = complex(*(step - camera.step)[first, 2:])
-        return step[first:]
-
-    def _reachable(self, framing: Framing, window: Window, shown: Float) -> Framing:
-        """Return `within_reach` of a framing, but move its corridor only by as much as that has jumped.
-
-        Otherwise a crop that lags behind a pan would take the corridor with it.
-        """
-        position, camera = len(shown), window.camera
-        middle, slack = framing.middle[position], framing.slack[position]
-        reachable = within_reach(
-            framing, shown, camera.step, camera.timeline.interval_s, parameters=self._framing_parameters
-        )
-        moved = reachable.middle - framing.middle
-        if self._corridor is not None:
-            last_middle, last_slack, last_moved = self._corridor
-            most = np.abs(last_moved) + np.abs(middle - last_middle) + np.maximum(last_slack - slack, 0)
-            moved = moved.clip(-most, most)
-        self._corridor = np.array([middle, slack, moved[position]])
-        return replace(framing, middle=framing.middle + moved)
-
-    def _crop(
-        self, window: Window, prediction: Prediction, velocity: Float, intent: Intent, level: Float | None
-    ) -> Float:
-        """Return the crop (n,) of the next frames, for the camera's velocities (3, m)."""
-        zoom, shake = self._online.zoom, intent.shake
-        config, interval_s = window.config, prediction.interval_s
+    def _corridors(self, outlook: Outlook, config: PathConfig) -> tuple[Corridor | None, Corridor | None, float]:
+        """Return the corridors of the shift and of the roll, and the smallest scale at which a subject fits."""
         assert not isinstance(config.max_crop, tuple)
-        if config.zoom == "static":
-            return np.full(len(prediction.intervals), config.max_crop)
-        framed = 1.0 if window.framing is None else 1 - float(window.framing.scale[-prediction.known])
-        tilt = (
-            0.0 if level is None else max(np.abs(level).max() - tilt_limit(config), 0) / self._online.control.level_room
+        scale_min = np.array([1 - config.max_crop])
+        room_max = np.maximum(self._frame - scale_min[:, None] * self._output, 0)
+        free_roll = self._online.control.roll_room * roll_room(room_max, self._output, scale_min)[0]
+        framing, framed_scale = self._framing.advance(outlook, config, room_max[0])
+        return framing, self._horizon.advance(outlook, config, free_roll), framed_scale
+
+    def _room_for_tilt(self, horizon: Corridor | None) -> float:
+        """Return the roll for which the crop must leave room, so that it can level the horizon."""
+        if horizon is None:
+            return 0.0
+        return max(float((np.abs(horizon.middle) - horizon.slack).max()), 0.0) / self._online.control.level_room
+
+    def _move(
+        self,
+        outlook: Outlook,
+        config: PathConfig,
+        still: Float,
+        scale: Float,
+        *,
+        usable: float,
+        corridors: tuple[Corridor | None, Corridor | None],
+    ) -> None:
+        """Move the crop, given its offsets (3, n) in a still output and its scales (n,) in the known frames."""
+        control, (framing, horizon) = self._online.control, corridors
+        intervals_s = np.minimum(outlook.interval_s[outlook.position :], INTERVAL_MAX_S)
+        interval_s, ahead_s = intervals_s[0], np.cumsum(intervals_s) - intervals_s[0]
+        self._age_s += interval_s * bool(outlook.position)
+
+        # The room of each axis in each known frame, for a roll that goes on evenly.
+        upright = shift_room(self._frame, self._output, scale, np.zeros(len(scale)))
+        roll_fraction = usable * control.roll_room if horizon is None else control.level_room
+        rolls = within_room(horizon, roll_fraction * roll_room(upright, self._output, scale)[None])
+        coasting_roll = rolls.limit(still[ROLL:] - self._velocity[ROLL] * (interval_s + ahead_s))[0]
+        room = shift_room(self._frame, self._output, scale, coasting_roll).T
+        room -= np.minimum(self._reach[:, None], self._online.wobble_reserve_max * room)
+        shifts = within_room(framing, usable * room, control.tremor_room)
+        middle, slack = np.vstack([shifts.middle, rolls.middle]), np.vstack([shifts.slack, rolls.slack])
+        if not outlook.position:
+            self._middle = middle[:, 0]
+            still = still + middle[:, :1]
+
+        time_s = np.minimum(SAMPLE_TIMES_S, ahead_s[-1])
+        offset, sampled_slack = np.split(_at_times(np.vstack([still - middle, slack]), ahead_s, time_s), 2)
+        shift_scale = usable * upright[0] if framing is None else np.minimum(upright[0], framing.slack[:, 0])
+        move = still[:, 0] - self._offset - (middle[:, 0] - self._middle)
+        seen = Observation(
+            offset,
+            sampled_slack,
+            time_s[None],
+            np.maximum([*shift_scale, slack[ROLL, 0]], SCALE_MIN)[:, None],
+            (move / interval_s * bool(outlook.position))[:, None],
+            self._velocity[:, None],
+            *np.array([interval_s, self._age_s, _log_smoothness(config), config.tripod])[:, None, None],
         )
-        reserved = window.reach + tilt * window.output[::-1]
-        spans = half_span(window.camera.geometry), window.output
-        needed = needed_crop(shake[:, None], reserved, *spans, parameters=zoom)
-        light_max = zoom.least * config.max_crop
-        for_jolt = min(crop_for_travel(zoom.jolt_room * intent.jolt, np.zeros(2), *spans), light_max)
-        least = max(min(zoom.headroom * needed, light_max), for_jolt)
-        needed = config.max_crop if config.tripod or config.center else max(needed, least)
-        if self._zoom is None:
-            # What looks like a pan in the first frames of a shaky shot may be a part of its sway.
-            shake_max = zoom.headroom * shake[:, None] if velocity.shape[1] > 1 else np.inf
-            first = needed_crop(np.minimum(np.abs(velocity), shake_max), reserved, *spans, parameters=zoom)
-            first = first_crop(first, prediction.lead_s, parameters=zoom)
-            self._zoom = Zoom(min(max(first, needed), framed, config.max_crop), parameters=zoom)
-        self._zoom.make_room(for_jolt, prediction.lead_s)
-        output_speed = (1 - intent.stopped) * float(np.hypot(*self._mean_velocity[:ROLL]))
-        return self._zoom.advance(needed, framed, config.max_crop, prediction.intervals * interval_s, output_speed)
+        advised, self._state = advise(np, bundled_weights(), seen, self._state)
+        wanted = middle[:, :1] + advised
 
-    def _control(
-        self, axis: int, prediction: Prediction, target: AxisTarget, intent: Intent, *, room: Float, limit: float
-    ) -> Float:
-        """Move the crop along one axis, and return its planned offsets (n,).
-
-        They should be within the `room` (n,). The first one is within the `limit`.
-        """
-        control = self._online.control
-        offset, interval_s, frames = prediction.offset[axis], prediction.interval_s, np.arange(len(room))
-        slack = target.slack / (1 - control.softness)  # its soft limit sets in at its edge
-        low, high = ((target.middle + side * slack).clip(-room, room) for side in (-1, 1))
-        age = self._age + frames
-        speed_weight = (target.hold_s / interval_s + control.hold_growth * (prediction.known - 1)) ** -2
-        moving, intended, carried, reach = 1.0, 0.0, target.carry * self._velocity[axis], limit
-        if target.follows_intent:
-            moving = intent.moving if self._age else 1.0  # the first crop has no other reason to be near the centre
-            catching_up = offset[prediction.known - 1] / control.catch_up_s
-            intended = min(max(intent.velocity[axis], min(catching_up, 0)), max(catching_up, 0)) * interval_s
-            carry = (1 - self._stopped) * (control.carry + control.stop_carry * intent.stopped)
-            carried, reach = carry * self._mean_velocity[axis], room[0]
-            # The forecast has learnt the pan, and would take each sway after it for the start of another.
-            offset = offset + intent.stopped * (prediction.extended(offset) - offset)
-        return_rate = moving / target.return_s + abs(carried) / (reach + SOFTNESS_MIN)
-        return_rate = min(return_rate, 1 / control.follow_s[0], 1 / interval_s)  # a faster return would oscillate
-        softness = control.softness * (high - low) / 2 + control.softness_errors * prediction.error[axis]
-        camera = prediction.extended(offset) + intended * np.maximum(frames + 1 - prediction.known, 0)
-        problem = AxisProblem(
-            velocity=self._velocity[axis] * interval_s,
-            intervals=prediction.intervals,
-            rest=camera - target.rest.clip(-room, room),
-            low=offset - high,
-            high=offset - low,
-            softness=np.minimum(softness, target.softness_max * room) + SOFTNESS_MIN,
-            acceleration_weight=(age > 1) * np.minimum(age * interval_s / control.onset_s, 1) ** 2,
-            speed_weight=np.where(age > 0, speed_weight, 0.0),
-            rest_weight=max(speed_weight * (interval_s * return_rate) ** 2, REST_WEIGHT_MIN),
-            limit_weight=(interval_s / control.limit_s) ** 4,
-            intended_velocity=intended,
-        )
-        bound = np.append(limit, room[1:])
-        planned = (offset - plan_axis(problem)).clip(-bound, bound)
-        self._offset[axis] = planned[0]
-        self._velocity[axis] = (offset[0] - planned[0]) / (prediction.intervals[0] * interval_s) if self._age else 0
-        return np.asarray(planned)
+        roll = rolls.limit(wanted[ROLL:])[:, 0]
+        room = shift_room(self._frame, self._output, scale[:1], roll).T
+        shift = within_room(framing and framing.first(), usable * room, control.tremor_room).limit(wanted[:ROLL])
+        self._offset, self._middle = np.append(shift, roll), middle[:, 0]
+        self._used = float((np.abs(shift) / np.maximum(room, SCALE_MIN)).max())
+        velocity = (still[:, 0] - self._offset) / interval_s
+        self._velocity = velocity if outlook.position else np.zeros(3)
 
 
-def _moves(step: Float, window: Window, centre: Float) -> Float:
-    """Return the motion (4, m) that the strengths ask to stabilise, of steps (m, 4) at the crop's `centre` (2,)."""
-    step = apply_strength(step, stored_strength(window.config.strength, window.camera.geometry), np.zeros(len(step)))
-    shift = displacement_at(step, centre[None])
-    log_factor = np.log(to_complex(step)[:, 0])
-    return np.array([shift.real, shift.imag, log_factor.imag, log_factor.real])
+def _log_smoothness(config: PathConfig) -> float:
+    assert not isinstance(config.smoothness_s, tuple)
+    least = 2**-LOG_SMOOTHNESS_MAX
+    return 0.0 if config.tripod else min(float(np.log2(max(config.smoothness_s, least))), LOG_SMOOTHNESS_MAX)
+
+
+def _at_times(values: Float, known_s: Float, time_s: Float) -> Float:
+    """Interpolate rows of values (k, n) at increasing times (n,) linearly, for times (m,) among those."""
+    index = np.interp(time_s, known_s, np.arange(len(known_s)))
+    before = index.astype(np.intp)
+    earlier, later = values[:, before], values[:, np.minimum(before + 1, len(known_s) - 1)]
+    return np.asarray(earlier + (index - before) * (later - earlier))

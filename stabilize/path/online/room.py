@@ -13,7 +13,6 @@ from stabilize.geometry.crop import border_points, half_size, half_span, place
 from stabilize.geometry.grid import node_positions, sample
 from stabilize.geometry.warp import nodes_for
 from stabilize.path.crop_solver.constraints import SAFETY_UNITS
-from stabilize.path.online.parameters import OnlineParameters
 
 
 def shift_room(frame: Float, output: Float, scale: Float, roll: Float) -> Float:
@@ -33,11 +32,6 @@ def wobble_reach(wobble: Float16) -> Float:
     return np.array([(edges * (-1.0, 1.0)).max(axis=1).clip(min=0).mean() for edges in sides])
 
 
-def without_reserve(room: Float, reach: Float, *, parameters: OnlineParameters) -> Float:
-    """Return the room (n, 2) that is left beside the usual `wobble_reach`."""
-    return np.asarray(room - np.minimum(reach, parameters.wobble_reserve_max * room))
-
-
 def fitting_wobble(wobble: Float16, pose: Float, geometry: FrameGeometry, output: Float) -> Float16:
     """Return a frame's wobble (rows, cols, 2), changed so that the warp of a crop pose (4,) stays inside the frame.
 
@@ -45,6 +39,9 @@ def fitting_wobble(wobble: Float16, pose: Float, geometry: FrameGeometry, output
     zoom. A field too large for that is dropped.
     """
     extent, frame = geometry.half_extent, half_span(geometry)
+    gap = frame - half_size(pose[None, :2], output)[0] - np.abs(pose[2:]) - SAFETY_UNITS
+    if (np.abs(wobble.astype(np.float32)).reshape(-1, 2).T.max(axis=1) <= gap).all():
+        return wobble
     border = place(border_points(output, max(nodes_for(wobble[None]))), pose[None])
     nodes, fitting = node_positions(*wobble.shape[:2], extent), wobble.astype(np.float64)
     moved = sample(wobble[None], border, extent)

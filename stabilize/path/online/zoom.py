@@ -2,8 +2,8 @@
 
 A crop is a fraction of the width.
 
-Without look-ahead, a shot starts at the crop limit, because a crop that grows with the shake leaves far more
-acceleration and zoom. With look-ahead, a still camera reserves no crop, or all steady footage would be cropped. Zooming
+With little look-ahead, a shot starts at the crop limit, because a crop that grows with the shake leaves far more
+acceleration and zoom. Otherwise a still camera reserves no crop, or all steady footage would be cropped. Zooming
 out for a fast pan would add visible zoom without making the pan steady.
 """
 
@@ -14,19 +14,17 @@ from collections import deque
 import numpy as np
 
 from stabilize.core import Float
-from stabilize.geometry.smoothing import in_frames, local_mean
-from stabilize.path.online.parameters import ZoomParameters
-from stabilize.path.shake import SHAKE_SIGMA_S
+from stabilize.core.outlook import Outlook
+from stabilize.geometry.smoothing import frame_count
+from stabilize.path.online.parameters import OnlineParameters, ZoomParameters
+from stabilize.path.online.shake import jolt_size, shake_speed
+from stabilize.runtime.row_queue import RowQueue
+from stabilize.settings import PathConfig
 from stabilize.settings.keyframes import values_at
 from stabilize.settings.values import KeyedCrop
 
 SETTLING_TIMES = 8  # multiples of `ease_s` in which the critically damped zoom covers 90 % of its way
-
-
-def recent_sway(velocity: Float, interval_s: float, *, parameters: ZoomParameters) -> Float:
-    """Return the last of a camera's velocities (3, n) without its pans, for which no crop has room."""
-    recent = velocity[:, -round(in_frames(parameters.speed_s, interval_s)) - 1 :]
-    return recent - local_mean(recent.T, in_frames(SHAKE_SIGMA_S, interval_s)).T if recent.size else recent
+SHAKE_REVIEW_S = 0.1  # after the opening of a shot, the speed of its shake is measured only this often
 
 
 def needed_crop(velocity: Float, reserved: Float, frame: Float, output: Float, *, parameters: ZoomParameters) -> float:
@@ -45,7 +43,7 @@ def crop_for_travel(travel: Float, reserved: Float, frame: Float, output: Float)
 
 def first_crop(needed: float, known_s: float, *, parameters: ZoomParameters) -> float:
     """Return the crop at the start of a shot. The less is known of the shot, the more room is reserved."""
-    return needed * (1 + parameters.first_s / known_s) if known_s else 1.0
+    return needed * (1 + parameters.first_s / known_s) if known_s > parameters.first_known_s_min else 1.0
 
 
 def approached_limit(max_crop: KeyedCrop, time_s: float, *, parameters: ZoomParameters) -> float:
@@ -55,8 +53,83 @@ def approached_limit(max_crop: KeyedCrop, time_s: float, *, parameters: ZoomPara
     return min([float(values_at(max_crop, np.array([time_s]))[0]), *ahead])
 
 
+class DynamicZoom:
+    """Chooses the crop of one shot by its shake. `frame` and `output` (2,) are half spans."""
+
+    def __init__(self, frame: Float, output: Float, parameters: OnlineParameters) -> None:
+        self._spans, self._parameters = (frame, output), parameters
+        self._zoom: Zoom | None = None
+        self._past = RowQueue((3,))  # velocities of the camera, per second
+        self._shake, self._shake_age_s = np.zeros(3), 0.0
+        self._mean_velocity = np.zeros(2)  # of the output
+
+    @property
+    def usable_fraction(self) -> float:
+        """The fraction of the room that the shake so far gives a reason to use."""
+        return 1.0 if self._zoom is None else self._zoom.usable_fraction
+
+    def advance(
+        self,
+        outlook: Outlook,
+        config: PathConfig,
+        moves: Float,
+        output_velocity: Float,
+        *,
+        reserved: Float,
+        framed: float,
+        used: float,
+    ) -> Float:
+        """Return the crop (n,) of the due frame and of the later ones.
+
+        Args:
+            outlook: What is known of the camera.
+            config: The settings, without keyframes.
+            moves: (3, n) the camera's motion into those frames.
+            output_velocity: (3,) of the output, per second.
+            reserved: (2,) room in x and y that the shake cannot use.
+            framed: The largest crop at which a subject fits.
+            used: The largest fraction of its room that the last frame's crop used in x or y.
+        """
+        assert not isinstance(config.max_crop, tuple)
+        limit, intervals_s, zoom = config.max_crop, outlook.interval_s[outlook.position :], self._parameters.zoom
+        if config.zoom == "static":
+            return np.full(len(intervals_s), limit)
+        velocity, jolt = self._measure(outlook, moves / intervals_s)
+        needed = needed_crop(self._shake[:, None], reserved, *self._spans, parameters=zoom)
+        light_max = zoom.least * limit
+        for_jolt = min(crop_for_travel(zoom.jolt_room * jolt, np.zeros(2), *self._spans), light_max)
+        least = max(min(zoom.headroom * needed, light_max), for_jolt)
+        needed = limit if config.tripod or config.center else max(needed, least)
+        lead_s = float(intervals_s[1:].sum())
+        if self._zoom is None:
+            # What looks like a pan in the first frames of a shaky shot may be a part of its sway.
+            shake_max = zoom.headroom * self._shake[:, None] if velocity.shape[1] > 1 else np.inf
+            first = needed_crop(np.minimum(np.abs(velocity), shake_max), reserved, *self._spans, parameters=zoom)
+            first = first_crop(first, lead_s, parameters=zoom)
+            self._zoom = Zoom(min(max(first, needed), framed, limit), parameters=zoom)
+        self._zoom.make_room(for_jolt, lead_s)
+        self._mean_velocity += (output_velocity[:2] - self._mean_velocity) * min(intervals_s[0] / zoom.output_s, 1)
+        output_speed = float(min(np.hypot(*self._mean_velocity), np.hypot(*output_velocity[:2])))
+        return self._zoom.advance(needed, framed, limit, intervals_s, output_speed, is_short=used > zoom.full_room)
+
+    def _measure(self, outlook: Outlook, coming: Float) -> tuple[Float, Float]:
+        """Update the shake by the camera's coming velocities (3, n). Return the latest ones, and their jolt (3,)."""
+        intent, interval_s = self._parameters.intent, outlook.typical_interval_s
+        window = max(frame_count(intent.window_s, interval_s), 4)
+        if outlook.position:
+            self._past.append(coming[:, 0])
+            self._past.keep_last(window)
+        velocity = np.hstack([self._past.rows.T, coming[:, 1:]])[:, -window:]
+        if velocity.shape[1] < 2:
+            return velocity, np.zeros(3)
+        self._shake_age_s += interval_s
+        if self._shake_age_s >= SHAKE_REVIEW_S or len(self._past) * interval_s < self._parameters.zoom.opening_s:
+            self._shake, self._shake_age_s = shake_speed(velocity, interval_s, self._parameters), 0.0
+        return velocity, jolt_size(velocity, interval_s, intent)
+
+
 class Zoom:
-    """The crop of one shot, from its first value on."""
+    """Moves the crop of one shot towards what is needed, from its first value on."""
 
     def __init__(self, crop: float, *, parameters: ZoomParameters) -> None:
         self._parameters = parameters
@@ -87,12 +160,20 @@ class Zoom:
             self._hurried_crop = 0.0
 
     def advance(
-        self, needed: float, framed: float, limit: float, intervals_s: Float, output_speed: float = 0.0
+        self,
+        needed: float,
+        framed: float,
+        limit: float,
+        intervals_s: Float,
+        output_speed: float = 0.0,
+        *,
+        is_short: bool = False,
     ) -> Float:
         """Move on by one frame. Return its crop and the expected ones after it (n,), for frames `intervals_s` apart.
 
         The crop never exceeds the `limit`. It returns quickly from beyond `framed`, where a subject does not fit.
-        Otherwise it shrinks only while the output moves, at `output_speed` units per second.
+        Otherwise it shrinks only while the output moves, at `output_speed` units per second. If the room `is_short`,
+        the crop grows with any need, because the output cannot rest anyway.
         """
         parameters = self._parameters
         interval_s = float(intervals_s[0])
@@ -103,7 +184,8 @@ class Zoom:
         while self._peaks[0][0] < self._time_s - parameters.hold_s:
             self._peaks.popleft()
         peak, hidden = self._peaks[0][1], min(output_speed / parameters.hiding_speed, 1)
-        if needed >= limit or needed > self._goal * (hidden + (1 - hidden) * parameters.resting_shortfall):
+        shortfall_min = 1 if is_short else hidden + (1 - hidden) * parameters.resting_shortfall
+        if needed >= limit or needed > self._goal * shortfall_min:
             self._goal = min(needed, limit)
         elif hidden == 1 and self._time_s > 2 * parameters.opening_s:
             self._goal = min(self._goal, peak)

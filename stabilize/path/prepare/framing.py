@@ -8,7 +8,7 @@ moves without a new jerk.
 
 from __future__ import annotations
 
-from dataclasses import dataclass, replace
+from dataclasses import dataclass
 
 import numpy as np
 from numpy.typing import NDArray
@@ -197,28 +197,6 @@ def _without_jerks(position: Float, step: Float, interval_s: float, parameters: 
     limit = allowed_acceleration(to_complex(step)[:, 1], interval_s, parameters=parameters.acceleration_limit)
     limited = limit_acceleration(against, limit, parameters=parameters.acceleration_limit)
     return real_points(at + running_sum(limited - against))
-
-
-def within_reach(
-    framing: Framing, shown: Float, step: Float, interval_s: float, *, parameters: FramingParameters
-) -> Framing:
-    """Move the corridor so that it can be reached without a jerk from the poses already `shown` (k, 4).
-
-    In live video a subject is found at once, however far from the window. `step` (n-1, 4) is the background's.
-    """
-    count = len(shown)
-    if not 0 < count < len(framing.slack) or len(step) < 2:
-        return framing
-    away = shown[:, 2:] - framing.middle[:count]
-    distance, speed = away[-1], away[-1] - away[max(count - 2, 0)]
-    limit = allowed_acceleration(to_complex(step)[:, 1], interval_s, parameters=parameters.acceleration_limit)
-    allowed = limit[max(count - 2, 0)] / 2
-    # A critically damped approach, at the highest rate whose acceleration is allowed.
-    rate = allowed / (np.abs(speed) + np.sqrt(speed**2 + allowed * np.abs(distance)) + allowed)
-    later = np.arange(1, len(framing.slack) - count + 1)[:, None]
-    approach = (distance + (speed + rate * distance) * later) * np.exp(-rate * later)
-    way = np.concatenate([away, approach])
-    return replace(framing, middle=framing.middle + way - way.clip(-framing.slack, framing.slack))
 
 
 def center_notes(

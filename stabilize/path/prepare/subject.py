@@ -26,25 +26,19 @@ UNSEEN_UNITS = 1e-6
 
 
 def with_subject(camera: CameraPath, config: PathConfig, *, parameters: SubjectParameters) -> CameraPath:
-    """Return the camera path with the blended steps. A tripod follows a subject only on request."""
+    """Return the camera path with the blended steps."""
     subject = camera.subject
-    if subject is None or config.steady == "background" or (config.tripod and config.steady == "auto"):
+    if subject is None or not follows_subject(config):
         return camera
     step, interval_s = camera.step.copy(), camera.timeline.interval_s
-    present = _presence(subject, interval_s, parameters)
+    present = subject_presence(subject, interval_s, parameters)
     for shot in camera.shots:
         pairs = slice(shot.start, shot.stop - 1)
         if not present[pairs].any():
             continue
         background, centre = to_complex(camera.step[pairs]), subject.centre[pairs]
-        behind = displacement_at(camera.step[pairs], centre)
-        apart = _interpolate_gaps(displacement(subject, pairs) - behind, subject.weight[pairs])
-        followed, slow_weight = apart, np.ones(len(apart))
-        if config.steady == "auto":
-            attention = _attention(subject, pairs, camera.geometry, interval_s, parameters)
-            attention = attention.clip(0, parameters.attention_max)
-            followed, slow_weight = _worth_following(behind, apart, attention, interval_s, parameters)
-        step[pairs] = _blend_steps(background, present[pairs] * followed, centre, present[pairs] * slow_weight)
+        followed, band_weights = subject_following(camera, pairs, config, parameters)
+        step[pairs] = blend_steps(background, present[pairs] * followed, centre, present[pairs] * band_weights[-2])
         limit = allowed_acceleration(background[:, 1], interval_s, parameters=parameters.acceleration_limit)
         added_shift = to_complex(step[pairs])[:, 1] - background[:, 1]
         shift = background[:, 1] + limit_acceleration(added_shift, limit, parameters=parameters.acceleration_limit)
@@ -52,7 +46,26 @@ def with_subject(camera: CameraPath, config: PathConfig, *, parameters: SubjectP
     return replace(camera, step=step)
 
 
-def _blend_steps(background: Complex, followed: Complex, centre: Float, fraction: Float) -> Float:
+def follows_subject(config: PathConfig) -> bool:
+    """Whether the settings let the output follow a subject. A tripod does so only on request."""
+    return config.steady != "background" and not (config.tripod and config.steady == "auto")
+
+
+def subject_following(
+    camera: CameraPath, pairs: slice, config: PathConfig, parameters: SubjectParameters
+) -> tuple[Complex, Float]:
+    """Return the shifts (m,) to follow in the pairs of a shot, and the weights (k+1, m) of their `frequency_bands`."""
+    subject, interval_s = camera.subject, camera.timeline.interval_s
+    assert subject is not None
+    behind = displacement_at(camera.step[pairs], subject.centre[pairs])
+    apart = interpolate_shifts(displacement(subject, pairs) - behind, subject.weight[pairs])
+    if config.steady != "auto":
+        return apart, np.ones((len(parameters.band_sigmas_s) + 1, len(apart)))
+    attention = _attention(subject, pairs, camera.geometry, interval_s, parameters).clip(0, parameters.attention_max)
+    return _worth_following(behind, apart, attention, interval_s, parameters)
+
+
+def blend_steps(background: Complex, followed: Complex, centre: Float, fraction: Float) -> Float:
     """Return the background's steps (m, 2) as (m, 4), plus the shifts `followed`, less a `fraction` (m,) of the zoom.
 
     The subject does not share the background's zoom, with which a smooth path would move a chased car out of view.
@@ -67,14 +80,14 @@ def displacement(subject: Subject, pairs: slice) -> Complex:
     return displacement_at(subject.step[pairs], subject.centre[:-1][pairs])
 
 
-def _presence(subject: Subject, interval_s: float, parameters: SubjectParameters) -> Float:
+def subject_presence(subject: Subject, interval_s: float, parameters: SubjectParameters) -> Float:
     """Return a weight (n-1,) that rises from 0 to 1 as the subject appears."""
     most = running_maximum(subject.share, 2 * round(in_frames(parameters.fade_s, interval_s)) + 1)
     present = subject.share / np.maximum(most, 1e-9)
     return np.asarray(np.minimum(present[1:], present[:-1]))
 
 
-def _interpolate_gaps(shift: Complex, weight: Float) -> Complex:
+def interpolate_shifts(shift: Complex, weight: Float) -> Complex:
     """Interpolate the shifts (m,) that were not measured."""
     known = np.flatnonzero(weight)
     return np.asarray(np.interp(np.arange(len(shift)), known, shift[known])) if len(known) else np.zeros_like(shift)
@@ -101,7 +114,7 @@ def _attention(
 def _worth_following(
     scene: Complex, apart: Complex, attention: Float, interval_s: float, parameters: SubjectParameters
 ) -> tuple[Complex, Float]:
-    """Return the part (m,) of the subject's relative shifts `apart` to follow, and the weight (m,) of its slowest band.
+    """Return the part (m,) of the subject's relative shifts `apart` to follow, and the weights of its bands.
 
     A weight w leaves the subject (1 - w) of a band and gives the scene w of it. The weight minimises
     `gain (1 - w)^2 + loss w^2`, where each layer's motion counts relative to what it had in the input. So the output
@@ -129,8 +142,8 @@ def _worth_following(
     abruptness = np.sqrt(acceleration_power(scene + apart) / scene_acceleration)
     least *= 1 - smoothstep(abruptness, *parameters.rattle_ratios)
     scene_attention = (1 - attention) / (1 + (speed(scene) / parameters.streaming_speed) ** 2)
-    followed, weight = np.zeros_like(apart), prominence
-    bands = (_bands(shift, interval_s, parameters) for shift in (scene, apart))
+    followed, weights = np.zeros_like(apart), []
+    bands = (frequency_bands(shift, interval_s, parameters)[:-1] for shift in (scene, apart))
     for sigma_s, of_scene, band in zip(parameters.band_sigmas_s, *bands, strict=True):
         # Both losses are those of the scene, per unit of the subject's relative gain.
         sway_loss = power(of_scene + band) / power(of_scene)
@@ -138,8 +151,10 @@ def _worth_following(
         loss = scene_attention * (parameters.sway_cost * sway_loss + parameters.acceleration_cost * acceleration_loss)
         weight = prominence * np.maximum(attention / (attention + loss), least * (sigma_s > parameters.rattle_sigma_s))
         followed += weight * band
+        weights.append(weight)
     earned = smoothstep(np.sqrt(shake_power(apart) / shake_power(apart - followed)), *parameters.visible_gains)
-    return earned * followed, earned * weight
+    # The steady drift is not shake, and a changing weight would turn it into some.
+    return earned * followed, earned * np.array([*weights, np.zeros(len(apart))])
 
 
 def _least_weight(scene: Float, subject: Float, apart: Float, parameters: SubjectParameters) -> Float:
@@ -150,16 +165,13 @@ def _least_weight(scene: Float, subject: Float, apart: Float, parameters: Subjec
     return np.asarray(np.minimum(1 - parameters.remaining_shake_max * subject / apart, scene / (scene + subject)))
 
 
-def _bands(shift: Complex, interval_s: float, parameters: SubjectParameters) -> Complex:
-    """Split shifts (m,) into frequency bands (k, m), from the fastest to the slowest.
-
-    The steady drift is in none of them. It is not shake, and a changing weight would turn it into some.
-    """
+def frequency_bands(shift: Complex, interval_s: float, parameters: SubjectParameters) -> Complex:
+    """Split shifts (m,) into k frequency bands, from the fastest to the slowest, and the steady drift: (k+1, m)."""
     columns = real_points(shift)
     smoothed = [
         complex_points(local_mean(columns, in_frames(sigma_s, interval_s))) for sigma_s in parameters.band_sigmas_s
     ]
-    return np.asarray(-np.diff([shift, *smoothed], axis=0))
+    return np.asarray(-np.diff([shift, *smoothed, np.zeros_like(shift)], axis=0))
 
 
 def _mean(values: Float, interval_s: float, parameters: SubjectParameters) -> Float:

@@ -8,7 +8,8 @@ import numpy as np
 
 from stabilize.core import CameraPath, FrameGeometry, Timeline
 from stabilize.geometry.crop import margins
-from stabilize.path.online.horizon import solve_causally
+from stabilize.path.online.solver import solve_outlooks
+from stabilize.path.online.windows import window_outlooks
 from stabilize.path.shake import output_steps
 from stabilize.settings import PathConfig
 
@@ -28,7 +29,8 @@ def solved(position, look_ahead, fps=FPS, wobble=None, *, level=None, pts=None, 
         return CameraPath(timeline, FrameGeometry(640, 360), steps, wobble[part], shots, tilt)
 
     config = PathConfig(solver="online", look_ahead=look_ahead, **settings)
-    path = solve_causally(camera_of(slice(0, frames)), camera_of, config)
+    camera = camera_of(slice(0, frames))
+    path = solve_outlooks(camera, window_outlooks(camera, camera_of, look_ahead), config)
     assert margins(path.camera, path.crop_pose, slice(0, frames), path.margin)[1].max() <= 1e-12
     turn, shift = output_steps(step, path.crop_pose).T
     shift = shift * path.width_share[1:]  # without the magnification by the crop

@@ -62,7 +62,7 @@ def test_more_look_ahead_is_steadier_and_the_crop_is_never_left(motion: Motion) 
     """With a crop limit that binds: with enough room, the output stands still at any look-ahead."""
     before, ahead_30 = _online(motion, 30, "path.max_crop=0.03", "path.zoom=static")[1]
     at_once = _online(motion, 0, "path.max_crop=0.03", "path.zoom=static")[1][1]
-    assert 2 * ahead_30 < at_once < 0.5 * before
+    assert at_once < 0.45 * before and ahead_30 < min(0.23 * before, 0.6 * at_once)
 
 
 @pytest.mark.parametrize("look_ahead", [0, 12])

@@ -1,4 +1,4 @@
-"""The online solver as a control system: its gain, its limits, its forecast, and what it may know."""
+"""The online solver as a control system: its gain, its limits, and what it may know."""
 
 from __future__ import annotations
 
@@ -8,22 +8,18 @@ from fractions import Fraction
 import av
 import numpy as np
 import pytest
-from scipy.optimize import minimize
-from scipy.signal import lfilter
 
 import stabilize
+from benchmarks.quality.intent.cases import Shot
+from benchmarks.quality.intent.paths import exact_motion
 from stabilize._compat.legacy import next_poses
 from stabilize.config import Config, with_settings
 from stabilize.core import CameraPath, FrameGeometry, Timeline
 from stabilize.geometry.crop import half_span
-from stabilize.geometry.wobble import window_wobble
 from stabilize.motion.estimate import estimate_motion
 from stabilize.motion.stream import MotionStream
 from stabilize.path.online.budget import split_look_ahead
-from stabilize.path.online.controller import AxisProblem, plan_axis
-from stabilize.path.online.forecast import forecast_motion
 from stabilize.path.online.room import fitting_wobble
-from stabilize.path.parameters import PathParameters
 from stabilize.path.shake import output_steps
 from stabilize.settings import AxisStrength, PathConfig
 from tests.recordings import TEST_DATA
@@ -113,7 +109,8 @@ def test_an_axis_without_strength_keeps_its_motion():
     position = sway(60, 2, (0.02, 0.02, 0))
     output = solved(position, 3, strength=AxisStrength(x=0))[1]
     np.testing.assert_allclose(output[:, 0], position[:, 0], atol=1e-4)
-    assert output[:, 1].std() < 0.1 * position[:, 1].std()
+    settled = output[FPS // 2 :]  # the first swing of a shot cannot be told from a pan
+    assert settled[:, 1].std() < 0.05 * position[:, 1].std()
 
 
 @pytest.mark.slow
@@ -124,46 +121,6 @@ def test_the_horizon_is_levelled(look_ahead):
     level = position[:, 2] + 0.04
     pose = solved(position, look_ahead, level=level, horizon_deg=0)[0].crop_pose
     assert np.degrees(np.abs(np.arctan2(pose[:, 1], pose[:, 0]) - level)).max() < 0.2
-
-
-def test_the_controller_finds_the_minimum_of_its_cost():
-    rng = np.random.default_rng(1)
-    centre, ones, intervals = np.cumsum(rng.normal(0.1, 0.2, 12)), np.ones(12), rng.uniform(0.5, 2, 12)
-    problem = AxisProblem(0.3, intervals, centre, centre - 0.2, centre + 0.2, 0.1 * ones, ones, 0.5 * ones, 0.01, 5)
-
-    def cost(position):
-        velocity = np.diff(position, prepend=0) / intervals
-        beyond = (np.abs(position - centre) - 0.2) / 0.1
-        hinge = np.where(beyond > 1, beyond**2 + 1 / 3, np.maximum(beyond + 1, 0) ** 3 / 6)
-        squares = np.diff(velocity, prepend=0.3) ** 2 + 0.5 * velocity**2 + 0.01 * (position - centre) ** 2
-        return np.sum(squares + 5 * 0.1**2 * hinge)
-
-    np.testing.assert_allclose(plan_axis(problem), minimize(cost, centre, tol=1e-10).x, atol=1e-3)
-
-
-def test_the_forecast_tells_a_hold_a_pan_and_a_walk_apart():
-    frames, known = 225, 180
-    noise, time_s = np.random.default_rng(0).normal(0, 0.001, (3, frames + 1)), np.arange(frames + 1) / FPS
-    position = noise + np.array([0 * time_s, 0.3 * time_s, 0.05 * np.sin(2 * np.pi * 1.8 * time_s)])
-    forecast = forecast_motion(np.diff(position)[:, :known], 1 / FPS, parameters=PathParameters().online.forecast)
-    expected = position[:, known, None] + np.cumsum(forecast.velocity, axis=1)
-    hold, pan, walk = np.abs(expected - position[:, known + 1 :])[:, :15].max(axis=1)
-    assert hold < 0.004 and pan < 0.15 * 0.15 and walk < 0.3 * 0.05
-
-
-def test_the_error_of_the_forecast_is_calibrated():
-    velocity = lfilter([1], [1, -0.7], np.random.default_rng(0).normal(size=(400, 195)))
-    forecast = forecast_motion(velocity[:, :180], 1 / FPS, parameters=PathParameters().online.forecast)
-    error = np.cumsum(forecast.velocity[:, :15] - velocity[:, 180:], axis=1) / forecast.error[:, :15]
-    np.testing.assert_allclose(error.std(axis=0), 1, atol=0.25)
-
-
-def test_the_newest_frame_loses_most_of_its_wobble_and_none_of_its_parallax():
-    jitter, parallax = np.zeros((2, 24, 2, 2, 2), np.float16)
-    jitter[-1], parallax[:] = 0.01, 0.002
-    window_wobble(jitter, 9)
-    window_wobble(parallax, 9)
-    assert jitter[-1].min() > 0.007 and np.abs(parallax).max() < 1e-5
 
 
 @pytest.mark.parametrize("look_ahead", [0, 1, 2, 5, 10, 30, 300])
@@ -190,10 +147,22 @@ def test_a_subject_is_not_known_before_it_has_been_seen():
 
 @pytest.mark.slow
 def test_a_pan_keeps_its_speed_when_the_frame_rate_changes():
-    """From the moment at which the new rate is the window's usual one; before, its timestamps are in doubt."""
     pts = np.concatenate([2 * np.arange(90), 180 + np.arange(60)])
-    output = solved(along_x(pts / 120), 0, 60, pts=pts, zoom="static")[1][:, 0]
-    np.testing.assert_allclose((np.diff(output) / np.diff(pts / 120))[104:], 1, atol=0.1)
+    poses = np.column_stack([np.ones(len(pts)), PX * pts / 120]).astype(complex)
+    motion = exact_motion(Shot(60, poses, poses, np.zeros(len(pts), bool)))
+    config = with_settings(Config(), ["path.solver=online", "path.look_ahead=0", "path.zoom=static"])
+    path = stabilize.solve(replace(motion, timeline=Timeline(pts, Fraction(1, 60))), config)
+    output = pts / 120 + path.crop_pose[:, 2]
+    np.testing.assert_allclose((np.diff(output) / np.diff(pts / 120))[60:], 1, atol=0.1)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("look_ahead", [0, 10])
+def test_the_horizon_is_levelled_gradually_where_a_log_starts(look_ahead):
+    level = np.where(np.arange(120) < 30, np.nan, np.radians(5))
+    pose = solved(tremor(120, 0.001), look_ahead, level=level, horizon_deg=0, zoom="static")[0].crop_pose
+    roll_deg = np.degrees(np.arctan2(pose[:, 1], pose[:, 0]))
+    assert np.abs(np.diff(roll_deg)).max() < 0.5 and roll_deg[-1] == pytest.approx(5, abs=0.1)
 
 
 @pytest.mark.slow

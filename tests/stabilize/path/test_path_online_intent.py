@@ -12,9 +12,8 @@ from benchmarks.quality.intent.paths import exact_motion
 from stabilize import solve
 from stabilize.config import Config, with_settings
 from stabilize.core import Subject
-from stabilize.path.online.forecast import forecast_motion
-from stabilize.path.online.intent import estimate_intent
 from stabilize.path.online.parameters import OnlineParameters
+from stabilize.path.online.shake import shake_speed
 from tests.stabilize.path.online_solving import PX, along_x, solved, sway
 
 FPS = 15
@@ -77,15 +76,13 @@ def test_a_fast_pan_that_slows_down_does_not_stop():
     assert speed_px_s(output)[FPS:].min() > 10
 
 
-def test_intent_and_forecast_do_not_depend_on_the_frame_rate():
-    def estimates(fps):
-        moves = np.diff(sway(5 * fps + 1, 0.9, (0.01, 0.005, 0.002, 0), fps), axis=0).T + 0.05 / fps
-        intent = estimate_intent(moves * fps, 1 / fps, parameters=OnlineParameters())
-        forecast = forecast_motion(moves, 1 / fps, parameters=OnlineParameters().forecast)
-        return [*intent.shake, *intent.velocity, *forecast.velocity.sum(axis=1)]
+def test_the_measured_shake_does_not_depend_on_the_frame_rate():
+    def estimate(fps):
+        moves = np.diff(sway(4 * fps + 1, 0.9, (0.01, 0.005, 0.002), fps), axis=0).T + 0.05 / fps
+        return shake_speed(moves * fps, 1 / fps, OnlineParameters())
 
     for fps in (24, 60, 240):
-        np.testing.assert_allclose(estimates(fps), estimates(30), rtol=0.15)
+        np.testing.assert_allclose(estimate(fps), estimate(30), rtol=0.15)
 
 
 @pytest.mark.slow

@@ -14,7 +14,8 @@ from stabilize.path.crop_solver.solve import solve_path
 from stabilize.path.crop_solver.target import solve_towards
 from stabilize.path.crop_solver.transitions import join_transitions
 from stabilize.path.diagnose import diagnose
-from stabilize.path.online.horizon import solve_causally
+from stabilize.path.online.solver import solve_outlooks
+from stabilize.path.online.windows import window_outlooks
 from stabilize.path.parameters import PathParameters
 from stabilize.path.prepare.subject import with_subject
 from stabilize.path.residual import residual_motion
@@ -77,7 +78,8 @@ def online(parameters):
     def window_camera(frames, pending):
         return camera_of(CAMERA.step[frames.start : frames.stop - 1])
 
-    return solve_causally(CAMERA, window_camera, PathConfig(look_ahead=4), parameters=parameters).crop_pose
+    outlooks = window_outlooks(CAMERA, window_camera, 4)
+    return solve_outlooks(CAMERA, outlooks, PathConfig(look_ahead=4), parameters=parameters).crop_pose
 
 
 def rotation(parameters):
@@ -118,8 +120,7 @@ def default_result(run):
         (network_target, "objective.target", 0.1),
         (hyperlapse, "hyperlapse.view_speed_weight", 1e4),
         (dissolve, "transitions.fade_s", 0.1),
-        (online, "online.control.hold_s", 0.2),
-        (online, "online.forecast.horizon_s", 0.1),
+        (online, "online.control.roll_room", 0.01),
         (online, "online.zoom.travel_s", 0.01),
         (rotation, "rotation.zoom_fade_s", 0.1),
         (diagnosis, "diagnosis.lock_tolerance", 1.0),

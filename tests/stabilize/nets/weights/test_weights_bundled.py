@@ -24,7 +24,7 @@ def _empty_store(tmp_path, monkeypatch):
 def test_every_bundled_file_has_a_recipe_and_all_fit_in_6_mb():
     files = set(weights.BUNDLED_FOLDER.iterdir())
     assert files == {weights.find(entry) for entry in BUNDLED}
-    assert {file.stem for file in files} == set(RECIPES)
+    assert {file.stem for file in files} == {*RECIPES, "dvs"}  # `pretraining.online` trains that one
     assert sum(file.stat().st_size for file in files) < 6e6
 
 

@@ -1,0 +1,1 @@
+"""Train the policy of the online solver, `stabilize.path.online.policy`, through a simulation of the crop."""

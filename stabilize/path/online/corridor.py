@@ -1,0 +1,135 @@
+"""The corridors in which the online crop stays to keep the horizon level, or a subject in view.
+
+The policy knows only a room with a middle. A corridor therefore takes the place of that room, as far as it lies in it.
+"""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+
+import numpy as np
+
+from stabilize.core import Float
+from stabilize.core.outlook import Outlook
+from stabilize.geometry.warp import Margin
+from stabilize.path.parameters import PathParameters
+from stabilize.path.prepare.framing import ANYWHERE_UNITS, framing_of
+from stabilize.settings import PathConfig
+
+SETTLED_UNITS = 1e-4  # a smaller revision of a corridor is invisible; in radians for the roll
+
+
+@dataclass(frozen=True, slots=True)
+class Corridor:
+    """The offsets that the crop may have along k axes, in the due frame and the later ones, n in total."""
+
+    middle: Float
+    """(k, n)."""
+    slack: Float
+    """(k, n) largest distance from the middle."""
+
+    def first(self) -> Corridor:
+        """Return the corridor of the due frame."""
+        return Corridor(self.middle[:, :1], self.slack[:, :1])
+
+    def limit(self, offset: Float) -> Float:
+        """Return the nearest offsets (k, m) within the corridor of the first m frames."""
+        middle, slack = self.middle[:, : offset.shape[1]], self.slack[:, : offset.shape[1]]
+        return np.minimum(np.maximum(offset, middle - slack), middle + slack)
+
+
+def within_room(corridor: Corridor | None, room: Float, width_min: float = 0.0) -> Corridor:
+    """Return the part of a corridor that lies within the largest offsets `room` (k, n); without one, all of the room.
+
+    A corridor at the edge of the room is widened inwards to `width_min`, or the camera's tremor would show.
+    """
+    if corridor is None:
+        return Corridor(np.zeros_like(room), room)
+    low = np.maximum(np.minimum(corridor.middle - corridor.slack, room - width_min), -room)
+    high = np.minimum(np.maximum(corridor.middle + corridor.slack, width_min - room), room)
+    return Corridor((high + low) / 2, (high - low) / 2)
+
+
+class RevisionFade:
+    """Lets each revision of a corridor of k axes take effect gradually, because a sudden one would be a jerk."""
+
+    def __init__(self, axes: int, revision_s: float) -> None:
+        self._rate = 1 / revision_s
+        self._last: Float | None = None  # (2k,) the middle and the slack that were estimated for the last frame
+        self._pending, self._pending_speed = np.zeros((2, 2 * axes))  # the revisions that have not taken effect
+
+    @property
+    def is_settled(self) -> bool:
+        """Whether all revisions have taken effect."""
+        return bool(np.abs(self._pending).max() < SETTLED_UNITS)
+
+    def advance(self, estimate: Corridor, outlook: Outlook) -> Corridor:
+        """Return the corridor from the due frame on, given its newest estimate for all frames of the outlook."""
+        position, rows = outlook.position, np.vstack([estimate.middle, estimate.slack])
+        if self._last is not None:
+            self._pending += self._last - rows[:, position - 1]
+        self._last = rows[:, position]
+
+        # The pending revisions return to 0 with critical damping.
+        rate, later_s = self._rate, np.cumsum(outlook.interval_s[position:])
+        slope, decay = (self._pending_speed + rate * self._pending)[:, None], np.exp(-rate * later_s)
+        pending = (self._pending[:, None] + slope * later_s) * decay
+        self._pending, self._pending_speed = pending[:, 0], slope[:, 0] * decay[0] - rate * pending[:, 0]
+        middle, slack = np.split(rows[:, position:] + pending, 2)
+        return Corridor(middle, np.maximum(slack, 0))
+
+
+class HorizonFollower:
+    """The corridor of the roll in one shot, for `--horizon`. It fades in and out where the log starts and ends."""
+
+    def __init__(self, revision_s: float) -> None:
+        self._fade = RevisionFade(1, revision_s)
+
+    def advance(self, outlook: Outlook, config: PathConfig, free_roll: float) -> Corridor | None:
+        """Return the corridor from the due frame on, if there is one. Without one, the roll may reach `free_roll`."""
+        if config.horizon_deg is None:
+            return None
+        assert not isinstance(config.horizon_deg, tuple)
+        frames = np.arange(len(outlook.step))
+        middle, slack = np.zeros(len(frames)), free_roll
+        if outlook.level is not None and (known := np.isfinite(outlook.level))[outlook.position]:
+            middle, slack = np.interp(frames, frames[known], outlook.level[known]), np.radians(config.horizon_deg)
+        corridor = self._fade.advance(Corridor(middle[None], np.full((1, len(frames)), slack)), outlook)
+        return None if outlook.level is None and self._fade.is_settled else corridor
+
+
+class CorridorFollower:
+    """The corridor of x and y in one shot, for `--aspect` and `--center`. It is estimated again for every frame."""
+
+    def __init__(self, margin: Margin, parameters: PathParameters) -> None:
+        self._margin, self._framing, self._control = margin, parameters.framing, parameters.online.control
+        self._fade = RevisionFade(2, self._control.revision_s)
+
+    def advance(self, outlook: Outlook, config: PathConfig, room_max: Float) -> tuple[Corridor | None, float]:
+        """Return the corridor from the due frame on, if there is one, and the smallest scale at which a head fits.
+
+        `room_max` (2,) is the room at the crop limit. A fade from beyond it would have no effect at first.
+        """
+        if not (any(self._margin) or config.center):
+            return None, 0.0
+        estimate, scale = self._estimate(outlook, config)
+        reachable = within_room(Corridor(*np.split(estimate, 2)), room_max[:, None], self._control.tremor_room)
+        faded = self._fade.advance(reachable, outlook)
+        return Corridor(faded.middle, np.maximum(faded.slack, self._framing.slack_min)), scale
+
+    def _estimate(self, outlook: Outlook, config: PathConfig) -> tuple[Float, float]:
+        """Return the middle and the slack (4, m) in all frames of an outlook, and the due frame's smallest scale."""
+        count, parameters = len(outlook.step), self._framing
+        is_narrow = any(self._margin) and not config.tripod
+        usual = parameters.slack_without_subject if is_narrow else ANYWHERE_UNITS
+        camera = None if outlook.subject is None else outlook.subject.review()
+        framing = None if camera is None else framing_of(camera, config, self._margin, parameters=parameters)
+        if framing is None:
+            return np.repeat([[0.0], [0.0], [usual], [usual]], count, axis=1), 0.0
+        middle, slack = framing.middle, framing.slack
+        if framing.centred is not None:
+            centre_slack = self._control.centre_slack / np.maximum(framing.presence[:, None], 1e-3)
+            narrower = np.minimum(slack, centre_slack)
+            middle, slack = middle + (framing.centred - middle).clip(narrower - slack, slack - narrower), narrower
+        frames = np.minimum(np.arange(count), len(slack) - 1)  # a gyro log may reach further than the image
+        return np.hstack([middle, slack])[frames].T, float(framing.scale[outlook.position])
