@@ -26,7 +26,7 @@ Bool = NDArray[np.bool_]
 Gray = NDArray[np.uint8]
 
 LONG_SIDE = 640
-SMOOTH_S = 0.5
+SMOOTH_S, VIBRATION_S = 0.5, 0.1
 MIN_INLIERS = 15
 MIN_SHARE = 0.3  # of the tracks
 FORWARD_BACKWARD_PX = 0.5
@@ -65,6 +65,8 @@ class Shake:
     """RMS of the roll about its Gaussian smooth of 0.5 s."""
     judged: float
     """Share of the pairs."""
+    vibration_px: float = np.nan
+    """RMS of the centre path about its Gaussian smooth of 0.1 s."""
 
 
 def frames(path: Path) -> Iterator[Gray]:
@@ -211,7 +213,9 @@ def shake(steps: Steps, judged: Bool, fps: float) -> Shake:
         return Shake(np.nan, np.nan, np.nan, 0.0)
     centre, roll = _path(steps.step_px, judged), _path(steps.roll_deg[:, None], judged)
     jitter_px, roll_deg = (_rms((path - smooth(path, SMOOTH_S * fps))[1:][judged]) for path in (centre, roll))
-    return Shake(_rms(np.diff(centre, 2, axis=0)[judged[1:] & judged[:-1]]), jitter_px, roll_deg, float(judged.mean()))
+    acceleration_px = _rms(np.diff(centre, 2, axis=0)[judged[1:] & judged[:-1]])
+    vibration_px = _rms((centre - smooth(centre, VIBRATION_S * fps))[1:][judged])
+    return Shake(acceleration_px, jitter_px, roll_deg, float(judged.mean()), vibration_px)
 
 
 def _path(step: Float, judged: Bool) -> Float:

@@ -1,4 +1,4 @@
-"""Measure the online solver at several look-aheads, on the real clips that its parameters were not chosen on."""
+"""Measure the online solver at several look-aheads, on the real clips that it was neither trained nor tuned on."""
 
 from __future__ import annotations
 
@@ -13,8 +13,9 @@ from .versions import INPUT, Score, score_versions, write_ours
 HARD = ("confetti", "deer", "endoscope", "night", "roadside")
 OTHERS = ("cat", "courtyard", "dusk", "fpv", "noticeboards", "rover", "sculpture", "slowrot", "static_box", "walkin")
 FRAMES = 300
-LOOK_AHEADS = ("0", "10", "30")
-STILL = {"shake": 0.5, "roll": 0.05, "acceleration": 0.0}  # an input with no more than this has no meaningful ratio
+LOOK_AHEADS = ("0", "3", "10", "30")
+# An input with no more than this has no meaningful ratio.
+STILL = {"vibration": 0.05, "shake": 0.5, "roll": 0.05, "acceleration": 0.0}
 
 
 def measure(clip: str, folder: Path) -> dict[str, Score]:
@@ -28,7 +29,7 @@ def measure(clip: str, folder: Path) -> dict[str, Score]:
 
 def _rows(results: Results) -> Iterator[list[str | float]]:
     for frames in LOOK_AHEADS:
-        shake, roll, acceleration = (
+        vibration, shake, roll, acceleration = (
             {
                 clip: one[frames][metric] / one[INPUT][metric]
                 for clip, one in results.items()
@@ -38,7 +39,8 @@ def _rows(results: Results) -> Iterator[list[str | float]]:
         )
         shakier = {clip for ratios in (shake, roll) for clip, ratio in ratios.items() if ratio > 1}
         view = finite_median(one[frames]["cropping_ratio"] for one in results.values())
-        yield [frames, *(finite_median(ratios.values()) for ratios in (shake, roll, acceleration)), view, len(shakier)]
+        medians = (finite_median(ratios.values()) for ratios in (vibration, shake, roll, acceleration))
+        yield [frames, *medians, view, len(shakier)]
 
 
 def by_look_ahead(results: Results) -> str:

@@ -29,6 +29,7 @@ class Score:
     """The fraction of the frame pairs that were scored."""
     aligned: int
     """The number of frames behind the cropping ratio and the distortion."""
+    vibration: float
 
 
 def write_ours(source: Path, folder: Path, *options: str) -> Path:
@@ -60,6 +61,13 @@ def score_versions(source: Path, outputs: Mapping[str, Path]) -> dict[str, Score
         view = float(np.median([judge.visible_share(H) for H in warps] or np.nan))
         distortion = float(np.mean([judge.isotropy(H, width / height) for H in warps] or np.nan))
         scores[name] = Score(
-            shake.jitter_px, shake.roll_deg, shake.accel_px, view, distortion, shake.judged, len(warps)
+            shake.jitter_px,
+            shake.roll_deg,
+            shake.accel_px,
+            view,
+            distortion,
+            shake.judged,
+            len(warps),
+            shake.vibration_px,
         )
     return scores
