@@ -73,9 +73,11 @@ def with_frame_times(
     log = with_stamps(log, replace(stamps, frame=frame))
     exposure = "" if stamps.exposure_s is None else f", exposed for about {1000 * np.median(stamps.exposure_s):.3g} ms"
     log = with_note(log, f"{len(stamps.time_s)} frame times from {files[0].name}{exposure}")
-    unusable = "has no usable exposure times, so give --exposure" * (has_exposure_column and not exposure)
+    unusable = ""
+    if has_exposure_column and not exposure:
+        unusable = Message("has no usable exposure times, so give ", Option("--exposure"))
     for warning in filter(None, (doubt, unusable, needs_log_clock and _doubt_about_clock(stamps, log))):
-        log = with_note(log, f"{files[0].name} {warning}", is_warning=True)
+        log = with_note(log, Message(f"{files[0].name} ", warning), is_warning=True)
     return log
 
 
@@ -83,7 +85,8 @@ def _doubt_about_clock(stamps: FrameStamps, log: GyroLog) -> str:
     """A table that counts from its first frame overlaps any log that counts from its first sample."""
     if stamps.time_s[0] + log.origin_s != 0 or log.time_s[0] + log.origin_s < 0:
         return ""
-    return "begins at 0, so it may have its own clock; give --gyro-start unless the log began with the first frame"
+    remedy = Message("give ", Option("--gyro-start"), " unless the log began with the first frame")
+    return Message("begins at 0, so it may have its own clock; ", remedy)
 
 
 def _read_stamps(path: Path, log: GyroLog, *, needs_log_clock: bool) -> FrameStamps:
