@@ -42,7 +42,7 @@ def _code_times(folder: PathLike, prefix: str = "") -> Iterator[tuple[str, int]]
     """Yield the relative name and the modification time of each module. `Path.rglob` takes several times as long."""
     with suppress(PermissionError), os.scandir(folder) as entries:
         for entry in entries:
-            if entry.name.endswith((".py", ".so", ".pyd", ".json", ".npz")):
+            if entry.name.endswith((".py", ".so", ".pyd", ".json", "classifier.npz", "policy.npz")):
                 yield prefix + entry.name, entry.stat().st_mtime_ns
             elif entry.name != "__pycache__" and entry.is_dir(follow_symlinks=False):
                 yield from _code_times(entry.path, f"{prefix}{entry.name}/")
