@@ -16,12 +16,14 @@ from stabilize.files import collisions
 from stabilize.files.reading import PathLike
 from stabilize.fusion.camera_path import camera_path
 from stabilize.fusion.gyro.rotation_fields import RotationFields
+from stabilize.geometry.crop import half_span, output_span
 from stabilize.geometry.similarity import to_complex
 from stabilize.geometry.warp import window_margin
 from stabilize.path.crop_solver.shrink import shrink_into_frame
 from stabilize.path.learned.flow_networks import solve_by_flow
 from stabilize.path.measure import SolvedPath
 from stabilize.path.online.planner import Planner
+from stabilize.path.online.room import roll_room, shift_room
 from stabilize.path.online.solver import solve_outlooks
 from stabilize.path.online.windows import outlook_at, window_outlooks
 from stabilize.path.parameters import DEFAULT_PARAMETERS as DEFAULT_PATH_PARAMETERS
@@ -156,15 +158,30 @@ def next_poses(camera: CameraPath, shown: Float, count: int, config: PathConfig,
         config = replace(
             config, zoom="static", max_crop=min(max(1 - float(np.hypot(*shown[-1, :2])), 0), config.max_crop)
         )
-    planner, poses, whole = Planner(camera.geometry, config), list(shown), outlook_at(camera, 0)
-    for position, wobble in enumerate(camera.wobble):
-        outlook = replace(whole, position=position, wobble=wobble)
-        pose, _ = planner.decide(outlook, config)
-        if position < len(shown):
-            planner.continue_from(shown[position], outlook)
-        else:
-            poses.append(pose)
-    crop, soon = np.array(poses), slice(len(shown), len(shown) + count)
-    window = window_margin(camera.geometry, config.width_over_height)
+    planner, whole = Planner(camera.geometry, config), outlook_at(camera, 0)
+    outlooks = (replace(whole, position=position, wobble=wobble) for position, wobble in enumerate(camera.wobble))
+    crop = np.array([planner.decide(outlook, config)[0] for outlook in outlooks])
+    soon, window = slice(len(shown), len(shown) + count), window_margin(camera.geometry, config.width_over_height)
+    if len(shown):
+        crop[len(shown) :] = _joined(shown, crop, camera, output_span(camera.geometry, window))
+        crop[: len(shown)] = shown
     crop[soon] = shrink_into_frame(camera, soon, crop[soon], window=window)  # the caller applies all of the wobble
     return np.stack([crop, crop], axis=1)
+
+
+def _joined(shown: Float, planned: Float, camera: CameraPath, output: Float) -> Float:
+    """Return the poses that follow those `shown` (k, 4), and approach the `planned` ones (m, 4) without a jerk."""
+    control, frame = DEFAULT_PATH_PARAMETERS.online.control, half_span(camera.geometry)
+    shown_axes, planned_axes = (
+        np.column_stack([pose[:, 2:], np.arctan2(pose[:, 1], pose[:, 0])]) for pose in (shown, planned)
+    )
+    apart, interval_s = shown_axes - planned_axes[: len(shown)], camera.timeline.interval_s
+    distance, speed = apart[-1], (apart[-1] - apart[max(len(shown) - 2, 0)]) / interval_s
+    rate = min(1 / control.revision_s, np.sqrt(control.revision_acceleration / max(np.abs(distance).max(), 1e-9)))
+    later_s = interval_s * np.arange(1, len(planned) - len(shown) + 1)[:, None]
+    joined = planned_axes[len(shown) :] + (distance + (speed + rate * distance) * later_s) * np.exp(-rate * later_s)
+    scale = np.hypot(*planned[len(shown) :, :2].T)
+    roll_max = roll_room(shift_room(frame, output, scale, 0 * scale), output, scale)
+    roll = joined[:, 2].clip(-roll_max, roll_max)
+    room = shift_room(frame, output, scale, roll)
+    return np.column_stack([scale * np.cos(roll), scale * np.sin(roll), joined[:, :2].clip(-room, room)])

@@ -12,6 +12,7 @@ import numpy as np
 from stabilize.core import Float
 from stabilize.core.outlook import Outlook
 from stabilize.geometry.warp import Margin
+from stabilize.path.online.parameters import ControlParameters
 from stabilize.path.parameters import PathParameters
 from stabilize.path.prepare.framing import ANYWHERE_UNITS, framing_of
 from stabilize.settings import PathConfig
@@ -53,8 +54,8 @@ def within_room(corridor: Corridor | None, room: Float, width_min: float = 0.0) 
 class RevisionFade:
     """Lets each revision of a corridor of k axes take effect gradually, because a sudden one would be a jerk."""
 
-    def __init__(self, axes: int, revision_s: float) -> None:
-        self._rate = 1 / revision_s
+    def __init__(self, axes: int, parameters: ControlParameters) -> None:
+        self._parameters = parameters
         self._last: Float | None = None  # (2k,) the middle and the slack that were estimated for the last frame
         self._pending, self._pending_speed = np.zeros((2, 2 * axes))  # the revisions that have not taken effect
 
@@ -70,8 +71,10 @@ class RevisionFade:
             self._pending += self._last - rows[:, position - 1]
         self._last = rows[:, position]
 
-        # The pending revisions return to 0 with critical damping.
-        rate, later_s = self._rate, np.cumsum(outlook.interval_s[position:])
+        # The pending revisions return to 0 with critical damping. A large one takes longer, to limit its acceleration.
+        largest = max(np.abs(self._pending).max(), SETTLED_UNITS)
+        rate = min(1 / self._parameters.revision_s, np.sqrt(self._parameters.revision_acceleration / largest))
+        later_s = np.cumsum(outlook.interval_s[position:])
         slope, decay = (self._pending_speed + rate * self._pending)[:, None], np.exp(-rate * later_s)
         pending = (self._pending[:, None] + slope * later_s) * decay
         self._pending, self._pending_speed = pending[:, 0], slope[:, 0] * decay[0] - rate * pending[:, 0]
@@ -82,8 +85,8 @@ class RevisionFade:
 class HorizonFollower:
     """The corridor of the roll in one shot, for `--horizon`. It fades in and out where the log starts and ends."""
 
-    def __init__(self, revision_s: float) -> None:
-        self._fade = RevisionFade(1, revision_s)
+    def __init__(self, parameters: ControlParameters) -> None:
+        self._fade = RevisionFade(1, parameters)
 
     def advance(self, outlook: Outlook, config: PathConfig, free_roll: float) -> Corridor | None:
         """Return the corridor from the due frame on, if there is one. Without one, the roll may reach `free_roll`."""
@@ -103,7 +106,7 @@ class CorridorFollower:
 
     def __init__(self, margin: Margin, parameters: PathParameters) -> None:
         self._margin, self._framing, self._control = margin, parameters.framing, parameters.online.control
-        self._fade = RevisionFade(2, self._control.revision_s)
+        self._fade = RevisionFade(2, self._control)
 
     def advance(self, outlook: Outlook, config: PathConfig, room_max: Float) -> tuple[Corridor | None, float]:
         """Return the corridor from the due frame on, if there is one, and the smallest scale at which a head fits.

@@ -22,6 +22,8 @@ class ControlParameters:
     """How far the crop may be from a subject that it centres, in units."""
     tremor_room: float = 0.02
     """Width that the corridor around a subject keeps at the edge of the frame, in units."""
+    revision_acceleration: float = 2.0
+    """Largest acceleration with which a revised estimate begins to take effect, in units per second squared."""
 
 
 @parameter_class

@@ -38,7 +38,7 @@ class Planner:
         self._frame, self._output = half_span(geometry), output_span(geometry, margin)
         self._following = SubjectFollowing(parameters.subject)
         self._framing = CorridorFollower(margin, parameters)
-        self._horizon = HorizonFollower(parameters.online.control.revision_s)
+        self._horizon = HorizonFollower(parameters.online.control)
         self._zoom = DynamicZoom(self._frame, self._output, parameters.online)
         self._offset, self._velocity = np.zeros(3), np.zeros(3)  # of the crop, and of the output per second
         self._middle = np.zeros(3)  # of the last frame's room
@@ -46,13 +46,6 @@ class Planner:
         self._state = np.zeros((3, STATE_SIZE))  # of the policy
         self._age_s = 0.0
         self._reach = np.zeros(2)  # how far the wobble has lately moved the frame's edges outwards
-
-    def continue_from(self, pose: Float, outlook: Outlook) -> None:
-        """Go on from the crop pose (4,) with which the last frame was shown, if that is not the decided one."""
-        offset = np.array([*pose[2:], np.arctan2(pose[1], pose[0])])
-        if outlook.position:
-            self._velocity += (self._offset - offset) / min(outlook.interval_s[outlook.position], INTERVAL_MAX_S)
-        self._offset = offset
 
     def decide(self, outlook: Outlook, config: PathConfig) -> tuple[Float, Float16]:
         """Return the due frame's crop pose (4,), and its wobble (rows, cols, 2). Their warp is inside the frame.
