@@ -76,7 +76,8 @@ def with_frame_times(
     unusable = ""
     if has_exposure_column and not exposure:
         unusable = Message("has no usable exposure times, so give ", Option("--exposure"))
-    for warning in filter(None, (doubt, unusable, needs_log_clock and _doubt_about_clock(stamps, log))):
+    about_clock = _doubt_about_clock(stamps, log) if needs_log_clock else ""
+    for warning in filter(None, (doubt, unusable, about_clock)):
         log = with_note(log, Message(f"{files[0].name} ", warning), is_warning=True)
     return log
 
