@@ -22,6 +22,7 @@ from stabilize.geometry.warp import window_margin
 from stabilize.path.crop_solver.shrink import shrink_into_frame
 from stabilize.path.learned.flow_networks import solve_by_flow
 from stabilize.path.measure import SolvedPath
+from stabilize.path.online.corridor import fade_out
 from stabilize.path.online.planner import Planner
 from stabilize.path.online.room import roll_room, shift_room
 from stabilize.path.online.solver import solve_outlooks
@@ -177,9 +178,8 @@ def _joined(shown: Float, planned: Float, camera: CameraPath, output: Float) -> 
     )
     apart, interval_s = shown_axes - planned_axes[: len(shown)], camera.timeline.interval_s
     distance, speed = apart[-1], (apart[-1] - apart[max(len(shown) - 2, 0)]) / interval_s
-    rate = min(1 / control.revision_s, np.sqrt(control.revision_acceleration / max(np.abs(distance).max(), 1e-9)))
-    later_s = interval_s * np.arange(1, len(planned) - len(shown) + 1)[:, None]
-    joined = planned_axes[len(shown) :] + (distance + (speed + rate * distance) * later_s) * np.exp(-rate * later_s)
+    later_s = interval_s * np.arange(1, len(planned) - len(shown) + 1, dtype=np.float64)
+    joined = planned_axes[len(shown) :] + fade_out(distance, speed, later_s, control)[0].T
     scale = np.hypot(*planned[len(shown) :, :2].T)
     roll_max = roll_room(shift_room(frame, output, scale, 0 * scale), output, scale)
     roll = joined[:, 2].clip(-roll_max, roll_max)

@@ -51,6 +51,18 @@ def within_room(corridor: Corridor | None, room: Float, width_min: float = 0.0) 
     return Corridor((high + low) / 2, (high - low) / 2)
 
 
+def fade_out(distance: Float, speed: Float, later_s: Float, parameters: ControlParameters) -> tuple[Float, Float]:
+    """Return the values and the speeds (k, n), at later times (n,), of distances (k,) that return to 0.
+
+    The return is critically damped. A large distance takes longer, to limit its acceleration.
+    """
+    largest = max(np.abs(distance).max(), SETTLED_UNITS)
+    rate = min(1 / parameters.revision_s, np.sqrt(parameters.revision_acceleration / largest))
+    slope, decay = (speed + rate * distance)[:, None], np.exp(-rate * later_s)
+    later_distance = (distance[:, None] + slope * later_s) * decay
+    return later_distance, slope * decay - rate * later_distance
+
+
 class RevisionFade:
     """Lets each revision of a corridor of k axes take effect gradually, because a sudden one would be a jerk."""
 
@@ -71,13 +83,9 @@ class RevisionFade:
             self._pending += self._last - rows[:, position - 1]
         self._last = rows[:, position]
 
-        # The pending revisions return to 0 with critical damping. A large one takes longer, to limit its acceleration.
-        largest = max(np.abs(self._pending).max(), SETTLED_UNITS)
-        rate = min(1 / self._parameters.revision_s, np.sqrt(self._parameters.revision_acceleration / largest))
         later_s = np.cumsum(outlook.interval_s[position:])
-        slope, decay = (self._pending_speed + rate * self._pending)[:, None], np.exp(-rate * later_s)
-        pending = (self._pending[:, None] + slope * later_s) * decay
-        self._pending, self._pending_speed = pending[:, 0], slope[:, 0] * decay[0] - rate * pending[:, 0]
+        pending, speed = fade_out(self._pending, self._pending_speed, later_s, self._parameters)
+        self._pending, self._pending_speed = pending[:, 0], speed[:, 0]
         middle, slack = np.split(rows[:, position:] + pending, 2)
         return Corridor(middle, np.maximum(slack, 0))
 
