@@ -31,6 +31,8 @@ from .streaming.arrays import live as live
 from .streaming.arrays import stabilize_frames as stabilize_frames
 from .streaming.arrays import steady_frames as steady_frames
 from .streaming.sequences import stabilize_array as stabilize_array
+from .streaming.stabilizer import LiveFrame as LiveFrame
+from .streaming.stabilizer import LiveStabilizer as LiveStabilizer
 from .video.chapters.joining import join as join
 
 __version__: str

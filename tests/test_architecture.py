@@ -30,7 +30,17 @@ RANK = {name: rank for rank, layer in enumerate(LAYERS) for name in layer}
 STAGES = {"motion", "fusion", "path", "rendering"}
 # The parts of `stabilize` that may import the other packages.
 IMPORTERS_OF = {
-    "stabilize.gyro": {"fusion", "cli", "handover", "batches", "pipeline", "settings", "storage", "tuning"},
+    "stabilize.gyro": {
+        "fusion",
+        "cli",
+        "handover",
+        "batches",
+        "pipeline",
+        "settings",
+        "storage",
+        "streaming",
+        "tuning",
+    },
     "stabilize.metrics": {"cli"},
 }
 # The code that `gyro` and `metrics` share with the stabiliser. It imports nothing else of the project.
@@ -190,7 +200,7 @@ def test_no_module_hides_a_public_name(name: str) -> None:
 @pytest.mark.parametrize(
     "packages, allowed",
     [
-        (("stabilize.gyro", "stabilize.runtime.interpolation"), SUPPORT + ALIAS_SUPPORT),
+        (("stabilize.gyro", "stabilize.runtime.interpolation", "stabilize.runtime.row_queue"), SUPPORT + ALIAS_SUPPORT),
         (("stabilize.metrics",), SUPPORT + ALIAS_SUPPORT),
         (("samples",), (*SUPPORT, "stabilize.gyro")),
         (SUPPORT, ()),

@@ -154,3 +154,16 @@ def test_links_work_without_the_site(page: Path) -> None:
     for name, anchor in re.findall(r"\]\(([\w./-]*)(?:#([\w-]+))?\)", prose):
         target = page.parent / name if name else page
         assert target.exists() and (not anchor or anchor in anchors(target)), f"{name}#{anchor}"
+
+
+@pytest.mark.slow
+def test_the_python_example_of_live_video_runs(tmp_path: Path) -> None:
+    page, sample = ROOT / "docs/guide/live.md", ROOT / "samples/clips/walk"
+    write_small("walk", tmp_path / "walk.mp4", 60, (256, 144))
+    (tmp_path / "walk.csv").write_bytes(sample.with_suffix(".csv").read_bytes())
+    calibration = "-m stabilize gyro sync walk.mp4 --gyro walk.csv --save-profile camera.toml"
+    assert calibration.removeprefix("-m ") in page.read_text()
+    subprocess.run([sys.executable, *calibration.split()], check=True, capture_output=True, cwd=tmp_path)
+    script = "\n".join(text for kind, text in blocks(page) if kind == "python")
+    done = subprocess.run([sys.executable, "-c", script], capture_output=True, text=True, check=True, cwd=tmp_path)
+    assert float(done.stdout.split()[-1]) == pytest.approx(1, abs=0.005), "the log begins a second before the clip"

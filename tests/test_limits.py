@@ -20,6 +20,7 @@ CONSTANTS = {
     "preview: duration": "stabilize.cli.run.PREVIEW_S_MAX",
     "page of `inspect`: embedded video": "stabilize.inspection.page.VIDEO_BYTES_MAX",
     "live input: data before the first frame": "stabilize.streaming.packets.FIRST_BYTES_MAX",
+    "live gyroscope log: samples that are kept": "stabilize.gyro.stream.samples.SAMPLES_MAX",
     "motion or path file: length": "stabilize.storage.archive.FRAMES_MAX",
     "motion file: point matches": "stabilize.storage.motion_file.MATCHES_MAX",
     "`.trf` file: file size": "stabilize.handover.trf.BYTES_MAX",

@@ -106,7 +106,14 @@ def _real(case: str, folder: Path) -> dict[str, float]:
 
 
 def remaining_acceleration(withheld: np.ndarray, path: StablePath) -> float:
-    source_px, (width, height) = warp_fields(path)
+    return remaining_acceleration_of_fields(withheld, *warp_fields(path))
+
+
+def remaining_acceleration_of_fields(
+    withheld: np.ndarray, source_px: np.ndarray, output_size: tuple[int, int]
+) -> float:
+    """Return the acceleration of some points after the warps (n, rows, cols, 2), over that in the input."""
+    width, height = output_size
     scale = judge.LONG_SIDE / max(width, height)
     size = round(width * scale), round(height * scale)
     fields = depth_warps.Warps.identity(len(source_px), size).source_px, (source_px + 0.5) * scale - 0.5

@@ -16,7 +16,6 @@ import math
 import numpy as np
 from numpy.typing import NDArray
 from scipy.linalg import solveh_banded
-from scipy.ndimage import minimum_filter1d
 from scipy.spatial.transform import Rotation
 
 from stabilize.gyro.arrays import Float
@@ -80,6 +79,8 @@ def _low_pass(values: Float, time_constant_s: float, interval_s: float) -> Float
 
 def _detect_rest(rate_rad_s: Float, force_m_s2: Float, interval_s: float) -> NDArray[np.bool_]:
     """Return which samples (n,) are in the middle of REST_MIN_S during which both signals are nearly constant."""
+    from scipy.ndimage import minimum_filter1d  # loaded on demand: it takes time
+
     mean_rate = _low_pass(rate_rad_s, REST_FILTER_TIME_S, interval_s)
     mean_force = _low_pass(force_m_s2, REST_FILTER_TIME_S, interval_s)
     is_quiet = (

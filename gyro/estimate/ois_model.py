@@ -60,10 +60,11 @@ class OisModel:
         horizontal_s, vertical_s = np.exp(log_centring).tolist()
         return OisModel(gain, (horizontal_s, vertical_s), float(np.exp(min(log_stroke, 0))), delay_s)
 
-    def simulate(self, time_s: Float, step_rad: Float) -> Float:
-        """Return the shift (2, n) to the right and down, `delay_s` after some times (n,), starting from the centre.
+    def simulate(self, time_s: Float, step_rad: Float, start: Float | None = None) -> Float:
+        """Return the shift (2, n) to the right and down, `delay_s` after some times (n,).
 
-        `step_rad` (3, n - 1) is the camera's rotation between those times, about its own axes.
+        `step_rad` (3, n - 1) is the camera's rotation between those times, about its own axes. `start` (2,) is the
+        first shift; None for the centre.
 
         One step maps the shift s to clip(decay * s + drive, low, high). Two such maps in a row form another one, so
         all steps are composed in a logarithmic number of array operations (Hillis and Steele 1986).
@@ -78,7 +79,8 @@ class OisModel:
             drive[later] += decay[later] * drive[earlier]
             decay[later] = decay[later] * decay[earlier]
             span *= 2
-        return np.pad(drive.clip(*limits), ((0, 0), (1, 0)))
+        first = np.zeros((2, 1)) if start is None else start[:, None]
+        return np.hstack([first, (decay * first + drive).clip(*limits)])
 
 
 @dataclass(frozen=True, slots=True)

@@ -81,10 +81,7 @@ def build_log(
     values = _mended(keep_rows(table.values, rows), columns, notes)
     notes.append(clock_note)
     accel = None if columns.accel is None else convert_accel(values[:, 4:7], options, columns.accel_scale, notes)
-    gyro_unit = _unit_finding(options.gyro_unit, GYRO_UNITS, columns.gyro_scale, "gyro")
-    gyro_unit = gyro_unit or units.gyro_unit(values[:, 0], values[:, 1:4], accel)
-    if columns.gyro_units and options.gyro_unit is None:
-        gyro_unit = replace(gyro_unit, possible=columns.gyro_units)
+    gyro_unit = gyro_finding(values[:, 0], values[:, 1:4], accel, columns, options)
     notes.append(gyro_unit.note)
     values[:, 1:4] *= gyro_unit.scale
     plausible = _plausible_rates(path, values[:, 1:4])
@@ -215,6 +212,15 @@ def _mended(values: Float, columns: Columns, notes: list[str]) -> Float:
 def time_finding(counts: Float, columns: Columns, options: ReadOptions) -> units.UnitFinding:
     """Return the unit of increasing times (n,): as requested, as stated, or detected."""
     return _unit_finding(options.time_unit, TIME_UNITS, columns.time_scale, "time") or units.time_unit(counts)
+
+
+def gyro_finding(
+    time_s: Float, rates: Float, accel: Float | None, columns: Columns, options: ReadOptions
+) -> units.UnitFinding:
+    """Return the unit of rates (n, 3): as requested, as stated, or detected."""
+    unit = _unit_finding(options.gyro_unit, GYRO_UNITS, columns.gyro_scale, "gyro")
+    unit = unit or units.gyro_unit(time_s, rates, accel)
+    return replace(unit, possible=columns.gyro_units) if columns.gyro_units and options.gyro_unit is None else unit
 
 
 def _increasing_rows(path: Path, counts: Float) -> clock.Rows:

@@ -14,6 +14,7 @@ from stabilize.gyro.readers.options import ReadOptions
 from stabilize.gyro.readers.table import TextForm
 
 MAX_SENSOR_BYTES = 1 << 20
+COLUMNS = Columns(0, (1, 2, 3), (4, 5, 6), 1e-9, 1.0, 1.0, note="EuRoC IMU: ns, rad/s, m/s2")
 _HEADER = b"#timestamp [ns],w_RS_S_x"
 
 
@@ -23,8 +24,7 @@ def sniff(head: bytes, path: Path) -> bool:
 
 def read(path: Path, options: ReadOptions) -> GyroLog:
     """Read data.csv: ns, rad/s, m/s2. A sensor.yaml beside it goes into the notes."""
-    columns = Columns(0, (1, 2, 3), (4, 5, 6), 1e-9, 1.0, 1.0, note="EuRoC IMU: ns, rad/s, m/s2")
-    log = read_columns(path, "euroc", TextForm(",", 1), columns, options)
+    log = read_columns(path, "euroc", TextForm(",", 1), COLUMNS, options)
     sensor = file_beside(path, "sensor.yaml")
     return log if sensor is None else add_from_file(log, sensor, _with_notes)
 

@@ -7,7 +7,7 @@ the log. The reader states what the timestamps mean, and leaves their conversion
 from __future__ import annotations
 
 import re
-from dataclasses import replace
+from dataclasses import dataclass, replace
 from pathlib import Path
 
 import numpy as np
@@ -38,6 +38,18 @@ _EXPOSURE = re.compile(r"(android)?(sensor|frame|camera|actual)?exposure(time|du
 _READOUT = re.compile(r".*(readout|skew).*")
 _FRAME_NUMBER = re.compile(r"(frame)?(no|nr|num|number|id|idx|index)?")
 _RASPBERRY_PI = re.compile(r"# timecode format v2|.*\bSensorTimestamp\b")  # the first line of its two kinds of table
+
+
+@dataclass(frozen=True, slots=True)
+class FrameColumns:
+    """The columns of a table of frame times."""
+
+    indices: tuple[int, int, int]
+    """Of the timestamp, the exposure time and the readout time, from 0."""
+    units_s: tuple[float, float, float]
+    """Seconds per count of each; NaN for one that the table lacks."""
+    moment: Moment
+    """The moment of the first line's exposure that the timestamps refer to."""
 
 
 def with_frame_times(
@@ -82,6 +94,27 @@ def with_frame_times(
     return log
 
 
+def frame_columns(path: Path, head: Head, text: str, log: GyroLog) -> FrameColumns:
+    """Detect the columns from the first rows and the `text` of a table. Of several clocks, the log's is the nearest.
+
+    Raises LogError if no column holds timestamps.
+    """
+    units_s, log_s = _time_units(path, head), log.time_s[0] + log.origin_s
+    time = min(units_s, key=lambda column: abs(np.nanmin(head.sample[:, column]) * units_s[column] - log_s))
+    rows = head.sample[np.isfinite(head.sample[:, time])]
+    time_s, is_raspberry_pi = rows[:, time] * units_s[time], _RASPBERRY_PI.match(text) is not None
+
+    def duration_column(name: re.Pattern[str]) -> tuple[int, float]:
+        for column in _named_columns(head, name):
+            if unit_s := _duration_unit(head, column, rows[:, column], time_s, units_s[time], is_in_us=is_raspberry_pi):
+                return column, unit_s
+        return time, np.nan
+
+    (exposure, exposure_unit_s), (readout, readout_unit_s) = map(duration_column, (_EXPOSURE, _READOUT))
+    moment = Moment.END if is_raspberry_pi else Moment.START
+    return FrameColumns((time, exposure, readout), (units_s[time], exposure_unit_s, readout_unit_s), moment)
+
+
 def _doubt_about_clock(stamps: FrameStamps, log: GyroLog) -> str:
     """A table that counts from its first frame overlaps any log that counts from its first sample."""
     if stamps.time_s[0] + log.origin_s != 0 or log.time_s[0] + log.origin_s < 0:
@@ -115,16 +148,21 @@ def _read_times(path: Path, head: Head, log: GyroLog) -> tuple[Float, float, boo
 
     They are those of the first column that does, or else of the first column of timestamps.
     """
-    units_s = {column: unit_s for column in _time_columns(head) if (unit_s := _seconds_per_count(head, column))}
-    if not units_s:
-        raise LogError(f"{path.name}: no column increases like the timestamps of a video")
     on_other_clocks = []
-    for column, unit_s in units_s.items():
+    for column, unit_s in _time_units(path, head).items():
         time_s = (_read_increasing(path, head, column) - log.origin_s / unit_s) * unit_s
         if time_s[0] <= log.time_s[-1] and time_s[-1] >= log.time_s[0]:
             return time_s, unit_s, True
         on_other_clocks.append((time_s, unit_s, False))
     return on_other_clocks[0]
+
+
+def _time_units(path: Path, head: Head) -> dict[int, float]:
+    """Return the seconds per count of each column that may hold timestamps. Raises LogError if there is none."""
+    units_s = {column: unit_s for column in _time_columns(head) if (unit_s := _seconds_per_count(head, column))}
+    if not units_s:
+        raise LogError(f"{path.name}: no column increases like the timestamps of a video")
+    return units_s
 
 
 def _time_columns(head: Head) -> list[int]:
@@ -173,20 +211,27 @@ def _read_optional(path: Path, head: Head, column: int) -> Float:
 def _read_durations(
     path: Path, head: Head, name: re.Pattern[str], time_s: Float, time_unit_s: float, *, is_in_us: bool
 ) -> Float | None:
-    """Read exposure or readout times (m,) in seconds.
+    """Read exposure or readout times (m,) in seconds."""
+    for column in _named_columns(head, name):
+        counts = _read_optional(path, head, column)
+        if unit_s := _duration_unit(head, column, counts, time_s, time_unit_s, is_in_us=is_in_us):
+            return usable_durations(counts * unit_s, time_s)
+    return None
+
+
+def _duration_unit(
+    head: Head, column: int, counts: Float, time_s: Float, time_unit_s: float, *, is_in_us: bool
+) -> float | None:
+    """Return the seconds per count of a column of durations (m,); None if they are unusable.
 
     A unit that neither the header nor the format states is that of the timestamps, or else the largest that fits.
     """
-    for column in _named_columns(head, name):
-        counts = _read_optional(path, head, column)
-        stated_unit_s = read_label(head.header[column]).scale or (TIME_UNITS["us"] if is_in_us else None)
-        units_s = [*TIME_UNITS.values()]
-        if np.any(counts * time_unit_s >= DURATION_MIN_S):
-            units_s.insert(0, time_unit_s)
-        for unit_s in [stated_unit_s] if stated_unit_s else units_s:
-            if (duration_s := usable_durations(counts * unit_s, time_s)) is not None:
-                return duration_s
-    return None
+    stated_unit_s = read_label(head.header[column]).scale or (TIME_UNITS["us"] if is_in_us else None)
+    units_s = [*TIME_UNITS.values()]
+    if np.any(counts * time_unit_s >= DURATION_MIN_S):
+        units_s.insert(0, time_unit_s)
+    candidates_s = [stated_unit_s] if stated_unit_s else units_s
+    return next((unit_s for unit_s in candidates_s if usable_durations(counts * unit_s, time_s) is not None), None)
 
 
 def _read_numbers(path: Path, head: Head) -> NDArray[np.int64] | None:

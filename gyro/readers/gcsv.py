@@ -12,8 +12,8 @@ from stabilize.gyro.errors import LogError
 from stabilize.gyro.log import GyroLog
 from stabilize.gyro.readers.assemble import read_columns
 from stabilize.gyro.readers.cells import number
-from stabilize.gyro.readers.columns import columns_by_name
-from stabilize.gyro.readers.layout import read_head
+from stabilize.gyro.readers.columns import Columns, columns_by_name
+from stabilize.gyro.readers.layout import Head, read_head
 from stabilize.gyro.readers.options import G_M_S2, ReadOptions
 from stabilize.gyro.readers.programs import Program
 from stabilize.gyro.readers.units import plausible_readout
@@ -37,19 +37,28 @@ def read(path: Path, options: ReadOptions) -> GyroLog:
     t * tscale is in seconds, g * gscale in rad/s, a * ascale in g. Raises LogError for a bad header or no rows.
     """
     head = read_head(path)
+    return with_header(read_columns(path, "gcsv", head.form, find_columns(head, path), options), head, path)
+
+
+def find_columns(head: Head, path: Path) -> Columns:
+    """Return the columns with the scales of the header. Raises LogError."""
     columns = columns_by_name(head.header, head.sample, _CAMERA) if head.header else None
     if columns is None:
         raise LogError(f"{path.name}: the gcsv header line 't,gx,gy,gz' is missing")
-    keys = {key.lower(): text for key, text in head.metadata.items()}
+    keys = _keys(head)
     origin = [f"gcsv {keys.get('version', '')}", keys.get("vendor"), keys.get("id"), keys.get("note")]
-    columns = replace(
+    return replace(
         columns,
         time_scale=_number(path, keys, "tscale", 0.001),
         gyro_scale=_number(path, keys, "gscale", 1.0),
         accel_scale=_number(path, keys, "ascale", 1.0) * G_M_S2,
         note=" ".join(filter(None, origin)),
     )
-    log = read_columns(path, "gcsv", head.form, columns, options)
+
+
+def with_header(log: GyroLog, head: Head, path: Path) -> GyroLog:
+    """Add the axes, readout time and lens that the header states. Raises LogError."""
+    keys = _keys(head)
     orientation = keys.get("orientation", "xzY")
     try:
         R_cam_gyro = R_CAM_BODY @ letters_to_matrix(orientation)
@@ -64,6 +73,10 @@ def read(path: Path, options: ReadOptions) -> GyroLog:
         notes=(*log.notes, *notes),
         lens=keys.get("lensprofile") or None,
     )
+
+
+def _keys(head: Head) -> dict[str, str]:
+    return {key.lower(): text for key, text in head.metadata.items()}
 
 
 def _number(path: Path, keys: dict[str, str], key: str, default: float) -> float:

@@ -28,7 +28,7 @@ _WORDS = re.compile(r"[A-Z]+(?![a-z])|[A-Z]?[a-z]+")
 
 
 @dataclass(frozen=True, slots=True)
-class _OisColumns:
+class OisColumns:
     """The columns of OIS samples, counted from 0, and the units that their names state."""
 
     time: int
@@ -38,24 +38,41 @@ class _OisColumns:
     is_in_pixels: bool = False
 
 
-_DVS_COLUMNS = _OisColumns(time=3, x=1, y=2, seconds_per_count=1e-9)
+_DVS_COLUMNS = OisColumns(time=3, x=1, y=2, seconds_per_count=1e-9)
 
 
 def with_ois_columns(log: GyroLog, head: Head, gyro_columns: Columns, options: ReadOptions) -> GyroLog:
     """Add the OIS columns of the log's own table, if it has any. Unusable ones give a warning, not an error."""
-    mentions_ois = any(word.startswith("ois") for name in head.header for word in _words(name))
-    if not mentions_ois and all(_axis_column(head.header, axis) is None for axis in "xy"):
-        return log
     path = Path(log.source)
-    time = next((i for i in _time_columns(head.header) if "ois" in _words(head.header[i])), gyro_columns.time)
     try:
-        columns = _named_columns(path, head.header, time)
-        if time == gyro_columns.time:
-            scale = unit_scale(options.time_unit, TIME_UNITS) if options.time_unit else gyro_columns.time_scale
-            columns = replace(columns, seconds_per_count=scale)
-        return _with_samples(log, path, head, columns, options.samples_wanted)
+        columns = ois_columns_of_log(path, head, gyro_columns, options)
+        return log if columns is None else _with_samples(log, path, head, columns, options.samples_wanted)
     except LogError as error:
         return with_note(log, Message("the OIS columns were not used: ", error), is_warning=True)
+
+
+def ois_columns_of_log(path: Path, head: Head, gyro_columns: Columns, options: ReadOptions) -> OisColumns | None:
+    """Return the OIS columns of a gyro table; None if it has none. Raises LogError if one of them is missing."""
+    mentions_ois = any(word.startswith("ois") for name in head.header for word in _words(name))
+    if not mentions_ois and all(_axis_column(head.header, axis) is None for axis in "xy"):
+        return None
+    time = next((i for i in _time_columns(head.header) if "ois" in _words(head.header[i])), gyro_columns.time)
+    columns = _named_columns(path, head.header, time)
+    if time != gyro_columns.time:
+        return columns
+    scale = unit_scale(options.time_unit, TIME_UNITS) if options.time_unit else gyro_columns.time_scale
+    return replace(columns, seconds_per_count=scale)
+
+
+def ois_columns_of_table(path: Path, head: Head) -> OisColumns:
+    """Return the columns of a table that has only OIS samples. Raises LogError if one of them is missing."""
+    if _has_dvs_name(path) and not head.header:
+        return _DVS_COLUMNS
+    return _named_columns(path, head.header, next(iter(_time_columns(head.header)), None))
+
+
+def _has_dvs_name(path: Path) -> bool:
+    return path.name.startswith(dvs.OIS_START) or path.name.endswith(dvs.OIS_END)
 
 
 def select_ois(log: GyroLog, choice: str | None) -> GyroLog:
@@ -70,15 +87,11 @@ def select_ois(log: GyroLog, choice: str | None) -> GyroLog:
     if choice == OIS_OFF:
         return replace(log, ois=None, raw_ois=None)
     path = Path(choice)
-    is_dvs_name = path.name.startswith(dvs.OIS_START) or path.name.endswith(dvs.OIS_END)
-    if is_dvs_name and log.ois is not None and os.path.realpath(path) in map(os.path.realpath, log.beside):
+    if _has_dvs_name(path) and log.ois is not None and os.path.realpath(path) in map(os.path.realpath, log.beside):
         return log  # the DVS reader has read this file, with the dataset's units and clock
     try:
         head = read_head(path, numbers_min=2)  # not 3, so that a missing column or a bad first row is named
-        if is_dvs_name and not head.header:
-            columns = _DVS_COLUMNS
-        else:
-            columns = _named_columns(path, head.header, next(iter(_time_columns(head.header)), None))
+        columns = ois_columns_of_table(path, head)
         return _with_samples(replace(log, beside=(*log.beside, choice)), path, head, columns)
     except OSError as error:
         raise InputError(f"{path}: {error.strerror or error}") from error
@@ -105,17 +118,17 @@ def _axis_column(header: list[str], axis: str) -> int | None:
     return next(iter(named_ois + named_shift), None)
 
 
-def _named_columns(path: Path, header: list[str], time: int | None) -> _OisColumns:
+def _named_columns(path: Path, header: list[str], time: int | None) -> OisColumns:
     x, y = _axis_column(header, "x"), _axis_column(header, "y")
     if time is None or x is None or y is None:
         missing = [name for name, column in (("timestamp", time), ("ois_x", x), ("ois_y", y)) if column is None]
         raise LogError(f"{path.name}: no column is named {' or '.join(missing)}")
     seconds_per_count = read_label(header[time]).scale if time < len(header) else None
     is_in_pixels = all(_PIXEL_WORDS & _words(header[column]) for column in (x, y))
-    return _OisColumns(time, x, y, seconds_per_count, is_in_pixels)
+    return OisColumns(time, x, y, seconds_per_count, is_in_pixels)
 
 
-def _with_samples(log: GyroLog, path: Path, head: Head, columns: _OisColumns, rows_wanted: float = np.inf) -> GyroLog:
+def _with_samples(log: GyroLog, path: Path, head: Head, columns: OisColumns, rows_wanted: float = np.inf) -> GyroLog:
     """Read and check the samples, and return the log with them. Raises LogError."""
     # A gyro table may have OIS samples in only some of its rows, but a file of their own has no reason for gaps.
     is_gyro_table = path == Path(log.source)

@@ -170,6 +170,15 @@ def read_table(
     return Table(table, line, tuple(bad), unmarked)
 
 
+def parse_lines(text: str, form: TextForm, columns: tuple[int, ...], required: int | None = None) -> Float:
+    """Return the `columns` (n, k) of complete lines, without the bad ones. By default, all columns are required."""
+    if len(text) >= MAX_LINE_BYTES:
+        text = "\n".join(line for line in text.split("\n") if len(line) < MAX_LINE_BYTES)
+    if not text:
+        return np.zeros((0, len(columns)))
+    return _parse_chunk(Path(), text, 1, form, columns, len(columns) if required is None else required)[0]
+
+
 def _enlarged(array: NDArray[Any], length: int) -> NDArray[Any]:
     larger = np.empty((*array.shape[:-1], length), array.dtype)
     larger[..., : array.shape[-1]] = array

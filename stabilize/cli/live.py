@@ -5,7 +5,9 @@ from __future__ import annotations
 import select
 import threading
 import time
+from contextlib import ExitStack
 from dataclasses import asdict
+from pathlib import Path
 from typing import TYPE_CHECKING, Annotated
 
 import typer
@@ -14,7 +16,7 @@ from stabilize.cli.arguments import Json, Overwrite, Quiet
 from stabilize.cli.capabilities import suggest_kernels
 from stabilize.cli.options import Choices, with_settings_options
 from stabilize.errors import UsageError
-from stabilize.files.collisions import STDIN
+from stabilize.files.collisions import STDIN, File
 from stabilize.notes.note import notes_json
 from stabilize.runtime.signals import Interrupted, asking
 from stabilize.settings.live import LIVE_SETTINGS
@@ -22,9 +24,12 @@ from stabilize.terminal.printing import complain, say_json
 
 if TYPE_CHECKING:
     from stabilize.settings.config import Config
+    from stabilize.streaming.followed_log import FollowedLog
     from stabilize.streaming.relay import Passed
+    from stabilize.video.encode.destinations import Destination
 
 LINE_INTERVAL_S = 5.0
+UNCHANGED_FACTOR = 1.05  # a smaller change of the acceleration is not named
 STDOUT = "-"
 # So that two cores keep up with 720p at 30 frames a second: `python -m benchmarks speed.live`.
 QUICK = ("motion.long_side=480",)
@@ -36,7 +41,33 @@ SourceName = Annotated[
         "a file, or `-` for standard input.",
     ),
 ]
-Sink = Annotated[str, typer.Option("--output", "-o", metavar="OUT", help="A file, or `-` for Y4M on standard output.")]
+Sink = Annotated[
+    str,
+    typer.Option(
+        "--output",
+        "-o",
+        metavar="OUT",
+        help="A file, a named pipe, a stream URL (rtmp, udp, tcp, ...), or `-` for standard output.",
+    ),
+]
+Format = Annotated[
+    str | None,
+    typer.Option(
+        "--format",
+        metavar="NAME",
+        help="Container of a pipe or URL: mpegts, matroska, flv, mp4, nut, webm, or y4m, which has no audio.\n"
+        "The default is y4m for a pipe, flv for RTMP, and mpegts for other URLs.",
+    ),
+]
+LiveLogFile = Annotated[
+    Path | None,
+    typer.Option(
+        "--gyro",
+        metavar="LOG",
+        help="Gyroscope log, which may be a pipe or still grow.\n"
+        "It needs a camera profile (--lens), or --focal and --gyro-axes.",
+    ),
+]
 Follow = Annotated[bool, typer.Option("--follow", help="Keep reading a file as it grows, until Ctrl-C.")]
 Fps = Annotated[
     float | None,
@@ -49,24 +80,31 @@ Patience = Annotated[
         min=0.1,
         max=3600,
         metavar="SECONDS",
-        help="Reconnect if a camera or stream sends nothing for this long.",
+        help="Reconnect if a camera or stream sends nothing for this long.\n"
+        "Stop if the reader of a URL takes nothing for this long.",
     ),
 ]
 
 
 class _Report:
-    """A line on stderr every few seconds, and one at the end, or JSON."""
+    """Prints each warning when it arises, and a line on stderr every few seconds; neither with `--json`."""
 
-    def __init__(self, shown: bool) -> None:
+    def __init__(self, *, quiet: bool, as_json: bool) -> None:
         from stabilize.streaming.relay import Passed
 
         self.passed = Passed()
-        self._shown = shown
+        self._shown, self._shows_warnings = not (quiet or as_json), not as_json
+        self._warned: set[str] = set()
         self._last_line_s = time.monotonic()
 
     def __call__(self, passed: Passed) -> None:
         is_new, now_s = passed.frames > self.passed.frames, time.monotonic()
         self.passed = passed
+        if self._shows_warnings and (warnings := [one for one in passed.warnings if one not in self._warned]):
+            from stabilize.cli.summary import show_warnings  # imported late: it loads NumPy
+
+            self._warned.update(warnings)
+            show_warnings(warnings)
         if self._shown and is_new and now_s - self._last_line_s >= LINE_INTERVAL_S:
             self._last_line_s = now_s
             complain(f"live: {_line(passed)}")
@@ -78,14 +116,33 @@ def _line(passed: Passed) -> str:
     return f"{passed.frames} frames, {fps:.1f} fps, {passed.dropped} dropped, {latency}"
 
 
+def _summary(passed: Passed) -> str:
+    """Describe the steadiness, the crop, and the use of a gyro log."""
+    facts, ratio = [], passed.acceleration_ratio
+    if ratio:
+        factor = max(ratio, 1 / ratio)
+        change = "unchanged" if factor < UNCHANGED_FACTOR else f"{factor:.1f}x {'lower' if ratio < 1 else 'higher'}"
+        facts.append(f"acceleration {change} (predicted)")
+    if passed.cropping_ratio is not None:
+        facts.append(f"cropping ratio {passed.cropping_ratio:.2f}")
+    if passed.gyro_fraction is not None:
+        start = "" if passed.gyro_start_s is None else f" (start {passed.gyro_start_s:.3f} s)"
+        facts.append(f"gyro log used in {100 * passed.gyro_fraction:.0f} % of the frames{start}")
+    return ", ".join(facts)
+
+
 @with_settings_options(
-    "decode.active_area", "decode.hwaccel", "motion", "path", "render", "encode", defaults=QUICK, hidden=LIVE_SETTINGS
+    *("decode.active_area", "decode.hwaccel", "motion", "gyro", "path", "render", "encode"),
+    defaults=QUICK,
+    hidden=LIVE_SETTINGS,
 )
 def live(
     source: SourceName,
     *,
     choices: Choices,
     output: Sink = STDOUT,
+    format_name: Format = None,
+    gyro: LiveLogFile = None,
     follow: Follow = False,
     fps: Fps = None,
     patience_s: Patience = 10.0,
@@ -94,39 +151,62 @@ def live(
     as_json: Json = False,
 ) -> None:
     """Stabilise a camera or a stream in real time. The output lags by --look-ahead frames. Ctrl-C stops it."""
-    from stabilize.pipeline.plan import check_outputs
     from stabilize.pipeline.request import Request
-    from stabilize.pipeline.rules import check_rules
+    from stabilize.pipeline.rules import check_live_log, check_rules
     from stabilize.runtime.parallel import prepare_process
     from stabilize.storage.input_files import run_inputs
     from stabilize.streaming.feed import Feed
     from stabilize.streaming.relay import relay
     from stabilize.streaming.sources import find_source
+    from stabilize.video.encode.destinations import STANDARD_OUTPUT, find_destination
 
-    config, request = choices.resolve(), Request(output, "live", named=choices.named)
-    check_rules(config, request)
-    if output == STDOUT:
-        choices.check_unused("encode", reason="standard output is not encoded; add -o FILE")
-        if as_json:
-            raise UsageError("--json and the video would both go to standard output; add -o FILE")
+    config, destination = choices.resolve(), find_destination(output, format_name)
+    check_rules(config, Request(STDOUT if destination else output, "live", named=choices.named))
+    check_live_log(config, has_log=gyro is not None)
+    if destination == STANDARD_OUTPUT:
+        choices.check_unused("encode", reason="standard output is not encoded; add -o FILE or --format NAME")
+    if output == STDOUT and as_json:
+        raise UsageError("--json and the video would both go to standard output; add -o FILE")
     found = find_source(source, follow, patience_s, fps, hwaccel=config.decode.hwaccel)
-    inputs = [STDIN if source == "-" else None, choices.file, *run_inputs(found.path, config)]
-    check_outputs(inputs, request, config.encode.overwrite)
+    inputs = [STDIN if source == "-" else None, choices.file, *run_inputs(found.path, config, gyro)]
+    _check_output(inputs, output, destination, overwrite=config.encode.overwrite)
     prepare_process()
     suggest_kernels(quiet or as_json)
     _prepare_network(config, shown=not (quiet or as_json))
-    stopped, report = threading.Event(), _Report(not (quiet or as_json))
-    feed = Feed(found, patience_s, complain, lambda: stopped.is_set() or (output == STDOUT and _reader_has_gone()))
+    stopped, report = threading.Event(), _Report(quiet=quiet, as_json=as_json)
+    ends_with_reader = destination == STANDARD_OUTPUT
+    feed = Feed(found, patience_s, complain, lambda: stopped.is_set() or (ends_with_reader and _reader_has_gone()))
     try:
-        with asking(stopped.set):
-            relay(feed, output, config, report)
+        with ExitStack() as stack, asking(stopped.set):
+            relay(feed, destination or output, config, report, _follow_log(gyro, found.path, config, stack))
     except Interrupted as interrupt:  # it took too long to end; what was written until then is complete
         if not report.passed.frames:
             raise
         interrupt.is_handled = True
     finally:
         if report.passed.frames:
-            _show(report.passed, output, quiet, as_json)
+            _show(report.passed, destination.name if destination else output, quiet, as_json)
+
+
+def _check_output(inputs: list[File], output: str, destination: Destination | None, *, overwrite: bool) -> None:
+    from stabilize.errors import file_errors
+    from stabilize.files import check_distinct
+    from stabilize.pipeline.plan import check_outputs
+    from stabilize.pipeline.request import Request
+
+    if destination is None or destination.is_standard_output:
+        check_outputs(inputs, Request(output, "live"), overwrite)
+    elif not destination.scheme:
+        with file_errors():
+            check_distinct(inputs, [output])
+
+
+def _follow_log(log: Path | None, video: Path | None, config: Config, stack: ExitStack) -> FollowedLog | None:
+    if log is None:
+        return None
+    from stabilize.streaming.followed_log import FollowedLog
+
+    return FollowedLog(log, video, config.gyro, stack)
 
 
 def _prepare_network(config: Config, *, shown: bool) -> None:
@@ -141,14 +221,12 @@ def _prepare_network(config: Config, *, shown: bool) -> None:
 
 
 def _show(passed: Passed, target: str, quiet: bool, as_json: bool) -> None:
-    from stabilize.cli.summary import show_warnings  # imported late: it loads NumPy
-
     if as_json:
         say_json({"target": target} | asdict(passed) | notes_json(passed.warnings))
-        return
-    show_warnings(passed.warnings)
-    if not quiet:
+    elif not quiet:
         complain(f"live: {_line(passed)}")
+        if summary := _summary(passed):
+            complain(f"live: {summary}")
 
 
 def _reader_has_gone() -> bool:

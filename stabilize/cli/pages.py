@@ -29,7 +29,7 @@ OPTION_GROUPS = {
     "--max-invented --frame --deblur --flow",
     "Trimming, framing and speed": "--start --end --duration --aspect --center --output-size --scale --no-upscale "
     "--view --remove-bars --uncropped --speed --slow --hyperlapse --output-fps --vfr --pitch",
-    "Encoding": "--codec --crf --bitrate --encoder --encoder-preset --pix-fmt --no-audio --interpolation",
+    "Encoding": "--format --codec --crf --bitrate --encoder --encoder-preset --pix-fmt --no-audio --interpolation",
     "Filters and colour": "--lut --vf --output-color --color-primaries --color-trc --colorspace --color-range "
     "--master-display --max-cll",
     "Checking the result": "--preview --compare --mask",
@@ -86,8 +86,9 @@ COMMANDS = {
             "ffmpeg -nostdin -i clip.mp4 -f yuv4mpegpipe - | stabilize live - | ffplay -",
             "stabilize live v4l2:/dev/video0 --look-ahead 10 | ffplay -",
             "stabilize live rtsp://camera/stream -o steady.mkv",
+            "stabilize live v4l2:/dev/video0 --gyro imu.csv --lens cam.toml -o rec.mkv",
         ),
-        f"{_PATH} --ignore --aspect --output-size {_ENCODING} --fps --look-ahead",
+        f"{_PATH} --ignore --aspect --output-size {_ENCODING} --fps --look-ahead --gyro --lens --format",
     ),
     "handover": CommandPage(
         "stabilize.cli.handover:handover",

@@ -21,8 +21,10 @@ def require_all(conditions: NDArray[np.generic], message: str) -> None:
 
 def check_array(array: NDArray[np.generic], name: str, dtype: DTypeLike, shape: tuple[int, ...]) -> None:
     """Raise ValueError if an array has another type or shape."""
-    require(array.dtype == dtype, f"{name} must hold {np.dtype(dtype)}, not {array.dtype}")
-    require(array.shape == shape, f"{name} must be {shape}, not {array.shape}")
+    if array.dtype != dtype:
+        raise ValueError(f"{name} must hold {np.dtype(dtype)}, not {array.dtype}")
+    if array.shape != shape:
+        raise ValueError(f"{name} must be {shape}, not {array.shape}")
 
 
 def check_shots(shots: tuple[slice, ...], frames: int) -> None:

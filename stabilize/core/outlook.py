@@ -50,3 +50,5 @@ class Outlook:
     """Whether the due frame repeats the one before it."""
     subject: SubjectSighting | None = None
     """A subject, if one is seen in any of the frames."""
+    blind_s: float = 0.0
+    """For how long a video that relies on its gyro log alone has been without it."""

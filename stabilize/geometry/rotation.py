@@ -154,9 +154,11 @@ class CameraRotation:
             (m, k, 2) positions in the later frames; NaN where the lens model is undefined.
         """
         frames = slice(pairs.start, pairs.stop + 1)
-        R_next_prev = pair_rotations(self.orientation[frames]).as_matrix()
+        orientation = self.orientation[frames, None]
+        # The rows are the earlier camera's axes in the later one's. For one pair, SciPy would take far longer.
+        axes = rotate_rays(-orientation[1:], rotate_rays(orientation[:-1], np.eye(3)))
         shift = np.diff(self.line_shift[frames, MIDDLE_BAND], axis=0)[:, None]
-        return self.lens.points(self.lens.rays(points) @ R_next_prev.transpose(0, 2, 1)) + shift
+        return self.lens.points(self.lens.rays(points) @ axes) + shift
 
     def filmed_points(self, frames: slice, points: Float) -> Float:
         """Apply the distortion of the rolling shutter to points.

@@ -3,10 +3,49 @@
 from __future__ import annotations
 
 from stabilize.notes.note import Note
+from stabilize.text.messages import Message, Option
 
 
 def source_silent(source: str, waited_s: float) -> Note:
     return Note("source_silent", "warning", f"{source}: no video was received for {waited_s:g} s; reconnecting")
+
+
+def log_absent(*, has_image: bool) -> Note:
+    text = f"no gyro samples have arrived; {_without_log(has_image)} until they do"
+    return Note("gyro_unused", "warning", text, remedy="check that the log is being written")
+
+
+def log_late(*, has_image: bool) -> Note:
+    text = f"the gyroscope log has no samples for the current frames; {_without_log(has_image)} while it has none"
+    checks = Message("check that it is running, and raise ", Option("--look-ahead"), " if its samples arrive late")
+    timing = "" if has_image else Message("; check ", Option("--gyro-start"), " and the clock of the frames")
+    return Note("gyro_incomplete", "warning", text, Message(checks, timing))
+
+
+def _without_log(has_image: bool) -> str:
+    return "the image is used alone" if has_image else "the video is not stabilised"
+
+
+def log_unsynchronised() -> Note:
+    text = "the gyroscope log does not match the motion of the image, which is used alone until it does"
+    remedy = Message("if the camera shakes, check that the log and ", Option("--lens"), " are this camera's")
+    return Note("gyro_unused", "warning", text, remedy)
+
+
+def unit_guessed() -> Note:
+    text = "the unit of the log's angular rates is a guess from its first samples"
+    return Note("gyro_adjusted", "warning", text, Message("give ", Option("--gyro-units"), " or a camera profile"))
+
+
+def log_not_read(file: str) -> Note:
+    remedy = Message("add ", Option("--gyro", file), " to use it")
+    return Note(
+        "gyro_off", "note", "the video has a gyroscope log, but live video reads only one that is named", remedy
+    )
+
+
+def audio_left_out() -> Note:
+    return Note("track_left_out", "note", "Y4M has no audio", Message(Option("--format", "matroska"), " keeps it"))
 
 
 def last_frame_incomplete() -> Note:

@@ -3,9 +3,10 @@
 from __future__ import annotations
 
 from collections import deque
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterable, Iterator
 from dataclasses import replace
 from fractions import Fraction
+from itertools import islice
 
 import numpy as np
 
@@ -26,8 +27,8 @@ from stabilize.settings import FuseConfig
 from stabilize.settings.config import Config
 from stabilize.settings.values import WarpModel
 
-RotationOf = Callable[[int, int], RotationFields]
-"""Returns the gyro log's rotation for a first frame and a number of frames. The first frame never goes back."""
+RotationOf = Callable[[int, int], RotationFields | None]
+"""Returns the log's rotation, if any, for a first frame and a number of frames. The first frame never goes back."""
 
 
 def frames_ahead(config: Config) -> int:
@@ -48,6 +49,7 @@ def stream_settings(
         parameters.fusion,
         parameters.path.capture_time,
         parameters.path.online.past_s,
+        config.motion.is_log_only,
     )
 
 
@@ -62,6 +64,7 @@ class OutlookFeed:
     def __init__(self, settings: StreamSettings, look_ahead: int, rotation: RotationOf | None) -> None:
         self._stream, self._look_ahead, self._rotation = FusionStream(settings), split_look_ahead(look_ahead), rotation
         self._waiting: deque[FrameMotion] = deque()  # whose motion is final, but not fused
+        self._may_be_cut = not settings.is_log_only
         self._due = self._fused = self._announced = 0  # numbers of frames
 
     def announce(self) -> None:
@@ -73,17 +76,19 @@ class OutlookFeed:
         self._waiting.append(frame)
         self._announced = max(self._announced, self._fused + len(self._waiting))
 
-    def next(self) -> Outlook:
-        """Return the outlook of the next frame."""
+    def next(self, held: Iterable[FrameMotion] = ()) -> Outlook:
+        """Return the outlook of the next frame. `held` are the frames after the added ones that await a live log."""
         last_decided = self._due + self._look_ahead.path  # the last frame that is known to be a cut or not
         stop = min(last_decided + self._look_ahead.motion + 1, self._announced)
         while self._waiting and self._fused < stop:
             pair = self._waiting[0].motion
-            if self._fused > last_decided and pair is not None and not pair.measured:
+            if self._may_be_cut and self._fused > last_decided and pair is not None and not pair.measured:
                 break
             self._stream.add(self._waiting.popleft(), self._rotation_of(max(self._fused - 1, 0), self._fused + 1))
             self._fused += 1
         self._due += 1
+        if not self._waiting and (later_frames := list(islice(held, max(stop - self._fused, 0)))):
+            return self._stream.next(None, later_frames)
         return self._stream.next(self._rotation_of(self._fused - 1, stop) if self._fused < stop else None)
 
     def _rotation_of(self, start: int, stop: int) -> RotationFields | None:
@@ -119,11 +124,11 @@ class OnlinePath:
         self._pts.append(frame.pts)
         self._feed.add(frame)
 
-    def next(self) -> SteadyFrame:
-        """Return the warp of the next frame."""
+    def next(self, held: Iterable[FrameMotion] = ()) -> SteadyFrame:
+        """Return the warp of the next frame. `held` is that of `OutlookFeed.next`."""
         pts = self._pts.popleft()
         self._first_pts = pts if self._first_pts is None else self._first_pts
-        return self._solver.decide(self._feed.next(), (pts - self._first_pts) * self._tick_s)
+        return self._solver.decide(self._feed.next(held), (pts - self._first_pts) * self._tick_s)
 
 
 def motion_outlooks(

@@ -45,7 +45,7 @@ def check_rules(
         check_model(config, stereo=bool(stereo))
     if request.purpose == "tune":
         require_analysis(config, "`tune` has no motion to show")
-    if config.motion.is_log_only and request.purpose in ("run", "handover"):
+    if config.motion.is_log_only and request.purpose in ("run", "handover", "live"):
         check_log_only(config)
     if config.fuse.quality == "high" and request.purpose in (*RUN, "handover"):
         check_quality(config, bool(stereo))
@@ -227,11 +227,27 @@ def quality_conflict(config: Config, stereo: bool | None) -> str | None:
 
 def check_live_settings(config: Config, named: Collection[str] = ()) -> None:
     """Raise UsageError for a setting that live video cannot follow. A default value counts only if it is `named`."""
-    require_analysis(config, "live video has no motion to correct")
     for entry, reason in unsupported_live_settings(config, named):
         value = True if entry.default is True else brief(entry.shown(entry.default))
         option = Option(entry.extra["option"] or entry.name, value)
         raise UsageError(Message(option, f" is not possible with live video: {reason}; use `stabilize run` for it"))
+
+
+def check_live_log(config: Config, *, has_log: bool) -> None:
+    """Raise UsageError if the command `live` has a log that is switched off, or settings that need one and none."""
+    if has_log and config.gyro.use == "off":
+        raise UsageError(
+            Message(Option("--gyro"), " is given, but ", Option("gyro.use"), " is off: remove one of them")
+        )
+    if has_log:
+        return
+    defaults = {entry.name: entry.default for entry in entries()}
+    changed = (entry for entry in entries(config) if entry.default not in (defaults[entry.name], "off"))
+    options = [Option(entry.extra["option"] or entry.name) for entry in changed if entry.name.startswith("gyro.")]
+    for option in [Option("--flow", "none")] * config.motion.is_log_only + options:
+        raise UsageError(
+            Message(option, " is not possible with live video: it has no gyro log; add ", Option("--gyro"))
+        )
 
 
 def unsupported_live_settings(config: Config, named: Collection[str] = ()) -> Iterator[tuple[Entry, str]]:

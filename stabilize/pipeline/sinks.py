@@ -6,6 +6,7 @@ Sinks are checked before the analysis and opened after solving, when the size of
 from __future__ import annotations
 
 import logging
+from collections.abc import Callable
 from contextlib import ExitStack
 from dataclasses import dataclass, replace
 from pathlib import Path
@@ -16,6 +17,7 @@ from stabilize.errors import file_errors
 from stabilize.files.images import mark_incomplete
 from stabilize.files.reading import PathLike
 from stabilize.nets.weights import require_network
+from stabilize.notes import live as live_notes
 from stabilize.path.solvers import check_solver
 from stabilize.pipeline.plan import RunPlan, check_outputs
 from stabilize.pipeline.request import PIPE
@@ -31,8 +33,10 @@ from stabilize.video.buffers import crop_frame
 from stabilize.video.decode.active_area import within
 from stabilize.video.decode.open_input import OpenInput
 from stabilize.video.encode.constant_rate import ConstantRateFrames, constant_frame_rate
+from stabilize.video.encode.destinations import STANDARD_OUTPUT, Y4M, Destination
 from stabilize.video.encode.plan import unused_encoder_warnings
 from stabilize.video.encode.sequence_writer import PIX_FMTS, ImageSequenceWriter, stale_image_warnings
+from stabilize.video.encode.stream_writer import StreamWriter
 from stabilize.video.encode.writer import VideoWriter
 from stabilize.video.encode.y4m_writer import Y4mOutput
 from stabilize.video.frame import Frame
@@ -111,15 +115,29 @@ def open_sinks(plan: RunPlan, renderer: FrameRenderer, source: OpenInput, stack:
 
 
 def open_live_sink(
-    target: PathLike, source: OpenInput, config: EncodeConfig, size: tuple[int, int], header: Y4mHeader | None = None
-) -> Y4mOutput | VideoWriter:
-    """Return standard output for "-", or else a recording with all tracks of the source, kept whatever happens.
+    target: PathLike | Destination,
+    source: OpenInput,
+    config: EncodeConfig,
+    size: tuple[int, int],
+    header: Y4mHeader | None = None,
+    *,
+    patience_s: float = 10.0,
+    is_over: Callable[[], bool] = lambda: False,
+) -> Y4mOutput | StreamWriter | VideoWriter:
+    """Return a stream for "-" or a destination, or else a recording with all tracks that is kept in any case.
 
-    `header` is that of a Y4M source. Raises UsageError for settings that do not fit.
+    `header` is that of a Y4M source. The other arguments are those of `StreamWriter`. Raises UsageError for settings
+    that do not fit.
     """
-    if str(target) == PIPE:
-        return _open_pipe(source, config, size, header)
-    return VideoWriter(source, target, config, size, recording=True)
+    target = STANDARD_OUTPUT if str(target) == PIPE else target
+    if not isinstance(target, Destination):
+        return VideoWriter(source, target, config, size, recording=True)
+    if target.format != Y4M:
+        return StreamWriter(source, target, config, size, patience_s=patience_s, is_over=is_over)
+    pipe = _open_pipe(source, config, size, header, destination=target, is_over=is_over)
+    has_audio = any(track.kind == "audio" for track in source.info.tracks)
+    pipe.warnings += (live_notes.audio_left_out(),) if has_audio and not config.no_audio else ()
+    return pipe
 
 
 def _open_images(pattern: Path, plan: RunPlan, video: VideoInfo, stack: ExitStack) -> Sink:
@@ -136,10 +154,16 @@ def _open_images(pattern: Path, plan: RunPlan, video: VideoInfo, stack: ExitStac
 
 
 def _open_pipe(
-    source: OpenInput, config: EncodeConfig, size: tuple[int, int], header: Y4mHeader | None = None
+    source: OpenInput,
+    config: EncodeConfig,
+    size: tuple[int, int],
+    header: Y4mHeader | None = None,
+    *,
+    destination: Destination = STANDARD_OUTPUT,
+    is_over: Callable[[], bool] = lambda: False,
 ) -> Y4mOutput:
-    logger.info("writing uncompressed Y4M to standard output")
-    pipe = Y4mOutput(source, size, header)
+    logger.info("writing uncompressed Y4M to %s", destination.name)
+    pipe = Y4mOutput(source, size, header, destination, is_over)
     pipe.warnings += unused_encoder_warnings(config, "a pipe, which carries uncompressed Y4M")
     return pipe
 

@@ -25,13 +25,26 @@ class RowQueue:
 
     def append(self, row: object) -> None:
         """Add a row at the end."""
-        if self._stop == len(self._storage):
-            rows = self.rows
-            self._storage = np.zeros((2 * len(rows) + 32, *rows.shape[1:]), rows.dtype)
-            self._storage[: len(rows)], self._start, self._stop = rows, 0, len(rows)
+        self._reserve(1)
         self._storage[self._stop] = row
         self._stop += 1
+
+    def extend(self, rows: NDArray[Any]) -> None:
+        """Add several rows at the end."""
+        self._reserve(len(rows))
+        self._storage[self._stop : self._stop + len(rows)] = rows
+        self._stop += len(rows)
+
+    def drop_last(self, count: int) -> None:
+        """Remove rows from the end."""
+        self._stop = max(self._stop - count, self._start)
 
     def keep_last(self, count: int) -> None:
         """Drop all earlier rows."""
         self._start = max(self._start, self._stop - count)
+
+    def _reserve(self, count: int) -> None:
+        if self._stop + count > len(self._storage):
+            rows = self.rows
+            self._storage = np.zeros((2 * len(rows) + count + 32, *rows.shape[1:]), rows.dtype)
+            self._storage[: len(rows)], self._start, self._stop = rows, 0, len(rows)

@@ -7,7 +7,6 @@ from typing import Any, get_args
 from stabilize.settings.values import HwAccel
 
 CROPPED = "it is always cropped"
-NO_LOG = "it cannot use a gyroscope log"
 REAL_TIME = "it cannot be retimed"
 NO_SPHERE = "it cannot be 360-degree video"
 LIVE_SETTINGS: dict[str, tuple[tuple[Any, ...], str]] = {
@@ -18,7 +17,7 @@ LIVE_SETTINGS: dict[str, tuple[tuple[Any, ...], str]] = {
     "path.max_fill": ((), CROPPED),
     "path.max_invented": ((None,), CROPPED),
     "path.lens_correction": ((0,), "lens distortion is not corrected"),
-    "path.horizon_deg": ((None,), NO_LOG),
+    "path.horizon_deg": ((None,), "the direction of gravity is estimated from a whole log"),
     "render.deblur": ((False,), "deblurring needs future frames"),
     "render.pin_overlays": ((False,), "filling the background behind an overlay needs future frames"),
     "render.restore": ((None,), "restoration needs future frames"),
@@ -34,7 +33,6 @@ LIVE_SETTINGS: dict[str, tuple[tuple[Any, ...], str]] = {
     "decode.projection": (("auto",), NO_SPHERE),
     "decode.hwaccel": (get_args(HwAccel), ""),
     "decode": (("frame", "auto", None), "frames are processed as they arrive"),
-    "gyro": ((None, "off"), NO_LOG),
     "part": ((None, 0), "it cannot be trimmed"),
 }
 """A setting, or a section for all of its settings -> the values that work, and why no other does."""

@@ -3,8 +3,8 @@
 from __future__ import annotations
 
 import re
-from dataclasses import dataclass
-from typing import Annotated, cast
+from dataclasses import dataclass, replace
+from typing import Annotated, Any, cast
 
 from msgspec import Meta
 
@@ -32,6 +32,9 @@ from stabilize.settings.values import (
 from stabilize.settings.view import parse_view
 from stabilize.text.messages import Message, Option
 
+FILTER_FIELDS = (  # of `RenderConfig`
+    *("lut", "vf", "color", "color_primaries", "color_trc", "colorspace", "color_range", "master_display", "max_cll"),
+)
 BIT_RATE_MIN, BIT_RATE_MAX = 10_000, 800_000_000  # bit/s; the maximum is that of the highest H.264 and HEVC level
 _BIT_RATE = r"([0-9]{1,12}(?:\.[0-9]{1,6})?) ?([kKmMgG]?)(?:bps|b/s|bit/s)?"
 _BitRateText = Annotated[
@@ -264,8 +267,12 @@ class RenderConfig(Settings):
     @property
     def has_filters(self) -> bool:
         """Whether the warped frames get a LUT, FFmpeg filters or another colour description."""
-        tags = self.color, self.color_primaries, self.color_trc, self.colorspace, self.color_range
-        return any((self.lut, self.vf, *tags, self.master_display, self.max_cll))
+        return any(getattr(self, name) for name in FILTER_FIELDS)
+
+    def without_filters(self) -> RenderConfig:
+        """Return the settings for which `has_filters` is false."""
+        unset: dict[str, Any] = dict.fromkeys(FILTER_FIELDS)
+        return replace(self, **unset)
 
     def __post_init__(self) -> None:
         Settings.__post_init__(self)

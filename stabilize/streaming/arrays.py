@@ -7,17 +7,15 @@ import warnings
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from contextlib import closing
 from dataclasses import replace
-from fractions import Fraction
 from itertools import chain
 from typing import Any, Literal, NamedTuple, Unpack, cast
 
-import cv2
 import numpy as np
 from numpy.typing import ArrayLike
 
-from stabilize.core import Float, FrameGeometry, UInt8
+from stabilize.core import Float, UInt8
 from stabilize.errors import UsageError
-from stabilize.files.frame_arrays import SIDE_MIN_PX, describe_array, is_tensor
+from stabilize.files.frame_arrays import SIDE_MIN_PX, is_tensor
 from stabilize.files.reading import PathLike
 from stabilize.notes import live as live_notes
 from stabilize.pipeline.array_input import ArrayInput, GyroInput, is_in_memory, open_run
@@ -27,26 +25,21 @@ from stabilize.pipeline.render_stage import render_frames
 from stabilize.pipeline.request import Request
 from stabilize.pipeline.route import solve_run
 from stabilize.runtime.callers import level_of_caller
+from stabilize.settings import RenderConfig
 from stabilize.settings.config import Config
 from stabilize.settings.options.calls import takes_options, with_options
 from stabilize.settings.options.keywords import ArrayOptions, LiveOptions
-from stabilize.settings.overrides import with_settings
-from stabilize.streaming.frames import planned_frames
 from stabilize.streaming.ignored import (
-    array_settings,
     sequence_settings,
     without_idle_networks,
-    without_offline_settings,
 )
+from stabilize.streaming.images import image_frame, image_info, is_live_image, nominal_rate
 from stabilize.streaming.sequences import frame_arrays, frames_to_arrays
-from stabilize.streaming.sources import raw_info
+from stabilize.streaming.stabilizer import LiveStabilizer
 from stabilize.video.buffers import frame_to_ndarray
-from stabilize.video.decode.active_area import given_bars, within
-from stabilize.video.frame import Frame, PixelLayout, PlaneLayout
+from stabilize.video.frame import Frame
 from stabilize.video.probe import MediaInfo
-from stabilize.video.y4m import Y4mHeader
 
-LAYOUTS = {channels: PixelLayout(f"array{channels}", 8, (PlaneLayout(0, 0, channels),)) for channels in (1, 3)}
 FORMATS = {"rgb": "rgb24", "bgr": "bgr24", "gray": "gray"}
 LOOK_AHEAD_MAX = 300  # frames
 Pixels = Literal["rgb", "bgr", "gray", "native"]
@@ -91,8 +84,8 @@ def live(
             latency and leave more shake.
         fps: Frame rate of `frames`, in frames per second.
         rotations: Gyroscope data, one item per frame: the rotation vector (3,) since the previous frame, in radians
-            about the camera's axes (x right, y down, z forward), or None where it is unknown. This needs the focal
-            length, `gyro.focal_px`.
+            about the camera's axes (x right, y down, z forward), or None where it is unknown. This needs the option
+            `focal` or `lens`. For raw gyro samples, use `LiveStabilizer`.
         **options: Options of `stabilize live`, such as `max_crop=0.1`. They override `config`; see `with_options`.
 
     Yields:
@@ -114,26 +107,28 @@ def live(
             print(frame.shape)
         ```
     """
-    config = with_settings(without_offline_settings(with_options(config, **options)), [f"path.look_ahead={look_ahead}"])
-    if not 0 < fps < np.inf:
-        raise UsageError(f"fps must be above 0, not {fps}: give the nominal rate if the camera reports none")
-    if rotations is not None and config.gyro.focal_px is None:
-        raise UsageError("gyroscope rotations need the focal length: give it in pixels as `focal` (gyro.focal_px)")
-    known: dict[int, Float | None] = {}
-    rest = _frames(frames, rotations, known)
-    if (first := next(rest, None)) is None:
-        return
-    rate = 1 / Fraction(1 / fps).limit_denominator(1_000_000)
-    info = raw_info(Y4mHeader(b"", first.layout, FrameGeometry(*first.size), rate, "left"))
-    info = within(info, given_bars(config.decode, info.video.geometry, first.layout))
-    if config.render.has_filters:
-        from stabilize.streaming.filtered_images import as_yuv, filter_images
+    config = with_options(config, **options)
+    config = replace(config, gyro=replace(config.gyro, use="off"))  # there are no raw samples
+    stabilizer = LiveStabilizer(replace(config, render=config.render.without_filters()), look_ahead=look_ahead, fps=fps)
 
-        info = as_yuv(info)
-    plan = plan_run(info, array_settings(config), Request(purpose="live"))
-    plan, turn_of = replace(plan, config=config), None if rotations is None else known.pop
-    warped = planned_frames(plan, chain([first], rest), fixed_size=False, gray=_gray, turn_of=turn_of)
-    yield from filter_images(warped, info, config.render) if plan.filters else (frame.planes[0] for frame in warped)
+    def stabilised() -> Iterator[UInt8]:
+        of_each = None if rotations is None else iter(rotations)
+        for frame in frames:
+            if of_each is not None:
+                stabilizer.push_rotation(next(of_each, None))
+            yield from (cast(UInt8, one.image) for one in stabilizer.push_frame(frame))
+        yield from (cast(UInt8, one.image) for one in stabilizer.finish())
+
+    yield from _filtered(stabilised(), fps, config.render) if config.render.has_filters else stabilised()
+
+
+def _filtered(images: Iterable[UInt8], fps: float, config: RenderConfig) -> Iterator[UInt8]:
+    from stabilize.streaming.filtered_images import as_yuv, filter_images
+
+    frames = (image_frame(image, number, copy=False) for number, image in enumerate(images))
+    if (first := next(frames, None)) is not None:
+        info = as_yuv(image_info(first, nominal_rate(fps), Config()))
+        yield from filter_images(chain([first], frames), info, config)
 
 
 @takes_options(ArrayOptions)
@@ -193,8 +188,8 @@ def stabilize_frames(
             return
         if gyro is not None or ois is not None or pixels not in ("rgb", "native"):
             raise UsageError(
-                "the arguments gyro, ois and pixels are not possible with live video: "
-                "give a video file, or pass a list of frames to stabilize_array"
+                "the arguments gyro, ois and pixels are not possible with live video in stabilize_frames: push the "
+                "frames and samples to a stabilize.LiveStabilizer, or pass a list of frames to stabilize_array"
             )
         look_ahead = config.path.look_ahead if has_look_ahead else min(round(fps), LOOK_AHEAD_MAX)
         for number, picture in enumerate(live(cast("Iterable[Any]", source), config, look_ahead=look_ahead, fps=fps)):
@@ -218,7 +213,7 @@ def _runs_offline(frames: Any, config: Config) -> bool:
     is_sequence = isinstance(frames, Sequence | np.ndarray) or is_tensor(frames)
     if not is_sequence or config.path.solver == "online" or config.path.look_ahead != Config().path.look_ahead:
         return False
-    if not all(map(_is_live_image, frames)):
+    if not all(map(is_live_image, frames)):
         return True
     shapes = {frame.shape for frame in frames}
     if len(shapes) > 1 or any(min(shape[:2]) < SIDE_MIN_PX for shape in shapes):
@@ -230,18 +225,12 @@ def _runs_offline(frames: Any, config: Config) -> bool:
 def _sequence_frames(source: ArrayInput, config: Config) -> Iterator[StabilizedFrame]:
     """Stabilise a sequence offline, with the timestamps and shapes that an iterator of its frames would get."""
     first = source.arrays.first
-    drops_channel_axis = _is_live_image(first) and first.shape[2:] == (1,)
+    drops_channel_axis = is_live_image(first) and first.shape[2:] == (1,)
     with open_run(source, sequence_settings(config)) as run:
         frames = render_frames(run, solve_run(run).solution.path)
         with closing(frames_to_arrays(frames, run.plan, source.arrays)) as images:
             for number, (_, image) in enumerate(images):
                 yield StabilizedFrame(number / source.fps, image[..., 0] if drops_channel_axis else image)
-
-
-def _is_live_image(image: Any) -> bool:
-    """Return whether `live` accepts a frame."""
-    is_uint8 = isinstance(image, np.ndarray) and image.dtype == np.uint8
-    return bool(is_uint8 and image.ndim >= 2 and image.shape[2:] in ((), (1,), (3,)))
 
 
 def _converter(info: MediaInfo, pixels: Pixels) -> Callable[[Frame], Any]:
@@ -252,26 +241,3 @@ def _converter(info: MediaInfo, pixels: Pixels) -> Callable[[Frame], Any]:
     name, video = FORMATS[pixels], info.video
     colour, quarter_turns = video.colour, -video.rotation // 90
     return lambda frame: np.rot90(frame_to_ndarray(frame, name, colour.matrix, colour.range), quarter_turns)
-
-
-def _frames(
-    frames: Iterable[UInt8], turns: Iterable[Float | None] | None, known: dict[int, Float | None]
-) -> Iterator[Frame]:
-    """Pictures as frames; what the gyroscope says of each is put into `known`."""
-    of_each = None if turns is None else iter(turns)
-    for number, picture in enumerate(frames):
-        if of_each is not None:
-            known[number] = next(of_each, None)
-        if not _is_live_image(picture):
-            raise UsageError(
-                f"frames must be uint8 arrays of shape (h, w) or (h, w, 3), but frame {number} is "
-                f"{describe_array(picture)}; stabilize_array takes floats, tensors and other layouts"
-            )
-        channels = picture.shape[2] if picture.ndim == 3 else 1
-        yield Frame(number, LAYOUTS[channels], (picture.copy(),))  # a camera may reuse its memory
-
-
-def _gray(frame: Frame, size: tuple[int, int]) -> UInt8:
-    picture = frame.planes[0]
-    small = cv2.resize(picture, size, interpolation=cv2.INTER_AREA)
-    return np.asarray(small if small.ndim == 2 else cv2.cvtColor(small, cv2.COLOR_RGB2GRAY), np.uint8)

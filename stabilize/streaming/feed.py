@@ -3,13 +3,12 @@
 from __future__ import annotations
 
 import time
-from collections import deque
 from collections.abc import Callable, Iterator
 from dataclasses import replace
 from fractions import Fraction
 from functools import partial
 from itertools import chain
-from typing import TypeVar
+from typing import NamedTuple, TypeVar
 
 from stabilize.errors import InputError
 from stabilize.notes import live as live_notes
@@ -22,6 +21,15 @@ T = TypeVar("T")
 TRIES_MAX = 6  # in a row, without a frame
 
 
+class Receipt(NamedTuple):
+    """When and as which one a frame came."""
+
+    number: int
+    """From 0, counting the frames that were dropped."""
+    time_s: float
+    """By `time.monotonic`."""
+
+
 class Feed:
     """`open` a source, then iterate over its frames.
 
@@ -32,9 +40,10 @@ class Feed:
         self, source: Source, patience_s: float, say: Callable[[Note], None], is_over: Callable[[], bool]
     ) -> None:
         self.dropped = 0
-        self._source, self._patience_s, self._say = source, patience_s, say
+        self.source, self.patience_s, self._say = source, patience_s, say
         self._is_asked_to_end, self._closed = is_over, False
-        self._came: deque[tuple[int, float]] = deque()  # pts, and when it came
+        self._came: dict[int, Receipt] = {}  # by pts, of the frames that have not been written
+        self._count = 0
         self._first: tuple[int, float] | None = None
         self._last = 0  # pts
 
@@ -42,7 +51,7 @@ class Feed:
         """Say what is in the source, as soon as that is known. Raises InputError."""
         opened = self._opened(again=False)
         if opened is None:
-            raise InputError(f"{self._source.name}: no video was received")
+            raise InputError(f"{self.source.name}: no video was received")
         self._before = opened
         return opened
 
@@ -68,15 +77,26 @@ class Feed:
 
     def waited_s(self, pts: int) -> float:
         """How long ago the frame of this time came; asked once for each, in their order."""
-        while self._came[0][0] < pts:
-            self._came.popleft()
-        return time.monotonic() - self._came.popleft()[1]
+        came = self._came.pop(pts)
+        for dropped in [one for one in list(self._came) if one < pts]:
+            del self._came[dropped]
+        return time.monotonic() - came.time_s
+
+    def receipt(self, pts: int) -> Receipt:
+        """Say how a frame came that has not been written yet."""
+        return self._came[pts]
+
+    @property
+    def first(self) -> tuple[int, float]:
+        """The pts of the first frame, and when it came."""
+        assert self._first is not None
+        return self._first
 
     def _opened(self, again: bool) -> Opened | None:
         """The source in a new attempt, or several; None where it is over."""
         for attempt in range(TRIES_MAX):
             try:
-                return next(self._drawn(self._source.open() for _ in range(1)), None)
+                return next(self._drawn(self.source.open() for _ in range(1)), None)
             except SilenceError:
                 self._say_silent()
             except InputError:
@@ -84,14 +104,15 @@ class Feed:
                     raise
                 self._rest()  # a camera starts, or the attempt before still holds its place
         raise InputError(
-            f"{self._source.name}: no video was received in {TRIES_MAX} attempts; check that the source is switched on"
+            f"{self.source.name}: no video was received in {TRIES_MAX} attempts; check that the source is switched on"
         )
 
-    def _is_over(self) -> bool:
+    def is_over(self) -> bool:
+        """Whether no more frames are wanted."""
         return self._closed or self._is_asked_to_end()
 
     def _say_silent(self) -> None:
-        self._say(live_notes.source_silent(self._source.name, self._patience_s))
+        self._say(live_notes.source_silent(self.source.name, self.patience_s))
 
     def _release(self, silent: Opened) -> None:
         """Close a source, or it could not be opened again; packets that still wait belong to it."""
@@ -101,21 +122,21 @@ class Feed:
 
     def _drawn(self, items: Iterator[T], release: Callable[[], None] = lambda: None) -> Newest[T]:
         """Items that come from another thread: a camera may never answer."""
-        if self._source.waits:
-            return Newest(items, drops=False, is_over=self._is_over)
-        return Newest(items, patience_s=self._patience_s, is_over=self._is_over, release=release)
+        if self.source.waits:
+            return Newest(items, drops=False, is_over=self.is_over)
+        return Newest(items, patience_s=self.patience_s, is_over=self.is_over, release=release)
 
     def _rest(self) -> None:
         """Wait before the next attempt."""
-        until_s = time.monotonic() + self._patience_s
-        while time.monotonic() < until_s and not self._is_over():
+        until_s = time.monotonic() + self.patience_s
+        while time.monotonic() < until_s and not self.is_over():
             time.sleep(LOOK_S)
 
     def _noted(self, frames: Iterator[Frame]) -> Iterator[Frame]:
         for frame in frames:
             now_s = time.monotonic()
             self._first, self._last = self._first or (frame.pts, now_s), frame.pts
-            self._came.append((frame.pts, now_s))
+            self._came[frame.pts], self._count = Receipt(self._count, now_s), self._count + 1
             yield frame
 
     def _continued(self, again: Opened) -> Iterator[Frame]:
@@ -126,7 +147,7 @@ class Feed:
         first = next(again.frames)
         if (*first.size, first.layout) != (video.width, video.height, video.layout):
             raise InputError(
-                f"{self._source.name}: the frame size or pixel format changed after reconnecting (now "
+                f"{self.source.name}: the frame size or pixel format changed after reconnecting (now "
                 f"{first.size[0]}x{first.size[1]}); restart the command"
             )
         passed_s = Fraction(time.monotonic() - self._first[1]).limit_denominator(1000)

@@ -76,12 +76,12 @@ class LivePackets:
                 refused += 1
                 if refused > DAMAGE_MAX:
                     return
-            except (av.ExitError, av.TimeoutError) as error:  # silent for as long as it was opened for
-                raise SilenceError(self._name) from error
+            except (av.ExitError, av.TimeoutError):  # silent for as long as it was opened for
+                raise SilenceError(self._name) from None  # FFmpeg's own errors quote the whole URL
             except av.FFmpegError as error:
                 if not self._breaks_off:
                     raise
-                raise InputError(f"{self._name}: the stream was interrupted ({str(error.strerror).lower()})") from error
+                raise InputError(f"{self._name}: the stream was interrupted ({str(error.strerror).lower()})") from None
 
 
 def first_frame(packets: LivePackets, stream: Any, name: str) -> Sample:

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import os
-import re
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass, field, replace
 from fractions import Fraction
@@ -16,7 +15,6 @@ import av
 
 from stabilize.errors import InputError, UsageError, file_errors
 from stabilize.files.videos import DEMUXERS, MAX_PIXELS, METADATA_OPTIONS, open_video
-from stabilize.fusion.gyro.find import unread_data_notes
 from stabilize.notes import live as live_notes
 from stabilize.settings import DecodeConfig
 from stabilize.settings.values import HwAccel
@@ -28,6 +26,7 @@ from stabilize.video.decode.hwaccel import with_hwaccel
 from stabilize.video.decode.interlace_detection import with_flagged_interlacing, with_interlacing
 from stabilize.video.decode.open_input import OpenInput
 from stabilize.video.decode.reader import read_frames
+from stabilize.video.encode.destinations import without_secrets
 from stabilize.video.frame import Frame
 from stabilize.video.metadata.colour import Colour
 from stabilize.video.probe import MediaInfo, VideoInfo, describe, probe
@@ -36,7 +35,6 @@ from stabilize.video.y4m import MAGIC, Y4mHeader, read_header, read_y4m
 
 AUDIO_WAIT_PACKETS = 60  # one or two seconds of video; audio that has not begun by then is late
 STDIN = "-"
-LOGIN = re.compile(r"//[^/@]*@")  # of an address; a password has no place in messages
 # FFmpeg's input devices, as in v4l2:/dev/video0, and what they need. A camera of a Mac refuses the default rate.
 CAMERAS: dict[str, dict[str, str]] = {
     "v4l2": {},
@@ -89,11 +87,12 @@ def find_source(
     """
     kind, _, place = name.partition(":")
     is_address = place.startswith("//") and kind != "file"
+    shown = without_secrets(name) if is_address else name
     if follow and (name == STDIN or kind in CAMERAS or is_address):
         raise UsageError(
             Message(
                 Option("--follow"),
-                f" applies only to a growing file, and {name} is a stream: remove ",
+                f" applies only to a growing file, and {shown} is a stream: remove ",
                 Option("--follow"),
             )
         )
@@ -101,7 +100,7 @@ def find_source(
         raise UsageError(
             Message(
                 Option("--fps"),
-                f" applies only to a camera, and {name} has its own frame rate: remove ",
+                f" applies only to a camera, and {shown} has its own frame rate: remove ",
                 Option("--fps"),
             )
         )
@@ -111,7 +110,6 @@ def find_source(
         options = CAMERAS[kind] if fps is None else {"framerate": f"{fps:g}"}
         return Source(name, partial(_camera, name, kind, place, options, hwaccel), waits=False)
     if is_address:
-        shown = LOGIN.sub("//", name)
         open_address = partial(_open, shown, name, None, NEWEST, timeout=patience_s)
         return Source(shown, partial(_stream, open_address, shown, hwaccel, breaks_off=True), waits=False)
     if follow:
@@ -126,8 +124,8 @@ def _file(name: str, hwaccel: HwAccel) -> Opened:
     with file_errors():
         container = open_video(name)
     source = OpenInput(info, container, _tracks_of(info))
-    reading, unread = read_frames(source), unread_data_notes(Path(name), "live video cannot use a gyroscope log")
-    return Opened(source, reading, warnings=lambda: (*unread, *reading.report.warnings))
+    reading = read_frames(source)
+    return Opened(source, reading, warnings=lambda: reading.report.warnings)
 
 
 def _stdin(hwaccel: HwAccel) -> Opened:
@@ -157,18 +155,16 @@ def _open(name: str, place: Any, camera: str | None, options: dict[str, str], ti
     limits = {"max_pixels": str(MAX_PIXELS)}
     try:
         return av.open(place, format=camera, options=AT_ONCE | limits | options, timeout=timeout, **METADATA_OPTIONS)
-    except av.ProtocolNotFoundError as error:
+    except av.ProtocolNotFoundError:
         protocol = name.partition(":")[0]
         raise InputError(
             f"{name}: the installed FFmpeg libraries do not support {protocol}; pipe the video from a program that "
             f"does, for example: ffmpeg -i {name} -c copy -f mpegts - | stabilize live -"
-        ) from error
-    except (av.ExitError, av.TimeoutError) as error:
-        raise SilenceError(name) from error
+        ) from None  # FFmpeg's own errors quote the whole URL
+    except (av.ExitError, av.TimeoutError):
+        raise SilenceError(name) from None
     except (av.FFmpegError, ValueError) as error:
-        raise InputError(
-            f"{name}: cannot be read ({str(getattr(error, 'strerror', None) or error).lower()})"
-        ) from error
+        raise InputError(f"{name}: cannot be read ({str(getattr(error, 'strerror', None) or error).lower()})") from None
 
 
 def _stream(open_container: Callable[[], Any], name: str, hwaccel: HwAccel, breaks_off: bool = False) -> Opened:

@@ -32,7 +32,7 @@ def said(script: str) -> str:
 def test_dir_lists_the_public_names_and_loads_nothing() -> None:
     script = "import sys, stabilize; print(*dir(stabilize), '|', *{'numpy', 'cv2', 'av', 'scipy'} & set(sys.modules))"
     names, _, loaded = said(script).partition("|")
-    classes = {"ActiveAreaWarning", "Config", "Job", "Note", "Parameters", "Report"}
+    classes = {"ActiveAreaWarning", "Config", "Job", "LiveFrame", "LiveStabilizer", "Note", "Parameters", "Report"}
     assert {*FUNCTIONS, *classes, "__version__"} == set(names.split())
     assert not loaded.strip()
 

@@ -39,6 +39,12 @@ def _impossible_value(recording: Recording) -> Message | None:
     if stated.start_s is not None and not earliest_s < offset_s < log.time_s[-1]:
         lasting = f"the log lasts {np.ptp(log.time_s):.1f} s, and does not cover the video with "
         return Message(lasting, Option("--gyro-start", stated.start_s), ", which is in seconds from its first sample")
+    return impossible_camera_value(recording)
+
+
+def impossible_camera_value(recording: Recording) -> Message | None:
+    """Describe a readout time or focal length that no camera has."""
+    frames, stated = recording.frames, recording.stated
     if stated.readout_s and abs(stated.readout_s) < READOUT_MIN_S:
         return Message(Option("--readout"), " is too short for a rolling shutter: give it in milliseconds, or 0")
     focal_px = recording.settings.prior_focal_px(frames)
@@ -49,7 +55,7 @@ def _impossible_value(recording: Recording) -> Message | None:
 
 def _missing_values(recording: Recording) -> Message | None:
     log = recording.log
-    missing = _missing_camera_values(recording)
+    missing = missing_camera_values(recording)
     advice = Message("; ", PROFILE_ADVICE, ", for ", Option("--lens")) if missing else ""
     is_timed = log.first_frame_s is not None and not log.needs_confirmation
     if not is_timed and recording.settings.offset_s is None:
@@ -60,7 +66,8 @@ def _missing_values(recording: Recording) -> Message | None:
     return Message(doubt, "to use the log without the image, give ", join_messages(", ", missing), advice)
 
 
-def _missing_camera_values(recording: Recording) -> list[Message]:
+def missing_camera_values(recording: Recording, *, needs_readout: bool = True) -> list[Message]:
+    """Name the values of the camera that nothing states, each with its option."""
     log, settings = with_known_values(recording.camera, recording.log, recording.settings)
     has_axes = recording.camera.axes is not None or (log.R_cam_gyro is not None and not log.needs_confirmation)
     has_lens, has_readout = has_lens_and_readout(recording.frames, log, settings)
@@ -69,7 +76,7 @@ def _missing_camera_values(recording: Recording) -> list[Message]:
     needs = [
         (has_axes or log.image is not None, Message("the axes (", Option("--gyro-axes"), ")")),
         (has_lens or has_defaults, Message("the focal length (", Option("--focal"), ")")),
-        (has_readout or has_defaults, Message("the readout time (", Option("--readout"), ")")),
+        (has_readout or has_defaults or not needs_readout, Message("the readout time (", Option("--readout"), ")")),
         (has_ois_scale, Message("the scale of the OIS samples")),
     ]
     return [value for is_known, value in needs if not is_known]

@@ -55,7 +55,8 @@ NAMES: Table = {
         "check_sink": Today("stabilize._compat.legacy:check_sink"),
         "open_sink": Today("open_live_sink"),
     },
-    "stabilize.streaming.arrays": {"solved": Today("stabilize._compat.legacy:solved")},
+    "stabilize.streaming.arrays": {"solved": Today("stabilize._compat.legacy:solved")}
+    | moved("stabilize.streaming.images", "LAYOUTS"),
     "stabilize.streaming.arrays.live": renamed(turns="rotations"),
     "stabilize.pipeline.stages.solve": {
         "rotation": Today("", "is no longer needed: the motion includes the display rotation"),

@@ -62,7 +62,7 @@ def candidate_logs(
         GyroError: `log`, or the lens profile or a table of the settings, cannot be used.
         UsageError: The settings describe a log, but there is none.
     """
-    may_contain_log = tracks is None or any(t.kind == "data" and t.tag not in NO_TELEMETRY_TAGS for t in tracks)
+    may_contain_log = tracks is None or _may_contain_log(tracks)
     is_joined = bool(read_manifest(video).chapters)
     # Loading the readers takes longer than analysing a short clip. Other settings are validated with their help.
     if log is None and config == GyroConfig() and not is_joined and not may_have_log(video, may_contain_log):
@@ -98,6 +98,10 @@ def candidate_logs(
         logger.info(NO_LOG_FOUND, video)
         return None
     return _insert_warnings(add_tables(chain((first,), candidates)))
+
+
+def _may_contain_log(tracks: tuple[Track, ...]) -> bool:
+    return any(track.kind == "data" and track.tag not in NO_TELEMETRY_TAGS for track in tracks)
 
 
 def check_needs_no_log(config: GyroConfig) -> None:
@@ -176,6 +180,15 @@ def unread_data_notes(video: Path, reason: str) -> tuple[Note, ...]:
     from stabilize.gyro.readers.discovery import has_camera_metadata
 
     return (gyro_notes.embedded_data_not_read(reason),) if has_camera_metadata(_original_file(video)) else ()
+
+
+def first_log_file(video: Path, tracks: tuple[Track, ...]) -> Path | None:
+    """Return the preferred log beside a video, or the video itself if it has motion data; None if there is neither."""
+    if not may_have_log(video, _may_contain_log(tracks)):
+        return None
+    from stabilize.gyro.readers.discovery import find_log, has_camera_metadata
+
+    return find_log(video) or (video if has_camera_metadata(video) else None)
 
 
 def switched_off_notes(video: Path, config: GyroConfig) -> tuple[Note, ...]:

@@ -3,11 +3,13 @@
 from __future__ import annotations
 
 from collections import deque
+from collections.abc import Sequence
 from dataclasses import dataclass
 from fractions import Fraction
 from functools import cache, partial
 
 import numpy as np
+from numpy.typing import NDArray
 
 from stabilize.core import CameraPath, Float, FrameGeometry, PairStatus, Timeline
 from stabilize.core.outlook import SUBJECT_REVIEW_S, Outlook, SubjectSighting
@@ -62,6 +64,7 @@ class StreamSettings:
     capture_time: CaptureTimeParameters
     past_s: float
     """Duration of the shown frames that are kept, because the wobble and a subject's weight depend on them."""
+    is_log_only: bool = False
 
 
 @dataclass(frozen=True, slots=True)
@@ -85,14 +88,15 @@ class FusionStream:
             self._shots.append(_Shot(self._settings, self._clock))
         self._shots[-1].add(frame, rotation)
 
-    def next(self, later_rotation: RotationFields | None = None) -> Outlook:
+    def next(self, later_rotation: RotationFields | None = None, later_frames: Sequence[FrameMotion] = ()) -> Outlook:
         """Return the outlook of the next frame, which must have been added.
 
-        `later_rotation` is that of the last added frame, and of any that have arrived without their motion.
+        Frames that have arrived but cannot be added yet give provisional steps. `later_rotation` is that of the last
+        added frame, and of any that lack their motion. `later_frames` have their motion, but lack their rotation.
         """
         if self._shots[0].is_shown:
             self._shots.popleft()
-        return self._shots[0].next(later_rotation if len(self._shots) == 1 else None)
+        return self._shots[0].next(later_rotation, later_frames) if len(self._shots) == 1 else self._shots[0].next()
 
 
 class _Shot:
@@ -106,7 +110,7 @@ class _Shot:
         self._frames: deque[_Frame] = deque()
         self._rows, self._profiles = RowQueue((), ROW), RowQueue(self._nodes.reshape(-1, 2).shape)
         self._position = 0  # of the due frame
-        self._since_review_s = np.inf
+        self._since_review_s, self._blind_s = np.inf, 0.0
         # The last shown frame's wobble without its rolling shutter, and with it.
         self._last_wobble, self._last_whole = np.zeros((2, *self._nodes.shape))
 
@@ -124,7 +128,8 @@ class _Shot:
         pair, interval_s, profile = self._filter.unknown(), self._clock.typical_s, 0.0
         if self._frames:
             before = self._frames[-1]
-            logged = None if rotation is None else LoggedPair(rotation, np.array([before.shutter, shutter]))
+            shutter_before = np.zeros_like(self._nodes) if before.shutter is None else before.shutter
+            logged = None if rotation is None else LoggedPair(rotation, np.array([shutter_before, shutter]))
             ticks = frame.pts - before.observed.pts
             pair = self._filter.add(frame, logged, self._clock.expected_s(ticks))
             shift = complex(*pair.step[2:]) if pair.is_known else None
@@ -135,34 +140,53 @@ class _Shot:
         self._profiles.append(profile + pair.local)
         self._frames.append(_Frame(frame, pair, shutter))
 
-    def next(self, later_rotation: RotationFields | None) -> Outlook:
+    def next(self, later_rotation: RotationFields | None = None, later_frames: Sequence[FrameMotion] = ()) -> Outlook:
         self._forget()
         rows, position, typical_s = self._rows.rows, self._position, self._clock.typical_s
         frame, step = self._frames[position], rows["step"].copy()
         if not rows["is_known"][max(position, 1) :].all():
             bridge_gaps(step[1:], rows["is_known"][1:], typical_s, self._settings.parameters.gaps)
+            self._fade_out(step, rows["is_known"])
         subject = self._sighting(step.copy())
-        wobble, step[position] = self._rectify(step)
+        profiles = self._profiles.rows
+        if later_frames:  # The wobble would jump if its filter saw now more and now fewer frames.
+            later_step, later_local = self._filter.visual_motion(later_frames, self._frames[-1].shutter)
+            step, profiles = np.vstack([step, later_step]), np.vstack([profiles, profiles[-1] + later_local.cumsum(0)])
+        wobble, step[position] = self._rectify(step, profiles)
         if self._settings.model == "mesh":
             wobble = self._protection.apply(wobble, subject, frame.observed.followed.cover, position, typical_s)
 
         interval_s, level = rows["interval_s"], rows["level"]
-        if later_rotation is not None and len(expected := self._filter.expected_steps(later_rotation)):
-            step, interval_s = np.vstack([step, expected]), np.append(interval_s, np.full(len(expected), typical_s))
-            later_level = later_rotation.level
-            level = np.append(level, np.full(len(expected), np.nan) if later_level is None else later_level[1:])
+        if later_rotation is not None:
+            step = np.vstack([step, self._filter.expected_steps(later_rotation)])
+        if later := len(step) - len(rows):
+            later_level = None if later_rotation is None else later_rotation.level
+            interval_s = np.append(interval_s, np.full(later, typical_s))
+            level = np.append(level, np.full(later, np.nan) if later_level is None else later_level[1:])
         self._position += 1
+        self._blind_s = self._blind_s + typical_s if self._settings.is_log_only and not frame.pair.is_known else 0.0
         known_level = None if np.isnan(level[position]) else level[: len(step)]
         half, is_duplicate = wobble.astype(np.float16), frame.observed.is_duplicate
-        return Outlook(position, step, interval_s, typical_s, half, known_level, is_duplicate, subject)
+        return Outlook(position, step, interval_s, typical_s, half, known_level, is_duplicate, subject, self._blind_s)
 
-    def _rectify(self, step: Float) -> tuple[Float, Float]:
+    def _fade_out(self, step: Float, is_known: NDArray[np.bool_]) -> None:
+        """Slow the guessed steps after the last known one, so that they have stopped when that one is forgotten."""
+        last_known = int(np.flatnonzero(is_known).max(initial=0))
+        progress = (2 * np.arange(len(step) - last_known) / self._past_frames - 1).clip(0, 1)[:, None]
+        step[last_known:] += (IDENTITY - step[last_known:]) * progress**2 * (3 - 2 * progress)
+
+    @property
+    def _past_frames(self) -> int:
+        fewest, most = PAST_FRAMES
+        return min(max(frame_count(self._settings.past_s, self._clock.typical_s), fewest), most)
+
+    def _rectify(self, step: Float, profiles: Float) -> tuple[Float, Float]:
         """Return the due frame's wobble (rows, cols, 2), and the step (4,) into it from the frame as it was shown."""
         settings, position, interval_s = self._settings, self._position, self._clock.typical_s
         config, frame, extent = settings.config, self._frames[position], settings.geometry.half_extent
         wobble, into = np.zeros_like(self._nodes), step[position : position + 1].copy()
         if config.wobble_s and config.wobble_limit:
-            wobble = frame_wobble(self._profiles.rows, position, config.wobble_s, interval_s).reshape(wobble.shape)
+            wobble = frame_wobble(profiles, position, config.wobble_s, interval_s).reshape(wobble.shape)
             wobble += frame_pumping(step, position, interval_s, settings.parameters.pumping) * self._nodes
             wobble *= min(1, config.wobble_limit / max(np.abs(wobble).max(), 1e-9))
             motion = InputMotion(into, frame.pair.local.reshape(1, *wobble.shape).astype(np.float16), extent)
@@ -198,9 +222,7 @@ class _Shot:
 
     def _forget(self) -> None:
         """Drop the frames that lie too far back."""
-        fewest, most = PAST_FRAMES
-        past = min(max(frame_count(self._settings.past_s, self._clock.typical_s), fewest), most)
-        while self._position > past:
+        while self._position > self._past_frames:
             self._frames.popleft()
             self._position -= 1
         self._rows.keep_last(len(self._frames))

@@ -100,7 +100,7 @@ def stored_strength(strength: AxisStrength, geometry: FrameGeometry) -> AxisStre
 
 def apply_strength(step: Float, strength: AxisStrength, time_s: Float) -> Float:
     """Multiply the x, y and roll of steps or poses (m, 4) by their strengths at the times (m,). The scale is kept."""
-    if strength == AxisStrength():
+    if (strength.x, strength.y, strength.roll) == (1, 1, 1):
         return step
     x_strength, y_strength, roll_strength = (
         values_at(axis, time_s) for axis in (strength.x, strength.y, strength.roll)

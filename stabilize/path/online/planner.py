@@ -25,6 +25,8 @@ from stabilize.settings import PathConfig
 ROLL = 2
 # The policy was trained within these ranges. A slower video is treated as if it played faster.
 INTERVAL_MAX_S, SCALE_MIN, LOG_SMOOTHNESS_MAX = 1 / 12, 0.002, 3.0
+BLIND_S = 0.5, 2.0  # without any measurement, over which the crop begins to return to the middle of its room
+RETURN_S = 1.0  # time constant of that
 
 
 class Planner:
@@ -56,6 +58,10 @@ class Planner:
         wobble = relax_edges(outlook.wobble[None].copy())[0] if config.model == "mesh" else outlook.wobble
         gain = 1.0 if is_first else min(intervals_s[0] / self._online.past_s, 1)
         self._reach += gain * (wobble_reach(wobble[None]) - self._reach)
+
+        if outlook.blind_s > BLIND_S[0]:
+            returned = np.interp(outlook.blind_s, BLIND_S, (0, min(intervals_s[0] / RETURN_S, 1)))
+            self._offset = self._offset + returned * (self._middle - self._offset)
 
         moves = self._moves(outlook, config)
         framing, horizon, framed_scale = self._corridors(outlook, config)

@@ -85,6 +85,8 @@ class Container:
     """Whether its header is written before the first audio packet, as in an MP4 recording whose audio begins late."""
     no_audio: bool = False
     """Whether the user asked to leave out the audio."""
+    fixed_header: bool = False
+    """Whether its header describes the audio and cannot be amended, because it is sent to a pipe or the network."""
 
     @property
     def is_matroska(self) -> bool:
@@ -348,7 +350,14 @@ def _sphere_track(track: Track, container: Container) -> TrackPlan | None:
 
 def _header_problem(track: Track, info: MediaInfo, container: Container) -> str | None:
     """Return why the header cannot describe copied audio before its first packet, or None."""
-    if container.early_header and (track.codec in _DESCRIBED_BY_PACKETS or info.container == "mpegts"):
+    is_adts = track.codec == "aac" and info.container == "mpegts"
+    if container.fixed_header and (is_adts or (container.is_quicktime and track.codec in _DESCRIBED_BY_PACKETS)):
+        return "this stream's header would need the first audio packet (mpegts does not)"
+    if (
+        container.early_header
+        and not container.fixed_header
+        and (track.codec in _DESCRIBED_BY_PACKETS or info.container == "mpegts")
+    ):
         return f"a recording in {container.muxer} cannot copy this audio if it begins late (.mkv can)"
     return None
 

@@ -1,9 +1,8 @@
-"""Write frames to standard output as Y4M, for other programs and players."""
+"""Write frames to standard output or a named pipe as Y4M, for other programs and players."""
 
 from __future__ import annotations
 
-import os
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from contextlib import ExitStack, contextmanager
 from pathlib import Path
 from typing import Self
@@ -13,6 +12,7 @@ from stabilize.notes.note import Note
 from stabilize.terminal.streams import write_all
 from stabilize.video.buffers import in_layout
 from stabilize.video.decode.open_input import OpenInput
+from stabilize.video.encode.destinations import STANDARD_OUTPUT, Destination, open_pipe, reader_gone
 from stabilize.video.encode.mux import output_errors
 from stabilize.video.frame import Frame
 from stabilize.video.metadata.colour import FULL_RANGE
@@ -22,9 +22,20 @@ from stabilize.video.y4m import Y4mHeader, header_of, nearest_format, resized_he
 
 
 class Y4mOutput:
-    """A context manager that writes frames of one size; `header` is that of a Y4M source, which is passed on."""
+    """A context manager that writes frames of one size; `header` is that of a Y4M source, which is passed on.
 
-    def __init__(self, source: OpenInput, size: tuple[int, int], header: Y4mHeader | None = None) -> None:
+    A named pipe is opened when it has a reader, unless `is_over` says before that none is wanted any more.
+    """
+
+    def __init__(
+        self,
+        source: OpenInput,
+        size: tuple[int, int],
+        header: Y4mHeader | None = None,
+        destination: Destination = STANDARD_OUTPUT,
+        is_over: Callable[[], bool] = lambda: False,
+    ) -> None:
+        self._destination, self._is_over = destination, is_over
         video = source.info.video
         self._format = nearest_format(video.layout) if header is None else video.layout.name
         self._full_range = video.colour.range == FULL_RANGE
@@ -33,20 +44,19 @@ class Y4mOutput:
         source.tracks.indices = frozenset()
 
     def __enter__(self) -> Self:
-        with _pipe_errors(), ExitStack() as stack:
-            # Without a buffer, which could not be closed while a reader stalls.
-            self._stream = stack.enter_context(os.fdopen(os.dup(1), "wb", buffering=0))
+        with _pipe_errors(self._destination), ExitStack() as stack:
+            self._stream = stack.enter_context(open_pipe(self._destination, self._is_over))
             write_all(self._stream, self._line + b"\n")
             stack.pop_all()
         return self
 
     def __exit__(self, *_: object) -> None:
-        with _pipe_errors():
+        with _pipe_errors(self._destination):
             self._stream.close()
 
     def write(self, frame: Frame) -> None:
         frame = in_layout(frame, LAYOUTS[self._format], self._full_range)
-        with _pipe_errors():
+        with _pipe_errors(self._destination):
             write_frame(self._stream, frame)
 
 
@@ -62,12 +72,14 @@ def _lost(info: MediaInfo, pix_fmt: str) -> Iterator[Note]:
 
 
 @contextmanager
-def _pipe_errors() -> Iterator[None]:
-    """Convert errors to `OutputError`, except that of a reader that has closed the pipe."""
+def _pipe_errors(destination: Destination) -> Iterator[None]:
+    """Convert errors to `OutputError`, except that of a reader that has closed standard output."""
     try:
         yield
     except BrokenPipeError:
-        raise
+        if destination.is_standard_output:
+            raise
+        raise reader_gone(destination) from None
     except OSError:
-        with output_errors(Path("standard output")):
+        with output_errors(Path(destination.name)):
             raise

@@ -142,9 +142,10 @@ def test_a_value_without_a_log_is_an_error(recording, tmp_path, name):
 def test_entry_points_that_need_the_analysis_refuse(recording):
     with pytest.raises(UsageError, match="skips the analysis"):
         stabilize.analyse(recording[0], flow="none")
-    for purpose in ("live", "tune"):
-        with pytest.raises(UsageError, match="skips the analysis"):
-            plan_run(recording[0], with_options(None, flow="none"), Request(purpose=purpose))
+    with pytest.raises(UsageError, match="skips the analysis"):
+        plan_run(recording[0], with_options(None, flow="none"), Request(purpose="tune"))
+    with pytest.raises(UsageError, match="needs a gyroscope"):
+        next(stabilize.live([np.zeros((64, 64), np.uint8)], flow="none"))
 
 
 def test_a_clip_list_states_values_and_a_changed_table_changes_the_key(recording, tmp_path):

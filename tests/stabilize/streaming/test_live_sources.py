@@ -13,7 +13,6 @@ import av
 import numpy as np
 import pytest
 
-from stabilize.cli.boundary import run
 from stabilize.errors import InputError
 from stabilize.streaming.feed import Feed
 from stabilize.streaming.newest import Newest
@@ -25,18 +24,6 @@ from tests.stabilize.video import clipmaker, hostile
 pytestmark = pytest.mark.timeout(120)  # what does not come would be waited for
 QUICK = ["--look-ahead", "2", "--set", "motion.mesh=false", "--encoder-preset", "ultrafast"]
 Live = Callable[..., tuple[int, str, str]]
-
-
-@pytest.fixture
-def live(capfd: pytest.CaptureFixture[str]) -> Live:
-    """Run `stabilize live` in this process: exit code, standard output and errors."""
-
-    def call(*words: object) -> tuple[int, str, str]:
-        capfd.readouterr()
-        code = run(["live", *map(str, words)])
-        return code, *capfd.readouterr()
-
-    return call
 
 
 @pytest.fixture
@@ -221,6 +208,7 @@ def test_what_this_ffmpeg_cannot_open_is_said(name: str, words: str, live: Live,
         ["--frame", "expand"],
         ["--set", "part.end_s=1"],
         ["--set", "gyro.focal_px=900"],
+        ["--flow", "none"],
     ],
 )
 def test_settings_that_live_video_cannot_follow_are_refused(words: list[str], live: Live, tmp_path: Path) -> None:

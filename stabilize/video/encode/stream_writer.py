@@ -1,0 +1,218 @@
+"""Encode live video with little delay, and mux it with its audio into a pipe or a network stream."""
+
+from __future__ import annotations
+
+import errno
+import signal
+import threading
+from collections.abc import Callable, Iterable, Iterator
+from concurrent.futures import Future
+from contextlib import ExitStack, contextmanager, suppress
+from dataclasses import replace
+from fractions import Fraction
+from functools import partial
+from types import SimpleNamespace
+from typing import Any
+
+import av
+
+from stabilize.errors import OutputError
+from stabilize.files.contexts import GeneratorContext
+from stabilize.files.videos import METADATA_OPTIONS
+from stabilize.notes.note import Note
+from stabilize.runtime.memory import memory_shortage
+from stabilize.settings import EncodeConfig
+from stabilize.terminal.streams import write_all
+from stabilize.text.messages import Message, Option
+from stabilize.video.decode.open_input import OpenInput
+from stabilize.video.descriptions import log_encoding
+from stabilize.video.encode.containers import CONTAINERS
+from stabilize.video.encode.destinations import FORMATS, OWN_MUXERS, Destination, open_pipe, reader_gone
+from stabilize.video.encode.encoder import FrameEncoder, ordinary_scheduling
+from stabilize.video.encode.output_plan import OutputPlan
+from stabilize.video.encode.plan import as_recording, plan_output
+from stabilize.video.encode.remux import TrackCopy
+from stabilize.video.frame import Frame
+
+KEY_FRAME_INTERVAL_S = 1.0  # A reader that joins late has to wait for one.
+INTERLEAVE_MAX_US = 200_000  # for which video waits for audio that is missing
+UDP_PACKET_BYTES = 7 * 188  # whole packets of a transport stream, within one Ethernet frame
+PRESETS = {"h264": "veryfast", "hevc": "ultrafast", "vp9": "8"}  # that keep up with a camera
+LOW_DELAY_OPTIONS = {
+    "libx264": {"tune": "zerolatency"},
+    "libx265": {"tune": "zerolatency"},
+    "libvpx-vp9": {"deadline": "realtime", "lag-in-frames": "0"},
+}
+MUXER_OPTIONS = {
+    "mp4": {"movflags": "empty_moov+frag_discont+default_base_moof", "frag_duration": str(INTERLEAVE_MAX_US)},
+    "matroska": {"cluster_time_limit": "0"},
+    "webm": {"cluster_time_limit": "0"},
+    "mpegts": {"pes_payload_size": "0"},
+    "flv": {"flvflags": "no_duration_filesize"},
+}
+READER_GONE = (errno.EPIPE, errno.ECONNRESET, errno.ECONNABORTED, errno.ENOTCONN)
+
+
+class StreamWriter(GeneratorContext):
+    """Writes frames of one size, with the other tracks of their `source`, to a destination. A context manager.
+
+    Raises UsageError for settings that do not fit. Raises OutputError if the destination cannot be reached, if its
+    reader goes away, or if the network takes no data for `patience_s`. No error names more of a URL than its host.
+    """
+
+    def __init__(
+        self,
+        source: OpenInput,
+        destination: Destination,
+        config: EncodeConfig,
+        size: tuple[int, int],
+        *,
+        patience_s: float,
+        is_over: Callable[[], bool],
+    ) -> None:
+        self._source, self._destination, self._config = source, destination, config
+        self._patience_s, self._is_over = patience_s, is_over
+        self.plan = _plan_stream(source, destination, config, size)
+        self._track_notes: list[Note] = []
+        self._is_open = self._is_stuck = False
+
+    @property
+    def warnings(self) -> tuple[Note, ...]:
+        """What was lost or converted so far."""
+        return (*self.plan.warnings, *self._track_notes)
+
+    def write(self, frame: Frame) -> None:
+        """Encode a frame, and send it with the audio up to its time."""
+        with self._errors():
+            self._send(partial(self._mux, self._encoder.encode(frame)))
+
+    def _run(self) -> Iterator[None]:
+        log_encoding(self.plan, self._config)
+        with ExitStack() as stack:
+            with self._errors():
+                self._open(stack)
+            yield
+            with self._errors():
+                self._send(partial(self._mux, self._encoder.finish() if self._encoder.frames else ()))
+                self._send(self._copy.finish)
+                self._send(self._output.close)
+
+    def _open(self, stack: ExitStack) -> None:
+        destination, plan = self._destination, self.plan
+        place: Any = _with_packet_size(destination)
+        if not destination.scheme:
+            place = SimpleNamespace(write=partial(_write, stack.enter_context(open_pipe(destination, self._is_over))))
+        options = {"flush_packets": "1", "max_interleave_delta": str(INTERLEAVE_MAX_US)}
+        muxer = OWN_MUXERS.get(destination.scheme, destination.format)
+        options |= MUXER_OPTIONS.get(muxer, {})
+        self._output = av.open(place, "w", format=muxer, container_options=options, **METADATA_OPTIONS)
+        stack.callback(self._close)
+        self._encoder = FrameEncoder(self._output, plan)
+        self._encoder.stream.codec_context.max_b_frames = 0
+        self._copy = TrackCopy(self._source.container, self._output, plan.info, plan.container, recording=True)
+        self._track_notes = self._copy.warnings
+        self._encoder.open_device()
+        with ordinary_scheduling(), self._encoder.allocation_errors(), _default_stop_signals(destination):
+            self._output.start_encoding()
+        self._is_open, self._source.tracks.indices = True, self._copy.indices
+        self._copy.start(self._source.tracks)
+
+    def _close(self) -> None:
+        if not self._is_stuck:  # otherwise a thread is still inside the container
+            with suppress(av.FFmpegError, OSError, OutputError):
+                self._send(self._output.close)
+
+    def _mux(self, packets: Iterable[Any]) -> None:
+        info = self.plan.info
+        for packet in packets:
+            # The muxer sends a packet only when it has a later one of each other track.
+            ahead_s = Fraction(INTERLEAVE_MAX_US, 2_000_000)
+            self._copy.copy_until(packet.dts * packet.time_base + info.origin_s + ahead_s)
+            self._output.mux(packet)
+
+    def _send(self, write: Callable[[], None]) -> None:
+        """Call a function that writes. FFmpeg waits for the network without limit, so that runs in another thread."""
+        if not self._destination.scheme:
+            write()
+            return
+        result: Future[None] = Future()
+
+        def call() -> None:
+            try:
+                write()
+                result.set_result(None)
+            except BaseException as error:  # noqa: BLE001 - raised again in the caller
+                result.set_exception(error)
+
+        thread = threading.Thread(target=call, name="stabilize-network", daemon=True)
+        self._is_stuck = True
+        thread.start()
+        thread.join(self._patience_s)
+        if thread.is_alive():
+            waited = f"{self._destination.name}: the reader has taken no data for {self._patience_s:g} s; check it, "
+            raise OutputError(Message(waited, "or raise ", Option("--timeout")))
+        self._is_stuck = False
+        result.result()
+
+    @contextmanager
+    def _errors(self) -> Iterator[None]:
+        """Convert errors to `OutputError`, without their cause: FFmpeg's own errors quote the whole URL."""
+        name, scheme = self._destination.name, self._destination.scheme
+        try:
+            yield
+        except av.ProtocolNotFoundError:
+            advice = f"pipe it to a program that does: stabilize live ... --format mpegts | ffmpeg -i - -c copy {name}"
+            raise OutputError(f"{name}: the installed FFmpeg libraries do not support {scheme}; {advice}") from None
+        except (av.FFmpegError, OSError) as error:
+            if memory_shortage(error):
+                raise MemoryError from None
+            if getattr(error, "errno", None) in READER_GONE or (self._is_open and isinstance(error, av.EOFError)):
+                raise reader_gone(self._destination) from None
+            advice = "; check the address, and that its server is running" if scheme else ""
+            raise OutputError(f"{name}: cannot be written ({str(error.strerror).lower()}){advice}") from None
+
+
+def _plan_stream(
+    source: OpenInput, destination: Destination, config: EncodeConfig, size: tuple[int, int]
+) -> OutputPlan:
+    """Plan like a recording, but with defaults that encode in real time and that every player decodes."""
+    suffix, video = FORMATS[destination.format], source.info.video
+    codec = config.codec or ("h264" if "h264" in CONTAINERS[suffix].video else "vp9")
+    config = replace(config, codec=codec)
+    if config.encoder == "software":
+        pix_fmt = config.pix_fmt or ("yuv420p" if video.layout.bits == 8 and codec in PRESETS else None)
+        config = replace(config, preset=config.preset or PRESETS.get(codec), pix_fmt=pix_fmt)
+    plan = plan_output(source.info, f"stream{suffix}", config, size)
+    plan = as_recording(replace(plan, info=replace(plan.info, size_bytes=0)))
+    options = {"g": str(max(round(KEY_FRAME_INTERVAL_S * video.average_rate), 1))}
+    options |= LOW_DELAY_OPTIONS.get(plan.encoding.encoder.library, {})
+    has_header = destination.format in ("matroska", "mp4") or destination.scheme == "rtsp"
+    container = replace(plan.container, fixed_header=has_header, negative_times=False)
+    return replace(plan, container=container, encoding=replace(plan.encoding, options=plan.encoding.options | options))
+
+
+def _with_packet_size(destination: Destination) -> str:
+    url = destination.place
+    if destination.scheme != "udp" or "pkt_size=" in url:
+        return url
+    return f"{url}{'&' if '?' in url else '?'}pkt_size={UDP_PACKET_BYTES}"
+
+
+def _write(stream: Any, data: bytes) -> int:
+    write_all(stream, data)
+    return len(data)
+
+
+@contextmanager
+def _default_stop_signals(destination: Destination) -> Iterator[None]:
+    """Let a stop signal end the process while PyAV connects. It holds the interpreter, so no handler could run."""
+    is_blocking = bool(destination.scheme) and threading.current_thread() is threading.main_thread()
+    handlers = {number: signal.getsignal(number) for number in (signal.SIGINT, signal.SIGTERM)}
+    handlers = {number: handler for number, handler in handlers.items() if is_blocking and callable(handler)}
+    for number in handlers:
+        signal.signal(number, signal.SIG_DFL)
+    try:
+        yield
+    finally:
+        for number, handler in handlers.items():
+            signal.signal(number, handler)
