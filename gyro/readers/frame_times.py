@@ -44,10 +44,10 @@ _RASPBERRY_PI = re.compile(r"# timecode format v2|.*\bSensorTimestamp\b")  # the
 class FrameColumns:
     """The columns of a table of frame times."""
 
-    indices: tuple[int, int, int]
-    """Of the timestamp, the exposure time and the readout time, from 0."""
-    units_s: tuple[float, float, float]
-    """Seconds per count of each; NaN for one that the table lacks."""
+    indices: tuple[int, int, int, int]
+    """Of the timestamp, the exposure time, the readout time and the frame's number, from 0."""
+    units: tuple[float, float, float, float]
+    """Seconds per count of the times, and 1 for the number; NaN for a column that the table lacks."""
     moment: Moment
     """The moment of the first line's exposure that the timestamps refer to."""
 
@@ -112,7 +112,9 @@ def frame_columns(path: Path, head: Head, text: str, log: GyroLog) -> FrameColum
 
     (exposure, exposure_unit_s), (readout, readout_unit_s) = map(duration_column, (_EXPOSURE, _READOUT))
     moment = Moment.END if is_raspberry_pi else Moment.START
-    return FrameColumns((time, exposure, readout), (units_s[time], exposure_unit_s, readout_unit_s), moment)
+    number, number_unit = next(((column, 1.0) for column in _named_columns(head, _FRAME_NUMBER)), (time, np.nan))
+    units = units_s[time], exposure_unit_s, readout_unit_s, number_unit
+    return FrameColumns((time, exposure, readout, number), units, moment)
 
 
 def _doubt_about_clock(stamps: FrameStamps, log: GyroLog) -> str:

@@ -133,7 +133,11 @@ def _check(recording: Recording, *, has_image: bool) -> None:
     if not (has_image or is_timed):
         missing.insert(0, Message("the start (", Option("--gyro-start"), " or ", Option("--frame-times"), ")"))
     if missing:
-        raise SyncError(Message("live video needs ", join_messages(", ", missing), advice))
+        raise SyncError(
+            Message(
+                "live video" if has_image else Option("--flow", "none"), " needs ", join_messages(", ", missing), advice
+            )
+        )
 
 
 def _ois_scale(recording: Recording) -> Float:

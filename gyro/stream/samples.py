@@ -17,6 +17,7 @@ from stabilize.runtime.row_queue import RowQueue
 SAMPLES_MAX = 131_072  # of each sensor that are kept: 11 minutes at 200 Hz, or 2 at 1 kHz
 VALUE_MAX, TIME_MAX_S = 1e9, 1e11  # beyond any sensor and any clock
 RUN_MIN = 4  # consecutive samples that must agree on a jump of the clock; fewer are damage
+RESTART_MIN_S = 0.5  # for which they must if it goes back; less is a batch that was delivered late
 # A clock that has gone back is continued this much later. No frame falls among its samples until it is synchronised.
 RESTART_GAP_S = 1e5
 CONTEXT_SAMPLES, REVISED_SAMPLES = 1024, 256  # of the earlier ones that new samples are compared with, and may change
@@ -27,16 +28,12 @@ class Inbox:
 
     def __init__(self, value_count: int) -> None:
         self._rows, self._lock = RowQueue((1 + value_count,)), threading.Lock()
-        self.first_s: float | None = None
-        """The first timestamp that was added."""
 
     def add(self, time_s: Float, values: Float) -> None:
         """Add timestamps (n,) and values (n, k). Rows that are not finite are left out."""
         is_usable = (np.abs(time_s) < TIME_MAX_S) & (np.abs(values) < VALUE_MAX).all(axis=1)
         rows = np.column_stack([time_s, values])[is_usable]
         with self._lock:
-            if self.first_s is None and len(rows):
-                self.first_s = float(rows[0, 0])
             self._rows.extend(rows[-SAMPLES_MAX:])
             self._rows.keep_last(SAMPLES_MAX)
 
@@ -57,7 +54,8 @@ class SampleOrder:
     def __init__(self, value_count: int) -> None:
         self._passed = RowQueue((1 + value_count,))  # the latest rows, with their own timestamps
         self._doubtful = np.zeros((0, 1 + value_count))
-        self._shift_s = 0.0  # that the restarts of the clock have added
+        self.shift_s = 0.0
+        """The time that the restarts of the clock have added."""
 
     def ordered(self, rows: Float) -> Float:
         """Return those of the next rows (n, 1 + k), and of the waiting ones, that are in order."""
@@ -67,11 +65,13 @@ class SampleOrder:
         for start, stop in pairwise([0, *jumps, len(rows)] if len(rows) else []):
             run = rows[start:stop]
             jump_s = run[0, 0] - self._passed.rows[-1, 0] if len(self._passed) else np.inf
-            if abs(jump_s) > GAP_MIN_S and len(run) < RUN_MIN:
-                self._doubtful = run if stop == len(rows) else self._doubtful
+            is_restart = jump_s < -GAP_MIN_S and not self._is_repeated(run[:RUN_MIN]) and not self._catches_up(run)
+            is_short = len(run) < RUN_MIN or (is_restart and np.ptp(run[:, 0]) < RESTART_MIN_S)
+            if abs(jump_s) > GAP_MIN_S and is_short:
+                self._doubtful = run[-SAMPLES_MAX // 8 :] if stop == len(rows) else self._doubtful
                 continue
-            if jump_s < -GAP_MIN_S and not self._is_repeated(run[:RUN_MIN]):
-                self._shift_s += RESTART_GAP_S - jump_s
+            if is_restart:
+                self.shift_s += RESTART_GAP_S - jump_s
                 self._passed.keep_last(0)
             passed.append(self._pass(run))
         return np.vstack(passed)
@@ -81,6 +81,11 @@ class SampleOrder:
         earlier = self._passed.rows
         return np.array_equal(earlier[np.searchsorted(earlier[:, 0], run[:, 0]).clip(max=len(earlier) - 1)], run)
 
+    def _catches_up(self, run: Float) -> bool:
+        """Whether rows that begin in the past leap forward to where the clock was."""
+        step_s, resumed = np.diff(run[:, 0]), int(np.argmax(run[:, 0] > self._passed.rows[-1, 0]))
+        return bool(resumed and step_s[resumed - 1] > RUN_MIN * np.median(step_s))
+
     def _pass(self, run: Float) -> Float:
         last = self._passed.rows[-1:] if len(self._passed) else np.full_like(run[:1], -np.inf)
         before = np.vstack([last, run[:-1]])
@@ -88,7 +93,7 @@ class SampleOrder:
         run = run[(run[:, 0] >= np.maximum.accumulate(before[:, 0])) & (run != before).any(axis=1)]
         self._passed.extend(run)
         self._passed.keep_last(SAMPLES_MAX // 8)
-        run[:, 0] += self._shift_s
+        run[:, 0] += self.shift_s
         return run
 
 
@@ -109,6 +114,11 @@ class Series:
     def newest_s(self) -> float:
         """The time of the last sample; minus infinity before the first."""
         return float(self.time_s[-1]) if len(self._time_s) > 1 else -np.inf
+
+    @property
+    def has_restarted(self) -> bool:
+        """Whether the sensor's clock has gone back."""
+        return self._order.shift_s > 0
 
     def update(self) -> None:
         """Take in the samples that have arrived."""

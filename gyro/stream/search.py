@@ -53,6 +53,11 @@ class MotionHistory:
         )
         self.keep_last(HISTORY_S)
 
+    @property
+    def duration_s(self) -> float:
+        """The time from the first frame to the last."""
+        return float(self._rows[-1][0] - self._rows[0][0]) if self._rows else 0.0
+
     def keep_last(self, duration_s: float) -> None:
         """Forget the earlier frames."""
         while self._rows and self._rows[0][0] < self._rows[-1][0] - duration_s:
@@ -61,7 +66,7 @@ class MotionHistory:
     def search(self, sample_s: Float, predict: Predict) -> Found | None:
         """Compare the history with a log whose samples have the times `sample_s` (m,)."""
         rows = np.array(self._rows)
-        if len(rows) < 2 or len(sample_s) < 2 or np.ptp(rows[:, 0]) < HISTORY_MIN_S:
+        if len(sample_s) < 2 or self.duration_s < HISTORY_MIN_S:
             return None
         span = max(SPAN_STEPS, round(float(np.median(np.diff(rows[:, 0]))) / STEP_S))
         video_s = np.arange(rows[0, 0], rows[-1, 0], STEP_S)

@@ -98,6 +98,8 @@ class Synchroniser:
 
         is_covered = self.sensors.covers(time_s + self.offset_s - np.array([interval_s, 0]))
         if self._filter is None or not is_covered[1]:
+            if self.state == "in use":
+                self._history.keep_last(0)
             self.state = "unsynchronised" if self._filter is None else "late"
             self._log_odds, target = min(self._log_odds, 0.0), 0.0
         elif image is None or shown is None or not is_covered[0]:
@@ -179,6 +181,8 @@ class Synchroniser:
 
     def _search(self, time_s: float) -> None:
         sample_s = self.sensors.rates.time_s
+        if self._filter is not None:  # The clock may have jumped. Samples that earlier frames have used are no rivals.
+            sample_s = sample_s[np.searchsorted(sample_s, time_s + self.offset_s - self._history.duration_s) :]
         self._next_search_s = time_s + max(SEARCH_INTERVAL_S, len(sample_s) / SEARCH_SAMPLES_PER_S)
         found = self._history.search(sample_s, self._grid_position)
         if found is None or abs(found.offset_s - self.offset_s) < SAME_OFFSET_S:

@@ -30,6 +30,7 @@ from stabilize.gyro.readers.table import MAX_LINE_BYTES, parse_lines
 from stabilize.gyro.readers.text import HEAD_BYTES, plain
 from stabilize.gyro.timing import FrameStamps, Line
 from stabilize.runtime.row_queue import RowQueue
+from stabilize.text.messages import Message
 
 from .samples import Inbox
 
@@ -50,13 +51,12 @@ class TextRows:
         self._decoder: io.IncrementalNewlineDecoder | None = None
 
     def add(self, data: bytes) -> None:
-        """Append bytes. Raises NoLogError if they are the start of a binary file."""
+        """Append bytes."""
         if self._decoder is None:
             data = self._undecoded = self._undecoded + data
             if len(data) < ENCODING_BYTES:
                 return
-            if (encoding := text_encoding(data[:HEAD_BYTES])) is None:
-                raise NoLogError(f"{self.path.name}: not text; only a text table can be read while it is written")
+            encoding = text_encoding(data[:HEAD_BYTES]) or "utf-8"  # a serial port may begin with null bytes
             self._decoder = io.IncrementalNewlineDecoder(codecs.getincrementaldecoder(encoding)("replace"), True)
         complete, line_end, self._partial = (self._partial + plain(self._decoder.decode(data))).rpartition("\n")
         self._partial = self._partial[:MAX_LINE_BYTES]
@@ -108,6 +108,11 @@ class GyroTable:
         if self._ois is not None and self._ois_inbox is not None:
             _add_ois(self._ois_inbox, text, self._head, self._ois, 0.0)
 
+    def check_finished(self) -> None:
+        """Raise LogError if the text has ended with many lines, but without rows of a time and three rates."""
+        if self.log is None and self.rows.text.count("\n") > GUESSING_ROWS_MIN:
+            inspect_head(self.rows.text[:HEAD_BYTES], self.rows.path.name, False, NUMBERS_MIN)
+
     def _detect(self) -> bool:
         path, options = self.rows.path, self._options
         if (head := self.rows.head(ROWS_MIN)) is None:
@@ -120,19 +125,23 @@ class GyroTable:
         if is_guessed and self.rows.head(GUESSING_ROWS_MIN) is None:
             return False
         self.rows.skip_header(head)
-        values = parse_lines(self.rows.text, head.form, (columns.time, *columns.gyro))
+        values = parse_lines(self.rows.text, head.form, (columns.time, *columns.gyro, *(columns.accel or ())), 4)
         if len(values) < 2:
             raise LogError(f"{path.name}: its first rows have no numbers in the columns of the time and the rates")
         time_scale = (
             1.0 if columns.time in head.form.clocks else assemble.time_finding(values[:, 0], columns, options).scale
         )
-        unit = assemble.gyro_finding(time_scale * values[:, 0], values[:, 1:], None, columns, options)
+        unit = assemble.gyro_finding(
+            time_scale * values[:, 0], values[:, 1:4], values[:, 4:] if columns.accel else None, columns, options
+        )
         self._head, self._columns = head, replace(columns, time_scale=time_scale, gyro_scale=unit.scale)
         possible = tuple((name, scale / unit.scale) for name, scale in unit.possible)
         log = replace(empty_log(str(path), time_scale * values[0, 0]), possible_units=possible)
-        if self._ois_inbox is not None and (ois := ois_columns_of_log(path, head, self._columns, options)):
-            self._ois = _with_time_unit(ois, head)
-            log = with_ois_unit(log, ois)
+        try:
+            if self._ois_inbox is not None and (ois := ois_columns_of_log(path, head, self._columns, options)):
+                self._ois, log = _with_time_unit(ois, head), with_ois_unit(log, ois)
+        except LogError as error:
+            log = assemble.with_note(log, Message("the OIS columns were not used: ", error), is_warning=True)
         self.log = gcsv.with_header(log, head, path) if gcsv.sniff(start, path) else log
         return True
 
@@ -222,23 +231,34 @@ class FrameTable:
         """The stamps of the first frames; None until enough rows have arrived."""
         self.count = 0
         """Rows that have been read."""
+        self.has_skipped = False
+        """Whether the table's frame numbers have left any out."""
+        self._last_number, self._damaged_rows = np.nan, 0  # of the last valid row, and the rows after it
         self._stamps = RowQueue((3,))  # the time, exposure and readout of the rows that are still needed
 
     def parse(self, log: GyroLog) -> None:
         """Read the lines that have arrived. Raises LogError if no column holds frame times."""
-        if not self.count:
+        if self.first is None:
             if (head := self.rows.head(2)) is None:
                 return
             self._head = head
             self._columns: FrameColumns = frame_columns(self.rows.path, head, self.rows.text, log)
             self.rows.skip_header(head)
         columns = self._columns
-        # A damaged row still stands for a frame.
-        values = parse_lines(self.rows.take(), self._head.form, columns.indices, required=0) * columns.units_s
-        self._stamps.extend(values - (log.origin_s, 0, 0))
-        self.count += len(values)
-        if self.first is None and np.isfinite(values[:1, 0]).any():
-            self.first = self._as_stamps(self._stamps.rows[:1])
+        for *stamp, number in (
+            parse_lines(self.rows.take(), self._head.form, columns.indices, required=0) * columns.units
+        ):
+            if np.isnan(stamp[0]):
+                self._damaged_rows += 1
+                continue
+            # A damaged row stands for a frame, unless the frame numbers show that it was no row at all.
+            skipped = number - self._last_number - 1
+            self.has_skipped |= bool(skipped > self._damaged_rows)
+            lost_rows = int(np.fmin(self._damaged_rows, max(skipped, 0)))
+            self._stamps.extend(np.full((lost_rows, 3), np.nan))
+            self._stamps.append(np.subtract(stamp, (log.origin_s, 0, 0)))
+            self.count, self._last_number, self._damaged_rows = self.count + lost_rows + 1, number, 0
+            self.first = self.first or self._as_stamps(self._stamps.rows[-1:])
 
     def stamp(self, number: int) -> FrameStamps | None:
         """Return the stamp of a frame, and forget the earlier ones; None if its row is damaged or has not arrived."""

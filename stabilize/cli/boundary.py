@@ -26,6 +26,7 @@ _BOUNDS = {"greater": "least", "less": "most"}
 # What the option parser says of a wrong value, and how a person would say it.
 _PARSER_TEXTS = (
     (r"Value error, ", ""),
+    (r"\b([a-z][a-z0-9+]+):/[^\s')]+", r"\1://..."),  # a URL may hold a key
     (r"('--[\w-]+'(?: / '-\w')?)(?: / '--[\w-]+')+", r"\1"),  # without the option's aliases
     (r"Input should be a valid integer\b.*", "give a whole number"),
     (r"Input should be a valid number\b.*", "give a number"),

@@ -81,7 +81,7 @@ Patience = Annotated[
         max=3600,
         metavar="SECONDS",
         help="Reconnect if a camera or stream sends nothing for this long.\n"
-        "Stop if the reader of a URL takes nothing for this long.",
+        "Once an output URL is open, stop if its reader takes nothing for this long.",
     ),
 ]
 
@@ -126,7 +126,7 @@ def _summary(passed: Passed) -> str:
     if passed.cropping_ratio is not None:
         facts.append(f"cropping ratio {passed.cropping_ratio:.2f}")
     if passed.gyro_fraction is not None:
-        start = "" if passed.gyro_start_s is None else f" (start {passed.gyro_start_s:.3f} s)"
+        start = "" if passed.gyro_start_s is None else f" (its start was {passed.gyro_start_s:.3f} s by the last frame)"
         facts.append(f"gyro log used in {100 * passed.gyro_fraction:.0f} % of the frames{start}")
     return ", ".join(facts)
 
@@ -167,7 +167,7 @@ def live(
         choices.check_unused("encode", reason="standard output is not encoded; add -o FILE or --format NAME")
     if output == STDOUT and as_json:
         raise UsageError("--json and the video would both go to standard output; add -o FILE")
-    found = find_source(source, follow, patience_s, fps, hwaccel=config.decode.hwaccel)
+    found = find_source(source, follow, patience_s, fps, hwaccel=config.decode.hwaccel, counts_frames=gyro is not None)
     inputs = [STDIN if source == "-" else None, choices.file, *run_inputs(found.path, config, gyro)]
     _check_output(inputs, output, destination, overwrite=config.encode.overwrite)
     prepare_process()

@@ -22,6 +22,14 @@ def log_late(*, has_image: bool) -> Note:
     return Note("gyro_incomplete", "warning", text, Message(checks, timing))
 
 
+def log_restarted() -> Note:
+    text = "the clock of the gyroscope log has gone back, so the video is no longer stabilised"
+    remedy = Message(
+        "restart the video, or remove ", Option("--flow", "none"), " so that the image synchronises the log"
+    )
+    return Note("gyro_incomplete", "warning", text, remedy)
+
+
 def _without_log(has_image: bool) -> str:
     return "the image is used alone" if has_image else "the video is not stabilised"
 
@@ -34,7 +42,14 @@ def log_unsynchronised() -> Note:
 
 def unit_guessed() -> Note:
     text = "the unit of the log's angular rates is a guess from its first samples"
-    return Note("gyro_adjusted", "warning", text, Message("give ", Option("--gyro-units"), " or a camera profile"))
+    return Note("gyro_adjusted", "warning", text, Message("give ", Option("--gyro-units")))
+
+
+def frame_numbers_skip(table: str) -> Note:
+    text = f"{table} skips frame numbers, and the video is taken to lack those frames too"
+    return Note(
+        "gyro_adjusted", "warning", text, remedy="if it has them, the timing is wrong; write a row for every frame"
+    )
 
 
 def log_not_read(file: str) -> Note:

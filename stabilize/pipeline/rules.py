@@ -244,10 +244,11 @@ def check_live_log(config: Config, *, has_log: bool) -> None:
     defaults = {entry.name: entry.default for entry in entries()}
     changed = (entry for entry in entries(config) if entry.default not in (defaults[entry.name], "off"))
     options = [Option(entry.extra["option"] or entry.name) for entry in changed if entry.name.startswith("gyro.")]
-    for option in [Option("--flow", "none")] * config.motion.is_log_only + options:
-        raise UsageError(
-            Message(option, " is not possible with live video: it has no gyro log; add ", Option("--gyro"))
-        )
+    if config.motion.is_log_only:
+        options.insert(0, Option("--flow", "none"))
+    if options:
+        reason = " is not possible with live video: it has no gyro log; add "
+        raise UsageError(Message(options[0], reason, Option("--gyro")))
 
 
 def unsupported_live_settings(config: Config, named: Collection[str] = ()) -> Iterator[tuple[Entry, str]]:

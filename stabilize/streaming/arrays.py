@@ -25,6 +25,7 @@ from stabilize.pipeline.render_stage import render_frames
 from stabilize.pipeline.request import Request
 from stabilize.pipeline.route import solve_run
 from stabilize.runtime.callers import level_of_caller
+from stabilize.runtime.parallel import prefetch
 from stabilize.settings import RenderConfig
 from stabilize.settings.config import Config
 from stabilize.settings.options.calls import takes_options, with_options
@@ -85,7 +86,7 @@ def live(
         fps: Frame rate of `frames`, in frames per second.
         rotations: Gyroscope data, one item per frame: the rotation vector (3,) since the previous frame, in radians
             about the camera's axes (x right, y down, z forward), or None where it is unknown. This needs the option
-            `focal` or `lens`. For raw gyro samples, use `LiveStabilizer`.
+            `focal`, or else `lens`. For raw gyro samples, use `LiveStabilizer`.
         **options: Options of `stabilize live`, such as `max_crop=0.1`. They override `config`; see `with_options`.
 
     Yields:
@@ -108,15 +109,21 @@ def live(
         ```
     """
     config = with_options(config, **options)
-    config = replace(config, gyro=replace(config.gyro, use="off"))  # there are no raw samples
+    lens = config.gyro.lens if config.gyro.focal_px is None else None
+    config = replace(config, gyro=replace(config.gyro, use="off", lens=lens))  # there are no raw samples
     stabilizer = LiveStabilizer(replace(config, render=config.render.without_filters()), look_ahead=look_ahead, fps=fps)
 
+    def arrivals() -> Iterator[tuple[UInt8, Float | None]]:
+        of_each = iter(() if rotations is None else rotations)
+        for number, image in enumerate(frames):
+            yield image_frame(image, number, copy=True).planes[0], next(of_each, None)
+
     def stabilised() -> Iterator[UInt8]:
-        of_each = None if rotations is None else iter(rotations)
-        for frame in frames:
-            if of_each is not None:
-                stabilizer.push_rotation(next(of_each, None))
-            yield from (cast(UInt8, one.image) for one in stabilizer.push_frame(frame))
+        with prefetch(arrivals(), 1, wait=False) as arrived:  # so that a camera is read during the work
+            for image, rotation in arrived:
+                if rotations is not None:
+                    stabilizer.push_rotation(rotation)
+                yield from (cast(UInt8, one.image) for one in stabilizer.push_frame(image))
         yield from (cast(UInt8, one.image) for one in stabilizer.finish())
 
     yield from _filtered(stabilised(), fps, config.render) if config.render.has_filters else stabilised()

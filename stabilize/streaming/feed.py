@@ -22,7 +22,7 @@ TRIES_MAX = 6  # in a row, without a frame
 
 
 class Receipt(NamedTuple):
-    """When and as which one a frame came."""
+    """The number of a frame in its source, and the time of its arrival."""
 
     number: int
     """From 0, counting the frames that were dropped."""

@@ -27,6 +27,7 @@ from stabilize.gyro.stream.tables import FrameTable, GyroTable, OisTable, TextRo
 from stabilize.gyro.stream.whole import WholeLog
 from stabilize.gyro.timing import FrameStamps
 from stabilize.notes import gyro as gyro_notes
+from stabilize.notes import live as live_notes
 from stabilize.notes.note import Note
 from stabilize.settings import GyroConfig
 from stabilize.streaming.tails import open_tail
@@ -84,18 +85,25 @@ class FollowedLog:
         self._has_failed = False
 
     def start(
-        self, geometry: FrameGeometry, interval_s: float, *, has_image: bool, say: Callable[[Note], None]
+        self,
+        geometry: FrameGeometry,
+        interval_s: float,
+        *,
+        has_image: bool,
+        is_recorded: bool,
+        say: Callable[[Note], None],
     ) -> None:
-        """Prepare for the frames of a video."""
+        """Prepare for the frames of a video, which is a finished file if it `is_recorded`."""
+        self._is_recorded = is_recorded
         self.log = LiveLog(self._rates, self._ois, self._config, geometry, interval_s, has_image=has_image, say=say)
 
-    def stamp(self, number: int, video_s: float, wait_until_s: float) -> FrameStamps | None:
+    def stamp(self, number: int, video_s: float, may_wait: Callable[[], bool]) -> FrameStamps | None:
         """Read up to a frame, and return its timestamp if that is known.
 
         Args:
             number: The frame's number in the source, counting dropped frames.
             video_s: Its time since the source's first frame.
-            wait_until_s: Until when, by `time.monotonic`, to wait for a writer that is behind.
+            may_wait: Says whether there is still time to wait for a writer that is behind.
 
         Raises:
             GyroError: The log cannot be used, and there is no image to take its place.
@@ -109,7 +117,7 @@ class FollowedLog:
                 self._has_failed = True
                 self.log.give_up(gyro_notes.log_not_used(Message(error)))
                 break
-            if not is_behind or time.monotonic() >= wait_until_s:
+            if not is_behind or not may_wait():
                 return stamp
             time.sleep(POLL_S)
         for text in filter(None, (self._gyro_input, self._ois_input, self._frame_input)):
@@ -121,24 +129,35 @@ class FollowedLog:
         while self._gyro.log is None and self._read_rates():
             pass
         if (described := self._gyro.log) is None:
+            if isinstance(self._gyro, GyroTable) and not _is_written(self._gyro_input):
+                self._gyro.check_finished()
             return None if self._frame_table else FrameStamps(np.array([video_s])), _is_written(self._gyro_input)
         stamp, lacks_stamp = self._read_stamp(described, number, video_s)
         if self.log.sync is None:
             self._describe(described)
         self.log.update()
         frame_s = self.log.log_time_s(stamp)
+        # Until the log is synchronised, it is taken to have begun with the video.
         needed_s = LEAD_S + (self._rates.first_s + video_s if np.isnan(frame_s) else frame_s)
         while self._rates.newest_s < needed_s and self._read_rates():
             self._rates.update()
-        backlog = len(self._rates.time_s) - np.searchsorted(self._rates.time_s, needed_s)
-        is_lost = self.log.unused_s > CATCH_UP_S and _is_written(self._gyro_input)
-        if self.log.unused_s and (backlog < BACKLOG_MAX or is_lost):
-            self._read_rates()
+        if self.log.unused_s:
+            self._read_ahead(needed_s)
         while self._ois.newest_s < self._rates.newest_s and self._read_ois(described):
             self._ois.update()
         lacks_rates = self._rates.newest_s < needed_s and _is_written(self._gyro_input)
         lacks_ois = self._ois.newest_s < needed_s and _is_written(self._ois_input)
         return stamp, lacks_stamp or lacks_rates or lacks_ois
+
+    def _read_ahead(self, needed_s: float) -> None:
+        """Read a little more of a log that is not in use, because the frames may belong to a later part of it.
+
+        A running logger may be further ahead of a live video than the buffer holds, so its backlog has no limit.
+        """
+        backlog = len(self._rates.time_s) - np.searchsorted(self._rates.time_s, needed_s)
+        is_running = not self._is_recorded and _is_written(self._gyro_input)
+        if backlog < BACKLOG_MAX or (is_running and self.log.unused_s > CATCH_UP_S):
+            self._read_rates()
 
     def _read_rates(self) -> bool:
         if isinstance(self._gyro, WholeLog):
@@ -159,6 +178,8 @@ class FollowedLog:
         if table is not None and text is not None:
             while table.count <= number and text.read():
                 table.parse(described)
+            if table.has_skipped and not self.log.has_image:
+                self.log.say_once(live_notes.frame_numbers_skip(table.rows.path.name))
             stamp, is_behind = table.stamp(number), table.count <= number and text.tail.is_written
         elif isinstance(self._gyro, WholeLog) and self._gyro.stamps is not None:
             stamp = self._gyro.stamp(number)
@@ -185,6 +206,8 @@ class FollowedLog:
             if self._frame_table.first is None:
                 return
             log = with_stamps(replace(log, has_given_frame_times=True), self._frame_table.first)
+        for warning in log.warnings:
+            self.log.say_once(gyro_notes.log_partly_read(log.source, warning))
         self.log.describe(log)
 
 

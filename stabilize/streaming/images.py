@@ -18,6 +18,7 @@ from stabilize.video.frame import Frame, PixelLayout, PlaneLayout
 from stabilize.video.probe import MediaInfo
 from stabilize.video.y4m import Y4mHeader
 
+TIME_MAX_S = 1e10  # beyond Unix time
 LAYOUTS = {channels: PixelLayout(f"array{channels}", 8, (PlaneLayout(0, 0, channels),)) for channels in (1, 3)}
 
 
@@ -43,6 +44,12 @@ def nominal_rate(fps: float) -> Fraction:
     if not 0 < fps < np.inf:
         raise UsageError(f"fps must be above 0, not {fps}: give the nominal rate if the camera reports none")
     return 1 / Fraction(1 / fps).limit_denominator(1_000_000)
+
+
+def check_seconds(time_s: float) -> None:
+    """Raise UsageError for a timestamp that is too large to be in seconds."""
+    if TIME_MAX_S < abs(time_s) < np.inf:
+        raise UsageError(f"timestamps must be in seconds, but got {time_s:.0f}: divide nanoseconds by 1e9")
 
 
 def image_info(first: Frame, rate: Fraction, config: Config) -> MediaInfo:

@@ -20,6 +20,7 @@ from stabilize.gyro.stream.tables import empty_log
 from stabilize.gyro.timing import FrameStamps, Line, Moment
 from stabilize.notes.note import Note
 from stabilize.settings import GyroConfig
+from stabilize.streaming.images import check_seconds
 from stabilize.streaming.route import LiveGyro
 from stabilize.text.messages import Message, Option
 
@@ -45,11 +46,15 @@ class PushedLog:
             check_lens(config.lens, None)
         self._config, self._rates, self._ois = config, RateSeries(), Series(2)
         self._rad_s_per_count = unit_scale(config.gyro_unit or "rad/s", GYRO_UNITS)
+        self._has_rates = False
         self._stamp, self._is_counted = FrameStamps(np.zeros(1)), True  # of the newest frame
 
     def add_rates(self, time_s: ArrayLike, rates: ArrayLike) -> None:
         """Add angular rates (3,) or (n, 3). Raises UsageError for other shapes."""
         times_s, values = _as_rows(time_s, rates, 3)
+        if len(times_s) and not self._has_rates:  # Later on, such a timestamp is only damage.
+            check_seconds(float(times_s[0]))
+            self._has_rates = True
         self._rates.inbox.add(times_s, self._rad_s_per_count * values)
 
     def add_ois(self, time_s: ArrayLike, shift: ArrayLike) -> None:

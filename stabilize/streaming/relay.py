@@ -97,7 +97,7 @@ def relay(
     if plan.filters is not None:
         steady = plan.filters.apply(steady)
         source, header = replace(source, info=replace(source.info, video=plan.output.video)), None
-    if isinstance(target, Destination) and target.expects_real_time and feed.source.waits:
+    if isinstance(target, Destination) and target.expects_real_time and _is_recorded(plan):
         steady = _in_real_time(steady, info.video.time_base)
     output = open_live_sink(
         target, source, config.encode, plan.size, header, patience_s=feed.patience_s, is_over=feed.is_over
@@ -145,21 +145,29 @@ def _plan(info: MediaInfo, config: Config, target: PathLike) -> RunPlan:
     return plan_run(info, config, Request(target, "live"))
 
 
+def _is_recorded(plan: RunPlan) -> bool:
+    """Whether the source is a finished file. No other one has a size."""
+    return plan.info.size_bytes > 0
+
+
 def _gyro(log: FollowedLog, feed: Feed, plan: RunPlan, say: Callable[[Note], None]) -> LiveGyro:
     """Connect a log to the frames of a feed.
 
-    A source that waits, such as a file, may be read faster than real time. It then waits for a log that is still being
-    written, but no longer than a camera would have taken.
+    A recorded clip may be read faster than real time. It therefore waits for a log that is still being written, but no
+    longer than a camera would have taken.
     """
-    video = plan.info.video
-    log.start(video.geometry, float(1 / video.average_rate), has_image=not plan.config.motion.is_log_only, say=say)
-    grace_s = LOG_START_S if plan.info.size_bytes else 0.0
+    video, is_recorded = plan.info.video, _is_recorded(plan)
+    interval_s, has_image = float(1 / video.average_rate), not plan.config.motion.is_log_only
+    log.start(video.geometry, interval_s, has_image=has_image, is_recorded=is_recorded, say=say)
 
     def stamp_of(pts: int) -> FrameStamps | None:
-        first_pts, first_came_s = feed.first
-        video_s = float((pts - first_pts) * video.time_base)
-        wait_until_s = first_came_s + video_s + grace_s if feed.source.waits else 0.0
-        return log.stamp(feed.receipt(pts).number, video_s, wait_until_s)
+        (first_pts, first_came_s), number = feed.first, feed.receipt(pts).number
+        due_s = first_came_s + LOG_START_S + number * interval_s
+
+        def may_wait() -> bool:
+            return is_recorded and time.monotonic() < due_s and not feed.is_over()
+
+        return log.stamp(number, float((pts - first_pts) * video.time_base), may_wait)
 
     return LiveGyro(log.log, stamp_of)
 

@@ -26,7 +26,7 @@ from stabilize.video.decode.hwaccel import with_hwaccel
 from stabilize.video.decode.interlace_detection import with_flagged_interlacing, with_interlacing
 from stabilize.video.decode.open_input import OpenInput
 from stabilize.video.decode.reader import read_frames
-from stabilize.video.encode.destinations import without_secrets
+from stabilize.video.encode.destinations import check_url_spelling, without_secrets
 from stabilize.video.frame import Frame
 from stabilize.video.metadata.colour import Colour
 from stabilize.video.probe import MediaInfo, VideoInfo, describe, probe
@@ -78,13 +78,22 @@ class Source:
 
 
 def find_source(
-    name: str, follow: bool = False, patience_s: float = 10.0, fps: float | None = None, *, hwaccel: HwAccel = "off"
+    name: str,
+    follow: bool = False,
+    patience_s: float = 10.0,
+    fps: float | None = None,
+    *,
+    hwaccel: HwAccel = "off",
+    counts_frames: bool = False,
 ) -> Source:
     """What "-", a camera (v4l2:/dev/video0), a file or an address means; nothing is opened yet.
 
     With `follow`, a file is read on while it grows. `fps` is asked of a camera; None: its usual rate. A connection that
-    is silent for `patience_s` is given up, even if nobody waits for it any more. Raises UsageError.
+    is silent for `patience_s` is given up, even if nobody waits for it any more. With `counts_frames`, FFmpeg
+    discards no frame while it opens the source, so that a table of frame times stays in step. Raises UsageError.
     """
+    check_url_spelling(name)
+    newest = {} if counts_frames else NEWEST
     kind, _, place = name.partition(":")
     is_address = place.startswith("//") and kind != "file"
     shown = without_secrets(name) if is_address else name
@@ -108,9 +117,9 @@ def find_source(
         return Source("standard input", partial(_stdin, hwaccel), waits=True)
     if kind in CAMERAS:
         options = CAMERAS[kind] if fps is None else {"framerate": f"{fps:g}"}
-        return Source(name, partial(_camera, name, kind, place, options, hwaccel), waits=False)
+        return Source(name, partial(_camera, name, kind, place, newest | options, hwaccel), waits=False)
     if is_address:
-        open_address = partial(_open, shown, name, None, NEWEST, timeout=patience_s)
+        open_address = partial(_open, shown, name, None, newest, timeout=patience_s)
         return Source(shown, partial(_stream, open_address, shown, hwaccel, breaks_off=True), waits=False)
     if follow:
         growing = file_errors()(partial(open_video, name, FOLLOW))
@@ -148,7 +157,7 @@ def _camera(name: str, kind: str, place: str, options: dict[str, str], hwaccel: 
             f"{name}: the installed FFmpeg libraries do not support {kind}; supported camera inputs: "
             f"{', '.join(here) or 'none'}"
         )
-    return _stream(partial(_open, name, place, kind, NEWEST | options), name, hwaccel, breaks_off=True)
+    return _stream(partial(_open, name, place, kind, options), name, hwaccel, breaks_off=True)
 
 
 def _open(name: str, place: Any, camera: str | None, options: dict[str, str], timeout: float | None = None) -> Any:

@@ -23,7 +23,7 @@ from stabilize.settings.options.calls import takes_options, with_options
 from stabilize.settings.options.keywords import LiveOptions
 from stabilize.settings.overrides import with_settings
 from stabilize.streaming.ignored import array_settings, without_offline_settings
-from stabilize.streaming.images import gray_of_image, image_frame, image_info, nominal_rate
+from stabilize.streaming.images import check_seconds, gray_of_image, image_frame, image_info, nominal_rate
 from stabilize.streaming.route import Decision, LiveGyro, LiveRoute, planned_format
 from stabilize.streaming.turns import known_lens
 from stabilize.text.messages import Message, Option
@@ -45,7 +45,7 @@ class LiveFrame:
     """The stabilised image, with the channels of the input; None if no pixels are rendered."""
     field: WarpField
     """Its warp: `field.source_px` (rows, cols, 2) holds the input pixel (x, y) for each node of a regular grid that
-    spans the output from edge to edge."""
+    spans the output from edge to edge. With an `active_area`, the grid leaves out the output's bars."""
 
 
 class LiveStabilizer:
@@ -119,7 +119,8 @@ class LiveStabilizer:
     def gyro_start_s(self) -> float | None:
         """Seconds from the first gyro sample to the middle of the first frame, by the current synchronisation.
 
-        It follows the drift of the clocks, and is None while the gyroscope is not in use.
+        It follows the drift of the clocks, and is None while the gyroscope is not in use or once its clock has
+        restarted.
         """
         with self._lock:
             return None if self._gyro is None else self._gyro.log.start_s
@@ -215,6 +216,7 @@ class LiveStabilizer:
             raise UsageError("the video has been finished: make a new LiveStabilizer for another one")
         is_counted = time_s is None
         time_s = float(self._count / self._rate if time_s is None else time_s)
+        check_seconds(time_s)
         first_s = self._first_s if self._count else time_s
         pts = round((time_s - first_s) * TICKS_PER_S) if np.isfinite(time_s) else -1
         if pts <= self._last_pts:
@@ -254,12 +256,14 @@ class LiveStabilizer:
         return LiveRoute(form, gyro=self._gyro)
 
     def _results(self, route: LiveRoute, decisions: list[Decision]) -> list[LiveFrame]:
+        def field(decision: Decision) -> WarpField:
+            left_and_top = np.array(decision.path.geometry.bars.sides[:2], np.float32)
+            return WarpField(decision.path.field(0, 0.0).source_px + left_and_top)
+
         def image(decision: Decision) -> Any:
             return route.render(decision).planes[0] if self._renders and decision.arrival.area.planes else None
 
-        return [
-            LiveFrame(self._times_s.pop(one.arrival.area.pts), image(one), one.path.field(0, 0.0)) for one in decisions
-        ]
+        return [LiveFrame(self._times_s.pop(one.arrival.area.pts), image(one), field(one)) for one in decisions]
 
     def _say(self, note: Note) -> None:
         self.notes.append(note)

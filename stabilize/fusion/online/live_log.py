@@ -26,7 +26,7 @@ from stabilize.settings import GyroConfig
 from .pairs import ImageErrors
 
 # Seconds of video without the log after which the user is told: once it has been in use, and before that.
-LOST_S, NEVER_USED_S = 1.0, 6.0
+LOST_S, NEVER_USED_S = 0.5, 6.0
 
 
 class LiveLog:
@@ -73,12 +73,12 @@ class LiveLog:
         points_px = self._nodes * geometry.half_long_px + frames.centre_px if self.has_image else None
         self.camera, self.sync = camera, Synchroniser(camera, self.rates, self.ois, points_px)
         if camera.unit_factors and not self.has_image:
-            self._say_once(live_notes.unit_guessed())
+            self.say_once(live_notes.unit_guessed())
 
     def give_up(self, reason: Note) -> None:
         """Note that the log cannot be used at all."""
         self._is_given_up = True
-        self._say_once(reason)
+        self.say_once(reason)
 
     @property
     def may_be_timed(self) -> bool:
@@ -109,7 +109,7 @@ class LiveLog:
             weight = self.sync.add(self.camera.middle_s(stamp), self._image_motion(frame))
         self.frames, self.used_frames = self.frames + 1, self.used_frames + (weight > 0)
         self.unused_s = 0.0 if weight > 0 else self.unused_s + self._interval_s
-        if self.unused_s > (LOST_S if self.used_frames or not self.has_image else NEVER_USED_S):
+        if self.unused_s > (LOST_S if self.used_frames else NEVER_USED_S):
             self._say_why_unused()
         return weight
 
@@ -133,13 +133,16 @@ class LiveLog:
         if self._is_given_up:
             return
         if self.sync is None or not len(self.rates.time_s):
-            self._say_once(live_notes.log_absent(has_image=self.has_image))
+            self.say_once(live_notes.log_absent(has_image=self.has_image))
+        elif self.rates.has_restarted and not self.has_image:
+            self.say_once(live_notes.log_restarted())
         elif self.sync.state == "late":
-            self._say_once(live_notes.log_late(has_image=self.has_image))
+            self.say_once(live_notes.log_late(has_image=self.has_image))
         elif self.sync.state == "unsynchronised":
-            self._say_once(live_notes.log_unsynchronised())
+            self.say_once(live_notes.log_unsynchronised())
 
-    def _say_once(self, note: Note) -> None:
+    def say_once(self, note: Note) -> None:
+        """Pass a note on, unless it has been said."""
         if note not in self._said:
             self._said.add(note)
             self._say(note)

@@ -74,6 +74,13 @@ def is_url(name: str) -> bool:
     return bool(separator) and len(scheme) > 1 and scheme.replace("+", "").isalnum()
 
 
+def check_url_spelling(name: str) -> None:
+    """Raise UsageError for a URL that lacks a slash. As a file's name, it would be printed with its key."""
+    scheme, colon, _ = name.partition(":")
+    if colon and scheme.lower() in SCHEMES and not is_url(name) and not os.path.exists(name):
+        raise UsageError(f"a URL of {scheme} must begin with {scheme}://")
+
+
 def without_secrets(url: str) -> str:
     """Return the scheme, host and port of a URL. A login, a stream key or a token may be in any other part."""
     scheme, _, rest = url.partition("://")
@@ -92,6 +99,7 @@ def find_destination(target: str, format_name: str | None) -> Destination | None
         return replace(STANDARD_OUTPUT, format=chosen or Y4M)
     if is_url(target):
         return _network_destination(target, chosen)
+    check_url_spelling(target)
     of_suffix = FORMAT_ALIASES.get(Path(target).suffix.lower()[1:])
     if _is_pipe(target):
         return Destination(target, target, chosen or of_suffix or Y4M)

@@ -11,6 +11,7 @@ from contextlib import ExitStack, contextmanager, suppress
 from dataclasses import replace
 from fractions import Fraction
 from functools import partial
+from io import FileIO
 from types import SimpleNamespace
 from typing import Any
 
@@ -57,7 +58,7 @@ class StreamWriter(GeneratorContext):
     """Writes frames of one size, with the other tracks of their `source`, to a destination. A context manager.
 
     Raises UsageError for settings that do not fit. Raises OutputError if the destination cannot be reached, if its
-    reader goes away, or if the network takes no data for `patience_s`. No error names more of a URL than its host.
+    reader goes away, or if an open connection takes no data for `patience_s`. An error names only the host of a URL.
     """
 
     def __init__(
@@ -74,7 +75,8 @@ class StreamWriter(GeneratorContext):
         self._patience_s, self._is_over = patience_s, is_over
         self.plan = _plan_stream(source, destination, config, size)
         self._track_notes: list[Note] = []
-        self._is_open = self._is_stuck = False
+        self._is_open = self._is_stuck = False  # the latter once a write has not completed
+        self._pipe_error: BaseException | None = None
 
     @property
     def warnings(self) -> tuple[Note, ...]:
@@ -92,6 +94,8 @@ class StreamWriter(GeneratorContext):
             with self._errors():
                 self._open(stack)
             yield
+            if self._is_stuck:  # A signal has ended a write to a reader that stalls.
+                return
             with self._errors():
                 self._send(partial(self._mux, self._encoder.finish() if self._encoder.frames else ()))
                 self._send(self._copy.finish)
@@ -101,7 +105,9 @@ class StreamWriter(GeneratorContext):
         destination, plan = self._destination, self.plan
         place: Any = _with_packet_size(destination)
         if not destination.scheme:
-            place = SimpleNamespace(write=partial(_write, stack.enter_context(open_pipe(destination, self._is_over))))
+            place = SimpleNamespace(
+                write=partial(self._write_to_pipe, stack.enter_context(open_pipe(destination, self._is_over)))
+            )
         options = {"flush_packets": "1", "max_interleave_delta": str(INTERLEAVE_MAX_US)}
         muxer = OWN_MUXERS.get(destination.scheme, destination.format)
         options |= MUXER_OPTIONS.get(muxer, {})
@@ -118,9 +124,18 @@ class StreamWriter(GeneratorContext):
         self._copy.start(self._source.tracks)
 
     def _close(self) -> None:
-        if not self._is_stuck:  # otherwise a thread is still inside the container
+        if not (self._is_stuck and self._destination.scheme):  # otherwise a thread is still inside the container
             with suppress(av.FFmpegError, OSError, OutputError):
                 self._send(self._output.close)
+
+    def _write_to_pipe(self, pipe: FileIO, data: bytes) -> int:
+        """Keep an error for `_send`, because PyAV would print it. Then discard what FFmpeg still flushes."""
+        if not self._is_stuck:
+            try:
+                write_all(pipe, data)
+            except BaseException as error:  # noqa: BLE001 - also that of a stop signal
+                self._is_stuck, self._pipe_error = True, error
+        return len(data)
 
     def _mux(self, packets: Iterable[Any]) -> None:
         info = self.plan.info
@@ -134,6 +149,9 @@ class StreamWriter(GeneratorContext):
         """Call a function that writes. FFmpeg waits for the network without limit, so that runs in another thread."""
         if not self._destination.scheme:
             write()
+            error, self._pipe_error = self._pipe_error, None
+            if error is not None:
+                raise error
             return
         result: Future[None] = Future()
 
@@ -196,11 +214,6 @@ def _with_packet_size(destination: Destination) -> str:
     if destination.scheme != "udp" or "pkt_size=" in url:
         return url
     return f"{url}{'&' if '?' in url else '?'}pkt_size={UDP_PACKET_BYTES}"
-
-
-def _write(stream: Any, data: bytes) -> int:
-    write_all(stream, data)
-    return len(data)
 
 
 @contextmanager

@@ -57,6 +57,13 @@ def test_timestamps_that_were_taken_on_arrival_are_made_regular():
     assert np.abs(filled(stamps_s, RATE).time_s - TIME_S)[:-10].max() < 0.0015
 
 
+@pytest.mark.parametrize("late_rows", [25, 60])
+def test_a_batch_that_is_delivered_late_is_no_restart(late_rows):
+    rows = np.r_[:300, 310 : 300 + late_rows, 300:310, 300 + late_rows : 800]
+    series = filled(TIME_S[rows], RATE[rows])
+    assert not series.has_restarted and series.covers(TIME_S[1:-1]).all()
+
+
 def test_a_pause_is_not_covered_and_the_samples_after_it_are():
     kept = np.r_[:300, 400:800]
     assert filled(TIME_S[kept], RATE[kept]).covers(TIME_S[[250, 350, 450]]).tolist() == [True, False, True]

@@ -59,7 +59,7 @@ def test_pieces_give_what_the_whole_file_gives(name, tmp_path):
 def test_bad_lines_and_a_repeated_header_are_skipped():
     lines = TEXTS["plain"].splitlines(keepends=True)
     noise = [b"sensor reset\n", b"\xff\xfe\0\n", b"100.7,0.1\n", b"1,nan,0,0\n", b"x" * 200_000 + b"\n", lines[0]]
-    damaged = b"".join([*lines[:150], *noise, *lines[150:]])
+    damaged = b"".join([b"\0\xf8\0\n", *lines[:150], *noise, *lines[150:]])
     np.testing.assert_array_equal(streamed(damaged, 4096)[1], streamed(TEXTS["plain"], 4096)[1])
 
 
@@ -90,13 +90,18 @@ def test_ois_columns_are_read_with_the_rates():
     np.testing.assert_allclose(ois.take(), np.column_stack([TIME_S, RATE[:, :2]]), atol=1e-9)
 
 
+def test_a_column_that_only_mentions_ois_costs_a_warning():
+    log, samples = streamed(("t_s,gx,gy,gz,ois_on\n" + rows("{:.4f},{},{},{},1")).encode(), 500, Inbox(2))
+    assert len(log.warnings) == 1 and len(samples) == len(TIME_S)
+
+
 def test_each_row_of_frame_times_is_a_frame_even_if_it_is_damaged():
     lines = [f"{n},{1_700_000_000_000 + 40 * n},{100_000_000_000 + 40_000_000 * n},8000\n" for n in range(10)]
-    lines[5] = "lost\n"
+    lines[5], lines[2] = "lost\n", "a remark\n" + lines[2]
     table, log = FrameTable(Path("frames.csv")), empty_log("log.csv", 100.0)
     table.rows.add("".join(["frame,unix_time_ms,SensorTimestamp,ExposureTime\n", *lines]).encode())
     table.parse(log)
     assert table.stamp(5) is None
     stamp = table.stamp(7)
     assert (stamp.time_s[0], stamp.exposure_s[0], stamp.moment) == (pytest.approx(100.28), 0.008, Moment.END)
-    assert table.stamp(10) is None
+    assert table.stamp(10) is None and not table.has_skipped

@@ -4,6 +4,8 @@ from __future__ import annotations
 
 import json
 import os
+import subprocess
+import sys
 import threading
 import time
 from pathlib import Path
@@ -145,3 +147,12 @@ def test_a_writer_may_start_anew(kind, tmp_path):
     text += read_until(tail, b"|" * (kind == "file") + b"new\n")
     tail.close()
     assert text.startswith(b"first,1\nhal|new\n")
+
+
+@needs_pipes
+def test_a_live_source_does_not_wait_for_a_silent_logger(profile, tmp_path):
+    """The clip would take 1000 s in real time."""
+    os.mkfifo(log := tmp_path / "imu")
+    video = b"YUV4MPEG2 W256 H144 F1:100 Cmono\n" + (b"FRAME\n" + bytes(256 * 144)) * 10
+    command = [sys.executable, "-m", "stabilize", "live", "-", "--gyro", log, "--lens", profile]
+    assert subprocess.run(command, input=video, capture_output=True, check=True).stdout.count(b"FRAME") == 10

@@ -222,6 +222,12 @@ def test_memory_is_flat_once_the_samples_fill_their_buffer(monkeypatch):
     assert traced_bytes[1] - traced_bytes[0] < 50_000, "the samples of those frames have 500 kB"
 
 
+def test_a_field_is_in_pixels_of_the_whole_frame():
+    stabilizer = fields_only(look_ahead=0, active_area="80,0,480,360")
+    centre_px = stabilizer.push_timestamp(0)[0].field.source_px.mean(axis=(0, 1))
+    np.testing.assert_allclose(centre_px, (np.array(SIZE) - 1) / 2, atol=0.1)
+
+
 def test_mistakes_are_named_and_lose_nothing():
     with pytest.raises(UsageError, match="`lens`"):
         LiveStabilizer().push_gyro(0, (0, 0, 0))
@@ -232,6 +238,9 @@ def test_mistakes_are_named_and_lose_nothing():
     stabilizer = fields_only(look_ahead=0)
     with pytest.raises(UsageError, match=r"\(n, 3\)"):
         stabilizer.push_gyro([0, 1], [0, 0, 0])
+    for push in (stabilizer.push_timestamp, lambda time_ns: stabilizer.push_gyro(time_ns, (0, 0, 0))):
+        with pytest.raises(UsageError, match="in seconds"):
+            push(3e14)
     stabilizer.push_timestamp(1.0)
     with pytest.raises(UsageError, match="increase"):
         stabilizer.push_timestamp(1.0)

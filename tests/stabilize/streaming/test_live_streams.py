@@ -12,6 +12,7 @@ import socket
 import subprocess
 import sys
 import threading
+import time
 from collections.abc import Iterator
 from dataclasses import replace
 from fractions import Fraction
@@ -246,3 +247,38 @@ def test_a_url_is_shown_without_its_secrets(url):
 def test_an_impossible_destination_is_refused(target, name):
     with pytest.raises(UsageError):
         find_destination(target, name)
+
+
+@pytest.mark.parametrize("words", [["rtmp://host/SECRET"], ["-o", "rtmp:/host/SECRET"]], ids=["no -o", "one slash"])
+def test_a_slip_of_the_hand_prints_no_key(words, live):
+    code, _, said = live("clip.mp4", *words)
+    assert code == 2 and "SECRET" not in said
+
+
+@pytest.mark.slow
+@pytest.mark.skipif(sys.platform == "win32", reason="needs signals")
+def test_a_stop_ends_a_stream_whose_reader_stalls(tmp_path):
+    command = [
+        sys.executable,
+        "-m",
+        "stabilize",
+        "live",
+        "-",
+        "--format",
+        "nut",
+        "--codec",
+        "ffv1",
+        "--look-ahead",
+        "0",
+    ]
+    noise = np.random.default_rng(0).bytes(640 * 480)
+    (clip := tmp_path / "noise.y4m").write_bytes(b"YUV4MPEG2 W640 H480 F30:1 Cmono\n" + (b"FRAME\n" + noise) * 30)
+    with (
+        clip.open("rb") as video,
+        subprocess.Popen(command, cwd=ROOT, stdin=video, stdout=subprocess.PIPE, stderr=subprocess.PIPE) as process,
+    ):
+        process.stdout.read(400_000)  # more than a frame; the pipe cannot hold the others
+        time.sleep(1)
+        process.terminate()
+        process.wait(60)
+        assert b"Traceback" not in process.stderr.read()
