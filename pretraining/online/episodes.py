@@ -19,12 +19,13 @@ from .recordings import RATE_HZ
 
 PX = 1 / 320
 FRAME_RATES_HZ = {12: 0.02, 15: 0.07, 24: 0.16, 25: 0.05, 30: 0.5, 45: 0.03, 60: 0.12, 120: 0.05}  # with probabilities
-GENERATED_FRACTION = 0.5
+KINDS = {"recorded": 0.51, "generated": 0.47, "mounted": 0.02}  # with probabilities; a mounted camera is only knocked
 CREEP_FRACTION = 0.3  # of the generated pans, which are so slow that shake hides them for a while
 MARGIN_S = 3.0  # of path before and after an episode, in which the filters settle
 MOVE_MIN = 70 * PX  # A generated move goes at least this far. A shorter one could not be told from sway.
 HELD_TRAVEL, HELD_S = 45 * PX, 6.0  # A recorded camera that travels less far in this time is taken to be held in place.
 SWAY_FRACTION = 0.45  # of the generated episodes, in which the camera also wanders slowly
+KNOCKS_PER_S = 0.2  # on a mounted camera
 
 
 class Episode(NamedTuple):
@@ -45,18 +46,22 @@ def draw_episode(
     """Return a random episode, by default at a random frame rate."""
     interval_s = interval_s or 1 / rng.choice(list(FRAME_RATES_HZ), p=list(FRAME_RATES_HZ.values()))
     count = round((frame_count * interval_s + 2 * MARGIN_S) * RATE_HZ)
-    if is_generated := rng.random() < GENERATED_FRACTION:
+    kind = rng.choice(list(KINDS), p=list(KINDS.values()))
+    if kind == "recorded":
+        path = _recorded_move(recorded, count, rng)
+        intended = _likely_intent(path)
+    elif kind == "generated":
         intended = _generated_move(count, rng)
         path = intended + _shake(recorded, count, rng) + (rng.random() < SWAY_FRACTION) * _sway(count, rng)
     else:
-        path = _recorded_move(recorded, count, rng)
-        intended = _likely_intent(path)
+        intended = np.zeros((count, 4))
+        path = sum((_knock(count, rng) for _ in range(rng.poisson(KNOCKS_PER_S * count / RATE_HZ))), intended)
     sample = (MARGIN_S + interval_s * np.arange(frame_count + 1, dtype=np.float64)) * RATE_HZ
     path, intended = (_at(one, sample) for one in (path, intended))
     path[:, :3] += rng.choice([0, 0.01, 0.04]) * PX * rng.standard_normal((len(path), 3))  # the tracker's noise
     if rng.random() < 0.04:  # duplicate frames
         path = path[np.maximum(np.arange(len(path)) - (rng.random(len(path)) < 0.15), 0)]
-    return Episode(np.diff(path, axis=0), np.diff(intended, axis=0)[:, :3], interval_s, is_generated)
+    return Episode(np.diff(path, axis=0), np.diff(intended, axis=0)[:, :3], interval_s, kind != "recorded")
 
 
 def _recorded_move(recorded: Sequence[Float], count: int, rng: Generator) -> Float:
@@ -92,7 +97,7 @@ def _generated_move(count: int, rng: Generator) -> Float:
     start, was_hold = 0, rng.random() < 0.5
     while start < count:
         direction = rng.choice([0, np.pi / 2, rng.uniform(0, np.pi)], p=[0.5, 0.2, 0.3]) + rng.choice([0, np.pi])
-        kind = rng.choice(["hold", "move", "pan", "slower"], p=[0, 0.5, 0.5, 0] if was_hold else [0.5, 0, 0.1, 0.4])
+        kind = rng.choice(["hold", "move", "pan", "slower"], p=[0, 0.5, 0.5, 0] if was_hold else [0.4, 0, 0.1, 0.5])
         duration_s = rng.uniform(0.7, 4.5) if kind == "move" else rng.uniform(2, 10)
         speed = PX * (_log_uniform(rng, 4, 12) if rng.random() < CREEP_FRACTION else _log_uniform(rng, 12, 300))
         if kind == "move":
@@ -104,7 +109,7 @@ def _generated_move(count: int, rng: Generator) -> Float:
         if kind == "move":  # the velocity of a hand that minimises its jerk
             part = 30 * (progress * (1 - progress)) ** 2 * new
         else:
-            goal = {"hold": 0 * new, "pan": new, "slower": current * _log_uniform(rng, 0.06, 0.8)}[kind]
+            goal = {"hold": 0 * new, "pan": new, "slower": current * _log_uniform(rng, 0.05, 0.6)}[kind]
             eased = (progress * length / RATE_HZ / rng.uniform(0.4, 1.8)).clip(max=1)
             part = current + (goal - current) * eased**2 * (3 - 2 * eased)
         velocity[start : start + length] = part[: count - start]
@@ -128,11 +133,18 @@ def _shake(recorded: Sequence[Float], count: int, rng: Generator) -> Float:
         shake = _low_pass(_low_pass(noise, _log_uniform(rng, 0.5, 30), order=1), 15)
     shake = shake - _low_pass(shake, _log_uniform(rng, 0.15, 0.6))
     shake *= _log_uniform(rng, 0.6, 28) * PX / (np.linalg.norm(shake.std(axis=0)) + 1e-9) * (rng.random() > 0.1)
-    if rng.random() < 0.3:
-        since_s = (np.arange(count) - rng.integers(count)).clip(0)[:, None] / RATE_HZ
-        ringing = np.exp(-since_s / _log_uniform(rng, 0.03, 0.4)) * np.sin(rng.uniform(10, 50) * since_s)
-        shake += ringing * rng.standard_normal(4) * (1, 1, 0.4, 0) * 15 * PX
-    return shake
+    return np.asarray(shake + _knock(count, rng) if rng.random() < 0.3 else shake)
+
+
+def _knock(count: int, rng: Generator) -> Float:
+    """Return a sudden blow, after which the camera rings or swings back."""
+    since_s = (np.arange(count) - rng.integers(count)).clip(0)[:, None] / RATE_HZ
+    decay_s = _log_uniform(rng, 0.02, 0.4)
+    if rng.random() < 0.5:
+        response = np.exp(-since_s / decay_s) * np.sin(rng.uniform(10, 50) * since_s)
+    else:
+        response = since_s / decay_s * np.exp(1 - since_s / decay_s)
+    return np.asarray(response * rng.standard_normal(4) * (1, 1, 0.4, 0) * _log_uniform(rng, 4, 20) * PX)
 
 
 def _sway(count: int, rng: Generator) -> Float:

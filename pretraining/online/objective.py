@@ -26,11 +26,11 @@ class Term(NamedTuple):
 
 
 TERMS = {
-    "vibration": Term(3.2, 0.06),
-    "acceleration": Term(1.2, 0.025),  # per frame squared at 30 fps
+    "vibration": Term(4.0, 0.06),
+    "acceleration": Term(3.0, 0.05),  # per frame squared at 30 fps
     "worst jerk": Term(0.5, 0.1),
-    "shake": Term(1.7, 0.3),
-    "roll": Term(1.4, 0.15),
+    "shake": Term(2.6, 0.3),
+    "roll": Term(1.9, 0.15),
     "unintended speed": Term(2.4, 0.7),  # per second
 }
 GUESSED_INTENT_FRACTION = 0.3  # of the weight of the unintended speed, in a recording
@@ -38,7 +38,10 @@ TRIPOD_SPEED_WEIGHT = 3.0  # A tripod's intended speed is 0, and weighs this muc
 CENTRING_WEIGHT = 0.5  # of the squared offset in rooms, which keeps the framing near the operator's
 FOLLOWING_WEIGHT = 1.5  # of the logarithm of the RMS offset, for each halving of the smoothing time below 1 s
 RESTING_WEIGHT = 0.4  # of the logarithm of the speed, for each doubling of the smoothing time above 1 s
-OVERSHOOT_WEIGHT = 0.03  # of the speed in px/s at which the output moves away from a camera that is held
+OVERSHOOT_WEIGHT = 0.016  # of the speed in px/s at which the output moves away from a camera that is held
+RESERVE_WEIGHT = 1.0  # of the sixth power of the offset in rooms, which keeps room for a jolt
+STALL_WEIGHT = 3.0  # of the squared fraction by which the output is slower than a generated pan
+PAN_SPEED_MIN_PX_S = 2.0  # below which that fraction hardly counts
 
 
 class Outcome(NamedTuple):
@@ -67,11 +70,11 @@ def objective(outcome: Outcome) -> tuple[Tensor, dict[str, Tensor]]:
     position = (velocity * interval_s).cumsum(1)
     shake_sigma_s = SHAKE_SIGMA_S * 2 ** outcome.log_smoothness[:, None, None]
     shake = _high_pass(position, shake_sigma_s / interval_s)
-    acceleration = velocity.diff(dim=1) / interval_s / 30**2
-    error = velocity - outcome.intended * to_px * (1 - tripod[:, None, None])
+    acceleration, intended = _acceleration(velocity, interval_s), outcome.intended * to_px
+    error = velocity - intended * (1 - tripod[:, None, None])
     worst_energy = (_energy(acceleration) + TERMS["worst jerk"].floor_px ** 2).log().mul(3).logsumexp(1) / 3
     speed_energy = _energy(error) + TERMS["unintended speed"].floor_px ** 2
-    is_held = (_energy(outcome.intended * to_px) < TERMS["unintended speed"].floor_px ** 2).float()
+    is_held = (_energy(intended) < TERMS["unintended speed"].floor_px ** 2).float()
     terms = {
         "vibration": _log_rms(_high_pass(position, VIBRATION_SIGMA_S / interval_s), "vibration"),
         "acceleration": _log_rms(acceleration, "acceleration"),
@@ -89,8 +92,24 @@ def objective(outcome: Outcome) -> tuple[Tensor, dict[str, Tensor]]:
     overshoot = (is_held * (-velocity * (10 * outcome.offset).tanh()).relu().sum(-1)).mean(1)
     log_speed = (_energy(velocity) + TERMS["unintended speed"].floor_px ** 2).log().mean(1) / 2
     resting = RESTING_WEIGHT * outcome.log_smoothness.relu() * log_speed
-    framing = CENTRING_WEIGHT * offset_energy + following + resting + OVERSHOOT_WEIGHT * overshoot
+    centring = CENTRING_WEIGHT * offset_energy + RESERVE_WEIGHT * (outcome.offset**6).sum(-1).mean(1)
+    shortfall = (-(error * intended).sum(-1) / (_energy(intended) + PAN_SPEED_MIN_PX_S**2)).clamp(0, 1.5)
+    stall = STALL_WEIGHT * outcome.is_generated * (shortfall**2).mean(1)
+    framing = centring + following + resting + OVERSHOOT_WEIGHT * overshoot + stall
     return loss + torch.where(tripod > 0, TRIPOD_SPEED_WEIGHT * terms["unintended speed"], framing), terms
+
+
+def _acceleration(velocity: Tensor, interval_s: Tensor) -> Tensor:
+    """Return the change (b, n - 1, k) of a velocity per frame squared at 30 fps.
+
+    Above that rate it is taken between steps of about 1/30 s. Between single frames, noise would outweigh the shake.
+    """
+    span = (1 / (30 * interval_s)).round().clamp(min=1)
+    position = torch.nn.functional.pad((velocity - velocity.mean(1, keepdim=True)).cumsum(1), (0, 0, 1, 0))
+    frame = torch.arange(1, velocity.shape[1])[:, None].expand_as(velocity[:, 1:])
+    middle = frame.clamp(span.long(), velocity.shape[1] - span.long())
+    before, now, after = (position.gather(1, middle + side * span.long()) for side in (-1, 0, 1))
+    return (before - 2 * now + after) / (span**2 * interval_s * 30**2)
 
 
 def _energy(signal: Tensor) -> Tensor:
