@@ -99,9 +99,7 @@ def _remedy(recording: Recording, refused: Match | None) -> str:
     """Return the end of a refusal, which says how known values can replace a video that shows too little."""
     if recording.log.camera_stabilization or (refused is not None and is_contradicted(refused)):
         return ""
-    return Message(
-        "; ", obstacle(recording) or Message("to use the log alone, run with ", Option("--flow", "none"))
-    )
+    return Message("; ", obstacle(recording) or Message("to use the log alone, run with ", Option("--flow", "none")))
 
 
 def _refusal_note(match: Match) -> str:

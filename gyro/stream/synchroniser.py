@@ -181,7 +181,8 @@ class Synchroniser:
 
     def _search(self, time_s: float) -> None:
         sample_s = self.sensors.rates.time_s
-        if self._filter is not None:  # The clock may have jumped. Samples that earlier frames have used are no rivals.
+        if self.sensors.rates.newest_s > time_s + self.offset_s:
+            # The frame lies in a gap, so the clock may have jumped. What earlier frames have used is no rival.
             sample_s = sample_s[np.searchsorted(sample_s, time_s + self.offset_s - self._history.duration_s) :]
         self._next_search_s = time_s + max(SEARCH_INTERVAL_S, len(sample_s) / SEARCH_SAMPLES_PER_S)
         found = self._history.search(sample_s, self._grid_position)

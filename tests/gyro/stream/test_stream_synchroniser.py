@@ -99,6 +99,12 @@ def test_a_wrong_stated_start_and_a_wrongly_guessed_unit_are_corrected():
     assert not weights[1:30].any() and weights[-30:].min() > 0.9 and errors_s[-1] < 0.002
 
 
+@pytest.mark.slow
+@pytest.mark.parametrize("stated_s", [-1000, -3, 3, 1000])
+def test_a_stated_clock_that_is_far_off_is_replaced(stated_s):
+    assert replay(4, lambda t: t, camera=replace(CAMERA, offset_s=stated_s))[1][-1] < 0.002
+
+
 def test_a_stated_start_is_trusted_where_the_image_shows_nothing():
     weights = replay(1, lambda t: t, camera=replace(CAMERA, offset_s=0.0), is_dark=lambda t: True)[2]
     assert weights.all() and weights[-1] == 1
