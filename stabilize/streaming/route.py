@@ -220,9 +220,9 @@ class LiveRoute:
         """Return the stabilised frame, in new memory."""
         take, area, whole, _ = decision.arrival
         out = plain_frame(area.layout, *take.output_size, area.pts)
-        path = replace(
-            decision.path, camera=replace(decision.path.camera, geometry=take.shown), margin=take.shown_margin
-        )
+        path = decision.path
+        if take.shown != take.geometry:
+            path = replace(path, camera=replace(path.camera, geometry=take.shown), margin=take.shown_margin)
         self._warp(area, path.field(0, 0.0), active_part(out, take.framing.output_bars))
         if whole is not None:
             take.framing.surround(whole, out)
