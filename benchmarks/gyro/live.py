@@ -29,7 +29,7 @@ FRAME_DELAY_S = 0.03  # from the middle of a frame until it arrives; a sample ar
 FRAME_CLOCK_S = 1e6
 SYNCHRONISED_FRAME = 75  # from which the acceleration is compared
 TRIALS, TRIAL_FRAMES, TOLERANCE_S = 10, 120, 0.005
-ANALYSIS = {"set": "motion.long_side=480"}  # as the command `live` has it
+ANALYSIS = "motion.long_side=480"  # as the command `live` has it
 
 
 def replay(
@@ -52,10 +52,10 @@ def measure(name: str, folder: Path) -> dict[str, object]:
     """Return the acceleration of live video over that of `run` at each look-ahead, and the error of each start."""
     video = ROOT / f"samples/clips/{name}.mp4" if name == SAMPLE else PHONE / f"{name}.mp4"
     log_file = video.with_suffix(".csv") if name == SAMPLE else PHONE_LOG
-    log, motion = read_log(log_file), pipeline.analyse(video, **ANALYSIS)
+    log, motion = read_log(log_file), pipeline.analyse(video, set=ANALYSIS)
     tracks = motion_tracks(pipeline.analyse(video)) if name == SAMPLE else phone_tracks(name)
     profile = write_profile(tracks if name == SAMPLE else phone_tracks(OTHER[name]), log, folder / "camera.toml")
-    whole, config = accepted_match(tracks, log), with_options(None, lens=profile, **ANALYSIS)
+    whole, config = accepted_match(tracks, log), with_options(None, lens=profile, set=ANALYSIS)
     assert whole is not None
     captured_s, frames, fps = whole.sync.log_time(whole.capture_s), list(judge.frames(video)), judge.frame_rate(video)
     times_s = np.column_stack([FRAME_CLOCK_S + motion.timeline.time_s, captured_s])
@@ -67,7 +67,7 @@ def measure(name: str, folder: Path) -> dict[str, object]:
     for look_ahead in LOOK_AHEADS:
         live = replay(LiveStabilizer(config, look_ahead=look_ahead, fps=fps, render=False), frames, times_s, log, 0.5)
         fields = np.array([frame.field.source_px for frame in live])
-        path = pipeline.solve(motion, config, rotation=rotation, solver="online", look_ahead=look_ahead)
+        path = pipeline.solve(motion, config, gyro=rotation, solver="online", look_ahead=look_ahead)
         ratios.append(remaining_acceleration_of_fields(withheld, fields, size) / remaining_acceleration(withheld, path))
 
     errors_s = []

@@ -17,9 +17,10 @@ from stabilize import LiveStabilizer
 
 from ..peers import FFMPEG, ROOT, Cost, PeerError, call
 from ..study import TEXT, Results, Study, table
-from .runs import WALK, alternate, as_columns, median_ratio
+from .runs import alternate, as_columns, median_ratio
 
 ROUNDS, FRAMES, FPS = 3, 720, 30
+WALK = ROOT / "samples/clips/walk.mp4"
 HEIGHTS = {"720p": 720, "1080p": 1080}
 
 

@@ -173,13 +173,15 @@ class RateSeries(Series):
             queue.drop_last(revised)
         if not kept:
             self.first_s = float(time_s[0])
-        # The last sample that stays is the start of the integral.
-        start_s, start_rate, start_angle = (queue.rows[-1:] for queue in queues)
-        time_s, rate = _strictly_increasing(np.append(start_s, time_s)), np.vstack([start_rate, rate])
+        # The integral continues from the last sample that stays, whose slope needs the one before it.
+        earlier_s, earlier_rate, earlier_angle = (queue.rows[-2:] for queue in queues)
+        time_s, rate = _strictly_increasing(np.append(earlier_s, time_s)), np.vstack([earlier_rate, rate])
         step = increments(time_s, rate) * (np.diff(time_s) <= GAP_MIN_S)[:, None]
-        angle = np.vstack([start_angle if kept else np.zeros((1, 3)), step]).cumsum(axis=0)
+        angle = np.vstack([np.zeros(3), step]).cumsum(axis=0)
+        if len(earlier_s):
+            angle += earlier_angle[-1] - angle[len(earlier_s) - 1]
         for queue, new in zip(queues, (time_s, rate, angle), strict=True):
-            queue.extend(new[bool(kept) :])
+            queue.extend(new[len(earlier_s) :])
             queue.keep_last(SAMPLES_MAX)
 
     def angle(self, time_s: Float) -> Float:

@@ -69,7 +69,7 @@ class PushedLog:
         line, moment = (Line.MIDDLE, Moment.MIDDLE) if is_counted else (Line.FIRST, Moment.START)
         self._stamp, self._is_counted = FrameStamps(np.array([time_s]), line, moment, None, exposures_s), is_counted
 
-    def open(
+    def start(
         self, geometry: FrameGeometry, interval_s: float, *, has_image: bool, say: Callable[[Note], None]
     ) -> LiveGyro:
         """Start the log at the first frame. Raises GyroError if a value of the camera is missing."""

@@ -248,7 +248,7 @@ class LiveStabilizer:
             return LiveRoute(form, turn_of=lambda _: self._rotation)
         has_image = not config.motion.is_log_only
         if self._log is not None:
-            self._gyro = self._log.open(geometry, float(1 / self._rate), has_image=has_image, say=self._say)
+            self._gyro = self._log.start(geometry, float(1 / self._rate), has_image=has_image, say=self._say)
         elif not has_image:
             raise UsageError(
                 Message(Option("--flow", "none"), " needs a gyroscope, and its profile as ", Option("--lens"))

@@ -179,8 +179,8 @@ class StreamWriter(GeneratorContext):
         try:
             yield
         except av.ProtocolNotFoundError:
-            advice = f"pipe it to a program that does: stabilize live ... --format mpegts | ffmpeg -i - -c copy {name}"
-            raise OutputError(f"{name}: the installed FFmpeg libraries do not support {scheme}; {advice}") from None
+            reason = f"{name}: the installed FFmpeg libraries do not support {scheme}; pipe the output of "
+            raise OutputError(Message(reason, Option("--format", "mpegts"), " to a program that does")) from None
         except (av.FFmpegError, OSError) as error:
             if memory_shortage(error):
                 raise MemoryError from None

@@ -106,7 +106,7 @@ def test_live_says_that_it_does_not_use_the_data(tmp_path, capsys, name):
     source = generated.generated_clip(SPEC) if name is None else clip(tmp_path, name)
     assert run(["live", str(source), "-o", str(tmp_path / "out.mkv"), "--json"]) == 0
     notes = [note for note in json.loads(capsys.readouterr().out)["notes"] if note["kind"].startswith("gyro")]
-    assert ["live video cannot use a gyroscope log" in note["text"] for note in notes] == [True] * (name is not None)
+    assert [f"--gyro {source}" in note["remedy"] for note in notes] == [True] * (name is not None)
 
 
 def test_joined_chapters_have_the_note_although_joining_drops_the_trailer(tmp_path, capsys):
