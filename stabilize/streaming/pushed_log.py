@@ -11,6 +11,7 @@ from numpy.typing import ArrayLike
 from stabilize.core import Float, FrameGeometry
 from stabilize.errors import UsageError
 from stabilize.fusion.online.live_log import LiveLog
+from stabilize.gyro.estimate.known.sources import EXPOSURE_MAX_S
 from stabilize.gyro.lens.library import check_lens
 from stabilize.gyro.log_stamps import with_stamps
 from stabilize.gyro.readers.ois_table import OIS_OFF
@@ -23,8 +24,6 @@ from stabilize.settings import GyroConfig
 from stabilize.streaming.images import check_seconds
 from stabilize.streaming.route import LiveGyro
 from stabilize.text.messages import Message, Option
-
-EXPOSURE_MAX_S = 1.0
 
 
 class PushedLog:

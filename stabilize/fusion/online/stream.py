@@ -21,7 +21,7 @@ from stabilize.fusion.warp_model import restrict_wobble
 from stabilize.geometry.crop import IDENTITY
 from stabilize.geometry.grid import node_positions
 from stabilize.geometry.parameters import CaptureTimeParameters
-from stabilize.geometry.smoothing import frame_count
+from stabilize.geometry.smoothing import frame_count, smoothstep
 from stabilize.geometry.visual_motion import bridge_gaps
 from stabilize.geometry.wobble import compose_wobble
 from stabilize.motion.observation import FrameMotion
@@ -172,8 +172,9 @@ class _Shot:
     def _fade_out(self, step: Float, is_known: NDArray[np.bool_]) -> None:
         """Slow the guessed steps after the last known one, so that they have stopped when that one is forgotten."""
         last_known = int(np.flatnonzero(is_known).max(initial=0))
-        progress = (2 * np.arange(len(step) - last_known) / self._past_frames - 1).clip(0, 1)[:, None]
-        step[last_known:] += (IDENTITY - step[last_known:]) * progress**2 * (3 - 2 * progress)
+        frames_since = np.arange(len(step) - last_known, dtype=np.float64)
+        stopped = smoothstep(frames_since, self._past_frames / 2, self._past_frames)
+        step[last_known:] += (IDENTITY - step[last_known:]) * stopped[:, None]
 
     @property
     def _past_frames(self) -> int:
