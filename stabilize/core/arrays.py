@@ -9,7 +9,7 @@ from __future__ import annotations
 import numpy as np
 from numpy.typing import NDArray
 
-from stabilize.core.checks import require, require_all
+from stabilize.core.checks import check_array, require, require_all
 from stabilize.runtime.spool import chunks
 
 Float = NDArray[np.float64]
@@ -23,7 +23,7 @@ MESH_UNITS_MAX = 4.0  # largest displacement of a node: twice the long side of t
 
 def check_mesh(mesh: Float16, name: str, count: int) -> None:
     """Raise ValueError unless `mesh` is (count, rows, cols, 2) and holds small finite displacements in units."""
-    require(mesh.dtype == np.float16, f"{name} must hold float16, not {mesh.dtype}")
+    check_array(mesh, name, np.float16, mesh.shape)
     has_mesh_shape = mesh.ndim == 4 and (mesh.shape[0], mesh.shape[3]) == (count, 2)
     require(has_mesh_shape, f"{name} must be ({count}, rows, cols, 2), not {mesh.shape}")
     fewest, most = sorted(mesh.shape[1:3])

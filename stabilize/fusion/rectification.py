@@ -11,6 +11,7 @@ from dataclasses import dataclass
 
 import numpy as np
 
+from stabilize import kernels
 from stabilize.core import Float, Float16
 from stabilize.geometry.crop import place
 from stabilize.geometry.grid import node_points, sample_extrapolated
@@ -119,15 +120,25 @@ def add_fast_wobble(
 
 def rectified_motion(motion: InputMotion, wobble: Float) -> tuple[Float, Float]:
     """Return the steps (m, 4) and the local motion (m, k, 2) between m+1 frames without their wobble."""
+    # Fitting only the deviation keeps the step of a still camera exact.
+    step_change, local = nearest_similarity(_deviation_from_steps(motion, wobble), motion.nodes)
+    return motion.step + to_real(step_change), real_points(local)
+
+
+def _deviation_from_steps(motion: InputMotion, wobble: Float) -> Float:
+    """Follow each node into the next rectified frame. Return how far (m, k, 2) it is from where the step takes it."""
     nodes, extent, step = motion.nodes, motion.extent, motion.step
+    if kernels.USED and len(step):  # the compiled equivalent of the code below
+        out = np.empty((len(step), nodes.size))
+        arrays = map(kernels.as_rows, (nodes[None], step, motion.local, wobble))
+        kernels.compiled.follow_nodes(*arrays, out, motion.local.shape[2], *extent, INVERSION_STEPS)
+        return out.reshape(-1, *nodes.shape)
     in_input = nodes + wobble[:-1].reshape(-1, *nodes.shape)
     in_next_input = place(in_input, step) + sample_extrapolated(motion.local.astype(np.float64), in_input, extent)
     arrived = by_step = place(nodes, step)
     for _ in range(INVERSION_STEPS):
         arrived = in_next_input - sample_extrapolated(wobble[1:], arrived, extent)
-    # Fitting only the difference keeps the step of a still camera exact.
-    step_change, local = nearest_similarity(arrived - by_step, nodes)
-    return step + to_real(step_change), real_points(local)
+    return arrived - by_step
 
 
 def _non_rigid_motion(motion: InputMotion, wobble: Float, kept_zoom: Float) -> Float:

@@ -147,8 +147,8 @@ def relax_edges(wobble: Float16, yield_units: float = YIELD_UNITS) -> Float16:
     fade = (1 - np.arange(cells) / cells).astype(np.float16)
     # The component normal to the edge: x for the left and right edges, then y for the top and bottom.
     for normal in (wobble[..., 0], wobble[..., 1].swapaxes(1, 2)):
-        normal[..., :cells] -= fade * normal[..., :1].clip(-yield_units, 0)
-        normal[..., -cells:] -= fade[::-1] * normal[..., -1:].clip(0, yield_units)
+        normal[..., :cells] -= fade * np.minimum(np.maximum(normal[..., :1], -yield_units), 0)
+        normal[..., -cells:] -= fade[::-1] * np.minimum(np.maximum(normal[..., -1:], 0), yield_units)
     return wobble
 
 

@@ -42,9 +42,12 @@ def cells_of(
 
     A point outside the frame gets the nearest cell.
     """
-    cells = np.array(shape[::-1])
-    index = ((points / half_extent + 1) / 2 * cells).astype(np.intp).clip(0, cells - 1)
-    return index[..., 1], index[..., 0]
+
+    def along(axis: int, cells: int) -> NDArray[np.intp]:
+        index = ((points[..., axis] / np.float64(half_extent[axis]) + 1) * (cells / 2)).astype(np.intp)
+        return np.minimum(np.maximum(index, 0), cells - 1)
+
+    return along(1, shape[0]), along(0, shape[1])
 
 
 def sample(values: Float | Float32 | Float16, points: Float, half_extent: tuple[float, float]) -> Float:
@@ -56,8 +59,7 @@ def sample(values: Float | Float32 | Float16, points: Float, half_extent: tuple[
     if points.ndim == 2:
         points = np.broadcast_to(points, (n, *points.shape))
     if kernels.USED and points.size and len(points) == n:  # the compiled equivalent of the code below
-        grids, positions = (np.require(array, np.float64, ["C", "A"]).reshape(n, -1) for array in (values, points))
-        out = np.empty(points.shape)
+        grids, positions, out = kernels.as_rows(values), kernels.as_rows(points), np.empty(points.shape)
         kernels.compiled.sample_grids(grids, positions, out.reshape(n, -1), cols, *half_extent)
         return out
     # Unlike `clip`, `fmax` also clamps NaN, as the kernel does.

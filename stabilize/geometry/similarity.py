@@ -56,6 +56,6 @@ def nearest_similarity(field: Float, nodes: Float) -> tuple[Complex, Complex]:
         The similarities (m, 2), and the residuals x + iy (m, k) of the points.
     """
     before, after = complex_points(nodes), complex_points(field)
-    w = after.mean(axis=1)
-    z = (after @ before.conj()) / np.sum(np.abs(before) ** 2)
-    return np.stack([z, w], axis=1), np.asarray(after - z[:, None] * before - w[:, None])
+    w = after.sum(axis=1, keepdims=True) / len(before)
+    z = (after @ before.conj())[:, None] / np.vdot(before, before).real
+    return np.concatenate([z, w], axis=1), np.asarray(after - z * before - w)

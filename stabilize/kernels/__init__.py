@@ -12,7 +12,7 @@ from typing import Any
 import numpy as np
 from numpy.typing import NDArray
 
-INTERFACE = 16  # raised with that of module.c when a signature changes: a checkout may hold an older build
+INTERFACE = 17  # raised with that of module.c when a signature changes: a checkout may hold an older build
 
 WANTED = os.environ.get("STABILIZE_KERNELS", "").lower() not in {"off", "0", "no", "false"}
 LOAD_ERROR: ImportError | None = None  # status.py explains it
@@ -24,7 +24,13 @@ except ImportError as error:
 else:
     USED = WANTED and getattr(compiled, "INTERFACE", None) == INTERFACE
 
-__all__ = ["USED", "compiled", "takes"]
+__all__ = ["USED", "as_rows", "compiled", "takes"]
+
+
+def as_rows(array: NDArray[Any]) -> NDArray[np.float64]:
+    """Return an array (n, ...) as the n contiguous, aligned rows of float64 that the kernels take."""
+    rows = np.ascontiguousarray(array, np.float64).reshape(len(array), -1)
+    return rows if rows.flags.aligned else rows.copy()
 
 
 def takes(*planes: NDArray[Any], deep: bool = False) -> bool:

@@ -157,6 +157,18 @@ def transfer_errors(H: Float, prev: Float, next_: Float, out: Float, /) -> None:
 def sample_grids(grids: Float, points: Float, out: Float, cols: int, half_width: float, half_height: float, /) -> None:
     """Write the bilinear values (n, 2 p) of grids (n, 2 rows cols) at points (n, 2 p), as `fields.grid.sample`."""
 
+def follow_nodes(nodes: Float, steps: Float, local: Float, wobble: Float, out: Float, /, *arguments: float) -> None:
+    """Write `rectification._deviation_from_steps` (m, 2 k) for nodes (1, 2 k), steps (m, 4), and their meshes.
+
+    The other arguments are the number of columns, the half width and height, and the number of inversion steps.
+    """
+
+def turn_by_line(bands: Float, lines: Float, rays: Float, turned: Float, shifts: Float, /) -> None:
+    """Write the rays (n, 3 k) rotated as at their `lines` (n, k) from -1 to 1, and the lens shifts (n, 2 k) there.
+
+    `bands` (n, 5 BANDS) holds the rotation vector and the lens shift of each band.
+    """
+
 def fit_group(prev: Float, next_: Float, weight: Float, scales: Float, H: Float, /) -> None:
     """Move `H` (1, 9) from the identity to the median shift of matches (k, 2) with a `weight` (1, k).
 

@@ -186,6 +186,9 @@ void area_means(Array plane, Array out, int deep, float *scratch); /* zeros: a r
 void transfer_points(const double *H, Array points, Array out);
 void transfer_errors(const double *H, Array prev, Array next, double *out);
 void sample_grids(Array grids, int cols, Array points, double half_width, double half_height, Array out);
+void follow_nodes(const double *nodes, Array steps, Array local, Array wobble, int cols, double half_width, double half_height,
+                  int inversion_steps, Array out);
+void turn_by_line(Array bands, Array lines, Array rays, Array turned, Array shifts);
 void fit_group(Array prev, Array next, const double *trust, Array scales, double *H, double *scratch); /* 2 per match */
 void test_agreement(Array residual, const double *variance, double tolerance2, double sigmas, double *out);
 void best_similarity(UnitMatches matches, Array draws, double model_error2, double sigmas, double damping, Array residual,

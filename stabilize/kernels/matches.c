@@ -1,7 +1,7 @@
 /* Loops over the few hundred matches of a frame pair. numpy needs dozens of calls for each, which cost more than the
  * arithmetic and hold Python's interpreter lock.
  */
-#include "kernels.h"
+#include "grids.h"
 
 #define DEPTH_MIN 1e-9
 #define WEIGHT_MIN 1e-12
@@ -90,28 +90,6 @@ KERNEL void fit_group(Array prev, Array next, const double *trust, Array scales,
         }
         fit_similarity(prev, next, weight, H);
     }
-}
-
-/* A position from -1 to 1 among so many nodes: the node before it, and the fraction of the way to the next. */
-INLINE int among_nodes(double position, int nodes, double *fraction) {
-    double at = (position + 1) / 2 * (nodes - 1), last = nodes - 1;
-    at = at > last ? last : at > 0 ? at : 0; /* NaN becomes 0 */
-    int before = clamp((int)at, 0, nodes - 2);
-    *fraction = at - before;
-    return before;
-}
-
-KERNEL void sample_grids(Array grids, int cols, Array points, double half_width, double half_height, Array out) {
-    for (int grid = 0; grid < grids.rows; grid++)
-        for (int i = 0; i < points.cols; i += 2) {
-            double u, v, *at = ROW(double, points, grid) + i;
-            int top = among_nodes(at[1] / half_height, grids.cols / (2 * cols), &v);
-            const double *upper = ROW(double, grids, grid) + 2 * (top * cols + among_nodes(at[0] / half_width, cols, &u));
-            const double *lower = upper + 2 * cols;
-            for (int a = 0; a < 2; a++)
-                ROW(double, out, grid)[i + a] =
-                    (upper[a] * (1 - u) + upper[a + 2] * u) * (1 - v) + (lower[a] * (1 - u) + lower[a + 2] * u) * v;
-        }
 }
 
 KERNEL int fit_mesh(Array points, Array residuals, const double *trust, Array scales, Array bending, Array values,

@@ -5,7 +5,7 @@
 #include "kernels.h"
 #include "processor.h"
 
-#define INTERFACE 16 /* as in __init__.py */
+#define INTERFACE 17 /* as in __init__.py */
 #define ARRAYS_MAX (5 + 2 * LEVELS_MAX)
 #define SIDE_MAX 32000 /* coordinates have 16 bits */
 
@@ -539,6 +539,33 @@ static PyObject *call_sample_grids(PyObject *module, PyObject *arguments) {
     return release(&given, fit);
 }
 
+static PyObject *call_follow_nodes(PyObject *module, PyObject *arguments) {
+    Arguments given = {0};
+    PyObject **o = given.objects;
+    int cols, inversion_steps;
+    double half_width, half_height;
+    int fit = PyArg_ParseTuple(arguments, "OOOOOiddi", o, o + 1, o + 2, o + 3, o + 4, &cols, &half_width, &half_height,
+                               &inversion_steps) && hold(&given, "ddddd", 1);
+    Array *a = given.arrays, nodes = a[0], steps = a[1], local = a[2], wobble = a[3], out = a[4];
+    fit = fit && cols >= 2 && cols <= nodes.cols / 4 && nodes.cols % (2 * cols) == 0 && nodes.rows == 1 && steps.cols == 4 &&
+          has_shape(local, steps.rows, nodes.cols) && has_shape(wobble, steps.rows + 1, nodes.cols) &&
+          has_shape(out, steps.rows, nodes.cols);
+    if (fit) follow_nodes(ROW(double, nodes, 0), steps, local, wobble, cols, half_width, half_height, inversion_steps, out);
+    return release(&given, fit);
+}
+
+static PyObject *call_turn_by_line(PyObject *module, PyObject *arguments) {
+    Arguments given = {0};
+    PyObject **o = given.objects;
+    int fit = PyArg_ParseTuple(arguments, "OOOOO", o, o + 1, o + 2, o + 3, o + 4) && hold(&given, "ddddd", 2);
+    Array *a = given.arrays, bands = a[0], lines = a[1], rays = a[2], turned = a[3], shifts = a[4];
+    fit = fit && bands.cols >= 10 && lines.rows == bands.rows && lines.cols <= INT32_MAX / 3 &&
+          has_shape(rays, lines.rows, 3 * lines.cols) && has_shape(turned, rays.rows, rays.cols) &&
+          has_shape(shifts, lines.rows, 2 * lines.cols);
+    if (fit) turn_by_line(bands, lines, rays, turned, shifts);
+    return release(&given, fit);
+}
+
 static PyObject *call_fit_group(PyObject *module, PyObject *arguments) {
     Arguments given = {0};
     PyObject **o = given.objects;
@@ -680,6 +707,8 @@ static PyMethodDef functions[] = {
     {"transfer_points", call_transfer_points, METH_VARARGS, NULL},
     {"transfer_errors", call_transfer_errors, METH_VARARGS, NULL},
     {"sample_grids", call_sample_grids, METH_VARARGS, NULL},
+    {"follow_nodes", call_follow_nodes, METH_VARARGS, NULL},
+    {"turn_by_line", call_turn_by_line, METH_VARARGS, NULL},
     {"fit_group", call_fit_group, METH_VARARGS, NULL},
     {"best_similarity", call_best_similarity, METH_VARARGS, NULL},
     {"fit_homography", call_fit_homography, METH_VARARGS, NULL},

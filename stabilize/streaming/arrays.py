@@ -123,7 +123,7 @@ def live(
             for image, rotation in arrived:
                 if rotations is not None:
                     stabilizer.push_rotation(rotation)
-                yield from (cast(UInt8, one.image) for one in stabilizer.push_frame(image))
+                yield from (cast(UInt8, one.image) for one in stabilizer.push_frame(image, copy=False))
         yield from (cast(UInt8, one.image) for one in stabilizer.finish())
 
     yield from _filtered(stabilised(), fps, config.render) if config.render.has_filters else stabilised()

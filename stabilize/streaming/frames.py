@@ -23,8 +23,7 @@ def routed_frames(route: LiveRoute, frames: Iterable[Frame]) -> Iterator[Frame]:
         yield from route.finish()
 
     with (
-        prefetch(map(route.prepare, frames), 1, wait=False) as prepared,
-        prefetch(map(route.track, prepared), 1, wait=False) as tracked,
+        prefetch(map(route.track, map(route.prepare, frames)), 1, wait=False) as tracked,
         prefetch(decisions(tracked), 1, wait=False) as decided,
     ):
         yield from map(route.render, decided)

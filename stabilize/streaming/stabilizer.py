@@ -161,14 +161,17 @@ class LiveStabilizer:
             self._rotation = None if rotation is None else np.array(rotation, np.float64)
             self._has_rotations = True
 
-    def push_frame(self, image: UInt8, time_s: float | None = None, exposure_s: float | None = None) -> list[LiveFrame]:
+    def push_frame(
+        self, image: UInt8, time_s: float | None = None, exposure_s: float | None = None, *, copy: bool = True
+    ) -> list[LiveFrame]:
         """Add a frame, and return those that are ready.
 
         Args:
-            image: uint8 of shape (h, w) or (h, w, 3), in RGB or BGR order. It is copied, so its buffer may be reused.
+            image: uint8 of shape (h, w) or (h, w, 3), in RGB or BGR order.
             time_s: When its first line began to be exposed, in seconds on the gyroscope's clock. Another clock will
                 do if the image is tracked or `gyro_start` is given. None counts the frames at the rate `fps`.
             exposure_s: Its exposure time in seconds; None for that of the options or the profile.
+            copy: Whether to copy the image. Without a copy, its buffer must not change until the frame is returned.
 
         Returns:
             The finished frames in their order; usually one, and none at first.
@@ -178,7 +181,7 @@ class LiveStabilizer:
             GyroError: The profile cannot be read, or a value of the camera is missing.
         """
         with self._lock, keyword_advice():
-            frame = image_frame(image, self._count, copy=self._renders)
+            frame = image_frame(image, self._count, copy=copy and self._renders)
             return self._push(frame, time_s, exposure_s)
 
     def push_timestamp(self, time_s: float, exposure_s: float | None = None) -> list[LiveFrame]:

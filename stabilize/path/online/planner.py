@@ -125,13 +125,13 @@ class Planner:
         room = shift_room(self._frame, self._output, scale, coasting_roll).T
         room -= np.minimum(self._reach[:, None], self._online.wobble_reserve_max * room)
         shifts = within_room(framing, usable * room, control.tremor_room)
-        middle, slack = np.vstack([shifts.middle, rolls.middle]), np.vstack([shifts.slack, rolls.slack])
+        middle, slack = np.concatenate([shifts.middle, rolls.middle]), np.concatenate([shifts.slack, rolls.slack])
         if not outlook.position:
             self._middle = middle[:, 0]
             still = still + middle[:, :1]
 
         time_s = np.minimum(SAMPLE_TIMES_S, ahead_s[-1])
-        offset, sampled_slack = np.split(_at_times(np.vstack([still - middle, slack]), ahead_s, time_s), 2)
+        offset, sampled_slack = _at_times(np.array([still - middle, slack]), ahead_s, time_s)
         shift_scale = usable * upright[0] if framing is None else np.minimum(upright[0], framing.slack[:, 0])
         move = still[:, 0] - self._offset - (middle[:, 0] - self._middle)
         seen = Observation(
@@ -162,8 +162,8 @@ def _log_smoothness(config: PathConfig) -> float:
 
 
 def _at_times(values: Float, known_s: Float, time_s: Float) -> Float:
-    """Interpolate rows of values (k, n) at increasing times (n,) linearly, for times (m,) among those."""
+    """Interpolate rows of values (..., n) at increasing times (n,) linearly, for times (m,) among those."""
     index = np.interp(time_s, known_s, np.arange(len(known_s)))
     before = index.astype(np.intp)
-    earlier, later = values[:, before], values[:, np.minimum(before + 1, len(known_s) - 1)]
+    earlier, later = values.take(before, -1), values.take(before + 1, -1, mode="clip")
     return np.asarray(earlier + (index - before) * (later - earlier))

@@ -17,7 +17,7 @@ from stabilize.path.crop_solver.constraints import SAFETY_UNITS
 
 def shift_room(frame: Float, output: Float, scale: Float, roll: Float) -> Float:
     """Return how far (n, 2) a crop of some scale and roll (n,) can shift. `frame` and `output` (2,) are half spans."""
-    turn = scale[:, None] * np.column_stack([np.cos(roll), np.sin(roll)])
+    turn = (scale * np.array([np.cos(roll), np.sin(roll)])).T
     return np.asarray(np.maximum(frame - half_size(turn, output) - SAFETY_UNITS, 0))
 
 
@@ -28,8 +28,9 @@ def roll_room(upright: Float, output: Float, scale: Float) -> Float:
 
 def wobble_reach(wobble: Float16) -> Float:
     """Return how far (2,) the wobble (n, rows, cols, 2) usually moves the sides and the top or bottom outwards."""
-    sides = wobble[..., 0][:, :, [0, -1]], wobble[..., 1][:, [0, -1]].swapaxes(1, 2)
-    return np.array([(edges * (-1.0, 1.0)).max(axis=1).clip(min=0).mean() for edges in sides])
+    left, right, top, bottom = wobble[:, :, 0, 0], wobble[:, :, -1, 0], wobble[:, 0, :, 1], wobble[:, -1, :, 1]
+    outwards = np.array([[-left.min(1), right.max(1)], [-top.min(1), bottom.max(1)]], np.float64)
+    return np.asarray(np.maximum(outwards, 0).sum(axis=(1, 2)) / (2 * len(wobble)))
 
 
 def fitting_wobble(wobble: Float16, pose: Float, geometry: FrameGeometry, output: Float) -> Float16:

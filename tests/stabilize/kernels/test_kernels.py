@@ -10,8 +10,12 @@ import pytest
 
 from stabilize import kernels
 from stabilize.core import WarpField
+from stabilize.fusion.gyro.lens import UnitFrameLens
+from stabilize.fusion.rectification import InputMotion, rectified_motion
 from stabilize.geometry import banded
 from stabilize.geometry.grid import sample
+from stabilize.geometry.rotation import BANDS, CameraRotation
+from stabilize.gyro.lens import simple_lens
 from stabilize.motion.fitting.homography import WeightedMatches, best_similarity, fit_homography
 from stabilize.motion.fitting.mesh import fit_mesh
 from stabilize.motion.fitting.models import errors, transfer
@@ -367,6 +371,29 @@ def test_grids_are_sampled_alike(shape, dtype):
     grids, points = rng.normal(size=(*shape, 2)).astype(dtype), rng.uniform(-1.2, 1.2, (shape[0], 50, 2))
     points[:, :3] = (-1, -0.6), (1, 0.6), (np.nan, np.nan)
     np.testing.assert_allclose(*with_and_without(lambda: sample(grids, points, (1.0, 0.6))), atol=1e-12)
+
+
+@built
+@pytest.mark.parametrize("shape", [(2, 2), (10, 17), (17, 10)])
+def test_motion_is_rectified_alike(shape):
+    rng = np.random.default_rng(0)
+    step = rng.normal((1, 0, 0, 0), 0.1, (3, 4))  # which takes nodes out of the frame
+    motion = InputMotion(step, rng.normal(0, 0.01, (3, *shape, 2)).astype(np.float16), (1.0, 0.6))
+    wobble = rng.normal(0, 0.01, (4, *shape, 2))
+    for compiled, plain in zip(*with_and_without(lambda: rectified_motion(motion, wobble)), strict=True):
+        np.testing.assert_allclose(compiled, plain, atol=1e-12)
+
+
+@built
+@pytest.mark.parametrize("by_columns", [False, True])
+def test_rays_are_projected_alike_through_a_rolling_shutter(by_columns):
+    rng = np.random.default_rng(0)
+    turn, shift = rng.normal(0, 0.02, (3, BANDS, 3)), rng.normal(0, 0.01, (3, BANDS, 2))
+    turn[0] = 0
+    lens = UnitFrameLens(simple_lens(640, 360, 500), 320)
+    camera = CameraRotation(np.zeros((3, 3)), turn, shift, by_columns, np.ones(3, bool), False, (1.0, 0.5625), lens)
+    rays = rng.normal((0, 0, 1), 0.5, (3, 200, 3))  # some are outside the frame, or behind the camera
+    np.testing.assert_allclose(*with_and_without(lambda: camera.project(slice(0, 3), rays)), rtol=1e-9, atol=1e-12)
 
 
 @built
