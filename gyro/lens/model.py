@@ -309,9 +309,15 @@ def _brown_conrady(coefficients: tuple[float, ...], xy: Float) -> Float:
     k1, k2, p1, p2, k3, k4, k5, k6 = _pad_coefficients(coefficients)
     x, y = xy[..., 0], xy[..., 1]
     r2 = x * x + y * y
-    radial = (1 + r2 * (k1 + r2 * (k2 + r2 * k3))) / (1 + r2 * (k4 + r2 * (k5 + r2 * k6)))
-    moved = [x * radial + 2 * p1 * x * y + p2 * (r2 + 2 * x * x), y * radial + p1 * (r2 + 2 * y * y) + 2 * p2 * x * y]
-    return np.stack(moved, axis=-1, out=np.empty_like(xy))  # where all x lie side by side, what follows is quicker
+    radial = 1 + r2 * (k1 + r2 * (k2 + r2 * k3))
+    if k4 or k5 or k6:
+        radial = radial / (1 + r2 * (k4 + r2 * (k5 + r2 * k6)))
+    moved = np.empty_like(xy)  # where all x lie side by side, what follows is quicker
+    moved[..., 0], moved[..., 1] = x * radial, y * radial
+    if p1 or p2:
+        moved[..., 0] += 2 * p1 * x * y + p2 * (r2 + 2 * x * x)
+        moved[..., 1] += p1 * (r2 + 2 * y * y) + 2 * p2 * x * y
+    return moved
 
 
 def _newton(lens: Lens, target: Float) -> Float:

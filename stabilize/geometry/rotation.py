@@ -6,7 +6,7 @@ each scan line at another time, so every line has its own rotation, which is sto
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING, Any, Protocol
 
@@ -238,13 +238,15 @@ def nearest_rotations(matrices: Float) -> Float:
 
 def rotate_rays(rotvec: Float, rays: Float) -> Float:
     """Rotate rays (..., 3) by rotation vectors (..., 3), with the half-angle form of Rodrigues' formula."""
-    vector, ray = (np.moveaxis(one, -1, 0) for one in np.broadcast_arrays(rotvec, rays))
-    half_angle = np.maximum(np.sqrt(vector[0] ** 2 + vector[1] ** 2 + vector[2] ** 2) / 2, 1e-30)
-    axis = vector * (np.sin(half_angle) / half_angle)  # of length 2 sin(half_angle)
-    axis_cross_ray = _cross(axis, ray)
-    return np.moveaxis(np.cos(half_angle) * axis_cross_ray + _cross(axis, axis_cross_ray) / 2 + ray, 0, -1)
+    x, y, z = rotvec[..., 0], rotvec[..., 1], rotvec[..., 2]
+    half_angle = np.maximum(np.sqrt(x * x + y * y + z * z) / 2, 1e-30)
+    scale, cosine = np.sin(half_angle) / half_angle, np.cos(half_angle)
+    axis, ray = (scale * x, scale * y, scale * z), (rays[..., 0], rays[..., 1], rays[..., 2])  # |axis| = 2 sin(half)
+    once = _cross(axis, ray)
+    turned = cosine * once + _cross(axis, once) / 2
+    return np.asarray(turned.transpose(*range(1, turned.ndim), 0) + rays)
 
 
-def _cross(a: Float, b: Float) -> Float:
-    """Return the cross products of vectors (3, ...) whose components lie along the first axis."""
+def _cross(a: Sequence[Float], b: Sequence[Float] | Float) -> Float:
+    """Return the cross products (3, ...) of vectors that are given as their three components."""
     return np.array([a[1] * b[2] - a[2] * b[1], a[2] * b[0] - a[0] * b[2], a[0] * b[1] - a[1] * b[0]])
