@@ -130,8 +130,10 @@ def _deviation_from_steps(motion: InputMotion, wobble: Float) -> Float:
     nodes, extent, step = motion.nodes, motion.extent, motion.step
     if kernels.USED and len(step):  # the compiled equivalent of the code below
         out = np.empty((len(step), nodes.size))
-        arrays = map(kernels.as_rows, (nodes[None], step, motion.local, wobble))
-        kernels.compiled.follow_nodes(*arrays, out, motion.local.shape[2], *extent, INVERSION_STEPS)
+        local, meshes, cols = kernels.as_rows(motion.local), kernels.as_rows(wobble), motion.local.shape[2]
+        kernels.compiled.follow_nodes(
+            nodes.reshape(1, -1), kernels.as_rows(step), local, meshes, out, cols, *extent, INVERSION_STEPS
+        )
         return out.reshape(-1, *nodes.shape)
     in_input = nodes + wobble[:-1].reshape(-1, *nodes.shape)
     in_next_input = place(in_input, step) + sample_extrapolated(motion.local.astype(np.float64), in_input, extent)

@@ -85,7 +85,7 @@ def extend_flow(before: Float32, after: Float32, overlap: Float32, flow: Float32
     """Change `flow` (rows, 2 * cols) in place, as `_extend_flow` of `rendering.fill.layers`."""
 
 def compare_images(first: Float32, second: Float32, both: Float32, out: Float32, /, *constants: object) -> None:
-    """Fill `out` (2 * rows, cols) with the confidence and offset of `_compare_images` in `rendering.fill.layers`."""
+    """Fill `out` (2 * rows, cols) with the confidence and offset of `compare_images` in `rendering.fill.layers`."""
 
 def contrast_pyramid(gray: UInt8, logarithm: _Level, reach: NDArray[np.intc], /, *levels: _Level) -> None:
     """Fill the `levels`, each with a mirrored `BORDER`, as the function of `motion.tracking.lucas_kanade` does.

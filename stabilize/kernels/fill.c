@@ -170,7 +170,7 @@ INLINE float interpolate(Array grid, int left, int top, float right, float down)
 }
 
 KERNEL void add_to_gap(Array depth, Array confidence, Array offset, Array state, GapWeights how) {
-    float *x = ROW(float, state, 0), *y = ROW(float, state, 1), *weight = ROW(float, state, 2), *priority = ROW(float, state, 3);
+    float *x = ROW(float, state, 0), *y = ROW(float, state, 1), *weight = ROW(float, state, 2), *missing = ROW(float, state, 3);
     float *brightening = ROW(float, state, 4), *opacity = ROW(float, state, 5), *need = ROW(float, state, 6);
     float slope = (1 - how.edge_weight) / how.node_px;
     for (int i = 0; i < state.cols; i++) {
@@ -185,8 +185,7 @@ KERNEL void add_to_gap(Array depth, Array confidence, Array offset, Array state,
         weight[i] += added;
         opacity[i] = weight[i] > 0 ? added / weight[i] : trust;
         brightening[i] += opacity[i] * (interpolate(offset, left, top, right, down) - brightening[i]);
-        priority[i] *= 1 - how.mismatch_discount * seen * (1 - trust);
-        need[i] = weight[i] < how.enough ? priority[i] * (1 - weight[i] / how.enough) : 0;
+        need[i] = weight[i] < how.enough ? missing[i] * (1 - weight[i] / how.enough) : 0;
     }
 }
 

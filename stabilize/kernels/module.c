@@ -5,7 +5,7 @@
 #include "kernels.h"
 #include "processor.h"
 
-#define INTERFACE 17 /* as in __init__.py */
+#define INTERFACE 18 /* as in __init__.py */
 #define ARRAYS_MAX (5 + 2 * LEVELS_MAX)
 #define SIDE_MAX 32000 /* coordinates have 16 bits */
 
@@ -198,8 +198,8 @@ static PyObject *call_add_to_gap(PyObject *module, PyObject *arguments) {
     Arguments given = {0};
     PyObject **o = given.objects;
     GapWeights how;
-    int fit = PyArg_ParseTuple(arguments, "OOOOfffff", o, o + 1, o + 2, o + 3, &how.node_px, &how.edge_px, &how.edge_weight,
-                               &how.mismatch_discount, &how.enough) && hold(&given, "ffff", 1);
+    int fit = PyArg_ParseTuple(arguments, "OOOOffff", o, o + 1, o + 2, o + 3, &how.node_px, &how.edge_px, &how.edge_weight,
+                               &how.enough) && hold(&given, "ffff", 1);
     Array *a = given.arrays, depth = a[0], confidence = a[1], offset = a[2], state = a[3];
     fit = fit && depth.rows >= 2 && depth.cols >= 2 && has_shape(confidence, depth.rows, depth.cols) &&
           has_shape(offset, depth.rows, depth.cols) && state.rows == 7;
@@ -255,8 +255,7 @@ static PyObject *call_compare_images(PyObject *module, PyObject *arguments) {
     Arguments given = {0};
     PyObject **o = given.objects;
     Comparison how;
-    int fit = PyArg_ParseTuple(arguments, "OOOOff(ff)(ff)(ff)fffi", o, o + 1, o + 2, o + 3, &how.offset_max,
-                               &how.partial_confidence, how.partial_ramp, how.partial_ramp + 1, how.similarity_ramp,
+    int fit = PyArg_ParseTuple(arguments, "OOOOf(ff)(ff)fffi", o, o + 1, o + 2, o + 3, &how.offset_max, how.similarity_ramp,
                                how.similarity_ramp + 1, how.overlap_ramp, how.overlap_ramp + 1, &how.window_side,
                                &how.residual_levels, &how.known, &how.exposure_blocks) && hold(&given, "ffff", 1);
     Array *a = given.arrays, first = a[0], second = a[1], both = a[2], out = a[3];

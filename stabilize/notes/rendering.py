@@ -26,6 +26,18 @@ def hyperlapse_of_other_rate(rate_hz: float) -> Note:
     return Note("hyperlapse_rate", "warning", text, remedy=Message("set ", Option("--fps"), " to that rate"))
 
 
+def too_much_invented(frames: int, total: int, limit: float, largest: float) -> Note:
+    text = Message(
+        f"{frames} of {total} frames have more invented area than ",
+        Option("--max-invented", limit),
+        f" allows, up to {100 * largest:.1f} % of the frame, because no other frame shows that part of their border",
+    )
+    remedy = Message(
+        "a lower ", Option("--max-fill"), " narrows the border but leaves more shake; cropping invents nothing"
+    )
+    return Note("too_much_invented", "warning", text, remedy=remedy)
+
+
 def text_split_by_bar() -> Note:
     text = "text or a logo crosses the edge of a black bar, and is split there"
     remedy = Message(

@@ -19,7 +19,8 @@ FLAT_ONLY = Message("it needs flat frames, so write a ", Option("--view"), " fir
 UNSUPPORTED: dict[str, str] = {
     name: reason
     for reason, names in (
-        (NO_CROP, "path.max_crop path.zoom path.frame path.border path.max_fill path.max_invented render.fill_net"),
+        (NO_CROP, "path.max_crop path.zoom path.frame path.border path.max_fill path.max_invented"),
+        (NO_CROP, "render.fill_net render.no_stretch"),
         (NO_CROP, "render.uncropped render.no_enlarge render.remove_bars decode.active_area"),
         (NO_LENS, "gyro.lens gyro.focal_px gyro.ois gyro.readout_ms path.lens_correction"),
         (ONLY_ROTATED, "fuse.quality path.model path.solver path.look_ahead"),

@@ -14,6 +14,7 @@ from stabilize.pipeline.output_checkpoint import finished_report, save_output_ch
 from stabilize.pipeline.parts import has_parts
 from stabilize.pipeline.render_stage import RenderResult, render_output
 from stabilize.pipeline.route import run_stages
+from stabilize.reporting.invented import invented_notes
 from stabilize.reporting.report import Report
 from stabilize.reporting.solution import Solution
 from stabilize.runtime import spool
@@ -82,11 +83,12 @@ def report_run(run: Run, solution: Solution, rendered: RenderResult, warnings: S
     request = run.plan.request
     solution = solution.as_rendered(run.config.render)
     decoder_notes = (run.info.decoder_note,) if run.info.decoder_note else ()
+    rendering_notes = *rendered.notes, *invented_notes(rendered.invented, run.config.path)
     report = solution.report(
         run.info,
         request.target or "",
         {"render": rendered.duration_s},
-        (*warnings, *rendered.notes, *_scope_notes(run, solution), *decoder_notes),
+        (*warnings, *rendering_notes, *_scope_notes(run, solution), *decoder_notes),
         request.mask,
         frames=rendered.frames,
         invented=rendered.invented,

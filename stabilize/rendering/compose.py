@@ -95,10 +95,15 @@ def crop(window: Window, slot: Slot, path: StablePath, out: Frame, warp: Warp) -
     warp(window.centre.frame, path.field(window.centre.index, slot.time_s), out)
 
 
-def _fill_from_neighbours(window: Window, slot: Slot, path: StablePath, out: Frame, warp: Warp) -> Float32 | None:
-    from stabilize.rendering.fill.neighbours import fill_from_neighbours  # imported late: most runs crop
+def filling_composer(*, stretches: bool) -> Composer:
+    """Return the composer that fills the border from neighbours, and optionally stretches the objects that cross it."""
 
-    return fill_from_neighbours(window, slot, path, out, warp)
+    def fill(window: Window, slot: Slot, path: StablePath, out: Frame, warp: Warp) -> Float32 | None:
+        from stabilize.rendering.fill.neighbours import fill_from_neighbours  # imported late: most runs crop
+
+        return fill_from_neighbours(window, slot, path, out, warp, stretches=stretches)
+
+    return Composer(fill, uses_neighbours=True)
 
 
 def _padding_composer(surround: Surround) -> Composer:
@@ -113,7 +118,7 @@ def _padding_composer(surround: Surround) -> Composer:
 
 COMPOSERS: dict[Border, Composer] = {
     "crop": Composer(crop),
-    "fill": Composer(_fill_from_neighbours, uses_neighbours=True),
+    "fill": filling_composer(stretches=True),
     "black": _padding_composer(pad_black),
     "mirror": _padding_composer(pad_mirror),
     "blur": _padding_composer(pad_blur),

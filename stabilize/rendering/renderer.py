@@ -16,7 +16,7 @@ from stabilize.geometry.frame_rate import rate_factor
 from stabilize.geometry.parameters import SkipParameters
 from stabilize.notes import rendering as rendering_notes
 from stabilize.notes.note import Note
-from stabilize.rendering.compose import COMPOSERS, Composer
+from stabilize.rendering.compose import COMPOSERS, Composer, filling_composer
 from stabilize.rendering.fill.invented import InventedArea
 from stabilize.rendering.fill.mask import OWN, with_masks
 from stabilize.rendering.frames.matching import FrameMatcher, SourceFrame
@@ -291,6 +291,9 @@ def _schedule(output: MediaInfo, path: StablePath, config: RenderConfig) -> Sche
 def _eye_composer(path: StablePath, config: RenderConfig) -> Composer:
     """Return the composer of one view. Optional steps are imported on demand, to keep the start of a run short."""
     composer = COMPOSERS[path.border]
+    # A network replaces the whole border, and that of an expanded canvas is too wide to stretch anything over it.
+    if path.border == "fill" and (config.no_stretch or config.fill_net or max(path.margin) > 0):
+        composer = filling_composer(stretches=False)
     if config.fill_net is not None:
         from stabilize.rendering.fill.networks import with_fill_network
 

@@ -22,6 +22,7 @@ LIVE_SETTINGS: dict[str, tuple[tuple[Any, ...], str]] = {
     "render.pin_overlays": ((False,), "filling the background behind an overlay needs future frames"),
     "render.restore": ((None,), "restoration needs future frames"),
     "render.fill_net": ((None,), CROPPED),
+    "render.no_stretch": ((False,), CROPPED),
     "render.uncropped": ((False,), CROPPED),
     "render.no_enlarge": ((False,), "the final crop is not known yet"),
     "render.slow": ((1,), REAL_TIME),

@@ -263,6 +263,14 @@ class RenderConfig(Settings):
         values.LightLevels | None,
         about("HDR10 content light levels.", "--max-cll", "cd/m2", "CLL,FALL", "the input's, if they apply"),
     ] = None
+    no_stretch: Annotated[
+        bool,
+        about(
+            "Do not stretch moving objects over a filled border.",
+            "--no-stretch",
+            details="They then end where the input frame ends.",
+        ),
+    ] = False
 
     @property
     def has_filters(self) -> bool:

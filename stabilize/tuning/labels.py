@@ -67,6 +67,7 @@ SECTIONS: dict[str, dict[str, str]] = {
         "render.interpolation": "Resampling filter",
         "render.deblur": "Reduce motion blur",
         "render.fill_net": "Border fill network",
+        "render.no_stretch": "Do not stretch objects over the border",
         "render.restore": "Restoration network",
     },
     "Encoding": {

@@ -13,7 +13,6 @@ from stabilize.rendering.fill.layers import Placement, edge_margin_px, sample_bi
 
 EDGE_WEIGHT = 0.5  # the weight of a frame at its edge; it is 1 from one node further in, which feathers the seams
 ENOUGH_WEIGHT = 0.3  # where the frames so far have this total weight, no further neighbour is sought
-MISMATCH_DISCOUNT = 0.5  # where one neighbour does not match, the next is less likely to: something moves there
 
 
 class Gap:
@@ -29,23 +28,23 @@ class Gap:
     def __init__(self, known: Float32, missing: Float32, coarse_grid: tuple[int, ...], node_px: float) -> None:
         self._grid, self._nodes, self._node_px = known.shape, np.flatnonzero(known < 1), node_px
         state = self._state = np.zeros((7, len(self._nodes)), np.float32)  # in the order that the kernel expects
-        self._x, self._y, self.weight, self._priority, self.brightening, self.opacity, self.need = state
+        self._x, self._y, self.weight, self._missing, self.brightening, self.opacity, self.need = state
         rows = self._nodes // self._grid[1]
         self._x[:] = (self._nodes - rows * self._grid[1]) * ((coarse_grid[1] - 1) / (self._grid[1] - 1))
         self._y[:] = rows * ((coarse_grid[0] - 1) / (self._grid[0] - 1))
-        self.weight[:], self._priority[:] = known.take(self._nodes), missing.take(self._nodes)
+        self.weight[:], self._missing[:] = known.take(self._nodes), missing.take(self._nodes)
         self.tint = np.zeros((2, len(self._nodes)), np.float32)
         self._update_need()
 
     def add(self, neighbour: Placement, confidence: Float32, offset: Float32) -> None:
-        """Put a neighbour, with the results of `compare_neighbour`, behind the frames so far.
+        """Put a neighbour, with the results of `compare_images`, behind the frames so far.
 
         This sets the `opacity` with which it must be blended in. It updates the total `weight`, the `brightening` that
         the blend needs, in 8-bit levels, and the `need` for another neighbour, from 0 to 1.
         """
         depth, edge_px = depth_px(neighbour), edge_margin_px(neighbour.source)
         if kernels.USED and neighbour.mask is None:
-            constants = self._node_px, edge_px, EDGE_WEIGHT, MISMATCH_DISCOUNT, ENOUGH_WEIGHT
+            constants = self._node_px, edge_px, EDGE_WEIGHT, ENOUGH_WEIGHT
             kernels.compiled.add_to_gap(depth, confidence, offset, self._state, *constants)
             return
         depth, confidence = self._sample(depth), self._sample(confidence)
@@ -59,11 +58,10 @@ class Gap:
         # Empty nodes just beyond its edge get it too, or other content would show between them and the last ones.
         self.opacity[:] = np.divide(new, self.weight, out=beside * confidence, where=self.weight > 0)
         self.brightening += self.opacity * (self._sample(offset) - self.brightening)
-        self._priority *= 1 - MISMATCH_DISCOUNT * seen * (1 - confidence)
         self._update_need()
 
     def add_tint(self, tint: Float32 | None) -> None:
-        """Update the `tint` that the blend needs with the result of `measure_tint` for the neighbour added last."""
+        """Update the `tint` that the blend needs with the result of `estimate_tint` for the neighbour added last."""
         self.tint *= 1 - self.opacity
         if tint is not None:
             self.tint += self.opacity * np.array([self._sample(channel) for channel in tint])
@@ -78,7 +76,7 @@ class Gap:
         return sample_bilinear(coarse, self._x[None], self._y[None]).ravel()
 
     def _update_need(self) -> None:
-        self.need[:] = self._priority * np.maximum(1 - self.weight / ENOUGH_WEIGHT, 0)
+        self.need[:] = self._missing * np.maximum(1 - self.weight / ENOUGH_WEIGHT, 0)
 
 
 def depth_px(at: Placement) -> Float32:

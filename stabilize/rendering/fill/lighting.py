@@ -28,12 +28,12 @@ def chroma_at_nodes(at: Placement) -> Float32:
     return np.array(sampled, np.float32).reshape(-1, *x.shape)
 
 
-def measure_tint(neighbour: Placement, own: Placement, own_chroma: Float32, confidence: Float32) -> Float32 | None:
+def estimate_tint(difference: Float32, overlap: Float32) -> Float32 | None:
     """Return the levels (2, rows, cols) to add to a neighbour's chroma, or None if it has the colours of the frame.
 
-    The difference is measured where their luma matches, and is continued smoothly beyond the frame's edge.
+    The `difference` (2, rows, cols) of the frame from it counts in their `overlap` (rows, cols), where their luma
+    matches. It is continued smoothly beyond the frame's edge.
     """
-    overlap, difference = own.seen * neighbour.seen * confidence, own_chroma - chroma_at_nodes(neighbour)
     mean_levels = np.vdot(np.abs(difference).sum(axis=0), overlap) / max(overlap.sum(), 1)
     if mean_levels <= TINT_RAMP_LEVELS[0]:
         return None

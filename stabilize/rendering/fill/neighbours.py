@@ -2,8 +2,9 @@
 
 Neighbours are chosen greedily by how much of the missing area they cover, and are blended in with feathered edges,
 weighted by the confidence of their alignment. What no neighbour covers is inpainted smoothly, and then gets texture
-(`rendering.fill.texture`). With person segmentation (`rendering.fill.people`), people and background are filled
-as separate layers.
+(`rendering.fill.texture`). An object that no neighbour continues is stretched from the frame itself
+(`rendering.fill.stretch`). With person segmentation (`rendering.fill.people`), people and background are filled as
+separate layers.
 """
 
 from __future__ import annotations
@@ -20,11 +21,9 @@ from stabilize.geometry.frame_rate import rate_factor
 from stabilize.rendering.fill.borders import overhang_px
 from stabilize.rendering.fill.gap import Gap, depth_px, feather
 from stabilize.rendering.fill.layers import (
-    EDGE_PX,
     Placement,
-    Tolerance,
     alignment_grid,
-    compare_neighbour,
+    compare_images,
     edge_margin_px,
     locate_nodes,
     luma_at_nodes,
@@ -33,10 +32,11 @@ from stabilize.rendering.fill.layers import (
     resample_nodes,
     sample_overview,
 )
-from stabilize.rendering.fill.lighting import add_levels, chroma_at_nodes, measure_tint
+from stabilize.rendering.fill.lighting import add_levels, chroma_at_nodes, estimate_tint
 from stabilize.rendering.fill.people import People, background_mask, detect_people
 from stabilize.rendering.fill.push_pull import push_pull
 from stabilize.rendering.fill.selection import Neighbour, best_candidate, find_candidates
+from stabilize.rendering.fill.stretch import Contribution, measure_conflict, stretch_objects
 from stabilize.rendering.fill.texture import add_texture, key_textures
 from stabilize.rendering.frames.matching import SourceFrame
 from stabilize.rendering.frames.window import Window
@@ -46,11 +46,14 @@ from stabilize.rendering.warp.tiles import OPACITY_MIN, corners_px, warp_and_ble
 from stabilize.video.frame import Frame
 
 LAYERS_MAX = 25  # neighbours per output frame
+# Where something moves, every neighbour fails. The search ends after so many have closed less than a fraction of the
+# area that they cover.
+FAILURES_MAX, SUCCESS_FRACTION = 6, 0.33
 GAIN_MIN = 0.02  # fraction of the missing area that another neighbour must cover
 MINOR_GAIN = 0.5  # one that covers less than this fraction, times its nearness, is placed without flow
 EXPOSURE_MIN_LEVELS = 1.0  # a difference in brightness or colour of this many 8-bit levels is left uncorrected
 OPAQUE_WEIGHT = 0.2  # below this total weight, the neighbours fade into the inpainting
-TOLERANCE = Tolerance(offset_max=30.0, partial_confidence=0.15)  # so one partial match alone is not opaque
+OFFSET_MAX_LEVELS = 30.0  # the largest difference in brightness that is corrected
 COVERAGE_MIN = 0.9  # a frame with this coverage at every node needs no inpainting
 BESIDE = np.ones((3, 3), np.uint8)  # a node and those around it
 PEOPLE_FRAMES = 8  # the greatest distance at which a neighbour still shows a person's current pose, at 30 fps
@@ -70,7 +73,9 @@ class Layer:
     """(rows, cols) 1 where the output reaches beyond the frame."""
 
 
-def fill_from_neighbours(window: Window, slot: Slot, path: StablePath, out: Frame, warp: Warp) -> Float32 | None:
+def fill_from_neighbours(
+    window: Window, slot: Slot, path: StablePath, out: Frame, warp: Warp, *, stretches: bool = True
+) -> Float32 | None:
     """Warp the source frame and fill the borders from its neighbours. See `compose.Composer`."""
     field = path.field(window.centre.index, slot.time_s)
     warp(window.centre.frame, field, out)
@@ -79,19 +84,21 @@ def fill_from_neighbours(window: Window, slot: Slot, path: StablePath, out: Fram
     grid, rotation = node_grid(out.size), path.geometry.rotation
     node_px = max(out.size) / (max(grid) - 1)
     nodes = locate_nodes(window.centre, field, grid)
-    depth = depth_px(nodes)
-    own_weight, inside = feather(depth, node_px, edge_margin_px(window.centre)), _within_edge(depth, node_px)
+    depth, edge_px = depth_px(nodes), edge_margin_px(window.centre)
+    own_weight, inside = feather(depth, node_px, edge_px), _within_edge(depth - edge_px, node_px)
     own = locate_nodes(window.centre, field, alignment_grid(out.size))
     whole = Layer(own, find_candidates(window, slot, path, own), 1 - nodes.seen)
     people = detect_people(window.centre, rotation)
     foreground = [] if people is None else _people_candidates(people, field, whole.neighbours, path.timeline.interval_s)
     if people is None or not foreground:
-        recorded = _blend_neighbours(whole, own_weight, out, warp)
+        recorded, contributions = _blend_neighbours(whole, own_weight, out, warp)
         known = covered = background = _coverage(recorded, inside)
     else:
         front, back = _split_layers(people, field, whole, foreground)
         weight, person, inpainted = _fill_people(front, own_weight, out, warp)
-        recorded = _blend_neighbours(back, weight, out, warp) - inpainted
+        recorded, contributions = _blend_neighbours(back, weight, out, warp)
+        recorded -= inpainted
+        contributions = [one.behind(front.own.seen) for one in contributions]
         covered = np.minimum(_coverage(recorded, inside) + inpainted, 1)
         known = covered - inpainted
         has_person = (person > OPACITY_MIN) | ((inpainted > 0) & (recorded < OPAQUE_WEIGHT))
@@ -102,40 +109,54 @@ def fill_from_neighbours(window: Window, slot: Slot, path: StablePath, out: Fram
         inpaint_remainder(out, background * reliability, 1 - covered, warp)
         textures = key_textures(window, path, slot.time_s, partial(_texture_mask, window, rotation))
         add_texture(out, background, 1 - covered, textures)
+    if stretches:
+        allowed = _product(window.scene_mask(window.centre), None if people is None else people.without_heads())
+        stretched = stretch_objects(
+            nodes, contributions, out, warp, is_border=own_weight < 1, coverage=known, allowed=allowed
+        )
+        known = known * (1 - stretched * (1 - nodes.seen))
     return np.stack([own_weight, known]).transpose(1, 2, 0)
 
 
-def _blend_neighbours(layer: Layer, known: Float32, out: Frame, warp: Warp) -> Float32:
-    """Blend neighbours in where the weight `known` (rows, cols) is below 1, and return the new weight."""
+def _blend_neighbours(layer: Layer, known: Float32, out: Frame, warp: Warp) -> tuple[Float32, list[Contribution]]:
+    """Blend neighbours in where the weight `known` (rows, cols) is below 1. Return the new weight, and their parts."""
     own, own_luma, own_chroma = layer.own, luma_at_nodes(layer.own), chroma_at_nodes(layer.own)
     gap = Gap(known, layer.missing, own.seen.shape, node_px=max(out.size) / (max(known.shape) - 1))
+    contributions: list[Contribution] = []
     for placement in _aligned_neighbours(layer, gap, own_luma):
-        confidence, offset = compare_neighbour(placement, own, own_luma, TOLERANCE)
+        luma, chroma, both = luma_at_nodes(placement), chroma_at_nodes(placement), own.seen * placement.seen
+        confidence, offset = compare_images(own_luma, luma, both, OFFSET_MAX_LEVELS)
         gap.add(placement, confidence, offset)
-        gap.add_tint(measure_tint(placement, own, own_chroma, confidence))
-        warp_and_blend(placement.source.frame, placement.source_px, gap.to_grid(gap.opacity), out, warp)
+        gap.add_tint(tint := estimate_tint(own_chroma - chroma, both * confidence))
+        opacity = gap.to_grid(gap.opacity)
+        warp_and_blend(placement.source.frame, placement.source_px, opacity, out, warp)
+        colours = [luma + offset, *(chroma if tint is None else chroma + tint)]
+        contributions.append(Contribution(opacity, measure_conflict([own_luma, *own_chroma], colours, both)))
     for channel, levels in enumerate((gap.brightening, *gap.tint)):
         visible = levels - levels.clip(-EXPOSURE_MIN_LEVELS, EXPOSURE_MIN_LEVELS)
         if visible.any():
             add_levels(out, channel, gap.to_grid(visible))
-    return gap.to_grid(gap.weight, elsewhere=1)
+    return gap.to_grid(gap.weight, elsewhere=1), contributions
 
 
 def _aligned_neighbours(layer: Layer, gap: Gap, own_luma: Float32) -> Iterator[Placement]:
     """Yield the best remaining neighbour for the gap, aligned. The caller adds each to the gap before the next."""
     own, missing_area, neighbours = layer.own, float(layer.missing.mean()), list(layer.neighbours)
-    for _ in range(min(LAYERS_MAX, len(neighbours))):
-        need = resample_nodes(gap.to_grid(gap.need), own.seen.shape)
-        if (best := best_candidate(neighbours, need, GAIN_MIN * missing_area)) is None:
+    need, failures = resample_nodes(gap.to_grid(gap.need), own.seen.shape), 0
+    for _ in range(LAYERS_MAX):
+        if failures == FAILURES_MAX or (best := best_candidate(neighbours, need, GAIN_MIN * missing_area)) is None:
             return
         neighbours.remove(best)
-        is_minor = np.vdot(best.seen, need) / need.size < MINOR_GAIN * best.nearness * missing_area
+        covered_area, needed_area = float(np.vdot(best.seen, need)) / need.size, need.mean()
+        is_minor = covered_area < MINOR_GAIN * best.nearness * missing_area
         yield best.placement if is_minor else refine_by_flow(best.placement, own, own_luma)
+        need = resample_nodes(gap.to_grid(gap.need), own.seen.shape)
+        failures += bool(needed_area - need.mean() < SUCCESS_FRACTION * covered_area)
 
 
 def _within_edge(depth: Float32, node_px: float) -> Float32:
-    """Return 1 where no node nearby lies outside the frame, so that its faded edge needs no inpainting."""
-    return np.asarray(cv2.erode((1 + (depth + EDGE_PX) / node_px).clip(0, 1), BESIDE), np.float32)
+    """Return 1 where no node nearby lies outside the usable frame, so that its faded edge needs no inpainting."""
+    return np.asarray(cv2.erode((1 + (depth + 0.5) / node_px).clip(0, 1), BESIDE), np.float32)
 
 
 def _coverage(weight: Float32, inside: Float32) -> Float32:
@@ -145,8 +166,13 @@ def _coverage(weight: Float32, inside: Float32) -> Float32:
 
 def _texture_mask(window: Window, rotation: int | None, source: SourceFrame) -> Float32 | None:
     """Return the mask of a frame's overview from which texture may be copied: neither overlays nor people."""
-    masks = [mask for mask in (window.scene_mask(source), background_mask(source, rotation)) if mask is not None]
-    return np.asarray(np.prod(masks, axis=0), np.float32) if masks else None
+    return _product(window.scene_mask(source), background_mask(source, rotation))
+
+
+def _product(*masks: Float32 | None) -> Float32 | None:
+    """Multiply masks, of which None stands for all 1."""
+    given = [mask for mask in masks if mask is not None]
+    return np.asarray(np.prod(given, axis=0), np.float32) if given else None
 
 
 def _people_candidates(
@@ -175,7 +201,7 @@ def _fill_people(front: Layer, own_weight: Float32, out: Frame, warp: Warp) -> t
     A person who is cut off by the frame's edge is inpainted where no frame shows them, instead of the background.
     """
     assert front.own.mask is not None
-    known = _blend_neighbours(front, own_weight, out, warp)
+    known, _ = _blend_neighbours(front, own_weight, out, warp)
     nodes = locate_nodes(front.own.source, WarpField(front.own.source_px), known.shape)
     person = sample_overview(front.own.mask, nodes)
     person_known = person * own_weight + known - own_weight

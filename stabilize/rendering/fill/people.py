@@ -21,6 +21,7 @@ IOU_MIN = 0.7  # the least intersection over union of the masks of the same peop
 EDGE_KERNEL = np.ones((7, 7), np.uint8)  # the uncertain band at a person's edge (hair, blur), in overview samples
 POINTS_MAX, POINTS_MIN = 60, 8  # the number of corners by which people are tracked
 INLIER_SAMPLES = 1.5  # the RANSAC inlier threshold, in overview samples
+HEAD_ASPECT_RATIO = 1.5  # the height of a head at most, over the width of the upper third of a silhouette
 OFFSET_MAX_SAMPLES = 12.0  # up to this offset between people and background, dense flow aligns both
 
 
@@ -42,6 +43,18 @@ class People:
     def behind(self, source: SourceFrame) -> Float32:
         """Return a mask of a frame's overview that is 1 where it certainly shows background."""
         return np.asarray(1 - cv2.dilate(self.mask(source), EDGE_KERNEL), np.float32)
+
+    def without_heads(self) -> Float32:
+        """Return a mask of this frame's overview that is 0 on the top of each person, which includes their face."""
+        turns = (self.rotation or 0) // 90
+        upright = np.ascontiguousarray(np.rot90(self.mask(self.source), -turns), np.uint8)
+        count, labels, boxes, _ = cv2.connectedComponentsWithStats(upright)
+        heads = np.zeros_like(upright)
+        for label, (_, top, _, height, _) in zip(range(1, count), boxes[1:], strict=True):
+            person = labels[top : top + height] == label
+            head_rows = round(HEAD_ASPECT_RATIO * person[: height // 3 + 1].sum(axis=1).max())
+            heads[top : top + height][:head_rows] |= person[:head_rows]
+        return np.asarray(1 - np.rot90(cv2.dilate(heads, EDGE_KERNEL), turns), np.float32, order="C")
 
     def field(self, own: WarpField, other: SourceFrame) -> WarpField | None:
         """Return the field that warps the people of another frame to where `own` warps these; None if they are lost."""

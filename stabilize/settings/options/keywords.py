@@ -125,6 +125,7 @@ class _Render(TypedDict, total=False):
     interpolation: values.Interpolation | None
     backend: values.BackendName | str | None
     fill_net: values.FillNet | None
+    no_stretch: bool | None
     restore: values.RestoreNet | None
     scale: Number | None
     output_size: str | None

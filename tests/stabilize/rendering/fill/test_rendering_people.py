@@ -7,7 +7,7 @@ from dataclasses import replace
 import numpy as np
 import pytest
 
-from stabilize.rendering.compose import COMPOSERS
+from stabilize.rendering.compose import filling_composer
 from stabilize.rendering.frames.matching import SourceFrame
 from stabilize.rendering.renderer import output_frames
 from stabilize.rendering.warp.backends import open_backend
@@ -37,14 +37,14 @@ def seen(place: np.ndarray, person_x: float, pts: int = 0) -> Frame:
     return picture(tuple(place), pts, LAYOUTS["gray"], shown=shown)
 
 
-def errors(lower_px: float, walks: bool = True) -> np.ndarray:
+def errors(lower_px: float, walks: bool = True, stretches: bool = False) -> np.ndarray:
     """Of an output that reaches below the middle frame, where the other frames reach so much lower; gray levels."""
     camera = np.column_stack([9.0 * (np.arange(FRAMES) - MIDDLE), lower_px * (np.arange(FRAMES) != MIDDLE)])
     path = ShiftPath(camera, camera, (slice(0, FRAMES),), "fill")
     path = replace(path, wanted=camera * (1, 0) + (0, BELOW_PX))
     sources = [SourceFrame(i, i / 30, seen(at, walks * at[0], TICKS * i)) for i, at in enumerate(camera)]
     warp, part = open_backend(RenderConfig(), "left"), Span(TICKS * MIDDLE, TICKS * MIDDLE + 1)
-    (out,) = output_frames(sources, path, warp, COMPOSERS["fill"], part=part)
+    (out,) = output_frames(sources, path, warp, filling_composer(stretches=stretches), part=part)
     return np.asarray(np.abs(out.planes[0].astype(float) - seen(path.wanted[MIDDLE], 0).planes[0]))
 
 
@@ -68,6 +68,14 @@ def test_where_no_frame_shows_either_they_do_not_run_into_each_other(monkeypatch
     apart, outline = errors(0), np.s_[-BELOW_PX:, np.r_[20:36, 60:76]]
     assert apart[outline].mean() < 0.6 * as_one[outline].mean()
     assert apart[-BELOW_PX:].mean() < min(18, as_one[-BELOW_PX:].mean())
+
+
+def test_a_head_is_not_stretched(monkeypatch: pytest.MonkeyPatch) -> None:
+    use(monkeypatch, Bright())
+    inpainted = errors(3)
+    assert np.abs(errors(3, stretches=True) - inpainted)[PERSON].max() <= 1  # this person is no higher than a head
+    monkeypatch.setattr("stabilize.rendering.fill.people.HEAD_ASPECT_RATIO", 0.5)
+    assert np.abs(errors(3, stretches=True) - inpainted)[PERSON].max() > 5
 
 
 def test_what_moves_with_the_background_is_no_layer(monkeypatch: pytest.MonkeyPatch) -> None:
