@@ -25,6 +25,7 @@ PARTS: dict[str, tuple[str, object]] = {
     "optical flow": ("neighbours.MINOR_GAIN", np.inf),
     "no flow for minor neighbours": ("neighbours.MINOR_GAIN", 0),
     "correction of brightness": ("neighbours.add_levels", lambda *_: None),
+    "partial matches": ("layers.PARTIAL_RAMP", (8, 9)),
     "preference for near frames": ("selection.NEAR_FRAMES", 1e3),
     "use of the outermost pixels": ("layers.CLEAN_EDGE_PX", 1.0),
     "texture in inpainted areas": ("neighbours.add_texture", lambda *_: None),

@@ -2,28 +2,16 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass
-
 from stabilize.core import Float32
-from stabilize.rendering.fill.layers import Placement, compare_images, luma_at_nodes
+from stabilize.rendering.fill.layers import Placement, Tolerance, compare_images, luma_at_nodes
 from stabilize.rendering.fill.lighting import chroma_at_nodes, estimate_tint
-
-
-@dataclass(frozen=True, slots=True)
-class Tolerance:
-    """The differences from a frame that are accepted in a neighbour."""
-
-    offset_max: float = 0.0
-    """The largest difference in brightness that is corrected, in 8-bit levels."""
-    partial_confidence: float = 0.0
-    """Has no effect."""
 
 
 def compare_neighbour(
     neighbour: Placement, own: Placement, own_luma: Float32, tolerance: Tolerance
 ) -> tuple[Float32, Float32]:
     """Return the results of `compare_images` for a placed neighbour."""
-    return compare_images(own_luma, luma_at_nodes(neighbour), own.seen * neighbour.seen, tolerance.offset_max)
+    return compare_images(own_luma, luma_at_nodes(neighbour), own.seen * neighbour.seen, tolerance)
 
 
 def measure_tint(neighbour: Placement, own: Placement, own_chroma: Float32, confidence: Float32) -> Float32 | None:

@@ -12,7 +12,7 @@ from typing import Any
 import numpy as np
 from numpy.typing import NDArray
 
-INTERFACE = 18  # raised with that of module.c when a signature changes: a checkout may hold an older build
+INTERFACE = 19  # raised with that of module.c when a signature changes: a checkout may hold an older build
 
 WANTED = os.environ.get("STABILIZE_KERNELS", "").lower() not in {"off", "0", "no", "false"}
 LOAD_ERROR: ImportError | None = None  # status.py explains it

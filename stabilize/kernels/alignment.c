@@ -150,8 +150,9 @@ KERNEL void compare_images(Array first, Array second, Array both, Array out, Com
     push_pull(blocks, plane_of(moments, rows, 0), blocks, how.known, scratch);
     float *overlap = ROW(float, moments, 0), *confidence = ROW(float, blocks, 0), matching = 0, total = 0;
     for (int i = 0; i < rows * cols; i++) {
-        confidence[i] = ramp(confidence[i], how.similarity_ramp);
-        matching += confidence[i] * overlap[i], total += overlap[i];
+        float similarity = confidence[i], matches = ramp(similarity, how.similarity_ramp);
+        matching += matches * overlap[i], total += overlap[i];
+        confidence[i] = at_least(matches, how.partial_confidence * ramp(similarity, how.partial_ramp));
     }
     float factors[2] = {ramp(matching / at_least(total, 1.0f / (BLOCK_NODES * BLOCK_NODES)), how.overlap_ramp), 1};
     for (int k = 0; k < 2; k++) blocks_to_nodes(plane_of(blocks, rows, k), factors[k], plane_of(out, both.rows, k), scratch);

@@ -142,7 +142,7 @@ typedef struct {
 } FieldMap;
 
 typedef struct {
-    float offset_max, similarity_ramp[2], overlap_ramp[2];
+    float offset_max, partial_confidence, partial_ramp[2], similarity_ramp[2], overlap_ramp[2];
     float window_side, residual_levels, known;
     int exposure_blocks;
 } Comparison;

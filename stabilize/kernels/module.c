@@ -5,7 +5,7 @@
 #include "kernels.h"
 #include "processor.h"
 
-#define INTERFACE 18 /* as in __init__.py */
+#define INTERFACE 19 /* as in __init__.py */
 #define ARRAYS_MAX (5 + 2 * LEVELS_MAX)
 #define SIDE_MAX 32000 /* coordinates have 16 bits */
 
@@ -255,7 +255,8 @@ static PyObject *call_compare_images(PyObject *module, PyObject *arguments) {
     Arguments given = {0};
     PyObject **o = given.objects;
     Comparison how;
-    int fit = PyArg_ParseTuple(arguments, "OOOOf(ff)(ff)fffi", o, o + 1, o + 2, o + 3, &how.offset_max, how.similarity_ramp,
+    int fit = PyArg_ParseTuple(arguments, "OOOOff(ff)(ff)(ff)fffi", o, o + 1, o + 2, o + 3, &how.offset_max,
+                               &how.partial_confidence, how.partial_ramp, how.partial_ramp + 1, how.similarity_ramp,
                                how.similarity_ramp + 1, how.overlap_ramp, how.overlap_ramp + 1, &how.window_side,
                                &how.residual_levels, &how.known, &how.exposure_blocks) && hold(&given, "ffff", 1);
     Array *a = given.arrays, first = a[0], second = a[1], both = a[2], out = a[3];

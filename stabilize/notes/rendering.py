@@ -30,10 +30,10 @@ def too_much_invented(frames: int, total: int, limit: float, largest: float) -> 
     text = Message(
         f"{frames} of {total} frames have more invented area than ",
         Option("--max-invented", limit),
-        f" allows, up to {100 * largest:.1f} % of the frame, because no other frame shows that part of their border",
+        f" allows, up to {100 * largest:.1f} % of the frame, because other frames do not continue them at the edge",
     )
     remedy = Message(
-        "a lower ", Option("--max-fill"), " narrows the border but leaves more shake; cropping invents nothing"
+        "crop instead, or narrow the border with ", Option("--max-fill", 0.05), ", which leaves more shake"
     )
     return Note("too_much_invented", "warning", text, remedy=remedy)
 

@@ -15,7 +15,7 @@ EXCEEDING_FRACTION_MAX = 0.1  # of the frames; the solver predicts the invented 
 def invented_notes(invented: Float32 | None, config: PathConfig) -> tuple[Note, ...]:
     """Return a warning if many frames exceed the limit. `invented` (n,) is NaN for those that were not rendered."""
     limit = config.invented_limit
-    is_overruled = config.tripod and config.max_invented is None  # only a limit that the user has set ends a lock
+    is_overruled = config.tripod and config.max_invented is None  # a locked view ignores the default limit
     if invented is None or limit is None or is_overruled:
         return ()
     measured = invented[np.isfinite(invented)]

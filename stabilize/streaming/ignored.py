@@ -20,7 +20,7 @@ from stabilize.settings.overrides import updated
 # Those that `live` accepted before 0.3.0. It refuses the other unsupported settings, as every release has.
 IGNORED_LIVE = {
     *("path.solver", "path.max_fill", "path.lens_correction", "path.horizon_deg"),
-    *("render.deblur", "render.restore", "render.fill_net", "render.no_stretch", "render.no_enlarge"),
+    *("render.deblur", "render.restore", "render.fill_net", "render.no_enlarge"),
     *("render.slow", "render.speed", "render.fps", "render.hyperlapse", "render.variable_rate"),
 }
 

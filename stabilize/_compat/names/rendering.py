@@ -72,7 +72,7 @@ NAMES: Table = {
         at_nodes="sample_overview",
         aligned="align_neighbour",
     )
-    | moved("stabilize._compat.fill", "Tolerance compare_neighbour"),
+    | moved("stabilize._compat.fill", "compare_neighbour"),
     "stabilize.rendering.fill.lighting": moved("stabilize._compat.fill", "measure_tint"),
     "stabilize.rendering.fill.borders": renamed(
         black="pad_black", mirror="pad_mirror", blur="pad_blur", with_border="pad_for_field"

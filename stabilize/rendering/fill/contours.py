@@ -57,7 +57,7 @@ def find_roots(source: SourceFrame, nodes_px: Float32, objects: Float32) -> Root
             continue
         is_far, normal = divmod(side, 2)
         along_px, sample_px = nodes_px[nodes, 1 - normal], source.px_per_sample
-        luma, weight = (_turned_to_top(image, side) for image in (source.overview, objects))
+        luma, weight = (_edge_strip(image, side) for image in (source.overview, objects))
         slopes = _border_slopes(luma, weight, max(float(depth_px[nodes].max()) / sample_px, 1))
         slope = np.interp((along_px + 0.5) / sample_px - 0.5, np.arange(len(slopes)), slopes)
         edge_px[nodes, normal], inwards[nodes, normal] = (last_px[normal], -1) if is_far else (first_px, 1)
@@ -65,7 +65,7 @@ def find_roots(source: SourceFrame, nodes_px: Float32, objects: Float32) -> Root
     return Roots(edge_px, inwards, depth_px)
 
 
-def _turned_to_top(image: Float32, side: int) -> Float32:
+def _edge_strip(image: Float32, side: int) -> Float32:
     """Return the strip (rows, length) along the left, top, right or bottom side, with the outermost row first."""
     is_far, is_horizontal = divmod(side, 2)
     image = image if is_horizontal else image.T

@@ -32,10 +32,21 @@ DESCENT_STEPS = 8  # for each of those patches
 FLOW_MAX_NODES = 6.0  # a neighbour that is off by more is not refined there
 SIMILARITY_WINDOW = np.array([0.22, 0.56, 0.22], np.float32)  # weights of blocks: about 5 % of the long side
 EXPOSURE_BLOCKS = 7  # side of the area over which a difference in brightness is averaged
-SIMILARITY_RAMP = 0.5, 0.8  # below this range a neighbour shows something else, and above it the same
+PARTIAL_RAMP = 0.2, 0.5  # similarity: below this range a neighbour shows something else, above it a partial match
+SIMILARITY_RAMP = 0.5, 0.8  # from a partial match to a full one
 OVERLAP_RAMP = 0.0, 0.2  # fraction of the overlap that matches: over this range a neighbour gains its weight
 
 _of_thread = threading.local()  # holds a DIS object, which takes longer to set up than to run on such small images
+
+
+@dataclass(frozen=True, slots=True)
+class Tolerance:
+    """The differences from a frame that are accepted in a neighbour."""
+
+    offset_max: float = 0.0
+    """The largest difference in brightness that is corrected, in 8-bit levels."""
+    partial_confidence: float = 0.0
+    """The confidence of a partial match, such as an object that has moved slightly."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -121,7 +132,7 @@ def align_neighbour(neighbour: Placement, own: Placement, own_luma: Float32) -> 
     Both placements are on the `alignment_grid`.
     """
     refined = refine_by_flow(neighbour, own, own_luma)
-    return refined, compare_images(own_luma, luma_at_nodes(refined), own.seen * refined.seen, 0.0)[0]
+    return refined, compare_images(own_luma, luma_at_nodes(refined), own.seen * refined.seen, Tolerance())[0]
 
 
 def refine_by_flow(neighbour: Placement, own: Placement, own_luma: Float32) -> Placement:
@@ -130,24 +141,25 @@ def refine_by_flow(neighbour: Placement, own: Placement, own_luma: Float32) -> P
     return locate_nodes(neighbour.source, field, own.seen.shape, neighbour.mask)
 
 
-def compare_images(first: Float32, second: Float32, both: Float32, offset_max: float) -> tuple[Float32, Float32]:
+def compare_images(first: Float32, second: Float32, both: Float32, tolerance: Tolerance) -> tuple[Float32, Float32]:
     """Compare the luma (rows, cols) of a frame and of a neighbour where `both` are visible, and extrapolate the result.
 
-    Returns the neighbour's confidence (rows, cols), from 0 to 1, and the offset (rows, cols) by which it must be
-    brightened. That is in 8-bit levels, and at most `offset_max`.
+    Returns the neighbour's confidence (rows, cols), from 0 to 1, and the offset (rows, cols) in 8-bit levels by which
+    it must be brightened.
     """
     if kernels.USED:
         out = np.empty((2, *both.shape), np.float32)
-        limits = offset_max, SIMILARITY_RAMP, OVERLAP_RAMP
+        limits = tolerance.offset_max, tolerance.partial_confidence, PARTIAL_RAMP, SIMILARITY_RAMP, OVERLAP_RAMP
         constants = SIMILARITY_WINDOW[0], RESIDUAL_LEVELS, KNOWN, EXPOSURE_BLOCKS
         kernels.compiled.compare_images(first, second, both, out.reshape(-1, both.shape[1]), *limits, *constants)
         return out[0], out[1]
     moments = _block_moments(first, second, both)
     overlap = moments[0]
-    similarity, offset = push_pull(_compare_blocks(moments, offset_max), overlap).transpose(2, 0, 1)
+    similarity, offset = push_pull(_compare_blocks(moments, tolerance.offset_max), overlap).transpose(2, 0, 1)
     matches = ramp(similarity, *SIMILARITY_RAMP)
     matching_fraction = np.vdot(matches, overlap) / max(overlap.sum(), BLOCK_NODES**-2)
-    confidence = matches * ramp(matching_fraction, *OVERLAP_RAMP)
+    partly_matches = tolerance.partial_confidence * ramp(similarity, *PARTIAL_RAMP)
+    confidence = np.maximum(matches, partly_matches) * ramp(matching_fraction, *OVERLAP_RAMP)
     return _blocks_to_nodes(confidence, both.shape), _blocks_to_nodes(offset, both.shape)
 
 

@@ -22,6 +22,7 @@ from stabilize.rendering.fill.borders import overhang_px
 from stabilize.rendering.fill.gap import Gap, depth_px, feather
 from stabilize.rendering.fill.layers import (
     Placement,
+    Tolerance,
     alignment_grid,
     compare_images,
     edge_margin_px,
@@ -33,7 +34,7 @@ from stabilize.rendering.fill.layers import (
     sample_overview,
 )
 from stabilize.rendering.fill.lighting import add_levels, chroma_at_nodes, estimate_tint
-from stabilize.rendering.fill.people import People, background_mask, detect_people
+from stabilize.rendering.fill.people import People, background_mask, detect_people, stretchable_mask
 from stabilize.rendering.fill.push_pull import push_pull
 from stabilize.rendering.fill.selection import Neighbour, best_candidate, find_candidates
 from stabilize.rendering.fill.stretch import Contribution, measure_conflict, stretch_objects
@@ -46,14 +47,13 @@ from stabilize.rendering.warp.tiles import OPACITY_MIN, corners_px, warp_and_ble
 from stabilize.video.frame import Frame
 
 LAYERS_MAX = 25  # neighbours per output frame
-# Where something moves, every neighbour fails. The search ends after so many have closed less than a fraction of the
-# area that they cover.
-FAILURES_MAX, SUCCESS_FRACTION = 6, 0.33
+SUCCESS_FRACTION = 0.33  # a neighbour has failed if it closes less of the missing area that it covers
+FAILURES_MAX = 6  # Where an object moves, all neighbours fail. After so many, its place is left to the stretch.
 GAIN_MIN = 0.02  # fraction of the missing area that another neighbour must cover
 MINOR_GAIN = 0.5  # one that covers less than this fraction, times its nearness, is placed without flow
 EXPOSURE_MIN_LEVELS = 1.0  # a difference in brightness or colour of this many 8-bit levels is left uncorrected
 OPAQUE_WEIGHT = 0.2  # below this total weight, the neighbours fade into the inpainting
-OFFSET_MAX_LEVELS = 30.0  # the largest difference in brightness that is corrected
+TOLERANCE = Tolerance(offset_max=30.0, partial_confidence=0.15)  # so one partial match alone is not opaque
 COVERAGE_MIN = 0.9  # a frame with this coverage at every node needs no inpainting
 BESIDE = np.ones((3, 3), np.uint8)  # a node and those around it
 PEOPLE_FRAMES = 8  # the greatest distance at which a neighbour still shows a person's current pose, at 30 fps
@@ -71,6 +71,8 @@ class Layer:
     neighbours: Sequence[Neighbour]
     missing: Float32
     """(rows, cols) 1 where the output reaches beyond the frame."""
+    failures_max: int = LAYERS_MAX
+    """The number of failed neighbours at which the search ends."""
 
 
 def fill_from_neighbours(
@@ -87,7 +89,9 @@ def fill_from_neighbours(
     depth, edge_px = depth_px(nodes), edge_margin_px(window.centre)
     own_weight, inside = feather(depth, node_px, edge_px), _within_edge(depth - edge_px, node_px)
     own = locate_nodes(window.centre, field, alignment_grid(out.size))
-    whole = Layer(own, find_candidates(window, slot, path, own), 1 - nodes.seen)
+    whole = Layer(
+        own, find_candidates(window, slot, path, own), 1 - nodes.seen, FAILURES_MAX if stretches else LAYERS_MAX
+    )
     people = detect_people(window.centre, rotation)
     foreground = [] if people is None else _people_candidates(people, field, whole.neighbours, path.timeline.interval_s)
     if people is None or not foreground:
@@ -98,7 +102,7 @@ def fill_from_neighbours(
         weight, person, inpainted = _fill_people(front, own_weight, out, warp)
         recorded, contributions = _blend_neighbours(back, weight, out, warp)
         recorded -= inpainted
-        contributions = [one.behind(front.own.seen) for one in contributions]
+        contributions = [one.as_background_of(front.own.seen) for one in contributions]
         covered = np.minimum(_coverage(recorded, inside) + inpainted, 1)
         known = covered - inpainted
         has_person = (person > OPACITY_MIN) | ((inpainted > 0) & (recorded < OPAQUE_WEIGHT))
@@ -110,7 +114,7 @@ def fill_from_neighbours(
         textures = key_textures(window, path, slot.time_s, partial(_texture_mask, window, rotation))
         add_texture(out, background, 1 - covered, textures)
     if stretches:
-        allowed = _product(window.scene_mask(window.centre), None if people is None else people.without_heads())
+        allowed = _product(window.scene_mask(window.centre), stretchable_mask(window.centre, rotation))
         stretched = stretch_objects(
             nodes, contributions, out, warp, is_border=own_weight < 1, coverage=known, allowed=allowed
         )
@@ -125,7 +129,7 @@ def _blend_neighbours(layer: Layer, known: Float32, out: Frame, warp: Warp) -> t
     contributions: list[Contribution] = []
     for placement in _aligned_neighbours(layer, gap, own_luma):
         luma, chroma, both = luma_at_nodes(placement), chroma_at_nodes(placement), own.seen * placement.seen
-        confidence, offset = compare_images(own_luma, luma, both, OFFSET_MAX_LEVELS)
+        confidence, offset = compare_images(own_luma, luma, both, TOLERANCE)
         gap.add(placement, confidence, offset)
         gap.add_tint(tint := estimate_tint(own_chroma - chroma, both * confidence))
         opacity = gap.to_grid(gap.opacity)
@@ -144,7 +148,10 @@ def _aligned_neighbours(layer: Layer, gap: Gap, own_luma: Float32) -> Iterator[P
     own, missing_area, neighbours = layer.own, float(layer.missing.mean()), list(layer.neighbours)
     need, failures = resample_nodes(gap.to_grid(gap.need), own.seen.shape), 0
     for _ in range(LAYERS_MAX):
-        if failures == FAILURES_MAX or (best := best_candidate(neighbours, need, GAIN_MIN * missing_area)) is None:
+        if (
+            failures == layer.failures_max
+            or (best := best_candidate(neighbours, need, GAIN_MIN * missing_area)) is None
+        ):
             return
         neighbours.remove(best)
         covered_area, needed_area = float(np.vdot(best.seen, need)) / need.size, need.mean()

@@ -21,6 +21,9 @@ IOU_MIN = 0.7  # the least intersection over union of the masks of the same peop
 EDGE_KERNEL = np.ones((7, 7), np.uint8)  # the uncertain band at a person's edge (hair, blur), in overview samples
 POINTS_MAX, POINTS_MIN = 60, 8  # the number of corners by which people are tracked
 INLIER_SAMPLES = 1.5  # the RANSAC inlier threshold, in overview samples
+FACE_PROBABILITY_MIN = 0.3  # lower than for a layer, because a face that the edge cuts is recognised less surely
+BODY_HEIGHT_FRACTION = 0.2  # of the frame, at its bottom
+SHOULDER_WIDTH_MIN = 1.5  # over the width of the head
 HEAD_ASPECT_RATIO = 1.5  # the height of a head at most, over the width of the upper third of a silhouette
 OFFSET_MAX_SAMPLES = 12.0  # up to this offset between people and background, dense flow aligns both
 
@@ -43,18 +46,6 @@ class People:
     def behind(self, source: SourceFrame) -> Float32:
         """Return a mask of a frame's overview that is 1 where it certainly shows background."""
         return np.asarray(1 - cv2.dilate(self.mask(source), EDGE_KERNEL), np.float32)
-
-    def without_heads(self) -> Float32:
-        """Return a mask of this frame's overview that is 0 on the top of each person, which includes their face."""
-        turns = (self.rotation or 0) // 90
-        upright = np.ascontiguousarray(np.rot90(self.mask(self.source), -turns), np.uint8)
-        count, labels, boxes, _ = cv2.connectedComponentsWithStats(upright)
-        heads = np.zeros_like(upright)
-        for label, (_, top, _, height, _) in zip(range(1, count), boxes[1:], strict=True):
-            person = labels[top : top + height] == label
-            head_rows = round(HEAD_ASPECT_RATIO * person[: height // 3 + 1].sum(axis=1).max())
-            heads[top : top + height][:head_rows] |= person[:head_rows]
-        return np.asarray(1 - np.rot90(cv2.dilate(heads, EDGE_KERNEL), turns), np.float32, order="C")
 
     def field(self, own: WarpField, other: SourceFrame) -> WarpField | None:
         """Return the field that warps the people of another frame to where `own` warps these; None if they are lost."""
@@ -94,12 +85,39 @@ def background_mask(source: SourceFrame, rotation: int | None) -> Float32 | None
     return None if people is None else people.behind(source)
 
 
+def stretchable_mask(source: SourceFrame, rotation: int | None) -> Float32 | None:
+    """Return a mask of a frame's overview that is 0 wherever a face may be; None without the network's weights.
+
+    A face may be in any part of a person, except in the body below a head and shoulders at the bottom of the frame.
+    """
+    if (net := people_net()) is None:
+        return None
+    turns = (rotation or 0) // 90
+    upright = np.rot90(_probability(source, net, rotation), -turns)
+    people = np.ascontiguousarray(upright > FACE_PROBABILITY_MIN, np.uint8)
+    _, labels, boxes, _ = cv2.connectedComponentsWithStats(people)
+    body_rows = slice(round((1 - BODY_HEIGHT_FRACTION) * len(people)), None)
+    for label in set(map(int, np.unique(labels[body_rows]))) - {0}:
+        top, height = boxes[label, [cv2.CC_STAT_TOP, cv2.CC_STAT_HEIGHT]]
+        head_width = (labels[top : top + height // 3 + 1] == label).sum(axis=1).max()
+        is_body = labels[body_rows] == label
+        has_shoulders = is_body.sum(axis=1).max() > SHOULDER_WIDTH_MIN * head_width
+        if has_shoulders and top + HEAD_ASPECT_RATIO * head_width < body_rows.start:
+            people[body_rows][is_body] = 0
+    return np.asarray(1 - np.rot90(cv2.dilate(people, EDGE_KERNEL), turns), np.float32, order="C")
+
+
 def _mask(source: SourceFrame, net: PeopleNet, rotation: int | None) -> Float32:
     if net not in source.masks:
-        rows, cols = source.overview.shape
-        probability = net.mask(frame_to_rgb(source.frame, signal_levels(source.frame), (cols, rows)), rotation)
-        source.masks[net] = _confident_components(probability)
+        source.masks[net] = _confident_components(_probability(source, net, rotation))
     return source.masks[net]
+
+
+def _probability(source: SourceFrame, net: PeopleNet, rotation: int | None) -> Float32:
+    if (key := (net, "probability")) not in source.masks:
+        rows, cols = source.overview.shape
+        source.masks[key] = net.mask(frame_to_rgb(source.frame, signal_levels(source.frame), (cols, rows)), rotation)
+    return source.masks[key]
 
 
 def _confident_components(probability: Float32) -> Float32:

@@ -16,8 +16,8 @@ import numpy as np
 from numpy.typing import NDArray
 
 from stabilize.core import Float, Float32
-from stabilize.rendering.fill.contours import find_roots
-from stabilize.rendering.fill.layers import ALIGNMENT_CELLS, Placement, ramp, sample_bilinear, sample_overview
+from stabilize.rendering.fill.contours import Roots, find_roots
+from stabilize.rendering.fill.layers import ALIGNMENT_CELLS, Placement, ramp, sample_bilinear
 from stabilize.rendering.frames.matching import SourceFrame
 from stabilize.rendering.warp.backends import Warp
 from stabilize.rendering.warp.tiles import OPACITY_MIN, warp_and_blend
@@ -27,6 +27,7 @@ CHROMA_WEIGHT = 2.0  # of a difference in chroma against one in luma: objects di
 CONFLICT_RAMP_LEVELS = 10.0, 22.0  # from a neighbour that shows the same as the frame, to one that shows something else
 CONFLICT_MAX_LEVELS = 36.0  # so that one misaligned neighbour cannot outvote the others
 AROUND = np.ones((3, 3), np.uint8)  # the nodes within which a neighbour may be misaligned, and an outline may lie
+CHANGE_WEIGHT, CHANGE_WINDOW_NODES = 0.3, 13  # of the error that a stretch would have, and the side of its average
 PROBE_CELLS = 2.0  # depth at which a root is compared, in cells of the alignment grid; nearer nodes may lie outside
 STRIP_FRACTION = 0.25  # depth of the strip that is drawn out, over the depth of the border
 
@@ -40,7 +41,7 @@ class Contribution:
     conflict: Float32
     """Its `measure_conflict`, on the `alignment_grid`."""
 
-    def behind(self, objects: Float32) -> Contribution:
+    def as_background_of(self, objects: Float32) -> Contribution:
         """Return it as a background, which continues none of the `objects`: a mask on the `alignment_grid`."""
         return Contribution(self.opacity, np.maximum(self.conflict, CONFLICT_MAX_LEVELS * objects))
 
@@ -106,15 +107,41 @@ def stretch_objects(
     for contribution, of_neighbour in zip(contributions, conflicts, strict=True):
         conflict += contribution.opacity.take(border) * (sample_bilinear(of_neighbour, x, y)[0] - conflict)
     conflict += (1 - coverage.take(border)) * (sample_bilinear(typical, x, y)[0] - conflict)
+    if conflict.max() <= CONFLICT_RAMP_LEVELS[0]:
+        return opacity
+    conflict -= CHANGE_WEIGHT * _change_along_contours(source, roots, border, coverage.shape)
     weight = ramp(conflict, *CONFLICT_RAMP_LEVELS)
+    distance_px = np.maximum(STRIP_FRACTION * roots.depth_px, -roots.depth_px)  # a node inside the frame stays
+    shown_px = roots.inside(distance_px).clip(0, last_px)
     if allowed is not None:
-        weight *= sample_overview(allowed, Placement(source, probes_px[None], weight[None]))[0]
+        weight *= _sample(allowed, source, probes_px) * _sample(allowed, source, shown_px)
     if weight.max() > OPACITY_MIN:
-        distance_px = np.maximum(STRIP_FRACTION * roots.depth_px, -roots.depth_px)  # a node inside the frame stays
-        source_px.reshape(2, -1)[:, border] = roots.inside(distance_px).clip(0, last_px).T
+        source_px.reshape(2, -1)[:, border] = shown_px.T
         opacity.ravel()[border] = weight
         warp_and_blend(source.frame, source_px.transpose(1, 2, 0), opacity, out, warp)
     return opacity
+
+
+def _change_along_contours(
+    source: SourceFrame, roots: Roots, border: NDArray[np.intp], grid: tuple[int, ...]
+) -> Float32:
+    """Return by how many levels (k,) the frame changes along each contour, as far inwards as its node lies outwards.
+
+    A stretch is about that wrong. It suits a sleeve or a pole, but not a face, fur or a sign.
+    """
+    distances_px = np.maximum(roots.depth_px, 0) * np.linspace(0, 1, 3, dtype=np.float32)[:, None]
+    luma = np.array([_sample(source.overview, source, roots.inside(distance_px)) for distance_px in distances_px])
+    sums = np.zeros((*grid, 2), np.float32)
+    sums.reshape(-1, 2)[border] = np.column_stack([np.ptp(luma, axis=0), np.ones(len(border))])
+    total, count = cv2.blur(sums, (CHANGE_WINDOW_NODES,) * 2).reshape(-1, 2)[border].T
+    return np.asarray(total / count, np.float32)
+
+
+def _sample(overview: Float32, source: SourceFrame, points_px: Float32) -> Float32:
+    """Sample an image of the size of a frame's overview at points (k, 2) of that frame."""
+    scale = 1 / source.px_per_sample
+    x, y = points_px.T[:, None]
+    return sample_bilinear(overview, x, y, scale, (scale - 1) / 2).ravel()
 
 
 def _with_outline(conflict: Float32) -> Float32:

@@ -71,7 +71,7 @@ def test_neighbours_are_compared_and_flow_is_extended_as_by_numpy(shape):
     first, noise, chance = 100 * np.random.default_rng(4).random((3, *shape), np.float32)
     second = first + (noise - 30) * np.linspace(0, 3, shape[1], dtype=np.float32)
     images, flow = (first, second, np.float32(chance > 30)), np.rint(np.dstack([noise, chance]) - 50) / 8
-    compared = with_and_without(lambda: layers.compare_images(*images, 30))
+    compared = with_and_without(lambda: layers.compare_images(*images, layers.Tolerance(30, 0.15)))
     np.testing.assert_allclose(*compared, atol=2e-3)
     np.testing.assert_allclose(*with_and_without(lambda: layers._extend_flow(*images, flow)), atol=1e-3)
 

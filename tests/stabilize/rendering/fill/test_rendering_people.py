@@ -73,8 +73,8 @@ def test_where_no_frame_shows_either_they_do_not_run_into_each_other(monkeypatch
 def test_a_head_is_not_stretched(monkeypatch: pytest.MonkeyPatch) -> None:
     use(monkeypatch, Bright())
     inpainted = errors(3)
-    assert np.abs(errors(3, stretches=True) - inpainted)[PERSON].max() <= 1  # this person is no higher than a head
-    monkeypatch.setattr("stabilize.rendering.fill.people.HEAD_ASPECT_RATIO", 0.5)
+    assert np.abs(errors(3, stretches=True) - inpainted)[PERSON].max() <= 1  # this person has no shoulders
+    monkeypatch.setattr("stabilize.rendering.fill.neighbours.stretchable_mask", lambda *_: None)
     assert np.abs(errors(3, stretches=True) - inpainted)[PERSON].max() > 5
 
 

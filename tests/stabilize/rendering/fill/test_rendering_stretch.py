@@ -7,9 +7,9 @@ import numpy as np
 import pytest
 
 from stabilize.rendering.compose import filling_composer
+from stabilize.rendering.fill import people
 from stabilize.rendering.fill.contours import find_roots
 from stabilize.rendering.fill.mask import OWN, SYNTHETIC, with_masks
-from stabilize.rendering.fill.people import People
 from stabilize.rendering.frames.matching import SourceFrame
 from stabilize.rendering.renderer import output_frames
 from stabilize.rendering.warp.backends import open_backend
@@ -70,13 +70,14 @@ def test_a_root_lies_on_the_contour_through_its_node(node, slope):
 
 
 @pytest.mark.parametrize("rotation", [0, 90, 180])
-def test_a_head_is_never_stretched_but_a_shirt_may_be(rotation, monkeypatch):
+def test_of_a_person_only_the_body_at_the_bottom_is_stretched(rotation, monkeypatch):
     upright = np.zeros((140, 240), np.float32)
-    upright[:60, 100:140] = upright[60:, 60:180] = 1
-    monkeypatch.setattr(People, "mask", lambda *_: np.rot90(upright, rotation // 90))
-    allowed = np.rot90(People(None, None, None, rotation).without_heads(), -rotation // 90)
-    assert not allowed[:60, 100:140].any()
-    assert allowed[100:].all() and allowed[:, :50].all()
+    upright[:60, 100:140] = upright[60:, 60:180] = upright[:, :25] = 1  # head, body, and half a face at the side
+    monkeypatch.setattr(people, "people_net", object)
+    monkeypatch.setattr(people, "_probability", lambda *_: np.rot90(upright, rotation // 90))
+    allowed = np.rot90(people.stretchable_mask(None, rotation), -rotation // 90)
+    assert not allowed[:60, 100:140].any() and not allowed[:, :25].any()
+    assert allowed[120:, 40:].all() and allowed[:, 200:].all()
 
 
 @pytest.mark.parametrize(
