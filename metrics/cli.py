@@ -26,7 +26,7 @@ if TYPE_CHECKING:
 
 MODE_HELP = (
     "Metric definitions: robust (the default), or those of a paper's script: dvs, difrint (which FuSta modifies), "
-    "difrint-v0 or nndvs. flow is FuSta's accumulated optical flow. Separate several with commas."
+    "difrint-v0 or nndvs. flow is our own accumulated optical flow, not FuSta's. Separate several with commas."
 )
 Mode = Annotated[list[str] | None, typer.Option("--mode", metavar="MODE", help=MODE_HELP, show_default=False)]
 Quiet = Annotated[bool, typer.Option("--quiet", "-q", help="Do not show progress.")]
@@ -83,8 +83,9 @@ def metrics_command(
     by side. A trim, a delay or another frame rate is found automatically. 360-degree video gets its rotational shake
     in degrees.
     """
-    from stabilize.metrics.input_search import choose_input, expand_folders, input_candidates
-    from stabilize.metrics.judging import open_session, parse_modes
+    from stabilize.metrics.inputs.input_search import choose_input, expand_folders, input_candidates
+    from stabilize.metrics.judging import open_session
+    from stabilize.metrics.modes import parse_modes
     from stabilize.metrics.parallel import prepare_process
     from stabilize.metrics.progress import progress
     from stabilize.metrics.robust.selection import select
@@ -131,9 +132,8 @@ def metrics_command(
                 write_text(path, text, inputs, overwrite)
     finally:  # print the scores even if the files cannot be written
         _print_results(by_mode, as_json, show_all, explain, is_list=len(failures.outs) * len(modes) > 1)
-    if show_progress:
-        for path in texts:
-            complain(f"wrote {path}")
+    for path in texts if show_progress else ():
+        complain(f"wrote {path}")
     failures.raise_if_any()
 
 
@@ -212,7 +212,7 @@ def _print_results(
 
 
 def _check_reference(ref: Path | None, no_ref: bool, out: Path) -> None:
-    from stabilize.metrics.input_search import expand_folders
+    from stabilize.metrics.inputs.input_search import expand_folders
 
     if no_ref and ref is not None:
         raise UsageError("--ref and --no-ref contradict each other: give only one")

@@ -18,7 +18,7 @@ from stabilize.metrics.video import VideoInfo
 SCORES = "stabilize.metrics.model.Judgement.scores"  # the group of their old names
 SCHEMA = 1
 # Increase this whenever a score of any mode changes: stored scores of another version are not reused.
-VERSION = "12"
+VERSION = "13"
 
 # The fields of a `Score` in JSON, in their order there.
 _SCORE_KEYS = ("value", "input", "unit", "better", "failures", "total", "note", "uncertainty", "input_uncertainty")

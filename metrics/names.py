@@ -78,6 +78,7 @@ _PUBLISHED = {
     "stability_translation": "translation stability",
     "stability_rotation": "rotation stability",
     "accumulated_flow": "accumulated flow (DIS)",
+    "accumulated_flow_ratio": "flow over the input's",
 }
 # Mode: (whose definitions it has, which published tables it compares with).
 _DEFINITIONS = {
@@ -101,7 +102,7 @@ _DEFINITIONS = {
         "Approximately comparable with results of that script (Zhang et al., ICCV 2023) on the same clips",
     ),
     "flow": (
-        "the accumulated optical flow of FuSta (Liu et al., ICCV 2021), with OpenCV's DIS flow in place of RAFT",
+        "the mean length of OpenCV's DIS flow, which differs from the script of FuSta (Liu et al., ICCV 2021)",
         "Not comparable with published tables, only with results of this mode on the same clips",
     ),
 }
@@ -115,7 +116,7 @@ def main_keys(mode: str) -> tuple[str, ...]:
     if mode == "robust":
         return "stability", "distortion", "visible", "vibration", "shake", "worst_jerk", "worst_jerk_time"
     if mode == "flow":
-        return ("accumulated_flow",)
+        return "accumulated_flow", "accumulated_flow_ratio"
     return "stability", "distortion", "field_of_view", "cropping", "cropping_intended", "visible"
 
 

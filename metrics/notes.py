@@ -19,6 +19,8 @@ NoteKind = Literal[
     "script_caveat",
     "input_swamped",
     "output_swamped",
+    "lens_corrected",
+    "graded",
     "other",
 ]
 PARTIAL_KINDS: tuple[NoteKind, ...] = ("span", "skipped")  # some frames were not measured

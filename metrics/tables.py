@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import io
+import os
 import re
 import sys
 from collections.abc import Iterable, Iterator, Mapping, Sequence
@@ -35,6 +36,7 @@ COLUMN_GAP = 3  # characters between two columns on a terminal
 MAX_COLUMN_WIDTH = 40  # characters on a terminal; longer cells wrap
 BEST_MARK = "*"  # on a terminal
 BEST_NOTE = f"{BEST_MARK} marks a value that is significantly the best."
+UNEXPECTED_KIND = "not of the kind that the script expects"  # the command's warning says in which way
 RATIO_KEYS = "vibration", "shake", "rotational_shake", "accumulated_flow"  # scores that are compared by their ratio
 
 Cell = tuple[int, int]  # row and column
@@ -136,7 +138,7 @@ def _side_by_side(judgements: list[Judgement], keys: list[str]) -> Table:
     )
     header = ("metric", *names, *(["input"] if first.ref else []), "unit")
     violated = violation(note for one in judgements for note in one.notes)
-    caption = definitions(first.mode, violated, has_input=first.ref is not None)
+    caption = definitions(first.mode, violated and UNEXPECTED_KIND, has_input=first.ref is not None)
     best = winning_cells(() if violated else contests)
     return Table(_title(judgements), header, rows, _notes(judgements, keys), caption=caption, best=best)
 
@@ -206,6 +208,9 @@ def print_table(table: Table) -> None:
     from rich.text import Text
 
     console = _console()
+    if not (sys.stdout.isatty() or "COLUMNS" in os.environ):  # a file or a pipe has no width
+        needed = sum(_width(table, column) + COLUMN_GAP for column in range(len(table.header)))
+        console.width = max(console.width, needed)
     with console.capture() as captured:
         console.print(Text(clean(table.title)))
         for columns in _blocks(table, console.width):

@@ -1,8 +1,8 @@
-"""The mode `flow`: the accumulated optical flow of FuSta (Liu et al., ICCV 2021).
+"""The mode `flow`: accumulated optical flow, after the idea of FuSta (Liu et al., ICCV 2021).
 
 It sums the length of the dense flow between consecutive frames, and divides by the frame size and the number of frame
-pairs. All motion counts, including pans and moving objects. The flow method (DIS, not RAFT) and the unit (% of the long
-side per frame) are our own choices, so the values rank methods but do not reproduce the paper's tables.
+pairs. All motion counts, including pans and moving objects. It differs from FuSta's script, which uses RAFT,
+takes square roots of signed sums, and prints only the ratio to the input. The values do not compare with its tables.
 """
 
 from __future__ import annotations
@@ -29,15 +29,29 @@ def judge_flow(
 
     `rate_ratio` is the number of output frames per input frame. It converts the output's flow to the input's interval.
     """
-    work = work or Work()
-    rows = list(work.map(partial(_measure_pair, work), with_previous(pairs)))
-    t_s, of_output, of_input = np.array(rows, float).reshape(-1, 3).T
-    of_output *= rate_ratio
+    return score_flow(track_flow(pairs, work or Work()), out, ref, rate_ratio)
+
+
+def track_flow(pairs: FramePairs, work: Work) -> Series:
+    """Return for each frame (N, 3) its time, and the mean flow into it in the output and in the input."""
+    return np.array(list(work.map(partial(_measure_pair, work), with_previous(pairs))), float).reshape(-1, 3)
+
+
+def score_flow(rows: Series, out: VideoInfo, ref: VideoInfo | None, rate_ratio: float = 1.0) -> Judgement:
+    """Return the result of `judge_flow`, given that of `track_flow`."""
+    t_s, of_output, of_input = (rows * (1, rate_ratio, 1)).T
     value = _mean(of_output)
     reason = "the video has fewer than two frames" if value is None else ""
     score = Score("accumulated_flow", value, UNIT, "lower", _mean(of_input), 0, len(rows[1:]), reason)
     columns = {"t_s": t_s, "flow_out_percent": of_output} | ({"flow_in_percent": of_input} if ref else {})
     return Judgement("flow", out, ref, (score,), SCRIPT_NOTES["flow"], columns)
+
+
+def flow_ratio(flow: Score) -> Score:
+    """Return the output's accumulated flow over the input's."""
+    ratio = flow.value / flow.input if flow.value is not None and flow.input else None
+    reason = "" if ratio is not None else flow.note or "the input has no motion"
+    return Score("accumulated_flow_ratio", ratio, "ratio", "lower", 1.0, flow.failures, flow.total, reason)
 
 
 def mean_flow_percent(previous: Gray, current: Gray) -> float:

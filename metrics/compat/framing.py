@@ -7,10 +7,10 @@ from collections.abc import Sequence
 import numpy as np
 
 from stabilize.metrics.compat.sift import Matrix
+from stabilize.metrics.inputs.scene import BAR_STEP_MIN, BLACK_MAX
 from stabilize.metrics.opencv import cv2
 from stabilize.metrics.protocols import BORDERS_NOTE, UNCROPPED_MODES, ZOOMED_NOTE
 from stabilize.metrics.robust.geometry import crop
-from stabilize.metrics.scene import BAR_STEP_MIN, BLACK_MAX
 from stabilize.metrics.video import Gray, Size
 
 # Each limit is the amount that hides about 0.01 of the frame from a script.

@@ -12,7 +12,7 @@ import numpy as np
 from stabilize.metrics.compat import figures
 from stabilize.metrics.compat.alignment import Alignments, Views, detect_views
 from stabilize.metrics.compat.framing import protocol_notes, retained_area
-from stabilize.metrics.compat.programs import mean_and_min, share_score, stability_scores
+from stabilize.metrics.compat.programs import mean_and_min, share_score, stability_scores, sway_notes
 from stabilize.metrics.compat.sift import Matrix, homography
 from stabilize.metrics.compat.signal import LENGTH_MIN, Stability, stability, stability_caveat
 from stabilize.metrics.compat.swap import published_swap_notes
@@ -112,9 +112,9 @@ def _match(views: Views) -> tuple[float, Matrix | None]:
     return out.frame.t_s, homography(ref.features, out.features) if ref else None
 
 
-def judge_nndvs(pairs: FramePairs, out: VideoInfo, ref: VideoInfo, work: Work | None = None) -> Judgement:
-    """Scores of the mode `nndvs` over pairs of gray frames at their own size."""
-    work, out_path, ref_path, alignments = work or Work(), KltPath(), KltPath(), Alignments()
+def track_nndvs(pairs: FramePairs, work: Work) -> tuple[KltPath, KltPath, Alignments]:
+    """Return the paths of the output and the input, and their alignment, from gray frames at their own size."""
+    out_path, ref_path, alignments = KltPath(), KltPath(), Alignments()
     judged = islice(_add_to_paths(pairs, (out_path, ref_path), alignments, work), SKIPPED_FRAMES, None)
     for t_s, B in work.map(_match, detect_views(judged, None, work)):
         if B is None:
@@ -122,6 +122,12 @@ def judge_nndvs(pairs: FramePairs, out: VideoInfo, ref: VideoInfo, work: Work | 
         else:
             alignments.B_out_in.append(B)
             alignments.t_s.append(t_s)
+    return out_path, ref_path, alignments
+
+
+def score_nndvs(tracks: tuple[KltPath, KltPath, Alignments], out: VideoInfo, ref: VideoInfo) -> Judgement:
+    """Return the scores of the mode `nndvs`."""
+    out_path, ref_path, alignments = tracks
     crop = np.array([figures.inscribed_area(B, out.size) for B in alignments.B_out_in])
     mean, low = mean_and_min(crop)
     _, distortion = mean_and_min(np.array([figures.singular_ratio(B) for B in alignments.B_out_in]))
@@ -141,5 +147,6 @@ def judge_nndvs(pairs: FramePairs, out: VideoInfo, ref: VideoInfo, work: Work | 
     if alignments.frames < SKIPPED_FRAMES + LENGTH_MIN:
         scores = [score if score.value is not None else replace(score, note=TOO_SHORT) for score in scores]
     notes = published_swap_notes(alignments.B_out_in, out_path.steps, ref_path.steps, out.size, ref.size)
-    notes += protocol_notes("nndvs", alignments.B_out_in, (), out.size, ref.size) + SCRIPT_NOTES["nndvs"]
+    notes += protocol_notes("nndvs", alignments.B_out_in, (), out.size, ref.size)
+    notes += sway_notes(scores) + SCRIPT_NOTES["nndvs"]
     return Judgement("nndvs", out, ref, tuple(scores), notes, {"t_s": np.array(alignments.t_s), "cropping": crop})

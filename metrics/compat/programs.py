@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Iterable
 from dataclasses import dataclass, replace
 
 import numpy as np
@@ -36,10 +36,14 @@ class Program:
     """Description and quirks, for the report."""
 
 
-def judge_program(mode: str, pairs: FramePairs, out: VideoInfo, ref: VideoInfo, work: Work | None = None) -> Judgement:
-    """Scores of one of `PROGRAMS` over pairs of gray frames at their own size. B maps input to output."""
+def track_program(mode: str, pairs: FramePairs, work: Work) -> Alignments:
+    """Match pairs of gray frames at their own size, as one of the `PROGRAMS` does."""
+    return align(pairs, size=PROGRAMS[mode].size, tiles=PROGRAMS[mode].tiles, work=work)
+
+
+def score_program(mode: str, alignments: Alignments, out: VideoInfo, ref: VideoInfo) -> Judgement:
+    """Return the scores of one of the `PROGRAMS`. B maps input to output."""
     program = PROGRAMS[mode]
-    alignments = align(pairs, size=program.size, tiles=program.tiles, work=work)
     scores, columns = program.figures(alignments)
     scores += stability_scores(
         stability(accumulate(alignments.T_next_prev), program.angle),
@@ -53,7 +57,7 @@ def judge_program(mode: str, pairs: FramePairs, out: VideoInfo, ref: VideoInfo, 
     swapped = published_swap_notes(alignments.measured_B, alignments.T_next_prev, alignments.T_in, *sizes)
     scores.append(share_score("visible", retained_area(alignments.measured_B, *sizes), alignments))
     violated = protocol_notes(mode, alignments.measured_B, alignments.black_borders, *sizes)
-    return Judgement(mode, out, ref, tuple(scores), swapped + violated + program.notes, frames)
+    return Judgement(mode, out, ref, tuple(scores), swapped + violated + sway_notes(scores) + program.notes, frames)
 
 
 def stability_scores(
@@ -73,6 +77,17 @@ def stability_scores(
             ("stability_rotation", of_out.rotation, of_in.rotation),
         )
     ]
+
+
+def sway_notes(scores: Iterable[Score]) -> tuple[str, ...]:
+    """Explain a stability that is lower than the input's, which need not mean that the output shakes more."""
+    stability = next(score for score in scores if score.name == "stability")
+    is_lower = stability.value is not None and stability.input is not None and stability.value < stability.input
+    text = (
+        "this stability rewards slow sway, so an output that has removed it can score below its input; "
+        "the mode robust measures the shake itself"
+    )
+    return (text,) * is_lower
 
 
 def share_score(name: str, value: float | None, alignments: Alignments, note: str = "") -> Score:

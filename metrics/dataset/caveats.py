@@ -8,9 +8,9 @@ from statistics import fmean
 
 from stabilize.metrics.dataset.run import Outcome
 from stabilize.metrics.dataset.statistics import MIN_CLIPS, duel
+from stabilize.metrics.inputs.storage import UNDONE
 from stabilize.metrics.names import label
 from stabilize.metrics.notes import PARTIAL_KINDS, notes_of_kind
-from stabilize.metrics.storage import UNDONE
 
 FAILED_FRACTION_MAX = 0.1  # of a clip's frames; a cut or a few blurred frames stay below it
 INPUT_FIRST_NOTE = "This formula of stability ranks the unstabilised input first, because it rewards slow sway."

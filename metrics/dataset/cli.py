@@ -103,7 +103,8 @@ def score(
     from stabilize.metrics.dataset.results import prepare, result_texts, write_results
     from stabilize.metrics.dataset.run import score_dataset
     from stabilize.metrics.dataset.summary import terminal_table
-    from stabilize.metrics.judging import parse_modes, sequence_fps
+    from stabilize.metrics.judging import sequence_fps
+    from stabilize.metrics.modes import parse_modes
     from stabilize.metrics.names import PAPER_MODES_HINT
     from stabilize.metrics.progress import progress
     from stabilize.metrics.tables import print_table

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 
 import numpy as np
 from numpy.typing import NDArray
@@ -10,6 +10,7 @@ from numpy.typing import NDArray
 from stabilize.metrics.compat.sift import detect as sift_detect
 from stabilize.metrics.compat.sift import homography as sift_homography
 from stabilize.metrics.opencv import cv2
+from stabilize.metrics.robust.lens import Lens
 from stabilize.metrics.robust.motion import Matrix, PairMotion, Points, fit, track
 from stabilize.metrics.video import Gray
 from stabilize.runtime.memory import trim_heap
@@ -30,7 +31,7 @@ def predict(B_prev: Matrix, out_motion: PairMotion | None, in_motion: PairMotion
 
 @dataclass(frozen=True)
 class Alignment:
-    """An input frame aligned with its output frame. Lengths in px at analysis size."""
+    """An input frame aligned with its output frame. Lengths in px at analysis size, without any `Lens`."""
 
     B_out_in: Matrix
     """Homography from input to output, (3, 3)."""
@@ -47,14 +48,21 @@ def warp(ref: Gray, B: Matrix, shape: tuple[int, ...], interpolation: int = cv2.
     return warped
 
 
-def refine(out: Gray, ref: Gray, B: Matrix, out_points: Points) -> Alignment | None:
+def refine(out: Gray, ref: Gray, B: Matrix, out_points: Points, lens: Lens | None = None) -> Alignment | None:
     """Correct B by the remaining motion between warped input and output; None if they do not match."""
     points, scale = out_points[:: 1 + (len(out_points) >= SPARSE_POINTS_MIN)], 1.0
     if min(*out.shape, *ref.shape) >= HALVED_SIDE_MIN_PX:
         out, ref, scale = cv2.pyrDown(out), cv2.pyrDown(ref), 0.5
-    B_scaled = np.diag([scale, scale, 1]) @ B @ np.diag([1 / scale, 1 / scale, 1])
-    start, end = track(out, warp(ref, B_scaled, out.shape, cv2.INTER_LINEAR), scale * points, near=True)
-    residual = fit(start / scale, end / scale)
+    if lens is None:
+        warped = warp(
+            ref, np.diag([scale, scale, 1]) @ B @ np.diag([1 / scale, 1 / scale, 1]), out.shape, cv2.INTER_LINEAR
+        )
+    else:
+        warped, _ = lens.warp(ref, B, out.shape, scale)
+    start, end = (found / scale for found in track(out, warped, scale * points, near=True))
+    if lens is not None:
+        start, end = (lens.of_output.apply(found).astype(np.float32) for found in (start, end))
+    residual = fit(start, end)
     if residual is None:
         return None
     refined = np.linalg.inv(residual.H_next_prev) @ B
@@ -63,11 +71,14 @@ def refine(out: Gray, ref: Gray, B: Matrix, out_points: Points) -> Alignment | N
     return Alignment(np.asarray(refined / refined[2, 2]), tracks)
 
 
-def search(out: Gray, ref: Gray) -> Matrix | None:
+def search(out: Gray, ref: Gray, lens: Lens | None = None) -> Matrix | None:
     """Estimate B without a prediction, from SIFT matches over the whole frame."""
-    features = sift_detect(ref), sift_detect(out)
+    of_input, of_output = sift_detect(ref), sift_detect(out)
+    if lens is not None:
+        of_input = replace(of_input, points=lens.of_input.invert(of_input.points).astype(np.float32))
+        of_output = replace(of_output, points=lens.of_output.apply(of_output.points).astype(np.float32))
     trim_heap()  # SIFT's pyramid is the largest allocation of this mode, and would often stay resident until the end.
-    return sift_homography(*features)
+    return sift_homography(of_input, of_output)
 
 
 @dataclass
@@ -77,16 +88,18 @@ class Aligner:
     B: Matrix | None = None
     pause_frames: int = 1
     frames_since_search: int = 1
+    lens: Lens | None = None
+    """That of the shot. B, the tracks and the motions then refer to its straight planes."""
 
     def step(
         self, out: Gray, ref: Gray, out_points: Points, motions: tuple[PairMotion | None, PairMotion | None]
     ) -> Alignment | None:
         """Align one frame pair; None if that fails. `motions`: of output and input since the last pair."""
         predicted = predict(self.B, *motions) if self.B is not None else None
-        alignment = refine(out, ref, predicted, out_points) if predicted is not None else None
+        alignment = refine(out, ref, predicted, out_points, self.lens) if predicted is not None else None
         if alignment is None and self.frames_since_search >= self.pause_frames:
-            B = search(out, ref)
-            alignment = refine(out, ref, B, out_points) if B is not None else None
+            B = search(out, ref, self.lens)
+            alignment = refine(out, ref, B, out_points, self.lens) if B is not None else None
             self.frames_since_search, self.pause_frames = 0, min(2 * self.pause_frames, MAX_SEARCH_PAUSE_FRAMES)
         if alignment is not None:
             self.frames_since_search, self.pause_frames = 1, 1

@@ -52,21 +52,29 @@ def frame_mask(shape: tuple[int, ...], H: Matrix, target: tuple[int, ...], margi
     return mask
 
 
-def blackened_pixels(out: Gray, warped_in: Gray) -> tuple[Gray, Gray]:
-    """Return two masks: where the output is black although the warped input is lit, and where the latter is lit."""
-    lit = cv2.inRange(warped_in, LIT_MIN, 255)
-    black = cv2.bitwise_and(cv2.inRange(out, 0, BLACK_MAX), lit)
-    return cv2.morphologyEx(black, cv2.MORPH_OPEN, np.ones((3, 3), np.uint8)), lit  # specks are noise
+def blackened_pixels(out: Gray, warped_in: Gray, black_level: int = 0) -> tuple[Gray, Gray]:
+    """Return two masks: where the output has a black border although the warped input is lit, and where that is lit.
+
+    A border is a black region that touches the output's edge. A grade may have raised its level to `black_level`.
+    """
+    lit = cv2.inRange(warped_in, black_level + LIT_MIN, 255)
+    # A frame of black around the image joins all borders, so that one flood fill finds them.
+    black = cv2.copyMakeBorder(cv2.inRange(out, 0, black_level + BLACK_MAX), *[1] * 4, cv2.BORDER_CONSTANT, value=255)
+    cv2.floodFill(black, None, (0, 0), 1)
+    border = cv2.bitwise_and(cv2.inRange(black[1:-1, 1:-1], 1, 1), lit)
+    return cv2.morphologyEx(border, cv2.MORPH_OPEN, np.ones((3, 3), np.uint8)), lit  # specks are noise
 
 
-def sharpness(out: Gray, ref: Gray, B_out_in: Matrix) -> float | None:
+def sharpness(out: Gray, ref: Gray, B_out_in: Matrix, inside: Gray | None = None) -> float | None:
     """Return how much of the warped input's gradient the output has, where both have pixels; 1: equally sharp.
 
     It is the output's gradient projected on the input's: jagged edges and noise, which have gradients of their own,
-    count for nothing.
+    count for nothing. `inside` is 255 where an input that has been warped already has pixels.
     """
     rows, rows_below = _sampled_rows(out.shape), _sampled_rows(out.shape, 1)
     is_inside = frame_mask(ref.shape, B_out_in, out.shape, margin_px=4)[rows] > 0
+    if inside is not None:
+        is_inside &= cv2.erode(inside, None, iterations=4)[rows] > 0
     if is_inside.mean() < MIN_MASK_SHARE:
         return None
     warped = (_warp_rows(ref, B_out_in, out.shape, one, cv2.INTER_CUBIC) for one in (rows, rows_below))

@@ -11,8 +11,7 @@ from dataclasses import dataclass
 import numpy as np
 from numpy.typing import NDArray
 
-from stabilize.metrics.robust.cells import confident_tracks
-from stabilize.metrics.robust.groups import Groups, cell_moves, grouped
+from stabilize.metrics.robust.groups import Groups
 from stabilize.metrics.robust.path import CUT, in_frames
 from stabilize.metrics.robust.series import Signal, gaussian, true_runs, usual_interval_s
 from stabilize.metrics.robust.sweeps import Times
@@ -65,10 +64,7 @@ def find_subjects(out: Track, ref: Track | None) -> Subjects | None:
 
 
 def _groups(track: Track) -> Groups | None:
-    if len(track.t_s) <= 3:
-        return None
-    moves = np.array([cell_moves(*confident_tracks(tracks), track.size) for tracks in track.cells])
-    return grouped(np.array(track.t_s), moves, track.size)
+    return track.groups() if len(track.t_s) > 3 else None
 
 
 def in_view(groups: Groups) -> Times:

@@ -9,11 +9,13 @@ from numpy.typing import NDArray
 
 from stabilize.metrics.compat.figures import singular_ratio
 from stabilize.metrics.opencv import cv2
+from stabilize.metrics.robust.lens import Lens
 from stabilize.metrics.robust.motion import Matrix
 from stabilize.metrics.video import Size
 
 EDGES = ("left", "right", "top", "bottom")
 CORNER_SIGMA_SHARE = 0.25  # of the long side: Gaussian weight of tracks around a corner
+SIDE_POINTS, EMPTY_STEP_PX = 33, 2  # at which a curved side is sampled, and the area of a border
 FAR_TRACK_WEIGHT = 1e-3  # minimum weight of a track; without near tracks all of them count
 
 
@@ -64,6 +66,21 @@ def crop(B_out_in: Matrix, in_size: Size, out_size: Size) -> Crop | None:
     visible = _overlap(window, corners(in_size)) / (in_size[0] * in_size[1])
     covered = _overlap(content, corners(out_size)) / (out_size[0] * out_size[1])
     return Crop(min(visible, 1.0), max(1 - covered, 0.0), _margins(window, in_size))
+
+
+def crop_through_lens(B_out_in: Matrix, lens: Lens) -> Crop:
+    """Return the result of `crop` for a warp whose edges are curved."""
+    in_size, outer = np.array(lens.of_input.size), corners(lens.of_output.size)
+    sides = lens.to_input(B_out_in, np.linspace(outer, np.roll(outer, -1, axis=0), SIDE_POINTS, axis=1))
+    top, right, bottom, left = fractions = (sides + 0.5) / in_size
+    visible = cv2.contourArea(fractions.clip(0, 1).reshape(-1, 2).astype(np.float32))
+    margins = np.array([left[:, 0].min(), 1 - right[:, 0].max(), top[:, 1].min(), 1 - bottom[:, 1].max()])
+    if (margins >= 0).all():
+        return Crop(visible, 0.0, margins)
+    shape = tuple(side // EMPTY_STEP_PX + 1 for side in lens.of_output.size[::-1])
+    source_px = EMPTY_STEP_PX * lens.source_map(B_out_in, shape, 1 / EMPTY_STEP_PX)
+    is_inside = cv2.inRange(source_px, (-0.5, -0.5), tuple((in_size - 0.5).tolist()))
+    return Crop(visible, 1 - cv2.countNonZero(is_inside) / is_inside.size, margins)
 
 
 def _overlap(a: NDArray[np.float64], b: NDArray[np.float64]) -> float:

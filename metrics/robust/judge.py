@@ -12,6 +12,7 @@ from stabilize.metrics.parallel import Work
 from stabilize.metrics.robust import path
 from stabilize.metrics.robust.camera_scores import REPORT_LONG_SIDE_PX, Motion, camera_motions, camera_scores, motion
 from stabilize.metrics.robust.detail_scores import detail_scores
+from stabilize.metrics.robust.finish import finish_notes
 from stabilize.metrics.robust.layers import SUPPORT_MIN, competing_ranges, layer_notes
 from stabilize.metrics.robust.measure import Measured, Overlays, measure
 from stabilize.metrics.robust.overlap_scores import overlap_scores
@@ -20,8 +21,9 @@ from stabilize.metrics.robust.uncertainty import with_uncertainty
 from stabilize.metrics.swap import swap_notes
 from stabilize.metrics.video import FramePairs, VideoInfo
 
-__all__ = ["judge_robust", "motion"]
+__all__ = ["judge_robust", "motion", "score_robust"]
 
+FILLED_MIN = 0.02  # mean fraction of the output outside its input frame; less may be the error of a mesh warp
 STABILITY_RESOLUTION = 0.015  # a smaller effect of the timestamps gets no note
 
 
@@ -40,7 +42,11 @@ def judge_robust(
     `main_only` leaves out rest, travel, mean zoom speed, the subject, wobble, ITF and sharpness. It changes no value.
     """
     measured = measure(pairs, out, ref, overlays, work, untracked=untracked, main_only=main_only)
-    measured = replace(measured, out=measured.out.fitted(), ref=measured.ref.fitted(work.of_input if work else None))
+    return score_robust(measured, out, ref, main_only=main_only)
+
+
+def score_robust(measured: Measured, out: VideoInfo, ref: VideoInfo | None, *, main_only: bool = False) -> Judgement:
+    """Return the result of `judge_robust`, given that of `measure`."""
     out_motion, ref_motion = camera_motions(measured, out, ref)
     ref_halves = measured.ref.halves or repeat(measured.ref)  # empty without an input
     halves = (Measured(*tracks, measured.overlap) for tracks in zip(measured.out.halves, ref_halves, strict=False))
@@ -55,7 +61,13 @@ def judge_robust(
         if known is not None:
             spectrum = known.vibration.spectrum() * REPORT_LONG_SIDE_PX
             extra |= {f"hz_{name}": known.vibration.windows.hz, f"spectrum_{name}": spectrum}
-    notes = _swap_notes(scores) + _notes(measured, out_motion, out) + details.notes
+    notes = (
+        _swap_notes(scores)
+        + _filled_notes(scores)
+        + _notes(measured, out_motion, out)
+        + finish_notes(measured.overlap.finishes)
+    )
+    notes += details.notes
     notes += layer_notes({"output": _unsupported(measured.out), "input": _unsupported(measured.ref)})
     columns = {"t_s": np.array(measured.out.t_s)} | details.frames
     return Judgement("robust", out, ref, tuple(scores), notes, columns, extra)
@@ -69,6 +81,15 @@ def _swap_notes(scores: list[Score]) -> tuple[str, ...]:
     of_input, of_output = by_name["visible"].value or 0, 1 - (by_name["empty"].value or 0)
     shake = by_name["shake" if by_name["shake"].value is not None else "worst_jerk"]  # a short clip has only jerk
     return swap_notes(of_input / of_output if of_output else None, shake.value, shake.input)
+
+
+def _filled_notes(scores: list[Score]) -> tuple[str, ...]:
+    """Explain the cropping ratio of a video with filled borders, which looks uncropped."""
+    values = {score.name: score.value or 0 for score in scores}
+    if values.get("empty", 0) < FILLED_MIN or values["black_max"] > values["empty"] / 2:
+        return ()
+    percent = 100 * values["empty"]
+    return (f"output: {percent:.0f} % of it is filled border; the cropping ratio counts only each frame's own input",)
 
 
 def _unsupported(track: Track) -> list[tuple[float, float]]:

@@ -1,4 +1,4 @@
-"""One pass over the frames that measures everything `robust` scores; stores a few kilobytes per frame.
+"""One pass over the frames that measures everything `robust` scores; it keeps about 2 kB per frame.
 
 Tracking and comparing run in parallel across frames. Only the alignment between them is sequential, because each
 frame's is predicted from the last one's.
@@ -7,7 +7,7 @@ frame's is predicted from the last one's.
 from __future__ import annotations
 
 from collections import deque
-from collections.abc import Iterable, Iterator
+from collections.abc import Callable, Iterable, Iterator
 from dataclasses import dataclass, field, replace
 from functools import partial
 from itertools import chain, islice
@@ -15,67 +15,19 @@ from itertools import chain, islice
 import numpy as np
 from numpy.typing import NDArray
 
-from stabilize.metrics.opencv import cv2
 from stabilize.metrics.parallel import Work, with_previous
-from stabilize.metrics.robust.align import Aligner, Alignment, search, warp
+from stabilize.metrics.robust.align import Aligner, Alignment, search
 from stabilize.metrics.robust.cells import Corners, detect_corners
-from stabilize.metrics.robust.fidelity import (
-    BLACK_MAX,
-    MIN_MASK_SHARE,
-    blackened_pixels,
-    frame_mask,
-    sharpness,
-)
-from stabilize.metrics.robust.geometry import Crop, anisotropy, crop, near_margins, project, to_native
-from stabilize.metrics.robust.motion import Mask, Matrix, PairMotion, similarity
+from stabilize.metrics.robust.finish import Finish, Sample, estimate_finish
+from stabilize.metrics.robust.lens import Positions
+from stabilize.metrics.robust.motion import Mask, PairMotion, fit
+from stabilize.metrics.robust.overlap import UNKNOWN_STEPS, Comparison, Overlap, compare_frames, steps_in_output
 from stabilize.metrics.robust.rest import KeyFrames, KeyStep, track_key_step
 from stabilize.metrics.robust.tracking import Step, Track, measure_step
-from stabilize.metrics.video import FramePairs, Gray, GrayFrame, Size, VideoInfo
+from stabilize.metrics.video import FramePairs, GrayFrame, Size, VideoInfo
 
-FAILED_MARGINS = np.full(4, np.nan)
-UNKNOWN_STEPS = np.full((2, 4), np.nan)
+FINISH_FRAMES = 48  # that are held at the start of a shot, until its finish has been estimated from them
 Overlays = tuple[Mask | None, Mask | None]  # of the output and of the input
-
-
-@dataclass(frozen=True)
-class Comparison:
-    """One output frame relative to its input frame; NaN if they could not be aligned."""
-
-    visible: float = np.nan
-    empty: float = np.nan
-    margins: NDArray[np.float64] = field(default_factory=lambda: FAILED_MARGINS)
-    distortion: float = np.nan
-    sharpness: float = np.nan
-    black: float = np.nan
-
-
-@dataclass
-class Overlap:
-    """Output relative to input, one entry per output frame; NaN if they could not be aligned."""
-
-    visible: list[float] = field(default_factory=list)
-    empty: list[float] = field(default_factory=list)
-    margins: list[NDArray[np.float64]] = field(default_factory=list)
-    distortion: list[float] = field(default_factory=list)
-    sharpness: list[float] = field(default_factory=list)
-    black: list[float] = field(default_factory=list)  # fraction that is black although the input there is not
-    steps: list[NDArray[np.float64]] = field(default_factory=list)  # see `_steps_in_output`
-    unmatched: int = 0  # output frames without an input frame near in time
-
-    def add(self, found: Comparison, steps: NDArray[np.float64]) -> None:
-        """Add an output frame."""
-        self.visible.append(found.visible)
-        self.empty.append(found.empty)
-        self.margins.append(found.margins)
-        self.distortion.append(found.distortion)
-        self.sharpness.append(found.sharpness)
-        self.black.append(found.black)
-        self.steps.append(steps)
-
-    @property
-    def failures(self) -> int:
-        """Number of frames without measurements."""
-        return int(np.isnan(self.visible).sum())
 
 
 @dataclass(frozen=True)
@@ -104,7 +56,10 @@ class _Pair:
     corners: Corners | None = None
     """Corners of the output frame."""
     out_step: Step | None = None
+    finish: Finish = field(default_factory=Finish)
     alignment: Alignment | None = None
+    ref_motion: PairMotion | None = None
+    """The input's motion in the coordinates of the alignment."""
 
 
 def measure(
@@ -122,7 +77,8 @@ def measure(
     A mask in `untracked` replaces that in `overlays` for tracking motion, but not for aligning the two videos.
     `main_only` leaves out key frames, wobble, ITF and sharpness.
     """
-    work, result = work or Work(), Measured(Track(), Track(), Overlap())
+    work = work or Work()
+    result = Measured(Track(), Track(cache=work.of_input), Overlap())
     of_input = overlays[1] if untracked[1] is None else untracked[1]
     aligner, pairs = _start_alignment(pairs)
     track_input = partial(_detect_and_track_input, (overlays[0], of_input), work, main_only)
@@ -131,13 +87,13 @@ def measure(
     tracked = _recorded(work.map(track_output, with_previous(detected)), result)
     if ref is None:
         deque(tracked, maxlen=0)
-        return result
+        return replace(result, out=result.out.fitted())
     is_known = False  # whether the previous frame's alignment gave a valid crop
-    aligned = with_previous(_aligned(tracked, aligner, result.overlap))
+    aligned = with_previous(_aligned(_with_finish(tracked), aligner, result.overlap))
     for found, steps in work.map(partial(_overlap, (ref.size, out.size), main_only), aligned):
         result.overlap.add(found, steps if is_known else UNKNOWN_STEPS)
         is_known = bool(np.isfinite(found.visible))
-    return result
+    return Measured(result.out.fitted(), result.ref.fitted(), result.overlap)
 
 
 def _start_alignment(pairs: FramePairs) -> tuple[Aligner, FramePairs]:
@@ -194,17 +150,55 @@ def _recorded(pairs: Iterable[_Pair], result: Measured) -> Iterator[_Pair]:
         yield pair
 
 
+def _with_finish(pairs: Iterable[_Pair]) -> Iterator[_Pair]:
+    """Estimate the finish from the first frames of each shot. Where they do not show it, the next ones are tried."""
+    finish, is_known = Finish(), False
+    held: list[_Pair] = []
+    for pair in chain(pairs, [None]):
+        ends_shot = pair is None or (pair.ref_step is not None and pair.ref_step.is_cut)
+        if held and (ends_shot or len(held) == FINISH_FRAMES):
+            samples = [
+                Sample(one.out.gray, one.corners.reliable, one.ref.gray) for one in held if one.ref and one.corners
+            ]
+            found = estimate_finish(samples)
+            finish, is_known = found or finish, found is not None
+            yield from (replace(one, finish=finish) for one in held)
+            held = []
+        is_known = is_known and not ends_shot
+        if pair is not None and is_known:
+            yield replace(pair, finish=finish)
+        elif pair is not None:
+            held.append(pair)
+
+
 def _aligned(pairs: Iterable[_Pair], aligner: Aligner, overlap: Overlap) -> Iterator[_Pair]:
+    """Grade each input frame like its output, and align it."""
     for pair in pairs:
-        overlap.unmatched += pair.ref is None
-        motions = _motion(pair.out_step), _motion(pair.ref_step)
+        overlap.finishes[pair.finish] += 1
+        if pair.ref is None:
+            overlap.unmatched += 1
+            yield pair
+            continue
+        if pair.finish.lens is not aligner.lens:
+            aligner = Aligner(lens=pair.finish.lens)
         assert pair.corners is not None
-        alignment = aligner.step(pair.out.gray, pair.ref.gray, pair.corners.reliable, motions) if pair.ref else None
-        yield replace(pair, alignment=alignment)
+        ref, motions = replace(pair.ref, gray=pair.finish.graded(pair.ref.gray)), _straight_motions(pair)
+        alignment = aligner.step(pair.out.gray, ref.gray, pair.corners.reliable, motions)
+        yield replace(pair, ref=ref, alignment=alignment, ref_motion=motions[1])
 
 
-def _motion(step: Step | None) -> PairMotion | None:
-    return step.motion if step else None
+def _straight_motions(pair: _Pair) -> tuple[PairMotion | None, PairMotion | None]:
+    """Return the motions of the output and of the input into a pair, as they are without its lens."""
+    of_output, of_input = (step.motion if step else None for step in (pair.out_step, pair.ref_step))
+    if (lens := pair.finish.lens) is None:
+        return of_output, of_input
+
+    def refit(motion: PairMotion | None, straighten: Callable[[Positions], Positions]) -> PairMotion | None:
+        if motion is None:
+            return None
+        return fit(*(straighten(points.astype(float)).astype(np.float32) for points in (motion.prev, motion.following)))
+
+    return refit(of_output, lens.of_output.apply), refit(of_input, lens.of_input.invert)
 
 
 def _overlap(
@@ -213,57 +207,7 @@ def _overlap(
     prev, pair = item
     if pair.ref is None or pair.alignment is None:
         return Comparison(), UNKNOWN_STEPS
-    out, ref_motion, steps = pair.out.gray, _motion(pair.ref_step), UNKNOWN_STEPS
-    if prev and prev.alignment and ref_motion:
-        steps = _steps_in_output(prev.alignment.B_out_in, pair.alignment, ref_motion, (out.shape[1], out.shape[0]))
-    return _compare(out, pair.ref.gray, pair.alignment, native, main_only), steps
-
-
-def _steps_in_output(B_prev: Matrix, alignment: Alignment, ref_motion: PairMotion, size: Size) -> NDArray[np.float64]:
-    """Return two steps (2, 4) in the output's scale: the input's, and the output's as the alignment implies it."""
-    in_px, out_px = alignment.tracks
-    prev = project(B_prev @ np.linalg.inv(ref_motion.H_next_prev), in_px)
-    unstabilised = project(B_prev, in_px)
-    if prev is None or unstabilised is None:
-        return UNKNOWN_STEPS
-    start, everywhere = prev.astype(np.float32), np.ones(len(prev), bool)
-    ends = (PairMotion(np.eye(3), start, end.astype(np.float32), everywhere) for end in (unstabilised, out_px))
-    return np.array([similarity(motion, size) for motion in ends]) / (max(size), max(size), 1, 1)
-
-
-def _compare(out: Gray, ref: Gray, alignment: Alignment, native: tuple[Size, Size], main_only: bool) -> Comparison:
-    (in_size, out_size), B = native, alignment.B_out_in
-    B_native = to_native(B, _scale(ref, in_size), _scale(out, out_size))
-    cropped = crop(B_native, in_size, out_size)
-    if cropped is None:
-        return Comparison()
-    margins = _confirmed_margins(cropped, alignment, ref, out)
-    empty = cropped.empty if (margins < 0).any() else 0.0
-    black, black_of_frame = _black_fractions(out, ref, B)
-    sharp = None if main_only else sharpness(out, ref, B)
-    visible, empty = cropped.visible * (1 - black), empty + (1 - empty) * black
-    distortion, sharp = anisotropy(B_native, in_size), np.nan if sharp is None else sharp
-    return Comparison(visible, empty, margins, distortion, sharp, black_of_frame)
-
-
-def _black_fractions(out: Gray, ref: Gray, B: Matrix) -> tuple[float, float]:
-    """Return what is black in the output although lit in the input: of the area that both show, and of the output."""
-    if cv2.dilate(out, None).min() > BLACK_MAX:  # Most frames have no black patch, and need no warp.
-        return 0.0, 0.0
-    blackened, lit = blackened_pixels(out, warp(ref, B, out.shape, cv2.INTER_LINEAR))
-    inside = frame_mask(ref.shape, B, out.shape, margin_px=0)
-    # Where the input is dark itself, nothing can be told, so the fraction is that of the rest.
-    lit_area = max(cv2.countNonZero(lit & inside), MIN_MASK_SHARE * lit.size)
-    return cv2.countNonZero(blackened & inside) / lit_area, cv2.countNonZero(blackened) / blackened.size
-
-
-def _confirmed_margins(cropped: Crop, alignment: Alignment, ref: Gray, out: Gray) -> NDArray[np.float64]:
-    """Return the margins; a negative one only as far as the tracks near its corners confirm it."""
-    if (cropped.margins >= 0).all():
-        return cropped.margins
-    near = near_margins(alignment.tracks, ref.shape[::-1], out.shape[::-1])
-    return np.where(cropped.margins < 0, np.clip(near, cropped.margins, 0), cropped.margins)
-
-
-def _scale(gray: Gray, native: Size) -> tuple[float, float]:
-    return gray.shape[1] / native[0], gray.shape[0] / native[1]
+    out, steps = pair.out.gray, UNKNOWN_STEPS
+    if prev and prev.alignment and pair.ref_motion and prev.finish.lens is pair.finish.lens:
+        steps = steps_in_output(prev.alignment.B_out_in, pair.alignment, pair.ref_motion, (out.shape[1], out.shape[0]))
+    return compare_frames(out, pair.ref.gray, pair.alignment, pair.finish, native, main_only=main_only), steps

@@ -6,7 +6,7 @@ import numpy as np
 
 from stabilize.metrics.model import Better, Score
 from stabilize.metrics.robust.geometry import EDGES
-from stabilize.metrics.robust.measure import Overlap
+from stabilize.metrics.robust.overlap import Overlap
 from stabilize.metrics.robust.series import finite_mean, reduce_finite
 
 EDGE_HIT_MARGIN = -0.002  # share of the side; margins above it may be measurement error

@@ -6,13 +6,13 @@ from dataclasses import astuple, dataclass
 
 import numpy as np
 
-from stabilize.metrics.footage import Footage
+from stabilize.metrics.inputs.footage import Footage
+from stabilize.metrics.inputs.scene import Bars, Mask, find_bars, find_overlays
+from stabilize.metrics.inputs.similarity import describe, match
+from stabilize.metrics.inputs.storage import storage_note
 from stabilize.metrics.model import Timing
 from stabilize.metrics.opencv import cv2
 from stabilize.metrics.robust.align import warp
-from stabilize.metrics.scene import Bars, Mask, find_bars, find_overlays
-from stabilize.metrics.similarity import describe, match
-from stabilize.metrics.storage import storage_note
 
 MATCH_LONG_SIDE_PX = 256
 SAME_ASPECT = 0.02  # relative difference of two aspect ratios

@@ -9,11 +9,11 @@ from dataclasses import dataclass
 import numpy as np
 
 from stabilize.metrics.errors import UsageError
-from stabilize.metrics.footage import WORK_LONG_SIDE_PX
+from stabilize.metrics.inputs.footage import WORK_LONG_SIDE_PX
+from stabilize.metrics.inputs.scene import Mask
 from stabilize.metrics.opencv import cv2
 from stabilize.metrics.robust.motion import LK_WINDOW_PX
 from stabilize.metrics.robust.regions import Region
-from stabilize.metrics.scene import Mask
 from stabilize.metrics.video import Gray, Size, working_size
 from stabilize.text.messages import Message, Option
 from stabilize.text.rectangles import parse_rectangle

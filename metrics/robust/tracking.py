@@ -9,8 +9,9 @@ import numpy as np
 from numpy.typing import NDArray
 
 from stabilize.metrics.robust.cells import CellTracks, Corners, confident_tracks, track_cells
-from stabilize.metrics.robust.common_motion import CommonMotion, fit_common_motion, halves_of_cells
+from stabilize.metrics.robust.common_motion import CHUNK_MARGIN_S, fit_common_motion, halves_of_cells
 from stabilize.metrics.robust.fidelity import aligned_itf_db, itf_db
+from stabilize.metrics.robust.groups import Groups, cell_moves, grouped
 from stabilize.metrics.robust.motion import PairMotion, fit, is_cut
 from stabilize.metrics.robust.path import CUT
 from stabilize.metrics.robust.repetition import pattern_shifts
@@ -22,6 +23,9 @@ from stabilize.metrics.video import Gray, Size
 
 WOBBLE_CONFIDENCE_MIN = 0.9  # relative to the best track; the noise of weaker ones would count as wobble
 AMBIGUOUS_S = 1.0  # Within this time of a step of half a period, larger steps are likely, which pass for small ones.
+# The tracks are the largest part of a frame's measurements, so the motion is fitted in blocks, and they are dropped. A
+# block sees a margin on either side.
+BLOCK_PAIRS, BLOCK_MARGIN_S = 1800, CHUNK_MARGIN_S + AMBIGUOUS_S
 
 
 @dataclass(frozen=True)
@@ -67,8 +71,6 @@ class Track:
     step: list[Signal] | Signal = field(default_factory=list)
     """The rows of `CommonMotion.step`."""
     grid: list[NDArray[np.float32]] = field(default_factory=list)
-    cell_bytes: bytearray = field(default_factory=bytearray, repr=False)
-    """The data of `cells`. It is the largest part of a long video's memory, and a list would have to be copied."""
     itf_db: list[float] = field(default_factory=list)
     aligned_itf_db: list[float] = field(default_factory=list)
     is_cut: list[bool] = field(default_factory=list)
@@ -81,6 +83,12 @@ class Track:
     halves: list[Track] = field(default_factory=list)
     """The times and steps that each half of the cells gives by itself."""
     is_ambiguous: list[bool] = field(default_factory=list)
+    cache: Spool | None = field(default=None, repr=False)
+    """Equal tracks that share it are fitted once."""
+    _cells: list[CellTracks] = field(default_factory=list, repr=False)  # of the latest pairs, which a fit still needs
+    _fits: list[Signal] = field(default_factory=list, repr=False)  # `_fit_whole_and_halves` of each finished block
+    _moves: list[NDArray[np.float16]] = field(default_factory=list, repr=False)  # `cell_moves` after those blocks
+    _groups: list[Groups] = field(default_factory=list, repr=False)  # of each finished block, if the steps have a grid
 
     def add(self, t_s: float, step: Step | None, key_step: KeyStep | None = None) -> None:
         """Add a frame with the step that leads to it, which the first frame lacks."""
@@ -90,33 +98,53 @@ class Track:
         if step is None:
             return
         self.size = step.size
-        self.cell_bytes += step.cells.astype(np.float16, copy=False).tobytes()
+        self._cells.append(step.cells)
         self.is_cut.append(step.is_cut)
         self.is_ambiguous.append(step.is_ambiguous)
         if step.grid is not None:
             self.grid.append(step.grid)
             self.itf_db.append(step.itf_db)
             self.aligned_itf_db.append(step.aligned_itf_db)
+            self._moves.append(cell_moves(*confident_tracks(step.cells), step.size))
+        block_end = BLOCK_PAIRS * (len(self._fits) + 1)
+        later_pairs = len(self.is_cut) - block_end
+        if later_pairs > 0 and (t_s - self.t_s[block_end] > BLOCK_MARGIN_S or later_pairs == BLOCK_PAIRS):
+            self._fits.append(self._fit_held_pairs(self.cache)[:BLOCK_PAIRS].copy())
+            del self._cells[: -2 * later_pairs]
+            if self._moves:
+                self._groups.append(self._group_held_pairs(BLOCK_PAIRS))
+                del self._moves[:BLOCK_PAIRS]
 
     def fitted(self, cache: Spool | None = None) -> Track:
         """Return the track with the camera's motion: `step`, `support` and `halves`. Equal tracks share a `cache`."""
         if not self.is_cut:
             return self
-        t_s, cells = np.array(self.t_s), self.cells.copy() if any(self.is_ambiguous) else self.cells
-        for pair in np.flatnonzero(self.is_ambiguous):
-            cells[np.abs(t_s[:-1] - t_s[pair]) <= AMBIGUOUS_S, :, 4] = 0
-        arrays = t_s, cells, np.array(self.is_cut)
-        key = "fit", self.size, *(hashlib.sha256(array.data).digest() for array in arrays)
-        whole, steps = (cache or Spool(enabled=False)).cached(key, _fit_whole_and_halves, *arrays, self.size)
+        fits = np.concatenate([*self._fits, self._fit_held_pairs(cache or self.cache)])
+        support, whole, *steps = np.split(fits, range(1, fits.shape[1], 4), axis=1)
         # With other gaps than the whole, a half would be scored over other times.
-        halves = [Track(self.t_s, np.where(np.isfinite(step + whole.step), step, whole.step)) for step in steps]
-        return replace(self, step=list(whole.step), support=list(whole.support), halves=halves)
+        halves = [Track(self.t_s, np.where(np.isfinite(step + whole), step, whole)) for step in steps]
+        return replace(self, step=whole.copy(), support=support[:, 0].tolist(), halves=halves)
 
-    @property
-    def cells(self) -> CellTracks:
-        """The tracks (N-1, cells, 5) of all pairs."""
-        tracks = np.frombuffer(self.cell_bytes, np.float16).reshape(-1, 5)
-        return tracks.reshape(len(self.is_cut), len(tracks) // max(len(self.is_cut), 1), 5)
+    def groups(self) -> Groups:
+        """Return the background and the second group of all pairs. The steps must not be `main_only`."""
+        blocks = [*self._groups, self._group_held_pairs(len(self._moves))]
+        columns = zip(*((one.share, one.background, one.subject, one.there) for one in blocks), strict=True)
+        return Groups(np.array(self.t_s), *map(np.concatenate, columns))
+
+    def _group_held_pairs(self, count: int) -> Groups:
+        t_s = self.t_s[-len(self._moves) - 1 :][: count + 1]
+        return grouped(np.array(t_s), np.array(self._moves[:count]), self.size)
+
+    def _fit_held_pairs(self, cache: Spool | None) -> Signal:
+        """Return `_fit_whole_and_halves` of the pairs after the finished blocks."""
+        first = len(self.is_cut) - len(self._cells)
+        t_s, cells = np.array(self.t_s[first:]), np.array(self._cells)
+        for pair in np.flatnonzero(self.is_ambiguous[first:]):
+            cells[np.abs(t_s[:-1] - t_s[pair]) <= AMBIGUOUS_S, :, 4] = 0
+        arrays = t_s, cells, np.array(self.is_cut[first:])
+        key = "fit", self.size, *(hashlib.sha256(array.data).digest() for array in arrays)
+        fits = (cache or Spool(enabled=False)).cached(key, _fit_whole_and_halves, *arrays, self.size)
+        return fits[BLOCK_PAIRS * len(self._fits) - first :]
 
     @property
     def arrays(self) -> tuple[Signal, Signal]:
@@ -129,9 +157,8 @@ class Track:
         return int(np.count_nonzero(~np.isfinite(self.arrays[1]).all(axis=1)))
 
 
-def _fit_whole_and_halves(
-    t_s: Signal, cells: CellTracks, cuts: NDArray[np.bool_], size: Size
-) -> tuple[CommonMotion, list[Signal]]:
-    """Return the motion of all cells, and the steps of each half of them."""
-    halves = (cells[:, is_used] for is_used in halves_of_cells(cells.shape[1]))
-    return fit_common_motion(t_s, cells, cuts, size), [fit_common_motion(t_s, half, cuts, size).step for half in halves]
+def _fit_whole_and_halves(t_s: Signal, cells: CellTracks, cuts: NDArray[np.bool_], size: Size) -> Signal:
+    """Return a row for each pair: the support, the step (4,) of all cells, and that of each half of them."""
+    whole = fit_common_motion(t_s, cells, cuts, size)
+    halves = (fit_common_motion(t_s, cells[:, is_used], cuts, size) for is_used in halves_of_cells(cells.shape[1]))
+    return np.column_stack([whole.support, whole.step, *(half.step for half in halves)])

@@ -8,7 +8,7 @@ from pathlib import Path
 import numpy as np
 
 from stabilize.metrics.errors import MismatchError, UsageError, VideoReadError
-from stabilize.metrics.footage import Footage
+from stabilize.metrics.inputs.footage import Footage
 from stabilize.metrics.video import EQUIRECT, probe
 from stabilize.text.messages import Message, Option
 

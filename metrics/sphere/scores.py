@@ -23,9 +23,9 @@ Link = tuple[SphereFrame | None, SphereFrame]
 """A frame after its predecessor in the same video."""
 
 
-def judge_sphere(pairs: FramePairs, out: VideoInfo, ref: VideoInfo | None, work: Work) -> Judgement:
+def score_spheres(shakes: list[Shake], out: VideoInfo, ref: VideoInfo | None) -> Judgement:
     """Score an equirectangular output, and its input if `ref` is given."""
-    after, before = _measure(pairs, work)
+    after, before = shakes
     values, inputs = _values(after), _values(before)
     counts = after.failures, max(len(after.t_s) - 1, 0)
     scores = []
@@ -39,7 +39,7 @@ def judge_sphere(pairs: FramePairs, out: VideoInfo, ref: VideoInfo | None, work:
     return Judgement("robust", out, ref, tuple(scores), notes, columns, projection="equirect")
 
 
-def _measure(pairs: FramePairs, work: Work) -> list[Shake]:
+def track_spheres(pairs: FramePairs, work: Work) -> list[Shake]:
     """Return the shake of the output and of the input. The latter has no frames if there is no input."""
     times_s: tuple[list[float], list[float]] = [], []
     candidates: tuple[list[Series], list[Series]] = [], []

@@ -50,7 +50,7 @@ def test_json_is_strict_and_complete_even_without_measurements(clips: Path) -> N
     assert isinstance(scores, dict)
     assert scores["stability"]["value"] is None and scores["stability"]["note"]
     assert scores["visible"]["failures"] == 8
-    assert "not compared with the input" in str(strict_json(done.stdout)["verdict"])
+    assert "too few frames could be aligned" in str(strict_json(done.stdout)["verdict"])
 
 
 @pytest.mark.slow

@@ -61,7 +61,7 @@ def pair(walk_before: Path, tmp_path: Path) -> tuple[Path, Path]:
 @pytest.fixture
 def no_work(monkeypatch: pytest.MonkeyPatch) -> None:
     """The test fails when a frame is judged."""
-    monkeypatch.setattr("stabilize.metrics.judging._judged", lambda *_: pytest.fail("worked"))
+    monkeypatch.setattr("stabilize.metrics.judging.measure_output", lambda *_: pytest.fail("worked"))
     monkeypatch.setattr("stabilize.metrics.dataset.run.score_dataset", lambda *_: pytest.fail("worked"))
 
 

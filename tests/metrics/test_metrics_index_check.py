@@ -7,8 +7,9 @@ from types import SimpleNamespace
 import numpy as np
 import pytest
 
-from stabilize.metrics import matching, progress
-from stabilize.metrics.footage import Footage
+from stabilize.metrics import progress
+from stabilize.metrics.inputs import matching
+from stabilize.metrics.inputs.footage import Footage
 from stabilize.metrics.model import Timing
 from stabilize.metrics.video import probe
 from tests.metrics import scenes

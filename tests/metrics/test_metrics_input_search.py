@@ -10,7 +10,7 @@ from typer.testing import CliRunner
 from stabilize.files.leftovers import temporary_folder
 from stabilize.metrics.__main__ import app
 from stabilize.metrics.errors import UsageError
-from stabilize.metrics.input_search import input_candidates, recorded_name
+from stabilize.metrics.inputs.input_search import input_candidates, recorded_name
 from stabilize.metrics.judging import judge
 from stabilize.rendering.side_by_side import write_side_by_side
 from stabilize.settings import EncodeConfig

@@ -11,13 +11,13 @@ import numpy as np
 import pytest
 
 from stabilize.metrics.errors import MismatchError
-from stabilize.metrics.footage import Footage
+from stabilize.metrics.inputs.footage import Footage
+from stabilize.metrics.inputs.matching import find_timing
+from stabilize.metrics.inputs.scene import Bars, find_bars, find_overlays
+from stabilize.metrics.inputs.takes import Change, are_unrelated
 from stabilize.metrics.judging import judge
-from stabilize.metrics.matching import find_timing
 from stabilize.metrics.model import Timing
 from stabilize.metrics.robust.jerk import added_jerks, jerks
-from stabilize.metrics.scene import Bars, find_bars, find_overlays
-from stabilize.metrics.takes import Change, are_unrelated
 from stabilize.metrics.verdict import verdict
 from stabilize.metrics.video import probe, read_gray
 from tests.metrics import scenes

@@ -222,7 +222,7 @@ def test_decoded_frames_are_released_while_a_video_is_measured(tmp_path: Path, m
             alive.append(sum(image() is not None for image in images))
             yield frame
 
-    monkeypatch.setattr("stabilize.metrics.footage.read_gray", watched)
+    monkeypatch.setattr("stabilize.metrics.inputs.footage.read_gray", watched)
     monkeypatch.setattr("stabilize.metrics.judging.usable_cores", lambda: 2)  # each thread holds a few frames
     count, views = 150, [scenes.small_view(scenes.similarity(i)) for i in range(7)]
     clip = scenes.write(tmp_path / "long.mkv", (views[i % 7] for i in range(count)))

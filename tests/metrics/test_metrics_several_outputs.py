@@ -48,7 +48,9 @@ def test_an_input_is_fitted_again_only_for_other_frames(monkeypatch):
     with closing(Spool()) as cache:
         for end_s, x_px, fits in ((0.1, 0, 1), (0.1, 0, 1), (0.2, 0, 2), (0.1, 1, 3)):
             cells = np.array([[x_px, 0, 0, 0, 0]] * 4, np.float16)
-            tracking.Track([0, end_s], cell_bytes=bytearray(cells), is_cut=[False]).fitted(cache)
+            track = tracking.Track([0], cache=cache)
+            track.add(end_s, tracking.Step((64, 48), cells, None, is_cut=False))
+            track.fitted()
             assert fit.call_count == fits
 
 
@@ -59,7 +61,7 @@ def test_bad_files_do_not_stop_the_others_and_namesakes_get_distinct_labels(tmp_
         scenes.write(folder / "b.mkv", [np.zeros((16, 16), np.uint8)])
     (folders[0] / "a.mp4").write_text("no video")
     judged = Mock(side_effect=[MismatchError("another take"), Judgement("dvs", result("b.mkv", 1, 9).out, None, ())])
-    monkeypatch.setattr("stabilize.metrics.judging._judged", judged)
+    monkeypatch.setattr("stabilize.metrics.judging.measure_output", judged)
     monkeypatch.setattr("stabilize.metrics.progress.progress", progress := Mock(return_value=nullcontext()))
     with pytest.raises(VideoReadError, match=r"2 of 3 videos .*a\.mp4.*b\.mkv"):
         metrics_command(folders, no_ref=True, as_json=True)

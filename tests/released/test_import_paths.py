@@ -46,8 +46,10 @@ def package_of(path):
 
 def current_path(path):
     """Return a dotted path with the current name of its module."""
-    old = max((old for old in OLD_MODULES if is_within(path, old)), key=len, default=None)
-    return own_name(path) if old is None else OLD_MODULES[old] + path.removeprefix(old)
+    for name in (path, own_name(path)):
+        if old := max((old for old in OLD_MODULES if is_within(name, old)), key=len, default=None):
+            return OLD_MODULES[old] + name.removeprefix(old)
+    return own_name(path)
 
 
 def test_every_released_module_is_accounted_for():

@@ -8,7 +8,11 @@ NAMES: Table = {
     "stabilize.metrics.cli": {
         name: Today(f"stabilize.metrics.dataset.cli:{name}") for name in ("score", "score_command")
     },
-    "stabilize.metrics.matching": moved("stabilize.metrics.footage", "retimed"),
+    "stabilize.metrics.inputs.matching": moved("stabilize.metrics.inputs.footage", "retimed"),
+    "stabilize.metrics.judging": moved("stabilize.metrics.modes", "MODES parse_modes"),
+    "stabilize.metrics.compat.programs": moved("stabilize.metrics.released", "judge_program"),
+    "stabilize.metrics.compat.nndvs": moved("stabilize.metrics.released", "judge_nndvs"),
+    "stabilize.metrics.sphere.scores": moved("stabilize.metrics.released", "judge_sphere"),
     "stabilize.metrics.robust.judge": moved("stabilize.metrics.robust.camera_scores", "Vibration"),
     "stabilize.metrics.tables": {
         name: Today(f"stabilize.metrics.dataset.formats:{name}") for name in ("as_csv", "as_latex", "as_markdown")

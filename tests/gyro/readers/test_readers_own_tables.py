@@ -13,7 +13,8 @@ from stabilize.gyro.export import write_path
 from stabilize.gyro.readers import find_logs, read_log
 from stabilize.metrics.cli import _frames_csv
 from stabilize.metrics.dataset.results import result_texts
-from stabilize.metrics.judging import MODES, judge
+from stabilize.metrics.judging import judge
+from stabilize.metrics.modes import MODES
 from tests.stabilize.video import clipmaker
 
 LOG = "t_s,gx,gy,gz\n" + "".join(f"{n / 100},{n % 7},{n % 5},{n % 3}\n" for n in range(50))

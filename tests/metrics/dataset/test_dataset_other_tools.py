@@ -12,10 +12,10 @@ from stabilize.metrics.dataset.layout import find_jobs
 from stabilize.metrics.dataset.result_names import original_names
 from stabilize.metrics.dataset.run import processes, score_dataset
 from stabilize.metrics.dataset.summary import paper_table, terminal_table
+from stabilize.metrics.inputs.storage import UNDONE
 from stabilize.metrics.model import Judgement
 from stabilize.metrics.notes import TypedNote, notes_of_kind
 from stabilize.metrics.protocols import ZOOMED_NOTE
-from stabilize.metrics.storage import UNDONE
 from stabilize.metrics.video import VideoInfo
 from stabilize.text.gain import Change, headline_text
 from tests.metrics.dataset.scored_jobs import OUTCOMES, added_notes, outcome

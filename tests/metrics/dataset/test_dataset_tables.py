@@ -10,8 +10,9 @@ from stabilize.metrics.dataset.caveats import INPUT_FIRST_NOTE
 from stabilize.metrics.dataset.results import result_texts
 from stabilize.metrics.dataset.run import Outcome
 from stabilize.metrics.dataset.summary import terminal_table
-from stabilize.metrics.judging import MODES, judge
+from stabilize.metrics.judging import judge
 from stabilize.metrics.model import VERSION
+from stabilize.metrics.modes import MODES
 from tests.metrics.dataset.scored_jobs import OUTCOMES, added_notes, outcome
 
 

@@ -1,5 +1,6 @@
 """The common motion of cells whose true motions are known, and the scores that rest on it."""
 
+import weakref
 from contextlib import closing
 
 import numpy as np
@@ -8,7 +9,7 @@ import pytest
 from stabilize.metrics import judge
 from stabilize.metrics.judging import Session
 from stabilize.metrics.model import Score
-from stabilize.metrics.robust import common_motion
+from stabilize.metrics.robust import common_motion, tracking
 from stabilize.metrics.robust.uncertainty import with_uncertainty
 from tests.metrics import scenes
 
@@ -96,3 +97,23 @@ def test_leaving_out_the_other_scores_changes_no_main_score(walk_before, tmp_pat
     with closing(Session(walk_before, "robust", main_only=True)) as session:
         main = session.judge(out)
     assert set(main.scores) < set(judge(out, walk_before).scores) and main["worst_jerk"].value is not None
+
+
+@pytest.mark.slow
+def test_a_long_video_is_fitted_in_blocks_as_if_whole_and_its_tracks_are_dropped(monkeypatch):
+    rng, pairs = np.random.default_rng(0), 1000
+    cells = np.ones((pairs, 40, 5), np.float16)
+    cells[..., :2] = rng.uniform(0, 300, (40, 2))
+    cells[..., 2:4] = rng.normal(0, 3, (pairs, 1, 2)) + rng.normal(0, 0.1, (pairs, 40, 2))
+
+    def fit(block_pairs):
+        monkeypatch.setattr(tracking, "BLOCK_PAIRS", block_pairs)
+        track, references = tracking.Track([0.0]), []
+        for number, tracks in enumerate(map(np.copy, cells), 1):
+            references.append(weakref.ref(tracks))
+            track.add(number / 30, tracking.Step((320, 320), tracks, None, is_cut=number == 610))
+        return track.fitted().arrays[1], sum(reference() is not None for reference in references)
+
+    (whole, _), (in_blocks, held) = fit(pairs), fit(200)
+    np.testing.assert_allclose(in_blocks, whole, atol=1e-5)
+    assert held < 500

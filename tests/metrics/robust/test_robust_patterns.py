@@ -6,9 +6,9 @@ import cv2
 import numpy as np
 import pytest
 
+from stabilize.metrics.inputs.scene import Bars, find_bars
 from stabilize.metrics.robust.departure import SMOOTH_S, departure, reliable_path, smoothed
 from stabilize.metrics.robust.judge import judge_robust
-from stabilize.metrics.scene import Bars, find_bars
 from stabilize.metrics.video import GrayFrame, VideoInfo
 
 SIZE, FPS = (320, 240), 15

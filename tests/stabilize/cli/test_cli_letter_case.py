@@ -6,7 +6,7 @@ import pytest
 
 from stabilize.cli.app import _load
 from stabilize.config import Config, entries, load_config, with_preset, with_settings
-from stabilize.metrics.judging import parse_modes
+from stabilize.metrics.modes import parse_modes
 from stabilize.settings import EncodeConfig
 from stabilize.settings.schema import checked, kinds
 

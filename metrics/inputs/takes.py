@@ -15,10 +15,10 @@ import numpy as np
 from numpy.typing import NDArray
 
 from stabilize.metrics.compat.sift import Features, Matrix
+from stabilize.metrics.inputs.scene import Mask
+from stabilize.metrics.inputs.similarity import match
 from stabilize.metrics.opencv import cv2
 from stabilize.metrics.robust.align import warp
-from stabilize.metrics.scene import Mask
-from stabilize.metrics.similarity import match
 from stabilize.metrics.video import Gray, working_size
 
 LONG_SIDE_PX = 224  # at which frames are compared; the thresholds below hold for this size

@@ -7,8 +7,8 @@ from collections.abc import Iterator
 from dataclasses import replace
 from itertools import islice
 
-from stabilize.metrics.footage import index_shift, retimed
-from stabilize.metrics.matching import LOST_FRAMES_MAX
+from stabilize.metrics.inputs.footage import index_shift, retimed
+from stabilize.metrics.inputs.matching import LOST_FRAMES_MAX
 from stabilize.metrics.model import Timing
 from stabilize.metrics.notes import TypedNote
 from stabilize.metrics.video import FramePair, GrayFrame, VideoInfo, frame_times, pair_by_time, pairing_tolerance_s

@@ -12,11 +12,11 @@ from stabilize.files.images import folder_entries, is_sequence_folder
 from stabilize.files.videos import FINGERPRINT_KEY, SOURCE_KEY, open_video, source_fingerprint
 from stabilize.metrics.dataset.layout import SUFFIXES
 from stabilize.metrics.errors import MismatchError, UsageError, VideoReadError
-from stabilize.metrics.footage import Footage
-from stabilize.metrics.matching import find_timing
+from stabilize.metrics.inputs.footage import Footage
+from stabilize.metrics.inputs.matching import find_timing
+from stabilize.metrics.inputs.storage import undo_storage
 from stabilize.metrics.sphere.footage import SphereFootage
 from stabilize.metrics.sphere.projection import choose_sphere, is_untagged_sphere
-from stabilize.metrics.storage import undo_storage
 from stabilize.metrics.video import probe
 from stabilize.text.messages import Message, Option
 

@@ -12,13 +12,13 @@ import numpy as np
 
 from stabilize.metrics.compat.sift import Features, Matrix
 from stabilize.metrics.errors import MismatchError
-from stabilize.metrics.footage import Footage
-from stabilize.metrics.levels import find_levels
+from stabilize.metrics.inputs.footage import Footage
+from stabilize.metrics.inputs.levels import find_levels
+from stabilize.metrics.inputs.scene import Bars
+from stabilize.metrics.inputs.similarity import describe, match
 from stabilize.metrics.model import Timing
 from stabilize.metrics.notes import TypedNote
 from stabilize.metrics.opencv import cv2
-from stabilize.metrics.scene import Bars
-from stabilize.metrics.similarity import describe, match
 from stabilize.metrics.video import Gray, GrayFrame, Size
 
 UNDONE = "which was undone before measuring"  # ends each note on storage

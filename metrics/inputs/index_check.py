@@ -15,11 +15,11 @@ import numpy as np
 from numpy.typing import NDArray
 
 from stabilize.metrics.compat.sift import Matrix
-from stabilize.metrics.footage import Footage
+from stabilize.metrics.inputs.footage import Footage
+from stabilize.metrics.inputs.scene import Mask
+from stabilize.metrics.inputs.similarity import INLIERS_MIN, describe, match, normalise_contrast
 from stabilize.metrics.opencv import cv2
 from stabilize.metrics.robust.motion import LK_CRITERIA, LK_WINDOW_PX
-from stabilize.metrics.scene import Mask
-from stabilize.metrics.similarity import INLIERS_MIN, describe, match, normalise_contrast
 from stabilize.metrics.video import Gray, working_size
 
 # Fractions of the sampled part of the output. Each round is tested only if those before it have not decided.

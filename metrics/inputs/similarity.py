@@ -8,8 +8,8 @@ import numpy as np
 from numpy.typing import NDArray
 
 from stabilize.metrics.compat.sift import RANSAC_PX, Features, Matrix, detect, ratio_matches
+from stabilize.metrics.inputs.scene import Mask
 from stabilize.metrics.opencv import cv2
-from stabilize.metrics.scene import Mask
 from stabilize.metrics.video import Gray, working_size
 
 CONTRAST, GAIN_MAX = 60.0, 12.0  # standard deviation to which frames are normalised; more gain would only raise noise

@@ -16,15 +16,17 @@ import numpy as np
 
 from stabilize.metrics.compat.sift import Features
 from stabilize.metrics.errors import MismatchError
-from stabilize.metrics.footage import Footage
-from stabilize.metrics.index_check import pairs_by_index
+from stabilize.metrics.inputs.footage import Footage
+from stabilize.metrics.inputs.index_check import pairs_by_index
+from stabilize.metrics.inputs.scene import SAMPLED_S, Bars
+from stabilize.metrics.inputs.similarity import count_distinctive, look_alike
+from stabilize.metrics.inputs.takes import Moment, are_unrelated, changes, is_degraded
 from stabilize.metrics.model import Series, Timing
 from stabilize.metrics.parallel import Work
-from stabilize.metrics.scene import SAMPLED_S, Bars
-from stabilize.metrics.similarity import count_distinctive, look_alike
+from stabilize.metrics.robust.cells import detect_corners
+from stabilize.metrics.robust.finish import Sample, estimate_finish
 from stabilize.metrics.sphere.footage import SphereFootage
 from stabilize.metrics.sphere.projection import check_seam
-from stabilize.metrics.takes import Moment, are_unrelated, changes, is_degraded
 from stabilize.metrics.video import DEFAULT_FPS, GrayFrame, VideoInfo, frame_times, pairing_tolerance_s
 
 QUICK, THOROUGH = (4, 224), (8, 448)  # number of probe frames, and the long side in px at which they are compared
@@ -114,7 +116,8 @@ def _search_timing(out: Footage, ref: Footage, by_index: Timing | None, work: Wo
         best = _search(short, long, *THOROUGH, work).delayed(quick.best_offset(-limit_s, limit_s, 0.0)) or best
     if best.similarity <= best.elsewhere:
         best = _search(short, long, *THOROUGH, work).best_timing(short.info, by_index)
-    if reason := _sphere_mismatch(best) if is_sphere else _flat_mismatch(short, long, best, work):
+    reason = _sphere_mismatch(best) if is_sphere else _flat_mismatch(short, long, best, work)
+    if reason and (is_sphere or not _differ_by_a_lens(best.moments)):
         raise MismatchError(
             f"{out.info.path} does not match {ref.info.path}: {reason}. "
             "Use the video that it was made from as the reference, or measure it without a reference"
@@ -134,6 +137,13 @@ def _flat_mismatch(short: Footage, long: Footage, best: _Trial, work: Work) -> s
         return OTHER_TAKE
     is_retimed = long.info.duration_s - short.info.duration_s > OTHER_MOMENT_S and not best.timing.by_index
     return OTHER_TAKE if is_retimed and _closer_look(short, long, work).drifts(best.timing) else ""
+
+
+def _differ_by_a_lens(moments: Sequence[Moment]) -> bool:
+    """The tests for another take align frames by homographies, so they prove nothing under a lens correction."""
+    samples = [Sample(one.grays[0], detect_corners(one.grays[0]).reliable, one.grays[1]) for one in moments]
+    finish = estimate_finish(samples)
+    return finish is not None and finish.lens is not None
 
 
 def _sphere_mismatch(best: _Trial) -> str:

@@ -1,0 +1,48 @@
+"""Notes on how the two videos were read and paired."""
+
+from __future__ import annotations
+
+from stabilize.files.images import sequences_among
+from stabilize.metrics.inputs.footage import Footage
+from stabilize.metrics.inputs.storage import storage_note
+from stabilize.metrics.model import Timing
+from stabilize.metrics.names import distinct_names
+from stabilize.metrics.notes import TypedNote
+from stabilize.metrics.video import VideoInfo
+
+
+def damage_notes(video: Footage, name: str) -> tuple[str, ...]:
+    """Say what was missing or damaged in the frames that have been read of the "input" or the "output"."""
+    notes = []
+    for images in sequences_among(video.info.images):
+        if images.missing:
+            notes.append(
+                f"{name}: the numbers of the images have gaps ({images.missing} missing), which count as jerks"
+            )
+        if images.incomplete_marker:
+            notes.append(f"{name}: the image sequence is incomplete, because the run that wrote it has not finished")
+    if concealed := video.log.concealed:
+        notes.append(f"{name}: damaged images ({len(concealed)}, such as {min(concealed)}) were decoded only in part")
+    if video.log.damaged:
+        notes.append(TypedNote("skipped", f"{name}: damaged packets ({video.log.damaged}) were skipped"))
+    if video.log.untimed:
+        text = f"{name}: frames with missing or invalid timestamps ({video.log.untimed}) were skipped"
+        notes.append(TypedNote("skipped", text))
+    return tuple(notes)
+
+
+def timing_notes(timing: Timing, out: VideoInfo, ref: VideoInfo) -> tuple[str, ...]:
+    """Describe a trim, a delay, or a change of the speed or the frame rate."""
+    names = distinct_names({out.path, ref.path})
+    if timing.by_index:
+        is_relabelled = abs(timing.speed - 1) > 0.01 and not out.images
+        return (storage_note(f"output: relabelled as {out.fps:.3g} fps"),) * is_relabelled
+    if timing.speed != 1:
+        text = f"{names[out.path]} plays at {timing.speed:.3g}x speed; the input was measured at that speed too"
+        return (TypedNote("retimed", text),)
+    if timing.offset_s < 0:  # `CommonFrames` says which part was measured
+        return (f"{names[out.path]} is delayed by {-timing.offset_s:.2f} s",)
+    if timing.offset_s == 0:
+        return ()
+    times = f"{timing.offset_s:.2f} to {timing.offset_s + out.duration_s:.2f} s"
+    return (f"{names[out.path]} shows {times} of {names[ref.path]}; only that part was compared",)
