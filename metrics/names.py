@@ -78,7 +78,7 @@ _PUBLISHED = {
     "stability_translation": "translation stability",
     "stability_rotation": "rotation stability",
     "accumulated_flow": "accumulated flow (DIS)",
-    "accumulated_flow_ratio": "flow over the input's",
+    "accumulated_flow_ratio": "flow ratio (output / input)",
 }
 # Mode: (whose definitions it has, which published tables it compares with).
 _DEFINITIONS = {

@@ -7,7 +7,6 @@ from stabilize.text.gain import NO_ROLL, NOT_MEASURABLE, Change, headline_text, 
 
 BREATHING_SEEN = 0.5  # %, more than the input's
 EMPTY_SEEN = 0.005  # fraction of the frame
-ALIGNED_MIN = 0.1  # fraction of the frames; fewer say nothing of the whole video
 
 
 def verdict(judgement: Judgement) -> str:
@@ -64,11 +63,10 @@ def _losses(judgement: Judgement) -> list[str]:
     values = {score.name: score.value for score in judgement.scores}
     inputs = {score.name: score.input for score in judgement.scores}
     found = []
-    if "visible" in judgement and judgement["visible"].failures > (1 - ALIGNED_MIN) * judgement["visible"].total:
-        found.append(f"cropping ratio {NOT_MEASURABLE}, because too few frames could be aligned with the input")
-        values.pop("black_max", None)
-    elif (visible := values.get("visible")) is not None:
+    if (visible := values.get("visible")) is not None:
         found.append(f"cropping ratio {visible:.2f}")
+    elif "visible" in values:
+        found.append(f"cropping ratio {NOT_MEASURABLE}, because {judgement['visible'].note}")
     found += border_remarks(values.get("black_max") or 0)
     breathing = (values.get("breathing") or 0) - (inputs.get("breathing") or 0)
     if judgement.ref and breathing > BREATHING_SEEN:

@@ -38,7 +38,7 @@ def track_flow(pairs: FramePairs, work: Work) -> Series:
 
 
 def score_flow(rows: Series, out: VideoInfo, ref: VideoInfo | None, rate_ratio: float = 1.0) -> Judgement:
-    """Return the result of `judge_flow`, given that of `track_flow`."""
+    """Return the mean of the rows of `track_flow`. `rate_ratio` is the number of output frames per input frame."""
     t_s, of_output, of_input = (rows * (1, rate_ratio, 1)).T
     value = _mean(of_output)
     reason = "the video has fewer than two frames" if value is None else ""

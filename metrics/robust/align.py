@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from dataclasses import dataclass, replace
+from functools import partial
 
 import numpy as np
 from numpy.typing import NDArray
@@ -18,6 +19,7 @@ from stabilize.runtime.memory import trim_heap
 Positions = NDArray[np.float64]  # (N, 2) px
 SPARSE_POINTS_MIN = 160  # from this many corners on, every second one suffices to align two frames
 HALVED_SIDE_MIN_PX = 256  # Frames with at least this short side are aligned at half their size.
+BRIGHTNESS_WINDOWS = 12  # number of windows along the long side, in each of which the brightness is matched
 MAX_SEARCH_PAUSE_FRAMES = 32  # full-frame searches are slow: each failure doubles the pause before the next
 
 
@@ -48,8 +50,13 @@ def warp(ref: Gray, B: Matrix, shape: tuple[int, ...], interpolation: int = cv2.
     return warped
 
 
-def refine(out: Gray, ref: Gray, B: Matrix, out_points: Points, lens: Lens | None = None) -> Alignment | None:
-    """Correct B by the remaining motion between warped input and output; None if they do not match."""
+def refine(
+    out: Gray, ref: Gray, B: Matrix, out_points: Points, lens: Lens | None = None, *, is_graded: bool = False
+) -> Alignment | None:
+    """Correct B by the remaining motion between warped input and output; None if they do not match.
+
+    If the output `is_graded`, their brightness is first matched locally: no tone curve describes a vignette or a fade.
+    """
     points, scale = out_points[:: 1 + (len(out_points) >= SPARSE_POINTS_MIN)], 1.0
     if min(*out.shape, *ref.shape) >= HALVED_SIDE_MIN_PX:
         out, ref, scale = cv2.pyrDown(out), cv2.pyrDown(ref), 0.5
@@ -59,6 +66,8 @@ def refine(out: Gray, ref: Gray, B: Matrix, out_points: Points, lens: Lens | Non
         )
     else:
         warped, _ = lens.warp(ref, B, out.shape, scale)
+    if is_graded:
+        warped = _with_brightness_of(out, warped)
     start, end = (found / scale for found in track(out, warped, scale * points, near=True))
     if lens is not None:
         start, end = (lens.of_output.apply(found).astype(np.float32) for found in (start, end))
@@ -69,6 +78,12 @@ def refine(out: Gray, ref: Gray, B: Matrix, out_points: Points, lens: Lens | Non
     in_px = cv2.perspectiveTransform(residual.following[None, residual.inlier], np.linalg.inv(B))[0]
     tracks = (np.asarray(in_px, np.float64), residual.prev[residual.inlier].astype(np.float64))
     return Alignment(np.asarray(refined / refined[2, 2]), tracks)
+
+
+def _with_brightness_of(out: Gray, warped: Gray) -> Gray:
+    window = (max(out.shape) // BRIGHTNESS_WINDOWS | 1,) * 2
+    wanted, present = (cv2.boxFilter(gray, cv2.CV_32F, window) + 1 for gray in (out, warped))
+    return np.asarray(cv2.convertScaleAbs(warped * (wanted / present)))
 
 
 def search(out: Gray, ref: Gray, lens: Lens | None = None) -> Matrix | None:
@@ -90,16 +105,18 @@ class Aligner:
     frames_since_search: int = 1
     lens: Lens | None = None
     """That of the shot. B, the tracks and the motions then refer to its straight planes."""
+    is_graded: bool = False
 
     def step(
         self, out: Gray, ref: Gray, out_points: Points, motions: tuple[PairMotion | None, PairMotion | None]
     ) -> Alignment | None:
         """Align one frame pair; None if that fails. `motions`: of output and input since the last pair."""
+        correct = partial(refine, out, ref, out_points=out_points, lens=self.lens, is_graded=self.is_graded)
         predicted = predict(self.B, *motions) if self.B is not None else None
-        alignment = refine(out, ref, predicted, out_points, self.lens) if predicted is not None else None
+        alignment = correct(predicted) if predicted is not None else None
         if alignment is None and self.frames_since_search >= self.pause_frames:
             B = search(out, ref, self.lens)
-            alignment = refine(out, ref, B, out_points, self.lens) if B is not None else None
+            alignment = correct(B) if B is not None else None
             self.frames_since_search, self.pause_frames = 0, min(2 * self.pause_frames, MAX_SEARCH_PAUSE_FRAMES)
         if alignment is not None:
             self.frames_since_search, self.pause_frames = 1, 1

@@ -18,13 +18,15 @@ from stabilize.metrics.notes import TypedNote
 from stabilize.metrics.opencv import cv2
 from stabilize.metrics.robust.lens import Lens, LensFit, Positions, RadialMap, fit_lens
 from stabilize.metrics.robust.motion import MIN_INLIERS, Matrix, Points, track
-from stabilize.metrics.robust.tone import fit_tone_curve
+from stabilize.metrics.robust.tone import fit_tone_curve, is_fading
 from stabilize.metrics.video import Gray
 
-SAMPLES, FIRST_SAMPLES = 8, 2  # If the first ones show neither a lens nor a grade, the others are not needed.
-MATCH_LONG_SIDES_PX = 200, 480  # the larger one is used only if the smaller one fails
-ROUGH_TOLERANCE, ROUGH_OUTLIER_PX = 0.06, 6.0  # of those matches: to a similarity in long sides, and to the first fit
-OUTLIERS_PX = 4.0, 3.0, 2.0, 1.0, 1.0  # the robust scale of each round
+SAMPLES = 8  # number of frames from which a finish is estimated
+FIRST_SAMPLES = 2  # If so many show neither a lens correction nor a grade, the others are not needed.
+MATCH_LONG_SIDES_PX = 200, 480  # sizes at which SIFT is run; the larger one is used only if the smaller one fails
+ROUGH_TOLERANCE = 0.06  # largest distance of a SIFT match from the frames' similarity, as a fraction of the long side
+ROUGH_OUTLIER_PX = 6.0  # robust scale of the fit to the SIFT matches
+OUTLIERS_PX = 4.0, 3.0, 2.0, 1.0, 1.0  # robust scale of each round of tracking and fitting
 ERROR_MAX_PX = 3.0  # A track counts at most with this error, because it may follow a logo.
 # A lens must explain this much of the tracks' mean error, in pixels and as a fraction. One that just does changes the
 # cropping ratio by about 0.01. The wobble that a stabiliser removes differs from frame to frame, so it explains less.
@@ -38,6 +40,13 @@ class Finish:
     lens: Lens | None = None
     tone: Gray | None = None
     """(256,) the output's level for each of the input's."""
+    is_fading: bool = False
+    """Whether the frames have different tone curves, as in a fade. None of them is then used."""
+
+    @property
+    def is_plain(self) -> bool:
+        """Whether neither a lens correction nor a grade was found."""
+        return self.lens is None and self.tone is None
 
     def graded(self, ref: Gray) -> Gray:
         """Return an input frame with the output's levels."""
@@ -70,12 +79,13 @@ def estimate_finish(frames: Sequence[Sample]) -> Finish | None:
     """Return the finish of some frames of one shot; None if too few of them can be aligned."""
     spread = [frames[index] for index in np.linspace(0, len(frames) - 1, min(SAMPLES, len(frames)), dtype=int)]
     found: list[_Matched] = []
+    # The first two samples lie far apart, but not at the ends, where a transition may be.
     for sample in spread[1::4] + spread[::4] + spread[2::4] + spread[3::4]:
         if (matched := _match_roughly(sample)) is None:
             continue
         found.append(matched)
         first = _fit(found, OUTLIERS_PX[:1], strictness=0.5) if len(found) == FIRST_SAMPLES else None
-        if first is not None and first.lens is None and first.tone is None:
+        if first is not None and first.is_plain and not first.is_fading:
             return first
     return _fit(found, OUTLIERS_PX, strictness=1.0) if len(found) > FIRST_SAMPLES else None
 
@@ -119,7 +129,10 @@ def _fit(found: Sequence[_Matched], outliers_px: Sequence[float], strictness: fl
     plain = fit_lens(plain, matches, outliers_px[-1], is_fixed=True)
     with_lens_px, without_px = (float(np.minimum(one.errors_px, ERROR_MAX_PX).mean()) for one in (fit, plain))
     has_lens = without_px - with_lens_px > strictness * max(GAIN_MIN_PX, GAIN_FRACTION_MIN * without_px)
-    return Finish(fit.lens if has_lens else None, fit_tone_curve(_warp_all(samples, fit)))
+    aligned = _warp_all(samples, fit)
+    tone = fit_tone_curve(aligned)
+    fades = tone is not None and is_fading(aligned, tone)
+    return Finish(fit.lens if has_lens else None, None if fades else tone, fades)
 
 
 def _warp_all(samples: Sequence[Sample], fit: LensFit) -> list[tuple[Gray, Gray, Gray]]:
@@ -152,10 +165,13 @@ def finish_notes(frames_by_finish: Counter[Finish]) -> tuple[str, ...]:
         text = (
             f"output: a lens correction was found{extent(corrected)}, which moves the corners "
             f"{'outwards' if change > 0 else 'inwards'} by about {100 * abs(change):.0f} %; it does not count as "
-            "distortion, but the area that it loses counts as cropped"
+            "distortion, but it counts in the cropping ratio"
         )
         notes.append(TypedNote("lens_corrected", text))
     if graded := sum(frames for finish, frames in common_first if finish.tone is not None):
-        text = f"output: a colour grade was found{extent(graded)}; it counts neither as a border nor as sharpness"
+        text = (
+            f"output: a change of brightness or colour was found{extent(graded)}; "
+            "borders and sharpness were measured against an input with the same tone curve"
+        )
         notes.append(TypedNote("graded", text))
     return tuple(notes)

@@ -15,7 +15,8 @@ from stabilize.metrics.video import Size
 
 EDGES = ("left", "right", "top", "bottom")
 CORNER_SIGMA_SHARE = 0.25  # of the long side: Gaussian weight of tracks around a corner
-SIDE_POINTS, EMPTY_STEP_PX = 33, 2  # at which a curved side is sampled, and the area of a border
+SIDE_POINTS = 33  # number of points that describe a curved side
+EMPTY_STEP_PX = 2  # spacing of the grid on which the area of a curved border is counted
 FAR_TRACK_WEIGHT = 1e-3  # minimum weight of a track; without near tracks all of them count
 
 

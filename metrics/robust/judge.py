@@ -46,7 +46,7 @@ def judge_robust(
 
 
 def score_robust(measured: Measured, out: VideoInfo, ref: VideoInfo | None, *, main_only: bool = False) -> Judgement:
-    """Return the result of `judge_robust`, given that of `measure`."""
+    """Compute all scores from the results of `measure`. `ref` is None for an output alone."""
     out_motion, ref_motion = camera_motions(measured, out, ref)
     ref_halves = measured.ref.halves or repeat(measured.ref)  # empty without an input
     halves = (Measured(*tracks, measured.overlap) for tracks in zip(measured.out.halves, ref_halves, strict=False))
@@ -89,7 +89,7 @@ def _filled_notes(scores: list[Score]) -> tuple[str, ...]:
     if values.get("empty", 0) < FILLED_MIN or values["black_max"] > values["empty"] / 2:
         return ()
     percent = 100 * values["empty"]
-    return (f"output: {percent:.0f} % of it is filled border; the cropping ratio counts only each frame's own input",)
+    return (f"{percent:.0f} % of the output lies outside its input frame; the cropping ratio leaves out such a border",)
 
 
 def _unsupported(track: Track) -> list[tuple[float, float]]:

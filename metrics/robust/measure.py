@@ -27,6 +27,7 @@ from stabilize.metrics.robust.tracking import Step, Track, measure_step
 from stabilize.metrics.video import FramePairs, GrayFrame, Size, VideoInfo
 
 FINISH_FRAMES = 48  # that are held at the start of a shot, until its finish has been estimated from them
+FAILED_FRAMES_MAX = 8  # in a row that cannot be aligned, after which the finish is doubted
 Overlays = tuple[Mask | None, Mask | None]  # of the output and of the input
 
 
@@ -89,7 +90,8 @@ def measure(
         deque(tracked, maxlen=0)
         return replace(result, out=result.out.fitted())
     is_known = False  # whether the previous frame's alignment gave a valid crop
-    aligned = with_previous(_aligned(_with_finish(tracked), aligner, result.overlap))
+    failed: deque[bool] = deque(maxlen=FAILED_FRAMES_MAX)
+    aligned = with_previous(_aligned(_with_finish(tracked, failed), aligner, result.overlap, failed))
     for found, steps in work.map(partial(_overlap, (ref.size, out.size), main_only), aligned):
         result.overlap.add(found, steps if is_known else UNKNOWN_STEPS)
         is_known = bool(np.isfinite(found.visible))
@@ -150,8 +152,11 @@ def _recorded(pairs: Iterable[_Pair], result: Measured) -> Iterator[_Pair]:
         yield pair
 
 
-def _with_finish(pairs: Iterable[_Pair]) -> Iterator[_Pair]:
-    """Estimate the finish from the first frames of each shot. Where they do not show it, the next ones are tried."""
+def _with_finish(pairs: Iterable[_Pair], failed: deque[bool]) -> Iterator[_Pair]:
+    """Estimate the finish from the first frames of each shot. Where they do not show it, the next ones are tried.
+
+    `failed` says which of the latest frames could not be aligned. If none could, a lens or a grade is estimated again.
+    """
     finish, is_known = Finish(), False
     held: list[_Pair] = []
     for pair in chain(pairs, [None]):
@@ -161,18 +166,19 @@ def _with_finish(pairs: Iterable[_Pair]) -> Iterator[_Pair]:
                 Sample(one.out.gray, one.corners.reliable, one.ref.gray) for one in held if one.ref and one.corners
             ]
             found = estimate_finish(samples)
-            finish, is_known = found or finish, found is not None
+            finish, is_known = found or finish, found is not None and not found.is_fading
             yield from (replace(one, finish=finish) for one in held)
             held = []
-        is_known = is_known and not ends_shot
+        is_outdated = sum(failed) == FAILED_FRAMES_MAX and not finish.is_plain
+        is_known = is_known and not (ends_shot or is_outdated)
         if pair is not None and is_known:
             yield replace(pair, finish=finish)
         elif pair is not None:
             held.append(pair)
 
 
-def _aligned(pairs: Iterable[_Pair], aligner: Aligner, overlap: Overlap) -> Iterator[_Pair]:
-    """Grade each input frame like its output, and align it."""
+def _aligned(pairs: Iterable[_Pair], aligner: Aligner, overlap: Overlap, failed: deque[bool]) -> Iterator[_Pair]:
+    """Grade each input frame like its output, and align it. Whether that has failed is appended to `failed`."""
     for pair in pairs:
         overlap.finishes[pair.finish] += 1
         if pair.ref is None:
@@ -181,9 +187,11 @@ def _aligned(pairs: Iterable[_Pair], aligner: Aligner, overlap: Overlap) -> Iter
             continue
         if pair.finish.lens is not aligner.lens:
             aligner = Aligner(lens=pair.finish.lens)
+        aligner.is_graded = pair.finish.tone is not None or pair.finish.is_fading
         assert pair.corners is not None
         ref, motions = replace(pair.ref, gray=pair.finish.graded(pair.ref.gray)), _straight_motions(pair)
         alignment = aligner.step(pair.out.gray, ref.gray, pair.corners.reliable, motions)
+        failed.append(alignment is None)
         yield replace(pair, ref=ref, alignment=alignment, ref_motion=motions[1])
 
 

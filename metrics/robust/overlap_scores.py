@@ -9,6 +9,7 @@ from stabilize.metrics.robust.geometry import EDGES
 from stabilize.metrics.robust.overlap import Overlap
 from stabilize.metrics.robust.series import finite_mean, reduce_finite
 
+ALIGNED_MIN = 0.1  # fraction of the frames; fewer say nothing of the whole video
 EDGE_HIT_MARGIN = -0.002  # share of the side; margins above it may be measurement error
 
 
@@ -29,7 +30,9 @@ def overlap_scores(overlap: Overlap) -> list[Score]:
         ("sharpness", "higher", finite_mean(overlap.sharpness), 1.0),
         *((f"crop_{edge}", "neither", finite_mean(margins[:, i]), 0.0) for i, edge in enumerate(EDGES)),
     ]
-    counts, reason = (overlap.failures, len(overlap.visible)), "no frame could be aligned with the input"
+    counts, reason = (overlap.failures, len(overlap.visible)), "too few frames could be aligned with the input"
+    if overlap.failures > (1 - ALIGNED_MIN) * len(overlap.visible):
+        rows = [(name, better, None, input_value) for name, better, _, input_value in rows]
     return [
         Score(name, value, "share", better, input_value, *counts, reason if value is None else "")
         for name, better, value, input_value in rows

@@ -43,3 +43,13 @@ def fit_tone_curve(aligned: Iterable[tuple[Gray, Gray, Gray]]) -> Gray | None:
     if np.average(np.abs(curve - LEVELS), weights=of_input) < GRADE_LEVELS_MIN:
         return None
     return np.rint(curve).clip(0, 255).astype(np.uint8)
+
+
+def is_fading(aligned: Iterable[tuple[Gray, Gray, Gray]], curve: Gray) -> bool:
+    """Return whether the frames to which a curve was fitted disagree about it."""
+    errors = [
+        np.median((out.astype(np.int16) - cv2.LUT(warped, curve))[::4, ::4][inside[::4, ::4] > 0])
+        for out, warped, inside in aligned
+        if inside[::4, ::4].any()
+    ]
+    return bool(errors) and bool(np.ptp(errors) > 2 * GRADE_LEVELS_MIN)

@@ -109,17 +109,17 @@ class Track:
         block_end = BLOCK_PAIRS * (len(self._fits) + 1)
         later_pairs = len(self.is_cut) - block_end
         if later_pairs > 0 and (t_s - self.t_s[block_end] > BLOCK_MARGIN_S or later_pairs == BLOCK_PAIRS):
-            self._fits.append(self._fit_held_pairs(self.cache)[:BLOCK_PAIRS].copy())
+            self._fits.append(self._fit_held_pairs()[:BLOCK_PAIRS].copy())
             del self._cells[: -2 * later_pairs]
             if self._moves:
                 self._groups.append(self._group_held_pairs(BLOCK_PAIRS))
                 del self._moves[:BLOCK_PAIRS]
 
-    def fitted(self, cache: Spool | None = None) -> Track:
-        """Return the track with the camera's motion: `step`, `support` and `halves`. Equal tracks share a `cache`."""
+    def fitted(self) -> Track:
+        """Return the track with the camera's motion: `step`, `support` and `halves`."""
         if not self.is_cut:
             return self
-        fits = np.concatenate([*self._fits, self._fit_held_pairs(cache or self.cache)])
+        fits = np.concatenate([*self._fits, self._fit_held_pairs()])
         support, whole, *steps = np.split(fits, range(1, fits.shape[1], 4), axis=1)
         # With other gaps than the whole, a half would be scored over other times.
         halves = [Track(self.t_s, np.where(np.isfinite(step + whole), step, whole)) for step in steps]
@@ -135,7 +135,7 @@ class Track:
         t_s = self.t_s[-len(self._moves) - 1 :][: count + 1]
         return grouped(np.array(t_s), np.array(self._moves[:count]), self.size)
 
-    def _fit_held_pairs(self, cache: Spool | None) -> Signal:
+    def _fit_held_pairs(self) -> Signal:
         """Return `_fit_whole_and_halves` of the pairs after the finished blocks."""
         first = len(self.is_cut) - len(self._cells)
         t_s, cells = np.array(self.t_s[first:]), np.array(self._cells)
@@ -143,7 +143,7 @@ class Track:
             cells[np.abs(t_s[:-1] - t_s[pair]) <= AMBIGUOUS_S, :, 4] = 0
         arrays = t_s, cells, np.array(self.is_cut[first:])
         key = "fit", self.size, *(hashlib.sha256(array.data).digest() for array in arrays)
-        fits = (cache or Spool(enabled=False)).cached(key, _fit_whole_and_halves, *arrays, self.size)
+        fits = (self.cache or Spool(enabled=False)).cached(key, _fit_whole_and_halves, *arrays, self.size)
         return fits[BLOCK_PAIRS * len(self._fits) - first :]
 
     @property

@@ -102,8 +102,28 @@ def test_each_shot_has_its_own_lens():
 
 
 @pytest.mark.slow
+def test_a_fade_is_not_taken_for_the_grade_of_its_shot():
+    frames, warps = (3 * part for part in shaky_clip())
+    outputs = [Finishing().render(*pair) for pair in zip(frames, warps, strict=True)]
+    found = judge([(output * min(number / 45, 1)).astype(np.uint8) for number, output in enumerate(outputs)], frames)
+    np.testing.assert_allclose(found.frames["visible"][60:], 0.85**2, atol=0.02)
+    assert not kinds(found)
+
+
+@pytest.mark.slow
+def test_a_vignette_does_not_prevent_the_alignment():
+    frames, warps = shaky_clip()
+    x, y = np.meshgrid(*(np.linspace(-1, 1, side) for side in SIZE))
+    gain = np.cos(0.65 * np.hypot(x, y)) ** 4
+    found = judge(
+        [(gain * Finishing().render(*pair)).astype(np.uint8) for pair in zip(frames, warps, strict=True)], frames
+    )
+    assert found["visible"].failures == 0 and found["visible"].value == pytest.approx(0.85**2, abs=0.02)
+
+
+@pytest.mark.slow
 def test_without_alignment_the_motion_is_still_compared(monkeypatch):
-    monkeypatch.setattr("stabilize.metrics.robust.align.refine", lambda *_: None)
+    monkeypatch.setattr("stabilize.metrics.robust.align.refine", lambda *_, **__: None)
     found = measure(Finishing(), *shaky_clip())
     assert found["visible"].value is None and found["vibration"].value == unfinished()["vibration"].value
     assert "x lower" in verdict(found) and "aligned" in verdict(found)
