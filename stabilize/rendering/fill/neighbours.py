@@ -48,7 +48,7 @@ from stabilize.video.frame import Frame
 
 LAYERS_MAX = 25  # neighbours per output frame
 SUCCESS_FRACTION = 0.33  # a neighbour has failed if it closes less of the missing area that it covers
-FAILURES_MAX = 6  # Where an object moves, all neighbours fail. After so many, its place is left to the stretch.
+FAILURES_MAX = 5  # Where an object moves, all neighbours fail. After so many, its place is left to the stretch.
 GAIN_MIN = 0.02  # fraction of the missing area that another neighbour must cover
 MINOR_GAIN = 0.5  # one that covers less than this fraction, times its nearness, is placed without flow
 EXPOSURE_MIN_LEVELS = 1.0  # a difference in brightness or colour of this many 8-bit levels is left uncorrected
@@ -116,7 +116,7 @@ def fill_from_neighbours(
     if stretches:
         allowed = _product(window.scene_mask(window.centre), stretchable_mask(window.centre, rotation))
         stretched = stretch_objects(
-            nodes, contributions, out, warp, is_border=own_weight < 1, coverage=known, allowed=allowed
+            nodes, contributions, out, warp, seen=own.seen, is_border=own_weight < 1, coverage=known, allowed=allowed
         )
         known = known * (1 - stretched * (1 - nodes.seen))
     return np.stack([own_weight, known]).transpose(1, 2, 0)

@@ -29,6 +29,7 @@ CONFLICT_MAX_LEVELS = 36.0  # so that one misaligned neighbour cannot outvote th
 AROUND = np.ones((3, 3), np.uint8)  # the nodes within which a neighbour may be misaligned, and an outline may lie
 CHANGE_WEIGHT, CHANGE_WINDOW_NODES = 0.3, 13  # of the error that a stretch would have, and the side of its average
 PROBE_CELLS = 2.0  # depth at which a root is compared, in cells of the alignment grid; nearer nodes may lie outside
+RELEVANT_CELLS = 5  # depth beyond which a conflict concerns neither a root nor the contours around it
 STRIP_FRACTION = 0.25  # depth of the strip that is drawn out, over the depth of the border
 
 
@@ -67,6 +68,7 @@ def stretch_objects(
     out: Frame,
     warp: Warp,
     *,
+    seen: Float32,
     is_border: NDArray[np.bool_],
     coverage: Float32,
     allowed: Float32 | None,
@@ -78,14 +80,17 @@ def stretch_objects(
         contributions: Those of its neighbours, in their order.
         out: The output frame.
         warp: The backend.
+        seen: 1 at the nodes of the `alignment_grid` that lie inside the frame.
         is_border: (rows, cols) the nodes that do not show the frame alone.
         coverage: (rows, cols) the opacity of the neighbours over the inpainting.
         allowed: A mask of the frame's overview that is 1 where it may be stretched; None means all 1.
     """
     opacity, border, source = np.zeros_like(coverage), np.flatnonzero(is_border), nodes.source
-    if not len(border) or not contributions:
+    near_border = cv2.dilate(1 - seen, AROUND, iterations=RELEVANT_CELLS)
+    relevant = [one.conflict * near_border for one in contributions]
+    if not len(border) or not any(one.max() > CONFLICT_RAMP_LEVELS[0] for one in relevant):
         return opacity
-    conflicts = [_with_outline(one.conflict) for one in contributions]
+    conflicts = list(map(_with_outline, relevant))
     typical = np.mean(conflicts, axis=0)  # shows what moves, also for the nodes that no neighbour fills
     T_px_cell = _cells_to_pixels(nodes.source_px, typical.shape)
     source_px = nodes.source_px.transpose(2, 0, 1).copy()
