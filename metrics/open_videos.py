@@ -48,7 +48,7 @@ class OpenVideos:
             self._source = self._open_video(self.ref)
         return self._source
 
-    def open(self, out: Path) -> Opened:
+    def open_output(self, out: Path) -> Opened:
         """Open an output, and close the previous one if it was another. Raises `VideoReadError`."""
         if self._opened is None or self._opened.output.info.path != out:
             self._close_output()

@@ -57,7 +57,7 @@ def measure_output(request: Request, videos: OpenVideos, tick: Tick | None = Non
     logger.info(
         "measuring %s in mode %s; input for comparison: %s", request.out, request.mode_name, videos.ref or "none"
     )
-    opened = videos.open(request.out)
+    opened = videos.open_output(request.out)
     with working(_thread_count(request, opened), videos.of_input, opened.of_output) as work:
         paired = pair_frames(request, opened, videos, work, tick)
         tracks = request.mode.track(paired, work)
