@@ -10,7 +10,7 @@ import os
 from typing import Any
 
 import numpy as np
-from numpy.typing import NDArray
+from numpy.typing import ArrayLike, NDArray
 
 INTERFACE = 19  # raised with that of module.c when a signature changes: a checkout may hold an older build
 
@@ -24,13 +24,18 @@ except ImportError as error:
 else:
     USED = WANTED and getattr(compiled, "INTERFACE", None) == INTERFACE
 
-__all__ = ["USED", "as_rows", "compiled", "takes"]
+__all__ = ["USED", "as_rows", "compiled", "packed", "takes"]
+
+
+def packed(values: ArrayLike) -> NDArray[np.float64]:
+    """Return contiguous, aligned float64 for the compiled kernels. A field of a structured array may be unaligned."""
+    array = np.ascontiguousarray(values, np.float64)
+    return array if array.flags.aligned else array.copy()
 
 
 def as_rows(array: NDArray[Any]) -> NDArray[np.float64]:
     """Return an array (n, ...) as the n contiguous, aligned rows of float64 that the kernels take."""
-    rows = np.ascontiguousarray(array, np.float64).reshape(len(array), -1)
-    return rows if rows.flags.aligned else rows.copy()
+    return packed(array).reshape(len(array), -1)
 
 
 def takes(*planes: NDArray[Any], deep: bool = False) -> bool:

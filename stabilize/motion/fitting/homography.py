@@ -23,7 +23,8 @@ import numpy as np
 from stabilize import kernels
 from stabilize.core import Float
 from stabilize.geometry.similarity import Complex
-from stabilize.motion.fitting.models import median, packed
+from stabilize.kernels import packed
+from stabilize.motion.fitting.models import median
 from stabilize.motion.parameters import PARAMETERS, MotionParameters
 
 # Combinations of the eight unknowns that are zero for a similarity: stretch, shear and the two perspective entries.

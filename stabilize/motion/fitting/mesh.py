@@ -19,7 +19,8 @@ from stabilize import kernels
 from stabilize.core import Float, Float16
 from stabilize.geometry import banded
 from stabilize.geometry.grid import node_positions
-from stabilize.motion.fitting.models import packed, robust_weight
+from stabilize.kernels import packed
+from stabilize.motion.fitting.models import robust_weight
 from stabilize.motion.fitting.parameters import MeshParameters
 from stabilize.motion.parameters import PARAMETERS, MotionParameters
 

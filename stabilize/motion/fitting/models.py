@@ -13,6 +13,7 @@ from numpy.typing import ArrayLike
 from stabilize import kernels
 from stabilize.core import Float
 from stabilize.geometry.similarity import complex_points, real_points
+from stabilize.kernels import packed
 
 RIDGE = 1e-9  # added to the diagonal of the normal matrix, so that collinear points do not make it singular
 
@@ -76,12 +77,6 @@ def transfer(H: Float, points: Float) -> Float:
         kernels.compiled.transfer_points(packed(H).reshape(1, 9), packed(points).reshape(-1, 2), out.reshape(-1, 2))
         return out
     return _project(H, points.reshape(-1, 2)).T.reshape(points.shape)
-
-
-def packed(values: ArrayLike) -> Float:
-    """Return contiguous, aligned float64 for the compiled kernels. A field of a structured array may be unaligned."""
-    array = np.ascontiguousarray(values, np.float64)
-    return array if array.flags.aligned else array.copy()
 
 
 def _project(H: Float, points: Float) -> Float:

@@ -29,8 +29,9 @@ from stabilize.geometry.smoothing import (
     stretch_maximum,
 )
 from stabilize.geometry.subject import displacement_at
+from stabilize.kernels import packed
 from stabilize.motion.fitting.mesh import mesh_shape
-from stabilize.motion.fitting.models import as_points, errors, packed, robust_weight, similarity, weighted_median
+from stabilize.motion.fitting.models import as_points, errors, robust_weight, similarity, weighted_median
 from stabilize.motion.layers.candidate import Candidate, Sighting
 from stabilize.motion.observation import NOTHING, FrameMotion, PairMatches, SubjectObservation
 from stabilize.motion.parameters import PARAMETERS, MotionParameters
