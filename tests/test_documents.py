@@ -21,6 +21,7 @@ from stabilize.pipeline.plan import with_output_rate
 from stabilize.pipeline.request import Request
 from stabilize.pipeline.rules import check_rules
 from tests.documented_commands import commands
+from tests.flat_scenes import write_masks
 from tests.pasted import ROOT, blocks, run_page, write_stand_ins
 from tests.short_clips import write_small
 
@@ -104,6 +105,7 @@ def test_a_how_to_page_runs(name: str, tmp_path: Path) -> None:
     mask = np.zeros((72, 128), np.uint8)
     mask[:8, :24] = 255
     cv2.imwrite(str(tmp_path / "mask.png"), mask)
+    write_masks(tmp_path / "matte.mp4", [mask] * 6)
     cv2.imwrite(str(tmp_path / "logo.png"), mask[:16, :32])
     (tmp_path / "grade.cube").write_text("LUT_1D_SIZE 2\n0 0 0\n1 0.9 0.8\n")
     (tmp_path / "card").mkdir()

@@ -22,6 +22,7 @@ from stabilize.files.images import folder_entries, is_pattern, is_sequence_folde
 from stabilize.files.lists import Row, read_list
 from stabilize.gyro.lens.library import folder_state
 from stabilize.gyro.readers import logs_beside
+from stabilize.motion.layers.regions import moving_masks
 from stabilize.notes import files as notes
 from stabilize.notes.note import Note
 from stabilize.pipeline.plan import with_output_rate
@@ -30,7 +31,7 @@ from stabilize.settings.config_file import to_toml
 from stabilize.settings.options.calls import with_options
 from stabilize.settings.options.keywords import Options
 from stabilize.settings.overrides import with_overwrite
-from stabilize.storage.input_files import filter_digests, setting_files
+from stabilize.storage.input_files import content_digest, filter_digests, setting_files
 from stabilize.storage.motion_file import fingerprint
 from stabilize.text.messages import Message
 from stabilize.video.chapters.detection import group_chapters, left_out_among
@@ -104,6 +105,8 @@ class Job:
         config = replace(self.config, render=render, encode=encode)
         settings = tomllib.loads(to_toml(config))  # without the comments' wording
         facts = [*describe_settings(settings), *hashes, *files, *folder_state(config.gyro.lens)]
+        facts += map(content_digest, filter(os.path.isfile, moving_masks(config.motion.ignore)))
+        facts += map(content_digest, filter(os.path.isfile, moving_masks(config.motion.track_region)))
         facts += filter_digests(self.config.render)
         return hashlib.sha256(json.dumps(facts).encode()).hexdigest()
 

@@ -24,7 +24,7 @@ class CommandPage:
 
 
 OPTION_GROUPS = {
-    "Stabilisation": "--preset --quality --smoothness --max-crop --full-frame --tripod --gyro --ignore "
+    "Stabilisation": "--preset --quality --smoothness --max-crop --full-frame --tripod --lock-at --gyro --ignore "
     "--track-region --scene --pin-overlays --subject --stabilize-on --strength --model --zoom --border --max-fill "
     "--max-invented --no-stretch --frame --deblur --flow",
     "Trimming, framing and speed": "--start --end --duration --aspect --center --output-size --scale --no-upscale "

@@ -10,6 +10,7 @@ use the estimated camera motion, so a wrong estimate cannot confirm itself.
 from __future__ import annotations
 
 from functools import cached_property
+from typing import TypeVar
 
 import cv2
 import numpy as np
@@ -17,6 +18,7 @@ from numpy.typing import NDArray
 
 from stabilize.core import Float, Float32, UInt8
 
+Value = TypeVar("Value", bound=np.generic)
 BLOCK_PX = 8  # side of a block; its tensor is averaged over the 3 x 3 blocks around it
 STRIDE = BLOCK_PX // 4  # distance between gradient samples; 4 x 4 per block are as informative as all of its pixels
 NOISE_FLOOR = 0.1  # eigenvalue that noise gives on a textureless surface, in (gray levels / px)^2
@@ -50,8 +52,16 @@ def block_grid(shape: tuple[int, ...]) -> tuple[int, int]:
 
 def is_in_blocks(points_px: Float | Float32, blocks: NDArray[np.bool_] | None) -> NDArray[np.bool_]:
     """Return which points (k, 2) lie in, or beyond, a marked one of the blocks (rows, cols). None marks no block."""
-    if blocks is None:
-        return np.zeros(len(points_px), bool)
+    return np.zeros(len(points_px), bool) if blocks is None else block_values(points_px, blocks)
+
+
+def blocks_of_frame(blocks: NDArray[np.bool_] | None, frame: int) -> NDArray[np.bool_] | None:
+    """Return the marks (rows, cols) of one frame, given those of each (n, rows, cols) or of all alike (rows, cols)."""
+    return blocks if blocks is None or blocks.ndim == 2 else blocks[frame]
+
+
+def block_values(points_px: Float | Float32, blocks: NDArray[Value]) -> NDArray[Value]:
+    """Return the value (k,) of the block (rows, cols) in which each point (k, 2) lies, or of the nearest one."""
     col, row = (points_px // BLOCK_PX).clip(0, np.array(blocks.shape[::-1]) - 1).astype(np.intp).T
     return np.asarray(blocks[row, col])
 

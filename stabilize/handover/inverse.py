@@ -21,6 +21,7 @@ from stabilize.pipeline.source import with_saved_projection
 from stabilize.rendering.fill.borders import pad_black, pad_for_field
 from stabilize.rendering.overlays.bars import scaled_bars
 from stabilize.rendering.renderer import MAX_WORKERS, chosen_frames
+from stabilize.rendering.scaling import at_input_scale
 from stabilize.rendering.warp.backends import open_backend
 from stabilize.rendering.warp.size import DISTORTION_MAX
 from stabilize.runtime.parallel import cores, map_in_order
@@ -72,6 +73,10 @@ def render_inverse(
     edited = plan_run(edited, with_saved_projection(config, path.geometry), Request(target, "inverse")).info
     with file_errors():
         check_distinct([edited.path, None if original is None else original.path], [target])
+    exact = at_input_scale(path)  # `--no-upscale` trims a locked view to whole pixels, which its size reveals
+    edit_size = maps.rotated_size((edited.video.width, edited.video.height), edited.video.rotation)
+    if exact is not None and maps.output_size(exact) == edit_size:
+        path = exact
     bars = _bars_of_edit(edited, path)
     if not bars:
         _check_aspect_ratio(edited, path)

@@ -20,6 +20,7 @@ from stabilize.inspection.tracks import TrackRecorder
 from stabilize.motion.display import displayed
 from stabilize.notes.inspection import other_flow_files
 from stabilize.notes.note import Note
+from stabilize.pipeline.mask_arrays import takes_mask_arrays
 from stabilize.pipeline.plan import RunPlan, plan_run
 from stabilize.pipeline.request import Request
 from stabilize.pipeline.sinks import check_components
@@ -58,6 +59,7 @@ class Inspection:
 
 
 @takes_options(Options)
+@takes_mask_arrays
 def inspect_run(
     source: Source,
     target: PathLike,

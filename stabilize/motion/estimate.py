@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import logging
-from collections.abc import Generator, Iterable, Iterator, Sequence
+from collections.abc import Callable, Generator, Iterable, Iterator, Sequence
 from contextlib import closing
 from dataclasses import replace
 from fractions import Fraction
@@ -11,7 +11,7 @@ from itertools import takewhile, tee
 from operator import itemgetter
 from typing import TypeVar
 
-from stabilize.core import FrameGeometry, Motion
+from stabilize.core import Float32, FrameGeometry, Motion
 from stabilize.motion.eyes import combine_views, combine_views_with_subject
 from stabilize.motion.observation import FrameMotion
 from stabilize.motion.observer import FlowCallback
@@ -101,11 +101,13 @@ def estimate_frames(
     parameters: MotionParameters = PARAMETERS,
     observed: bool = False,
     on_flow: FlowCallback | None = None,
+    excluded_at: Callable[[int], Float32] | None = None,
 ) -> Generator[tuple[int, FrameMotion]]:
     """Yield the motion of each frame with the number of its part (`motion.parts`). See `estimate_motion`.
 
     With `first_pts`, the timestamp of the video's first frame, `pictures` may start at the warm-up of any part.
     `observed` adds the details of `motion.observer` to each frame. `on_flow` is not called for stereo video.
+    `excluded_at` returns `View.excluded` for a timestamp, if the regions of the settings move (`MovingRegions.at`).
     """
     logger.info(
         "analysing %dx%d frames at %dx%d with %s, against %s",
@@ -129,6 +131,8 @@ def estimate_frames(
                 parameters=parameters,
             )
 
+        if excluded_at is not None:
+            views = (replace(view, excluded=excluded_at(view.pts)) for view in views)
         if config.is_undivided:
             return ((0, frame) for frame in _final(begin(None), views))
         return in_parts(views, begin, time_base, first_pts)

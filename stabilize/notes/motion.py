@@ -50,7 +50,10 @@ def tracking_unreliable(reason: Unmeasurable | None) -> tuple[Note, ...]:
     if reason is None or reason not in causes:
         return ()
     text = f"{causes[reason]}, so the output may not be steadier"
-    return (Note("tracking_unreliable", "warning", text, "watch it; `stabilize metrics` may be able to measure it"),)
+    remedy = "watch it; `stabilize metrics` may be able to measure it"
+    if reason in ("inconsistent", "doubtful"):
+        remedy = Message(remedy, "; if a part of the scene moves, give a mask video of it to ", Option("--ignore"))
+    return (Note("tracking_unreliable", "warning", text, remedy),)
 
 
 def mostly_untracked(fraction: float, ranges_s: TimeRanges, *, has_log: bool = False) -> Note:
@@ -79,7 +82,7 @@ def regions_too_small() -> Note:
         Message(
             Option("--ignore"), " and ", Option("--track-region"), " leave too little detail to track in most frames"
         ),
-        "make a larger part of the background available for tracking (in a mask image, the option applies to the white "
+        "make a larger part of the background available for tracking (in a mask, the option applies to the white "
         "pixels)",
     )
 

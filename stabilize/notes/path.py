@@ -11,7 +11,7 @@ from stabilize.text.messages import Message, Option, join_messages
 SELECT_SUBJECT = Message("select one with ", Option("--subject", "X,Y@TIME"))
 INSTALL_SEGMENTATION = "install person segmentation with `stabilize weights fetch people`"
 GIVE_VIDEO = Message("add ", Option("--video"), " IN to search the frames for a small subject")
-FULL_FRAME = Option("--full-frame", True)
+FULL_FRAME, TRIPOD = Option("--full-frame", True), Option("--tripod", True)
 # Kinds of notes. The last occurs only in the files of earlier releases.
 SUGGESTIONS = ("crop_limit_binds", "single_object", "sharpness_flickers", "near_objects_bob", "fine_jitter")
 WITH_SUGGESTION = ("overlay", "duplicates_stutter", "skips_stutter")  # kinds that report a fact, and suggest an option
@@ -54,43 +54,44 @@ def other_layer_shakes(ranges_s: TimeRanges) -> Note:
         Option("--track-region"),
         ", exclude the other part with ",
         Option("--ignore"),
-        ", or for a video inside a still page, give its rectangle with ",
+        ", which takes a mask video for a moving object, or for a video inside a still page, give its rectangle with ",
         Option("--active-area"),
     )
     return Note("other_layer_shakes", "warning", text, remedy, ranges_s)
 
 
-def view_not_locked(ranges_s: TimeRanges, max_crop: float | None) -> Note:
-    """The motion does not fit the limits of `--tripod`. `max_crop` is a limit that it would fit."""
+def view_not_locked(ranges_s: TimeRanges, max_crop: float | None, option: Option = TRIPOD) -> Note:
+    """The motion does not fit the limits of `--tripod` or `--lock-at`. `max_crop` is a limit that it would fit."""
     text = Message(
-        Option("--tripod", True),
-        f" cannot hold the view {describe_ranges(ranges_s)}, because the camera moves or zooms too far",
+        option, f" cannot hold the view {describe_ranges(ranges_s)}, because the camera moves or zooms too far"
+    )
+    remedy = Message("select a stiller part with ", Option("--start"), " and ", Option("--end"), ", or remove ", option)
+    if max_crop:
+        remedy = Message(Option("--max-crop", f"{max_crop:g}"), " locks it")
+    return Note("view_not_locked", "warning", text, remedy, ranges_s)
+
+
+def lock_interrupted(ranges_s: TimeRanges) -> Note:
+    """Unmeasured motion lies between some frames and the frame of `--lock-at`."""
+    text = Message(
+        f"the frames {describe_ranges(ranges_s)} may be displaced against the frame of ",
+        Option("--lock-at"),
+        ", because tracking was lost in between",
     )
     remedy = Message(
-        "select a stiller part with ",
-        Option("--start"),
-        " and ",
-        Option("--end"),
-        ", or remove ",
-        Option("--tripod", True),
+        "remove the blank or blurred frames, or select a part with ", Option("--start"), " and ", Option("--end")
     )
-    return Note(
-        "view_not_locked",
-        "warning",
-        text,
-        Message(Option("--max-crop", f"{max_crop:g}"), " locks it") if max_crop else remedy,
-        ranges_s,
-    )
+    return Note("view_not_locked", "warning", text, remedy, ranges_s)
 
 
-def scene_drifts(ranges_s: TimeRanges) -> Note:
-    """The view of `--tripod` is locked, but near and far parts of the background move differently."""
+def scene_drifts(ranges_s: TimeRanges, option: Option = TRIPOD) -> Note:
+    """The view is locked, but near and far parts of the background move differently."""
     text = Message(
         "the background drifts in the view of ",
-        Option("--tripod", True),
+        option,
         f" {describe_ranges(ranges_s)}, probably because the camera travels",
     )
-    return Note("view_not_locked", "warning", text, Message("remove ", Option("--tripod", True)), ranges_s)
+    return Note("view_not_locked", "warning", text, Message("remove ", option), ranges_s)
 
 
 def crop_limit_binds(option: str = FULL_FRAME) -> Note:

@@ -19,6 +19,7 @@ from stabilize.notes import path as notes
 from stabilize.notes.note import Note
 from stabilize.notes.path import AT_LIMIT_FRAMES, MAX_CROP_MOST, larger_max_crop, round_up_limit
 from stabilize.path.cadence import Cadence, without_stutter
+from stabilize.path.crop_solver.chosen_view import chosen_frame, largest_upright_view, poses_from_frame
 from stabilize.path.crop_solver.inputs import apply_strength, stored_strength
 from stabilize.path.crop_solver.transitions import without_fades
 from stabilize.path.crop_solver.tripod import largest_still_view
@@ -65,8 +66,7 @@ def diagnose(
     ]
     limited = [part for part in unsteady if at_limit[part].any()]
     is_bound = at_limit.mean() >= AT_LIMIT_FRAMES and config.solver == LEAST_SQUARES and not config.tripod
-    follows = motion.subject is not None and (config.steady == "subject" or config.center or config.aspect)
-    warnings = [*_unlocked(motion, path, config, parameters)] if config.tripod and not follows else []
+    warnings = [*_lock_warnings(motion, path, config, parameters)] if config.tripod else []
 
     def advice() -> Iterator[Note]:
         if limited and config.solver == LEAST_SQUARES:
@@ -167,7 +167,35 @@ def _more_room(config: PathConfig) -> str:
     return notes.FULL_FRAME
 
 
-def _unlocked(motion: Motion, path: SolvedPath, config: PathConfig, parameters: PathParameters) -> Iterator[Note]:
+def _lock_warnings(motion: Motion, path: SolvedPath, config: PathConfig, parameters: PathParameters) -> Iterator[Note]:
+    """Yield the warnings about `--tripod` and `--lock-at`."""
+    shots, timeline = list(path.shots), path.timeline
+    if config.lock_at_s is not None and isinstance(path, SimilarityPath):
+        frame = chosen_frame(timeline, config.lock_at_s)
+        shot = next(shot for shot in shots if frame < shot.stop)
+        _, roll, *shift = path.crop_pose[frame]
+        if roll != 0 or (path.border != "crop" and any(shift)):
+            shots.remove(shot)
+            needed = _crop_to_lock(path, slice(shot.start, shot.stop - 1), parameters.diagnosis, frame)
+            helps = values_at(config.max_crop, timeline.time_s).max() < needed <= MAX_CROP_MOST
+            yield notes.view_not_locked(timeline.ranges_s([shot]), needed if helps else None, Option("--lock-at"))
+        elif beyond := _beyond_gaps(motion, shot, frame):
+            yield notes.lock_interrupted(timeline.ranges_s(beyond))
+    is_framed = config.lock_at_s is None and (config.center or config.aspect)
+    if motion.subject is None or not (config.steady == "subject" or is_framed):
+        yield from _unlocked(motion, path, shots, config, parameters)
+
+
+def _beyond_gaps(motion: Motion, shot: slice, frame: int) -> list[slice]:
+    """Return the frames of a shot that an unmeasured pair separates from one of its frames."""
+    gaps = shot.start + np.flatnonzero(~motion.measured[shot.start : shot.stop - 1])
+    earlier, later = gaps[gaps < frame].tolist(), gaps[gaps >= frame].tolist()
+    return [slice(shot.start, gap + 1) for gap in earlier[-1:]] + [slice(gap + 1, shot.stop) for gap in later[:1]]
+
+
+def _unlocked(
+    motion: Motion, path: SolvedPath, shots: list[slice], config: PathConfig, parameters: PathParameters
+) -> Iterator[Note]:
     """Yield a warning if the view of `--tripod` moves, and one if it is locked and the scene drifts in it."""
     thresholds = parameters.diagnosis
     steps, timeline = _output_steps(path), path.timeline
@@ -176,7 +204,7 @@ def _unlocked(motion: Motion, path: SolvedPath, config: PathConfig, parameters: 
     if config.model == "translation":  # It leaves the camera's zoom and roll in on purpose.
         change[:, 0] = 0
     moving, drifting, needed = [], [], 0.0
-    for shot in path.shots:
+    for shot in shots:
         pairs = without_fades(shot, motion.transition, timeline.interval_s, parameters=parameters.transitions)
         drifts = scene_drift(motion, path, pairs, steps) > thresholds.drift_tolerance
         if _largest_travel(change[pairs]) > _lock_tolerance(path, config.strength, pairs, thresholds):
@@ -191,19 +219,24 @@ def _unlocked(motion: Motion, path: SolvedPath, config: PathConfig, parameters: 
             )
         elif drifts:
             drifting.append(shot)
+    option = Option("--tripod", True) if config.lock_at_s is None else Option("--lock-at")
     if moving:
         helps = values_at(config.max_crop, timeline.time_s).max() < needed <= MAX_CROP_MOST
-        yield notes.view_not_locked(timeline.ranges_s(moving), needed if helps else None)
+        yield notes.view_not_locked(timeline.ranges_s(moving), needed if helps else None, option)
     if drifting:
-        yield notes.scene_drifts(timeline.ranges_s(drifting))
+        yield notes.scene_drifts(timeline.ranges_s(drifting), option)
 
 
-def _crop_to_lock(path: SolvedPath, pairs: slice, parameters: DiagnosisParameters) -> float:
-    """Return the crop limit at which a shot has a still view, rounded up and with room for the wobble."""
+def _crop_to_lock(path: SolvedPath, pairs: slice, parameters: DiagnosisParameters, frame: int | None = None) -> float:
+    """Return the crop limit at which a shot has a still view, or that of a `frame`, with room for the wobble."""
     if not isinstance(path, SimilarityPath) or path.border != "crop":
         return np.inf
     room = np.tile(half_span(path.geometry) - parameters.wobble_room, (pairs.stop - pairs.start + 1, 2))
-    pose = largest_still_view(to_complex(path.camera.step[pairs]), room, output_span(path.geometry, path.margin))
+    steps, span = to_complex(path.camera.step[pairs]), output_span(path.geometry, path.margin)
+    if frame is None:
+        pose = largest_still_view(steps, room, span)
+    else:
+        pose = largest_upright_view(poses_from_frame(steps, frame - pairs.start), room, span)
     return round_up_limit(1 - np.hypot(pose[:, 0], pose[:, 1]).min())
 
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import logging
 from collections.abc import Generator, Iterable, Iterator
-from contextlib import closing
+from contextlib import ExitStack, closing
 from dataclasses import dataclass, replace
 
 import numpy as np
@@ -14,6 +14,7 @@ from stabilize.errors import InputError, MotionError
 from stabilize.fusion.gyro.sync_ranges import sync_time_filter
 from stabilize.motion.estimate import estimate_frames
 from stabilize.motion.fitting.mesh import mesh_shape
+from stabilize.motion.layers.moving_regions import MovingRegions, has_moving_regions
 from stabilize.motion.observation import FrameMotion, PairCallback
 from stabilize.motion.observer import FlowCallback
 from stabilize.motion.parameters import PARAMETERS, MotionParameters
@@ -32,9 +33,8 @@ from stabilize.runtime.parallel import prefetch
 from stabilize.runtime.progress import FrameProgress, StageProgress
 from stabilize.settings import MotionConfig
 from stabilize.settings.config import Config
-from stabilize.storage.input_files import setting_files
+from stabilize.storage.input_files import content_digest, setting_files
 from stabilize.storage.keys import result_key
-from stabilize.storage.motion_file import fingerprint
 from stabilize.video.decode.frame_reader import FrameReader
 from stabilize.video.decode.open_input import OpenInput
 from stabilize.video.decode.packet_times import read_timestamps
@@ -168,20 +168,26 @@ class Analyser:
         self, images: Iterable[Shown], progress: FrameProgress | None, first_pts: int | None = None
     ) -> Generator[tuple[int, FrameMotion]]:
         """Yield the motion of each frame with the number of its part; see `estimate_frames`."""
-        return estimate_frames(
-            images,
-            self.geometry,
-            self.info.video.time_base,
-            self.config.motion,
-            progress=progress,
-            keep=sync_time_filter(duration_s(self.info)) if self.matches else None,
-            look_ahead_max=motion_look_ahead(self.config),
-            eyes=self.info.video.stereo,
-            first_pts=first_pts,
-            observed=self.observed,
-            on_flow=self.on_flow,
-            parameters=self.parameters,
-        )
+        with ExitStack() as stack:
+            regions = None
+            if has_moving_regions(self.config.motion):
+                regions = MovingRegions(self.info, self.geometry, self.config.motion, self.parameters)
+                stack.callback(regions.close)
+            yield from estimate_frames(
+                images,
+                self.geometry,
+                self.info.video.time_base,
+                self.config.motion,
+                progress=progress,
+                keep=sync_time_filter(duration_s(self.info)) if self.matches else None,
+                look_ahead_max=motion_look_ahead(self.config),
+                eyes=self.info.video.stereo,
+                first_pts=first_pts,
+                observed=self.observed,
+                on_flow=self.on_flow,
+                excluded_at=None if regions is None else regions.at,
+                parameters=self.parameters,
+            )
 
     def collect(self, frames: Iterable[FrameMotion], on_frame: FrameCallback | None = None) -> Motion:
         """Return the motion of the estimated frames."""
@@ -200,7 +206,7 @@ def analysis_key(
     info: MediaInfo, config: Config, matches: bool, *facts: object, parameters: MotionParameters = PARAMETERS
 ) -> str:
     """Return the key (`storage.keys`) of the motion that `measure` would return. Raises InputError, OSError."""
-    files = [fingerprint(file) for file in setting_files(config, "motion")]
+    files = [content_digest(file) for file in setting_files(config, "motion")]
     weights = flow_weights_key(config.motion.flow)
     return result_key(info, config.motion, parameters, files, weights, motion_look_ahead(config), matches, facts)
 

@@ -5,14 +5,11 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator
 from dataclasses import replace
 
-import cv2
-import numpy as np
-
 from stabilize.core import Float, Motion, UInt8
 from stabilize.geometry.warp import window_margin
 from stabilize.motion.layers.focus import find_focus, sample_frames, searched_parts
 from stabilize.motion.layers.focus_parameters import FocusParameters
-from stabilize.motion.layers.regions import excluded_blocks
+from stabilize.motion.layers.moving_regions import excluded_in_frames
 from stabilize.motion.layers.saliency import LONG_SIDE_PX, SHORT_SIDE_MIN_PX
 from stabilize.motion.stream import picture_size
 from stabilize.nets.person_segmentation import people_net
@@ -87,9 +84,7 @@ def _search(
     size = picture_size(motion.geometry, small)
     if min(size) < SHORT_SIDE_MIN_PX:
         return find_focus(motion, (), parameters)
-    excluded, visible = excluded_blocks(motion.geometry, picture_size(motion.geometry, config), config), None
-    if excluded is not None:
-        visible = cv2.resize(excluded.astype(np.uint8), size, interpolation=cv2.INTER_NEAREST) == 0
+    excluded = excluded_in_frames(video, motion, config)
 
     def read(info: MediaInfo, size: tuple[int, int], span: Span) -> FrameReader[tuple[int, UInt8]]:
         return read_rgb(info, packed_size(size, stereo), span)
@@ -101,7 +96,7 @@ def _search(
             yield image if stereo is None else stereo.halves(image)[0]
 
     with analysis_images(video, motion, small, read) as images:
-        samples = sample_frames(motion, of_one_eye(images), people_net(), visible, parameters=parameters)
+        samples = sample_frames(motion, of_one_eye(images), people_net(), excluded, parameters=parameters)
         focus = find_focus(motion, samples, parameters)
     if progress:
         progress("reframe", frames, frames)

@@ -21,7 +21,7 @@ from stabilize.geometry.rotation import CameraRotation
 from stabilize.path.crop_solver.hyperlapse import scale_wobble_window
 from stabilize.path.solvers import ROTATION_SOLVERS, is_default_or_plugin
 from stabilize.pipeline.parameters import DEFAULT_PARAMETERS, Parameters
-from stabilize.pipeline.rules import check_model, check_quality
+from stabilize.pipeline.rules import check_lock, check_model, check_quality
 from stabilize.pipeline.sphere_rules import check_sphere_settings
 from stabilize.rendering.warp.size import reframed_geometry, with_output_aspect
 from stabilize.runtime import spool
@@ -109,6 +109,7 @@ def fuse_standard_quality(inputs: SolveInputs) -> FusedMotion:
 def _prepare_fusion(inputs: SolveInputs) -> FusedMotion:
     """Return all that the camera path is made from. The camera of the result stands still."""
     check_model(inputs.config, stereo=inputs.is_stereo)
+    check_lock(inputs.config)
     motion, gyro, parameters = inputs.motion, inputs.gyro, inputs.parameters.fusion
     file = None if inputs.video is None else inputs.video.path
     path_config = with_output_aspect(inputs.config.held_path, inputs.config.render, motion.geometry)

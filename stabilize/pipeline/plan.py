@@ -11,8 +11,10 @@ from typing import TYPE_CHECKING
 from stabilize.core import StablePath
 from stabilize.errors import UsageError, file_errors
 from stabilize.files import check_files, collisions
+from stabilize.motion.layers.moving_regions import MovingRegions, has_moving_regions
 from stabilize.motion.layers.regions import excluded_blocks
 from stabilize.motion.stream import picture_size
+from stabilize.path.crop_solver.chosen_view import check_lock_time
 from stabilize.pipeline.preview import is_preview
 from stabilize.pipeline.request import Request
 from stabilize.pipeline.rules import check_rules
@@ -90,8 +92,12 @@ def plan_run(source: Source, config: Config | None, request: Request, saved: Sta
         window = planned_window(planned_source_region(video, path, render), path, render)
         border, reshaped = path.output_border, path.frame == "expand" or any(window)
         eye = one_eye(video).geometry
+        if path.lock_at_s is not None and info.duration_s:
+            check_lock_time(path.lock_at_s, info.duration_s)
         if not config.motion.is_log_only:
             excluded_blocks(eye, picture_size(eye, config.motion), config.motion)  # refuses regions that do not fit
+            if has_moving_regions(config.motion):
+                MovingRegions(info, eye, config.motion)  # refuses masks of another length or aspect ratio
     else:
         border, reshaped = saved.border, any(saved.margin)
         check_area(info, saved.geometry, config.decode, render.remove_bars)

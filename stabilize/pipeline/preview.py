@@ -45,7 +45,7 @@ def preview_config(  # noqa: PLR0917
     """The settings for so many seconds around a time, quick and small.
 
     Without a time they are those in which the camera shakes most, by its motion where that is known, or those from
-    which a subject is followed. Raises UsageError where the settings name a part themselves.
+    which a subject is followed or around a locked frame. Raises UsageError where the settings name a part themselves.
     """
     if config.part != PartConfig():
         raise UsageError(
@@ -60,6 +60,8 @@ def preview_config(  # noqa: PLR0917
     length_s, point = duration_s(info), config.motion.subject_point
     if at_s is None and point is not None:
         at_s = point.time_s + seconds / 2
+    if at_s is None:
+        at_s = config.path.lock_at_s
     if at_s is None:
         at_s = max(shakes(info), default=(0.0, 0.0))[1] if motion is None else _worst_moment_s(motion)
     start_s = max(min(at_s - seconds / 2, length_s - seconds), 0.0)
@@ -101,21 +103,25 @@ def is_preview(file: PathLike) -> bool:
 
 
 def _from(config: Config, start_s: float, seconds: float) -> Config:
-    """The settings with their times counted from the start of a preview. Raises UsageError if it lacks the subject."""
+    """Return the settings with their times counted from the start of a preview.
+
+    Raises UsageError if the preview lacks the frame of `--subject` or of `--lock-at`.
+    """
+
+    def within_preview(time_s: float, option: Option) -> float:
+        at_s = round(time_s - start_s, 3)
+        if not 0 <= at_s < seconds:
+            remedy = Message("use ", Option("--preview"), " without a time")
+            raise UsageError(Message(option, f" is selected at {time_s:g} s, outside the preview: ", remedy))
+        return abs(at_s)
+
     motion, point = config.motion, config.motion.subject_point
     if point is not None:
-        at_s = round(point.time_s - start_s, 3)
-        if not 0 <= at_s < seconds:
-            raise UsageError(
-                Message(
-                    Option("--subject"),
-                    f" is selected at {point.time_s:g} s, outside the preview: use ",
-                    Option("--preview"),
-                    " without a time",
-                )
-            )
-        motion = replace(motion, subject=f"{str(motion.subject).partition('@')[0]}@{abs(at_s):g}")
+        at_s = within_preview(point.time_s, Option("--subject"))
+        motion = replace(motion, subject=f"{str(motion.subject).partition('@')[0]}@{at_s:g}")
     path, render = counted_from(config.path, start_s), counted_from(config.render, start_s)
+    if path.lock_at_s is not None:
+        path = replace(path, lock_at_s=within_preview(path.lock_at_s, Option("--lock-at")))
     return replace(config, motion=motion, path=path, render=render)
 
 

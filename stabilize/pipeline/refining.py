@@ -15,9 +15,8 @@ from stabilize.fusion.depth.structure.video import analysis_images, video_trajec
 from stabilize.fusion.parameters import DEFAULT_FUSION
 from stabilize.geometry.lens_correction import LensCorrection
 from stabilize.geometry.rotation import CameraRotation
-from stabilize.motion.layers.regions import excluded_blocks
+from stabilize.motion.layers.moving_regions import excluded_in_frames
 from stabilize.motion.sources import PARALLEL_SOURCES, SOURCES
-from stabilize.motion.stream import picture_size
 from stabilize.pipeline.analysis import READERS
 from stabilize.runtime.parallel import cores
 from stabilize.runtime.progress import StageProgress
@@ -46,7 +45,7 @@ def refine_camera(
         trajectory = partial(linked_trajectory, motion, rotation, progress, parameters=parameters)
     elif config.fuse.depth:
         trajectory = video_trajectory(video, motion, rotation, config.motion, progress, parameters=parameters)
-    excluded = excluded_blocks(motion.geometry, picture_size(motion.geometry, config.motion), config.motion)
+    excluded = excluded_in_frames(video, motion, config.motion)
     threads = cores() if config.motion.flow in PARALLEL_SOURCES else 1
     meter = FlowMeter(camera, source.open(config.motion.device), correction, excluded, threads, parameters=parameters)
     on_frame = (lambda done: progress("refine", done, frames)) if progress else None

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Collection, Iterator
 
 from stabilize.errors import UsageError
+from stabilize.motion.layers.moving_regions import has_moving_regions
 from stabilize.path.solvers import FRAME_SOLVERS, NETWORKS, is_default_or_plugin
 from stabilize.pipeline.request import Purpose, Request
 from stabilize.settings import Border, RenderConfig
@@ -43,6 +44,7 @@ def check_rules(
         check_live_settings(config, request.named)
     if request.purpose in (*RUN, "handover", "live"):
         check_model(config, stereo=bool(stereo))
+        check_lock(config)
     if request.purpose == "tune":
         require_analysis(config, "`tune` has no motion to show")
     if config.motion.is_log_only and request.purpose in ("run", "handover", "live"):
@@ -132,6 +134,7 @@ def check_log_only(config: Config) -> None:
         (motion.ignore is not None, Option("--ignore")),
         (motion.track_region is not None, Option("--track-region")),
         (motion.scene != "auto", Option("--scene", motion.scene)),
+        (path.lock_at_s is not None, Option("--lock-at")),
         (path.tripod, Option("--tripod", True)),  # the gyro's unknown bias would make the locked view drift
         (config.fuse.quality == "high", Option("--quality", "high")),
         (path.solver in NETWORKS, Option("--solver", path.solver)),
@@ -199,6 +202,23 @@ def check_model(config: Config, *, stereo: bool) -> None:
         raise UsageError(Message(model, reason, Option("--model", "translation")))
 
 
+def check_lock(config: Config) -> None:
+    """Raise UsageError for a setting that contradicts the view of `--lock-at`."""
+    path = config.path
+    if path.lock_at_s is None:
+        return
+    conflicts = (
+        (not is_default_or_plugin(path.solver), Option("--solver", path.solver)),
+        (config.render.hyperlapse is not None, Option("--hyperlapse")),
+        (path.center, Option("--center", True)),
+        (path.horizon_deg is not None, Option("--horizon")),
+    )
+    for applies, option in conflicts:
+        if applies:
+            reason = ", which chooses its own view: remove one of them"
+            raise UsageError(Message(Option("--lock-at"), " cannot be used with ", option, reason))
+
+
 def check_quality(config: Config, stereo: bool | None) -> None:
     """Raise UsageError if `--quality high` cannot be used. `stereo` is None if there is no video."""
     if conflict := quality_conflict(config, stereo):
@@ -227,6 +247,8 @@ def quality_conflict(config: Config, stereo: bool | None) -> str | None:
 
 def check_live_settings(config: Config, named: Collection[str] = ()) -> None:
     """Raise UsageError for a setting that live video cannot follow. A default value counts only if it is `named`."""
+    if has_moving_regions(config.motion):
+        raise UsageError("live video takes one mask image for all frames: use `stabilize run` for a mask video")
     for entry, reason in unsupported_live_settings(config, named):
         value = True if entry.default is True else brief(entry.shown(entry.default))
         option = Option(entry.extra["option"] or entry.name, value)

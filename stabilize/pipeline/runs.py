@@ -11,6 +11,7 @@ from typing import Unpack
 
 from stabilize.files.reading import PathLike
 from stabilize.pipeline.context import Analysis, Rendering, Run
+from stabilize.pipeline.mask_arrays import takes_mask_arrays
 from stabilize.pipeline.plan import plan_run
 from stabilize.pipeline.request import Request
 from stabilize.pipeline.route import solve_run
@@ -26,6 +27,7 @@ from stabilize.video.probe import MediaInfo
 
 
 @takes_options(Options)
+@takes_mask_arrays
 def stabilize_video(
     source: Source,
     target: PathLike,

@@ -25,6 +25,7 @@ UNSUPPORTED: dict[str, str] = {
         (NO_LENS, "gyro.lens gyro.focal_px gyro.ois gyro.readout_ms path.lens_correction"),
         (ONLY_ROTATED, "fuse.quality path.model path.solver path.look_ahead"),
         (NO_FRAMING, "path.aspect path.center"),
+        (Message("lock the view with ", Option("--tripod", True)), "path.lock_at_s"),
         (FLAT_ONLY, "motion.subject path.steady render.deblur render.restore render.pin_overlays"),
         (FLAT_ONLY, "render.slow render.speed render.fps render.hyperlapse"),
         (Message("select the scene with ", Option("--track-region")), "motion.scene"),

@@ -23,6 +23,7 @@ from stabilize.path.measure import SolvedPath
 from stabilize.pipeline.analysis import measure
 from stabilize.pipeline.focus import with_focus
 from stabilize.pipeline.fusion_stage import SolveInputs
+from stabilize.pipeline.mask_arrays import takes_mask_arrays
 from stabilize.pipeline.other_video import for_other_video, frame_count_notes
 from stabilize.pipeline.parameters import Parameters, parameters_or_default
 from stabilize.pipeline.plan import plan_run
@@ -42,6 +43,7 @@ from stabilize.video.probe import MediaInfo, probe
 
 
 @takes_options(AnalyseOptions)
+@takes_mask_arrays
 def analyse(
     source: Source,
     config: Config | None = None,

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from dataclasses import dataclass
+from typing import cast
 
 from stabilize.core import StablePath
 from stabilize.rendering.overlays.bars import BarLayout, bar_layout
@@ -53,11 +54,19 @@ def plan_scaling(info: MediaInfo, path: StablePath, config: RenderConfig) -> Sca
         form = (*packed_size(size, stereo), video.layout) if framing is None else None
     if config.uncropped:
         path = uncropped_path(path)
-    if config.no_enlarge and path.border == "crop":
+    if config.no_enlarge and (exact := at_input_scale(path)) is not None:
+        path, output_size = exact, size_with_margin(area_size, exact)
+    elif config.no_enlarge and path.border == "crop":
         output_size = cropped_size(output_size, float(path.width_share.min()))
     elif not any(window):
         output_size = size_with_margin(size, path)
     return Scaling(packed_size(output_size, stereo), path, form, framing)
+
+
+def at_input_scale(path: StablePath) -> StablePath | None:
+    """Return `SimilarityPath.at_input_scale`, or None for a type of path without that method."""
+    method = getattr(path, "at_input_scale", None)
+    return None if method is None else cast("StablePath | None", method())
 
 
 def _sphere_scaling(video: VideoInfo, path: StablePath, config: RenderConfig) -> Scaling:

@@ -57,6 +57,11 @@ class Config:
     part: PartConfig = field(default_factory=PartConfig)
     decode: DecodeConfig = field(default_factory=DecodeConfig)
 
+    def __post_init__(self) -> None:
+        if self.path.lock_at_s is not None:  # It implies `--tripod`, whose settings lie in two sections.
+            object.__setattr__(self, "path", replace(self.path, tripod=True))
+            object.__setattr__(self, "motion", replace(self.motion, reference=True))
+
     @property
     def effective_decode(self) -> DecodeConfig:
         """The decode settings that a run uses.

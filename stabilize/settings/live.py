@@ -16,6 +16,7 @@ LIVE_SETTINGS: dict[str, tuple[tuple[Any, ...], str]] = {
     "path.border": ((None, "crop"), CROPPED),
     "path.max_fill": ((), CROPPED),
     "path.max_invented": ((None,), CROPPED),
+    "path.lock_at_s": ((None,), "the view must fit future frames"),
     "path.lens_correction": ((0,), "lens distortion is not corrected"),
     "path.horizon_deg": ((None,), "the direction of gravity is estimated from a whole log"),
     "render.deblur": ((False,), "deblurring needs future frames"),

@@ -96,12 +96,13 @@ class MotionConfig(Settings):
         Text | None,
         about(
             "Do not track a logo or other region: X,Y,WIDTH,HEIGHT in pixels or percent (80%,0,20%,15%), or a mask "
-            "image. Add --pin-overlays to keep a logo in place.",
+            "image or video. Add --pin-overlays to keep a logo in place.",
             "--ignore",
             metavar="REGION",
             none="none",
             separator=SEPARATOR,
-            details="White pixels of a mask are ignored. Repeat the option, or separate regions with ';'.",
+            details="White pixels of a mask are ignored. A video or an image sequence has one mask for each frame of "
+            "the input. Repeat the option, or separate regions with ';'.",
         ),
     ] = None
     track_region: Annotated[

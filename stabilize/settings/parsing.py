@@ -55,6 +55,7 @@ _PARSERS: dict[str, Callable[[str], Any]] = {
     "decode.fps": _parse_rate,
     "render.fps": _parse_rate,
     "path.strength": _parse_axes,
+    "path.lock_at_s": parse_clock,
     "part.start_s": parse_clock,
     "part.end_s": parse_clock,
 }

@@ -339,6 +339,17 @@ class PathConfig(Settings):
         default=None, compare=False
     )
     """Deprecated and without effect: the value that was passed as `loss`."""
+    lock_at_s: Annotated[
+        Annotated[float, Meta(ge=0, le=1e6)] | None,
+        about(
+            "Like --tripod, but with the view of the frame at this time, in seconds or as MM:SS.",
+            "--lock-at",
+            "s",
+            "TIME",
+            "off",
+            details="Every frame of its shot is registered to that frame. The time counts from --start.",
+        ),
+    ] = None
 
     @staticmethod
     def with_implied(values: Mapping[str, Any]) -> Mapping[str, Any]:

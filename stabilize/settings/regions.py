@@ -1,7 +1,8 @@
-"""The syntax of `--ignore` and `--track-region`: rectangles and mask images, separated by semicolons."""
+"""The syntax of `--ignore` and `--track-region`: rectangles and masks, separated by semicolons."""
 
 from __future__ import annotations
 
+import os
 from pathlib import Path
 
 from stabilize.settings.schema import SettingError, brief
@@ -9,11 +10,17 @@ from stabilize.text.messages import Message, Option
 from stabilize.text.rectangles import Rectangle, parse_rectangle
 
 SEPARATOR = ";"
-IMAGE_SUFFIXES = (".png", ".jpg", ".jpeg", ".tif", ".tiff")
+IMAGE_SUFFIXES = (".png", ".jpg", ".jpeg", ".tif", ".tiff", ".bmp", ".pgm", ".ppm", ".webp", ".dpx", ".jp2")
+VIDEO_SUFFIXES = (".mp4", ".m4v", ".mov", ".mkv", ".webm", ".avi", ".mxf", ".ts", ".nut", ".y4m", ".gif")
+
+
+def is_mask(region: str) -> bool:
+    """Return whether a region names an image, a pattern or folder of images, or a video."""
+    return region.lower().endswith(IMAGE_SUFFIXES + VIDEO_SUFFIXES) or os.path.isdir(region)
 
 
 def parse_regions(text: str | None, name: str) -> tuple[Rectangle | Path, ...]:
-    """The rectangles and mask images that the setting `name` lists. Raises SettingError."""
+    """The rectangles and masks that the setting `name` lists. Raises SettingError."""
     return tuple(_region(part, name) for part in split_regions(text))
 
 
@@ -23,13 +30,13 @@ def split_regions(text: str | None) -> list[str]:
 
 
 def regions_in(folder: Path, text: str) -> str:
-    """The same regions, with the names of mask images taken as relative to a folder."""
+    """The same regions, with the names of masks taken as relative to a folder."""
     parts = split_regions(text)
-    return SEPARATOR.join(str(folder / part) if part.lower().endswith(IMAGE_SUFFIXES) else part for part in parts)
+    return SEPARATOR.join(str(folder / part) if is_mask(str(folder / part)) else part for part in parts)
 
 
 def _region(text: str, name: str) -> Rectangle | Path:
-    if text.lower().endswith(IMAGE_SUFFIXES):
+    if is_mask(text):
         return Path(text)
     rectangle = parse_rectangle(text, name, SettingError)
     if rectangle is None:
@@ -37,7 +44,7 @@ def _region(text: str, name: str) -> Rectangle | Path:
             Message(
                 Option(name),
                 f": {brief(text)} is neither a rectangle X,Y,WIDTH,HEIGHT, such as 0,330,220,30 or 0,90%,100%,10%, "
-                f"nor a mask image (PNG, JPEG or TIFF); separate regions with '{SEPARATOR}'",
+                f"nor a mask image, a mask video or an existing folder of masks; separate regions with '{SEPARATOR}'",
             )
         )
     return rectangle

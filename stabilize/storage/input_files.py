@@ -4,30 +4,33 @@ from __future__ import annotations
 
 import hashlib
 import os
-from collections.abc import Iterable, Iterator
+from collections.abc import Callable, Iterable, Iterator
+from contextlib import suppress
 from dataclasses import replace
 from operator import attrgetter
 from pathlib import Path
 
 from stabilize.errors import file_errors
+from stabilize.files.errors import ReadError
+from stabilize.files.images import sequence_at
 from stabilize.files.reading import PathLike, local_file
 from stabilize.gyro.locations import mars_tables, side_files
 from stabilize.settings import RenderConfig
 from stabilize.settings.config import Config
-from stabilize.settings.regions import IMAGE_SUFFIXES, SEPARATOR, split_regions
+from stabilize.settings.regions import SEPARATOR, is_mask, split_regions
 from stabilize.settings.values import NETWORK_SUFFIXES
 from stabilize.video.chapters.manifest import read_manifest
 
-FILE_SETTINGS: dict[str, str | tuple[str, ...]] = {
-    "gyro.lens": "",
-    "gyro.ois": "",
-    "gyro.frame_times": "",
-    "motion.flow": NETWORK_SUFFIXES,
-    "motion.ignore": IMAGE_SUFFIXES,
-    "motion.track_region": IMAGE_SUFFIXES,
-    "render.lut": "",
+FILE_SETTINGS: dict[str, Callable[[str], bool]] = {
+    "gyro.lens": bool,
+    "gyro.ois": lambda value: value != "off",
+    "gyro.frame_times": bool,
+    "motion.flow": lambda value: value.lower().endswith(NETWORK_SUFFIXES),
+    "motion.ignore": is_mask,
+    "motion.track_region": is_mask,
+    "render.lut": bool,
 }
-"""Settings that name an input file, each with the suffix that tells a file from their other values ("": any value).
+"""Settings that name an input file, each with a test that tells a file from their other values.
 
 A file listed here is never overwritten, reaches the workers of a cluster by its absolute path, and invalidates finished
 batch clips when it changes; in the section `motion`, also cached analyses.
@@ -37,7 +40,7 @@ batch clips when it changes; in the section `motion`, also cached analyses.
 def setting_files(config: Config, section: str = "") -> list[Path]:
     """Return the files that the settings name, or those of one section."""
     names = (name for name in FILE_SETTINGS if name.startswith(section))
-    files = [Path(value) for name in names for value in _values(config, name) if _is_file(name, value)]
+    files = [file for name in names for value in _values(config, name) for file in _files_of(name, value)]
     if "gyro.frame_times".startswith(section) and (table := config.gyro.frame_times):
         files += [file for file in mars_tables(Path(table)) if file.name != Path(table).name]
     return [*files, *_chain_files(config.render)] if section in ("", "render") else files
@@ -50,11 +53,13 @@ def filter_digests(config: RenderConfig) -> list[str]:
     """
     files = [] if config.lut is None else [Path(config.lut)]
     files += [file for file in _chain_files(config) if file.stat().st_size]
-    digests = []
-    for file in files:
-        with file_errors(), local_file(file).open("rb") as stream:
-            digests.append(hashlib.file_digest(stream, "sha256").hexdigest())
-    return digests
+    return list(map(content_digest, files))
+
+
+def content_digest(file: Path) -> str:
+    """Return the SHA-256 of a whole file. Raises InputError."""
+    with file_errors(), local_file(file).open("rb") as stream:
+        return hashlib.file_digest(stream, "sha256").hexdigest()
 
 
 def _chain_files(config: RenderConfig) -> list[Path]:
@@ -67,9 +72,9 @@ def _chain_files(config: RenderConfig) -> list[Path]:
 
 def with_absolute_files(config: Config) -> Config:
     """Return the settings with absolute file paths, for a process that runs in another folder."""
-    for name in FILE_SETTINGS:
+    for name, is_file in FILE_SETTINGS.items():
         section, key = name.split(".")
-        if values := [os.path.abspath(value) if _is_file(name, value) else value for value in _values(config, name)]:
+        if values := [os.path.abspath(value) if is_file(value) else value for value in _values(config, name)]:
             config = replace(config, **{section: replace(getattr(config, section), **{key: SEPARATOR.join(values)})})
     return config
 
@@ -77,13 +82,17 @@ def with_absolute_files(config: Config) -> Config:
 def _values(config: Config, name: str) -> list[str]:
     """The value of a setting; regions have several."""
     text = attrgetter(name)(config)
-    return split_regions(text) if FILE_SETTINGS[name] is IMAGE_SUFFIXES else [text] if text else []
+    return split_regions(text) if FILE_SETTINGS[name] is is_mask else [text] if text else []
 
 
-def _is_file(name: str, value: str) -> bool:
-    if (name, value) == ("gyro.ois", "off"):
-        return False
-    return value.lower().endswith(FILE_SETTINGS[name])
+def _files_of(name: str, value: str) -> tuple[Path, ...]:
+    """Return the files that a value of a setting names: none, one, or the images of a sequence of masks."""
+    if not FILE_SETTINGS[name](value):
+        return ()
+    with suppress(ReadError):  # the analysis reports a folder without images
+        if FILE_SETTINGS[name] is is_mask and (masks := sequence_at(Path(value))):
+            return masks.files
+    return (Path(value),)
 
 
 def clip_files(video: PathLike | None, config: Config, gyro: PathLike | None = None) -> Iterator[PathLike]:

@@ -20,6 +20,7 @@ from stabilize.files.reading import PathLike
 from stabilize.notes import live as live_notes
 from stabilize.pipeline.array_input import ArrayInput, GyroInput, is_in_memory, open_run
 from stabilize.pipeline.context import Run
+from stabilize.pipeline.mask_arrays import takes_mask_arrays
 from stabilize.pipeline.plan import plan_run
 from stabilize.pipeline.render_stage import render_frames
 from stabilize.pipeline.request import Request
@@ -139,6 +140,7 @@ def _filtered(images: Iterable[UInt8], fps: float, config: RenderConfig) -> Iter
 
 
 @takes_options(ArrayOptions)
+@takes_mask_arrays
 def stabilize_frames(
     source: PathLike | Iterable[Any],
     config: Config | None = None,

@@ -18,6 +18,7 @@ from stabilize.geometry.rotation import CameraRotation
 from stabilize.notes.input import narrow_value_range
 from stabilize.path.measure import SolvedPath
 from stabilize.pipeline.array_input import ArrayInput, GyroInput, array_errors, open_run
+from stabilize.pipeline.mask_arrays import takes_mask_arrays
 from stabilize.pipeline.plan import RunPlan
 from stabilize.pipeline.render_stage import RenderResult, render_frames
 from stabilize.pipeline.route import solve_run
@@ -53,6 +54,7 @@ class StabilizedArray(Generic[Frames]):
 
 
 @takes_options(ArrayOptions)
+@takes_mask_arrays
 def stabilize_array(
     frames: Frames,
     config: Config | None = None,

@@ -17,7 +17,7 @@ from stabilize.settings.entry import Entry
 from stabilize.settings.overrides import nested, updated, with_overwrite
 from stabilize.settings.presets import PRESETS, with_preset
 from stabilize.settings.reference import json_schema
-from stabilize.settings.regions import IMAGE_SUFFIXES, SEPARATOR, split_regions
+from stabilize.settings.regions import SEPARATOR, is_mask, split_regions
 from stabilize.settings.schema import brief
 from stabilize.settings.toml import toml_value
 from stabilize.text.messages import Message, Option
@@ -35,7 +35,7 @@ FIXED += ("render.lut", "render.vf")  # filters can read and write files
 FIXED += ("render.color", "render.color_primaries", "render.color_trc", "render.colorspace", "render.color_range")
 FIXED += ("render.master_display", "render.max_cll")
 REGIONS = ("motion.ignore", "motion.track_region")
-"""The page sees and changes only their rectangles; mask images of the command line stay."""
+"""The page sees and changes only their rectangles; masks of the command line stay."""
 
 
 def controls(config: Config) -> list[dict[str, Any]]:
@@ -49,7 +49,7 @@ def controls(config: Config) -> list[dict[str, Any]]:
 
 
 def mask_names(config: Config) -> dict[str, list[str]]:
-    """The file names of the mask images of each of the REGIONS."""
+    """The file names of the masks of each of the REGIONS."""
     masks = {entry.name: _regions(entry.default, masks=True) for entry in entries(config) if entry.name in REGIONS}
     return {name: [page_text(Path(file).name) for file in files] for name, files in masks.items()}
 
@@ -112,18 +112,18 @@ def _changeable(config: Config) -> Iterator[Entry]:
 
 
 def _regions(text: str | None, *, masks: bool) -> list[str]:
-    """The mask images of a setting, or its other regions."""
-    return [part for part in split_regions(text) if part.lower().endswith(IMAGE_SUFFIXES) == masks]
+    """The masks of a setting, or its other regions."""
+    return [part for part in split_regions(text) if is_mask(part) == masks]
 
 
 def _with_masks(entry: Entry, rectangles: Any) -> str | None:
-    """The mask images of a setting, and the rectangles from the page. Raises UsageError if those name a file."""
+    """The masks of a setting, and the rectangles from the page. Raises UsageError if those name a file."""
     if not isinstance(rectangles, str | None) or _regions(rectangles, masks=True):
         raise UsageError(
             Message(
                 Option(entry.name),
                 f": the page accepts only rectangles X,Y,WIDTH,HEIGHT, not {brief(rectangles)}; "
-                f"pass a mask image to `stabilize tune {entry.extra['option']}`",
+                f"pass a mask to `stabilize tune {entry.extra['option']}`",
             )
         )
     return SEPARATOR.join([*_regions(entry.default, masks=True), *split_regions(rectangles)]) or None

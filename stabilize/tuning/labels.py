@@ -30,6 +30,7 @@ SECTIONS: dict[str, dict[str, str]] = {
         "path.strength.y": "Vertical strength",
         "path.strength.roll": "Roll strength",
         "path.tripod": "Tripod mode",
+        "path.lock_at_s": "Lock to the frame at",
     },
     "Framing": {
         "path.aspect": "Aspect ratio",

@@ -31,6 +31,8 @@ class CameraParameters:
     """Fraction of the usual sharpness below which an unmeasured frame is `BLURRED`."""
     sharpness_frames: int = 60
     """Number of recent frames whose median sharpness is the usual one."""
+    key_frame_mesh_noise_px: float = 0.1
+    """RMS of a mesh against the key frame below which it is only noise; flat scenes gave up to about this."""
     key_frame_support_ratio: float = 0.4
     """Fraction of a key frame's initial support below which a new key frame is taken."""
     stereo_difference_max_units: float = 0.01

@@ -70,17 +70,24 @@ def sample_frames(
     motion: Motion,
     images: Iterable[UInt8],
     net: PeopleNet | None,
-    visible: NDArray[np.bool_] | None = None,
+    excluded: NDArray[np.bool_] | None = None,
     parameters: FocusParameters = FOCUS_PARAMETERS,
 ) -> Iterator[Sample]:
-    """Return the samples of `searched_parts` from an RGB image of each frame. Only `visible` pixels (h, w) count."""
+    """Return the samples of `searched_parts` from an RGB image of each frame.
+
+    Pixels in the `excluded` blocks (n, rows, cols) of their frame do not count.
+    """
     spacing = max(round(parameters.linking.sample_s / motion.timeline.interval_s), 1)
     rotation = motion.geometry.rotation
-    measured, shown = motion.measured, True if visible is None else visible
+    measured = motion.measured
 
     def sample(three: tuple[Numbered, ...]) -> Sample:
         (first, _), (frame, rgb), (last, _) = three
         moving = np.zeros(rgb.shape[:2], np.float32)
+        shown = np.ones(moving.shape, bool)
+        if excluded is not None:
+            blocks = excluded[frame].astype(np.uint8)
+            shown = cv2.resize(blocks, moving.shape[::-1], interpolation=cv2.INTER_NEAREST) == 0
         if measured[first:last].all():
             earlier, gray, later = (np.asarray(cv2.cvtColor(one, cv2.COLOR_RGB2GRAY), np.uint8) for _, one in three)
             back = np.asarray(np.linalg.pinv(_camera_motion(motion.H_next_prev[first:frame])), np.float64)

@@ -13,7 +13,7 @@ from stabilize.geometry.coherence import is_in_blocks
 from stabilize.geometry.sphere import equirect_points
 from stabilize.motion.fitting.camera import diagnose_failure
 from stabilize.motion.fitting.mesh import mesh_shape
-from stabilize.motion.layers.regions import excluded_blocks
+from stabilize.motion.layers.regions import EXCLUDED_MIN, excluded_blocks
 from stabilize.motion.observation import FrameMotion, still_motion, unmeasured
 from stabilize.motion.observer import FitDetail
 from stabilize.motion.parameters import MotionParameters
@@ -22,7 +22,7 @@ from stabilize.motion.sources.klt import klt
 from stabilize.motion.sphere.atlas import Atlas
 from stabilize.motion.sphere.fit import RayMatches, fit_rotation, rotation_matrix
 from stabilize.motion.tracking.corners import Corners
-from stabilize.motion.tracking.view import View
+from stabilize.motion.tracking.view import Mask, View
 from stabilize.settings import MotionConfig
 
 
@@ -49,6 +49,7 @@ class RotationEstimator:
         self._tick_s, self._parameters, self._atlas, self._observed = tick_s, parameters, atlas, observed
         self._mesh_shape = mesh_shape(geometry.half_extent)
         self._excluded = excluded_blocks(geometry, atlas.source_size, config, parameters)
+        self._moving: Mask | None = None  # the blocks that a mask video excludes in either frame of the latest pair
         self._uses_key_frames = config.reference
         self._previous: View | None = None
         self._trust = np.ones(0)  # of each cell
@@ -59,6 +60,8 @@ class RotationEstimator:
         """Add the next view, and return its frame."""
         previous, self._previous = self._previous, view
         frame = FrameMotion(view.pts, view.sharpness, None, texture=view.corners.texture)
+        if previous is not None and previous.excluded is not None and view.excluded is not None:
+            self._moving = np.maximum(previous.excluded, view.excluded) >= EXCLUDED_MIN
         if previous is None or view.is_cut:
             self._trust, self._key = np.full(np.prod(view.corners.grid), 0.5), None
             cut = None if previous is None else unmeasured(PairStatus.CUT, self._mesh_shape)
@@ -128,6 +131,9 @@ class RotationEstimator:
         is_used = (matches.weight > 0) & atlas.stays_in_view(corners.points, matches.points)
         if self._excluded is not None:
             is_used &= ~is_in_blocks(equirect_points(rays, atlas.source_size), self._excluded)
+        if self._moving is not None:
+            for directions in (rays, atlas.rays(matches.points)):
+                is_used &= ~is_in_blocks(equirect_points(directions, atlas.source_size), self._moving)
         rays, cell = rays[is_used], corners.cell[is_used]
         prior = np.interp(np.degrees(np.arcsin(rays[:, 1])), thresholds.nadir_degrees, (1, thresholds.nadir_weight))
         weight = matches.weight[is_used] * prior * np.maximum(self._trust[cell] ** 2, thresholds.trust_min)

@@ -72,6 +72,8 @@ class View:
     """The masks that have removed some of its corners."""
     assignment: Assignment | None = None
     """The layers of its matches; None if they were not classified."""
+    excluded: Float32 | None = None
+    """How far the user's masks exclude each block (rows, cols), from 0 to 1; None unless they change with time."""
 
 
 def prepare_view(shown: Shown) -> View:

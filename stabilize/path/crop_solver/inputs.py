@@ -50,6 +50,8 @@ class SolverInput:
     """The tunable thresholds."""
     coverage: Coverage | None = None
     """What neighbouring frames can fill, if the invented area is limited."""
+    chosen_frame: int | None = None
+    """Index of the frame to which its shot is registered, with the setting `lock_at_s`."""
 
     @property
     def is_cropped(self) -> bool:

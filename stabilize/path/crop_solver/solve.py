@@ -14,6 +14,7 @@ from stabilize.core import CameraPath, Float, Float16, Timeline
 from stabilize.errors import SolveError
 from stabilize.geometry.crop import IDENTITY, relax_edge_wobble
 from stabilize.notes import path as path_notes
+from stabilize.path.crop_solver.chosen_view import check_lock_time, chosen_frame, with_frame_unbent
 from stabilize.path.crop_solver.corridor import add_hold_mosaics, leaves_corridor, with_coverage
 from stabilize.path.crop_solver.distortion import without_masked_wobble
 from stabilize.path.crop_solver.inputs import SolverInput, solver_input
@@ -60,12 +61,21 @@ def solve_path(
     Raises:
         SolveError: No shot has a solution.
     """
-    data = replace(solver_input(camera, config, parameters=parameters), error=error)
+    chosen = None if config.lock_at_s is None else _chosen_among(camera.timeline, rendered, config.lock_at_s)
+    camera = camera if chosen is None else with_frame_unbent(camera, chosen)
+    data = replace(solver_input(camera, config, parameters=parameters), error=error, chosen_frame=chosen)
     camera = _with_croppable_wobble(without_masked_wobble(camera, data, wobble_s, log_weight), config, parameters)
     data = replace(data, camera=replace(data.camera, wobble=camera.wobble))
     path = solve_shots(data, camera, progress, rendered)
     is_default_time = config.auto_smoothness and (path.crop_pose != IDENTITY).any()
     return replace(path, smoothness_range_s=(SMOOTHNESS_S, SMOOTHNESS_S)) if is_default_time else path
+
+
+def _chosen_among(distinct: Timeline, rendered: Timeline | None, lock_at_s: float) -> int:
+    """Return the index in `distinct` of the chosen frame, or of its original if it is a duplicate."""
+    frames = distinct if rendered is None else rendered
+    check_lock_time(lock_at_s, frames.time_s[-1] + frames.interval_s)
+    return int(np.searchsorted(distinct.pts, frames.pts[chosen_frame(frames, lock_at_s)], side="right")) - 1
 
 
 def solve_shots(

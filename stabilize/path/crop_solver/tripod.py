@@ -14,6 +14,7 @@ from stabilize.core import Float
 from stabilize.geometry.crop import half_size, half_span, margins, output_span
 from stabilize.geometry.similarity import Complex, real_points, to_real
 from stabilize.geometry.smoothing import running_sum
+from stabilize.path.crop_solver.chosen_view import largest_upright_view, poses_from_frame
 from stabilize.path.crop_solver.constraints import SAFETY_UNITS
 from stabilize.path.crop_solver.corridor import leaves_corridor
 from stabilize.path.crop_solver.full_frame import fill_room
@@ -24,7 +25,6 @@ logger = logging.getLogger(__name__)
 
 MARGIN_ROUNDS = 3  # The wobble's margins depend on the view, and the view on them.
 CENTRINGS = 12  # each leaves an error of about the roll times the previous one
-LOG_ZOOM_MAX = 3.0  # no crop follows more, and a long shot's product could overflow
 
 
 def locked_view(data: SolverInput, shot: slice) -> Float | None:
@@ -48,14 +48,24 @@ def locked_poses(data: SolverInput, shot: slice, room: Float) -> Float | None:
     `room` (n, 4) is how far the output may reach from the centre of each frame.
     """
     config = data.config
-    if data.framing is not None or data.target is not None or data.levels_horizon:
+    chosen = data.chosen_frame if data.chosen_frame in range(shot.start, shot.stop) else None
+    if chosen is None and (data.framing is not None or data.target is not None or data.levels_horizon):
         return None  # these have their own say in the view, so the solver weighs them
     cropped, span = data.is_cropped, output_span(data.camera.geometry, data.output_margin)
     follows_zoom, follows_roll = cropped and config.zoom != "static", config.model != "translation"
     if not follows_roll:  # The camera's roll still moves the point at the view's centre, which would drift without it.
         data = replace(data, config=replace(config, strength=replace(config.strength, roll=1.0)))
     steps = steps_to_stabilise(data, shot)
-    pose = largest_still_view(steps, room, span, follows_zoom=follows_zoom, follows_roll=follows_roll)
+    if chosen is None:
+        pose = largest_still_view(steps, room, span, follows_zoom=follows_zoom, follows_roll=follows_roll)
+    else:
+        view = poses_from_frame(steps, chosen - shot.start)
+        if not cropped:
+            view[:, 0] = view[:, 0] if follows_roll else 1
+            pose = to_real(view)
+            fits = (np.abs(pose[:, 2:]) + half_size(pose[:, :2], span) <= room[:, :2] + SAFETY_UNITS).all()
+            return pose if fits else None
+        pose = largest_upright_view(view, room, span, follows_roll=follows_roll)
     scale = np.hypot(pose[:, :1], pose[:, 1:2])
     if (scale[:, 0] < (1 - data.max_crop(shot) if cropped else 1)).any() or not scale.all():
         return None
@@ -70,10 +80,9 @@ def largest_still_view(
     `steps` (n-1, 2) are the camera's, and `span` (2,) is half the size of the output. The view's roll is the middle of
     the camera's range.
     """
-    log_turn = running_sum(np.log(steps[:, 0]))
-    turn = np.exp(log_turn.real.clip(-LOG_ZOOM_MAX, LOG_ZOOM_MAX) + 1j * log_turn.imag)
-    origin = turn * running_sum(steps[:, 1] / turn[1:])  # where the first frame's centre is
-    shape = turn / np.abs(turn) ** (not follows_zoom) * np.exp(-0.5j * (log_turn.imag.max() + log_turn.imag.min()))
+    turn, origin = poses_from_frame(steps, 0).T  # the origin is where the first frame's centre is
+    roll = running_sum(np.log(steps[:, 0])).imag
+    shape = turn / np.abs(turn) ** (not follows_zoom) * np.exp(-0.5j * (roll.max() + roll.min()))
     shape = shape if follows_roll else np.abs(shape)
     half = np.tile(half_size(real_points(shape), span), 2)
     centre, scale, free = origin, 0.0, room

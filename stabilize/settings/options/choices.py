@@ -192,6 +192,14 @@ def _with_option(config: Config, entry: Entry, given: Any) -> Config:
     given = _to_builtin_types(given)
     text = given if isinstance(given, str) else None
     separator = entry.extra["separator"]  # a repeatable option stores all its values in one string
+    if separator and getattr(given, "ndim", 0):
+        raise SettingError(
+            Message(
+                Option(entry.extra["option"]),
+                ": an array of masks cannot be stored in the settings or used for live video; pass it to "
+                "stabilize_video, stabilize_array, stabilize_frames or analyse, or save it as images",
+            )
+        )
     if separator and isinstance(given, list) and all(isinstance(part, str) for part in given):
         given = separator.join(given)
     value = given if text is None else parse_option(entry, text)

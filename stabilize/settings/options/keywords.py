@@ -5,18 +5,26 @@ plain Python value. None is the same as leaving it out. `docs/reference/settings
 """
 
 from collections.abc import Mapping, Sequence
-from typing import Literal, TypeAlias, TypedDict
+from typing import Literal, Protocol, TypeAlias, TypedDict
 
 from stabilize.files.reading import PathLike
 from stabilize.settings import values
 from stabilize.settings.strength import AxisStrength
 
+
+class Masks(Protocol):
+    """A NumPy array or a PyTorch tensor: a mask (h, w) for all frames, or one for each (n, h, w)."""
+
+    @property
+    def ndim(self) -> int: ...
+
+
 Number: TypeAlias = float | str
 """A number, or its text as on the command line."""
 Keyed: TypeAlias = float | str | Sequence[tuple[float, float]]
 """A constant, or keyframes (time in seconds, value) for a setting that varies over time."""
-Regions: TypeAlias = PathLike | Sequence[PathLike]
-"""One or more regions of the frame. Each is a rectangle "X,Y,WIDTH,HEIGHT" or the path of a mask image."""
+Regions: TypeAlias = PathLike | Sequence[PathLike] | Masks | Sequence[Masks]
+"""One or more regions of the frame. Each is a rectangle "X,Y,WIDTH,HEIGHT" or the path of a mask."""
 
 
 class CommonOptions(TypedDict, total=False):
@@ -108,6 +116,7 @@ class _Path(_Tripod, total=False):
     stabilize_on: Literal["auto", "background", "subject"] | None
     aspect: str | None
     center: bool | None
+    lock_at: Number | None
     strength: Keyed | Mapping[str, Keyed] | AxisStrength | None
     lens_correction: Number | None
     horizon: Keyed | None

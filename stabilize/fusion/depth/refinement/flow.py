@@ -22,6 +22,7 @@ from stabilize.core import CameraPath, Float, Float32, UInt8
 from stabilize.fusion.depth.parameters import (
     DepthParameters,
 )
+from stabilize.geometry.coherence import blocks_of_frame
 from stabilize.geometry.crop import IDENTITY, place
 from stabilize.geometry.grid import cells_of, node_points, sample
 from stabilize.geometry.lens_correction import LensCorrection
@@ -58,7 +59,7 @@ class FlowMeter:
     correction: LensCorrection | None = None
     """The map to the input frames, if the camera path refers to frames without lens distortion."""
     excluded: Mask | None = None
-    """(rows, cols) mask that divides the input frame into blocks of equal size; true where nothing may be tracked."""
+    """The blocks (rows, cols) of the input in which nothing may be tracked, or those of each frame (n, rows, cols)."""
     threads: int = 1
     """Number of threads that may call `follow` at once."""
     parameters: DepthParameters = field(default_factory=DepthParameters, kw_only=True)
@@ -79,7 +80,7 @@ class FlowMeter:
         weight = np.zeros(self.shape, np.float32)
         if before is not None and after is not None:
             texture = _texture_weight(rectified.gray, self.shape, parameters.half_weight_texture)
-            weight = texture * self._is_usable(source)
+            weight = texture * self._is_usable(index, source)
         static = np.ones(self.shape, bool)  # nodes that stay in place in the input while the camera moves
         for direction, neighbour, result in ((1, after, forward), (-1, before, backward)):
             if neighbour is None:
@@ -89,7 +90,7 @@ class FlowMeter:
             flow, match_weight = self._track_nodes(rectified, aligned)
             result[:] = flow @ (1, 1j)
             # The two square roots multiply to the geometric mean of the forward and the backward weight.
-            weight *= np.sqrt(match_weight) * self._is_usable(neighbour_source + flow)
+            weight *= np.sqrt(match_weight) * self._is_usable(index + direction, neighbour_source + flow)
             camera_motion = np.linalg.norm(neighbour_source - source, axis=2)
             point_motion = np.linalg.norm(neighbour_source - source + flow, axis=2)
             static &= point_motion < parameters.static_ratio * camera_motion
@@ -121,13 +122,13 @@ class FlowMeter:
             return prepare(warped), source
         return prepare(np.asarray(cv2.cvtColor(warped, cv2.COLOR_RGB2GRAY)), rgb=warped), source
 
-    def _is_usable(self, source: Float) -> Mask:
-        """Return which points (rows, cols, 2) of the input lie inside the frame and outside the excluded blocks."""
+    def _is_usable(self, index: int, source: Float) -> Mask:
+        """Return which points (rows, cols, 2) of an input frame lie inside it and outside its excluded blocks."""
         extent = np.array(self.camera.geometry.half_extent)
         inside = (np.abs(source) < extent - self.parameters.flow.edge_distance_min).all(axis=2)
-        if self.excluded is None:
+        if (excluded := blocks_of_frame(self.excluded, index)) is None:
             return np.asarray(inside)
-        is_excluded = self.excluded[cells_of(source, self.excluded.shape, self.camera.geometry.half_extent)]
+        is_excluded = excluded[cells_of(source, excluded.shape, self.camera.geometry.half_extent)]
         return np.asarray(inside & ~is_excluded)
 
 

@@ -17,7 +17,7 @@ from stabilize.errors import MotionError
 from stabilize.fusion.depth.parameters import (
     TrackingParameters,
 )
-from stabilize.geometry.coherence import is_in_blocks
+from stabilize.geometry.coherence import blocks_of_frame, is_in_blocks
 from stabilize.geometry.grid import cells_of
 from stabilize.geometry.visual_motion import moved_points
 from stabilize.motion.sources import Picture, PicturePair, prepare
@@ -77,7 +77,7 @@ def track_features(
         images: One gray image per frame of `motion`.
         motion: The result of the analysis of the same frames.
         progress: Called with the number of frames done.
-        excluded: (rows, cols) mask of the blocks of `BLOCK_PX` pixels that must not be tracked.
+        excluded: The blocks (rows, cols) of `BLOCK_PX` pixels that must not be tracked, or those of each frame.
         parameters: Thresholds; None selects the defaults.
 
     Raises:
@@ -92,7 +92,7 @@ def track_features(
     for done, gray in enumerate(images, start=1):
         if done > pairs + 1:
             break
-        current = prepare(gray)
+        current, blocks = prepare(gray), blocks_of_frame(excluded, done - 1)
         pair = done - 2  # the pair that ends at this frame
         px_per_unit, centre_px = _unit_frame(gray, motion)
         if previous is not None:
@@ -104,7 +104,7 @@ def track_features(
             after = (points_px - centre_px) / px_per_unit
             found &= ~is_static((after - before) * px_per_unit, (expected - before) * px_per_unit, parameters)
             found &= ~is_on_subject(motion, pair, before, parameters) & (motion.status[pair] != PairStatus.CUT)
-            found &= ~is_in_blocks(points_px, excluded)
+            found &= ~is_in_blocks(points_px, blocks)
             points_px, track_ids, count = points_px[found], track_ids[found], int(found.sum())
             tracks.track[pair] = np.pad(track_ids, (0, parameters.slots - count), constant_values=-1)
             tracks.points[pair, :, :count] = np.hstack([before, after])[found].T
@@ -112,7 +112,7 @@ def track_features(
             tracks.edge[pair, :, :count] = _edge_directions(gray, points_px, parameters)
         has_few_tracks = len(track_ids) < parameters.slots // 4
         if (done - 1) % parameters.detect_every_frames == 0 or has_few_tracks:
-            kept, new_px = _replenish_tracks(gray, points_px, excluded, parameters)
+            kept, new_px = _replenish_tracks(gray, points_px, blocks, parameters)
             points_px = np.vstack([points_px[kept], new_px])
             track_ids = np.append(track_ids[kept], np.arange(next_id, next_id + len(new_px), dtype=np.int32))
             next_id += len(new_px)

@@ -110,7 +110,7 @@ def estimate_trajectory(
         motion: The visual motion of the same frames.
         rotation: The rotation and the lens from a gyro log. Without it, the lens is estimated.
         progress: Called for the stages "track" and "trajectory".
-        excluded: The blocks (rows, cols) of the images that must not be tracked, from `excluded_blocks`.
+        excluded: The blocks (rows, cols) that must not be tracked, or those of each frame (n, rows, cols).
         parameters: Thresholds; None selects the defaults.
 
     Raises:

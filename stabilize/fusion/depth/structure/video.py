@@ -17,7 +17,7 @@ from stabilize.fusion.depth.parameters import (
 )
 from stabilize.fusion.depth.structure.trajectory import Trajectory, estimate_trajectory
 from stabilize.geometry.rotation import CameraRotation
-from stabilize.motion.layers.regions import excluded_blocks
+from stabilize.motion.layers.moving_regions import excluded_in_frames
 from stabilize.motion.stream import picture_size
 from stabilize.runtime.parallel import prefetch
 from stabilize.runtime.progress import StageProgress
@@ -60,7 +60,7 @@ def video_trajectory(
         UsageError: The regions to ignore are invalid.
     """
     check_video(video, motion)  # whole frames are tracked, so this also refuses the motion of one eye of a 3-D video
-    excluded = excluded_blocks(motion.geometry, picture_size(motion.geometry, config), config)
+    excluded = excluded_in_frames(video, motion, config)
     with analysis_images(video, motion, config) as images:
         return estimate_trajectory(images, motion, rotation, progress, excluded=excluded, parameters=parameters)
 
