@@ -2,10 +2,11 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
 from typing import Protocol, Self
 
 from stabilize.core.arrays import Float
-from stabilize.core.geometry import FrameGeometry
+from stabilize.core.geometry import NO_BARS, FrameGeometry
 from stabilize.core.timeline import Timeline
 from stabilize.core.warp_field import WarpField
 from stabilize.settings import Border
@@ -58,3 +59,11 @@ class StablePath(Protocol):
         Raises:
             ValueError: The frame and the time belong to different shots.
         """
+
+
+def without_bars(path: StablePath) -> StablePath:
+    """Return the path of a video that is cropped to its active area.
+
+    Its fields are the same, but they now describe whole frames, so they need no `ActiveAreaWarning`.
+    """
+    return path.resized(replace(path.geometry, bars=NO_BARS)) if path.geometry.bars else path

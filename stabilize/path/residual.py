@@ -12,6 +12,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from stabilize.core import MATCH_PARTS, Float, Motion, PairStatus, StablePath
+from stabilize.core.stable_path import without_bars
 from stabilize.geometry.frame_rate import rate_factor
 from stabilize.geometry.grid import cells_of, node_points, sample
 from stabilize.geometry.similarity import Complex, complex_points, nearest_similarity, real_points
@@ -108,7 +109,9 @@ def trace_to_source(path: StablePath, frames: slice, positions: Float) -> tuple[
     output = positions * geometry.half_extent * (1 + 2 * np.array(path.margin) / (geometry.width, geometry.height))
     if isinstance(path, SimilarityPath):  # the same as below, without building every field
         return output, path.source_points(frames, output)
-    fields = (path.field(index, path.timeline.time_at(index)) for index in range(frames.start, frames.stop))
+    fields = (
+        without_bars(path).field(index, path.timeline.time_at(index)) for index in range(frames.start, frames.stop)
+    )
     source_px = np.concatenate([sample(field.source_px[None], positions, (1, 1)) for field in fields])
     return output, geometry.to_unit(source_px)
 

@@ -2,13 +2,13 @@
 
 from __future__ import annotations
 
-import sys
 import warnings
 from functools import cache
 
 import numpy as np
 
 from stabilize.core import Float, FrameGeometry, StablePath, WarpField, field_nodes
+from stabilize.core.stable_path import without_bars
 
 NODE_DENSITY = 4  # relative to the path's own nodes, which the new ones do not meet
 
@@ -37,7 +37,7 @@ def whole_frame_field(path: StablePath, source: int, time_s: float) -> WarpField
     Raises:
         ValueError: The frame and the time belong to different shots.
     """
-    field, geometry = path.field(source, time_s), path.geometry
+    field, geometry = without_bars(path).field(source, time_s), path.geometry
     if not geometry.bars:
         return field
     left, top, right, bottom = geometry.bars.sides
@@ -62,9 +62,9 @@ def _extend(nodes: Float, length_px: int, before_px: int, after_px: int) -> Floa
 def warn_of_active_area(geometry: FrameGeometry) -> None:
     """Warn a program that calls a path's `field` for a video with bars; `field` calls this first.
 
-    Releases before 0.3.0 returned a field of the whole frame. The package's own callers know the convention.
+    Releases before 0.3.0 returned a field of the whole frame. Code that knows the convention uses `without_bars`.
     """
-    if geometry.bars and sys._getframe(2).f_globals.get("__name__", "").partition(".")[0] != "stabilize":
+    if geometry.bars:
         _warn_once(geometry)
 
 

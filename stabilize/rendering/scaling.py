@@ -6,6 +6,7 @@ from dataclasses import dataclass
 from typing import cast
 
 from stabilize.core import StablePath
+from stabilize.core.stable_path import without_bars
 from stabilize.rendering.overlays.bars import BarLayout, bar_layout
 from stabilize.rendering.uncropped import uncropped_path
 from stabilize.rendering.warp.size import (
@@ -52,6 +53,7 @@ def plan_scaling(info: MediaInfo, path: StablePath, config: RenderConfig) -> Sca
     if area_size != (geometry.width, geometry.height):
         path = path.resized(scaled_geometry(geometry, area_size))
         form = (*packed_size(size, stereo), video.layout) if framing is None else None
+    path = without_bars(path)  # `framing` takes them off the frames
     if config.uncropped:
         path = uncropped_path(path)
     if config.no_enlarge and (exact := at_input_scale(path)) is not None:

@@ -21,6 +21,7 @@ import numpy as np
 
 from stabilize.core import Float, FrameGeometry, UInt8
 from stabilize.core.geometry import Bars
+from stabilize.core.stable_path import without_bars
 from stabilize.errors import UsageError
 from stabilize.geometry.warp import window_margin
 from stabilize.motion.sources import NETWORKS, SOURCES
@@ -223,7 +224,7 @@ class LiveRoute:
         path = decision.path
         if take.shown != take.geometry:
             path = replace(path, camera=replace(path.camera, geometry=take.shown), margin=take.shown_margin)
-        self._warp(area, path.field(0, 0.0), active_part(out, take.framing.output_bars))
+        self._warp(area, without_bars(path).field(0, 0.0), active_part(out, take.framing.output_bars))
         if whole is not None:
             take.framing.surround(whole, out)
         return replace(out, duration=area.duration)
