@@ -58,8 +58,6 @@ class LayerAssigner:
     ) -> None:
         self._rate, self._stride = RateMeter(tick_s), 1
         self._parameters, self._thresholds = parameters, parameters.classifier
-        if live:  # The separation concerns the matches of a window, which live video has already passed on.
-            self._thresholds = replace(self._thresholds, riders=replace(self._thresholds.riders, prior_min=np.inf))
         self._live, self._scene_shakes, self._keeps_pixels = live, scene_shakes, keeps_pixels
         self._waiting: deque[tuple[View, _Pair | None]] = deque()
         self._previous: View | None = None
@@ -121,7 +119,10 @@ class LayerAssigner:
         if len(self._coherence) < 2 or len(self._pairs) < self._thresholds.coherence_steps * self._stride:
             return
         steps = join_steps([pair.cells for pair in self._pairs], self._stride)
-        layers = self.latest = decide_layers(steps, np.array(self._coherence), self._scene_shakes, self._thresholds)
+        # The separation concerns the matches of this window, which live video has already passed on.
+        layers = self.latest = decide_layers(
+            steps, np.array(self._coherence), self._scene_shakes, self._thresholds, separates_riders=not self._live
+        )
         self._decided_count = self._pair_count
         for index, pair in enumerate(self._pairs):
             pair.posteriors.append(layers.posterior[index // self._stride])

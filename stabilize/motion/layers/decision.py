@@ -43,9 +43,17 @@ class WindowLayers:
 
 
 def decide_layers(
-    steps: Cells, coherence: Float32, scene_shakes: bool, parameters: ClassifierParameters
+    steps: Cells,
+    coherence: Float32,
+    scene_shakes: bool,
+    parameters: ClassifierParameters,
+    *,
+    separates_riders: bool = True,
 ) -> WindowLayers:
-    """Classify steps (m, rows, cols) as `describe_cells` takes them. With `scene_shakes`, calm cells are riders."""
+    """Classify steps (m, rows, cols) as `describe_cells` takes them. With `scene_shakes`, calm cells are riders.
+
+    With `separates_riders`, `layers.riders` may assign single matches where a rider and the scene share their cells.
+    """
     grid = steps.shape[1:]
     flow, weight = flow_and_weight(steps)
     graph = describe_cells(steps, coherence)
@@ -78,7 +86,7 @@ def decide_layers(
         is_rider = (prior[RIDER] > parameters.certain_range[0]) & (2 * np.average(is_outlier, 0, weight) > 1)
     posterior = _normalise(posterior)
     may_have_rider = np.quantile(prior[RIDER, graph.anchors], 1 - BEST_FRACTION) > parameters.riders.prior_min
-    separation = separate_rider(steps, prior, parameters.riders) if may_have_rider else None
+    separation = separate_rider(steps, prior, parameters.riders) if separates_riders and may_have_rider else None
     if separation is not None:
         posterior = _apply_separation(prior, posterior, separation, flow)
     is_fixed = is_rider & (2 * np.average(np.abs(flow) < 2 * parameters.noise_px, 0, weight) > 1)
