@@ -45,7 +45,7 @@ ALLOWED = {  # (file, what it calls): why that reaches no path of a user
     ("stabilize/cli/tune.py", "webbrowser.open"): "no file",
     ("stabilize/training/checkpoint_file.py", "torch.save"): "memory",
     ("stabilize/training/event_file.py", "file.open"): "this run's TensorBoard log, to which records are only added",
-    ("stabilize/pipeline/motion_cache.py", "file.touch"): "the time at which a kept motion was used",
+    ("stabilize/pipeline/checkpoints/motion_cache.py", "file.touch"): "the time at which a kept motion was used",
     ("stabilize/rendering/fill/mask.py", "VideoWriter"): "the same",
     ("stabilize/runtime/spool.py", "np.memmap"): "a temporary file without a name",
     ("stabilize/video/metadata/matroska.py", "path.open"): "the pending file of a VideoWriter",

@@ -24,11 +24,11 @@ from stabilize.geometry.rotation import CameraRotation
 from stabilize.motion.records import FrameCallback
 from stabilize.path.measure import SolvedPath
 from stabilize.pipeline.array_input import ArrayInput, open_run
+from stabilize.pipeline.checkpoints.path_checkpoint import PathCheckpoint
 from stabilize.pipeline.context import Analysis, Rendering, Run
 from stabilize.pipeline.fusion_stage import SolveInputs, fuse_standard_quality
 from stabilize.pipeline.motion_stage import analyse_motion
 from stabilize.pipeline.parameters import DEFAULT_PARAMETERS, Parameters
-from stabilize.pipeline.path_checkpoint import PathCheckpoint
 from stabilize.pipeline.path_stage import smooth_path
 from stabilize.pipeline.plan import RunPlan
 from stabilize.pipeline.render_stage import RenderResult, render_frames, render_path

@@ -256,7 +256,7 @@ def _default_output(source: Path, pictures: ImageSequence | None, config: Config
 
 def _plan_preview(plan: RunPlan, text: str, *, silent: bool) -> RunPlan:
     """Return the plan for `--preview SECONDS[@TIME]`, given that of the whole video."""
-    from stabilize.pipeline.motion_cache import load_cached_motion
+    from stabilize.pipeline.checkpoints.motion_cache import load_cached_motion
     from stabilize.pipeline.plan import plan_run
     from stabilize.pipeline.preview import preview_config
 

@@ -11,8 +11,8 @@ from typing import TYPE_CHECKING
 from stabilize.core import Motion, Timeline
 from stabilize.files.reading import PathLike
 from stabilize.motion.records import FrameCallback
+from stabilize.pipeline.checkpoints.resume import Workers
 from stabilize.pipeline.plan import RunPlan
-from stabilize.pipeline.resume import Workers
 from stabilize.reporting.solution import Solution
 from stabilize.runtime.progress import StageProgress
 from stabilize.settings.config import Config

@@ -11,9 +11,9 @@ from stabilize.core import Motion
 from stabilize.fusion.gyro.find import no_log_error
 from stabilize.pipeline import networks
 from stabilize.pipeline.analysis import measure, unmeasured_motion
+from stabilize.pipeline.checkpoints.motion_cache import through_cache
+from stabilize.pipeline.checkpoints.parts import has_parts, measure_in_parts
 from stabilize.pipeline.context import Run
-from stabilize.pipeline.motion_cache import through_cache
-from stabilize.pipeline.parts import has_parts, measure_in_parts
 from stabilize.pipeline.sync_stage import import_gyro_code
 from stabilize.runtime.parallel import run_meanwhile
 from stabilize.text.messages import Option

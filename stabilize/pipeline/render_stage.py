@@ -9,9 +9,9 @@ from dataclasses import dataclass, replace
 
 from stabilize.core import Float32, StablePath
 from stabilize.pipeline import sinks
+from stabilize.pipeline.checkpoints.segments import one_pass_notes, plan_segments, render_in_segments
 from stabilize.pipeline.context import Run, with_checkpoints
 from stabilize.pipeline.plan import RunPlan
-from stabilize.pipeline.segments import one_pass_notes, plan_segments, render_in_segments
 from stabilize.rendering.renderer import FrameRenderer
 from stabilize.reporting.solution import Solution
 from stabilize.runtime import heap

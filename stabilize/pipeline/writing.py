@@ -9,9 +9,9 @@ from dataclasses import replace
 
 from stabilize.notes.path import summary_at_input_speed, summary_of_whole_path
 from stabilize.pipeline import networks, sinks
+from stabilize.pipeline.checkpoints.output_checkpoint import finished_report, save_output_checkpoint
+from stabilize.pipeline.checkpoints.parts import has_parts
 from stabilize.pipeline.context import Run, with_checkpoints
-from stabilize.pipeline.output_checkpoint import finished_report, save_output_checkpoint
-from stabilize.pipeline.parts import has_parts
 from stabilize.pipeline.render_stage import RenderResult, render_output
 from stabilize.pipeline.route import run_stages
 from stabilize.reporting.invented import invented_notes
@@ -52,7 +52,9 @@ def _run_remaining_stages(run: Run, close_input: Callable[[], None]) -> tuple[So
     """Run all stages, or only the rendering if the caller or an interrupted run has solved the path."""
     solution, checkpoint = run.saved_solution, None
     if solution is None and run.checkpoints is not None and not run.has_callers_motion and has_parts(run.info):
-        from stabilize.pipeline.path_checkpoint import PathCheckpoint  # imported late: path files load SciPy
+        from stabilize.pipeline.checkpoints.path_checkpoint import (
+            PathCheckpoint,  # imported late: path files load SciPy
+        )
 
         checkpoint = PathCheckpoint(run.plan, run.checkpoints)
         solution = checkpoint.load(run.progress)

@@ -22,7 +22,7 @@ from typing import Any, Self
 ROOT = Path(__file__).parents[2]
 LIBRARIES = [
     "stabilize.pipeline",
-    "stabilize.pipeline.motion_cache",
+    "stabilize.pipeline.checkpoints.motion_cache",
     "stabilize.cli.boundary",
     "stabilize.cli.commands",
     "stabilize.cli.info",

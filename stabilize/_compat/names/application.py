@@ -36,16 +36,16 @@ NAMES: Table = {
         "check_output": Today("stabilize._compat.legacy:check_output"),
     },
     "stabilize.pipeline.array_input": moved("stabilize._compat.clip", "open_clip"),
-    "stabilize.pipeline.path_checkpoint": moved("stabilize._compat.clip", "solve_with_checkpoint"),
+    "stabilize.pipeline.checkpoints.path_checkpoint": moved("stabilize._compat.clip", "solve_with_checkpoint"),
     "stabilize.pipeline.solving": moved("stabilize._compat.clip", "solved_path"),
     "stabilize.pipeline.sphere_solving": moved("stabilize._compat.clip", "sphere_solution"),
     "stabilize.streaming.sequences": moved("stabilize._compat.clip", "output_arrays"),
     "stabilize.tuning.log": moved("stabilize._compat.clip", "Log"),
-    "stabilize.pipeline.motion_cache": {
+    "stabilize.pipeline.checkpoints.motion_cache": {
         "measure_once": Today("measure_cached"),
         "kept_motion": Today("load_cached_motion"),
     },
-    "stabilize.pipeline.parts": {
+    "stabilize.pipeline.checkpoints.parts": {
         "stabilize_in_parts": Today("stabilize.pipeline:stabilize_in_parts"),
     },
     "stabilize.pipeline.rules": {

@@ -5,7 +5,8 @@ from contextlib import contextmanager
 import av
 import pytest
 
-from stabilize.pipeline import segments, stabilize_video
+from stabilize.pipeline import stabilize_video
+from stabilize.pipeline.checkpoints import segments
 from stabilize.storage.checkpoints import Checkpoints, resume_folder
 from stabilize.video.decode.reader import read_frames
 from tests.short_clips import small_pictures

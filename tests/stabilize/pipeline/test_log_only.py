@@ -14,7 +14,7 @@ from samples.gyrolog import sample_log, write_log
 from stabilize.batches.jobs import find_jobs
 from stabilize.errors import UsageError
 from stabilize.gyro.errors import SyncError
-from stabilize.pipeline import segments
+from stabilize.pipeline.checkpoints import segments
 from stabilize.pipeline.context import Run
 from stabilize.pipeline.plan import plan_run
 from stabilize.pipeline.request import Request

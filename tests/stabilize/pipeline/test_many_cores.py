@@ -13,7 +13,8 @@ import pytest
 
 from stabilize import Config
 from stabilize.config import with_settings
-from stabilize.pipeline import analyse, helper_processes, parts, stabilize_video
+from stabilize.pipeline import analyse, stabilize_video
+from stabilize.pipeline.checkpoints import helper_processes, parts
 from stabilize.pipeline.source import select_video
 from stabilize.pipeline.source_check import with_source_video
 from stabilize.runtime import parallel

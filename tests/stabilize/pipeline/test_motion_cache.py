@@ -14,7 +14,7 @@ import pytest
 from stabilize import pipeline
 from stabilize.cli.boundary import run
 from stabilize.config import Config, with_settings
-from stabilize.pipeline import motion_cache
+from stabilize.pipeline.checkpoints import motion_cache
 from stabilize.storage import keys
 from stabilize.storage.archive import read_archive
 from stabilize.storage.motion_file import MOTION, load_motion

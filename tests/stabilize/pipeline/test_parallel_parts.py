@@ -17,8 +17,9 @@ from stabilize import Config, motion
 from stabilize.config import with_settings
 from stabilize.errors import OutputError
 from stabilize.motion.estimate import estimate_motion
-from stabilize.pipeline import analyse, parts, stabilize_in_parts, stabilize_video
-from stabilize.pipeline.resume import Workers
+from stabilize.pipeline import analyse, stabilize_in_parts, stabilize_video
+from stabilize.pipeline.checkpoints import parts
+from stabilize.pipeline.checkpoints.resume import Workers
 from stabilize.pipeline.source import select_video
 from stabilize.pipeline.source_check import with_source_video
 from stabilize.storage.checkpoints import CheckpointFolder
@@ -60,7 +61,7 @@ def pictures(file: Path) -> list[tuple[int, int, tuple[bytes, ...]]]:
 def test_frames_and_motion_are_those_of_one_process(  # noqa: PLR0917
     tmp_path: Path, threads: Executor, monkeypatch: pytest.MonkeyPatch, segments: int, border: str, frames: int
 ) -> None:
-    monkeypatch.setattr("stabilize.pipeline.segments.GOP_FRAMES", 5)
+    monkeypatch.setattr("stabilize.pipeline.checkpoints.segments.GOP_FRAMES", 5)
     clip = write_small("walk", tmp_path / "walk.mp4", frames, (160, 96))
     config = with_settings(Config(), ["encode.codec=ffv1", f"path.border={border}"])
     whole = stabilize_video(clip, tmp_path / "whole.mkv", config)
@@ -125,7 +126,7 @@ def test_an_output_that_exists_is_refused_and_nothing_is_left(clip: Path, tmp_pa
 def test_a_part_of_a_video_by_several_workers(
     clip: Path, tmp_path: Path, threads: Executor, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr("stabilize.pipeline.segments.GOP_FRAMES", 5)
+    monkeypatch.setattr("stabilize.pipeline.checkpoints.segments.GOP_FRAMES", 5)
     config = with_settings(Config(), ["encode.codec=ffv1", "part.start_s=0.5", "part.end_s=1.1"])
     stabilize_video(clip, tmp_path / "whole.mkv", config)
     stabilize_in_parts(clip, tmp_path / "parts.mkv", config, threads, segments=2)

@@ -14,7 +14,8 @@ from stabilize import Config
 from stabilize.cli.boundary import run
 from stabilize.config import with_settings
 from stabilize.errors import OutputError
-from stabilize.pipeline import analyse, render, segments, solve, stabilize_in_parts, stabilize_video
+from stabilize.pipeline import analyse, render, solve, stabilize_in_parts, stabilize_video
+from stabilize.pipeline.checkpoints import parts, segments
 from stabilize.runtime.processes import process_pool
 from stabilize.storage.checkpoints import resume_folder
 from stabilize.video.probe import probe
@@ -27,7 +28,7 @@ def short_checkpoints(monkeypatch):
     """Analysis parts of 18 frames and segments of 12, at 30 frames/s."""
     monkeypatch.setattr("stabilize.motion.parts.PART_S", 0.6)
     monkeypatch.setattr("stabilize.motion.parts.WARM_UP_S", 0.1)
-    monkeypatch.setattr("stabilize.pipeline.parts.helper_count", lambda: 0)  # other processes have the usual lengths
+    monkeypatch.setattr(parts, "helper_count", lambda: 0)  # other processes have the usual lengths
     monkeypatch.setattr(segments, "ONE_PASS_S", 0.4)
     monkeypatch.setattr(segments, "SEGMENT_S", 0.41)
 

@@ -17,7 +17,7 @@ from stabilize import Config, stabilize_video
 from stabilize.cli.boundary import run_process
 from stabilize.config import with_settings
 from stabilize.errors import UsageError
-from stabilize.pipeline.motion_cache import FOLDER_VARIABLE, load_cached_motion, measure_cached
+from stabilize.pipeline.checkpoints.motion_cache import FOLDER_VARIABLE, load_cached_motion, measure_cached
 from stabilize.pipeline.preview import preview_config, proposed_preset
 from stabilize.rendering.side_by_side import write_side_by_side
 from stabilize.rendering.warp.size import scaled_size
@@ -200,7 +200,7 @@ def test_an_analysis_is_kept_for_the_next_run(tmp_path: Path, monkeypatch: pytes
         calls.append(words)
         return measure(*words)
 
-    monkeypatch.setattr("stabilize.pipeline.motion_cache.measure", counted)
+    monkeypatch.setattr("stabilize.pipeline.checkpoints.motion_cache.measure", counted)
     first, _ = measure_cached(info, config)
     again, _ = measure_cached(info, config)
     assert len(calls) == 1

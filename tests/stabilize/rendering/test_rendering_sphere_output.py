@@ -8,7 +8,7 @@ import pytest
 import stabilize
 from stabilize.cli.boundary import run
 from stabilize.errors import UsageError
-from stabilize.pipeline import segments
+from stabilize.pipeline.checkpoints import segments
 from stabilize.settings import RenderConfig
 from tests.stabilize.rendering.sphere_files import MARKS, ffmpeg, render_turned, video_stream, write_sphere
 

@@ -11,7 +11,7 @@ from stabilize.cli import boundary
 from stabilize.config import Config
 from stabilize.errors import OutputError
 from stabilize.files.leftovers import remove_abandoned
-from stabilize.pipeline.resume import Workers, complete_stage
+from stabilize.pipeline.checkpoints.resume import Workers, complete_stage
 from stabilize.runtime import signals
 from stabilize.storage.checkpoints import DISCARDED_NOTE, CheckpointFolder, Checkpoints, Defects, resume_folder
 

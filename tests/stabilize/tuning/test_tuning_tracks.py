@@ -10,7 +10,7 @@ from stabilize.config import Config
 from stabilize.inspection.tracks import LAYER_COLOURS, Layer, TrackRecorder
 from stabilize.motion import parts
 from stabilize.pipeline.analysis import measure
-from stabilize.pipeline.motion_cache import through_cache
+from stabilize.pipeline.checkpoints.motion_cache import through_cache
 from stabilize.pipeline.plan import plan_run
 from stabilize.pipeline.request import Request
 from stabilize.tuning import tracks

@@ -15,7 +15,7 @@ from stabilize import Config
 from stabilize.batches.jobs import find_jobs
 from stabilize.cli.boundary import run
 from stabilize.errors import StabilizeError, UsageError
-from stabilize.pipeline import segments
+from stabilize.pipeline.checkpoints import segments
 from stabilize.tuning.answers import Session
 from stabilize.tuning.clip import Clip
 from stabilize.tuning.form import changed

@@ -19,7 +19,7 @@ from typing import Protocol, TypeVar
 
 from stabilize.notes.note import Note
 from stabilize.notes.rendering import worker_lost
-from stabilize.pipeline.helper_processes import run_in_helpers
+from stabilize.pipeline.checkpoints.helper_processes import run_in_helpers
 from stabilize.pipeline.plan import RunPlan
 from stabilize.runtime.plugins import MissingPluginError
 from stabilize.runtime.processes import ChildExitError

@@ -16,8 +16,8 @@ from stabilize.errors import InputError, file_errors
 from stabilize.files import read_bytes, write_text
 from stabilize.files.errors import LocalFileError
 from stabilize.notes.note import Note, merge_notes
+from stabilize.pipeline.checkpoints.resume import run_key
 from stabilize.pipeline.plan import RunPlan
-from stabilize.pipeline.resume import run_key
 from stabilize.reporting.report import Report
 from stabilize.settings.overrides import with_overwrite
 from stabilize.storage.checkpoints import OUTPUT_STAGE, CheckpointFolder, Checkpoints, Defects, resume_folder

@@ -11,8 +11,8 @@ from stabilize.core import Motion
 from stabilize.motion.parts import part_count, warm_up_pts
 from stabilize.motion.sources import CLASSICAL_SOURCES
 from stabilize.pipeline.analysis import READ_AHEAD_FRAMES, Analyser, analysis_key, duration_s
-from stabilize.pipeline.helper_processes import helper_count
-from stabilize.pipeline.resume import Workers, by_checkpoint, complete_stage
+from stabilize.pipeline.checkpoints.helper_processes import helper_count
+from stabilize.pipeline.checkpoints.resume import Workers, by_checkpoint, complete_stage
 from stabilize.pipeline.sphere_layout import LayoutCheck
 from stabilize.runtime.parallel import prefetch
 from stabilize.runtime.progress import FrameProgress, StageProgress

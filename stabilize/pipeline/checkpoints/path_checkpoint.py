@@ -6,8 +6,8 @@ import logging
 from dataclasses import replace
 
 from stabilize.errors import MotionError
+from stabilize.pipeline.checkpoints.resume import run_key
 from stabilize.pipeline.plan import RunPlan
-from stabilize.pipeline.resume import run_key
 from stabilize.reporting.solution import Solution
 from stabilize.runtime.progress import RESUME, StageProgress
 from stabilize.settings import EncodeConfig

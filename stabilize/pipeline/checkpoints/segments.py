@@ -21,8 +21,8 @@ from stabilize.core import Float32, StablePath
 from stabilize.errors import file_errors
 from stabilize.files.leftovers import temporary_folder
 from stabilize.notes.note import Note
+from stabilize.pipeline.checkpoints.resume import Workers, by_checkpoint, complete_stage
 from stabilize.pipeline.plan import RunPlan
-from stabilize.pipeline.resume import Workers, by_checkpoint, complete_stage
 from stabilize.rendering.renderer import FrameRenderer
 from stabilize.reporting.solution import Solution
 from stabilize.runtime.progress import FrameProgress, StageProgress
