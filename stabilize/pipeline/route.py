@@ -8,7 +8,6 @@ from __future__ import annotations
 
 from collections.abc import Callable
 from dataclasses import dataclass
-from typing import Literal, overload
 
 from stabilize.pipeline.context import Run
 from stabilize.pipeline.focus import with_focus
@@ -33,16 +32,8 @@ class SolvedRun:
     """The stabilised path, with the warnings and durations of all these stages."""
 
 
-@overload
-def run_stages(run: Run, *, render: Literal[False]) -> SolvedRun: ...
-@overload
-def run_stages(run: Run, *, on_solved: Callable[[Solution], None] | None = None) -> tuple[Solution, RenderResult]: ...
-
-
-def run_stages(
-    run: Run, *, render: bool = True, on_solved: Callable[[Solution], None] | None = None
-) -> SolvedRun | tuple[Solution, RenderResult]:
-    """Stabilise a video, or only solve its path. `on_solved` runs before rendering. Raises like `stabilize_video`."""
+def solve_run(run: Run) -> SolvedRun:
+    """Run the stages before rendering, and keep their results. Raises like `solve_video`."""
     # A gyro log enters here, so that an unreadable one fails before any work is done.
     logs = find_gyro_logs(run)
     check_lens_available(run.config, has_log=logs is not None)
@@ -65,17 +56,15 @@ def run_stages(
         solution = assess_path(path, fused, inputs, has_log=gyro.has_log)
 
     solution = solution.after(seconds, (*run.setup_notes, *visual.notes, *gyro.notes))
-    if not render:
-        return SolvedRun(visual, gyro, solution)
+    return SolvedRun(visual, gyro, solution)
+
+
+def run_stages(run: Run, *, on_solved: Callable[[Solution], None] | None = None) -> tuple[Solution, RenderResult]:
+    """Stabilise a video. `on_solved` runs before rendering. Raises like `stabilize_video`."""
+    # Stages 1 to 4. Their other results are freed here, because rendering takes more memory than any other stage.
+    solution = solve_run(run).solution
     if on_solved is not None:
         on_solved(solution)
-    del logs, visual, gyro, motion, inputs, fused  # rendering takes more memory than any other stage
 
     # 5. Rendering: each frame is warped onto the path and encoded.
-    rendered = render_output(run, solution)
-    return solution, rendered
-
-
-def solve_run(run: Run) -> SolvedRun:
-    """Run the stages before rendering, and keep their results. Raises like `solve_video`."""
-    return run_stages(run, render=False)
+    return solution, render_output(run, solution)
