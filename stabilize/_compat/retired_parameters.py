@@ -17,6 +17,8 @@ RETIRED: list[str] = [
     "fusion.pumping.jitter_range",
     "fusion.pumping.power_sigma_s",
     "fusion.visual_rotation.gaps.shake_medians",
+    "motion.camera.dim_deviation_levels",
+    "motion.camera.dim_mean_level",
     "motion.camera.extent_exponent",
     "motion.camera.full_frame_squared_radius",
     "motion.camera.rejection_support_ratio",

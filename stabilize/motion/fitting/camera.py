@@ -26,6 +26,7 @@ from stabilize.motion.layers.model import LayerModel
 from stabilize.motion.observation import FrameMotion, still_motion, unmeasured
 from stabilize.motion.observer import FitDetail
 from stabilize.motion.parameters import MotionParameters
+from stabilize.motion.tracking.frozen_noise import is_dark
 from stabilize.motion.tracking.stored_matches import kept_matches, weighted_matches
 from stabilize.motion.tracking.view import RIDER_MAX, View
 from stabilize.settings import MotionConfig
@@ -104,10 +105,6 @@ class CameraEstimator:
         if view.is_duplicate:
             return replace(frame, motion=still_motion(self._mesh_shape), is_duplicate=True)
 
-        if _shows_frozen_noise(previous, view, self._parameters):
-            self._smoother.add(None, np.inf, np.inf)
-            return replace(frame, motion=unmeasured(PairStatus.DARK, self._mesh_shape))
-
         if view.assignment is not None:
             self._layers.exclude(view.assignment.foreground)
             ambiguity = 0.0 if self._is_scene_given else view.assignment.ambiguity
@@ -161,29 +158,13 @@ class CameraEstimator:
 
 def diagnose_failure(previous: View, view: View, usual_sharpness: float, parameters: MotionParameters) -> PairStatus:
     """Return the most obvious reason why the motion between two views could not be measured."""
-    thresholds = parameters.camera
-    for image in (previous.picture, view.picture):
-        if image.mean < thresholds.dark_mean_level and image.deviation < thresholds.dark_deviation_levels:
-            return PairStatus.DARK
-    if min(previous.sharpness, view.sharpness) < thresholds.blurred_sharpness_ratio * usual_sharpness:
+    if is_dark(previous.picture, parameters) or is_dark(view.picture, parameters):
+        return PairStatus.DARK
+    if min(previous.sharpness, view.sharpness) < parameters.camera.blurred_sharpness_ratio * usual_sharpness:
         return PairStatus.BLURRED
     # `texture` is the fraction of the visible cells whose corner is clearly stronger than noise.
     clear_corners = previous.corners.texture * previous.corners.visible_cells
     return PairStatus.NO_CONSENSUS if clear_corners >= parameters.support_min else PairStatus.TEXTURELESS
-
-
-def _shows_frozen_noise(previous: View, view: View, parameters: MotionParameters) -> bool:
-    """Return whether a dim pair without any real corner seems to stand still.
-
-    An encoder copies such blocks from the previous frame with their noise, however the camera has moved.
-    """
-    assert view.matches is not None
-    thresholds, image, corners = parameters.camera, previous.picture, previous.corners
-    is_dim = image.mean < thresholds.dim_mean_level and image.deviation < thresholds.dim_deviation_levels
-    if not is_dim or corners.strength.max(initial=0) > thresholds.noise_strength_max:
-        return False
-    is_frozen = np.linalg.norm(view.matches.points - corners.points, axis=1) < 2 * parameters.still_px
-    return bool(view.matches.weight @ is_frozen > thresholds.frozen_fraction * view.matches.weight.sum())
 
 
 def _scene_cells(previous: View, view: View) -> int:

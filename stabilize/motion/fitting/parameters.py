@@ -15,23 +15,19 @@ from stabilize.runtime.parameter_class import parameter_class
 class CameraParameters:
     """The reasons for a failure, key frames and stereo views (`fitting.pair`, `fitting.camera`)."""
 
-    dark_mean_level: float = 28.0
-    """Mean gray level below which an unmeasured frame of low contrast is `DARK`."""
-    dark_deviation_levels: float = 5.0
+    dark_mean_level: float = 48.0
+    """Mean gray level below which a frame of low contrast is dark: it may show nothing but noise."""
+    dark_deviation_levels: float = 8.0
     """Standard deviation of the gray levels below which that contrast is low."""
-    dim_mean_level: float = field(default=48.0, kw_only=True)
-    """Mean gray level below which a frame may show nothing but noise that its encoder has frozen."""
-    dim_deviation_levels: float = field(default=8.0, kw_only=True)
-    """The same for the standard deviation of its gray levels."""
     noise_strength_max: float = field(default=1e-3, kw_only=True)
     """Strength of a corner beyond which it is no noise. Compressed noise reaches 0.0006, and a faint star 0.008."""
     frozen_fraction: float = field(default=0.2, kw_only=True)
-    """Fraction of the weight of such a frame's matches that must stand still, for the pair to be `DARK`."""
+    """Fraction of such a frame's matches that stand still, at which the others get half their weight."""
     blurred_sharpness_ratio: float = 0.45
     """Fraction of the usual sharpness below which an unmeasured frame is `BLURRED`."""
     sharpness_frames: int = 60
     """Number of recent frames whose median sharpness is the usual one."""
-    key_frame_mesh_noise_px: float = 0.1
+    key_frame_mesh_noise_px: float = field(default=0.1, kw_only=True)
     """RMS of a mesh against the key frame below which it is only noise; flat scenes gave up to about this."""
     key_frame_support_ratio: float = 0.4
     """Fraction of a key frame's initial support below which a new key frame is taken."""

@@ -30,6 +30,7 @@ from stabilize.motion.sources import (
     available_sources,
 )
 from stabilize.motion.tracking.corners import MARGIN_PX, Corners
+from stabilize.motion.tracking.frozen_noise import discount_frozen_noise
 from stabilize.motion.tracking.stored_matches import match_arrays
 from stabilize.motion.tracking.view import View
 from stabilize.settings import Device
@@ -69,6 +70,7 @@ class Tracker:
         for index, (pair, flow) in enumerate(zip(pairs, flows, strict=True)):
             previous, view = chain[index : index + 2]
             matches, used_flow = self._best_matches(flow, pair, previous.corners)
+            matches = discount_frozen_noise(matches, previous.corners, previous.picture, self._parameters)
             if self._on_flow is not None:
                 dense = used_flow if isinstance(used_flow, DenseField) else None
                 self._on_flow(TrackedPoints(previous.pts, previous.corners, matches), dense)
