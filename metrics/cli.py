@@ -17,6 +17,7 @@ import typer
 from stabilize.files import check_files, write_text
 from stabilize.metrics.errors import MetricsError, MismatchError, UsageError, VideoReadError, file_errors
 from stabilize.metrics.protocols import violation, violation_warning
+from stabilize.notes.note import notes_of_kind
 from stabilize.terminal.printing import complain, print_note, say, say_json
 from stabilize.text.messages import Message
 
@@ -236,7 +237,7 @@ def _warn_of_violations(judgements: list[Judgement]) -> None:
         if note := violation(judgement.notes):
             outputs.setdefault((judgement.mode, note), []).append(str(judgement.out.path))
     for (mode, note), names in outputs.items():
-        print_note(violation_warning("each of " * (len(names) > 1) + ", ".join(names), mode, note))
+        print_note(violation_warning("each of " * (len(names) > 1) + ", ".join(names), mode, note), "warning")
 
 
 def _warn_of_layers(judgements: list[Judgement]) -> None:
@@ -245,17 +246,16 @@ def _warn_of_layers(judgements: list[Judgement]) -> None:
     for judgement in judgements:
         if note := find_layer_note(judgement.notes):
             remedy = "Select the scene with --track-region, or exclude the object with --ignore"
-            print_note(f"warning: {judgement.out.path}: {note}. {remedy}")
+            print_note(f"{judgement.out.path}: {note}. {remedy}", "warning")
 
 
 def _ask_if_swapped(judgements: list[Judgement]) -> None:
-    from stabilize.metrics.notes import notes_of_kind
-
     pairs = ((one.out.path, one.ref.path) for one in judgements if one.ref and notes_of_kind(one.notes, "swapped"))
     for out, ref in dict.fromkeys(pairs):
         print_note(
-            f"warning: are the arguments swapped? {out} shakes more than {ref} and shows a wider view. "
-            "The stabilised video comes first, and --ref takes its input"
+            f"are the arguments swapped? {out} shakes more than {ref} and shows a wider view. "
+            "The stabilised video comes first, and --ref takes its input",
+            "warning",
         )
 
 

@@ -12,8 +12,8 @@ from numpy.typing import NDArray
 
 from stabilize._compat.old_names import resolve_alias
 from stabilize.metrics.digits import rounded_row
-from stabilize.metrics.notes import kind_of, notes_of_kind
 from stabilize.metrics.video import VideoInfo
+from stabilize.notes.note import kind_of, notes_of_kind
 
 SCORES = "stabilize.metrics.model.Judgement.scores"  # the group of their old names
 SCHEMA = 1

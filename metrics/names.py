@@ -6,12 +6,12 @@ from collections.abc import Sequence, Set
 from pathlib import Path
 
 from stabilize.metrics.model import VERSION, Judgement
-from stabilize.metrics.notes import TypedNote
 from stabilize.metrics.protocols import UNCROPPED_MODES
+from stabilize.notes.note import remark
 
 HEADLINE = ("stability", "distortion", "visible", "shake", "worst_jerk")
 """Keys of the five main results of the mode `robust`."""
-FLAT_SPHERE_NOTE = TypedNote(
+FLAT_SPHERE_NOTE = remark(
     "flat_sphere",
     "360-degree video: metrics such as stability, distortion and cropping ratio treat its frames as flat, "
     "and do not describe what a viewer sees",

@@ -8,17 +8,17 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 
-from stabilize.metrics.notes import NoteKind, TypedNote, kind_of
+from stabilize.notes.note import kind_of, remark
 from stabilize.text.messages import Message, Option
 
 UNCROPPED_MODES = frozenset({"dvs", "nndvs"})
-ZOOMED_NOTE = TypedNote(
+ZOOMED_NOTE = remark(
     "zoomed", "zoomed in, but the script expects uncropped video and does not count the area lost to a zoom"
 )
-BORDERS_NOTE = TypedNote(
+BORDERS_NOTE = remark(
     "black_borders", "bordered with black, but the script expects cropped or filled video and does not count borders"
 )
-REMEDIES: dict[NoteKind, Message] = {
+REMEDIES: dict[str, Message] = {
     "zoomed": Message("Stabilise with ", Option("--uncropped", True), ", or use ", Option("--mode", "robust")),
     "black_borders": Message("Measure the cropped video, or use ", Option("--mode", "robust")),
 }
@@ -50,7 +50,7 @@ _CAVEATS: dict[str, tuple[str, ...]] = {
         " magnification of a crop raise it, and a higher frame rate of the input lowers it",
     ),
 }
-SCRIPT_NOTES = {mode: tuple(TypedNote("script_caveat", text) for text in texts) for mode, texts in _CAVEATS.items()}
+SCRIPT_NOTES = {mode: tuple(remark("script_caveat", text) for text in texts) for mode, texts in _CAVEATS.items()}
 
 
 def violation(notes: Iterable[str]) -> str:
@@ -60,4 +60,4 @@ def violation(notes: Iterable[str]) -> str:
 
 def violation_warning(output: str, mode: str, note: str) -> str:
     """Return the warning for an output with this `violation`."""
-    return Message(f"warning: mode {mode}: {output} is {note}. ", REMEDIES[kind_of(note)])
+    return Message(f"mode {mode}: {output} is {note}. ", REMEDIES[kind_of(note)])

@@ -21,13 +21,13 @@ from stabilize.metrics.inputs.storage import refuse_comparison_video, storage_no
 from stabilize.metrics.model import Judgement, Timing
 from stabilize.metrics.modes import MODE_TABLE, SPHERE_MODE, Mode
 from stabilize.metrics.names import FLAT_SPHERE_NOTE
-from stabilize.metrics.notes import TypedNote
 from stabilize.metrics.open_videos import Opened, OpenVideos
 from stabilize.metrics.parallel import Work, working
 from stabilize.metrics.progress import Tick
 from stabilize.metrics.robust.selection import Selection
 from stabilize.metrics.sphere.projection import check_seam, sphere_hint
 from stabilize.metrics.video import FramePair, FramePairs, mismatches, with_frame_count
+from stabilize.notes.note import remark
 from stabilize.runtime.resources import total_memory_bytes
 
 logger = logging.getLogger("stabilize.metrics")
@@ -116,7 +116,7 @@ def report(request: Request, opened: Opened, paired: Paired, scored: Judgement) 
         notes += sphere_hint(paired.output, paired.source)
     if mode.is_timed and (clock := (source or output).info).images:
         text = f"the images were taken to have {clock.fps:.3g} fps, on which shake and stability depend"
-        notes += (TypedNote("assumed_rate", text),)
+        notes += (remark("assumed_rate", text),)
     if request.selection and request.mode_name == "robust":
         notes += (request.selection.note,)
     return replace(scored, out=with_frame_count(output.info), notes=notes)

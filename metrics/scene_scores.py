@@ -14,7 +14,6 @@ from stabilize.metrics.inputs.footage import Footage
 from stabilize.metrics.inputs.paired import Paired
 from stabilize.metrics.inputs.scene import Bars, Mask
 from stabilize.metrics.model import Judgement, Score, Series, Timing
-from stabilize.metrics.notes import kind_of
 from stabilize.metrics.parallel import Work
 from stabilize.metrics.robust.judge import score_robust
 from stabilize.metrics.robust.measure import Measured, measure
@@ -27,6 +26,7 @@ from stabilize.metrics.video import (
     VideoInfo,
     pairing_tolerance_s,
 )
+from stabilize.notes.note import kind_of
 
 Tracks = TypeVar("Tracks")
 

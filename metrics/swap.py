@@ -2,9 +2,9 @@
 
 from __future__ import annotations
 
-from stabilize.metrics.notes import TypedNote
+from stabilize.notes.note import remark
 
-SWAPPED_NOTE = TypedNote(
+SWAPPED_NOTE = remark(
     "swapped", "the output shakes more than the input and shows a wider view: are the two videos swapped?"
 )
 SHAKE_RATIO_MIN = 1.05  # a smaller change is not visible

@@ -24,9 +24,9 @@ from stabilize.metrics.names import (
     unit_label,
     video_names,
 )
-from stabilize.metrics.notes import NoteKind, kind_of
 from stabilize.metrics.protocols import REMEDIES, violation
 from stabilize.metrics.winners import Sample, beats
+from stabilize.notes.note import UNTYPED, Note, kind_of
 from stabilize.text.escaping import clean
 from stabilize.text.gain import NOT_MEASURABLE
 
@@ -184,10 +184,11 @@ def _input_notes(judgement: Judgement, first: Judgement, keys: list[str]) -> lis
 
 
 def _with_name(note: str, name: str) -> str:
-    return note if note.startswith(f"{name} ") else f"{name}: {note.removeprefix('output: ')}"
+    """Put an output's name before its note. It replaces a label that stands for that output."""
+    return f"{name}: {note.message if isinstance(note, Note) and note.label != 'input' else note}"
 
 
-def _notes(judgements: list[Judgement], keys: list[str], *hidden: NoteKind) -> tuple[str, ...]:
+def _notes(judgements: list[Judgement], keys: list[str], *hidden: str) -> tuple[str, ...]:
     hidden += ("swapped", "competing_layers", *REMEDIES)  # the commands print these separately
     by_output = [
         _score_notes(one, keys)
@@ -200,7 +201,7 @@ def _notes(judgements: list[Judgement], keys: list[str], *hidden: NoteKind) -> t
         for name, own in zip(output_names(judgements), by_output, strict=True)
         for note in own
     ]
-    return tuple(f"note: {note}" for note in dict.fromkeys(notes))
+    return tuple(str(Note(UNTYPED, "note", note)) for note in dict.fromkeys(notes))
 
 
 def print_table(table: Table) -> None:

@@ -46,8 +46,9 @@ IMPORTERS_OF = {
 # The code that `gyro` and `metrics` share with the stabiliser. It imports nothing else of the project.
 SUPPORT = (
     *(f"stabilize.{package}" for package in ("charts", "files", "terminal", "text")),
+    "stabilize.notes.note",
     *(f"stabilize.runtime.{module}" for module in ("callers", "child", "import_path", "log_records")),
-    *(f"stabilize.runtime.{module}" for module in ("heap", "memory", "parallel", "processes", "resources")),
+    *(f"stabilize.runtime.{module}" for module in ("heap", "memory", "parallel", "processes", "progress", "resources")),
 )
 # The parts of `_compat` that import no algorithm, for the few modules that handle an old name themselves.
 ALIAS_SUPPORT = tuple(

@@ -9,6 +9,7 @@ from pathlib import Path
 
 from stabilize.gyro.errors import SyncError
 from stabilize.gyro.readers import Candidate
+from stabilize.notes.note import remark
 from stabilize.text.messages import Message, Option
 
 from .compare import Match, is_contradicted
@@ -23,10 +24,6 @@ from .result import SyncResult
 from .tracks import Tracks
 
 logger = logging.getLogger("stabilize.gyro.estimate")
-
-
-class AcceptedLogNote(Message):
-    """A note on the synchronisation of the log that is used."""
 
 
 def match_logs(
@@ -88,11 +85,11 @@ def match_logs(
 
 
 def _attribute_note(note: str, match: Match) -> Message:
-    """Return a note of a match with the name of its file, and in a type that tells whether the log is used."""
+    """Return a note of a match with the name of its file, and with a kind that tells whether the log is used."""
     if isinstance(note, Contradiction):
         return note
     named = note if isinstance(note, OisNote) else Message(Path(match.log.source).name, ": ", note)
-    return AcceptedLogNote(named) if match.sync.accepted else named
+    return remark("gyro_adjusted", named) if match.sync.accepted else named
 
 
 def _remedy(recording: Recording, refused: Match | None) -> str:

@@ -18,16 +18,13 @@ from stabilize.gyro.readers.faults import are_swapped, check_motion, with_sign
 from stabilize.gyro.readers.glitches import repaired
 from stabilize.gyro.readers.options import ACCEL_UNITS, G_M_S2, GYRO_UNITS, TIME_UNITS, ReadOptions, unit_scale
 from stabilize.gyro.readers.table import Table, TextForm, keep_rows, read_table, rows_within
+from stabilize.notes.note import remark
 from stabilize.text.messages import Message, Option
 
 _EPOCH_FROM_S = 1e8  # three years, longer than any camera runs: larger times are an epoch
 # Fractions of the rows that may be left out without a warning: of the gyroscope's own, and of a file with other rows
 DROPPED_MAX, UNMARKED_MAX = 0.1, 0.25
 STATISTICS_ROWS = 30_000  # evenly spaced rows on which a sensor is checked for faults
-
-
-class StatedUnitNote(Message):
-    """A note that only repeats a unit which the file states."""
 
 
 def read_columns(
@@ -263,7 +260,7 @@ def _unit_finding(
     name = next((unit for unit, s in valid.items() if s == scale), f"units of {scale:.6g}")
     if requested is not None:
         return units.UnitFinding(scale, f"{what} in {name} (as requested)")
-    return units.UnitFinding(scale, StatedUnitNote(f"{what} in {name} (stated in the file)"))
+    return units.UnitFinding(scale, remark("stated_unit", f"{what} in {name} (stated in the file)"))
 
 
 def convert_accel(accel: Float, options: ReadOptions, stated_scale: float | None, notes: list[str]) -> Float | None:

@@ -8,9 +8,9 @@ from statistics import fmean
 
 from stabilize.metrics.dataset.run import Outcome
 from stabilize.metrics.dataset.statistics import MIN_CLIPS, duel
-from stabilize.metrics.inputs.storage import UNDONE
 from stabilize.metrics.names import label
-from stabilize.metrics.notes import PARTIAL_KINDS, notes_of_kind
+from stabilize.metrics.notes import PARTIAL_KINDS
+from stabilize.notes.note import notes_of_kind
 
 FAILED_FRACTION_MAX = 0.1  # of a clip's frames; a cut or a few blurred frames stay below it
 INPUT_FIRST_NOTE = "This formula of stability ranks the unstabilised input first, because it rewards slow sway."
@@ -29,16 +29,15 @@ def storage_notes(outcomes: Sequence[Outcome]) -> list[str]:
         scored = [outcome for outcome in outcomes if outcome.job.method == method and outcome.judgement]
         counts = Counter(change for outcome in scored for change in _storage_changes(outcome))
         if changes := ", ".join(f"{change} ({count}/{len(scored)})" for change, count in counts.items()):
-            notes.append(f"Undone before measuring {method}: {changes}.")
+            notes.append(f"Before measuring {method}, {changes}.")
     return notes
 
 
 def _storage_changes(outcome: Outcome) -> list[str]:
-    job, notes = outcome.job, notes_of_kind(outcome.notes, "storage_undone")
-    changes = [note.removeprefix("output: ").removesuffix(f", {UNDONE}") for note in notes]
+    job, changes = outcome.job, notes_of_kind(outcome.notes, "storage_undone")
     is_renamed = job.out.parent != job.ref.parent and job.ref.stem != job.out.stem and job.ref.stem in job.out.stem
     if is_renamed:  # beside its input, a result needs another name
-        changes.insert(0, "renamed")
+        changes.insert(0, "the output's renaming was undone")
     return changes
 
 

@@ -16,9 +16,11 @@ from typing import TYPE_CHECKING, Annotated
 import typer
 
 from stabilize.metrics.cli import Flat, Mode, Quiet
+from stabilize.metrics.notes import PARTIAL_KINDS
 from stabilize.metrics.protocols import violation, violation_warning
+from stabilize.notes.note import Note, notes_of_kind
 from stabilize.runtime.resources import usable_cores
-from stabilize.terminal.printing import print_note, say, say_json
+from stabilize.terminal.printing import print_note, print_wrapped, say, say_json
 
 if TYPE_CHECKING:
     from stabilize.metrics.dataset.run import Outcome, Workers
@@ -149,7 +151,7 @@ def _warn_of_violations(outcomes: tuple[Outcome, ...]) -> None:
             totals, counts = (Counter(o.job.method for o in group) for group in (scored, violating))
             methods = ", ".join(f"{method} ({count} of {totals[method]} clips)" for method, count in counts.items())
             output = f"the output of {methods}, such as {violating[0].job.out},"
-            print_note(violation_warning(output, mode, violation(violating[0].notes)))
+            print_note(violation_warning(output, mode, violation(violating[0].notes)), "warning")
 
 
 def _warn_of_layers(outcomes: tuple[Outcome, ...]) -> None:
@@ -160,34 +162,31 @@ def _warn_of_layers(outcomes: tuple[Outcome, ...]) -> None:
         out, note = next(iter(notes.items()))
         others = f" (and {len(notes) - 1} more, see robust.json)" if len(notes) > 1 else ""
         remedy = "Measure such a clip with `stabilize metrics` and --track-region or --ignore"
-        print_note(f"warning: {out}{others}: {note}. {remedy}")
+        print_note(f"{out}{others}: {note}. {remedy}", "warning")
 
 
 def _ask_if_swapped(outcomes: tuple[Outcome, ...]) -> None:
-    from stabilize.metrics.notes import notes_of_kind
-
     for method in dict.fromkeys(o.job.method for o in outcomes):
         scored = [o for o in outcomes if o.job.method == method and o.judgement]
         if swapped := {o.job.out: o.job.ref for o in scored if notes_of_kind(o.notes, "swapped")}:
             out, ref = next(iter(swapped.items()))
             print_note(
-                f"warning: are inputs and results swapped? On {len(swapped)} of {len({o.job.out for o in scored})} "
+                f"are inputs and results swapped? On {len(swapped)} of {len({o.job.out for o in scored})} "
                 f"clips, {method} shakes more than the input and shows a wider view, such as {out} against {ref}. "
-                "The dataset comes first, then the results"
+                "The dataset comes first, then the results",
+                "warning",
             )
 
 
 def _report_failures(outcomes: tuple[Outcome, ...]) -> None:
-    from stabilize.metrics.notes import PARTIAL_KINDS, notes_of_kind
-
     lines = []
     for o in outcomes:
         name = "/".join(filter(None, (o.job.method, o.job.category, o.job.clip)))
         if o.judgement is None:
             lines.append(f"not scored: {name}: {o.error}")
         lines += [f"scored only in part: {name}: {note}" for note in notes_of_kind(o.notes, *PARTIAL_KINDS)]
-        lines += [f"note: {name}: {note}" for note in notes_of_kind(o.notes, "flat_sphere")]
+        lines += [Note("flat_sphere", "note", f"{name}: {note}") for note in notes_of_kind(o.notes, "flat_sphere")]
     for line in dict.fromkeys(lines):  # once for all modes
-        print_note(line)
+        print_wrapped(line)
     if any(o.judgement is None for o in outcomes):
         raise typer.Exit(SOME_CLIPS_FAILED)

@@ -19,9 +19,9 @@ from stabilize.metrics.dataset import state
 from stabilize.metrics.dataset.frame_counts import FrameCounts, count_frames, reporter
 from stabilize.metrics.dataset.layout import Job
 from stabilize.metrics.errors import MetricsError, VideoReadError
-from stabilize.metrics.notes import TypedNote
 from stabilize.metrics.progress import Progress
 from stabilize.metrics.video import stamp
+from stabilize.notes.note import remark
 from stabilize.runtime.memory import memory_shortage
 from stabilize.runtime.processes import process_pool
 
@@ -53,7 +53,7 @@ class Outcome:
     def notes(self) -> Sequence[str]:
         """The remarks of the judgement."""
         texts, kinds = ((self.judgement or {}).get(key, ()) for key in ("says", "note_kinds"))
-        return (*map(TypedNote, kinds, texts), *texts[len(kinds) :])
+        return (*map(remark, kinds, texts), *texts[len(kinds) :])
 
     def score(self, name: str) -> dict[str, Any]:
         """Return the fields of a score; empty if the clip failed or has no such score."""

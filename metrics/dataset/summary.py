@@ -21,10 +21,11 @@ from stabilize.metrics.dataset.statistics import MIN_CLIPS, Mean, bootstrap, due
 from stabilize.metrics.digits import NO_VALUE, number, rounded
 from stabilize.metrics.model import VERSION, Better, find_span_note
 from stabilize.metrics.names import AREA_NOTE, HEADLINE, definitions, label, unit_label
-from stabilize.metrics.notes import PARTIAL_KINDS, notes_of_kind
+from stabilize.metrics.notes import PARTIAL_KINDS
 from stabilize.metrics.protocols import violation
 from stabilize.metrics.tables import ARROWS, Cell, Table, winning_cells
 from stabilize.metrics.winners import Sample
+from stabilize.notes.note import notes_of_kind
 
 # New columns go to the end of a CSV, so that scripts find the released ones where they were.
 SPEED_SCORES = ("rest", "travel", "mean_zoom_speed")

@@ -103,17 +103,17 @@ def choose_input(
         if (fingerprint := source_fingerprint(candidate)) in matching:
             continue
         if reason := _rejection(outs, candidate, fingerprint, projection, flat):
-            on_note(f"note: {candidate} is not used as the input: {reason}")
+            on_note(f"{candidate} is not used as the input: {reason}")
         else:
             matching[fingerprint] = candidate
     if len(matching) > 1:
         names = " or ".join(map(str, matching.values()))
         raise UsageError(Message(f"the input may be {names}; name it with ", Option("--ref")))
     for candidate in matching.values():
-        on_note(f"note: using {candidate} as the input")
+        on_note(f"using {candidate} as the input")
         return candidate
     if not candidates and (name := recorded_name(outs[0])):
-        on_note(Message(f"note: the input {name!r} of {outs[0]} was not found; pass it with ", Option("--ref")))
+        on_note(Message(f"the input {name!r} of {outs[0]} was not found; pass it with ", Option("--ref")))
     return None
 
 

@@ -10,8 +10,8 @@ from itertools import islice
 from stabilize.metrics.inputs.footage import index_shift, retimed
 from stabilize.metrics.inputs.matching import LOST_FRAMES_MAX
 from stabilize.metrics.model import Timing
-from stabilize.metrics.notes import TypedNote
 from stabilize.metrics.video import FramePair, GrayFrame, VideoInfo, frame_times, pair_by_time, pairing_tolerance_s
+from stabilize.notes.note import remark
 
 OVERHANG_MAX_S = 0.1  # an output that outlasts its input by no more than this is measured whole
 
@@ -43,7 +43,7 @@ def span_notes(out: VideoInfo, ref: VideoInfo, timing: Timing) -> tuple[str, ...
     if not len(covered_s) or len(ref_s) - len(covered_s) <= LOST_FRAMES_MAX * input_frames_per_frame:
         return ()
     span = f"{covered_s[0]:.2f} to {covered_s[-1] + 1 / ref.fps:.2f} s"
-    return (TypedNote("span", f"output: it covers the input only from {span}; the other frames were skipped"),)
+    return (remark("span", f"it covers the input only from {span}; the other frames were skipped", "output"),)
 
 
 class CommonFrames:
@@ -78,8 +78,8 @@ class CommonFrames:
         if not (self._start_s or self._ends_early):
             return ()
         end = f"{self._end_s:.2f} s" if self._ends_early else "the end"
-        text = f"input: it covers the output only from {self._start_s:.2f} s to {end}; the other frames were skipped"
-        return (TypedNote("skipped", text),)
+        text = f"it covers the output only from {self._start_s:.2f} s to {end}; the other frames were skipped"
+        return (remark("skipped", text, "input"),)
 
     def _input(self) -> Iterator[GrayFrame]:
         last_s = self._start_s

@@ -17,11 +17,10 @@ from stabilize.metrics.inputs.levels import find_levels
 from stabilize.metrics.inputs.scene import Bars
 from stabilize.metrics.inputs.similarity import describe, match
 from stabilize.metrics.model import Timing
-from stabilize.metrics.notes import TypedNote
 from stabilize.metrics.opencv import cv2
 from stabilize.metrics.video import Gray, GrayFrame, Size
+from stabilize.notes.note import remark
 
-UNDONE = "which was undone before measuring"  # ends each note on storage
 SAME_ASPECT = 0.005  # log ratio of two aspect ratios; less is the rounding to an even size
 MATCH_LONG_SIDE_PX = 256
 PANEL_OFFSET_MAX = 0.25  # between two views of one scene, as a fraction of a panel
@@ -42,18 +41,18 @@ def undo_storage(video: Footage, source: Footage | None = None) -> None:
         video.restore(source.info.size, video.small.levels)
 
 
-def storage_note(change: str) -> str:
-    """Return the note that a change of a video was undone."""
-    return TypedNote("storage_undone", f"{change}, {UNDONE}")
+def storage_note(name: str, change: str) -> str:
+    """Return the note that a change of the "input" or the "output" was undone."""
+    return remark("storage_undone", f"the {name}'s {change} was undone")
 
 
 def storage_notes(video: Footage, name: str) -> tuple[str, ...]:
     """Say what `undo_storage` has undone."""
     notes = []
     if video.small.info.size != video.info.size:
-        notes.append(storage_note(f"{name}: stretched to {video.info.size[0]}x{video.info.size[1]}"))
+        notes.append(storage_note(name, f"stretch to {video.info.size[0]}x{video.info.size[1]}"))
     if video.small.levels:
-        notes.append(storage_note(f"{name}: stored in a small part of its {video.info.bits}-bit range"))
+        notes.append(storage_note(name, f"scaling to a small part of its {video.info.bits}-bit range"))
     return tuple(notes)
 
 

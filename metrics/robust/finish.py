@@ -14,12 +14,12 @@ import numpy as np
 
 from stabilize.metrics.compat.sift import ratio_matches
 from stabilize.metrics.inputs.similarity import describe
-from stabilize.metrics.notes import TypedNote
 from stabilize.metrics.opencv import cv2
 from stabilize.metrics.robust.lens import Lens, LensFit, Positions, RadialMap, fit_lens
 from stabilize.metrics.robust.motion import MIN_INLIERS, Matrix, Points, track
 from stabilize.metrics.robust.tone import fit_tone_curve, is_fading
 from stabilize.metrics.video import Gray
+from stabilize.notes.note import remark
 
 SAMPLES = 8  # number of frames from which a finish is estimated
 FIRST_SAMPLES = 2  # If so many show neither a lens correction nor a grade, the others are not needed.
@@ -167,11 +167,11 @@ def finish_notes(frames_by_finish: Counter[Finish]) -> tuple[str, ...]:
             f"{'outwards' if change > 0 else 'inwards'} by about {100 * abs(change):.0f} %; it does not count as "
             "distortion, but it counts in the cropping ratio"
         )
-        notes.append(TypedNote("lens_corrected", text))
+        notes.append(remark("lens_corrected", text))
     if graded := sum(frames for finish, frames in common_first if finish.tone is not None):
         text = (
             f"output: a change of brightness or colour was found{extent(graded)}; "
             "borders and sharpness were measured against an input with the same tone curve"
         )
-        notes.append(TypedNote("graded", text))
+        notes.append(remark("graded", text))
     return tuple(notes)

@@ -20,6 +20,7 @@ from stabilize.metrics.robust.tracking import Track
 from stabilize.metrics.robust.uncertainty import with_uncertainty
 from stabilize.metrics.swap import swap_notes
 from stabilize.metrics.video import FramePairs, VideoInfo
+from stabilize.notes.note import UNTYPED, remark
 
 __all__ = ["judge_robust", "motion", "score_robust"]
 
@@ -97,7 +98,7 @@ def _unsupported(track: Track) -> list[tuple[float, float]]:
 
 
 def _notes(measured: Measured, out_motion: Motion | None, out: VideoInfo) -> tuple[str, ...]:
-    notes = []
+    notes: list[str] = []
     if out_motion is not None and out_motion.vibration.windows.short:
         seconds = 1 / out_motion.vibration.windows.hz[1]
         notes.append(
@@ -114,7 +115,11 @@ def _notes(measured: Measured, out_motion: Motion | None, out: VideoInfo) -> tup
         notes.append(f"at {out.fps:.3g} fps, vibration above {out.fps / 2:.3g} Hz cannot be measured")
     for name, track in (("output", measured.out), ("input", measured.ref)):
         if track.failures:
-            notes.append(f"{name}: motion of {track.failures} of {len(track.step)} frame pairs could not be measured")
+            notes.append(
+                remark(
+                    UNTYPED, f"motion of {track.failures} of {len(track.step)} frame pairs could not be measured", name
+                )
+            )
     if measured.overlap.unmatched:
         notes.append(
             f"{measured.overlap.unmatched} of {len(measured.overlap.visible)} output frames had no input frame with a "

@@ -6,9 +6,9 @@ from collections.abc import Iterable
 
 import numpy as np
 
-from stabilize.metrics.notes import TypedNote, notes_of_kind
 from stabilize.metrics.robust.motion import Mask
 from stabilize.metrics.robust.series import Signal
+from stabilize.notes.note import notes_of_kind, remark
 
 SUPPORT_MIN = 0.4  # of the tracked cells; strong parallax leaves 0.6 or more
 WINDOW_S = 1.0  # the support must be lower in most frame pairs of such a window
@@ -34,7 +34,7 @@ def layer_notes(ranges_by_video: dict[str, list[tuple[float, float]]]) -> tuple[
     places = [f"in the {video} ({_ranges_text(ranges)})" for video, ranges in ranges_by_video.items() if ranges]
     consequence = "stability, shake and jerk may be those of a moving object instead of the scene"
     text = f"most of the frame does not share the measured motion {' and '.join(places)}, so {consequence}"
-    return (TypedNote("competing_layers", text),) if places else ()
+    return (remark("competing_layers", text),) if places else ()
 
 
 def _ranges_text(ranges: list[tuple[float, float]]) -> str:

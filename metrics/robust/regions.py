@@ -13,6 +13,7 @@ from stabilize.metrics.inputs.storage import storage_note
 from stabilize.metrics.model import Timing
 from stabilize.metrics.opencv import cv2
 from stabilize.metrics.robust.align import warp
+from stabilize.notes.note import UNTYPED, remark
 
 MATCH_LONG_SIDE_PX = 256
 SAME_ASPECT = 0.02  # relative difference of two aspect ratios
@@ -33,8 +34,8 @@ class Region:
         """Tell the user what was excluded."""
         has_bars = self.bars != Bars() and not self.is_padded
         found = ["black bars"] * has_bars + ["static overlays"] * (self.overlays is not None)
-        excluded = (f"{name}: {' and '.join(found)} were excluded from the measurement",) if found else ()
-        return (storage_note(f"{name}: padded with bars"),) * self.is_padded + excluded
+        excluded = remark(UNTYPED, f"{' and '.join(found)} were excluded from the measurement", name)
+        return (storage_note(name, "padding with bars"),) * self.is_padded + (excluded,) * bool(found)
 
 
 def own_region(video: Footage) -> Region:

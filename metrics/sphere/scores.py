@@ -14,6 +14,7 @@ from stabilize.metrics.robust.series import resample_linearly
 from stabilize.metrics.sphere.shake import Shake, measure_shake
 from stabilize.metrics.sphere.tracking import SphereFrame, candidate_steps, choose_steps, prepare_frame
 from stabilize.metrics.video import FramePair, FramePairs, VideoInfo
+from stabilize.notes.note import UNTYPED, remark
 
 AXES = "yaw", "pitch", "roll"
 NO_SHAKE = "it needs one continuous second of trackable rotation, slower than 400 degrees per second"
@@ -92,7 +93,9 @@ def _columns(name: str, shake: Shake, at_s: Series) -> dict[str, Series]:
 def _notes(name: str, shake: Shake) -> tuple[str, ...]:
     frames, left_out, notes = len(shake.t_s), int(np.isnan(shake.angles[:, 0]).sum()), []
     if shake.failures:
-        notes.append(f"{name}: motion of {shake.failures} of {frames - 1} frame pairs could not be measured")
+        notes.append(
+            remark(UNTYPED, f"motion of {shake.failures} of {frames - 1} frame pairs could not be measured", name)
+        )
     if 0 < left_out < frames:
-        notes.append(f"{name}: the shake leaves out {left_out} of {frames} frames, because {NO_SHAKE}")
+        notes.append(remark(UNTYPED, f"the shake leaves out {left_out} of {frames} frames, because {NO_SHAKE}", name))
     return tuple(notes)

@@ -19,10 +19,9 @@ from stabilize.cli.progress import announce, progress
 from stabilize.cli.tune import Browser, Port, check_libraries, tune_batch
 from stabilize.errors import StabilizeError, UsageError
 from stabilize.notes import files as notes
-from stabilize.notes.note import as_notes
 from stabilize.runtime.signals import Interrupted
 from stabilize.terminal.bars import bar_display, on_terminal
-from stabilize.terminal.printing import complain, print_note, say, say_json
+from stabilize.terminal.printing import complain, say, say_json
 from stabilize.text.escaping import clean
 
 # The library is imported inside the functions, so that --help is fast.
@@ -33,8 +32,6 @@ if TYPE_CHECKING:
     from stabilize.batches.run import ClipProgress, Result
     from stabilize.settings.config import Config
 
-# The kinds of warning that are not left to the overview page.
-ALWAYS_SHOWN = ("sequence_gaps", "unused_images", "damaged_images", "incomplete_sequence", "other_weights")
 DEFAULT_FOLDER = "stabilized"
 Sources = Annotated[
     list[Path] | None,
@@ -299,16 +296,12 @@ def _show(result: Result, quiet: bool, as_json: bool) -> None:
     elif not quiet:
         say(f"{result.job.target}: {result.verdict or 'already done'}")
         if result.report is not None:
-            from stabilize.cli.summary import warning_rows
+            from stabilize.cli.summary import show_warnings
             from stabilize.reporting.summary import operands_text
 
             if operands := operands_text(result.report):
                 say(f"  {operands}")
-            needs_decision = result.report.shake_unknown == "ambiguous"
-            of_clip = as_notes(result.report.notes or result.report.warnings)
-            shown = [note for note in of_clip if needs_decision or note.kind in ALWAYS_SHOWN]
-            for label, text in warning_rows(shown):
-                print_note(f"{result.job.source}: {text}", f"{label}: ")
+            show_warnings(result.report.notes or result.report.warnings, about=str(result.job.source))
 
 
 @contextmanager

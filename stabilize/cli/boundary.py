@@ -15,7 +15,7 @@ from stabilize._compat import old_names
 from stabilize.errors import InputError, OutputError, StabilizeError, UsageError
 from stabilize.runtime import memory, signals
 from stabilize.terminal import streams
-from stabilize.terminal.printing import complain
+from stabilize.terminal.printing import complain, print_note
 from stabilize.terminal.shell import command_arguments
 from stabilize.text.messages import Message
 
@@ -57,7 +57,7 @@ def run(arguments: Sequence[str], debug: bool = False) -> int:
         _check_arguments(arguments)
         from stabilize.cli.app import command
 
-        with old_names.redirect_deprecations(lambda text: complain(f"warning: {text}")):
+        with old_names.redirect_deprecations(lambda text: print_note(text, "warning")):
             result = command().main(args=list(arguments), prog_name="stabilize", standalone_mode=False)
         return result if isinstance(result, int) else 0
     except Exception as error:  # the one place where all errors are caught

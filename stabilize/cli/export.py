@@ -17,7 +17,7 @@ from stabilize.files.writing import check_files, write_bytes
 from stabilize.nets.devices import require_package, require_torch
 from stabilize.settings.deprecated import DEPRECATED_NETWORKS, deprecation_warnings
 from stabilize.settings.values import CHECKPOINT_SUFFIXES
-from stabilize.terminal.printing import complain, say, say_json
+from stabilize.terminal.printing import complain, print_note, say, say_json
 
 if TYPE_CHECKING:
     from stabilize.core import Float32
@@ -32,7 +32,7 @@ POLICY = "online"  # the online solver's, which has no checkpoints
 SHOWN = ", ".join(name for name in (*EXPORTABLE, POLICY) if name not in DEPRECATED_NETWORKS)
 OPSET_MIN, OPSET_MAX = 13, 20  # the first with per-channel quantisation; the last that PyTorch's tracer writes
 SLOW_INT8_NOTE = (
-    "note: on this CPU, the int8 model is slower than PyTorch in float32. Only convolutions are quantised, and the "
+    "on this CPU, the int8 model is slower than PyTorch in float32. Only convolutions are quantised, and the "
     "conversions around them take time. Measure it on the target device, or export without --int8."
 )
 CLIP_FRAMES = 200
@@ -110,7 +110,7 @@ def export(
     for package in ("onnx", "onnxruntime"):
         require_package(package, "export")
     for warning in deprecation_warnings(net):
-        complain(f"warning: {warning}")
+        print_note(warning, "warning")
     from stabilize.nets.weights import stored_files
     from stabilize.training.clip_loader import footage_files
 
@@ -132,7 +132,7 @@ def export(
     with file_errors():
         write_bytes(target, result.model, overwrite=overwrite)
     if int8 and result.comparison.onnx_ms > result.comparison.torch_ms and not (quiet or as_json):
-        complain(SLOW_INT8_NOTE)
+        print_note(SLOW_INT8_NOTE)
     if as_json:
         facts = {"output": target, "network": net, "int8": int8, "bytes": len(result.model), "unit": result.unit}
         say_json({**facts, "opset": opset, "size": result.static_size, **asdict(result.comparison)})

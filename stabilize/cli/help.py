@@ -17,7 +17,7 @@ import typer
 
 from stabilize.cli.argument_warnings import argument_warnings, takes_value
 from stabilize.cli.pages import COMMANDS, OPTION_GROUPS
-from stabilize.terminal.printing import complain
+from stabilize.terminal.printing import print_note
 from stabilize.terminal.verbose_commands import VerboseCommand, VerboseGroup
 
 HELP_NAMES = {"help_option_names": ["-h", "--help"]}
@@ -200,7 +200,7 @@ class Command(_PlainHelp, VerboseCommand):
             by_name = {alias: by_name[name] for alias, name in FFMPEG_OPTIONS.items() if name in by_name} | by_name
         remaining = super().parse_args(ctx, args)
         for warning in argument_warnings(typed_words, by_name):
-            complain(f"warning: {warning}")
+            print_note(warning, "warning")
         return remaining
 
 

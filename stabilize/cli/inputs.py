@@ -14,6 +14,7 @@ from stabilize.files import local_file
 from stabilize.files.collisions import STDIN, File
 from stabilize.files.leftovers import temporary_folder
 from stabilize.files.reading import PathLike
+from stabilize.terminal.printing import complain, print_note
 
 if TYPE_CHECKING:
     from stabilize.files.image_names import ImageSequence
@@ -104,11 +105,12 @@ def _is_folder_of_videos(sources: Sequence[Path]) -> bool:
     return len(sources) > 1
 
 
-def describe(pictures: ImageSequence, config: Config) -> Iterator[str]:
-    """Yield the messages that describe an image sequence before a run."""
+def describe(pictures: ImageSequence, config: Config) -> None:
+    """Describe an image sequence on stderr, before a run."""
     from stabilize.video.image_sequence import DEFAULT_FPS, sequence_warnings
 
     fps = config.decode.fps
     other = "; --fps sets another rate" if fps is None else ""
-    yield f"{pictures.pattern}: {len(pictures.files)} images at {fps or DEFAULT_FPS:g} fps{other}"
-    yield from (f"warning: {warning}" for warning in sequence_warnings(pictures))
+    complain(f"{pictures.pattern}: {len(pictures.files)} images at {fps or DEFAULT_FPS:g} fps{other}")
+    for note in sequence_warnings(pictures):
+        print_note(note.message, note.severity)

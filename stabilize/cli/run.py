@@ -171,8 +171,8 @@ def open_source(
         base_name(source, pictures)  # a missing video is reported before anything about the outputs
     others = [*others, *(file for chapter in chapters[1:] for file in source_files(chapter, None, config))]
     check_outputs([*others, *source_files(source, pictures, config, request.gyro)], request, config.encode.overwrite)
-    for line in () if pictures is None or quiet else describe(pictures, config):
-        complain(line)
+    if pictures is not None and not quiet:
+        describe(pictures, config)
     prepare_process()
     if chapters:
         opened = joined_video(chapters, target, quiet)

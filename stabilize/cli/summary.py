@@ -47,10 +47,13 @@ def show_report(report: Report, quiet: bool, as_json: bool) -> None:
             say_table(report.target, _rows(report, summary))
 
 
-def show_warnings(warnings: Iterable[str], quiet: bool = False) -> None:
-    """Print warnings and notes on stderr; with `quiet`, without the options that they only suggest."""
-    for label, text in warning_rows(without_suggestions(warnings) if quiet else warnings):
-        print_note(text, f"{label}: ")
+def show_warnings(warnings: Iterable[str], quiet: bool = False, *, about: str = "") -> None:
+    """Print warnings and notes on stderr; with `quiet`, without the options that they only suggest.
+
+    `about` names the clip, where there are several.
+    """
+    for note in sorted(without_suggestions(warnings) if quiet else as_notes(warnings), key=_rank):
+        print_note(f"{about}: {note.message}" if about else note.message, note.severity)
 
 
 def warning_rows(warnings: Iterable[str]) -> list[tuple[str, str]]:

@@ -20,7 +20,7 @@ from stabilize.nets.devices import launched_as, require_torch
 from stabilize.settings import Device
 from stabilize.settings.deprecated import DEPRECATED_NETWORKS
 from stabilize.settings.values import CHECKPOINT_SUFFIXES
-from stabilize.terminal.printing import complain, say, say_json
+from stabilize.terminal.printing import complain, print_note, say, say_json
 from stabilize.terminal.shell import quote
 from stabilize.training.job import DEFAULT_STEPS, TrainingJob
 
@@ -165,7 +165,7 @@ def _train(
     after = f"{_validation(task, last)} after {last.round} steps ({duration(last.seconds)})"
     note(f"validation {task.val_metric_name}: {_validation(task, first)} before training, {after}")
     if last.held_out > first.held_out:
-        complain("warning: training made the validation metric worse; try a lower --lr, more --steps or more data")
+        print_note("training made the validation metric worse; try a lower --lr, more --steps or more data", "warning")
     if option == "--flow" and job.output.name.lower().endswith(CHECKPOINT_SUFFIXES):
         note(f"to use it: stabilize run VIDEO --flow {quote(job.output)}")
         return

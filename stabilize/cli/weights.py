@@ -22,7 +22,7 @@ from stabilize.nets.weights.entries import Bundled, Checkpoint, Package, Page
 from stabilize.nets.weights.importing import import_file
 from stabilize.nets.weights.installing import uninstall
 from stabilize.settings.deprecated import DEPRECATED_NETWORKS, deprecation_warnings
-from stabilize.terminal.printing import complain, say, say_json
+from stabilize.terminal.printing import complain, print_note, say, say_json
 
 KB = 1000
 Name = Annotated[
@@ -110,7 +110,7 @@ def _noting_backups(entry: Checkpoint) -> Iterator[None]:
     before = weights.backups(entry)
     yield
     for backup in weights.backups(entry) - before:
-        complain(f"note: the previous {entry.name} is kept as {backup}")
+        print_note(f"the previous {entry.name} is kept as {backup}")
 
 
 @app.command("import")
@@ -124,7 +124,7 @@ def import_weights(
         for message in import_file(entry, file):
             complain(message)
     for warning in deprecation_warnings(entry.network):
-        complain(f"warning: {warning}")
+        print_note(warning, "warning")
     say(weights.path_of(name))
 
 

@@ -82,11 +82,6 @@ def frames_without_log(ranges_s: TimeRanges) -> Note:
     return Note("gyro_incomplete", "warning", text, ranges_s=ranges_s)
 
 
-def log_unchecked(message: str) -> Note:
-    """`message` says why excerpts of the video could not check the values that `--flow none` relies on."""
-    return Note("gyro_unchecked", "note", message)
-
-
 def unit_guessed() -> Note:
     """No visual motion has confirmed the reader's guess."""
     text = "the unit of the log's angular rates is the guess that `stabilize gyro info` shows"

@@ -1,4 +1,4 @@
-"""The type of a warning or note, and its forms in a summary and in JSON."""
+"""The one type of a warning or note, which `gyro` and `metrics` use too, and its forms in a summary and in JSON."""
 
 from __future__ import annotations
 
@@ -14,6 +14,7 @@ TimeRanges = Sequence[tuple[float, float]]
 NOTE_PREFIX = "note: "
 UNTYPED = "other"  # the kind of a message from a plug-in, or from a file saved by an earlier version
 RANGES_LISTED = 5
+_RUN_LABELS = {"warning": "", "note": "note"}
 
 
 class NoteRecord(TypedDict):
@@ -27,7 +28,7 @@ class NoteRecord(TypedDict):
 
 
 class Note(Message):
-    """A warning or note of a run.
+    """A warning or note.
 
     It is also a string, the whole message: the text, then the remedy, and "note: " in front if it needs no action.
     The wording may change between versions; the kind does not.
@@ -49,27 +50,40 @@ class Note(Message):
     """What the user can do about it, if anything."""
     ranges_s: tuple[tuple[float, float], ...]
     """Start and end of the parts that it concerns, in seconds since the first frame; empty for the whole clip."""
+    label: str
+    """What precedes the text in the string. In a run it is "note", or empty for a warning. In the results of `gyro`
+    and `metrics` it names the file or video that the text is about, or is empty."""
 
-    def __new__(
-        cls, kind: str, severity: Severity, text: str, remedy: str | None = None, ranges_s: TimeRanges = ()
+    def __new__(  # noqa: PLR0917
+        cls,
+        kind: str,
+        severity: Severity,
+        text: str,
+        remedy: str | None = None,
+        ranges_s: TimeRanges = (),
+        label: str | None = None,
     ) -> Self:
-        prefix = NOTE_PREFIX if severity == "note" else ""
+        label = _RUN_LABELS[severity] if label is None else label
+        prefix = f"{label}: " if label else ""
         note = super().__new__(cls, prefix, text if remedy is None else Message(text, ": ", remedy))
         ranges = tuple((float(start), float(end)) for start, end in ranges_s)
         plain_remedy = None if remedy is None else str(remedy)
-        vars(note).update(kind=kind, severity=severity, text=str(text), remedy=plain_remedy, ranges_s=ranges)
+        vars(note).update(
+            kind=kind, severity=severity, text=str(text), remedy=plain_remedy, ranges_s=ranges, label=label
+        )
         return note
 
     def __setattr__(self, name: str, value: object) -> None:
         raise AttributeError("a Note cannot be changed")
 
     def __reduce__(self) -> tuple[Any, ...]:
-        return Note, (self.kind, self.severity, self.text, self.remedy, self.ranges_s), {"parts": self.parts}
+        fields = self.kind, self.severity, self.text, self.remedy, self.ranges_s, self.label
+        return Note, fields, {"parts": self.parts}
 
     @property
     def message(self) -> str:
-        """The text and the remedy, without the prefix of a note."""
-        return self.removeprefix(NOTE_PREFIX) if self.severity == "note" else str(self)
+        """The text and the remedy, without the label."""
+        return self.text if self.remedy is None else f"{self.text}: {self.remedy}"
 
     def record(self) -> NoteRecord:
         """Return the fields for JSON. `Note(**record)` is the inverse."""
@@ -78,15 +92,31 @@ class Note(Message):
         )
 
 
+def remark(kind: str, text: str, about: str = "", severity: Severity = "note") -> Note:
+    """Return a note for a result of `gyro` or `metrics`. Its string is the text, after what it is `about`."""
+    return Note(kind, severity, text, label=about)
+
+
+def kind_of(message: str) -> str:
+    """Return the kind of a note; "other" for a plain string."""
+    return message.kind if isinstance(message, Note) else UNTYPED
+
+
+def notes_of_kind(messages: Iterable[str], *kinds: str) -> list[str]:
+    """Return the messages that have one of these kinds."""
+    return [message for message in messages if kind_of(message) in kinds]
+
+
 def as_notes(messages: Iterable[str]) -> tuple[Note, ...]:
-    """Return the distinct messages as `Note`s. A plain string gets the kind "other"."""
+    """Return the distinct messages as the `Note`s of a run. A plain string gets the kind "other"."""
     return tuple(dict.fromkeys(_as_note(message) for message in messages))
 
 
 def _as_note(message: str) -> Note:
     if isinstance(message, Note):
-        return message
-    if message.startswith(NOTE_PREFIX):
+        is_remark = message.label != _RUN_LABELS[message.severity]
+        return Note(message.kind, message.severity, message, None, message.ranges_s) if is_remark else message
+    if message.startswith(NOTE_PREFIX):  # Plug-ins and old files have no other way to state a severity.
         return Note(UNTYPED, "note", message.removeprefix(NOTE_PREFIX))
     return Note(UNTYPED, "warning", message)
 

@@ -5,6 +5,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from stabilize.notes.motion import tracking_unreliable
+from stabilize.notes.note import kind_of
 from stabilize.notes.path import AT_LIMIT_FRAMES, MAX_CROP_MOST, larger_max_crop
 from stabilize.reporting.headline import headline, shake_change, vibration_change
 from stabilize.reporting.report import Report
@@ -97,7 +98,7 @@ def _advice(figures: Report | Evidence) -> list[str]:
     is_steady = not figures.shake_unknown and _is_steady(figures.shake_after, NEARLY_STEADY_FACTOR)
     if is_steady or share < AT_LIMIT_FRAMES or limit >= MAX_CROP_MOST:
         return []
-    kinds = {getattr(note, "kind", None) for note in figures.notes}
+    kinds = {kind_of(note) for note in figures.notes}
     if "view_not_locked" in kinds:  # it has better advice
         return []
     where = "all frames" if share > 0.995 else f"{100 * share:.0f} % of the frames"

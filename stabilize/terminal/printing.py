@@ -10,6 +10,7 @@ import textwrap
 from collections.abc import Mapping
 from typing import Any, TextIO
 
+from stabilize.notes.note import Severity
 from stabilize.text.escaping import clean
 
 
@@ -23,8 +24,13 @@ def complain(line: object) -> None:
     print(clean(line), file=sys.stderr, flush=True)
 
 
-def print_note(text: str, label: str = "") -> None:
-    """Print a warning or note on stderr, wrapped like `wrap_line`."""
+def print_note(text: str, severity: Severity = "note") -> None:
+    """Print a warning or note on stderr, after its severity."""
+    print_wrapped(text, f"{severity}: ")
+
+
+def print_wrapped(text: str, label: str = "") -> None:
+    """Print a text on stderr, wrapped like `wrap_line`."""
     for line in wrap_line(label, text, sys.stderr):
         complain(line)
 

@@ -11,11 +11,11 @@ import pytest
 from stabilize.metrics.cli import metrics_command
 from stabilize.metrics.errors import MismatchError, VideoReadError
 from stabilize.metrics.model import Judgement, Score
-from stabilize.metrics.notes import TypedNote
 from stabilize.metrics.robust import tracking
 from stabilize.metrics.spool import Spool
 from stabilize.metrics.tables import comparison_table
 from stabilize.metrics.video import VideoInfo
+from stabilize.notes.note import remark
 from tests.metrics import scenes
 
 pytestmark = pytest.mark.usefixtures("cached_sift")
@@ -27,13 +27,15 @@ def result(name, value, of_input, *notes):
 
 
 def test_only_outputs_of_the_same_span_have_a_winner():
-    cut = result("a.mp4", 1, 9, TypedNote("span", "1 to 2 s"))
+    cut = result("a.mp4", 1, 9, remark("span", "1 to 2 s"))
     assert not comparison_table([cut, result("b.mp4", 2, 9)]).best
-    assert comparison_table([cut, result("b.mp4", 2, 9, TypedNote("span", "1 to 2 s"))]).best == {(0, 1)}
+    assert comparison_table([cut, result("b.mp4", 2, 9, remark("span", "1 to 2 s"))]).best == {(0, 1)}
 
 
 def test_notes_name_their_file_and_give_its_own_input_values():
-    table = comparison_table([result("a.mp4", 1, 9, "shared", "output: padded"), result("b.mp4", 2, 7.25, "shared")])
+    table = comparison_table(
+        [result("a.mp4", 1, 9, "shared", remark("other", "padded", "output")), result("b.mp4", 2, 7.25, "shared")]
+    )
     assert table.notes[:2] == ("note: shared", "note: a.mp4: padded")
     assert table.notes[2].startswith("note: b.mp4: its input has vibration 7.25")
 

@@ -9,9 +9,9 @@ from typer.testing import CliRunner
 
 from stabilize.metrics.__main__ import app
 from stabilize.metrics.errors import MismatchError
-from stabilize.metrics.inputs.storage import UNDONE
 from stabilize.metrics.judging import judge
 from stabilize.metrics.model import find_span_note
+from stabilize.notes.note import notes_of_kind
 from tests.metrics import scenes
 from tests.metrics.shifted_frames import FPS, SCENE, H, W, filmed, texture
 
@@ -33,7 +33,7 @@ def plain(clips, source):
 
 
 def undone(judgement):
-    return sum(note.endswith(UNDONE) for note in judgement.notes)
+    return len(notes_of_kind(judgement.notes, "storage_undone"))
 
 
 STORED = {

@@ -31,6 +31,7 @@ from stabilize.gyro.estimate.smoothing import running_mean
 from stabilize.gyro.estimate.tracks import Int, Tracks
 from stabilize.gyro.lens.camera_profile import Known
 from stabilize.gyro.log import Float, GyroLog
+from stabilize.notes.note import remark
 from stabilize.text.messages import Message, Option
 
 from .contradictions import START_TOLERANCE_S, contradicted_timing
@@ -57,14 +58,10 @@ DRIFT_NOTE_S = 30.0  # this far from the excerpts, two ordinary clocks can have 
 CHECK_OFF = Option("--set", "gyro.check=false")
 
 
-class Unchecked(Message):
-    """A note that the video could not test the known values."""
-
-
 def check_recording(recording: Recording, track: TrackExcerpt) -> Match:
     """Return the synchronisation of all frames by the known values, as excerpts of the video correct them.
 
-    If the excerpts show too little, the known values are used as they are, with an `Unchecked` note.
+    If the excerpts show too little, the known values are used as they are, with a "gyro_unchecked" note.
 
     Raises:
         SyncError: A value is missing, or the log does not fit the video.
@@ -261,13 +258,14 @@ def _drift_notes(recording: Recording, span: slice) -> tuple[str, ...]:
         return ()
     finding = f"the gyroscope log was checked only from {first_s:.0f} to {last_s:.0f} s; if other parts shake, "
     remedy = Message("give ", Option("--frame-times"), " or remove ", Option("--flow", "none"))
-    return (Unchecked(finding, "its clock drifts or frames were dropped, so ", remedy),)
+    return (remark("gyro_unchecked", Message(finding, "its clock drifts or frames were dropped, so ", remedy)),)
 
 
 def _unchecked(assumed: Match, reason: str) -> Match:
-    note = Unchecked(
+    note = remark(
+        "gyro_unchecked",
         f"the gyroscope log could not be checked, because {reason} in the frames with the most logged shake; "
-        "if the result shakes, measure the start with `stabilize gyro sync`"
+        "if the result shakes, measure the start with `stabilize gyro sync`",
     )
     return replace(assumed, notes=(*assumed.notes, note))
 

@@ -12,7 +12,7 @@ from stabilize.gyro.errors import LogError
 from stabilize.gyro.log import Damage, Float, GyroLog, TooFewSamplesError
 from stabilize.gyro.log_stamps import with_stamps
 from stabilize.gyro.readers import clock
-from stabilize.gyro.readers.assemble import StatedUnitNote, build_log, convert_accel
+from stabilize.gyro.readers.assemble import build_log, convert_accel
 from stabilize.gyro.readers.cameras.quaternions import rotate_into_body, write_rates
 from stabilize.gyro.readers.cameras.series import VALUE_MAX, SampleStream, Series
 from stabilize.gyro.readers.columns import Columns
@@ -21,6 +21,7 @@ from stabilize.gyro.readers.orientation import LENGTH_TOLERANCE
 from stabilize.gyro.readers.table import table_of
 from stabilize.gyro.readers.units import plausible_readout
 from stabilize.gyro.timing import FrameStamps, mid_exposure_s
+from stabilize.notes.note import kind_of
 from stabilize.runtime.memory import trim_heap
 
 LARGE_LOG_BYTES = 1 << 26  # size above which freed memory is released before the log is completed
@@ -90,7 +91,7 @@ def with_samples(
         clock_std_s=built.clock_std_s,
         gaps_s=built.gaps_s,
         damage=(*stated.damage, *(replace(one, line=0) for one in built.damage)),
-        notes=(*stated.notes, *(note for note in built.notes if not isinstance(note, StatedUnitNote))),
+        notes=(*stated.notes, *(note for note in built.notes if kind_of(note) != "stated_unit")),
         warnings=built.warnings,
     )
 

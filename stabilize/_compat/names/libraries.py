@@ -2,6 +2,8 @@
 
 from stabilize._compat.names.rows import Table, Today, moved, renamed
 
+_MESSAGE = Today("stabilize.text.messages:Message")  # for the subclasses of it that pickled results name
+
 NAMES: Table = {
     "stabilize._compat.system": renamed(old_names="stabilize._compat:old_names", aliases="stabilize._compat:names"),
     "stabilize.gyro.estimate.integrate": moved("stabilize.gyro.estimate.quaternions", "running_quaternions"),
@@ -18,6 +20,7 @@ NAMES: Table = {
         name: Today(f"stabilize.metrics.dataset.formats:{name}") for name in ("as_csv", "as_latex", "as_markdown")
     }
     | moved("stabilize.metrics.digits", "number"),
+    "stabilize.metrics.notes": renamed(TypedNote="stabilize.notes.note:remark"),
     "stabilize.metrics.model.Judgement": {"says": Today("notes")},
     "stabilize.metrics.model.Judgement.scores": {
         "shake_walk": Today("vibration_walk"),
@@ -35,7 +38,8 @@ NAMES: Table = {
         "BLACKBOX_SUFFIXES IN_TRACK IN_TRAILER has_camera_metadata stated_by_camera",
     )
     | moved("stabilize.gyro.locations", "SIDE_FILES"),
-    "stabilize.gyro.readers.assemble": moved("stabilize.gyro.locations", "file_beside"),
+    "stabilize.gyro.readers.assemble": moved("stabilize.gyro.locations", "file_beside") | {"StatedUnitNote": _MESSAGE},
+    "stabilize.gyro.estimate.match": {"AcceptedLogNote": _MESSAGE},
     "stabilize.gyro.readers.discovery": moved("stabilize.gyro.locations", "SIDE_FILES"),
     "stabilize.gyro.lens": {"refocused": Today("refocus_lens"), "resized": Today("resize_lens")},
     "stabilize.gyro.lens.calibrate.Calibration": {"views_seen": Today("views_total")},

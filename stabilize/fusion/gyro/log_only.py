@@ -28,14 +28,14 @@ from stabilize.geometry.rotation import CameraRotation
 from stabilize.geometry.smoothing import true_runs
 from stabilize.gyro.errors import SyncError
 from stabilize.gyro.estimate import Tracks
-from stabilize.gyro.estimate.known.check import Unchecked, check_recording
+from stabilize.gyro.estimate.known.check import check_recording
 from stabilize.gyro.estimate.known.contradictions import Contradiction
 from stabilize.gyro.estimate.known.fit import assume_recording
 from stabilize.gyro.estimate.known.sources import describe_recording
 from stabilize.gyro.readers import Candidate
 from stabilize.gyro.readers.ois_table import OIS_OFF
 from stabilize.notes import gyro as gyro_notes
-from stabilize.notes.note import Note, describe_ranges
+from stabilize.notes.note import Note, as_notes, describe_ranges, kind_of
 from stabilize.settings import GyroConfig
 from stabilize.text.messages import Message, Option
 
@@ -93,7 +93,7 @@ def assume_first_log(
 def _classify_message(message: str) -> Note:
     if isinstance(message, Contradiction):
         return gyro_notes.stated_value_contradicted(message)
-    return gyro_notes.log_unchecked(message) if isinstance(message, Unchecked) else gyro_notes.sync_adjusted(message)
+    return as_notes([message])[0] if kind_of(message) == "gyro_unchecked" else gyro_notes.sync_adjusted(message)
 
 
 def unchecked_rotation(

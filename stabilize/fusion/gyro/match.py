@@ -40,14 +40,13 @@ from stabilize.gyro.estimate import (
     self_calibrated_lens,
 )
 from stabilize.gyro.estimate.known.contradictions import Contradiction
-from stabilize.gyro.estimate.match import AcceptedLogNote
 from stabilize.gyro.estimate.problem import log_during
 from stabilize.gyro.lens import Lens, refocus_lens
 from stabilize.gyro.log import GyroLog
 from stabilize.gyro.readers import Candidate
 from stabilize.gyro.readers.ois_table import OIS_OFF
 from stabilize.notes import gyro as gyro_notes
-from stabilize.notes.note import Note
+from stabilize.notes.note import Note, as_notes
 from stabilize.runtime import spool
 from stabilize.settings import GyroConfig
 from stabilize.text.messages import Message
@@ -135,12 +134,10 @@ def stated_values(config: GyroConfig) -> StatedValues:
 
 def _classify_message(message: str) -> Note:
     """Convert a message of `match_logs` to a note about either the accepted log or one that was skipped."""
-    if isinstance(message, Note):  # `candidate_logs` reports its problems as notes already
-        return message
+    if isinstance(message, Note):
+        return as_notes([message])[0]
     if isinstance(message, Contradiction):
         return gyro_notes.stated_value_contradicted(message)
-    if isinstance(message, AcceptedLogNote):
-        return gyro_notes.sync_adjusted(message)
     return gyro_notes.log_passed_over(message)
 
 

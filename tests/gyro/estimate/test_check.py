@@ -9,7 +9,7 @@ import pytest
 from stabilize.gyro.errors import SyncError
 from stabilize.gyro.estimate import StatedValues, Tracks, camera_orientation
 from stabilize.gyro.estimate.diagnostics import lens_shift
-from stabilize.gyro.estimate.known.check import Unchecked, check_recording, choose_excerpts
+from stabilize.gyro.estimate.known.check import check_recording, choose_excerpts
 from stabilize.gyro.estimate.known.contradictions import Contradiction
 from stabilize.gyro.estimate.known.fit import assume_recording
 from stabilize.gyro.estimate.known.sources import describe_recording
@@ -100,7 +100,7 @@ def test_ois_that_the_excerpts_show_is_predicted_for_all_frames():
 
 @pytest.mark.slow
 def test_a_long_video_on_its_own_clock_is_said_to_be_checked_in_part():
-    assert [type(note) for note in checked(scene=replace(SCENE, duration_s=80, features=45)).notes] == [Unchecked]
+    assert [note.kind for note in checked(scene=replace(SCENE, duration_s=80, features=45)).notes] == ["gyro_unchecked"]
 
 
 @pytest.mark.slow
@@ -118,7 +118,7 @@ def test_frames_that_cannot_be_tracked_leave_the_known_values():
     recording = describe_recording(timeline(240), simulate.log(SCENE), SCENE.focal_px, None, TRUE)
     match = check_recording(recording, lambda _: None)
     assert_true_rotation(match)
-    assert [type(note) for note in match.notes] == [Unchecked]
+    assert [note.kind for note in match.notes] == ["gyro_unchecked"]
 
 
 @pytest.mark.parametrize("duration_s", [2, 4, 60, 3600])

@@ -12,11 +12,11 @@ from stabilize.metrics.dataset.layout import find_jobs
 from stabilize.metrics.dataset.result_names import original_names
 from stabilize.metrics.dataset.run import processes, score_dataset
 from stabilize.metrics.dataset.summary import paper_table, terminal_table
-from stabilize.metrics.inputs.storage import UNDONE
+from stabilize.metrics.inputs.storage import storage_note
 from stabilize.metrics.model import Judgement
-from stabilize.metrics.notes import TypedNote, notes_of_kind
 from stabilize.metrics.protocols import ZOOMED_NOTE
 from stabilize.metrics.video import VideoInfo
+from stabilize.notes.note import notes_of_kind, remark
 from stabilize.text.gain import Change, headline_text
 from tests.metrics.dataset.scored_jobs import OUTCOMES, added_notes, outcome
 
@@ -42,7 +42,7 @@ def test_chance_and_ambiguous_names_are_no_results(results):
 
 
 def test_the_summaries_say_what_was_undone():
-    stretched = with_note(OUTCOMES[3], f"output: stretched to 64x48, {UNDONE}", "storage_undone")
+    stretched = with_note(OUTCOMES[3], str(storage_note("output", "stretch to 64x48")), "storage_undone")
     (note,) = added_notes([*OUTCOMES[:3], stretched])
     assert "64x48" in note and "1/2" in note
 
@@ -101,7 +101,7 @@ def test_the_headline_gives_the_largest_visible_border_of_any_clip(black, is_sho
 
 
 def test_a_note_keeps_its_kind_in_pickles_and_stored_scores(tmp_path):
-    notes = "some were skipped", TypedNote("skipped", "any words")
+    notes = "some were skipped", remark("skipped", "any words")
     found = Judgement("robust", VideoInfo(tmp_path, (64, 48), 30, 9, 0.3, 0), None, (), notes)
     stored = json.dumps(pickle.loads(pickle.dumps(found)).as_dict())  # noqa: S301 (our own data)
     assert notes_of_kind(replace(OUTCOMES[0], judgement=json.loads(stored)).notes, "skipped") == ["any words"]

@@ -9,9 +9,9 @@ import numpy as np
 import pytest
 
 from stabilize.metrics.judging import judge
-from stabilize.metrics.notes import kind_of
 from stabilize.metrics.robust.lens import RadialMap
 from stabilize.metrics.verdict import verdict
+from stabilize.notes.note import kind_of
 from tests.metrics.finishing import Finishing, random_finishing
 
 SIZE, FRAMES = (400, 224), 50

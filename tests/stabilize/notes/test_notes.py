@@ -9,7 +9,8 @@ from pathlib import Path
 
 import pytest
 
-from stabilize.notes.note import UNTYPED, Note, as_notes, merge_notes, notes_json
+from stabilize.notes.note import UNTYPED, Note, as_notes, merge_notes, notes_json, remark
+from stabilize.text.messages import Message, Option
 
 ROOT = Path(__file__).parents[3]
 LOST = Note("untracked", "warning", "lost", "add a log", [(1, 2.5)])
@@ -42,6 +43,29 @@ def test_notes_share_one_line_after_the_warnings_and_stay_apart_in_json():
     assert as_notes(["plain"])[0].severity == "warning"
 
 
+def test_a_remark_reads_as_its_text_and_becomes_a_note_of_a_run_with_all_its_parts():
+    note = remark("gyro_adjusted", Message("give ", Option("--focal")), "a.csv")
+    carried = pickle.loads(pickle.dumps(note))  # noqa: S301
+    assert (carried, carried.kind, carried.label) == ("a.csv: give --focal", note.kind, "a.csv")
+    (of_run,) = as_notes([carried])
+    assert of_run.record() == Note(note.kind, "note", str(note)).record()
+    assert any(isinstance(part, Option) for part in of_run.parts)
+
+
+@pytest.mark.filterwarnings("ignore::stabilize._compat.old_names.OldNameWarning")
+def test_the_notes_that_earlier_versions_pickled_load():
+    of_run = pickle.loads(b"cstabilize.notes.note\nNote\n(Vblank\nVnote\nVdark\nN(ttR.")  # noqa: S301
+    of_metrics = pickle.loads(b"cstabilize.metrics.notes\nTypedNote\n(Vspan\nVcut\ntR.")  # noqa: S301
+    assert [(note, note.kind) for note in (of_run, of_metrics)] == [("note: dark", "blank"), ("cut", "span")]
+    for name in (
+        b"readers.assemble\nStatedUnitNote",
+        b"estimate.match\nAcceptedLogNote",
+        b"estimate.ois_calibration\nOisNote",
+        b"estimate.contradictions\nContradiction",
+    ):
+        assert pickle.loads(b"cstabilize.gyro." + name + b"\n(Vwords\nt\x81.") == "words"  # noqa: S301
+
+
 def test_the_docs_list_exactly_the_kinds_that_exist():
     calls = [
         node
@@ -50,6 +74,8 @@ def test_the_docs_list_exactly_the_kinds_that_exist():
         if isinstance(node, ast.Call) and getattr(node.func, "id", "") == "Note"
     ]
     kinds = {call.args[0].value for call in calls if isinstance(call.args[0], ast.Constant)}
+    gyro_source = "".join(file.read_text(encoding="utf-8") for file in (ROOT / "gyro").rglob("*.py"))
+    kinds |= set(re.findall(r'remark\(\s*"(gyro_\w+)"', gyro_source))  # its other kinds do not reach a run
     table = (ROOT / "docs/reference/messages.md").read_text(encoding="utf-8").partition("## Kinds")[2]
     first_cells = " ".join(re.findall(r"^\| (`.+?) \|", table, re.MULTILINE))
     assert set(re.findall(r"`(\w+)`", first_cells)) == kinds | {UNTYPED}

@@ -3,6 +3,8 @@
 import sys
 from dataclasses import replace
 
+import pytest
+
 from stabilize.batches.page import page
 from stabilize.cli.batch import _show
 from stabilize.cli.summary import show_report, show_warnings
@@ -10,9 +12,9 @@ from stabilize.fusion.gyro.match import _classify_message
 from stabilize.gyro.cli import sync_lines
 from stabilize.gyro.estimate import match as matching
 from stabilize.metrics.cli import _ask_if_swapped
-from stabilize.metrics.notes import TypedNote
 from stabilize.notes.gyro import log_passed_over, sync_adjusted
-from stabilize.notes.note import Note, merge_notes
+from stabilize.notes.note import Note, merge_notes, remark
+from stabilize.notes.path import crop_limit_binds, still_shakes
 from tests.released.pickle_archive import load
 from tests.released.records import SAVED
 
@@ -54,11 +56,24 @@ def test_the_same_words_about_a_refused_and_an_accepted_log_get_different_kinds(
 
 def test_a_batch_gives_each_note_a_line_on_the_terminal_and_on_its_page(capsys, tmp_path):
     result, _ = load(SAVED / "329e90d" / "pickles.zip", "Result")
-    report = replace(result.report, notes=NOTES, warnings=merge_notes(NOTES), shake_unknown="ambiguous")
+    report = replace(result.report, notes=NOTES, warnings=merge_notes(NOTES))
     _show(replace(result, report=report), quiet=False, as_json=False)
     assert len(capsys.readouterr().err.splitlines()) == len(NOTES)
     record = {"status": "done", "target": "a.mp4", "verdict": "", "report": report.record()}
     assert "<br>failure<br>note: suggestion: try<br>note: fact<br>" in page([record], tmp_path)
+
+
+@pytest.mark.parametrize(
+    "note", [crop_limit_binds(), still_shakes([(0, 1)], "--max-crop 0.3")], ids=["note", "warning"]
+)
+def test_a_batch_names_the_same_remedy_as_a_run(note, capsys):
+    result, _ = load(SAVED / "329e90d" / "pickles.zip", "Result")
+    report = replace(result.report, notes=(note,), warnings=merge_notes([note]), at_crop_limit=1.0)
+    show_report(report, quiet=False, as_json=False)
+    assert note.remedy in capsys.readouterr().out
+    _show(replace(result, report=report), quiet=False, as_json=False)
+    (line,) = capsys.readouterr().err.splitlines()
+    assert note.remedy in line and str(result.job.source) in line
 
 
 def test_gyro_sync_wraps_each_note(capsys, monkeypatch):
@@ -74,5 +89,5 @@ def test_metrics_warns_by_the_kind_of_a_note_and_wraps_the_warning(capsys, monke
     found, _ = load(SAVED / "329e90d" / "pickles.zip", "Judgement")
     monkeypatch.setenv("COLUMNS", "40")
     monkeypatch.setattr(sys.stderr, "isatty", lambda: True)
-    _ask_if_swapped([replace(found, notes=(TypedNote("swapped", "any words"),))])
+    _ask_if_swapped([replace(found, notes=(remark("swapped", "any words"),))])
     assert max(map(len, capsys.readouterr().err.splitlines())) <= 40
