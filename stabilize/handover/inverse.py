@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Generator, Iterable, Iterator
 from contextlib import ExitStack, closing
+from fractions import Fraction
 from itertools import repeat
 from pathlib import Path
 
@@ -73,10 +74,7 @@ def render_inverse(
     edited = plan_run(edited, with_saved_projection(config, path.geometry), Request(target, "inverse")).info
     with file_errors():
         check_distinct([edited.path, None if original is None else original.path], [target])
-    exact = at_input_scale(path)  # `--no-upscale` trims a locked view to whole pixels, which its size reveals
-    edit_size = maps.rotated_size((edited.video.width, edited.video.height), edited.video.rotation)
-    if exact is not None and maps.output_size(exact) == edit_size:
-        path = exact
+    path = _as_rendered(path, edited)
     bars = _bars_of_edit(edited, path)
     if not bars:
         _check_aspect_ratio(edited, path)
@@ -115,6 +113,17 @@ def render_inverse(
                 progress("render", writer.frames, total)
     length_warnings = [handover_notes.short_edit(writer.frames, total)] if writer.frames < total else []
     return writer.frames, (*reader.report.warnings, *writer.warnings, *length_warnings)
+
+
+def _as_rendered(path: StablePath, edited: MediaInfo) -> StablePath:
+    """Return the path with its window trimmed as by `--no-upscale`, if the edit has exactly that size or shape."""
+    trimmed = at_input_scale(path)
+    if trimmed is None:
+        return path
+    size = maps.rotated_size((edited.video.width, edited.video.height), edited.video.rotation)
+    trimmed_size = maps.output_size(trimmed)
+    has_shape = Fraction(*size) == Fraction(*trimmed_size) != Fraction(*maps.output_size(path))
+    return trimmed if has_shape or size == trimmed_size else path
 
 
 def _bars_of_edit(edited: MediaInfo, path: StablePath) -> Bars:

@@ -131,11 +131,12 @@ def estimate_frames(
                 parameters=parameters,
             )
 
-        if excluded_at is not None:
-            views = (replace(view, excluded=excluded_at(view.pts)) for view in views)
         if config.is_undivided:
             return ((0, frame) for frame in _final(begin(None), views))
         return in_parts(views, begin, time_base, first_pts)
+
+    def with_regions(view: View) -> View:
+        return view if excluded_at is None else replace(view, excluded=excluded_at(view.pts))
 
     tracking = tracker_parameters(geometry, config, parameters)
     if geometry.is_sphere:
@@ -144,12 +145,12 @@ def estimate_frames(
     if eyes is None:
         tracked = _views(pictures, config, time_base, first_pts, tracking, on_flow=on_flow)
         with prefetch(tracked, AHEAD_FRAMES) as views:
-            yield from estimate(_counted(views, progress))
+            yield from estimate(_counted(map(with_regions, views), progress))
         return
     halves = ([(pts, half.copy()) for half in eyes.halves(picture)] for pts, picture in pictures)
     followed = [_views(eye, config, time_base, first_pts, tracking) for eye in _apart(halves)]
     with prefetch(zip(*followed, strict=True), AHEAD_FRAMES) as pairs:
-        left, right = _apart(pairs)
+        left, right = _apart([with_regions(view) for view in pair] for pair in pairs)
         join = combine_views if config.subject is None else combine_views_with_subject
         both = estimate(_counted(left, progress)), estimate(right, replace(config, subject=None))
         for (number, one), (_, other) in zip(*both, strict=True):

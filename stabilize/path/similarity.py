@@ -140,34 +140,29 @@ class SimilarityPath:
     def at_input_scale(self) -> SimilarityPath | None:
         """Return the path of an output of whole pixels in which every locked view has exactly the scale of the input.
 
-        A view has the scale of the frame in which it is upright, and is then a plain crop of that frame; without one,
-        of the frame that it magnifies most. The result is None unless a shot is cropped and locked.
+        The windows are trimmed to that size. The result is None unless a shot is both locked and cropped.
         """
-        references = [self._frame_of_locked_view(shot) for shot in self.shots]
-        is_cropped = any(frame is not None and self._scale[frame] < 1 for frame in references)
+        locked_scales = [self._locked_scale(shot) for shot in self.shots]
+        is_cropped = any(scale is not None and scale < 1 for scale in locked_scales)
         if self.border != "crop" or self.correction is not None or not is_cropped:
             return None
+        shots = list(zip(self.shots, locked_scales, strict=True))
+        smallest_scale = min(self._scale[shot].min() if scale is None else scale for shot, scale in shots)
         frame_px = np.array([self.geometry.width, self.geometry.height])
         window_px = frame_px + 2 * np.array(self.margin)
-        pixel = np.array([self.geometry.pixel_aspect, 1]) / self.geometry.half_long_px
-        pose, scale = to_complex(self.crop_pose.copy()), self._scale
-        size_px = window_px.astype(np.float64)
-        for shot, frame in zip(self.shots, references, strict=True):
-            to_whole_px = np.zeros(2)
-            if frame is not None and pose[frame, 0].imag == 0:
-                centre_px = self.crop_pose[frame, 2:] / pixel
-                to_whole_px = centre_px.round() - centre_px
-                pose[shot, 1] += pose[shot, 0] / scale[frame] * complex(*to_whole_px * pixel)
-            shot_scale = scale[shot].min() if frame is None else scale[frame]
-            size_px = np.minimum(size_px, shot_scale * window_px - 2 * np.abs(to_whole_px))
-        margin = np.maximum(np.floor((size_px - frame_px) / 2), 1 - frame_px // 2).astype(int)
+        margin = np.maximum((smallest_scale * window_px - frame_px) // 2, 1 - frame_px // 2).astype(int)
         shrinkage = ((frame_px + 2 * margin) / window_px).max()  # other shots keep as much of their window as fits
-        for shot, frame in zip(self.shots, references, strict=True):
-            pose[shot, 0] /= shrinkage if frame is None else scale[frame]
-        return replace(self, crop_pose=to_real(pose), margin=(int(margin[0]), int(margin[1])))
+        pose = self.crop_pose.copy()
+        for shot, scale in shots:
+            pose[shot, :2] /= shrinkage if scale is None else scale
+        return replace(self, crop_pose=pose, margin=(int(margin[0]), int(margin[1])))
 
-    def _frame_of_locked_view(self, shot: slice) -> int | None:
-        """Return the frame that gives a shot's locked view its scale, or None if the shot is not locked."""
+    def _locked_scale(self, shot: slice) -> float | None:
+        """Return the scale of a shot's window if its view is locked, and otherwise None.
+
+        Only a locked view has a closed form, in which the window follows the camera exactly, or only ever shifts. If
+        the camera zooms, the scale is that in the frame where the window is upright, or else the smallest.
+        """
         turn = to_complex(self.crop_pose[shot])[:, 0]
         camera_turn = to_complex(self.camera.step[shot.start : shot.stop - 1])[:, 0]
         follows_camera = np.allclose(turn[1:], camera_turn * turn[:-1], rtol=LOCKED_TOLERANCE, atol=0)
@@ -175,8 +170,8 @@ class SimilarityPath:
         only_shifts = turn[0].imag == 0 and (turn == turn[0]).all() and turn[0] != 1
         if not (follows_camera or follows_roll or only_shifts):
             return None
-        upright_then_tightest = np.lexsort((np.abs(turn), turn.imag != 0))
-        return int(shot.start + upright_then_tightest[0])
+        upright = turn[turn.imag == 0]
+        return float(np.abs(upright if len(upright) else turn).min())
 
     def poses(self) -> tuple[Complex, Complex]:
         """(n, 2) each: rotation and shift in units, added up over the frames, of the input and of the output."""

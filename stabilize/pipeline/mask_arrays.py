@@ -79,7 +79,7 @@ def _to_levels(mask: Any, where: str) -> UInt8:
     values = to_numpy(mask).squeeze()
     if values.ndim != 2 or min(values.shape) <= 4 or values.dtype.kind not in "biuf":  # 3 or 4 would be channels
         raise UsageError(f"{where} is {describe_array(mask)}: give masks of shape (n, h, w), or one of shape (h, w)")
-    if values.dtype == np.uint8:
+    if values.dtype == np.uint8 and values.max() >= NOISE_LEVEL:  # an image; otherwise it holds labels
         return values
     if values.dtype.kind != "f":
         return np.asarray(255 * (values != 0), np.uint8)

@@ -8,7 +8,7 @@ from stabilize.errors import UsageError
 from stabilize.motion.layers.moving_regions import has_moving_regions
 from stabilize.path.solvers import FRAME_SOLVERS, NETWORKS, is_default_or_plugin
 from stabilize.pipeline.request import Purpose, Request
-from stabilize.settings import Border, RenderConfig
+from stabilize.settings import AxisStrength, Border, RenderConfig
 from stabilize.settings.config import Config, entries
 from stabilize.settings.entry import Entry
 from stabilize.settings.live import LIVE_SETTINGS
@@ -211,11 +211,12 @@ def check_lock(config: Config) -> None:
         (not is_default_or_plugin(path.solver), Option("--solver", path.solver)),
         (config.render.hyperlapse is not None, Option("--hyperlapse")),
         (path.center, Option("--center", True)),
+        (path.strength != AxisStrength(), Option("--strength")),
         (path.horizon_deg is not None, Option("--horizon")),
     )
     for applies, option in conflicts:
         if applies:
-            reason = ", which chooses its own view: remove one of them"
+            reason = ", which would move the view: remove one of them"
             raise UsageError(Message(Option("--lock-at"), " cannot be used with ", option, reason))
 
 

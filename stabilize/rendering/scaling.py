@@ -56,7 +56,7 @@ def plan_scaling(info: MediaInfo, path: StablePath, config: RenderConfig) -> Sca
     path = without_bars(path)  # `framing` takes them off the frames
     if config.uncropped:
         path = uncropped_path(path)
-    if config.no_enlarge and (exact := at_input_scale(path)) is not None:
+    if config.no_enlarge and config.scale == 1 and (exact := at_input_scale(path)) is not None:
         path, output_size = exact, size_with_margin(area_size, exact)
     elif config.no_enlarge and path.border == "crop":
         output_size = cropped_size(output_size, float(path.width_share.min()))

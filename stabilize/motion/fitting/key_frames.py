@@ -99,5 +99,5 @@ def _visible_cells(key: Corners, positions_px: Float32, view: View) -> Float:
 
 def _without_noise(mesh: Float, noise: float) -> Float:
     """Scale a mesh (rows, cols, 2) by its Wiener gain, so that noise of this RMS does not bend a flat scene."""
-    mean_square = float(np.mean(mesh**2)) * 2
+    mean_square = float(np.mean(np.sum(mesh**2, axis=-1)))
     return mesh * (1 - noise**2 / max(mean_square, noise**2))

@@ -7,6 +7,8 @@ from __future__ import annotations
 
 from collections.abc import Generator
 from contextlib import closing
+from fractions import Fraction
+from functools import lru_cache
 from pathlib import Path
 
 import numpy as np
@@ -78,6 +80,7 @@ class MovingRegions:
     def at(self, pts: int) -> Float32:
         """Return how far each block (rows, cols) of a frame is excluded, from 0 to 1. Timestamps must not decrease."""
         index = max(int(np.searchsorted(self._frame_pts, pts, side="right")) - 1, 0)
+        assert index >= self._index
         if not self._readers:
             self._readers, self._index = [masks.read(index, self._canvas.size) for _, masks in self._masks], index - 1
         while self._index < index:
@@ -106,8 +109,15 @@ def has_moving_regions(config: MotionConfig) -> bool:
 
 def _frame_timestamps(video: MediaInfo) -> NDArray[np.int64]:
     """Return the timestamps of all frames of the file. Both fields of an interlaced frame share its mask."""
-    whole = probe(video.path)
-    return np.array(read_timestamps(whole), np.int64) * int(whole.video.time_base / video.video.time_base)
+    state = video.path.stat()
+    pts, time_base = _read_frame_timestamps(video.path, state.st_size, state.st_mtime_ns)
+    return pts * int(time_base / video.video.time_base)
+
+
+@lru_cache(maxsize=1)  # Several stages of a run need them, and some videos have to be decoded for it.
+def _read_frame_timestamps(file: Path, *_state: int) -> tuple[NDArray[np.int64], Fraction]:
+    whole = probe(file)
+    return np.array(read_timestamps(whole), np.int64), whole.video.time_base
 
 
 def excluded_in_frames(video: MediaInfo, motion: Motion, config: MotionConfig) -> Mask | None:

@@ -70,7 +70,9 @@ def with_frame_unbent(camera: CameraPath, frame: int) -> CameraPath:
     return replace(camera, wobble=wobble)
 
 
-def largest_upright_view(S_frame_chosen: Complex, room: Float, span: Float, *, follows_roll: bool = True) -> Float:
+def largest_upright_view(
+    S_frame_chosen: Complex, room: Float, span: Float, *, follows_roll: bool = True, pixel: Float | None = None
+) -> Float:
     """Return the poses (n, 4) of the largest window of the chosen frame that all frames contain; of scale 0 if none.
 
     Args:
@@ -78,6 +80,7 @@ def largest_upright_view(S_frame_chosen: Complex, room: Float, span: Float, *, f
         room: (n, 4) how far the window may reach from the centre of each frame, to the right, bottom, left and top.
         span: (2,) half the size of the output.
         follows_roll: Whether the window turns and zooms with the scene. Otherwise only its centre follows.
+        pixel: (2,) size of a pixel, to which the centre is rounded, so that the window can be a plain crop.
     """
     from scipy.optimize import linprog  # imported late: most runs do not need SciPy
 
@@ -98,5 +101,6 @@ def largest_upright_view(S_frame_chosen: Complex, room: Float, span: Float, *, f
         slack = (free - rows @ [*centre, result.x[2]]).clip(min=0)
         approach = -rows[:, axis] * centre[axis]  # by which each slack shrinks on the whole way to the middle
         centre[axis] *= 1 - np.min(slack[approach > 0] / approach[approach > 0], initial=1)
+    centre = centre if pixel is None else pixel * np.round(centre / pixel)
     scale = ((free - rows[:, :2] @ centre) / rows[:, 2]).min()  # exact, whatever the solver's tolerance
-    return to_real(np.column_stack([scale * shape, turn * complex(*centre) + shift]))
+    return to_real(np.column_stack([max(scale, 0) * shape, turn * complex(*centre) + shift]))

@@ -65,7 +65,9 @@ def locked_poses(data: SolverInput, shot: slice, room: Float) -> Float | None:
             pose = to_real(view)
             fits = (np.abs(pose[:, 2:]) + half_size(pose[:, :2], span) <= room[:, :2] + SAFETY_UNITS).all()
             return pose if fits else None
-        pose = largest_upright_view(view, room, span, follows_roll=follows_roll)
+        geometry = data.camera.geometry
+        pixel = np.array([geometry.pixel_aspect, 1]) / geometry.half_long_px
+        pose = largest_upright_view(view, room, span, follows_roll=follows_roll, pixel=pixel)
     scale = np.hypot(pose[:, :1], pose[:, 1:2])
     if (scale[:, 0] < (1 - data.max_crop(shot) if cropped else 1)).any() or not scale.all():
         return None

@@ -217,7 +217,7 @@ def center_notes(
     has_subject, has_focus = _seen(camera, slice(0, len(camera.timeline)))
     seen = has_subject | has_focus
     if not config.center:
-        is_blind = not seen.any() and config.steady != "background" and not hyperlapse
+        is_blind = not seen.any() and config.steady != "background" and not hyperlapse and config.lock_at_s is None
         return (
             (no_subject_to_frame(*remedies),)
             if is_narrow(path.geometry, path.margin, parameters=parameters) and is_blind

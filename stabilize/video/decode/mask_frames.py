@@ -2,11 +2,12 @@
 
 from __future__ import annotations
 
+import math
 import os
-from collections.abc import Generator
+from collections.abc import Generator, Iterable
 from dataclasses import dataclass
 from pathlib import Path
-from typing import Any
+from typing import Any, Literal
 
 import cv2
 import numpy as np
@@ -24,8 +25,11 @@ from stabilize.video.span import WHOLE, Span
 
 NOISE_LEVEL = 32  # of 255; darker pixels select nothing, which allows for compression and for limited-range black
 SELECTED_LEVEL = 128  # from which a pixel is fully selected, as in a single mask image
-SAMPLED_IMAGES = 12  # that tell whether a sequence holds labels
+SAMPLED_MASKS = 12  # that tell how a sequence is encoded
+LOSSLESS_CODECS = ("ffv1", "png", "rawvideo", "qtrle", "utvideo", "huffyuv", "ffvhuff")  # others cannot hold labels
 Size = tuple[int, int]  # width, height
+Encoding = Literal["brightness", "alpha", "labels"]
+"""What selects a pixel. Masks with labels look black: they hold the numbers of objects or classes, and 0 for none."""
 
 
 def is_single_image(path: Path) -> bool:
@@ -37,13 +41,35 @@ def open_masks(path: Path) -> MaskImages | MaskVideo:
     """Inspect a mask video, or the images of a pattern or a folder. Raises InputError."""
     with file_errors():
         sequence = sequence_at(path)
-    if sequence is None:
-        info = probe(path)
-        return MaskVideo(info, np.array(read_timestamps(info)))
-    files = sequence.files
-    samples = [_decode(file) for file in files[:: -(-len(files) // SAMPLED_IMAGES)]]
-    is_labels = all(_colour(image).max() < NOISE_LEVEL << 8 for image in samples)
-    return MaskImages(files, (samples[0].width, samples[0].height), is_labels)
+    if sequence is not None:
+        samples = map(_decode, sequence.files[:: _sample_step(len(sequence.files))])
+        first = _decode(sequence.files[0])
+        return MaskImages(sequence.files, (first.width, first.height), _find_encoding(samples, is_lossless=True))
+    info = probe(path)
+    pts = np.array(read_timestamps(info))
+    samples = (_frame_at(info, int(one)) for one in pts[:: _sample_step(len(pts))])
+    return MaskVideo(info, pts, _find_encoding(samples, is_lossless=info.video.codec in LOSSLESS_CODECS))
+
+
+def _sample_step(count: int) -> int:
+    return math.ceil(count / SAMPLED_MASKS)
+
+
+def _frame_at(info: MediaInfo, pts: int) -> Any:
+    with FrameReader(info, lambda _, frame: frame, {}, Span(pts)) as reader:
+        return next(reader, None)
+
+
+def _find_encoding(samples: Iterable[Any], *, is_lossless: bool) -> Encoding:
+    """Decide once for all masks, from some of their PyAV frames, because a single one may be all opaque or all dark."""
+    may_be_labels = is_lossless
+    for frame in filter(None, samples):
+        if _has_transparency(to_packed(frame, "rgba")):
+            return "alpha"
+        if may_be_labels:
+            colour = _colour(frame)
+            may_be_labels = colour.min() == 0 and colour.max() < NOISE_LEVEL << 8
+    return "labels" if may_be_labels else "brightness"
 
 
 @dataclass(frozen=True, slots=True)
@@ -53,8 +79,7 @@ class MaskImages:
     files: tuple[Path, ...]
     displayed_size: tuple[float, float]
     """(width, height) of the first image."""
-    is_labels: bool
-    """Whether the images look black, because their pixels hold the numbers of objects or classes; 0 is none."""
+    encoding: Encoding
 
     def __len__(self) -> int:
         return len(self.files)
@@ -65,11 +90,7 @@ class MaskImages:
             image = _decode(file)
             if (image.width, image.height) != self.displayed_size:
                 raise InputError(f"{file}: is {image.width}x{image.height}, unlike the first mask; give all one size")
-            if self.is_labels and not _is_matte(to_packed(image, "rgba", size)):
-                levels = np.asarray(255 * _colour(image).any(axis=2), np.uint8)
-                yield _soft_selection(cv2.resize(levels, size, interpolation=cv2.INTER_AREA))
-            else:
-                yield _selection(image, size)
+            yield _selection(image, size, self.encoding)
 
 
 @dataclass(frozen=True, slots=True)
@@ -79,6 +100,7 @@ class MaskVideo:
     info: MediaInfo
     pts: np.ndarray
     """The timestamp of each mask."""
+    encoding: Encoding
 
     def __len__(self) -> int:
         return len(self.pts)
@@ -94,7 +116,8 @@ class MaskVideo:
         stored_size = size[::-1] if quarter_turns % 2 else size
 
         def convert(pts: int, frame: Any) -> tuple[int, Float32]:
-            return pts, np.ascontiguousarray(np.rot90(_selection(frame, stored_size), -quarter_turns))
+            selection = _selection(frame, stored_size, self.encoding)
+            return pts, np.ascontiguousarray(np.rot90(selection, -quarter_turns))
 
         with FrameReader(self.info, convert, {}, Span(int(self.pts[first])) if first else WHOLE) as reader:
             for index in range(first, len(self)):
@@ -116,17 +139,19 @@ def _colour(image: Any) -> np.ndarray:
     return np.asarray(to_packed(image, "rgb24"), np.uint16) << 8
 
 
-def _is_matte(rgba: UInt8) -> bool:
-    """Return whether transparency marks the selection in an image (h, w, 4), instead of brightness."""
+def _has_transparency(rgba: UInt8) -> bool:
     return bool(rgba[..., 3].min() < NOISE_LEVEL)
 
 
-def _selection(frame: Any, size: Size) -> Float32:
-    """Return how far the pixels (h, w) of a PyAV frame are opaque, if any are transparent, and otherwise bright."""
+def _selection(frame: Any, size: Size, encoding: Encoding) -> Float32:
+    """Return how far each pixel (h, w) of a PyAV frame is selected, from 0 to 1."""
     rgba = to_packed(frame, "rgba", size)
     red, green, blue, alpha = cv2.split(rgba)
-    return _soft_selection(alpha if _is_matte(rgba) else cv2.max(cv2.max(red, green), blue))
-
-
-def _soft_selection(levels: np.ndarray) -> Float32:
+    if encoding == "alpha" or _has_transparency(rgba):
+        levels = alpha
+    elif encoding == "labels":
+        is_object = np.asarray(255 * _colour(frame).any(axis=2), np.uint8)
+        levels = cv2.resize(is_object, size, interpolation=cv2.INTER_AREA)
+    else:
+        levels = cv2.max(cv2.max(red, green), blue)
     return np.asarray(((levels - np.float32(NOISE_LEVEL)) / (SELECTED_LEVEL - NOISE_LEVEL)).clip(0, 1), np.float32)

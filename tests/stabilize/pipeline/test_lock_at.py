@@ -6,7 +6,9 @@ import pytest
 
 import stabilize
 from stabilize.errors import UsageError
+from stabilize.handover.inverse import render_inverse
 from stabilize.notes.note import as_notes
+from stabilize.video.probe import probe
 from tests.flat_scenes import film, read_gray, write_gray
 
 CHOSEN, CHOSEN_S = 9, 0.3
@@ -67,17 +69,35 @@ def test_the_window_is_upright_and_as_large_as_the_frames_allow(clip):
     assert np.ptp(fields[CHOSEN, :, :, 0], axis=0).max() < 1e-3
     low, high = fields.min(axis=(0, 1, 2)) + 0.5, (319.5, 179.5) - fields.max(axis=(0, 1, 2))
     assert min(*low, *high) > 0
-    assert np.maximum(low, high).min() < 0.5  # it touches two opposite sides
+    assert np.maximum(low, high).min() < 1.2  # it touches two opposite sides, but for the rounding of its centre
 
 
-def test_without_upscaling_the_output_is_a_plain_crop_of_the_chosen_frame(scene, clip, tmp_path):
-    frames, _ = run(clip, tmp_path, lock_at=CHOSEN_S, no_upscale=True)
+@pytest.mark.parametrize("model", ["mesh", "translation"])
+def test_without_upscaling_the_output_is_a_plain_crop_of_the_chosen_frame(scene, clip, tmp_path, model):
+    frames, _ = run(clip, tmp_path, lock_at=CHOSEN_S, no_upscale=True, model=model)
     top, left = np.unravel_index(
         (costs := cv2.matchTemplate(scene.frames[CHOSEN], frames[CHOSEN], cv2.TM_SQDIFF)).argmin(), costs.shape
     )
     height, width = frames.shape[1:]
     assert np.array_equal(frames[CHOSEN], scene.frames[CHOSEN, top : top + height, left : left + width])
-    assert np.abs(frames.astype(float) - frames[CHOSEN]).mean(axis=(1, 2)).max() < 2
+    if model == "mesh":  # a translation leaves the roll and the zoom in
+        assert np.abs(frames.astype(float) - frames[CHOSEN]).mean(axis=(1, 2)).max() < 2
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(("scale", "enlarged"), [(1, 1), (1, 2), (0.5, 1)])
+def test_the_inverse_undoes_an_output_that_was_not_upscaled(scene, clip, tmp_path, scale, enlarged):
+    frames, _ = run(clip, tmp_path, lock_at=CHOSEN_S, no_upscale=True, scale=scale)
+    edit = write_gray(tmp_path / "edit.mkv", [cv2.resize(one, None, fx=enlarged, fy=enlarged) for one in frames])
+    path, config = (
+        stabilize.solve(stabilize.analyse(clip, tripod=True), lock_at=CHOSEN_S),
+        stabilize.with_options(codec="ffv1"),
+    )
+    render_inverse(probe(edit), path, tmp_path / "back.mkv", config)
+    restored, original = read_gray(tmp_path / "back.mkv")[3, 20:-20, 30:-30], scene.frames[3]
+    start = np.array([[1, 0, 30], [0, 1, 20]], np.float32)
+    _, A = cv2.findTransformECC(restored, original, start, cv2.MOTION_AFFINE)
+    assert A[:, :2] == pytest.approx(np.eye(2), abs=1e-3)
 
 
 @pytest.mark.parametrize("size", [(320, 180), (301, 215)])
@@ -107,8 +127,13 @@ def test_frames_beyond_a_blank_one_are_reported(scene, tmp_path):
 
 @pytest.mark.parametrize(
     ("options", "message"),
-    [({"lock_at": 5}, "end at 0.53"), ({"solver": "online"}, "online"), ({"center": True}, "center")],
-    ids=["late", "online", "center"],
+    [
+        ({"lock_at": 5}, "end at 0.53"),
+        ({"solver": "online"}, "online"),
+        ({"center": True}, "center"),
+        ({"strength": 0.5}, "strength"),
+    ],
+    ids=["late", "online", "center", "strength"],
 )
 def test_a_lock_that_cannot_be_meant_is_refused(clip, tmp_path, options, message):
     with pytest.raises(UsageError, match=message):

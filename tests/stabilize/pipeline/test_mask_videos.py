@@ -93,6 +93,7 @@ SAVED_AS = {
     "jpeg": lambda place, masks: write_images(place, masks, ".jpg"),
     "alpha": lambda place, masks: write_images(place, as_alpha(masks)),
     "labels": lambda place, masks: write_images(place, masks // 255),
+    "labels in a video": lambda place, masks: write_gray(place.with_suffix(".mkv"), masks // 255),
     "deep labels": lambda place, masks: write_images(place, (masks // 255).astype(np.uint16)),
     "dark red": lambda place, masks: write_images(place, (masks[..., None] // 255 * (0, 0, 128)).astype(np.uint8)),
 }
@@ -130,6 +131,29 @@ def test_regions_add_up_and_a_soft_mask_excludes_in_part(clip, tmp_path):
     assert (blocks[..., :3] == 1).all()
     assert blocks[..., 5:] == pytest.approx(0.25)
     assert excluded(clip, track_region=soft) == pytest.approx(0.75)
+
+
+def test_an_opaque_frame_of_a_black_matte_selects_everything(clip, tmp_path):
+    matte = as_alpha(travelling_bar()) * np.uint8([0, 0, 0, 1])
+    matte[4, ..., 3] = 255
+    assert (excluded(clip, ignore=write_images(tmp_path / "matte", matte))[4] == 1).all()
+
+
+def test_both_views_of_a_stereo_frame_get_its_mask(tmp_path):
+    frames, masks = film(COUNT, SIZE).frames, travelling_bar()
+    one = stabilize.analyse(write_gray(tmp_path / "one.mkv", frames), ignore=masks)
+    pair = write_gray(tmp_path / "pair.mkv", np.concatenate([frames, frames], axis=2))
+    both = stabilize.analyse(pair, ignore=masks, stereo="sbs", eye_resolution="full")
+    assert both.H_next_prev == pytest.approx(one.H_next_prev, abs=1e-6)
+
+
+@pytest.mark.slow
+def test_high_quality_does_not_follow_a_masked_object(tmp_path):
+    scene = film(30, outline=lambda image: cv2.circle(image, (220, 150), 60, 255, -1))
+    file = write_gray(tmp_path / "clip.mkv", scene.frames)
+    config = stabilize.with_options(ignore=write_masks(tmp_path / "matte.mp4", scene.masks), quality="high")
+    path = stabilize.solve(stabilize.analyse(file, config), config, video=select_video(file, config))
+    assert np.abs(np.diff(scene.shown_points(path), 2, axis=0)).mean() < 0.15
 
 
 def test_an_empty_mask_changes_no_pixel(clip, tmp_path):
