@@ -6,7 +6,6 @@ import heapq
 import struct
 from collections import deque
 from collections.abc import Generator, Iterable, Iterator, Sequence
-from concurrent.futures import ThreadPoolExecutor
 from contextlib import contextmanager, suppress
 from dataclasses import dataclass, field, replace
 from pathlib import Path
@@ -16,6 +15,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from stabilize.metrics.errors import MetricsError, VideoReadError, file_errors
+from stabilize.runtime.parallel import prefetch
 
 T = TypeVar("T")
 Gray = NDArray[np.uint8]
@@ -302,11 +302,8 @@ def read_gray(
 
 def ahead(frames: Iterator[T]) -> Generator[T]:
     """Yield the same frames, decoding the next ones in another thread while the current one is in use."""
-    with ThreadPoolExecutor(1) as other:
-        following = deque(other.submit(next, frames, None) for _ in range(FRAMES_AHEAD))
-        while (frame := following.popleft().result()) is not None:
-            following.append(other.submit(next, frames, None))
-            yield frame
+    with prefetch(frames, FRAMES_AHEAD) as decoded:
+        yield from decoded
 
 
 def read_rgb(path: Path, size: Size, fps: float = DEFAULT_FPS) -> Iterator[tuple[float, Gray]]:

@@ -68,12 +68,6 @@ def folder_profiles(given: Path | str | None) -> list[Path]:
     return []
 
 
-def folder_state(given: Path | str | None) -> list[tuple[str, int, int]]:
-    """Return name, size and modification time of `folder_profiles`: a database has too many files to hash."""
-    stats = ((file.name, file.stat()) for file in folder_profiles(given) if os.path.isfile(file))
-    return [(name, status.st_size, status.st_mtime_ns) for name, status in stats]
-
-
 def video_mode(size: tuple[int, int], rate_hz: float | None, log: GyroLog | None) -> VideoMode:
     """Return the mode of a video, with what its log states."""
     if log is None:

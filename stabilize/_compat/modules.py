@@ -24,6 +24,7 @@ OLD_MODULES: Mapping[str, str] = {
     "stabilize.caches": "stabilize.runtime.caches",
     "stabilize.checks": "stabilize.core.checks",
     "stabilize.cli.plan": "stabilize.cli.info",
+    "stabilize.cli.progress": "stabilize.terminal.progress",
     "stabilize.cli.signals": "stabilize.runtime.signals",
     "stabilize.cli.train_pictures": "stabilize.cli.train",
     "stabilize.cli.training": "stabilize.cli.train",

@@ -15,13 +15,12 @@ import typer
 from stabilize.cli.arguments import Json, Overwrite, Quiet, Scheduler
 from stabilize.cli.capabilities import suggest_kernels
 from stabilize.cli.options import Choices, with_settings_options
-from stabilize.cli.progress import announce, progress
 from stabilize.cli.tune import Browser, Port, check_libraries, tune_batch
 from stabilize.errors import StabilizeError, UsageError
 from stabilize.notes import files as notes
 from stabilize.runtime.signals import Interrupted
-from stabilize.terminal.bars import bar_display, on_terminal
 from stabilize.terminal.printing import complain, say, say_json
+from stabilize.terminal.progress import announce, bar_display, on_terminal, progress
 from stabilize.text.escaping import clean
 
 # The library is imported inside the functions, so that --help is fast.

@@ -12,11 +12,11 @@ from typing import Annotated
 import typer
 
 from stabilize.cli.inputs import PIPE, Input, scratch_parent
-from stabilize.cli.progress import progress
 from stabilize.errors import InputError, UsageError
 from stabilize.notes import files as notes
 from stabilize.notes.note import Note
 from stabilize.terminal.printing import complain
+from stabilize.terminal.progress import progress
 from stabilize.terminal.shell import quote
 
 Join = Annotated[

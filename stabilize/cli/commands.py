@@ -28,10 +28,10 @@ from stabilize.cli.arguments import (
 from stabilize.cli.capabilities import suggest_kernels
 from stabilize.cli.inputs import base_name, find_sequence, source_files, video_file
 from stabilize.cli.options import Choices, with_settings_options
-from stabilize.cli.progress import progress
 from stabilize.errors import UsageError, file_errors
 from stabilize.files import check_files
 from stabilize.runtime.parallel import prepare_process
+from stabilize.terminal.progress import progress
 
 # The library is imported inside the functions, so that --help is fast.
 

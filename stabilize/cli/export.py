@@ -10,7 +10,6 @@ from typing import TYPE_CHECKING, Annotated, Any
 import typer
 
 from stabilize.cli.arguments import Json, Overwrite, Quiet
-from stabilize.cli.progress import progress
 from stabilize.cli.text import say_table
 from stabilize.errors import UsageError, file_errors
 from stabilize.files.writing import check_files, write_bytes
@@ -18,6 +17,7 @@ from stabilize.nets.devices import require_package, require_torch
 from stabilize.settings.deprecated import DEPRECATED_NETWORKS, deprecation_warnings
 from stabilize.settings.values import CHECKPOINT_SUFFIXES
 from stabilize.terminal.printing import complain, print_note, say, say_json
+from stabilize.terminal.progress import progress
 
 if TYPE_CHECKING:
     from stabilize.core import Float32

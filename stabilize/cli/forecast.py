@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from stabilize.cli.progress import duration, progress
 from stabilize.terminal.printing import complain
+from stabilize.terminal.progress import duration, progress
 
 if TYPE_CHECKING:
     from stabilize.pipeline.plan import RunPlan

@@ -11,10 +11,10 @@ from typing import TYPE_CHECKING, Annotated
 
 import typer
 
-from stabilize.cli.progress import progress
 from stabilize.gyro import cli as logs
 from stabilize.gyro.cli import AccelOpt, ColumnsOpt, FormatOpt, LogArg, OverwriteOpt, TimeOpt, UnitOpt
 from stabilize.gyro.errors import LogError, SyncError, UsageError, file_errors
+from stabilize.terminal.progress import progress
 from stabilize.terminal.shell import quote
 
 # The library is imported inside the functions, so that --help is fast.

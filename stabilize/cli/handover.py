@@ -71,13 +71,13 @@ def handover(
         raise UsageError("no output file was given: add -o FILE.mlt, for example; --help lists the formats")
     if path is not None:
         saved.check_solved(choices, gyro)
-    from stabilize.cli.progress import progress
     from stabilize.cli.summary import show_warnings
     from stabilize.handover.footage import Footage
     from stabilize.handover.formats import ExportRequest, check_export, export_files, whole_frame_targets
     from stabilize.notes.note import notes_json
     from stabilize.pipeline.source import select_video
     from stabilize.storage.input_files import run_inputs
+    from stabilize.terminal.progress import progress
 
     if whole_frame_targets(output) and config.decode.active_area == "auto" and motion is None and path is None:
         config = replace(config, decode=replace(config.decode, active_area="off"))

@@ -46,8 +46,8 @@ def video_file(
     if pictures is None:
         yield Input(source, source)
         return
-    from stabilize.cli.progress import progress
     from stabilize.files.images import is_pattern
+    from stabilize.terminal.progress import progress
     from stabilize.video.image_sequence import sequence_warnings, write_sequence_video
 
     name = base_name(source, pictures)

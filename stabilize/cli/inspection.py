@@ -71,12 +71,12 @@ def inspect(
     source, config, silent = require_video(source), choices.resolve(), quiet or as_json
     if path is not None:
         saved.check_solved(choices, gyro)
-    from stabilize.cli.progress import progress
     from stabilize.cli.summary import show_warnings
     from stabilize.inspection.request import InspectionRequest
     from stabilize.inspection.run import write_inspection
     from stabilize.notes.note import notes_json
     from stabilize.pipeline.request import Request
+    from stabilize.terminal.progress import progress
 
     sequence = find_sequence([source])
     name = base_name(source, sequence)

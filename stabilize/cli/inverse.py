@@ -5,7 +5,6 @@ from __future__ import annotations
 from pathlib import Path
 
 from stabilize.cli.inputs import Input
-from stabilize.cli.progress import progress
 from stabilize.cli.summary import show_warnings
 from stabilize.errors import UsageError
 from stabilize.handover.inverse import render_inverse
@@ -14,6 +13,7 @@ from stabilize.settings.config import Config
 from stabilize.storage.motion_file import check_origin, fingerprint
 from stabilize.storage.path_file import load_path
 from stabilize.terminal.printing import say, say_json
+from stabilize.terminal.progress import progress
 from stabilize.video.decode.interlace_detection import with_interlacing
 from stabilize.video.probe import probe
 

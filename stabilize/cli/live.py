@@ -211,9 +211,9 @@ def _follow_log(log: Path | None, video: Path | None, config: Config, stack: Exi
 
 def _prepare_network(config: Config, *, shown: bool) -> None:
     """Download the flow network's weights on its first use, and say if another network stands in for it."""
-    from stabilize.cli.progress import progress
     from stabilize.cli.summary import show_warnings
     from stabilize.pipeline.networks import download_motion_weights, substitution_notes
+    from stabilize.terminal.progress import progress
 
     with progress(shown) as step:
         notes = download_motion_weights(config, step)

@@ -30,12 +30,12 @@ Page = Annotated[
 def plot(paths: Paths, output: Page = None, overwrite: Overwrite = False) -> None:
     """Plot saved paths and motions as a page or an image: position, velocity, zoom, crop and tracking quality."""
     from stabilize.charts.panels import IMAGE_SUFFIXES
-    from stabilize.cli.progress import progress
     from stabilize.files.writing import check_files, write_bytes, write_text
     from stabilize.inspection.path_plot import path_image, path_page
     from stabilize.storage.archive import is_of_kind
     from stabilize.storage.motion_file import MOTION, load_motion
     from stabilize.storage.path_file import PATH, load_path
+    from stabilize.terminal.progress import progress
 
     target = output or paths[0].with_suffix(".html")
     with file_errors():

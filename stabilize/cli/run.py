@@ -30,13 +30,13 @@ from stabilize.cli.chapters import Join, find_chapters, joined_video, search_war
 from stabilize.cli.forecast import say_forecast
 from stabilize.cli.inputs import PIPE, Input, base_name, describe, find_sequence, source_files, video_file
 from stabilize.cli.options import Choices, with_settings_options
-from stabilize.cli.progress import duration, progress
 from stabilize.errors import InputError, UsageError, file_errors
 from stabilize.files.collisions import File
 from stabilize.files.leftovers import temporary_folder
 from stabilize.runtime.parallel import prepare_process, run_meanwhile
 from stabilize.settings.parsing import parse_clock
 from stabilize.terminal.printing import complain
+from stabilize.terminal.progress import duration, progress
 from stabilize.terminal.shell import quote
 
 if TYPE_CHECKING:

@@ -31,10 +31,10 @@ def plan_saved(  # noqa: PLR0917
     check_source: bool = True,
 ) -> tuple[RunPlan, Motion | None, Solution | None]:
     """Load a saved motion or path, and plan a run of the part of the video that it covers."""
-    from stabilize.cli.progress import progress
     from stabilize.pipeline.other_video import for_other_video, frame_count_notes
     from stabilize.pipeline.plan import plan_run
     from stabilize.pipeline.source import inspect_video, with_saved_part, with_saved_projection
+    from stabilize.terminal.progress import progress
 
     info = inspect_video(source, config)
     with progress(not silent) as step:

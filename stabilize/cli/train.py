@@ -14,13 +14,13 @@ import typer
 
 from stabilize.cli.arguments import Json, Overwrite, Quiet
 from stabilize.cli.help import examples
-from stabilize.cli.progress import duration, progress
 from stabilize.errors import UsageError
 from stabilize.nets.devices import launched_as, require_torch
 from stabilize.settings import Device
 from stabilize.settings.deprecated import DEPRECATED_NETWORKS
 from stabilize.settings.values import CHECKPOINT_SUFFIXES
 from stabilize.terminal.printing import complain, print_note, say, say_json
+from stabilize.terminal.progress import duration, progress
 from stabilize.terminal.shell import quote
 from stabilize.training.job import DEFAULT_STEPS, TrainingJob
 

@@ -12,7 +12,6 @@ import typer
 
 from stabilize.cli.arguments import Quiet
 from stabilize.cli.help import examples
-from stabilize.cli.progress import progress
 from stabilize.cli.text import say_table
 from stabilize.errors import InputError, UsageError
 from stabilize.nets import weights
@@ -23,6 +22,7 @@ from stabilize.nets.weights.importing import import_file
 from stabilize.nets.weights.installing import uninstall
 from stabilize.settings.deprecated import DEPRECATED_NETWORKS, deprecation_warnings
 from stabilize.terminal.printing import complain, print_note, say, say_json
+from stabilize.terminal.progress import progress
 
 KB = 1000
 Name = Annotated[

@@ -10,7 +10,7 @@ import threading
 from collections import deque
 from collections.abc import Callable, Generator, Hashable, Iterable, Iterator
 from concurrent.futures import Future, ThreadPoolExecutor
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from typing import Generic, TypeVar
 
 from stabilize.runtime.resources import scheduled_cores
@@ -81,7 +81,7 @@ def prefetch(items: Iterator[T], depth: int, wait: bool = True) -> Iterator[Iter
         while not stop.is_set():
             try:
                 ready.put(item, timeout=0.1)
-                return True
+                return not stop.is_set()
             except queue.Full:
                 continue
         return False
@@ -117,6 +117,8 @@ def prefetch(items: Iterator[T], depth: int, wait: bool = True) -> Iterator[Iter
     finally:
         stop.set()
         if wait and started.wait(_START_TIMEOUT_S):
+            with suppress(queue.Empty):
+                ready.get_nowait()  # wakes a producer that waits for room
             thread.join()
 
 

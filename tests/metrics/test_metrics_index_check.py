@@ -1,17 +1,15 @@
 """Frames that pair by index need no search for a timing, and all others still get one."""
 
 from contextlib import closing
-from queue import SimpleQueue
-from types import SimpleNamespace
 
 import numpy as np
 import pytest
 
-from stabilize.metrics import progress
 from stabilize.metrics.inputs import matching
 from stabilize.metrics.inputs.footage import Footage
 from stabilize.metrics.model import Timing
 from stabilize.metrics.video import probe
+from stabilize.terminal.progress import Lines
 from tests.metrics import scenes
 
 pytestmark = pytest.mark.slow
@@ -65,13 +63,9 @@ def test_a_frame_dropped_after_the_last_probe_is_not_paired_by_index(quick_timin
     assert quick_timing([FRAMES[index] for index in kept], stamps=kept) == SEARCHED
 
 
-def test_the_estimate_of_the_remaining_time_leaves_out_the_start_up(monkeypatch):
-    now_s, lines = [0], SimpleQueue()
-    monkeypatch.setattr(progress, "time", SimpleNamespace(monotonic=lambda: now_s[0]))
-    monkeypatch.setattr(progress, "complain", lines.put)
-    monkeypatch.setattr(progress, "LINE_INTERVAL_S", 0.01)
-    with progress._lines("x", 91) as tick:
-        for now_s[0], done in ((100, 1), (102, 21)):
-            tick(done)
-        line = next(line for line in iter(lambda: lines.get(timeout=20), None) if " 21 " in line)
-    assert " 7 s" in line
+def test_the_estimate_of_the_remaining_time_leaves_out_the_start_up(capsys):
+    now_s = [0]
+    report = Lines(lambda: now_s[0])
+    for now_s[0], done in ((0, 0), (100, 1), (105, 51)):
+        report("x", done, 121)
+    assert "0:07" in capsys.readouterr().err.splitlines()[-1]

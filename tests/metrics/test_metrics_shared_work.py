@@ -25,6 +25,7 @@ from stabilize.metrics.errors import MismatchError, VideoReadError
 from stabilize.metrics.inputs import footage
 from stabilize.metrics.judging import Session, judge
 from stabilize.metrics.video import GrayFrame, probe
+from stabilize.terminal import progress as terminal_progress
 from tests.metrics import scenes
 
 FRAMES, FPS = 36, 10
@@ -217,11 +218,11 @@ def test_the_frames_of_an_unfinished_job_count():
 def test_progress_shows_a_total_that_comes_later(monkeypatch):
     lines = []
     monkeypatch.setattr(sys, "stderr", io.StringIO())
-    monkeypatch.setattr(progress, "LINE_INTERVAL_S", 0.01)
-    monkeypatch.setattr(progress, "complain", lines.append)
+    monkeypatch.setattr(terminal_progress, "LINE_INTERVAL_S", 0.01)
+    monkeypatch.setattr(terminal_progress, "complain", lines.append)
     with progress.progress("scoring", None, True) as tick:
         tick(7, 50)
         lines.clear()
         while len(lines) < 2:
-            progress.time.sleep(0.01)
+            terminal_progress.time.sleep(0.01)
     assert lines[-1].startswith("scoring: 7 of 50")

@@ -20,6 +20,7 @@ from stabilize.metrics.dataset.run import Outcome
 from stabilize.metrics.dataset.summary import TABLE_SCORES, terminal_table
 from stabilize.metrics.progress import progress
 from stabilize.metrics.tables import Table, print_table
+from stabilize.terminal import progress as reporter
 
 ESCAPES = "\x1b]52;c;cm0=\x07[red]x[/red]\x9b2J\u202e"  # writes the clipboard, rich markup, clears, turns the text
 NAME = ESCAPES.replace("/", "")  # a file's
@@ -139,7 +140,7 @@ def test_long_work_shows_progress_before_its_first_step(
     stderr = stream()
     monkeypatch.setattr(sys, "stderr", stderr)
     monkeypatch.setattr(progress_module, "BAR_DELAY_S", 0.01)
-    monkeypatch.setattr(progress_module, "LINE_INTERVAL_S", 0.01)
+    monkeypatch.setattr(reporter, "LINE_INTERVAL_S", 0.01)
     monkeypatch.setenv("TERM", "xterm")
     end = time.monotonic() + 20
     with progress("judging [red]x[/red]\x1b]52;\x07", 40, True):
@@ -149,10 +150,16 @@ def test_long_work_shows_progress_before_its_first_step(
     assert "[red]x[/red]" in stderr.getvalue() and "\x1b]52" not in stderr.getvalue()
 
 
-def test_progress_lines_show_steps_and_remaining_time() -> None:
-    assert progress_module._line("scoring x", 0, 40, 12.2) == "scoring x: 12 s so far"
-    assert progress_module._line("scoring x", 10, 40, 5.0) == "scoring x: 10 of 40 frames, about 15 s left"
-    assert progress_module._line("judging x", 50, 40, 5.0) == "judging x: 50 frames done"
+def test_progress_lines_show_steps_and_remaining_time(capsys: pytest.CaptureFixture[str]) -> None:
+    now_s = [0.0]
+    report = reporter.Lines(lambda: now_s[0])
+    for now_s[0], done in ((0, 0), (12.2, 0), (13, 2), (18, 12), (23, 50)):
+        report("scoring x", done, 42)
+    assert capsys.readouterr().err.splitlines() == [
+        "scoring x: 12 s so far",
+        "scoring x: 12 of 42 frames, 2.0 fps, 0:15 left",
+        "scoring x: 50 frames, 4.8 fps",
+    ]
 
 
 @pytest.mark.parametrize("stream", [io.StringIO, Terminal])

@@ -14,7 +14,7 @@ import av
 import numpy as np
 import pytest
 
-from stabilize.cli.progress import LINE_INTERVAL_S, Lines, duration
+from stabilize.terminal.progress import LINE_INTERVAL_S, Lines, duration
 from tests.short_clips import write_small
 from tests.stabilize.video import clipmaker, hostile
 

@@ -10,8 +10,8 @@ import stabilize
 from stabilize.cli.app import command
 from stabilize.cli.boundary import run
 from stabilize.cli.pages import COMMANDS
-from stabilize.cli.progress import bar
 from stabilize.runtime.log_records import log_to_stderr
+from stabilize.terminal.progress import bar
 
 LOG_LINE = re.compile(r"\[ *\d+\.\d\d s\] \w+: ")
 
