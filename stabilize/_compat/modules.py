@@ -204,6 +204,8 @@ OLD_MODULES: Mapping[str, str] = {
     "stabilize.pipeline.path_checkpoint": "stabilize.pipeline.checkpoints.path_checkpoint",
     "stabilize.pipeline.resume": "stabilize.pipeline.checkpoints.resume",
     "stabilize.pipeline.segments": "stabilize.pipeline.checkpoints.segments",
+    "stabilize.pipeline.stutter": "stabilize.reporting.advice.stutter",
+    "stabilize.pipeline.tracking_notes": "stabilize.reporting.advice.tracking",
     "stabilize.plugins": "stabilize.runtime.plugins",
     "stabilize.preview": "stabilize.pipeline.preview",
     "stabilize.progress": "stabilize.runtime.progress",

@@ -59,7 +59,7 @@ def analyse(
     from stabilize.pipeline.analysis import measure
     from stabilize.pipeline.networks import motion_weights, substitution_notes
     from stabilize.pipeline.source import select_video
-    from stabilize.pipeline.tracking_notes import untracked_warnings
+    from stabilize.reporting.advice.tracking import untracked_warnings
     from stabilize.runtime import spool
     from stabilize.storage.motion_file import fingerprint, save_motion
 

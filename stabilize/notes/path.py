@@ -15,8 +15,7 @@ FULL_FRAME, TRIPOD = Option("--full-frame", True), Option("--tripod", True)
 # Kinds of notes. The last occurs only in the files of earlier releases.
 SUGGESTIONS = ("crop_limit_binds", "single_object", "sharpness_flickers", "near_objects_bob", "fine_jitter")
 WITH_SUGGESTION = ("overlay", "duplicates_stutter", "skips_stutter")  # kinds that report a fact, and suggest an option
-AT_LIMIT_FRAMES = 0.5  # fraction of the frames at the crop limit from which the summary suggests more room
-MAX_CROP_FACTOR, MAX_CROP_LEAST, MAX_CROP_MOST = 1.5, 0.1, 0.6  # of the next crop limit to try
+MAX_CROP_MOST = 0.6  # the largest crop limit that is suggested
 
 
 def without_suggestions(messages: Iterable[str]) -> list[Note]:
@@ -31,11 +30,6 @@ def without_suggestions(messages: Iterable[str]) -> list[Note]:
 def round_up_limit(fraction: float) -> float:
     """Round a crop or fill limit up to a multiple of 0.05, for a suggestion."""
     return ceil(20 * fraction) / 20
-
-
-def larger_max_crop(limit: float) -> float:
-    """Return the next larger crop limit to try, as a fraction of the width."""
-    return round(min(max(MAX_CROP_FACTOR * limit, MAX_CROP_LEAST), MAX_CROP_MOST), 2)
 
 
 def still_shakes(ranges_s: TimeRanges, option: str) -> Note:

@@ -9,10 +9,8 @@ from stabilize.core.sphere_camera import SphereCamera
 from stabilize.fusion.gyro.horizon import horizon_notes
 from stabilize.geometry.rotation import CameraRotation
 from stabilize.motion.objects.tracker import lost_notes
-from stabilize.notes.gyro import lens_not_used
-from stabilize.notes.note import Note
 from stabilize.notes.path import subject_ignored
-from stabilize.path.diagnose import diagnose, disputed_pairs
+from stabilize.path.diagnose import disputed_pairs
 from stabilize.path.measure import SolvedPath
 from stabilize.path.prepare.framing import center_notes
 from stabilize.path.residual import residual_motion
@@ -28,8 +26,10 @@ from stabilize.pipeline.fusion_stage import FusedMotion, SolveInputs, fuse_motio
 from stabilize.pipeline.parameters import DEFAULT_PARAMETERS, Parameters
 from stabilize.pipeline.path_stage import smooth_path
 from stabilize.pipeline.rules import pinning_conflict, quality_conflict
-from stabilize.pipeline.stutter import find_cadence, stutter_notes
-from stabilize.pipeline.tracking_notes import ambiguity_warnings, overlay_notes, untracked_warnings
+from stabilize.reporting.advice.diagnosis import diagnose
+from stabilize.reporting.advice.lens import lens_notes
+from stabilize.reporting.advice.stutter import find_cadence, stutter_notes
+from stabilize.reporting.advice.tracking import ambiguity_warnings, overlay_notes, untracked_warnings
 from stabilize.reporting.evidence import evidence, interpolated_shake, subject_shake, with_gyro_use
 from stabilize.reporting.solution import Solution, timed
 from stabilize.reporting.tracking import tracking_of
@@ -85,7 +85,7 @@ def assess_path(path: SolvedPath, fused: FusedMotion | SphereCamera, inputs: Sol
     config, parameters = inputs.config, inputs.parameters
     is_analysed = not config.motion.is_log_only or bool(motion.measured.any())  # a saved motion ignores the setting
     notes: tuple[str, ...] = horizon_notes(config.path, rotation, parameters=parameters.fusion.log)
-    notes += ignored_settings(config.path) + _unused_lens_notes(config, rotation) + _lens_correction_notes(inputs)
+    notes += ignored_settings(config.path) + (lens_notes(config, motion, video) if rotation is None else ())
     if config.motion.subject_point is not None:
         unused = config.path.solver in ROTATION_SOLVERS or config.render.hyperlapse is not None
         backwards = motion_look_ahead(config) is None
@@ -120,25 +120,6 @@ def assess_path(path: SolvedPath, fused: FusedMotion | SphereCamera, inputs: Sol
     chosen_s = path.smoothness_range_s if isinstance(path, SimilarityPath) else None
     facts = replace(with_gyro_use(facts, rotation, rotation), smoothness_range_s=chosen_s)
     return Solution(path, facts, {}, gyro_weight=None if rotation is None else rotation.weight)
-
-
-def _unused_lens_notes(config: Config, rotation: CameraRotation | None) -> tuple[Note, ...]:
-    """Return a note for each lens setting that is given although the path does not depend on a lens model."""
-    if rotation is not None or config.path.lens_correction > 0 or config.path.solver in ROTATION_SOLVERS:
-        return ()
-    values = {Option("--lens"): config.gyro.lens, Option("--focal"): config.gyro.focal_px}
-    return tuple(lens_not_used(option) for option, value in values.items() if value is not None)
-
-
-def _lens_correction_notes(inputs: SolveInputs) -> tuple[Note, ...]:
-    """Return the notes on a profile that only the lens correction uses. A rotation carries them itself."""
-    config = inputs.config
-    if inputs.gyro is not None or config.path.lens_correction == 0 or config.path.solver in ROTATION_SOLVERS:
-        return ()
-    from stabilize.fusion.rotation_from_motion import lens_of_settings  # imported late: most runs do not need it
-
-    _, notes = lens_of_settings(config.gyro, inputs.motion, None if inputs.video is None else inputs.video.path)
-    return notes
 
 
 def _unused_options(config: Config, stereo: bool) -> list[str]:

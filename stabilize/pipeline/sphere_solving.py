@@ -13,7 +13,7 @@ from stabilize.path.measure import Shake, SolvedPath
 from stabilize.path.rotation.sphere_path import SpherePath
 from stabilize.path.shake import SHAKE_SIGMA_S
 from stabilize.pipeline.fusion_stage import SolveInputs
-from stabilize.pipeline.tracking_notes import untracked_warnings
+from stabilize.reporting.advice.tracking import untracked_warnings
 from stabilize.reporting.evidence import evidence, with_gyro_use
 from stabilize.reporting.prediction import RANDOM_WALK_VARIANCE
 from stabilize.reporting.solution import Solution

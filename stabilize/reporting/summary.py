@@ -4,19 +4,15 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from stabilize.notes.motion import tracking_unreliable
-from stabilize.notes.note import kind_of
-from stabilize.notes.path import AT_LIMIT_FRAMES, MAX_CROP_MOST, larger_max_crop
+from stabilize.reporting.advice.crop_limit import crop_limit_summary
 from stabilize.reporting.headline import headline, shake_change, vibration_change
 from stabilize.reporting.report import Report
-from stabilize.text.gain import ALREADY_STEADY, STEADY_ROTATION_DEG, STEADY_SHAKE_PERCENT, Change
+from stabilize.text.gain import ALREADY_STEADY, Change
 from stabilize.text.messages import Message, Option, join_messages
 
 if TYPE_CHECKING:
-    from stabilize.path.measure import Shake
     from stabilize.reporting.evidence import Evidence
 
-NEARLY_STEADY_FACTOR = 2.0  # below this multiple of a tripod's shake, a larger crop gained at most 0.1 % on real clips
 CONSTANT_ZOOM_RATIO = 1.002  # of the highest to the lowest zoom: 2 px at the edges of a 1080p frame
 BREATHING_PERCENT = 0.5  # a smaller variation of the zoom is not visible
 DRIFT_PERCENT_S = 2.0  # a lower median zoom speed is not visible
@@ -52,7 +48,7 @@ def summary_message(figures: Report | Evidence) -> Message:
         facts[0] = f"rendered uncropped; if cropped: {facts[0]}"
     elif figures.zoom_range and figures.least_crop_kept < NOTHING_CROPPED_MIN and facts[0] != ALREADY_STEADY:
         facts.append(_zoom(figures.zoom_range, figures.crop_breathing, figures.crop_speed))
-    return join_messages("; ", [join_messages(", ", facts), *_advice(figures)])
+    return join_messages("; ", [join_messages(", ", facts), *crop_limit_summary(figures)])
 
 
 def _is_uncropped(figures: Report | Evidence) -> bool:
@@ -71,10 +67,6 @@ def _percent(share: float) -> str:
     return f"{100 * share:.{1 if share < 0.1 else 0}f} %"
 
 
-def _is_steady(shake: Shake, factor: float) -> bool:
-    return shake.shift_percent < factor * STEADY_SHAKE_PERCENT and shake.roll_deg < factor * STEADY_ROTATION_DEG
-
-
 def _zoom(zoom_range: tuple[float, float], breathing: float, speed: float) -> str:
     lowest, highest = 100 * zoom_range[0], 100 * zoom_range[1]
     if highest < CONSTANT_ZOOM_RATIO * lowest:
@@ -88,26 +80,6 @@ def _zoom(zoom_range: tuple[float, float], breathing: float, speed: float) -> st
 def smoothing_text(range_s: tuple[float, float]) -> str:
     """Describe the smoothing times that were chosen, for example "1 to 3.5 s (automatic)"."""
     return " to ".join(dict.fromkeys(f"{round(one, 1):g}" for one in range_s)) + " s (automatic)"
-
-
-def _advice(figures: Report | Evidence) -> list[str]:
-    """Suggest a larger crop limit if most frames are at the current one, and enough shake is left to gain from it."""
-    limit, share = figures.crop_limit, figures.at_crop_limit
-    if tracking_unreliable(figures.shake_unknown) or figures.shake_unknown == "ambiguous":  # more room cannot fix that
-        return []
-    is_steady = not figures.shake_unknown and _is_steady(figures.shake_after, NEARLY_STEADY_FACTOR)
-    if is_steady or share < AT_LIMIT_FRAMES or limit >= MAX_CROP_MOST:
-        return []
-    kinds = {kind_of(note) for note in figures.notes}
-    if "view_not_locked" in kinds:  # it has better advice
-        return []
-    where = "all frames" if share > 0.995 else f"{100 * share:.0f} % of the frames"
-    reached = f"the crop limit of {100 * limit:.0f} % of the width was reached in {where}"
-    if kinds & {"still_shakes", "crop_limit_binds"}:  # They name the options.
-        return [reached]
-    return [
-        Message(f"{reached}: try ", Option("--max-crop", f"{larger_max_crop(limit):.2g}"), " for a steadier result")
-    ]
 
 
 def evidence_rows(source: Report | Evidence, summary: str, frames: int, shots: int) -> list[tuple[str, str]]:

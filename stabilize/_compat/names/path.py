@@ -3,7 +3,10 @@
 from stabilize._compat.names.rows import Table, Today, moved, renamed
 
 NAMES: Table = {
-    "stabilize.notes.path": renamed(fine_jitter="near_objects_bob"),
+    "stabilize.notes.path": renamed(fine_jitter="near_objects_bob")
+    | moved("stabilize.reporting.advice.crop_limit", "larger_max_crop"),
+    "stabilize.reporting.summary": moved("stabilize.reporting.advice.crop_limit", "larger_max_crop"),
+    "stabilize.path.diagnose": moved("stabilize.reporting.advice.diagnosis", "diagnose"),
     "stabilize.path.whip_pans": renamed(
         stretches="stabilize.geometry.smoothing:true_runs", between_sweeps="between_whip_pans"
     ),

@@ -12,7 +12,7 @@ from stabilize.motion.sources.contract import PicturePair, PointMatches
 from stabilize.motion.sources.picture import prepare
 from stabilize.motion.sources.rivals import resolve_rivals
 from stabilize.pipeline import solve
-from stabilize.pipeline.tracking_notes import untracked_warnings
+from stabilize.reporting.advice.tracking import untracked_warnings
 from stabilize.settings import MotionConfig
 
 WIDTH, HEIGHT = 320, 180

@@ -13,7 +13,6 @@ from stabilize.path.crop_solver.hyperlapse import solve_hyperlapse
 from stabilize.path.crop_solver.solve import solve_path
 from stabilize.path.crop_solver.target import solve_towards
 from stabilize.path.crop_solver.transitions import join_transitions
-from stabilize.path.diagnose import diagnose
 from stabilize.path.online.solver import solve_outlooks
 from stabilize.path.online.windows import window_outlooks
 from stabilize.path.parameters import PathParameters
@@ -21,6 +20,7 @@ from stabilize.path.prepare.subject import with_subject
 from stabilize.path.residual import residual_motion
 from stabilize.path.rotation.solver import solve_rotation
 from stabilize.path.similarity import SimilarityPath
+from stabilize.reporting.advice.diagnosis import diagnose
 from stabilize.settings import PathConfig
 from tests.stabilize.path.jittering_camera import FAULT, FRAMES, motion_of, wrong_gyro
 from tests.stabilize.path.shaking_camera import camera_of, shaky_steps
