@@ -35,8 +35,10 @@ def weights_for(network: str) -> str:
         if find(entry) is not None:
             return entry.name
     advice = installation_advice(candidates[0])
-    if variants := [entry.network for entry in BUNDLED if entry.network.startswith(f"{network}-")]:
-        advice += f"; the smaller network {variants[0]} needs no download, because its weights are bundled"
+    variants = (entry for entry in (*CHECKPOINTS, *BUNDLED) if entry.network.startswith(f"{network}-"))
+    if variant := next(filter(find, variants), None):
+        state = "bundled" if isinstance(variant.origin, Bundled) else "installed"
+        advice += f"; the smaller network {variant.network} needs no download, because its weights are {state}"
     raise UsageError(f"no weights for the network {network} are installed: {advice}")
 
 

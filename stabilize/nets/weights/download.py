@@ -18,7 +18,7 @@ from stabilize.files.leftovers import temporary_folder
 from stabilize.files.locks import Lock, wait_for_lock
 from stabilize.nets.weights import MAX_BYTES, has_published_file, make_folder, manual_instructions, store
 from stabilize.nets.weights.entries import Address, Bundled, Checkpoint, Package, Page, Trained
-from stabilize.nets.weights.http_client import BrokenTransferError, read_chunks, request, without_login
+from stabilize.nets.weights.http_client import BrokenTransferError, content_range, read_chunks, request, without_login
 from stabilize.nets.weights.importing import import_file
 from stabilize.nets.weights.locations import (
     DOWNLOADS_VARIABLE,
@@ -198,13 +198,10 @@ def _size(part: Path) -> int:
 
 def _receive(answer: Response, part: Path, limit: int, progress: ByteProgress) -> bool:
     """Write a response to the file, appending if the server resumes. Return whether the file is complete."""
-    goes_on = answer.status_code == HTTPStatus.PARTIAL_CONTENT
-    done = _size(part) if goes_on else 0
-    length = answer.raw.length_remaining or 0  # None if the server does not state it
-    total = done + length if length else 0
+    done, total = content_range(answer)
     _check_size(answer.url, max(done, total), limit)
     try:
-        with part.open("ab" if goes_on else "wb") as out:
+        with part.open("ab" if done else "wb") as out:
             for chunk in read_chunks(answer):
                 done += len(chunk)
                 _check_size(answer.url, done, limit)
@@ -214,7 +211,7 @@ def _receive(answer: Response, part: Path, limit: int, progress: ByteProgress) -
         return False
     except OSError as error:
         raise OutputError(f"{part}: cannot be written ({error.strerror})") from error
-    return done >= total
+    return answer.status_code != HTTPStatus.PARTIAL_CONTENT or done >= (total or limit)  # a range may end early
 
 
 def _check_size(url: str, size: int, limit: int) -> None:

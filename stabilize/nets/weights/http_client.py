@@ -1,7 +1,8 @@
-"""HTTP requests for weights. Requests supplies the retries, proxies and logins; this module sets their limits."""
+"""HTTP requests for weights. Requests supplies retries, proxies, logins and decoding; this module sets limits."""
 
 from __future__ import annotations
 
+import os
 import re
 import socket
 import ssl
@@ -17,12 +18,26 @@ import urllib3
 from requests.adapters import HTTPAdapter
 
 from stabilize.errors import InputError
+from stabilize.terminal.installing import install_command
 
 TIMEOUT_S = 30.0  # without receiving data
 CONNECT_TIMEOUT_S = 4.0  # for a caller that is in a hurry, including the name lookup
 CHUNK_BYTES = 1 << 16
 TRANSIENT_STATUSES = frozenset((HTTPStatus.REQUEST_TIMEOUT, HTTPStatus.TOO_MANY_REQUESTS, *range(500, 600)))
-RETRIES = urllib3.Retry(
+CA_VARIABLES = ("REQUESTS_CA_BUNDLE", "CURL_CA_BUNDLE")  # Requests uses the first that is set
+
+
+class _Retry(urllib3.Retry):
+    """Waits a second after a `Retry-After` that is not valid, such as 0.5. urllib3 would give up."""
+
+    def parse_retry_after(self, retry_after: str) -> float:
+        try:
+            return super().parse_retry_after(retry_after)
+        except urllib3.exceptions.InvalidHeader:
+            return 1.0
+
+
+RETRIES = _Retry(
     total=3,
     connect=0,  # so that a machine without a network fails at once
     read=1,
@@ -68,13 +83,14 @@ def request(url: str, start: int, timeout_s: float | None) -> Iterator[requests.
                 _check_network(url)
             headers = {"Range": f"bytes={start}-"} if start else {}
             response = session.get(url, headers=headers, stream=True, timeout=timeout_s or TIMEOUT_S)
-            if start and response.status_code == HTTPStatus.REQUESTED_RANGE_NOT_SATISFIABLE:
+            if start and not _can_resume(response, start):
                 response.close()
                 response = session.get(url, stream=True, timeout=timeout_s or TIMEOUT_S)
         except InputError:
             raise
         except (OSError, ValueError) as error:  # not chained, because its text may contain a password
-            raise BrokenTransferError(f"{without_login(url)}: cannot be reached ({_reason(error)})") from None
+            advice = "".join(f"; check {name}, which applies to it" for name in _variables_in_use(url))
+            raise BrokenTransferError(f"{without_login(url)}: cannot be reached ({_reason(error)}){advice}") from None
         with response:
             if not response.ok:
                 kind = BrokenTransferError if response.status_code in TRANSIENT_STATUSES else InputError
@@ -82,10 +98,29 @@ def request(url: str, start: int, timeout_s: float | None) -> Iterator[requests.
             yield response
 
 
+def _can_resume(response: requests.Response, start: int) -> bool:
+    """Return False if a range was refused, or does not continue the `start` decoded bytes that were received."""
+    if response.status_code == HTTPStatus.PARTIAL_CONTENT:
+        return not _is_compressed(response) and content_range(response)[0] == start
+    return response.status_code != HTTPStatus.REQUESTED_RANGE_NOT_SATISFIABLE
+
+
+def _is_compressed(response: requests.Response) -> bool:
+    return response.headers.get("Content-Encoding", "identity").lower() != "identity"
+
+
+def content_range(response: requests.Response) -> tuple[int, int]:
+    """Return the position in the file at which a response starts, and the size of the file; 0 if it is not stated."""
+    if response.status_code != HTTPStatus.PARTIAL_CONTENT:
+        return 0, 0 if _is_compressed(response) else response.raw.length_remaining or 0
+    stated = re.match(r"bytes (\d{1,18})-\d+/(\d{0,18})", response.headers.get("Content-Range", ""))
+    return (int(stated[1]), int(stated[2] or 0)) if stated else (0, 0)
+
+
 def read_chunks(response: requests.Response) -> Iterator[bytes]:
-    """Yield every byte that arrives. Raises BrokenTransferError if the response breaks off."""
+    """Yield every byte that arrives, decoded. Raises BrokenTransferError if the response breaks off."""
     try:
-        while chunk := response.raw.read1(CHUNK_BYTES):
+        while chunk := response.raw.read1(CHUNK_BYTES, decode_content=True):
             yield chunk
     except urllib3.exceptions.HTTPError as error:
         raise BrokenTransferError(f"{without_login(response.url)}: the download was interrupted") from error
@@ -127,7 +162,7 @@ def _check_network(url: str) -> None:
 
     The timeout of Requests does not cover the name lookup, and starts again for each address of the host.
     """
-    peer = urllib3.util.parse_url(requests.utils.select_proxy(url, requests.utils.get_environ_proxies(url)) or url)
+    peer = urllib3.util.parse_url(_proxy_for(url) or url)
     address = (peer.host or "").strip("[]"), peer.port or (443 if peer.scheme == "https" else 80)
 
     def connect() -> None:
@@ -141,6 +176,19 @@ def _check_network(url: str) -> None:
         raise TimeoutError
 
 
+def _proxy_for(url: str) -> str | None:
+    return requests.utils.select_proxy(url, requests.utils.get_environ_proxies(url))
+
+
+def _variables_in_use(url: str) -> list[str]:
+    """Return the environment variables from which Requests takes the proxy and the certificates for an address."""
+    names = list(filter(os.environ.get, CA_VARIABLES))[:1] if url.lower().startswith("https:") else []
+    with suppress(ValueError):  # the address is not valid
+        proxy = _proxy_for(url)
+        names += [name for name, value in os.environ.items() if name.lower().endswith("_proxy") and value == proxy]
+    return names
+
+
 def _reason(error: BaseException) -> str:
     """Describe a failed request by the error that the libraries have wrapped."""
     if isinstance(error, ssl.SSLCertVerificationError):
@@ -148,6 +196,8 @@ def _reason(error: BaseException) -> str:
         return f"its certificate is not trusted: {error.verify_message}; {advice}"
     if isinstance(error, TimeoutError):
         return "no answer in time"
+    if isinstance(error, requests.exceptions.InvalidSchema) and "SOCKS" in str(error):
+        return f"a SOCKS proxy needs PySocks: {install_command('PySocks')}"
     if isinstance(error, ValueError):
         return "its address, or that of the proxy, is not a valid HTTP address"
     if isinstance(error, OSError) and error.strerror and isinstance(error.errno, int):

@@ -7,6 +7,7 @@ from pathlib import Path
 from stabilize.errors import InputError, UsageError
 from stabilize.nets.devices import require_torch
 from stabilize.nets.weights import install, read_source
+from stabilize.nets.weights.checkpoints import CHECKPOINTS
 from stabilize.nets.weights.entries import Checkpoint, Trained
 from stabilize.nets.weights.file_format import UnreadableError
 from stabilize.nets.weights.reader import read_content, trained_name
@@ -29,6 +30,10 @@ def import_file(entry: Checkpoint, file: Path) -> list[str]:
     if entry.has_hash and difference is None:
         install(entry, data)
         return []
+    for other in CHECKPOINTS:
+        if other.network != entry.network and other.has_hash and other.difference(data) is None:
+            advice = f"import it under that name: `stabilize weights import {other.name} FILE`"
+            raise InputError(f"{file}: is the published {other.name}, not {entry.name}; {advice}")
     messages, trained = [], isinstance(entry.origin, Trained)
     try:
         if entry.network in PUBLISHED_ONLY:

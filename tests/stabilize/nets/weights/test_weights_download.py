@@ -22,6 +22,7 @@ import pytest
 
 from stabilize.errors import InputError, OutputError, UsageError
 from stabilize.nets import weights
+from stabilize.nets.weights import importing
 from stabilize.nets.weights.checkpoints import CHECKPOINTS, Address, Checkpoint, Page, Trained, checkpoint
 from stabilize.nets.weights.download import BrokenTransferError, fetch
 from tests.stabilize.nets.weights.weights_server import FileServer, serving
@@ -163,6 +164,26 @@ def test_a_damaged_archive_is_refused(server: FileServer, home: Path) -> None:
     server.content = archive[:1000] + b"damage" + archive[1006:]
     with pytest.raises(InputError, match="archive is damaged"):
         fetch(published(server, member="wanted"))
+    assert files(home) == set()
+
+
+def test_missing_weights_name_an_installed_smaller_network(home: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setenv("STABILIZE_DOWNLOADS", "off")
+    with pytest.raises(UsageError) as missing:
+        weights.require_weights("raft")
+    assert NAME not in str(missing.value)
+    weights.install(checkpoint(NAME), CONTENT)
+    with pytest.raises(UsageError, match=NAME):
+        weights.require_weights("raft")
+
+
+def test_the_published_file_of_another_network_is_recognised(
+    server: FileServer, home: Path, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(importing, "CHECKPOINTS", [published(server)])
+    (tmp_path / "file.pth").write_bytes(CONTENT)
+    with pytest.raises(InputError, match=f"weights import {NAME} FILE"):
+        importing.import_file(checkpoint("raft-things"), tmp_path / "file.pth")
     assert files(home) == set()
 
 

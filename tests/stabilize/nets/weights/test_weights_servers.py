@@ -2,6 +2,7 @@
 
 import base64
 import hashlib
+import os
 import socket
 import ssl
 import threading
@@ -9,6 +10,7 @@ import time
 import traceback
 from dataclasses import replace
 from datetime import UTC, datetime
+from importlib.util import find_spec
 from ipaddress import ip_address
 
 import pytest
@@ -34,6 +36,8 @@ def server(downloads, tmp_path, monkeypatch):
     monkeypatch.setattr(http_client.RETRIES, "backoff_factor", 0)
     monkeypatch.setenv("STABILIZE_WEIGHTS", str(tmp_path))
     monkeypatch.setenv("NETRC", str(tmp_path / "netrc"))
+    for name in [name for name in os.environ if name.lower().endswith(("_proxy", "_ca_bundle"))]:
+        monkeypatch.delenv(name)
     monkeypatch.setenv("no_proxy", "127.0.0.1")
     with serving(CONTENT) as running:
         monkeypatch.setenv(MIRROR_VARIABLE, running.url)
@@ -71,7 +75,7 @@ def test_second_choice_weights_are_named_with_the_reason(server, monkeypatch):
 
 
 @pytest.mark.slow_after_first
-@pytest.mark.parametrize("status, wait_s", [(503, 0), (429, 1)])
+@pytest.mark.parametrize("status, wait_s", [(503, 0), (429, 1), (503, 0.5)])
 def test_a_busy_server_is_asked_again_when_it_says(server, status, wait_s):
     server.refusals, server.retry_after_s, start = [status], wait_s, time.monotonic()
     assert_delivered()
@@ -90,6 +94,43 @@ def test_a_chunked_answer_is_resumed(server):
     server.is_chunked, server.breaks_after = True, [70_010]  # 10 bytes state the chunk's size
     assert_delivered()
     assert server.ranges == [None, "bytes=70000-"]
+
+
+@pytest.mark.parametrize("states_length", [True, False])
+def test_a_part_of_the_requested_range_is_continued(server, states_length):
+    server.breaks_after, server.range_bytes_max = [20_000], 30_000
+    server.states_length, server.is_chunked = states_length, not states_length
+    assert_delivered()
+    starts = [int(asked.removeprefix("bytes=").removesuffix("-")) for asked in server.ranges[1:]]
+    assert starts == [starts[0] + 30_000 * index for index in range(3)]
+
+
+def test_another_range_than_the_requested_one_is_not_appended(server):
+    server.breaks_after, server.range_shift = [20_000], -1000
+    assert_delivered()
+
+
+@pytest.mark.parametrize("breaks_after", [[], [20_000]])
+def test_a_compressed_answer_is_decoded(server, breaks_after):
+    server.is_gzipped, server.breaks_after = True, breaks_after
+    assert_delivered()
+
+
+@pytest.mark.parametrize("variable, scheme", [("ALL_PROXY", "socks5"), ("http_proxy", "http"), ("all_proxy", "odd")])
+def test_a_proxy_that_fails_is_named_by_its_variable(server, monkeypatch, variable, scheme):
+    with serving(CONTENT) as gone:
+        monkeypatch.setenv(variable, f"{scheme}://me:secret@127.0.0.1:{gone.server_address[1]}")
+    monkeypatch.delenv("no_proxy")
+    message = failure(variable)
+    assert "secret" not in message and server.ranges == []
+    assert ("PySocks" in message) == (scheme == "socks5" and find_spec("socks") is None)
+
+
+@pytest.mark.parametrize("variable", http_client.CA_VARIABLES)
+def test_a_missing_certificate_file_is_named_by_its_variable(server, tmp_path, monkeypatch, variable):
+    monkeypatch.setenv(variable, str(tmp_path / "missing.pem"))
+    monkeypatch.setenv(MIRROR_VARIABLE, server.url.replace("http", "https"))
+    failure(f"missing.pem.*{variable}")
 
 
 def test_a_name_lookup_that_hangs_is_given_up(monkeypatch):

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import gzip
 import re
 import ssl
 import threading
@@ -29,6 +30,9 @@ class FileServer(ThreadingHTTPServer):
         self.retry_after_s = 0
         self.delay_s = 0.0
         self.is_chunked = False
+        self.is_gzipped = False  # although the client has not asked for it
+        self.range_bytes_max: int | None = None
+        self.range_shift = 0  # from the requested start
         self.login: str | None = None  # of the last request
 
     @property
@@ -56,10 +60,17 @@ class _Answer(BaseHTTPRequestHandler):
         elif start and start >= len(self.server.content):
             self.send_error(416)
         else:
-            self._send(self.server.content[start:], 206 if start else 200)
+            self._send(start and start + self.server.range_shift)
 
-    def _send(self, data: bytes, status: int) -> None:
-        self.send_response(status)
+    def _send(self, start: int) -> None:
+        whole = gzip.compress(self.server.content, 0) if self.server.is_gzipped else self.server.content
+        data = whole[start:][: self.server.range_bytes_max] if start else whole
+        self.send_response(206 if start else 200)
+        if start:
+            size = len(whole) if self.server.states_length else "*"
+            self.send_header("Content-Range", f"bytes {start}-{start + len(data) - 1}/{size}")
+        if self.server.is_gzipped:
+            self.send_header("Content-Encoding", "gzip")
         if self.server.is_chunked:
             self.send_header("Transfer-Encoding", "chunked")
             data = b"%08x\r\n%b\r\n0\r\n\r\n" % (len(data), data)
