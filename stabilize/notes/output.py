@@ -41,6 +41,11 @@ def prores_at_10_bits(source: str, target: str) -> Note:
     return Note("pixel_format_changed", "note", text)
 
 
+def rare_h264_profile(pix_fmt: str) -> Note:
+    text = f"H.264 in {pix_fmt} needs a profile above High, which many players and browsers lack"
+    return Note("rare_profile", "note", text, remedy=Message(Option("--pix-fmt", "yuv420p"), " plays everywhere"))
+
+
 def range_limited(codec: str, muxer: str) -> Note:
     text = f"full range is converted to limited range: {codec} in {muxer} cannot signal it"
     return Note("range_limited", "warning", text)

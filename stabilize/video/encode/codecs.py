@@ -177,7 +177,8 @@ def choose_encoding(
     pix_fmt, format_note = _pick_pix_fmt(encoder, config, video, container)
     coded_size, size_note = pick_size(encoder, LAYOUTS[pix_fmt], size)
     full_range, range_note = _pick_range(encoder, pix_fmt, video, container)
-    notes = tuple(note for note in (codec_note, format_note, size_note, range_note) if note is not None)
+    profile_note = _profile_note(encoder, config, pix_fmt)
+    notes = tuple(note for note in (codec_note, format_note, profile_note, size_note, range_note) if note is not None)
     options = _options(encoder, config, video, pix_fmt) | _rate_options(encoder, config, video, bit_rate)
     threads = config.threads or _default_threads()
     return Encoding(encoder, pix_fmt, coded_size, options, threads, full_range, notes)
@@ -244,6 +245,13 @@ def _pick_pix_fmt(
     if config.pix_fmt not in offered:
         raise UsageError(f"{encoder.codec} does not support {config.pix_fmt}; choose one of {', '.join(offered)}")
     return config.pix_fmt, None
+
+
+def _profile_note(encoder: Encoder, config: EncodeConfig, pix_fmt: str) -> Note | None:
+    """Return a note if the input's pixel format leads to H.264's High 10, High 4:2:2 or High 4:4:4 profile."""
+    is_above_high = LAYOUTS[pix_fmt].bits > 8 or "422" in pix_fmt or "444" in pix_fmt
+    is_rare = encoder.codec == "h264" and config.pix_fmt is None and is_above_high
+    return output_notes.rare_h264_profile(pix_fmt) if is_rare else None
 
 
 def _pick_range(encoder: Encoder, pix_fmt: str, video: VideoInfo, container: Container) -> tuple[bool, Note | None]:

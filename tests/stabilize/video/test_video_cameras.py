@@ -75,6 +75,18 @@ def test_mjpeg_and_dv_default_to_h264_420(tmp_path):
         assert plan_output(probe(mjpeg), "out.mkv", config).encoding.pix_fmt == "yuv422p"
 
 
+@pytest.mark.parametrize("pix_fmt", ["yuv420p", "yuv420p10le", "yuv422p", "yuv444p"])
+def test_h264_above_the_high_profile_names_the_option_that_avoids_it(tmp_path: Path, pix_fmt: str) -> None:
+    info = probe(write(tmp_path / "in.mkv", codec="ffv1", pix_fmt=pix_fmt, frames=2))
+
+    def remedies(**settings: str) -> list[str]:
+        notes = plan_output(info, "out.mp4", EncodeConfig(**settings)).warnings
+        return [note.remedy for note in notes if note.kind == "rare_profile"]
+
+    assert ["--pix-fmt" in remedy for remedy in remedies(codec="h264")] == [True] * (pix_fmt != "yuv420p")
+    assert remedies(codec="hevc") == remedies(codec="h264", pix_fmt=pix_fmt) == []
+
+
 @pytest.mark.parametrize(
     "packs, utc, local",
     [
