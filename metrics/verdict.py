@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from stabilize.metrics.model import Judgement, Score
-from stabilize.text.gain import NO_ROLL, NOT_MEASURABLE, Change, headline_text, rotation_text
+from stabilize.text.gain import NO_ROLL, NOT_MEASURABLE, UNKNOWN, Change, headline_text, rotation_text
 
 BREATHING_SEEN = 0.5  # %, more than the input's
 EMPTY_SEEN = 0.005  # fraction of the frame
@@ -19,8 +19,7 @@ def verdict(judgement: Judgement) -> str:
     if judgement.projection != "flat":
         return _sphere_steadiness(judgement["rotational_shake"])
     scores, has_input = (judgement["vibration"], judgement["shake"]), judgement.ref is not None
-    roll = Change(judgement["roll"].input, judgement["roll"].value) if "roll" in judgement else NO_ROLL
-    steadiness = _reductions(*scores, roll) if has_input else _amounts(*scores)
+    steadiness = _reductions(judgement) if has_input else _amounts(*scores)
     missing = (score for score in scores if score.value is None or (has_input and score.input is None))
     reasons = dict.fromkeys(score.note or "the motion of the input could not be measured" for score in missing)
     return "; ".join([*_added_jerk(judgement), ", ".join([steadiness, *_losses(judgement)]), *reasons])
@@ -33,8 +32,11 @@ def _added_jerk(judgement: Judgement) -> list[str]:
     return [f"a jerk of {percent:.2f} % of the long side at {t_s:.2f} s that the input does not have"]
 
 
-def _reductions(vibration: Score, shake: Score, roll: Change) -> str:
-    return headline_text(Change(vibration.input, vibration.value), Change(shake.input, shake.value), roll)
+def _reductions(judgement: Judgement) -> str:
+    def change(name: str, default: Change = UNKNOWN) -> Change:
+        return Change(judgement[name].input, judgement[name].value) if name in judgement else default
+
+    return headline_text(change("vibration"), change("shake"), change("roll", NO_ROLL), change("shake_without_pans"))
 
 
 def _amounts(*scores: Score) -> str:

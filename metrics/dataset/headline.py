@@ -26,7 +26,7 @@ def reduction_table(outcomes: Sequence[Outcome]) -> Table:
         rows.append((method, *chain(*cells)))
         cropping_ratios = [ratio for outcome in own if (ratio := outcome.value("visible")) is not None]
         cropping = f", cropping ratio {fmean(cropping_ratios):.2f}" if cropping_ratios else ""
-        reductions = headline_text(vibration, shake, _mean_change(own, "roll"))
+        reductions = headline_text(vibration, shake, _mean_change(own, "roll"), _mean_change(own, "shake_without_pans"))
         borders = border_remarks(max(outcome.value("black_max") or 0 for outcome in own))
         headlines.append(", ".join([f"{method}: {reductions}{cropping}", *borders]))
     return Table(TITLE, HEADER, tuple(rows), ("", *headlines), keys=1)

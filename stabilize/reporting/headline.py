@@ -37,7 +37,7 @@ def headline(figures: Report | Evidence) -> str:
     elif figures.vibration_before_px is None:  # a path saved by an earlier version
         text = f"shake {reduction_text(shake, RESOLVED_PERCENT)}"
     else:
-        text = headline_text(vibration_change(figures), shake_change(figures), roll)
+        text = headline_text(vibration_change(figures), shake_change(figures), roll, without_pans_change(figures))
     return text if text == ALREADY_STEADY else f"{text} (predicted)"
 
 
@@ -49,6 +49,12 @@ def vibration_change(figures: Report | Evidence) -> Change:
 def shake_change(figures: Report | Evidence) -> Change:
     """Return the two values of the shake that the headline compares, in % of the long side."""
     return _change(figures.shake_before.shift_percent, figures.shake_after.shift_percent, figures.shake_bound_percent)
+
+
+def without_pans_change(figures: Report | Evidence) -> Change:
+    """Return the two values of the shake apart from pans, in % of the long side."""
+    before, after = figures.without_pans_before, figures.without_pans_after
+    return Change(before and before.shift_percent, after and after.shift_percent)
 
 
 def _change(before: float | None, after: float | None, bound: float | None) -> Change:

@@ -5,9 +5,9 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from stabilize.reporting.advice.crop_limit import crop_limit_summary
-from stabilize.reporting.headline import headline, shake_change, vibration_change
+from stabilize.reporting.headline import headline, shake_change, vibration_change, without_pans_change
 from stabilize.reporting.report import Report
-from stabilize.text.gain import ALREADY_STEADY, Change
+from stabilize.text.gain import ALREADY_STEADY, Change, keeps_pans
 from stabilize.text.messages import Message, Option, join_messages
 
 if TYPE_CHECKING:
@@ -103,6 +103,8 @@ def _shake_rows(source: Report | Evidence) -> list[tuple[str, str]]:
     before, after, part = source.shake_before, source.shake_after, measured_part_text(source.shake_fraction)
     if source.projection is not None:
         return [("predicted shake", f"{after.sphere_deg:.3f} degrees (input {before.sphere_deg:.3f}){part}")]
+    if keeps_pans(shake_change(source), without_pans_change(source)):
+        part += ", mostly from the start and stop of pans"
     rows = [
         *_change_rows("predicted vibration", vibration_change(source), "px at 1920", 2),
         *_change_rows("predicted shake", shake_change(source), "% of the long side", 3, part),

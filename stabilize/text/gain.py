@@ -10,6 +10,9 @@ STEADIER_RATIO_MAX = 100.0  # a larger ratio only means that the output is still
 STEADY_VIBRATION_PX, STEADY_SHAKE_PERCENT = 1.0, 0.1  # a camera on a tripod has less
 VIBRATION_RESOLUTION_PX, SHAKE_RESOLUTION_PERCENT = 0.1, 0.01  # smaller values are tracking noise
 STEADY_ROTATION_DEG, ROTATION_RESOLUTION_DEG = 0.05, 0.001
+PAN_MAGNIFICATION_MAX = 1.5  # a crop magnifies a kept pan, and so its shake, by up to this factor
+BESIDE_PANS_FRACTION_MAX = 0.5  # of the output's shake, if pans are to account for it
+PANS_KEPT = "pans kept"
 ALREADY_STEADY = "already steady"
 NOT_MEASURABLE = "not measurable"
 
@@ -27,7 +30,7 @@ class Change(NamedTuple):
         return self.before is not None and self.after is not None and max(self.before, self.after) < limit
 
 
-NO_ROLL = Change(0.0, 0.0)
+NO_ROLL, UNKNOWN = Change(0.0, 0.0), Change(None, None)
 
 
 def stays_steady(vibration_px: Change, shake_percent: Change, roll_deg: Change = NO_ROLL) -> bool:
@@ -36,17 +39,32 @@ def stays_steady(vibration_px: Change, shake_percent: Change, roll_deg: Change =
     return all(change.stays_below(limit) for change, limit in limits)
 
 
-def headline_text(vibration_px: Change, shake_percent: Change, roll_deg: Change = NO_ROLL) -> str:
+def keeps_pans(shake_percent: Change, without_pans: Change) -> bool:
+    """Return whether the shake is no lower only because the output keeps the start and stop of pans."""
+    before, after, is_bound = shake_percent
+    if before is None or after is None or is_bound or without_pans.before is None or without_pans.after is None:
+        return False
+    is_similar = before / STEADIER_RATIO_MIN < after < PAN_MAGNIFICATION_MAX * before
+    adds_shake = without_pans.after > max(STEADIER_RATIO_MIN * without_pans.before, STEADY_SHAKE_PERCENT)
+    return is_similar and without_pans.after < BESIDE_PANS_FRACTION_MAX * after and not adds_shake
+
+
+def headline_text(
+    vibration_px: Change, shake_percent: Change, roll_deg: Change = NO_ROLL, without_pans: Change = UNKNOWN
+) -> str:
     """Compare an output with its input, as in "vibration 6.1x lower, shake 3.2x lower".
 
     Args:
         vibration_px: RMS image displacement from 1 to 12 Hz, in pixels at a long side of 1920.
         shake_percent: RMS distance of the camera path from its smoothed version, in % of the long side.
         roll_deg: The same for the roll angle. A slow roll is in neither ratio, but its video is not "already steady".
+        without_pans: The shake apart from the start and stop of pans. If it `keeps_pans`, the text ends "pans kept".
     """
     if stays_steady(vibration_px, shake_percent, roll_deg):
         return ALREADY_STEADY
     vibration = reduction_text(vibration_px, VIBRATION_RESOLUTION_PX)
+    if keeps_pans(shake_percent, without_pans):
+        return f"vibration {vibration}, {PANS_KEPT}"
     shake = reduction_text(shake_percent, SHAKE_RESOLUTION_PERCENT)
     if vibration == shake == NOT_MEASURABLE:
         return f"vibration and shake {NOT_MEASURABLE}"

@@ -14,6 +14,7 @@ from stabilize.pipeline import solve_with
 from stabilize.reporting.analysis import unstabilised_solution
 from stabilize.reporting.summary import verdict
 from stabilize.storage.path_file import load_path, save_path
+from stabilize.text.gain import PANS_KEPT
 from tests.stabilize.fusion.shifting_camera import motion
 
 PX, PERCENT_PER_PX = 1 / 320, 100 / 640
@@ -54,6 +55,7 @@ def test_a_kept_pan_counts_as_shake_but_hardly_as_vibration():
     assert 2.5 < evidence.without_pans_before.shift_percent / max(evidence.without_pans_after.shift_percent, 0.08) < 7
     assert evidence.vibration_before_px == pytest.approx(3 * 1920 / 640, rel=0.05)
     assert evidence.vibration_after_px < 1
+    assert PANS_KEPT in verdict(evidence)
     assert "2.0x higher" in verdict(replace(evidence, shake_after=Shake(2 * evidence.shake_before.shift_percent, 0)))
 
 

@@ -2,7 +2,7 @@
 
 import pytest
 
-from stabilize.text.gain import ALREADY_STEADY, NOT_MEASURABLE, Change, headline_text, reduction_text
+from stabilize.text.gain import ALREADY_STEADY, NOT_MEASURABLE, PANS_KEPT, Change, headline_text, reduction_text
 
 
 @pytest.mark.parametrize(
@@ -31,3 +31,21 @@ def test_a_video_is_already_steady_only_if_all_four_values_are_small():
     assert "4.0x lower" in headline_text(Change(2.0, 0.5), Change(0.05, 0.05))
     assert "4.0x higher" in headline_text(Change(0.5, 0.5), Change(0.05, 0.2))
     assert NOT_MEASURABLE in headline_text(Change(0.5, None), Change(0.05, 0.05))
+
+
+@pytest.mark.parametrize(
+    "shake, without_pans, is_pan",
+    [
+        (Change(2.0, 2.0), Change(0.5, 0.1), True),
+        (Change(2.0, 2.4), Change(0.5, 0.1), True),  # magnified by the crop
+        (Change(2.0, 2.0), Change(2.0, 2.0), False),  # there is no pan
+        (Change(2.0, 2.0), Change(0.2, 0.6), False),  # shake was added beside the pan
+        (Change(2.0, 4.0), Change(0.5, 0.1), False),
+        (Change(2.0, 1.0), Change(0.5, 0.1), False),
+        (Change(2.0, 2.0, is_bound=True), Change(2.0, 0.1), False),
+        (Change(2.0, 2.0), Change(None, None), False),
+    ],
+)
+def test_kept_pans_replace_the_ratio_of_shake_only_where_they_explain_it(shake, without_pans, is_pan):
+    text = headline_text(Change(9.0, 1.0), shake, without_pans=without_pans)
+    assert (PANS_KEPT in text, reduction_text(shake, 0.01) in text) == (is_pan, not is_pan)
