@@ -2,8 +2,20 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
-from typing import Any
+import hashlib
+import json
+import os
+import tomllib
+from dataclasses import replace
+from pathlib import Path
+from typing import TYPE_CHECKING
+
+from stabilize.settings.config_file import to_toml
+from stabilize.storage.input_files import installed_weights, lens_profiles, networks_of, setting_files
+from stabilize.storage.motion_file import fingerprint
+
+if TYPE_CHECKING:
+    from stabilize.batches.jobs import Job
 
 SETTINGS_OF_0_4 = {
     "motion": "long_side flow device mesh reference flat overlays ignore track_region subject",
@@ -19,10 +31,21 @@ SETTINGS_OF_0_4 = {
 }
 
 
-def key_facts_of_0_4(settings: Mapping[str, Any]) -> list[object]:
-    """Return the version and the settings as 0.4 hashed them, given today's settings as parsed TOML."""
+def key_in_version_0_4(job: Job) -> str:
+    """Return the key that version 0.4 gave to the same job. Raises InputError."""
+    config = replace(job.config, encode=replace(job.config.encode, overwrite=False))
+    settings = tomllib.loads(to_toml(config))
     sections = {
         section: {name: settings[section][name] for name in names.split() if name in settings[section]}
         for section, names in SETTINGS_OF_0_4.items()
     }
-    return ["0.4.0", sections]
+    networks = *networks_of(config, "motion"), "people", *networks_of(config, "path"), *networks_of(config, "render")
+    files = *job.files, *filter(os.path.isfile, (*job.logs(), *setting_files(config))), *installed_weights(networks)
+    facts = ["0.4.0", sections, *(fingerprint(file).sha256 for file in files), *folder_state(config.gyro.lens)]
+    return hashlib.sha256(json.dumps(facts).encode()).hexdigest()
+
+
+def folder_state(given: Path | str | None) -> list[tuple[str, int, int]]:
+    """Return name, size and modification time of the profiles in a folder of lenses."""
+    stats = ((file.name, file.stat()) for file in lens_profiles(given) if os.path.isfile(file))
+    return [(name, status.st_size, status.st_mtime_ns) for name, status in stats]

@@ -5,33 +5,30 @@ from __future__ import annotations
 import hashlib
 import json
 import os
-import tomllib
 from collections import Counter
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass, field, replace
 from itertools import groupby
 from pathlib import Path
-from typing import Any, Self, Unpack
+from typing import Unpack
 
 from stabilize import __version__
+from stabilize._compat.unprefixed_note import UnprefixedNote
 from stabilize.batches.clip_list import GYRO, OUTPUT, SOURCE, ignored_columns, is_code_fence, is_summary, row_config
 from stabilize.batches.tuned import output_name, read_tuned, with_values
 from stabilize.errors import InputError, UsageError, file_errors
 from stabilize.files.datasets import recognise_dataset
 from stabilize.files.images import folder_entries, is_pattern, is_sequence_folder, sequence_at
 from stabilize.files.lists import Row, read_list
-from stabilize.gyro.lens.library import folder_state
 from stabilize.gyro.readers import logs_beside
-from stabilize.motion.layers.regions import moving_masks
 from stabilize.notes import files as notes
 from stabilize.notes.note import Note
 from stabilize.pipeline.plan import with_output_rate
 from stabilize.settings.config import Config
-from stabilize.settings.config_file import to_toml
 from stabilize.settings.options.calls import with_options
 from stabilize.settings.options.keywords import Options
 from stabilize.settings.overrides import with_overwrite
-from stabilize.storage.input_files import content_digest, filter_digests, setting_files
+from stabilize.storage.input_files import fingerprint_inputs
 from stabilize.storage.motion_file import fingerprint
 from stabilize.text.messages import Message
 from stabilize.video.chapters.detection import group_chapters, left_out_among
@@ -47,18 +44,6 @@ ConfigOf = Callable[[Path], Config]
 """Returns the settings for a clip, before a clip list or the `tune` page overrides them."""
 
 
-class _UnprefixedNote(Note):
-    """A note whose string does not begin with "note: ", because callers of version 0.3 add their own label."""
-
-    def __new__(cls, note: Note) -> Self:
-        unprefixed = str.__new__(cls, note.message)
-        vars(unprefixed).update(vars(note), parts=note.parts[1:])  # the first part is the prefix
-        return unprefixed
-
-    def __reduce__(self) -> tuple[Any, ...]:
-        return _UnprefixedNote, (Note(**self.record()),)
-
-
 @dataclass(frozen=True, slots=True)
 class Job:
     """One clip of a batch, with its output and settings."""
@@ -70,7 +55,7 @@ class Job:
     config: Config
     """Settings for this clip."""
     gyro: Path | None = None
-    """Path of a gyroscope log. None searches for a log beside the video, then for one embedded in it."""
+    """Path of a gyroscope log, or of its folder. None searches beside the video, then for a log embedded in it."""
     later_chapters: tuple[Path, ...] = ()
     """Further chapter files of the same recording, in order. They are joined to `source`."""
     notes: tuple[Note, ...] = field(default=(), kw_only=True)
@@ -88,27 +73,12 @@ class Job:
             return images.files if (images := sequence_at(self.source)) else self.videos
 
     def key(self) -> str:
-        """Return a hash of the input, logs, weights, LUT, settings and version. Equal keys give the same output.
+        """Return a hash of the input, all other files, the settings and the version. Equal keys give the same output.
 
         Raises:
-            InputError: A file cannot be read.
+            InputError: The input cannot be read.
         """
         return key_with_hashes(self, [fingerprint(file).sha256 for file in self.files])
-
-    def _key(self, hashes: Sequence[str], describe_settings: Callable[[dict[str, Any]], list[object]]) -> str:
-        from stabilize.pipeline.networks import weight_files  # imported late: it loads the solvers
-
-        named = filter(os.path.isfile, setting_files(self.config))  # a missing one may not be needed
-        files = [fingerprint(file).sha256 for file in (*self.logs(), *named, *weight_files(self.config))]
-        encode = replace(self.config.encode, overwrite=False)
-        render = replace(self.config.render, lut=None)  # a LUT counts by its content, not by its name
-        config = replace(self.config, render=render, encode=encode)
-        settings = tomllib.loads(to_toml(config))  # without the comments' wording
-        facts = [*describe_settings(settings), *hashes, *files, *folder_state(config.gyro.lens)]
-        facts += map(content_digest, filter(os.path.isfile, moving_masks(config.motion.ignore)))
-        facts += map(content_digest, filter(os.path.isfile, moving_masks(config.motion.track_region)))
-        facts += filter_digests(self.config.render)
-        return hashlib.sha256(json.dumps(facts).encode()).hexdigest()
 
     def logs(self) -> list[Path]:
         """Return the gyroscope log files that may be used: the given one, or those beside the video."""
@@ -119,14 +89,8 @@ class Job:
 
 def key_with_hashes(job: Job, hashes: Sequence[str]) -> str:
     """Return `job.key()`, given the hashes of `job.files`. Raises InputError."""
-    return job._key(hashes, lambda settings: [__version__, settings])
-
-
-def key_in_version_0_4(job: Job) -> str:
-    """Return the key that version 0.4 gave to the same job. Raises InputError."""
-    from stabilize._compat.job_keys import key_facts_of_0_4
-
-    return job._key([fingerprint(file).sha256 for file in job.files], key_facts_of_0_4)
+    inputs = fingerprint_inputs(job.config, videos=job.videos, gyro=job.gyro)
+    return hashlib.sha256(json.dumps([__version__, inputs, *hashes]).encode()).hexdigest()
 
 
 def allow_overwrite(job: Job) -> Job:
@@ -168,20 +132,20 @@ def find_jobs(
         UsageError: A list is invalid, or two clips have the same output.
     """
     shared_config = with_options(config, **options)
-    return collect_jobs(sources, folder, lambda _: shared_config, note=note, join=join)
+    on_note = None if note is None else lambda message: note(UnprefixedNote(message))
+    return collect_jobs(sources, folder, lambda _: shared_config, note=on_note, join=join)
 
 
 def collect_jobs(
     sources: Sequence[Path], folder: Path, config_of: ConfigOf, *, note: NoteCallback | None, join: bool
 ) -> list[Job]:
     """Create the jobs of a batch as `find_jobs` does, with settings that may depend on the clip."""
-    on_note = None if note is None else lambda message: note(_UnprefixedNote(message))
-    jobs = _all_jobs(sources, folder, config_of, None, on_note)
+    jobs = _all_jobs(sources, folder, config_of, None, note)
     if _same_target(jobs):
         jobs = _all_jobs(sources, folder, config_of, _shared_folder(jobs), None)
     if clash := _same_target(jobs):
         raise UsageError(f"{clash[0].source} and {clash[1].source} would both be written to {clash[0].target}")
-    return with_tuned(_join_chapters(jobs, on_note) if join else jobs, folder)
+    return with_tuned(_join_chapters(jobs, note) if join else jobs, folder)
 
 
 def _join_chapters(jobs: Sequence[Job], note: NoteCallback | None) -> list[Job]:

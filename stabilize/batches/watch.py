@@ -8,6 +8,7 @@ from pathlib import Path
 
 from stabilize.batches.jobs import Job
 from stabilize.errors import InputError
+from stabilize.storage.input_files import gyro_files
 
 LOOK_S = 3.0  # between two looks: a file that has not changed in between is complete
 State = tuple[tuple[int, int] | None, ...]
@@ -27,6 +28,7 @@ def arriving(find: Callable[[], Sequence[Job]], pause: Callable[[float], None] =
             state = tuple(_state(file) for file in (*job.videos, *job.logs()))
             if None in state:
                 continue
+            state += tuple(map(_state, gyro_files(job.config, job.videos, job.gyro)))  # a companion may be empty
             states[job.source] = state
             if state == seen.get(job.source) and state != taken.get(job.source):
                 taken[job.source] = state

@@ -5,6 +5,7 @@ What killed processes have left is removed by the next write into the same folde
 
 from __future__ import annotations
 
+import hashlib
 import os
 import re
 from collections.abc import Callable, Collection, Iterable, Iterator
@@ -212,6 +213,16 @@ def write_bytes(target: PathLike, data: bytes, inputs: Iterable[PathLike] = (), 
 def write_text(target: PathLike, text: str, inputs: Iterable[PathLike] = (), overwrite: bool = False) -> None:
     """Like `write_bytes`, in UTF-8. Characters that cannot be encoded (invalid bytes of names) become escapes."""
     write_bytes(target, text.encode("utf-8", "backslashreplace"), inputs, overwrite)
+
+
+def stamp_with_checksum(target: Path) -> None:
+    """Set the modification time of a temporary video to a checksum of all its bytes.
+
+    Checkpoints know a video by its ends and that time, so they then recognise it in a later run, and notice any change.
+    """
+    with suppress(OSError), target.open("rb") as stream:  # otherwise they do not recognise it, which costs only time
+        time_s = int.from_bytes(hashlib.file_digest(stream, "sha256").digest()[:4]) >> 1
+        os.utime(target, (time_s, time_s))
 
 
 def copy_newest_time(sources: Iterable[PathLike], target: PathLike) -> None:

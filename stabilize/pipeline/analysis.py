@@ -19,8 +19,7 @@ from stabilize.motion.observation import FrameMotion, PairCallback
 from stabilize.motion.observer import FlowCallback
 from stabilize.motion.parameters import PARAMETERS, MotionParameters
 from stabilize.motion.records import FrameCallback, collect, make_timeline
-from stabilize.motion.sources import SOURCES, further_sources
-from stabilize.motion.sources.weights_key import flow_weights_key
+from stabilize.motion.sources import CLASSICAL_SOURCES, SOURCES, further_sources
 from stabilize.motion.stream import picture_size
 from stabilize.motion.tracking.view import Shown
 from stabilize.path.online.budget import split_look_ahead
@@ -33,8 +32,8 @@ from stabilize.runtime.parallel import prefetch
 from stabilize.runtime.progress import FrameProgress, StageProgress
 from stabilize.settings import MotionConfig
 from stabilize.settings.config import Config
-from stabilize.storage.input_files import content_digest, setting_files
-from stabilize.storage.keys import result_key
+from stabilize.storage.input_files import fingerprint_inputs
+from stabilize.storage.keys import network_libraries, result_key
 from stabilize.video.decode.frame_reader import FrameReader
 from stabilize.video.decode.open_input import OpenInput
 from stabilize.video.decode.packet_times import read_timestamps
@@ -206,9 +205,9 @@ def analysis_key(
     info: MediaInfo, config: Config, matches: bool, *facts: object, parameters: MotionParameters = PARAMETERS
 ) -> str:
     """Return the key (`storage.keys`) of the motion that `measure` would return. Raises InputError, OSError."""
-    files = [content_digest(file) for file in setting_files(config, "motion")]
-    weights = flow_weights_key(config.motion.flow)
-    return result_key(info, config.motion, parameters, files, weights, motion_look_ahead(config), matches, facts)
+    inputs = fingerprint_inputs(config, ["motion"])
+    libraries = [] if config.motion.flow in CLASSICAL_SOURCES else network_libraries()
+    return result_key(info, inputs, libraries, parameters, motion_look_ahead(config), matches, facts)
 
 
 def motion_look_ahead(config: Config) -> int | None:

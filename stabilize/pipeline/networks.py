@@ -1,21 +1,18 @@
-"""Which network weights each stage uses: to download them, and for the summary of a run and the ledger of a batch."""
+"""Which network weights each stage uses: to download them, and for the summary of a run."""
 
 from __future__ import annotations
 
-from pathlib import Path
-
-from stabilize.errors import UsageError
 from stabilize.motion.sources import FALLBACK_NETWORK, flow_in_use, further_sources, is_network_file
 from stabilize.motion.sources import NETWORKS as FLOW_NETWORKS
-from stabilize.nets.weights import find, path_of, require_network, weights_for
+from stabilize.nets.weights import find, require_network, weights_for
 from stabilize.nets.weights.availability import downloadable
 from stabilize.nets.weights.checkpoints import checkpoint, parts_of
 from stabilize.notes.motion import bundled_pwc
 from stabilize.notes.note import Note
-from stabilize.path.solvers import NETWORKS as SOLVER_NETWORKS
 from stabilize.runtime.progress import StageProgress
-from stabilize.settings import Device, RenderConfig
+from stabilize.settings import Device
 from stabilize.settings.config import Config
+from stabilize.storage.input_files import networks_of
 
 
 def download_motion_weights(config: Config, progress: StageProgress | None) -> tuple[Note, ...]:
@@ -26,7 +23,7 @@ def download_motion_weights(config: Config, progress: StageProgress | None) -> t
 
 def download_render_weights(config: Config, progress: StageProgress | None) -> tuple[Note, ...]:
     """Download the weights of the renderer's networks on their first use, like `download_missing`."""
-    return _download(_render_networks(config.render), config.render.device, progress)
+    return _download(networks_of(config, "render"), config.render.device, progress)
 
 
 def _download(networks: list[str], device: Device, progress: StageProgress | None) -> tuple[Note, ...]:
@@ -61,26 +58,12 @@ def motion_weights(config: Config) -> tuple[str, ...]:
 
 def solver_weights(config: Config) -> tuple[str, ...]:
     """Return the names of the checkpoints that the solver uses."""
-    return _weights(SOLVER_NETWORKS.get(config.path.solver))
+    return _weights(*networks_of(config, "path"))
 
 
 def render_weights(config: Config) -> tuple[str, ...]:
     """Return the names of the checkpoints that the renderer uses."""
-    return _weights(*_render_networks(config.render))
-
-
-def _render_networks(render: RenderConfig) -> list[str]:
-    interpolator = render.between if render.between != "flow" and render.has_new_pictures else None
-    return [network for network in (render.fill_net, render.restore, interpolator) if network]
-
-
-def weight_files(config: Config) -> list[Path]:
-    """Return the installed checkpoints that a whole run uses, or none if some are missing and it cannot run."""
-    try:
-        names = [name for stage in (motion_weights, solver_weights, render_weights) for name in stage(config)]
-        return [path_of(name) for name in names if not is_network_file(name)]
-    except UsageError:
-        return []
+    return _weights(*networks_of(config, "render"))
 
 
 def _weights(*networks: str | None) -> tuple[str, ...]:

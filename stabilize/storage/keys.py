@@ -15,8 +15,6 @@ import scipy
 
 from stabilize import __version__, kernels
 from stabilize.files.reading import PathLike
-from stabilize.nets.person_segmentation import people_net
-from stabilize.nets.weights import stored_files
 from stabilize.storage.motion_file import fingerprint
 from stabilize.video.probe import MediaInfo
 
@@ -28,12 +26,13 @@ def result_key(info: MediaInfo, *facts: object) -> str:
     """Return 32 hexadecimal digits that identify a result computed from a video by this code.
 
     The video counts by its content, not by its path: joined chapters and image sequences are temporary files. `facts`
-    are whatever else the result depends on; their `repr` must be the same in every process.
+    are whatever else the result depends on, above all `input_files.fingerprint_inputs`; their `repr` must be the same
+    in every process.
 
     Raises InputError or OSError unless the video is a regular file.
     """
     code = sorted(_code_times(CODE))
-    versions = __version__, [library.__version__ for library in LIBRARIES], kernels.USED, people_net() is not None
+    versions = __version__, [library.__version__ for library in LIBRARIES], kernels.USED
     frames = file_state(info.path), info.span, info.video
     return hashlib.sha256(repr((frames, facts, code, versions)).encode()).hexdigest()[:32]
 
@@ -49,10 +48,16 @@ def _code_times(folder: PathLike, prefix: str = "") -> Iterator[tuple[str, int]]
 
 
 def file_state(file: PathLike) -> object:
-    """Return a file's fingerprint and, since that covers only both ends, its modification time."""
+    """Return a video's fingerprint and, since that covers only both ends, its modification time."""
     return fingerprint(file), os.stat(file).st_mtime_ns
 
 
-def weights_state() -> object:
-    """Return name, size and modification time of the stored network weights."""
-    return [(file.name, file.stat().st_size, file.stat().st_mtime_ns) for file in stored_files()]
+def network_libraries() -> list[str]:
+    """Return the versions of the installed libraries that run networks."""
+    from importlib.metadata import PackageNotFoundError, version  # imported late: most runs do not need it
+
+    versions = []
+    for package in ("torch", "onnxruntime"):
+        with suppress(PackageNotFoundError):
+            versions.append(version(package))
+    return versions

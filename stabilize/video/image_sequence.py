@@ -29,7 +29,7 @@ from stabilize.files.images import (
     sequences_of_pattern,
     several_sequences,
 )
-from stabilize.files.writing import copy_newest_time
+from stabilize.files.writing import stamp_with_checksum
 from stabilize.notes.input import damaged_images, incomplete_sequence, sequence_gaps, unused_images
 from stabilize.notes.note import Note
 from stabilize.notes.output import image_metadata_lost
@@ -139,7 +139,7 @@ def write_sequence_video(
 
         with closing(_map_images(packet_of, files, "copy", progress)) as packets:
             _mux(packets, packet_of(next(iter(formats))), exact_rate(fps or DEFAULT_FPS), target)
-    copy_newest_time(files, target)
+    stamp_with_checksum(target)
     damaged = [file.name for file in files if file not in formats or not formats[file].is_intact]
     return (damaged_images(damaged),) if damaged else ()
 

@@ -11,7 +11,7 @@ import numpy as np
 import pytest
 
 import stabilize
-from stabilize.batches.jobs import key_in_version_0_4
+from stabilize._compat.job_keys import key_in_version_0_4
 from stabilize.cli.boundary import run
 from stabilize.config import Config, with_preset, with_settings
 from stabilize.metrics import judge

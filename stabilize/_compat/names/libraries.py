@@ -42,6 +42,7 @@ NAMES: Table = {
     "stabilize.gyro.estimate.match": {"AcceptedLogNote": _MESSAGE},
     "stabilize.gyro.readers.discovery": moved("stabilize.gyro.locations", "SIDE_FILES"),
     "stabilize.gyro.lens": {"refocused": Today("refocus_lens"), "resized": Today("resize_lens")},
+    "stabilize.gyro.lens.library": moved("stabilize._compat.job_keys", "folder_state"),
     "stabilize.gyro.lens.calibrate.Calibration": {"views_seen": Today("views_total")},
     "stabilize.gyro.estimate": {"known_settings": Today("prior_settings"), "without_shift": Today("remove_lens_shift")},
     "stabilize.gyro.estimate.integrate.OrientationTrack": {"known": Today("covers")},

@@ -19,9 +19,7 @@ from stabilize.notes.note import Note, merge_notes
 from stabilize.pipeline.checkpoints.resume import run_key
 from stabilize.pipeline.plan import RunPlan
 from stabilize.reporting.report import Report
-from stabilize.settings.overrides import with_overwrite
 from stabilize.storage.checkpoints import OUTPUT_STAGE, CheckpointFolder, Checkpoints, Defects, resume_folder
-from stabilize.storage.input_files import filter_digests
 from stabilize.storage.keys import file_state
 
 REPORT_BYTES_MAX = 1 << 24
@@ -51,4 +49,4 @@ def finished_report(plan: RunPlan) -> Report | None:
 
 def _key(plan: RunPlan) -> str:
     outputs = [file_state(file) for file in (plan.request.target, plan.request.mask) if file is not None]
-    return run_key(plan, with_overwrite(plan.config), outputs, filter_digests(plan.config.render))
+    return run_key(plan, plan.config, outputs)

@@ -19,7 +19,6 @@ from stabilize.runtime.progress import FrameProgress, StageProgress
 from stabilize.settings.config import Config
 from stabilize.storage.checkpoints import CheckpointFolder, Checkpoints, Defects
 from stabilize.storage.input_files import with_absolute_files
-from stabilize.storage.keys import weights_state
 from stabilize.storage.motion_file import load_motion, save_motion
 from stabilize.storage.motion_part import load_motion_part, save_motion_part
 from stabilize.video.probe import MediaInfo
@@ -56,7 +55,7 @@ def measure_in_parts(
     layout = LayoutCheck(info, flat=config.motion.flat)
     with analyser.open_reader() as reader:  # here, because the first part may have a checkpoint or go to a worker
         deque(takewhile(lambda _: not layout.is_decided, layout.watch(reader)), maxlen=0)
-    key = analysis_key(info, analyser.config, matches, weights_state())
+    key = analysis_key(info, config, matches)
     checkpoints = folder.stage("analyse", key, 1 if is_whole else _checkpoint_count(info))
     task = _AnalysisTask(analyser, checkpoints)
     # Each helper would load its own network, and a plug-in is registered only in this process.

@@ -21,7 +21,8 @@ class PathCheckpoint:
     """The place of a run's solution in its checkpoint folder. One for another input or other settings is deleted."""
 
     def __init__(self, plan: RunPlan, folder: CheckpointFolder) -> None:
-        key = run_key(plan, replace(plan.config, encode=EncodeConfig()))
+        unfiltered = replace(plan.config.render, lut=None, vf=None)  # the filters run after the warp
+        key = run_key(plan, replace(plan.config, render=unfiltered, encode=EncodeConfig()))
         self._checkpoints = folder.stage("solve", key, 1, includes=["analyse"])
 
     def load(self, progress: StageProgress | None) -> Solution | None:

@@ -8,7 +8,6 @@ from __future__ import annotations
 
 import logging
 import math
-import os
 from collections.abc import Iterable, Iterator
 from concurrent.futures import FIRST_EXCEPTION, Executor, wait
 from contextlib import suppress
@@ -26,8 +25,8 @@ from stabilize.runtime.processes import ChildExitError
 from stabilize.runtime.progress import RESUME, FrameProgress, StageProgress
 from stabilize.settings.config import Config
 from stabilize.storage.checkpoints import Checkpoints, Defects
-from stabilize.storage.input_files import clip_files, with_absolute_files
-from stabilize.storage.keys import result_key, weights_state
+from stabilize.storage.input_files import fingerprint_inputs
+from stabilize.storage.keys import result_key
 
 logger = logging.getLogger(__name__)
 
@@ -58,13 +57,9 @@ class Workers:
 
 
 def run_key(plan: RunPlan, config: Config, *facts: object) -> str:
-    """Return the key of a result that depends on every file that a run reads, on `config`, and on `facts`."""
-    from stabilize.gyro.lens.library import folder_state
-
-    config = with_absolute_files(config)
-    files = [os.stat(file) for file in clip_files(plan.info.path, config, plan.request.gyro) if os.path.exists(file)]
-    states = [(status.st_size, status.st_mtime_ns) for status in files]
-    return result_key(plan.info, config, [*states, *folder_state(config.gyro.lens)], weights_state(), *facts)
+    """Return the key of a result that depends on all of `config`, on the files that it reads, and on `facts`."""
+    inputs = fingerprint_inputs(config, videos=[plan.info.path], gyro=plan.request.gyro)
+    return result_key(plan.info, inputs, *facts)
 
 
 def complete_stage(

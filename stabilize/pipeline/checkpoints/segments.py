@@ -28,8 +28,8 @@ from stabilize.reporting.solution import Solution
 from stabilize.runtime.progress import FrameProgress, StageProgress
 from stabilize.settings import RenderConfig
 from stabilize.storage.checkpoints import CheckpointFolder, Checkpoints, Defects
-from stabilize.storage.input_files import filter_digests, with_absolute_files
-from stabilize.storage.keys import result_key, weights_state
+from stabilize.storage.input_files import fingerprint_inputs, with_absolute_files
+from stabilize.storage.keys import result_key
 from stabilize.video.descriptions import log_encoding
 from stabilize.video.encode.mux import output_errors
 from stabilize.video.encode.output_plan import OutputPlan
@@ -132,8 +132,7 @@ def render_in_segments(
     log_encoding(output, config.encode)
     # `--encoder auto` may choose differently in the next run, and a new driver may write other stream headers.
     encoding = output.encoding.encoder.library, output.encoding.options, output.encoding.extradata
-    settings = config.render, replace(config.encode, overwrite=False), encoding, output.info.origin
-    key = result_key(info, segments, settings, weights_state(), filter_digests(config.render))
+    key = result_key(info, fingerprint_inputs(config, ["render", "encode"]), segments, encoding, output.info.origin)
     checkpoints = folder.stage("render", key, len(segments.borders) - 1)
     task = _RenderTask(info, path, config.render, output, segments, checkpoints)
     with ExitStack() as stack:
