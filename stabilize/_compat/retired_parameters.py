@@ -8,6 +8,7 @@ RETIRED: list[str] = [
     # One path on each line, in alphabetical order.
     "fusion.depth.bob.size_range",
     "fusion.depth.dense.tracked_range",
+    "fusion.depth.flow.half_weight_texture",
     "fusion.depth.gaps.shake_medians",
     "fusion.duplicates.stop_max",
     "fusion.gaps.shake_medians",

@@ -148,8 +148,6 @@ class EvidenceParameters:
 class ResidualFlowParameters:
     """How the optical flow between rectified frames is weighted."""
 
-    half_weight_texture: float = 50.0
-    """Squared image gradient at which a match has half of its weight, in (gray levels / px)^2."""
     edge_distance_min: float = 4 * PX
     """Smallest distance of a match from the frame's edge. Any closer, much of its tracking window lies outside."""
     static_ratio: float = 0.3

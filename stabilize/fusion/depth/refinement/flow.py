@@ -79,8 +79,7 @@ class FlowMeter:
         forward, backward = np.zeros((2, *self.shape), np.complex64)
         weight = np.zeros(self.shape, np.float32)
         if before is not None and after is not None:
-            texture = _texture_weight(rectified.gray, self.shape, parameters.half_weight_texture)
-            weight = texture * self._is_usable(index, source)
+            weight = self._is_usable(index, source).astype(np.float32)
         static = np.ones(self.shape, bool)  # nodes that stay in place in the input while the camera moves
         for direction, neighbour, result in ((1, after, forward), (-1, before, backward)):
             if neighbour is None:
@@ -165,14 +164,3 @@ def _upsample_nodes(nodes: Float32, size: tuple[int, int]) -> Float32:
     to_nodes = np.array([[scale_x, 0, scale_x / 2], [0, scale_y, scale_y / 2]])
     flags = cv2.INTER_LINEAR | cv2.WARP_INVERSE_MAP
     return np.asarray(cv2.warpAffine(nodes, to_nodes, size, flags=flags, borderMode=cv2.BORDER_REPLICATE), np.float32)
-
-
-def _texture_weight(gray: UInt8, shape: tuple[int, int], half_weight_energy: float) -> Float32:
-    """Return how well (rows, cols) each node can be tracked, from 0 to 1, by the squared gradients around it."""
-    x, y = (cv2.Sobel(gray, cv2.CV_32F, dx, 1 - dx, scale=1 / 8) for dx in (1, 0))  # in gray levels per pixel
-    energy = x * x + y * y
-    cells = cv2.resize(
-        energy / (energy + half_weight_energy), (shape[1] - 1, shape[0] - 1), interpolation=cv2.INTER_AREA
-    )
-    cells = np.pad(cells, 1, mode="edge")
-    return np.asarray((cells[1:, 1:] + cells[1:, :-1] + cells[:-1, 1:] + cells[:-1, :-1]) / 4, np.float32)
