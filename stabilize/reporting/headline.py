@@ -8,6 +8,7 @@ from stabilize.notes.motion import UNMEASURABLE
 from stabilize.text.gain import (
     ALREADY_STEADY,
     STEADIER_RATIO_MIN,
+    UNKNOWN,
     Change,
     headline_text,
     reduction_text,
@@ -54,7 +55,7 @@ def shake_change(figures: Report | Evidence) -> Change:
 def without_pans_change(figures: Report | Evidence) -> Change:
     """Return the two values of the shake apart from pans, in % of the long side."""
     before, after = figures.without_pans_before, figures.without_pans_after
-    return Change(before and before.shift_percent, after and after.shift_percent)
+    return UNKNOWN if before is None or after is None else Change(before.shift_percent, after.shift_percent)
 
 
 def _change(before: float | None, after: float | None, bound: float | None) -> Change:
