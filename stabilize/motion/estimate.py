@@ -7,7 +7,7 @@ from collections.abc import Callable, Generator, Iterable, Iterator, Sequence
 from contextlib import closing
 from dataclasses import replace
 from fractions import Fraction
-from itertools import takewhile, tee
+from itertools import tee
 from operator import itemgetter
 from typing import TypeVar
 
@@ -160,37 +160,6 @@ def estimate_frames(
 def _apart(pairs: Iterable[Sequence[T]]) -> list[Iterator[T]]:
     """Split pairs into two iterators, which the same thread must consume."""
     return [map(itemgetter(eye), copy) for eye, copy in enumerate(tee(pairs))]
-
-
-def estimate_part(
-    pictures: Iterable[Shown],
-    geometry: FrameGeometry,
-    time_base: Fraction,
-    config: MotionConfig,
-    keep: Keep | None = None,
-    *,
-    first_pts: int,
-    number: int,
-    is_last: bool,
-    look_ahead_max: int | None = None,
-    parameters: MotionParameters = PARAMETERS,
-) -> list[FrameMotion]:
-    """Return the motion of one part (`motion.parts`), the same as in `estimate_motion`.
-
-    `pictures` start at its warm-up; `first_pts` is the timestamp of the video's first frame.
-    """
-    frames = estimate_frames(
-        pictures,
-        geometry,
-        time_base,
-        config,
-        keep=keep,
-        look_ahead_max=look_ahead_max,
-        first_pts=first_pts,
-        parameters=parameters,
-    )
-    with closing(frames):
-        return [frame for _, frame in takewhile(lambda one: is_last or one[0] == number, frames)]
 
 
 def _views(

@@ -4,6 +4,7 @@ from stabilize._compat.names.rows import Table, Today, renamed
 
 NAMES: Table = {
     "stabilize.motion.display": {"takes_rotation": Today("stabilize._compat.solve_rotation:takes_rotation")},
+    "stabilize.motion.estimate": {"estimate_part": Today("stabilize._compat.motion_part:estimate_part")},
     "stabilize.motion.estimate.estimate_motion": renamed(heard="on_frame"),
     "stabilize.motion.eyes": renamed(of_both_eyes="combine_views", with_left_subject="combine_views_with_subject"),
     "stabilize.motion.fitting.field.FieldFitter": renamed(moved="map_points"),
