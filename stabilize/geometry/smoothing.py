@@ -1,4 +1,8 @@
-"""Filters for signals along time. docs/internals/decisions.md says why they use OpenCV and NumPy, not SciPy."""
+"""Filters for signals along time.
+
+They use OpenCV and NumPy, so that a run without a gyro log loads none of SciPy's algorithms. Importing `scipy.ndimage`
+would add about 0.3 s to such a run, and would replace only a few lines.
+"""
 
 from __future__ import annotations
 
@@ -120,7 +124,11 @@ def running_maximum(signal: Float, length: int, before: int | None = None) -> Fl
 
 
 def running_median(signal: Float, length: int, ends: Padding) -> Float:
-    """Return the median of `signal` (n,) in a centred window of odd `length`. `ends` is the mode of `numpy.pad`."""
+    """Return the median of `signal` (n,) in a centred window of odd `length`. `ends` is the mode of `numpy.pad`.
+
+    NumPy pads the signal, because shots can be shorter than the window. With a window of 31 samples, `median_filter`
+    of SciPy 1.17 gives wrong values for a signal of 2 samples in the mode `reflect`, and of 15 in the mode `mirror`.
+    """
     middle = length // 2
     windows, median = sliding_window_view(np.pad(signal, middle, ends), length), np.empty(len(signal))
     for part in spool.chunks(len(signal)):

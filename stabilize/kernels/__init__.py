@@ -2,6 +2,8 @@
 
 They need a C compiler at installation and a processor with AVX2 or NEON. Whoever calls one asks `USED` first, or
 `takes` for planes, and the library otherwise; the two differ by rounding.
+
+The kernels wrap the few SIMD operations that they need themselves, because Highway and xsimd need C++.
 """
 
 from __future__ import annotations

@@ -2,7 +2,7 @@
 
 Both fits are the direct linear transform (DLT) with the last entry fixed at 1 (Hartley and Zisserman, Multiple View
 Geometry, chapter 4). The networks were trained with the regularisation and the robust loss used here, which the
-DLT of kornia does not offer.
+DLT of kornia does not offer. Its iterated DLT also has no affine mode, and gives NaN for zero weights.
 
 The *unit frame* has its origin at the centre of the image, and the longer side runs from -1 to 1. A homography in
 that frame holds for every level of a pyramid.

@@ -1,4 +1,9 @@
-"""Differentiable warping, flow upsampling and cost volumes."""
+"""Differentiable warping, flow upsampling and cost volumes.
+
+Most warps and filters of the networks do not use kornia. Its `remap` takes twice as long and rounds to bfloat16. Its
+box filter, gradients and pyramid differ from those used in training, and its Gaussian filter changes DUT's tied
+keypoints. The PyTorch renderer must also work without it.
+"""
 
 from __future__ import annotations
 

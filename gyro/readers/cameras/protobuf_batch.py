@@ -2,7 +2,9 @@
 
 All messages advance together, one field at a time, so the number of Python steps is that of the longest message.
 
-docs/internals/decisions.md says why neither decoder can replace the other.
+Each decoder is too slow for the other's input. For an hour of DJI's orientations at 2 kHz, this one needs about 7 s,
+and the sequential one of `protobuf` 150 s. But the fields of one long message, such as a VideoIMUCapture file, can only
+be found in turn, which takes the sequential decoder 2.5 µs per field and this one 120 µs.
 """
 
 from __future__ import annotations

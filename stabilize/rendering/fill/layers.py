@@ -2,6 +2,9 @@
 
 A neighbour is placed by the path's warp field, then refined by dense optical flow against the frame itself. The flow
 and the confidence are extrapolated smoothly beyond the frame's edge (motion inpainting, Matsushita et al. 2006).
+
+Partial matches are used although they gain no PSNR. Without them, an animal that moves slowly through a wide border
+disappears and returns from frame to frame.
 """
 
 from __future__ import annotations

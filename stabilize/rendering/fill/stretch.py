@@ -3,7 +3,8 @@
 A near object that moves quickly is elsewhere in every neighbour, so a border that is filled from those cuts it off.
 Each node of the border has a *root*: the place where the contour through it enters the frame (`contours`). Where the
 neighbours that fill a node contradict the frame at its root, the frame's outermost strip is drawn out along the
-contours instead. No pixel inside the frame moves, so the path still describes all of them.
+contours instead. No pixel inside the frame moves, so the path still describes all of them, which `points_to_input`
+and `render --inverse` rely on. Moving recorded pixels would also make that edge of the frame shake and bend.
 """
 
 from __future__ import annotations
