@@ -22,16 +22,6 @@ SHORT_SIDE_PX_MIN = 64  # DIS needs room for its patches at the coarsest scale
 UNIT = "% of the long side / frame"
 
 
-def judge_flow(
-    pairs: FramePairs, out: VideoInfo, ref: VideoInfo | None, work: Work | None = None, rate_ratio: float = 1.0
-) -> Judgement:
-    """Return the accumulated flow of an output, and of its input if `ref` is given. Frames may have any size.
-
-    `rate_ratio` is the number of output frames per input frame. It converts the output's flow to the input's interval.
-    """
-    return score_flow(track_flow(pairs, work or Work()), out, ref, rate_ratio)
-
-
 def track_flow(pairs: FramePairs, work: Work) -> Series:
     """Return for each frame (N, 3) its time, and the mean flow into it in the output and in the input."""
     return np.array(list(work.map(partial(_measure_pair, work), with_previous(pairs))), float).reshape(-1, 3)

@@ -39,6 +39,8 @@ NAMES: Table = {
     "stabilize.pipeline.checkpoints.path_checkpoint": moved("stabilize._compat.clip", "solve_with_checkpoint"),
     "stabilize.pipeline.solving": moved("stabilize._compat.clip", "solved_path"),
     "stabilize.pipeline.sphere_solving": moved("stabilize._compat.clip", "sphere_solution"),
+    "stabilize.streaming.frames": moved("stabilize._compat.live_frames", "planned_frames steady_frames")
+    | moved("stabilize.streaming.route", "luma"),
     "stabilize.streaming.sequences": moved("stabilize._compat.clip", "output_arrays"),
     "stabilize.tuning.log": moved("stabilize._compat.clip", "Log"),
     "stabilize.pipeline.checkpoints.motion_cache": {

@@ -20,9 +20,9 @@ import numpy as np
 import pytest
 
 import stabilize
+from stabilize._compat.live_frames import steady_frames
 from stabilize.config import Config, with_settings
 from stabilize.errors import UsageError
-from stabilize.streaming.frames import steady_frames
 from stabilize.streaming.newest import Newest
 from stabilize.video.frame import Frame
 from stabilize.video.pixel_formats import LAYOUTS
