@@ -87,6 +87,12 @@ def regions_too_small() -> Note:
     )
 
 
+def empty_mask(option: Option, name: str) -> Note:
+    """A mask video or an image sequence has no selected pixel."""
+    text = Message("the masks of ", option, f" ({name}) select nothing in any frame")
+    return Note("empty_mask", "warning", text, "the region must be white, or opaque in a mask with transparency")
+
+
 def overlay_moves(*, can_pin: bool) -> Note:
     """An overlay was left out of the tracking, and is warped with the background."""
     text = "something fixed to the frame, such as text or a logo, was not tracked and now moves with the correction"

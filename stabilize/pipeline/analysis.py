@@ -14,7 +14,7 @@ from stabilize.errors import InputError, MotionError
 from stabilize.fusion.gyro.sync_ranges import sync_time_filter
 from stabilize.motion.estimate import estimate_frames
 from stabilize.motion.fitting.mesh import mesh_shape
-from stabilize.motion.layers.moving_regions import MovingRegions, has_moving_regions
+from stabilize.motion.layers.moving_regions import MovingRegions, empty_masks, has_moving_regions
 from stabilize.motion.observation import FrameMotion, PairCallback
 from stabilize.motion.observer import FlowCallback
 from stabilize.motion.parameters import PARAMETERS, MotionParameters
@@ -22,6 +22,7 @@ from stabilize.motion.records import FrameCallback, collect, make_timeline
 from stabilize.motion.sources import CLASSICAL_SOURCES, SOURCES, further_sources
 from stabilize.motion.stream import picture_size
 from stabilize.motion.tracking.view import Shown
+from stabilize.notes.motion import empty_mask
 from stabilize.path.online.budget import split_look_ahead
 from stabilize.pipeline.networks import download_motion_weights
 from stabilize.pipeline.rules import require_analysis
@@ -198,7 +199,8 @@ class Analyser:
     def warnings(self, motion: Motion) -> tuple[str, ...]:
         """Return the warnings that are not about the input."""
         _, absent = further_sources(self.config.motion.flow, self.config.motion.device)
-        return (*absent, *spool.memory_warning(motion.mesh))
+        empty = (empty_mask(option, file.name) for option, file in empty_masks(self.config.motion))
+        return (*absent, *empty, *spool.memory_warning(motion.mesh))
 
 
 def analysis_key(

@@ -20,7 +20,7 @@ from stabilize.core import UInt8
 from stabilize.errors import OutputError, UsageError, file_errors
 from stabilize.files.frame_arrays import describe_array, to_numpy
 from stabilize.files.leftovers import temporary_folder
-from stabilize.video.decode.mask_frames import NOISE_LEVEL
+from stabilize.video.decode.mask_frames import NOISE_LEVEL, SELECTED_LEVEL
 
 P = ParamSpec("P")
 T = TypeVar("T")
@@ -79,14 +79,16 @@ def _to_levels(mask: Any, where: str) -> UInt8:
     values = to_numpy(mask).squeeze()
     if values.ndim != 2 or min(values.shape) <= 4 or values.dtype.kind not in "biuf":  # 3 or 4 would be channels
         raise UsageError(f"{where} is {describe_array(mask)}: give masks of shape (n, h, w), or one of shape (h, w)")
-    if values.dtype == np.uint8 and values.max() >= NOISE_LEVEL:  # an image; otherwise it holds labels
+    if values.dtype == np.uint8 and values.max() >= SELECTED_LEVEL:  # an image; otherwise it holds labels
         return values
     if values.dtype.kind != "f":
         return np.asarray(255 * (values != 0), np.uint8)
     if not 0 <= values.min() <= values.max() <= 1:
         raise UsageError(f"{where} has values outside 0 to 1: give probabilities, or compare logits with a threshold")
     levels = np.rint(255 * values.astype(np.float32)).astype(np.uint8)
-    return np.asarray(levels * (levels >= NOISE_LEVEL), np.uint8)  # a faint image would be taken for labels
+    return np.asarray(
+        levels * (levels >= NOISE_LEVEL), np.uint8
+    )  # or faint noise would pass for labels
 
 
 def _write_image(levels: UInt8, file: Path) -> Path:

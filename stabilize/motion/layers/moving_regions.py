@@ -5,7 +5,7 @@ Masks pair with the input's frames by index. They are read as the frames arrive,
 
 from __future__ import annotations
 
-from collections.abc import Generator
+from collections.abc import Generator, Iterator
 from contextlib import closing
 from fractions import Fraction
 from functools import lru_cache
@@ -29,6 +29,7 @@ from stabilize.video.decode.packet_times import read_timestamps
 from stabilize.video.probe import MediaInfo, probe
 
 IGNORE, TRACK_REGION = Option("--ignore"), Option("--track-region")
+SEARCH_SIZE = 640, 640  # at which masks are searched for any selection; the shape does not matter for that
 
 
 class MovingRegions:
@@ -56,7 +57,7 @@ class MovingRegions:
         self._frame_pts = _frame_timestamps(video)
         self._regions = {option: self._canvas.draw(text, option) for option, text in _settings(config).items()}
         self._masks = [
-            (option, self._open(file, option, video.path))
+            (option, self._open(file, option, video))
             for option, text in _settings(config).items()
             for file in moving_masks(text)
         ]
@@ -64,17 +65,15 @@ class MovingRegions:
         self._index = -1  # of the frame whose masks were read last
         self._excluded = np.zeros((0, 0), np.float32)
 
-    def _open(self, file: Path, option: Option, video: Path) -> MaskImages | MaskVideo:
+    def _open(self, file: Path, option: Option, video: MediaInfo) -> MaskImages | MaskVideo:
         masks = open_masks(file)
         self._canvas.check_aspect_ratio(masks.displayed_size, option, file)
         if len(masks) != len(self._frame_pts):
-            raise UsageError(
-                Message(
-                    option,
-                    f" {file}: there are {len(masks)} masks, but {video.name} has {len(self._frame_pts)} frames; "
-                    "give one mask for every frame of the whole input, also if only a part of it is stabilised",
-                )
-            )
+            problem = f" {file}: there are {len(masks)} masks, but {video.path.name} has {len(self._frame_pts)} frames"
+            remedy = "give one mask for every frame of the whole input, also if only a part of it is stabilised"
+            if video.video.variable_rate:
+                remedy += "; its frame rate varies, so extract its frames with `ffmpeg -fps_mode passthrough`"
+            raise UsageError(Message(option, f"{problem}; {remedy}"))
         return masks
 
     def at(self, pts: int) -> Float32:
@@ -107,6 +106,15 @@ def has_moving_regions(config: MotionConfig) -> bool:
     return any(moving_masks(text) for text in _settings(config).values())
 
 
+def empty_masks(config: MotionConfig) -> Iterator[tuple[Option, Path]]:
+    """Yield the videos and image sequences that select nothing in any frame, with their options."""
+    for option, text in _settings(config).items():
+        for file in moving_masks(text):
+            with closing(open_masks(file).read(0, SEARCH_SIZE)) as masks:
+                if not any(mask.max() >= EXCLUDED_MIN for mask in masks):
+                    yield option, file
+
+
 def _frame_timestamps(video: MediaInfo) -> NDArray[np.int64]:
     """Return the timestamps of all frames of the file. Both fields of an interlaced frame share its mask."""
     state = video.path.stat()
@@ -120,15 +128,17 @@ def _read_frame_timestamps(file: Path, *_state: int) -> tuple[NDArray[np.int64],
     return np.array(read_timestamps(whole), np.int64), whole.video.time_base
 
 
-def excluded_in_frames(video: MediaInfo, motion: Motion, config: MotionConfig) -> Mask | None:
+def excluded_in_frames(
+    video: MediaInfo, motion: Motion, config: MotionConfig, parameters: MotionParameters = PARAMETERS
+) -> Mask | None:
     """Return the excluded blocks (n, rows, cols) in each frame of a motion, or None. Raises like `MovingRegions`."""
     size = picture_size(motion.geometry, config)
     shape = len(motion.timeline), *block_grid(size[::-1])
     if not has_moving_regions(config):
-        blocks = excluded_blocks(motion.geometry, size, config)
+        blocks = excluded_blocks(motion.geometry, size, config, parameters)
         return None if blocks is None else np.broadcast_to(blocks, shape)
     excluded: Mask = spool.zeros(shape, np.bool_)
-    with closing(MovingRegions(video, motion.geometry, config)) as regions:
+    with closing(MovingRegions(video, motion.geometry, config, parameters)) as regions:
         for frames in spool.chunks(len(excluded), excluded):
             excluded[frames] = [regions.at(int(pts)) >= EXCLUDED_MIN for pts in motion.timeline.pts[frames]]
     return excluded

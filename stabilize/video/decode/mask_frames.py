@@ -29,7 +29,7 @@ SAMPLED_MASKS = 12  # that tell how a sequence is encoded
 LOSSLESS_CODECS = ("ffv1", "png", "rawvideo", "qtrle", "utvideo", "huffyuv", "ffvhuff")  # others cannot hold labels
 Size = tuple[int, int]  # width, height
 Encoding = Literal["brightness", "alpha", "labels"]
-"""What selects a pixel. Masks with labels look black: they hold the numbers of objects or classes, and 0 for none."""
+"""What selects a pixel. Masks with labels look dark: they hold the numbers of objects or classes, and 0 for none."""
 
 
 def is_single_image(path: Path) -> bool:
@@ -43,8 +43,8 @@ def open_masks(path: Path) -> MaskImages | MaskVideo:
         sequence = sequence_at(path)
     if sequence is not None:
         samples = map(_decode, sequence.files[:: _sample_step(len(sequence.files))])
-        first = _decode(sequence.files[0])
-        return MaskImages(sequence.files, (first.width, first.height), _find_encoding(samples, is_lossless=True))
+        first, is_lossless = _decode(sequence.files[0]), sequence.pattern.suffix.lower() not in (".jpg", ".jpeg")
+        return MaskImages(sequence.files, (first.width, first.height), _find_encoding(samples, is_lossless=is_lossless))
     info = probe(path)
     pts = np.array(read_timestamps(info))
     samples = (_frame_at(info, int(one)) for one in pts[:: _sample_step(len(pts))])
@@ -68,7 +68,7 @@ def _find_encoding(samples: Iterable[Any], *, is_lossless: bool) -> Encoding:
             return "alpha"
         if may_be_labels:
             colour = _colour(frame)
-            may_be_labels = colour.min() == 0 and colour.max() < NOISE_LEVEL << 8
+            may_be_labels = colour.min() == 0 and colour.max() < SELECTED_LEVEL << 8
     return "labels" if may_be_labels else "brightness"
 
 

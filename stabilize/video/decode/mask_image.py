@@ -3,6 +3,8 @@
 from __future__ import annotations
 
 import io
+import warnings
+from contextlib import suppress
 from pathlib import Path
 
 import av
@@ -20,9 +22,22 @@ def read_mask_image(file: Path) -> NDArray[np.bool_]:
 
     Raises InputError.
     """
+    if (pages := _page_count(file)) > 2:  # a second one may be a thumbnail
+        raise InputError(f"{file}: has {pages} pages; for one mask per frame, save them as numbered images or a video")
     rgba = read_image(file, "rgba", "mask image", "cannot be read as a mask image; save it as PNG")
     alpha = rgba[..., 3]
     return np.asarray(alpha > 0 if alpha.min() == 0 else rgba[..., :3].max(axis=2) > 127)
+
+
+def _page_count(file: Path) -> int:
+    """Return the number of images in a TIFF stack or an animated PNG; 1 for any other file."""
+    from PIL import Image
+
+    with suppress(OSError, ValueError, TypeError, EOFError, SyntaxError, Image.DecompressionBombError):
+        if file.is_file():
+            with warnings.catch_warnings(action="ignore"), Image.open(file, formats=("TIFF", "PNG")) as image:
+                return int(getattr(image, "n_frames", 1))
+    return 1
 
 
 def read_image(file: Path, pix_fmt: str, what: str, failure: str) -> UInt8:

@@ -93,6 +93,7 @@ SAVED_AS = {
     "jpeg": lambda place, masks: write_images(place, masks, ".jpg"),
     "alpha": lambda place, masks: write_images(place, as_alpha(masks)),
     "labels": lambda place, masks: write_images(place, masks // 255),
+    "class numbers": lambda place, masks: write_images(place, masks // 255 * 56),
     "labels in a video": lambda place, masks: write_gray(place.with_suffix(".mkv"), masks // 255),
     "deep labels": lambda place, masks: write_images(place, (masks // 255).astype(np.uint16)),
     "dark red": lambda place, masks: write_images(place, (masks[..., None] // 255 * (0, 0, 128)).astype(np.uint8)),
@@ -158,7 +159,8 @@ def test_high_quality_does_not_follow_a_masked_object(tmp_path):
 
 def test_an_empty_mask_changes_no_pixel(clip, tmp_path):
     empty = write_masks(tmp_path / "empty.mp4", np.zeros_like(travelling_bar()))
-    stabilize.stabilize_video(clip, tmp_path / "with.mkv", ignore=empty, codec="ffv1")
+    report = stabilize.stabilize_video(clip, tmp_path / "with.mkv", ignore=empty, codec="ffv1")
+    assert "empty_mask" in [note.kind for note in report.notes]
     stabilize.stabilize_video(clip, tmp_path / "without.mkv", codec="ffv1")
     assert np.array_equal(read_gray(tmp_path / "with.mkv"), read_gray(tmp_path / "without.mkv"))
 
@@ -202,6 +204,12 @@ def test_a_damaged_mask_is_named(clip, tmp_path):
     (folder / "010.png").write_bytes(b"\x89PNG")
     with pytest.raises(InputError, match=r"010\.png"):
         stabilize.analyse(clip, ignore=folder)
+
+
+def test_a_stack_in_one_file_is_not_taken_for_its_first_page(clip, tmp_path):
+    cv2.imwritemulti(str(tmp_path / "stack.tif"), list(travelling_bar()))
+    with pytest.raises(InputError, match="12 pages"):
+        stabilize.analyse(clip, ignore=tmp_path / "stack.tif")
 
 
 def test_live_video_refuses_a_mask_video(tmp_path):
