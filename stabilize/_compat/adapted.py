@@ -44,7 +44,6 @@ WITH_OLD_NAMES = {
 WITH_ADDED_PARAMETERS = {
     "stabilize.path.crop_solver.hyperlapse": "chosen_frames",
     "stabilize.path.crop_solver.inputs": "solver_input",
-    "stabilize.path.crop_solver.transitions": "without_fades",
     "stabilize.path.online.shake": "recent_sway",
     "stabilize.path.online.zoom": "needed_crop first_crop approached_limit Zoom.__init__",
     "stabilize.path.prepare.acceleration_limit": "allowed_acceleration limit_acceleration",

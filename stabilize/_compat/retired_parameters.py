@@ -105,4 +105,5 @@ RETIRED: list[str] = [
     "path.reweighting",
     "path.smoothness",
     "path.sweeps",
+    "path.transitions",
 ]

@@ -151,7 +151,7 @@ class Motion:
     duplicate: Float32 | None = field(default=None, kw_only=True)
     """(n-1,) 1 where the later frame repeats the earlier one, else 0. None in old files."""
     transition: Float32 | None = field(default=None, kw_only=True)
-    """(n-1,) 1 for a cut that is the middle of a dissolve or a wipe. Only analyses of versions 0.4 and 0.5 mark any."""
+    """(n-1,) 1 in the middle of a dissolve or a wipe. Only versions 0.4 and 0.5 marked any; it has no effect."""
     focus: Float | None = field(default=None, kw_only=True)
     """(n, 4) centre (x, y) and half size (x, y) of the salient region of each frame; NaN if there is none.
 

@@ -70,8 +70,6 @@ class FrameMotion:
     """Fraction of the frame that detected overlays cover."""
     is_duplicate: bool = False
     """Whether it repeats the previous frame."""
-    is_transition: bool = False
-    """This pair's `Motion.transition`, which the analysis does not set."""
     row_term: Float | None = None
     """(rows, cols, 2) the part of the mesh that is a vibration of the sensor; not stored."""
     tracked: TrackedPoints | None = None

@@ -209,7 +209,7 @@ def pair_row(frame: FrameMotion) -> tuple[Any, ...]:
         frame.overlay,
         min(motion.error, 1),
         frame.is_duplicate,
-        frame.is_transition,
+        0,  # only files of earlier releases mark a transition
         frame.ambiguity,
         frame.rattle,
     )

@@ -65,6 +65,21 @@ def view_not_locked(ranges_s: TimeRanges, max_crop: float | None, option: Option
     return Note("view_not_locked", "warning", text, remedy, ranges_s)
 
 
+def frame_not_locked(ranges_s: TimeRanges, max_crop: float | None, border: str) -> Note:
+    """The shot of `--lock-at` does not fit the limit of its border. `max_crop` is a limit that it would fit."""
+    limit = Option("--max-crop" if border == "crop" else "--max-fill")
+    text = Message(
+        f"the frames {describe_ranges(ranges_s)} are not registered to the frame of ",
+        Option("--lock-at"),
+        ", because the camera moves or zooms further than ",
+        limit,
+        " allows",
+    )
+    raise_limit = Message("try ", Option("--max-crop", f"{max_crop:g}")) if max_crop else Message("raise it")
+    remedy = Message(raise_limit, ", or select a stiller part with ", Option("--start"), " and ", Option("--end"))
+    return Note("view_not_locked", "warning", text, remedy, ranges_s)
+
+
 def lock_interrupted(ranges_s: TimeRanges) -> Note:
     """Unmeasured motion lies between some frames and the frame of `--lock-at`."""
     text = Message(

@@ -19,7 +19,6 @@ from stabilize.path.crop_solver.parameters import (
     DistortionParameters,
     HyperlapseParameters,
     ObjectiveParameters,
-    TransitionParameters,
 )
 from stabilize.path.online.parameters import OnlineParameters
 from stabilize.path.prepare.parameters import (
@@ -88,8 +87,6 @@ class PathParameters:
     """Where slow wobble is left uncorrected."""
     coverage: CoverageParameters = field(default_factory=CoverageParameters)
     """How far an output with a filled border may leave its frame."""
-    transitions: TransitionParameters = field(default_factory=TransitionParameters)
-    """How shots are joined in a dissolve or a wipe."""
     hyperlapse: HyperlapseParameters = field(default_factory=HyperlapseParameters)
     """Which frames a hyperlapse shows."""
     online: OnlineParameters = field(default_factory=OnlineParameters)

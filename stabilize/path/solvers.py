@@ -17,7 +17,6 @@ from stabilize.geometry.rotation import CameraRotation
 from stabilize.notes.path import ignored_by_network
 from stabilize.path.crop_solver.hyperlapse import solve_hyperlapse
 from stabilize.path.crop_solver.solve import solve_path
-from stabilize.path.crop_solver.transitions import join_transitions
 from stabilize.path.expand import expanded
 from stabilize.path.measure import SolvedPath
 from stabilize.path.parameters import DEFAULT_PARAMETERS, PathParameters
@@ -26,7 +25,6 @@ from stabilize.runtime import spool
 from stabilize.runtime.plugins import Registry
 from stabilize.runtime.progress import SolverProgress
 from stabilize.settings import FuseConfig, PathConfig, SolverName
-from stabilize.settings.keyframes import values_at
 from stabilize.settings.values import LEAST_SQUARES
 from stabilize.text.messages import Message, Option
 from stabilize.video.probe import MediaInfo
@@ -63,7 +61,7 @@ class SolverTask:
     jitter: Float | None = None
     """(n-1,) acceleration of the tracks that the camera path does not explain, in the unit frame."""
     transition: Float32 | None = None
-    """(n-1,) 1 for a cut that is the middle of a dissolve or a wipe, else 0."""
+    """Deprecated, and always None: a dissolve or a wipe lies within a shot."""
     fuse: FuseConfig = field(default_factory=FuseConfig)
     """The settings of the wobble correction, which also limit the mesh that a network predicts."""
     flow: Callable[[], Float32] | None = None
@@ -112,7 +110,7 @@ def _complete_task(task: SolverTask, outer: SolverTask) -> SolverTask:
     """Add to a plug-in's call of another solver what still applies of the plug-in's own task, `outer`."""
     task = replace(task, fuse=outer.fuse, parameters=outer.parameters)
     if np.array_equal(task.camera.timeline.pts, outer.camera.timeline.pts):
-        task = replace(task, jitter=outer.jitter, transition=outer.transition, video=outer.video)
+        task = replace(task, jitter=outer.jitter, video=outer.video)
     if task.camera is outer.camera:  # these would ignore the plug-in's changes to the motion
         task = replace(task, flow=outer.flow, window_camera=outer.window_camera, outlooks=outer.outlooks)
     return task
@@ -160,7 +158,6 @@ def _least_squares(task: SolverTask) -> SolvedPath:
         task,
         camera=select_frames(task.camera, distinct, Timeline(timeline.pts[distinct], timeline.time_base)),
         error=None if task.error is None else task.error[pairs],
-        transition=None if task.transition is None else task.transition[pairs],
     )
     path = _solve_distinct_frames(distinct_task, timeline)
     original = originals(distinct, len(timeline))
@@ -193,8 +190,6 @@ def _solve_distinct_frames(task: SolverTask, rendered: Timeline | None = None) -
             rendered=rendered,
             parameters=parameters,
         )
-        same_zoom = config.zoom == "static" and not np.ptp(values_at(config.max_crop, path.timeline.time_s))
-        path = join_transitions(path, task.transition, task.error, same_zoom=same_zoom, parameters=parameters)
     return finished(path, task.correction, config)
 
 

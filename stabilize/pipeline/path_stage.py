@@ -43,7 +43,6 @@ def smooth_path(fused: FusedMotion | SphereCamera, inputs: SolveInputs) -> Solve
         progress,
         error=camera.error,
         jitter=np.sqrt(2) * motion.residual.astype(np.float64),  # an acceleration has the errors of two pairs
-        transition=motion.transition,
         fuse=config.fuse,
         flow=partial(vertex_flow, motion, fused.fields, parameters=parameters.fusion),
         window_camera=partial(_fuse_window, fused, parameters.fusion),

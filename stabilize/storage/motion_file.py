@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import re
 from contextlib import suppress
-from dataclasses import asdict, dataclass, fields
+from dataclasses import asdict, dataclass, fields, replace
 from fractions import Fraction
 from functools import partial
 from pathlib import Path
@@ -183,7 +183,15 @@ def load_motion(path: PathLike) -> tuple[Motion, Fingerprint | None]:
             match_residual=residual if len(residual) == len(timeline) - 1 else None,
             **optional,
         )
-    return motion, source
+    return _without_cuts_in_transitions(motion), source
+
+
+def _without_cuts_in_transitions(motion: Motion) -> Motion:
+    """Versions 0.4 and 0.5 put a cut in the middle of a dissolve or a wipe. It is now a pair without a measurement."""
+    if motion.transition is None or not motion.transition.any():
+        return motion
+    is_in_transition = (motion.transition == 1) & (motion.status == PairStatus.CUT)
+    return replace(motion, status=np.where(is_in_transition, np.uint8(PairStatus.NO_CONSENSUS), motion.status))
 
 
 def video_header(timeline: Timeline, geometry: FrameGeometry, source: Fingerprint | None) -> dict[str, Any]:

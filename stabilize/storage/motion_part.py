@@ -66,7 +66,6 @@ def _frame(row: Any, matches: Any) -> FrameMotion:
         pair["texture"],
         pair["overlay"],
         bool(pair["duplicate"]),
-        bool(pair["transition"]),
         ambiguity=pair["ambiguity"],
         rattle=pair["rattle"],
     )

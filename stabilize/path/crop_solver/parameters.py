@@ -128,16 +128,6 @@ class CoverageParameters:
 
 
 @parameter_class
-class TransitionParameters:
-    """How the warps of two shots are joined in a dissolve or a wipe."""
-
-    hold_max_s: float = 1.0
-    """Longest time for which one shot's warp is held while both shots are visible."""
-    fade_s: float = 0.75
-    """Duration of the following fade to the other shot's warp."""
-
-
-@parameter_class
 class HyperlapseParameters:
     """The frame selection of a hyperlapse. Weights are relative to that of the view's squared acceleration."""
 

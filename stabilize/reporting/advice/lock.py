@@ -14,7 +14,6 @@ from stabilize.notes import path as notes
 from stabilize.notes.note import Note
 from stabilize.notes.path import MAX_CROP_MOST, round_up_limit
 from stabilize.path.crop_solver.chosen_view import chosen_frame, largest_upright_view, poses_from_frame
-from stabilize.path.crop_solver.transitions import without_fades
 from stabilize.path.crop_solver.tripod import largest_still_view
 from stabilize.path.diagnose import shown_steps, without_intended_motion
 from stabilize.path.measure import SolvedPath, path_steps
@@ -38,9 +37,7 @@ def lock_warnings(motion: Motion, path: SolvedPath, config: PathConfig, paramete
         if roll != 0 or (path.border != "crop" and any(shift)):
             shots.remove(shot)
             needed = _crop_to_lock(path, slice(shot.start, shot.stop - 1), parameters.diagnosis, frame)
-            yield notes.view_not_locked(
-                timeline.ranges_s([shot]), _if_helpful(needed, path, config), Option("--lock-at")
-            )
+            yield notes.frame_not_locked(timeline.ranges_s([shot]), _if_helpful(needed, path, config), path.border)
         elif beyond := _beyond_gaps(motion, shot, frame):
             yield notes.lock_interrupted(timeline.ranges_s(beyond))
     is_framed = config.lock_at_s is None and (config.center or config.aspect)
@@ -67,7 +64,7 @@ def _unlocked(
         change[:, 0] = 0
     moving, drifting, needed = [], [], 0.0
     for shot in shots:
-        pairs = without_fades(shot, motion.transition, timeline.interval_s, parameters=parameters.transitions)
+        pairs = slice(shot.start, shot.stop - 1)
         drifts = scene_drift(motion, path, pairs, steps) > thresholds.drift_tolerance
         if _largest_travel(change[pairs]) > _lock_tolerance(path, config.strength, pairs, thresholds):
             speed = np.linalg.norm(change[pairs], axis=1)
@@ -76,9 +73,7 @@ def _unlocked(
             moving += [slice(pairs.start + part.start, pairs.start + part.stop + 1) for part in parts]
             zooms = np.ptp(np.cumsum(change[pairs, 0].real)) > thresholds.lock_tolerance
             can_lock = config.solver == LEAST_SQUARES and not drifts and not (zooms and config.zoom == "static")
-            needed = max(
-                needed, _crop_to_lock(requested, slice(shot.start, shot.stop - 1), thresholds) if can_lock else np.inf
-            )
+            needed = max(needed, _crop_to_lock(requested, pairs, thresholds) if can_lock else np.inf)
         elif drifts:
             drifting.append(shot)
     option = Option("--tripod", True) if config.lock_at_s is None else Option("--lock-at")

@@ -1,5 +1,6 @@
 """What interrupts a shot: occluders, duplicate frames and transitions. The frames are rendered at known offsets."""
 
+from dataclasses import replace
 from fractions import Fraction
 
 import cv2
@@ -11,6 +12,7 @@ from stabilize.core import FrameGeometry, PairStatus
 from stabilize.motion.estimate import estimate_motion
 from stabilize.pipeline import solve, solve_with
 from stabilize.settings import MotionConfig, PathConfig
+from stabilize.storage.motion_file import load_motion, save_motion
 from tests.stabilize.motion.two_scenes import HEIGHT, OTHER, WIDTH, WORLD, seen
 
 
@@ -180,3 +182,15 @@ def test_frames_of_noise_are_one_shot_until_a_scene_appears(copies):
     noise = [cv2.resize(grain, (WIDTH, HEIGHT)) for grain in np.repeat(grains, copies, axis=0)]
     motion = measure(noise + [seen(WORLD, offset) for offset in shake(4)])[0]
     assert np.flatnonzero(motion.status == PairStatus.CUT).tolist() == [7]
+
+
+def test_the_cut_of_a_saved_transition_is_bridged(tmp_path):
+    """Versions 0.4 and 0.5 saved a dissolve as a marked cut. As a real cut, it would make the crop jump."""
+    motion = measure([seen(WORLD, offset) for offset in shake(12) * (np.arange(12)[:, None] > 6)])[0]
+    is_marked = np.arange(11) == 4
+    status = np.where(is_marked, np.uint8(PairStatus.CUT), motion.status)
+    old = replace(motion, status=status, model=motion.model * ~is_marked, transition=is_marked.astype(np.float32))
+    save_motion(old, tmp_path / "old.npz")
+    loaded = load_motion(tmp_path / "old.npz")[0]
+    np.testing.assert_array_equal(loaded.transition, is_marked)
+    assert np.abs(np.diff(solve(loaded).crop_pose[3:7], axis=0)).max() * WIDTH / 2 < 0.5

@@ -12,7 +12,6 @@ from stabilize.core import Subject, Timeline
 from stabilize.path.crop_solver.hyperlapse import solve_hyperlapse
 from stabilize.path.crop_solver.solve import solve_path
 from stabilize.path.crop_solver.target import solve_towards
-from stabilize.path.crop_solver.transitions import join_transitions
 from stabilize.path.online.solver import solve_outlooks
 from stabilize.path.online.windows import window_outlooks
 from stabilize.path.parameters import PathParameters
@@ -68,12 +67,6 @@ def hyperlapse(parameters):
     return solve_hyperlapse(CAMERA, 3, PathConfig(), parameters=parameters).timeline.pts
 
 
-def dissolve(parameters):
-    camera = replace(CAMERA, shots=(slice(0, 10), slice(10, 20)))
-    path = SimilarityPath(camera, np.repeat([0.8 * IDENTITY, IDENTITY], 10, axis=0))
-    return join_transitions(path, np.ones(19, np.float32), parameters=parameters).crop_pose
-
-
 def online(parameters):
     def window_camera(frames, pending):
         return camera_of(CAMERA.step[frames.start : frames.stop - 1])
@@ -119,7 +112,6 @@ def default_result(run):
         (reframed_subject, "framing.head.default_half_size", 0.3),
         (network_target, "objective.target", 0.1),
         (hyperlapse, "hyperlapse.view_speed_weight", 1e4),
-        (dissolve, "transitions.fade_s", 0.1),
         (online, "online.control.roll_room", 0.01),
         (online, "online.zoom.travel_s", 0.01),
         (rotation, "rotation.zoom_fade_s", 0.1),
