@@ -47,13 +47,18 @@ class Tracking:
     """(n-1,) standard error of each step in units, if the motion records it. Only the `visual` pairs add to it."""
     is_analysed: bool = True
     """Whether the frames were analysed at all. If not, the steps are those of an unconfirmed gyro log."""
-    is_unconfirmed: bool = False
-    """Whether most steps come from a log whose timing is assumed, and would seem just as steady if that were wrong."""
+    is_log_assumed: bool = False
+    """Whether the timing of the log was given, and the frames have not confirmed it."""
     is_doubtful: bool = False
     """Whether most steps come from the frames alone, and their matches disagree with them (`reporting.doubt`)."""
     rests_on_log: bool = False
     """Whether most steps come from a log and were not tracked precisely. A log cannot show the translation that it
     misses or its own errors, which can be most of the remaining shake, so no bound follows from it."""
+
+    @property
+    def is_unconfirmed(self) -> bool:
+        """Whether the steps rest on a log that would seem just as steady if its timing were wrong."""
+        return self.rests_on_log and self.is_log_assumed
 
     def runs(self, parts: Sequence[slice], interval_s: float) -> list[slice]:
         """Return the ranges of known pairs, inside the given frame ranges, that are long enough to show shake."""
@@ -128,7 +133,7 @@ def tracking_of(
         pair_count(ambiguous) / max(len(known), 1),
         visual,
         error,
-        is_unconfirmed=is_assumed and bool(np.mean(visual) < UNTRACKED_MAX),
+        is_log_assumed=is_assumed,
         is_doubtful=bool(rests_on_matches and is_doubtful(motion, ~is_logged & ~is_gap)),
         rests_on_log=bool(2 * np.count_nonzero(is_logged & ~visual) > len(visual)),
     )
