@@ -15,6 +15,7 @@ import typer
 
 from stabilize.gyro.errors import UsageError, file_errors
 from stabilize.gyro.info_rows import info_lines
+from stabilize.notes.note import notes_of_kind
 from stabilize.terminal import printing
 
 # The library is imported inside the functions, so that --help is fast.
@@ -228,7 +229,6 @@ def sync_lines(match: Match, notes: tuple[str, ...]) -> list[str]:
     """Return the lines of a synchronisation: values with standard errors, and whether the clip determines them."""
     from stabilize.gyro.describe import ois_text
     from stabilize.gyro.estimate.diagnostics import misalignment_deg, video_start_s
-    from stabilize.gyro.estimate.known.contradictions import Contradiction
 
     result, log = match.sync, match.log
 
@@ -256,8 +256,9 @@ def sync_lines(match: Match, notes: tuple[str, ...]) -> list[str]:
             lines.append(f"{'OIS':>9}  not logged; {found}")
         lines += _residual_lines(match)
         notes += (*result.notes, *_clock_notes(match))
-    for note in sorted(notes, key=lambda note: not isinstance(note, Contradiction)):
-        label = "warning" if isinstance(note, Contradiction) else "note"
+    warnings = notes_of_kind(notes, "gyro_contradicted")
+    for note in sorted(notes, key=lambda note: note not in warnings):
+        label = "warning" if note in warnings else "note"
         lines += printing.wrap_line(f"{label:>9}  ", note, sys.stdout)
     verdict = "the log is used, but the video does not confirm it" if match.is_assumed else "the log matches this video"
     return [*lines, f"{'result':>9}  {result.refusal_text or verdict}"]
@@ -265,13 +266,15 @@ def sync_lines(match: Match, notes: tuple[str, ...]) -> list[str]:
 
 def profile_notes(match: Match) -> tuple[str, ...]:
     """Warn of a clip that was used before, and name what the profile lacks for a run without the image."""
-    from stabilize.gyro.estimate.known.contradictions import Contradiction
+    from stabilize.gyro.estimate.known.contradictions import contradiction_warning
 
     profile = match.profile
     assert profile is not None
     notes: list[str] = []
     if match.repeats_clip:
-        notes += [Contradiction("the profile was made from this clip, so its values are kept; refine it with another")]
+        notes += [
+            contradiction_warning("the profile was made from this clip, so its values are kept; refine it with another")
+        ]
     if "exposure_ms" in profile.values and profile.values["exposure_ms"].std:
         notes += [
             f"the exposure time was estimated as {profile.value('exposure_ms'):.0f} ms, which may include a delay of "

@@ -57,7 +57,7 @@ ALIAS_SUPPORT = tuple(
 LEAVES = (ast.Name, ast.Constant, ast.expr_context)  # most nodes are of these kinds, which cannot import
 OTHER_HOOKS = {
     "pipeline": ["stabilize._compat.solve_rotation"],
-    "batches": ["stabilize._compat.job_keys", "stabilize._compat.unprefixed_note"],
+    "batches": ["stabilize._compat.job_keys"],
     "runtime": ["stabilize._compat.parameter_fields"],
 }
 IMPORTERS = {"import_module", "__import__"}  # functions that import by name

@@ -14,11 +14,11 @@ import numpy as np
 from stabilize import pipeline
 from stabilize.fusion.gyro.match import motion_tracks
 from stabilize.gyro.estimate import Match, StatedValues, Tracks, match_logs
-from stabilize.gyro.estimate.known.contradictions import Contradiction
 from stabilize.gyro.estimate.problem import log_during
 from stabilize.gyro.lens import save_camera_profile
 from stabilize.gyro.log import GyroLog
 from stabilize.gyro.readers import Candidate, read_log
+from stabilize.notes.note import notes_of_kind
 
 from ..study import TEXT, Results, Study, table
 from .ois_clips import PHONE, PHONE_LOG
@@ -79,7 +79,7 @@ def measure(name: str, folder: Path) -> dict[str, object]:
             match = accepted_match(excerpt(tracks, first, EXCERPT_FRAMES), log, lens)
             found_s = match.sync.log_time(match.capture_s) if match else np.nan
             errors_ms[kind].append(1000 * float(np.mean(found_s - true_s[first : first + EXCERPT_FRAMES])))
-            warned += match is not None and any(isinstance(note, Contradiction) for note in match.notes)
+            warned += match is not None and bool(notes_of_kind(match.notes, "gyro_contradicted"))
     return {**errors_ms, "warned": warned, "wrong": _wrong_logs_accepted(tracks, log, profile, true_s)}
 
 

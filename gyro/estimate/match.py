@@ -9,16 +9,14 @@ from pathlib import Path
 
 from stabilize.gyro.errors import SyncError
 from stabilize.gyro.readers import Candidate
-from stabilize.notes.note import remark
+from stabilize.notes.note import kind_of, remark
 from stabilize.text.messages import Message, Option
 
 from .compare import Match, is_contradicted
-from .known.contradictions import Contradiction
 from .known.fit import match_recording
 from .known.missing import obstacle
 from .known.sources import Recording, StatedValues, describe_recording
 from .ois import SyncWithOis
-from .ois_calibration import OisNote
 from .residuals import MotionModel
 from .result import SyncResult
 from .tracks import Tracks
@@ -84,11 +82,12 @@ def match_logs(
     return refused, tuple(notes)
 
 
-def _attribute_note(note: str, match: Match) -> Message:
+def _attribute_note(note: str, match: Match) -> str:
     """Return a note of a match with the name of its file, and with a kind that tells whether the log is used."""
-    if isinstance(note, Contradiction):
+    if kind_of(note) == "gyro_contradicted":
         return note
-    named = note if isinstance(note, OisNote) else Message(Path(match.log.source).name, ": ", note)
+    is_named = kind_of(note) == "ois_calibration"  # by the file of the samples, which need not be the gyro log
+    named = Message(note) if is_named else Message(Path(match.log.source).name, ": ", note)
     return remark("gyro_adjusted", named) if match.sync.accepted else named
 
 

@@ -14,7 +14,7 @@ import numpy as np
 
 from stabilize.gyro.lens.camera_profile import OIS_SCALE, Known
 from stabilize.gyro.log import OIS_COUNTS_PER_FRAME, Float, GyroLog, OisLog, RawOis
-from stabilize.text.messages import Message
+from stabilize.notes.note import remark
 
 from .model import INDEX, PARAMETERS, Camera, Observations, normals
 from .ois import LensShift, logged_shift, merge_repeated_samples, remove_lens_shift, synchronize_with_ois
@@ -40,10 +40,6 @@ COVERED_FRACTION_MIN = 0.5  # of the frames; refused samples that span fewer are
 ITERATIONS_MAX = 15
 CONVERGED_SIGMAS = 1.0  # the fit ends with a step shorter than this many standard errors
 DIFFERENCE_STEP = 1e-4  # step of the finite differences, in prior standard deviations
-
-
-class OisNote(Message):
-    """The outcome of a calibration. It begins with the name of the samples' file, which need not be the gyro log."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -128,13 +124,13 @@ def synchronize_with_raw_ois(
         return (
             log,
             first_sync,
-            OisNote(file_name, ": ", _refusal_note(raw, log, first_sync.log_time(tracks.time_s))),
+            remark("ois_calibration", _refusal_note(raw, log, first_sync.log_time(tracks.time_s)), file_name),
             (),
         )
     if log.mid_frame_time_s is not None:  # frame times give the delay directly, and it must not be added twice
         ois = replace(ois, time_s=time_s)
         sync = synchronize_with_ois(tracks, replace(log, ois=ois), settings)
-    note = OisNote(file_name, ": ", _calibration_note(raw, px_per_unit, with_ois, clock_error_s))
+    note = remark("ois_calibration", _calibration_note(raw, px_per_unit, with_ois, clock_error_s), file_name)
     scale = zip(OIS_SCALE, map(Known, px_per_unit.ravel(), with_ois.std[_MATRIX] / position_std), strict=True)
     delay_ms = Known(1000 * (clock_error_s + unknowns[_DELAY]), 1000 * with_ois.std[_DELAY])
     return replace(log, ois=ois), sync, note, (*scale, ("ois_time_shift_ms", delay_ms))

@@ -13,7 +13,6 @@ from pathlib import Path
 from typing import Unpack
 
 from stabilize import __version__
-from stabilize._compat.unprefixed_note import UnprefixedNote
 from stabilize.batches.clip_list import GYRO, OUTPUT, SOURCE, ignored_columns, is_code_fence, is_summary, row_config
 from stabilize.batches.tuned import output_name, read_tuned, with_values
 from stabilize.errors import InputError, UsageError, file_errors
@@ -132,7 +131,7 @@ def find_jobs(
         UsageError: A list is invalid, or two clips have the same output.
     """
     shared_config = with_options(config, **options)
-    on_note = None if note is None else lambda message: note(UnprefixedNote(message))
+    on_note = None if note is None else lambda message: note(Note(**message.record(), label=""))
     return collect_jobs(sources, folder, lambda _: shared_config, note=on_note, join=join)
 
 

@@ -43,7 +43,7 @@ def _stops_often(step: Complex, parameters: SkipParameters) -> bool:
     """Return whether the camera often stops for one pair. Duplicate frames displace the skips from their cadence.
 
     This is a statistic of a shot, from the path alone, which is all that the renderer has. It does not identify
-    duplicates as `pipeline.stutter` does: a camera also stops when it turns back, and two duplicates in a row pass.
+    duplicates as `advice.stutter` does: a camera also stops when it turns back, and two duplicates in a row pass.
     """
     length = np.abs(step)
     stops = length[1:-1] < parameters.stop_ratio * np.minimum(length[:-2], length[2:])

@@ -88,11 +88,6 @@ def unit_guessed() -> Note:
     return Note("gyro_adjusted", "note", text, Message("if it is wrong, give ", Option("--gyro-units")))
 
 
-def stated_value_contradicted(message: str) -> Note:
-    """`message` names a value of an option or a profile, and the one that fits the video."""
-    return Note("gyro_contradicted", "warning", message)
-
-
 def sync_adjusted(message: str) -> Note:
     """`message` says which unit, frame rate or timing the `gyro` package chose for a log that it accepted."""
     return Note("gyro_adjusted", "note", message)

@@ -12,7 +12,7 @@ from stabilize.fusion.gyro.parameters import DEFAULT_LOG_PARAMETERS
 from stabilize.fusion.gyro.rotation import camera_rotation
 from stabilize.gyro.errors import SyncError
 from stabilize.gyro.estimate import Match
-from stabilize.gyro.estimate.ois_calibration import OisNote
+from stabilize.notes.note import notes_of_kind
 from stabilize.pipeline.plan import RunPlan, check_outputs, plan_run
 from stabilize.pipeline.render_stage import render_path
 from stabilize.pipeline.request import Request
@@ -66,8 +66,8 @@ def write_ois_free(plan: RunPlan, motion: Motion, match: Match, progress: StageP
 
 def _reason_without_shift(match: Match) -> Message:
     """Say why a log that matches the video gives no lens shift: its samples were refused, or it has none."""
-    if refusal := next((note for note in match.notes if isinstance(note, OisNote)), None):
-        return refusal
+    if refusals := notes_of_kind(match.notes, "ois_calibration"):
+        return Message(refusals[0])
     return Message(
         f"{Path(match.log.source).name} has no usable OIS samples",
         *(Message(" (", warning, ")") for warning in match.log.warnings),

@@ -8,6 +8,7 @@ import numpy as np
 
 from stabilize.gyro.estimate.compare import Match
 from stabilize.gyro.lens.camera_profile import MISALIGNMENT, CameraProfile, Known
+from stabilize.notes.note import Note, remark
 from stabilize.text.messages import Message, Option
 
 from .priors import mount_of
@@ -20,18 +21,17 @@ FOCAL_REL_TOLERANCE, MOUNT_TOLERANCE_DEG, START_TOLERANCE_S = 0.05, 5.0, 0.01
 TABLE_TOLERANCE_S = 0.05  # apps differ in the moment of a frame that they log
 
 
-class Contradiction(Message):
-    """A warning that the video contradicts a value that the user has given."""
-
-
-def contradiction(given: str, fitting: str) -> Contradiction:
+def contradiction(given: str, fitting: str) -> Note:
     """Word a warning from the descriptions of two values."""
-    return Contradiction("the video contradicts ", given, ", so that was not used; it fits ", fitting)
+    return contradiction_warning(Message("the video contradicts ", given, ", so that was not used; it fits ", fitting))
 
 
-def contradicted_values(
-    known: CameraProfile, measured: CameraProfile, stated: StatedValues
-) -> dict[str, Contradiction]:
+def contradiction_warning(text: str) -> Note:
+    """Return a warning that the video contradicts a value that the user has given."""
+    return remark("gyro_contradicted", text, severity="warning")
+
+
+def contradicted_values(known: CameraProfile, measured: CameraProfile, stated: StatedValues) -> dict[str, Note]:
     """Return a warning for each contradicted value, under its name in a profile."""
     found = {}
     tolerances = TOLERANCES | {"focal_px": FOCAL_REL_TOLERANCE * known.value("focal_px")}
@@ -55,7 +55,7 @@ def contradicted_values(
     return found
 
 
-def contradicted_offset(recording: Recording, match: Match) -> tuple[Contradiction, ...]:
+def contradicted_offset(recording: Recording, match: Match) -> tuple[Note, ...]:
     """Return a warning if the synchronisation of a whole video has left its known timing far behind."""
     sync, known_s = match.sync, match.settings.offset_s
     if known_s is None or match.is_assumed or match.of_image:
@@ -66,7 +66,7 @@ def contradicted_offset(recording: Recording, match: Match) -> tuple[Contradicti
     return contradicted_timing(recording, error, drift_max * match.tracks.skipped_s)
 
 
-def contradicted_timing(recording: Recording, error: Known, allowance_s: float) -> tuple[Contradiction, ...]:
+def contradicted_timing(recording: Recording, error: Known, allowance_s: float) -> tuple[Note, ...]:
     """Return a warning if a frame's measured time is far from the one by the stated start or the given frame times.
 
     `error` is their difference in seconds. `allowance_s` of it can arise between a right start and that frame.
@@ -75,13 +75,14 @@ def contradicted_timing(recording: Recording, error: Known, allowance_s: float) 
     if start_s is None:
         is_wrong = recording.log.has_given_frame_times and _differ(Known(0.0), error, TABLE_TOLERANCE_S)
         remedy = f", so those were shifted by {error.value:+.3f} s"
-        return (Contradiction("the video contradicts ", Option("--frame-times"), remedy),) if is_wrong else ()
+        text = Message("the video contradicts ", Option("--frame-times"), remedy)
+        return (contradiction_warning(text),) if is_wrong else ()
     if not _differ(Known(0.0), error, START_TOLERANCE_S + allowance_s):
         return ()
     return (contradiction(Option("--gyro-start", start_s), f"{start_s + error.value:.4f}"),)
 
 
-def contradicted_focal(match: Match, focal_px: float | None) -> tuple[Contradiction, ...]:
+def contradicted_focal(match: Match, focal_px: float | None) -> tuple[Note, ...]:
     """Return a warning if the fit has left a given focal length far behind."""
     fitting = Known(match.sync.focal_px, match.sync.std.get("focal_px", 0.0))
     if focal_px is None or not _differ(Known(focal_px), fitting, FOCAL_REL_TOLERANCE * focal_px):

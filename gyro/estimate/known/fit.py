@@ -24,7 +24,7 @@ from stabilize.text.messages import Message, Option
 
 from .assumed import TRUSTED_NOTE, unchecked_sync
 from .clock import at_logged_times, stated_offset_s
-from .contradictions import Contradiction, contradicted_focal, contradicted_offset, contradicted_values
+from .contradictions import contradicted_focal, contradicted_offset, contradicted_values, contradiction_warning
 from .measured import contains_clip, measured_profile
 from .missing import has_lens_and_readout, obstacle
 from .priors import with_known_ois_scale, with_known_values
@@ -42,7 +42,9 @@ WIDE_LENS_NOTE = Message(
     "the video does not state its lens or readout time, so typical values are assumed; give a profile with ",
     Option("--lens"),
 )
-MISFIT = Contradiction("the video fits clearly better without the given values of the camera, so they were not used")
+MISFIT = contradiction_warning(
+    "the video fits clearly better without the given values of the camera, so they were not used"
+)
 
 
 def match_recording(recording: Recording) -> Match:

@@ -40,6 +40,8 @@ NAMES: Table = {
     | moved("stabilize.gyro.locations", "SIDE_FILES"),
     "stabilize.gyro.readers.assemble": moved("stabilize.gyro.locations", "file_beside") | {"StatedUnitNote": _MESSAGE},
     "stabilize.gyro.estimate.match": {"AcceptedLogNote": _MESSAGE},
+    "stabilize.gyro.estimate.known.contradictions": {"Contradiction": _MESSAGE},
+    "stabilize.gyro.estimate.ois_calibration": {"OisNote": _MESSAGE},
     "stabilize.gyro.readers.discovery": moved("stabilize.gyro.locations", "SIDE_FILES"),
     "stabilize.gyro.lens": {"refocused": Today("refocus_lens"), "resized": Today("resize_lens")},
     "stabilize.gyro.lens.library": moved("stabilize._compat.job_keys", "folder_state"),

@@ -29,7 +29,6 @@ from stabilize.geometry.smoothing import true_runs
 from stabilize.gyro.errors import SyncError
 from stabilize.gyro.estimate import Tracks
 from stabilize.gyro.estimate.known.check import check_recording
-from stabilize.gyro.estimate.known.contradictions import Contradiction
 from stabilize.gyro.estimate.known.fit import assume_recording
 from stabilize.gyro.estimate.known.sources import describe_recording
 from stabilize.gyro.readers import Candidate
@@ -91,9 +90,8 @@ def assume_first_log(
 
 
 def _classify_message(message: str) -> Note:
-    if isinstance(message, Contradiction):
-        return gyro_notes.stated_value_contradicted(message)
-    return as_notes([message])[0] if kind_of(message) == "gyro_unchecked" else gyro_notes.sync_adjusted(message)
+    is_typed = kind_of(message) in ("gyro_contradicted", "gyro_unchecked")
+    return as_notes([message])[0] if is_typed else gyro_notes.sync_adjusted(message)
 
 
 def unchecked_rotation(

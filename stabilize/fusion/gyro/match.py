@@ -39,7 +39,6 @@ from stabilize.gyro.estimate import (
     match_logs,
     self_calibrated_lens,
 )
-from stabilize.gyro.estimate.known.contradictions import Contradiction
 from stabilize.gyro.estimate.problem import log_during
 from stabilize.gyro.lens import Lens, refocus_lens
 from stabilize.gyro.log import GyroLog
@@ -134,11 +133,7 @@ def stated_values(config: GyroConfig) -> StatedValues:
 
 def _classify_message(message: str) -> Note:
     """Convert a message of `match_logs` to a note about either the accepted log or one that was skipped."""
-    if isinstance(message, Note):
-        return as_notes([message])[0]
-    if isinstance(message, Contradiction):
-        return gyro_notes.stated_value_contradicted(message)
-    return gyro_notes.log_passed_over(message)
+    return as_notes([message])[0] if isinstance(message, Note) else gyro_notes.log_passed_over(message)
 
 
 def adjust_offset(match: Match, nudge_ms: float) -> Match:

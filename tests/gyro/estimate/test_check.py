@@ -10,10 +10,10 @@ from stabilize.gyro.errors import SyncError
 from stabilize.gyro.estimate import StatedValues, Tracks, camera_orientation
 from stabilize.gyro.estimate.diagnostics import lens_shift
 from stabilize.gyro.estimate.known.check import check_recording, choose_excerpts
-from stabilize.gyro.estimate.known.contradictions import Contradiction
 from stabilize.gyro.estimate.known.fit import assume_recording
 from stabilize.gyro.estimate.known.sources import describe_recording
 from stabilize.gyro.log import GyroLog
+from stabilize.notes.note import kind_of
 from tests.gyro.estimate import simulate
 
 SCENE = simulate.Scene("hand", duration_s=8, translate=False, features=60)
@@ -56,7 +56,7 @@ def test_wrong_values_are_corrected_in_the_whole_video(wrong, warnings):
     match = checked(**wrong)
     assert_true_rotation(match)
     assert match.sync.log_time(match.capture_s) == pytest.approx(SCENE.offset_s + np.arange(240) / 30, abs=0.001)
-    assert sum(isinstance(note, Contradiction) for note in match.notes) == warnings
+    assert sum(kind_of(note) == "gyro_contradicted" for note in match.notes) == warnings
 
 
 @pytest.mark.slow

@@ -10,12 +10,12 @@ from stabilize.gyro.cli import profile_notes
 from stabilize.gyro.errors import SyncError
 from stabilize.gyro.estimate import StatedValues, Tracks, assume_log, camera_orientation, match_logs
 from stabilize.gyro.estimate.diagnostics import lens_shift
-from stabilize.gyro.estimate.known.contradictions import Contradiction
 from stabilize.gyro.lens import CameraProfile, save_camera_profile
 from stabilize.gyro.lens.camera_profile import without_values
 from stabilize.gyro.lens.profiles import load_profile
 from stabilize.gyro.log import GyroLog, RawOis
 from stabilize.gyro.readers import Candidate
+from stabilize.notes.note import kind_of
 from stabilize.text.messages import Message, Option
 from tests.gyro.estimate import simulate
 
@@ -88,7 +88,7 @@ def test_a_clip_that_a_profile_contains_does_not_refine_it(tmp_path, version):
     save_camera_profile(profile if version == 2 else replace(profile, clips=()), tmp_path / "camera.toml")
     again, other = (synchronised(replace(FIRST, seed=seed), lens=tmp_path / "camera.toml")[0] for seed in (0, 1))
     assert again.repeats_clip and again.profile == load_profile(tmp_path / "camera.toml")[1]
-    assert isinstance(profile_notes(again)[0], Contradiction)
+    assert kind_of(profile_notes(again)[0]) == "gyro_contradicted"
     assert not other.repeats_clip and len(other.profile.clips) == version
 
 
@@ -129,7 +129,7 @@ def test_a_readout_time_that_the_clip_cannot_show_is_not_saved():
 )
 def test_the_video_overrules_wrong_values_with_a_warning(wrong, options):
     match, notes = synchronised(FIRST, stated=replace(TRUE, **wrong), focal_px=FIRST.focal_px)
-    assert all(isinstance(note, Contradiction) for note in notes) and options_in(Message(*notes)) == options
+    assert all(kind_of(note) == "gyro_contradicted" for note in notes) and options_in(Message(*notes)) == options
     assert match.sync.accepted and match.sync.axes == TRUE.axes
     assert (match.sync.offset_s, match.sync.readout_s) == pytest.approx((FIRST.offset_s, FIRST.readout_s), abs=0.002)
 
@@ -214,4 +214,4 @@ def test_a_profile_keeps_ois_that_a_clip_hides_but_not_ois_that_is_off(tmp_path)
     match, notes = synchronised(replace(FIRST, ois_gain=0.7), lens=profile)
     assert not notes and match.sync.focal_px == pytest.approx(FIRST.focal_px, rel=0.15)
     match, [note] = synchronised(FIRST, lens=profile)
-    assert isinstance(note, Contradiction) and match.sync.ois_model is None
+    assert kind_of(note) == "gyro_contradicted" and match.sync.ois_model is None
