@@ -6,6 +6,7 @@ import contextlib
 import io
 import json
 import re
+import shutil
 import subprocess
 import sys
 from pathlib import Path
@@ -16,6 +17,7 @@ import numpy as np
 import pytest
 
 from stabilize.cli.app import command
+from stabilize.cli.boundary import run
 from stabilize.config import Config, load_config
 from stabilize.pipeline.plan import with_output_rate
 from stabilize.pipeline.request import Request
@@ -23,9 +25,10 @@ from stabilize.pipeline.rules import check_rules
 from tests.documented_commands import commands
 from tests.flat_scenes import write_masks
 from tests.pasted import ROOT, blocks, run_page, write_stand_ins
-from tests.short_clips import write_small
+from tests.short_clips import CLIPS, write_small
 
 PAGES = [ROOT / "README.md", *sorted((ROOT / "docs").rglob("*.md"))]
+NUMBER = re.compile(r"\d+(?:\.\d+)?")
 HOW_TO_PAGES = ["index", *(f"guide/{name}" for name in ("smoothing", "footage", "effects", "long-videos", "editors"))]
 
 
@@ -85,10 +88,19 @@ def test_an_invalid_command_is_found(line: str, error: str, tmp_path: Path, monk
 
 
 @pytest.mark.exhaustive
-def test_the_tutorial_runs(clips: Path) -> None:
-    (clips / "handheld.csv").unlink()  # each run would synchronise it again; the gyro commands use `walk`
-    page = ROOT / "docs/guide/tutorial.md"
-    assert len(run_page(page, clips)) == len(commands(page))
+def test_the_tutorial_runs_and_prints_what_it_shows(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
+) -> None:
+    page, folder = ROOT / "docs/guide/tutorial.md", shutil.copytree(CLIPS, tmp_path / "clips")
+    monkeypatch.setenv("STABILIZE_MOTIONS", str(tmp_path / "motions"))
+    assert run_page(page, folder) == commands(page)
+
+    capsys.readouterr()
+    assert run(["run", str(folder / "handheld.mp4"), "--overwrite"]) == 0
+    (shown,) = (text for kind, text in blocks(page) if kind == "text")
+    printed = "".join(capsys.readouterr().out.splitlines(keepends=True)[1 : 1 + shown.count("\n")])
+    assert NUMBER.sub("#", printed) == NUMBER.sub("#", shown)
+    assert [*map(float, NUMBER.findall(printed))] == pytest.approx([*map(float, NUMBER.findall(shown))], rel=0.1)
 
 
 @pytest.mark.slow
@@ -129,7 +141,9 @@ def test_the_python_page_runs(clips: Path) -> None:
         [sys.executable, "-"], input=script, capture_output=True, text=True, check=False, cwd=clips, timeout=1200
     )
     assert done.returncode == 0, done.stderr[-2000:]
-    assert {"steady.mp4", "steps.mp4", "closer.mp4", "bright.mp4", "own.mp4"} <= {file.name for file in clips.iterdir()}
+    written = {file.stem for file in clips.glob("*.mp4")}
+    assert {"steady", "steps", "fused", "closer", "bright", "own"} <= written
+    assert "\nTrue (" in done.stdout, "the separate stages use the gyro log"
 
 
 @pytest.mark.slow
