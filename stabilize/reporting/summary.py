@@ -103,7 +103,7 @@ def _shake_rows(source: Report | Evidence) -> list[tuple[str, str]]:
     before, after, part = source.shake_before, source.shake_after, measured_part_text(source.shake_fraction)
     if source.projection is not None:
         return [("predicted shake", f"{after.sphere_deg:.3f} degrees (input {before.sphere_deg:.3f}){part}")]
-    if keeps_pans(shake_change(source), without_pans_change(source)):
+    if keeps_pans(vibration_change(source), shake_change(source), without_pans_change(source)):
         part += ", mostly from the start and stop of pans"
     rows = [
         *_change_rows("predicted vibration", vibration_change(source), "px at 1920", 2),

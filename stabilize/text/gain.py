@@ -12,8 +12,10 @@ VIBRATION_RESOLUTION_PX, SHAKE_RESOLUTION_PERCENT = 0.1, 0.01  # smaller values 
 STEADY_ROTATION_DEG, ROTATION_RESOLUTION_DEG = 0.05, 0.001
 PAN_MAGNIFICATION_MAX = 1.5  # a crop magnifies a kept pan, and so its shake, by up to this factor
 BESIDE_PANS_FRACTION_MAX = 0.5  # of the output's shake, if pans are to account for it
+VIBRATION_GAIN_MIN = 2.0  # by which a visible vibration must be lower, for an output to count as stabilised
 PANS_KEPT = "pans kept"
 ALREADY_STEADY = "already steady"
+UNCHANGED = "unchanged"
 NOT_MEASURABLE = "not measurable"
 
 
@@ -39,8 +41,12 @@ def stays_steady(vibration_px: Change, shake_percent: Change, roll_deg: Change =
     return all(change.stays_below(limit) for change, limit in limits)
 
 
-def keeps_pans(shake_percent: Change, without_pans: Change) -> bool:
+def keeps_pans(vibration_px: Change, shake_percent: Change, without_pans: Change) -> bool:
     """Return whether the shake is no lower only because the output keeps the start and stop of pans."""
+    if vibration_px.before is None or vibration_px.after is None:
+        return False
+    if vibration_px.after > max(vibration_px.before / VIBRATION_GAIN_MIN, STEADY_VIBRATION_PX):
+        return False  # The output has failed, whatever its slow motion is.
     before, after, is_bound = shake_percent
     if before is None or after is None or is_bound or without_pans.before is None or without_pans.after is None:
         return False
@@ -58,14 +64,15 @@ def headline_text(
         vibration_px: RMS image displacement from 1 to 12 Hz, in pixels at a long side of 1920.
         shake_percent: RMS distance of the camera path from its smoothed version, in % of the long side.
         roll_deg: The same for the roll angle. A slow roll is in neither ratio, but its video is not "already steady".
-        without_pans: The shake apart from the start and stop of pans. If it `keeps_pans`, the text ends "pans kept".
+        without_pans: The shake apart from the start and stop of pans. If it `keeps_pans`, the text says "pans kept".
     """
     if stays_steady(vibration_px, shake_percent, roll_deg):
         return ALREADY_STEADY
     vibration = reduction_text(vibration_px, VIBRATION_RESOLUTION_PX)
-    if keeps_pans(shake_percent, without_pans):
-        return f"vibration {vibration}, {PANS_KEPT}"
     shake = reduction_text(shake_percent, SHAKE_RESOLUTION_PERCENT)
+    if keeps_pans(vibration_px, shake_percent, without_pans):
+        # The crop may explain an increase, but so may sway that was added during a pan.
+        return f"vibration {vibration}, {PANS_KEPT}" + ("" if shake == UNCHANGED else f" (shake {shake})")
     if vibration == shake == NOT_MEASURABLE:
         return f"vibration and shake {NOT_MEASURABLE}"
     return f"vibration {vibration}, shake {shake}"
@@ -90,7 +97,7 @@ def reduction_text(change: Change, resolution: float) -> str:
     if change.is_bound and (ratio < STEADIER_RATIO_MIN or not is_lower):
         return "not clearly lower"
     if ratio < STEADIER_RATIO_MIN:
-        return "unchanged"
+        return UNCHANGED
     shown = min(ratio, STEADIER_RATIO_MAX)
     bound = "at least " if change.is_bound or shown < ratio or smaller < resolution else ""
     decimals = 1 if shown < 9.95 else 0

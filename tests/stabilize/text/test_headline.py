@@ -48,4 +48,11 @@ def test_a_video_is_already_steady_only_if_all_four_values_are_small():
 )
 def test_kept_pans_replace_the_ratio_of_shake_only_where_they_explain_it(shake, without_pans, is_pan):
     text = headline_text(Change(9.0, 1.0), shake, without_pans=without_pans)
-    assert (PANS_KEPT in text, reduction_text(shake, 0.01) in text) == (is_pan, not is_pan)
+    assert (PANS_KEPT in text, reduction_text(shake, 0.01) in text) == (
+        is_pan,
+        not is_pan or shake.after > shake.before,
+    )
+
+
+def test_pans_do_not_excuse_an_output_that_still_vibrates():
+    assert PANS_KEPT not in headline_text(Change(23.0, 22.7), Change(2.0, 2.0), without_pans=Change(0.5, 0.5))
