@@ -9,9 +9,11 @@ from __future__ import annotations
 
 import hashlib
 import os
+import time
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from contextlib import suppress
 from dataclasses import asdict, fields, replace
+from functools import lru_cache
 from operator import attrgetter
 from pathlib import Path
 
@@ -41,6 +43,8 @@ FILE_SETTINGS: dict[str, Callable[[str], bool]] = {
 A file listed here is never overwritten, reaches the workers of a cluster by its absolute path, and is part of the
 fingerprint of its section.
 """
+CAMERA_SUFFIXES = (*VIDEO_SUFFIXES, ".insv", ".lrv", ".360", ".mts", ".m2ts", ".braw")  # videos that may hold a log
+SETTLING_S = 2.0  # the coarsest resolution of a file's times, which is that of FAT
 SECTIONS = tuple(section.name for section in fields(Config))
 
 
@@ -74,11 +78,20 @@ def fingerprint_inputs(
 def _hash_content(file: Path, *, is_log: bool) -> str | None:
     """Return the SHA-256 of a file, or None if it is not a readable, regular file."""
     with suppress(ReadError, OSError, ValueError):
-        if is_log and file.suffix.lower() in VIDEO_SUFFIXES:  # another input video, such as the original of a proxy
+        if is_log and file.suffix.lower() in CAMERA_SUFFIXES:  # another input video, such as the original of a proxy
             return size_and_hash(file)[1]
-        with local_file(file, may_be_empty=True).open("rb") as stream:
-            return hashlib.file_digest(stream, "sha256").hexdigest()
+        state = local_file(file, may_be_empty=True).stat()
+        # Another edit within the resolution of the file system's clock would leave the times of a new file unchanged.
+        is_settled = time.time() - max(state.st_mtime, state.st_ctime) > SETTLING_S
+        hash_file = _hash_file if is_settled else _hash_file.__wrapped__
+        return hash_file(file.absolute(), (state.st_ino, state.st_size, state.st_mtime_ns, state.st_ctime_ns))
     return None
+
+
+@lru_cache(maxsize=1 << 15)  # The clips of a batch share weights, and folders with thousands of lens profiles.
+def _hash_file(file: Path, _state: tuple[int, ...]) -> str:
+    with file.open("rb") as stream:
+        return hashlib.file_digest(stream, "sha256").hexdigest()
 
 
 def files_read(config: Config, section: str, videos: Sequence[Path] = (), gyro: PathLike | None = None) -> list[Path]:
