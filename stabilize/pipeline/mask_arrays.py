@@ -20,7 +20,7 @@ from stabilize.core import UInt8
 from stabilize.errors import OutputError, UsageError, file_errors
 from stabilize.files.frame_arrays import describe_array, to_numpy
 from stabilize.files.leftovers import temporary_folder
-from stabilize.video.decode.mask_frames import NOISE_LEVEL, SELECTED_LEVEL
+from stabilize.video.decode.mask_frames import SELECTED_LEVEL
 
 P = ParamSpec("P")
 T = TypeVar("T")
@@ -65,7 +65,9 @@ def _write_masks(masks: Any, place: Path) -> Path:
     """Write one mask (h, w) as an image, or n masks as a folder of images, and return the path."""
     name = place.name
     if getattr(masks, "ndim", None) in (1, 2):
-        return _write_image(_to_levels(masks, name), place.with_suffix(".png"))
+        is_labels = to_numpy(masks).dtype == np.uint8 and masks.max() < SELECTED_LEVEL
+        image = _to_levels(masks > 0 if is_labels else masks, name)
+        return _write_image(np.atleast_3d(image)[..., 0], place.with_suffix(".png"))
     if len(masks) < 2:
         raise UsageError(f"{name} has {len(masks)} masks: give one for every frame, or a single array of shape (h, w)")
     place.mkdir()
@@ -75,20 +77,18 @@ def _write_masks(masks: Any, place: Path) -> Path:
 
 
 def _to_levels(mask: Any, where: str) -> UInt8:
-    """Return a mask as a gray image (h, w). Raises UsageError."""
+    """Return a mask as an image, gray (h, w) or with alpha (h, w, 4). Raises UsageError."""
     values = to_numpy(mask).squeeze()
     if values.ndim != 2 or min(values.shape) <= 4 or values.dtype.kind not in "biuf":  # 3 or 4 would be channels
         raise UsageError(f"{where} is {describe_array(mask)}: give masks of shape (n, h, w), or one of shape (h, w)")
-    if values.dtype == np.uint8 and values.max() >= SELECTED_LEVEL:  # an image; otherwise it holds labels
+    if values.dtype == np.uint8:
         return values
     if values.dtype.kind != "f":
         return np.asarray(255 * (values != 0), np.uint8)
     if not 0 <= values.min() <= values.max() <= 1:
         raise UsageError(f"{where} has values outside 0 to 1: give probabilities, or compare logits with a threshold")
     levels = np.rint(255 * values.astype(np.float32)).astype(np.uint8)
-    return np.asarray(
-        levels * (levels >= NOISE_LEVEL), np.uint8
-    )  # or faint noise would pass for labels
+    return np.dstack([levels] * 4)  # with alpha, low probabilities cannot be taken for labels
 
 
 def _write_image(levels: UInt8, file: Path) -> Path:

@@ -42,7 +42,7 @@ def open_masks(path: Path) -> MaskImages | MaskVideo:
     with file_errors():
         sequence = sequence_at(path)
     if sequence is not None:
-        samples = map(_decode, sequence.files[:: _sample_step(len(sequence.files))])
+        samples = (_decode(file) for file in sequence.files[:: _sample_step(len(sequence.files))])
         first, is_lossless = _decode(sequence.files[0]), sequence.pattern.suffix.lower() not in (".jpg", ".jpeg")
         return MaskImages(sequence.files, (first.width, first.height), _find_encoding(samples, is_lossless=is_lossless))
     info = probe(path)
@@ -62,14 +62,15 @@ def _frame_at(info: MediaInfo, pts: int) -> Any:
 
 def _find_encoding(samples: Iterable[Any], *, is_lossless: bool) -> Encoding:
     """Decide once for all masks, from some of their PyAV frames, because a single one may be all opaque or all dark."""
-    may_be_labels = is_lossless
+    is_dark, has_background = is_lossless, False
     for frame in filter(None, samples):
         if _has_transparency(to_packed(frame, "rgba")):
             return "alpha"
-        if may_be_labels:
+        if is_dark:
             colour = _colour(frame)
-            may_be_labels = colour.min() == 0 and colour.max() < SELECTED_LEVEL << 8
-    return "labels" if may_be_labels else "brightness"
+            is_dark = bool(colour.max() < SELECTED_LEVEL << 8)
+            has_background |= bool(colour.min() == 0)
+    return "labels" if is_dark and has_background else "brightness"
 
 
 @dataclass(frozen=True, slots=True)

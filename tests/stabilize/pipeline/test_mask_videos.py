@@ -140,6 +140,21 @@ def test_an_opaque_frame_of_a_black_matte_selects_everything(clip, tmp_path):
     assert (excluded(clip, ignore=write_images(tmp_path / "matte", matte))[4] == 1).all()
 
 
+def test_a_frame_that_labels_cover_whole_does_not_hide_the_others(clip, tmp_path):
+    labels = travelling_bar() // 255
+    labels[4] = 1
+    assert excluded(clip, ignore=write_images(tmp_path / "labels", labels)).any(axis=(1, 2)).all()
+
+
+@pytest.mark.parametrize("scale", [1 / 255, np.uint8(1)], ids=["probabilities", "levels"])
+def test_the_noise_of_a_soft_array_selects_nothing(clip, scale):
+    clean = travelling_bar()
+    clean[4] = 0
+    noisy = np.maximum(clean, np.random.default_rng(0).integers(0, 6, clean.shape, np.uint8))
+    with_noise, without = (stabilize.analyse(clip, ignore=masks * scale) for masks in (noisy, clean))
+    assert np.array_equal(with_noise.H_next_prev, without.H_next_prev)
+
+
 def test_both_views_of_a_stereo_frame_get_its_mask(tmp_path):
     frames, masks = film(COUNT, SIZE).frames, travelling_bar()
     one = stabilize.analyse(write_gray(tmp_path / "one.mkv", frames), ignore=masks)
