@@ -21,7 +21,7 @@ from stabilize.files.images import folder_entries, is_pattern, is_sequence_folde
 from stabilize.files.lists import Row, read_list
 from stabilize.gyro.readers import logs_beside
 from stabilize.notes import files as notes
-from stabilize.notes.note import Note
+from stabilize.notes.note import Note, without_label
 from stabilize.pipeline.plan import with_output_rate
 from stabilize.settings.config import Config
 from stabilize.settings.options.calls import with_options
@@ -41,6 +41,7 @@ NoteCallback = Callable[[Note], None]
 """Called with a warning or note."""
 ConfigOf = Callable[[Path], Config]
 """Returns the settings for a clip, before a clip list or the `tune` page overrides them."""
+_UnprefixedNote = without_label  # by which earlier releases pickled the notes of `find_jobs`
 
 
 @dataclass(frozen=True, slots=True)
@@ -131,7 +132,7 @@ def find_jobs(
         UsageError: A list is invalid, or two clips have the same output.
     """
     shared_config = with_options(config, **options)
-    on_note = None if note is None else lambda message: note(Note(**message.record(), label=""))
+    on_note = None if note is None else lambda message: note(without_label(message))
     return collect_jobs(sources, folder, lambda _: shared_config, note=on_note, join=join)
 
 

@@ -107,6 +107,11 @@ def notes_of_kind(messages: Iterable[str], *kinds: str) -> list[str]:
     return [message for message in messages if kind_of(message) in kinds]
 
 
+def without_label(note: Note) -> Note:
+    """Return the same note with a string that is only its message."""
+    return Note(**note.record(), label="")
+
+
 def as_notes(messages: Iterable[str]) -> tuple[Note, ...]:
     """Return the distinct messages as the `Note`s of a run. A plain string gets the kind "other"."""
     return tuple(dict.fromkeys(_as_note(message) for message in messages))
