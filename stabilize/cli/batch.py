@@ -292,15 +292,16 @@ def _show(result: Result, quiet: bool, as_json: bool) -> None:
     elif result.status == "failed":
         clip = f"{result.job.source}: "
         complain(f"failed: {'' if clip in result.error else clip}{result.error}")
-    elif not quiet:
-        say(f"{result.job.target}: {result.verdict or 'already done'}")
+    else:
+        if not quiet:
+            say(f"{result.job.target}: {result.verdict or 'already done'}")
         if result.report is not None:
             from stabilize.cli.summary import show_warnings
             from stabilize.reporting.summary import operands_text
 
-            if operands := operands_text(result.report):
+            if not quiet and (operands := operands_text(result.report)):
                 say(f"  {operands}")
-            show_warnings(result.report.notes or result.report.warnings, about=str(result.job.source))
+            show_warnings(result.report.notes or result.report.warnings, quiet=quiet, about=str(result.job.source))
 
 
 @contextmanager

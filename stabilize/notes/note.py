@@ -109,7 +109,7 @@ def notes_of_kind(messages: Iterable[str], *kinds: str) -> list[str]:
 
 def without_label(note: Note) -> Note:
     """Return the same note with a string that is only its message."""
-    return Note(**note.record(), label="")
+    return Note(note.kind, note.severity, note.text, note.remedy, note.ranges_s, label="")
 
 
 def as_notes(messages: Iterable[str]) -> tuple[Note, ...]:

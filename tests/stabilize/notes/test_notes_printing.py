@@ -76,6 +76,14 @@ def test_a_batch_names_the_same_remedy_as_a_run(note, capsys):
     assert note.remedy in line and str(result.job.source) in line
 
 
+def test_a_quiet_batch_still_warns(capsys):
+    result, _ = load(SAVED / "329e90d" / "pickles.zip", "Result")
+    note = still_shakes([(0, 1)], "--max-crop 0.3")
+    _show(replace(result, report=replace(result.report, notes=(note,))), quiet=True, as_json=False)
+    printed = capsys.readouterr()
+    assert not printed.out and note.message in printed.err
+
+
 def test_gyro_sync_wraps_each_note(capsys, monkeypatch):
     match, _ = load(SAVED / "329e90d" / "pickles.zip", "Match")
     monkeypatch.setenv("COLUMNS", "20")
