@@ -17,7 +17,8 @@ import cv2
 import numpy as np
 
 from stabilize.core import UInt8
-from stabilize.errors import OutputError, UsageError, file_errors
+from stabilize.errors import UsageError, file_errors
+from stabilize.files import write_bytes
 from stabilize.files.frame_arrays import describe_array, to_numpy
 from stabilize.files.leftovers import temporary_folder
 from stabilize.video.decode.mask_frames import SELECTED_LEVEL
@@ -92,8 +93,6 @@ def _to_levels(mask: Any, where: str) -> UInt8:
 
 
 def _write_image(levels: UInt8, file: Path) -> Path:
-    try:
-        file.write_bytes(cv2.imencode(".png", levels)[1].tobytes())
-    except OSError as error:
-        raise OutputError(f"{file}: the masks cannot be written; set TMPDIR to a folder with more space") from error
+    with file_errors():
+        write_bytes(file, cv2.imencode(".png", levels)[1].tobytes())
     return file

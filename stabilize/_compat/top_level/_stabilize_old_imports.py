@@ -18,7 +18,7 @@ from itertools import islice
 from types import ModuleType
 
 SEARCHED_FOLDERS_MAX = 100
-LIBRARY_PACKAGES = ("gyro", "metrics", "charts", "files", "runtime", "terminal", "text", "_compat.system")
+LIBRARY_PACKAGES = ("gyro", "metrics", "charts", "files", "notes", "runtime", "terminal", "text", "_compat.system")
 """The packages within `stabilize` that the released top-level names need."""
 _imported_names: set[str] = set()  # the released top-level names that this process has imported
 _loading_project = threading.RLock()
