@@ -15,7 +15,6 @@ from typing import Any
 
 from .peers import ROOT
 from .records import load_record
-from .speed import peer_range
 from .study import STUDIES, load_study
 
 PAGES = (
@@ -25,29 +24,23 @@ PAGES = (
 )
 BLOCK = re.compile(r"<!-- results: ([\w-]+) -->\n.*?<!-- end -->", re.DOTALL)
 SOURCE = "source"
-COMBINED_BLOCKS = {"headline-speed": (peer_range.STUDIES, peer_range.describe_range)}
-"""The blocks that need several studies: their names, and a function of their results."""
 
 
 def generate(root: Path) -> dict[Path, str]:
     """Return the text of the clone's pages and charts for the results under `root`, by relative path."""
     records = {name: load_record(root, name) for name in STUDIES}
-    owners, blocks, files = dict[str, tuple[str, ...]](), dict[str, str](), dict[Path, str]()
+    owners, blocks, files = dict[str, str](), dict[str, str](), dict[Path, str]()
     for name, record in records.items():
         study = load_study(name)
-        owners |= dict.fromkeys(study.blocks, (name,))
+        owners |= dict.fromkeys(study.blocks, name)
         if record:
             blocks |= {
                 block: _with_commit(render(record["cases"]), record["source"]) for block, render in study.blocks.items()
             }
             files |= {Path("docs/images", file): draw(record["cases"]) for file, draw in study.images.items()}
-    for block, (names, combine) in COMBINED_BLOCKS.items():
-        owners[block] = names
-        if measured := [record["cases"] for name in names if (record := records[name])]:
-            blocks[block] = combine(*measured)
     for page in PAGES:
         text = (ROOT / page).read_text(encoding="utf-8")
-        used = {name: records[name] for block in BLOCK.findall(text) if block != SOURCE for name in owners[block]}
+        used = {owners[block]: records[owners[block]] for block in BLOCK.findall(text) if block != SOURCE}
         files[page] = fill_blocks(text, blocks | ({SOURCE: describe_source(used)} if any(used.values()) else {}))
     return files
 

@@ -14,10 +14,11 @@ Results = Mapping[str, Any]
 """What `Study.measure` returned, by case, after a round trip through JSON."""
 TEXT = None
 """The number of decimals of a column of text."""
+GUARD_TITLE = "test that fails without it"
 
 STUDIES = (
     *(f"quality.{name}" for name in ("comparison", "dvs_definitions", "published", "robustness", "online", "depth")),
-    *(f"quality.{name}" for name in ("headline", "local_warps", "ablation", "depth_ablation", "metrics")),
+    *(f"quality.{name}" for name in ("unseen", "headline", "local_warps", "ablation", "depth_ablation", "metrics")),
     "features.fill_ablation",
     *(f"speed.{name}" for name in ("runs", "footage", "scaling", "scoring", "stages", "long_recordings", "live")),
     *("speed.streaming", "speed.log_only", "gyro.live"),
@@ -58,6 +59,11 @@ def table(columns: Mapping[str, int | None], rows: Iterable[Sequence[str | float
     lines = [list(columns), ["---" if decimals is TEXT else "---:" for decimals in columns.values()]]
     lines += [[cell(*pair) for pair in zip(row, columns.values(), strict=True)] for row in rows]
     return "\n".join(f"| {' | '.join(line)} |" for line in lines)
+
+
+def guard(tests: Mapping[str, str], part: str) -> str:
+    """Format the name of the test that fails without a part of an ablation study, if it needs one."""
+    return f"`{tests[part]}`" if part in tests else ""
 
 
 def finite_median(values: Iterable[float]) -> float:

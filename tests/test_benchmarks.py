@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import json
 import math
+import re
 import runpy
 import subprocess
 import sys
@@ -16,10 +17,9 @@ import pytest
 from benchmarks import pages, runner
 from benchmarks.__main__ import main
 from benchmarks.peers import ROOT, PeerError
-from benchmarks.quality import comparison, published
+from benchmarks.quality import comparison, unseen
 from benchmarks.records import RESULTS, load_record, save_record, to_json
 from benchmarks.speed import scaling
-from benchmarks.speed.peer_range import describe_range
 from benchmarks.study import STUDIES, load_study, range_table
 from tests.source_tree import PACKAGES
 
@@ -56,7 +56,7 @@ def test_the_pages_agree_with_the_saved_results():
 def test_every_generated_block_has_one_place_in_the_pages():
     marked = [name for page in pages.PAGES for name in pages.BLOCK.findall((ROOT / page).read_text("utf-8"))]
     generated = [block for name in STUDIES for block in load_study(name).blocks]
-    assert sorted(name for name in marked if name != pages.SOURCE) == sorted([*generated, *pages.COMBINED_BLOCKS])
+    assert sorted(name for name in marked if name != pages.SOURCE) == sorted(generated)
 
 
 def test_saved_results_cover_all_cases_of_a_study():
@@ -104,7 +104,8 @@ def test_the_comparison_at_equal_crop_interpolates_but_does_not_extrapolate(crop
     points |= {"stabilize max crop 5 %": (0.99, 9), "stabilize 10 %": (0.7 if cropping_ratio < 0.7 else 0.98, 4)}
     points["stabilize default"] = cropping_ratio, 3
     clip = {name: {"cropping_ratio": ratio, "shake": shake} for name, (ratio, shake) in points.items()}
-    assert comparison.shake_ratio_at_equal_crop(clip) == pytest.approx(expected)
+    equal = comparison.at_equal_crop(clip)
+    assert equal[comparison.OURS]["shake"] / equal[comparison.PEER]["shake"] == pytest.approx(expected)
 
 
 def test_nearly_equal_shake_is_a_win_for_neither_program():
@@ -118,7 +119,7 @@ def test_nearly_equal_shake_is_a_win_for_neither_program():
 
 def test_the_readmes_table_chart_and_counts_are_all_at_equal_crop():
     def score(view, shake):
-        return {"cropping_ratio": view, "shake": shake, "acceleration": shake, "distortion": 1}
+        return {"cropping_ratio": view} | dict.fromkeys(unseen.METRICS, shake)
 
     def clip(shake):
         """At our cropping ratio of 0.8, vid.stab's shake is 12.8 px, or 2 %."""
@@ -127,26 +128,10 @@ def test_the_readmes_table_chart_and_counts_are_all_at_equal_crop():
         return {"input": score(1, 19.2)} | peer | own
 
     results = {"lost": clip(25.6), "won": clip(6.4), "close": clip(9.6), "unmeasured": clip(math.nan)}
-    text = comparison.headline(results)
-    assert "| shake (%) | 3.00 | 2.00 | 1.50 |" in text
-    assert "We leave less shake on 2 " in text and "vid.stab leaves less shake on 1, and distorts less on 0" in text
-    bars = ElementTree.fromstring(comparison.equal_crop_chart(results)).findall("{*}line")
+    assert "| shake (%) | 3.00 | 2.00 | 1.50 | 2 | 1 |" in unseen.medians_table(results)
+    bars = ElementTree.fromstring(unseen.chart(results)).findall("{*}line")
     lengths = np.array([int(bar.get("x2")) - int(bar.get("x1")) for bar in bars])
     assert lengths / lengths[-1] == pytest.approx(np.log2([0.5, 0.75, 2]), abs=0.01)
-
-
-def test_dvs_is_compared_with_the_solver_that_has_its_look_ahead():
-    dvs, online = {"shake": 2, "roll": 1, "cropping_ratio": 0.8}, {"shake": 1, "roll": 3, "cropping_ratio": 0.6}
-    text = published.headline({"night": {"DVS": dvs, "stabilize": dvs, published.ONLINE: online}})
-    assert all(fact in text for fact in ("less shake on 1", "crop less on 0", "DVS leaves less roll on 1"))
-
-
-def test_the_speed_range_covers_every_case_that_timed_vidstab():
-    def case(wall_s):
-        return {"ours": {"wall_s": [wall_s] * 2}, "vid.stab": {"wall_s": [10, 10]}}
-
-    text = describe_range({"a": case(9), "b": case(30)}, {"a": case(2), "alone": {"ours": {"wall_s": [99, 99]}}})
-    assert "0.2 to 3.0 times" in text and "faster in 2 of [3 " in text
 
 
 def test_a_table_of_ranges_leaves_out_what_was_not_measured():
@@ -218,3 +203,11 @@ def test_a_run_repeats_only_unfinished_cases_and_keeps_nothing_of_changed_code(t
 def test_the_command_refuses_unknown_names_and_partial_published_results(words):
     with pytest.raises(SystemExit, match="2"):
         main(words)
+
+
+def test_the_tests_that_justify_a_mechanism_exist():
+    tests = "".join(file.read_text(encoding="utf-8") for file in (ROOT / "tests").rglob("test_*.py"))
+    page = (FOLDER / "README.md").read_text(encoding="utf-8")
+    names = re.findall(r"`(test_\w+)`", page)
+    assert names
+    assert [name for name in names if f"def {name}(" not in tests] == []

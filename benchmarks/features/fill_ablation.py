@@ -11,7 +11,7 @@ import numpy as np
 
 from ..quality.corpus.clips import cut_of
 from ..quality.corpus.comparing import mean_and_margin
-from ..study import TEXT, Results, Study, table
+from ..study import GUARD_TITLE, TEXT, Results, Study, guard, table
 from .held_out import Scene, judge, open_scene
 from .render import render_with_masks
 
@@ -32,6 +32,13 @@ PARTS: dict[str, tuple[str, object]] = {
     "stretching of objects": ("stretch.CONFLICT_MAX_LEVELS", 0.0),
 }
 """For each step, a name in `stabilize.rendering.fill`, and the value that switches the step off."""
+GUARDS = {
+    "correction of brightness": "test_a_neighbour_under_another_light_takes_the_colour_of_the_frame",
+    "partial matches": "test_a_body_whose_fur_moves_does_not_vanish_from_the_border",
+    "texture in inpainted areas": "test_invented_texture_is_as_rough_as_the_scene",
+    "stretching of objects": "test_objects_reach_the_edge_in_nine_of_ten_frames",
+}
+"""For each step whose gain PSNR does not show, a test that fails without it."""
 
 
 def _score(scene: Scene, context: AbstractContextManager[object]) -> dict[str, float]:
@@ -67,9 +74,11 @@ def changes_table(results: Results) -> str:
         mean, margin = mean_and_margin(changes["psnr_db"])
         psnr = f"**{mean:+.2f}**" if mean < -margin else f"{mean:+.2f}"
         harmed = sum(change < -VISIBLE_DB for change in changes["psnr_db"])
-        rows.append([title, psnr, harmed, *(f"{np.mean(changes[name]):+.2f}" for name in ("flicker", "gradient"))])
+        flicker, gradient = (f"{np.mean(changes[name]):+.2f}" for name in ("flicker", "gradient"))
+        cpu_ratio = np.exp(np.mean([one[title]["cpu_s"] for one in results.values()]))
+        rows.append([title, psnr, harmed, flicker, gradient, cpu_ratio, guard(GUARDS, title)])
     columns = {"switched off": TEXT, "PSNR (dB)": 2, "clips harmed": 0, "flicker (levels)": 2, "gradient energy": 2}
-    return table(columns, rows)
+    return table(columns | {"CPU time (ratio)": 2, GUARD_TITLE: TEXT}, rows)
 
 
 STUDY = Study(CLIPS, measure, {"fill-ablation": changes_table})

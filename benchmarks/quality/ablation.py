@@ -19,7 +19,7 @@ from stabilize.core import Motion
 from stabilize.motion import estimate
 from stabilize.motion.tracking.view import View
 
-from ..study import TEXT, Results, Study, table
+from ..study import GUARD_TITLE, TEXT, Results, Study, guard, table
 from . import robustness
 from .corpus.clips import TUNING, cut_of, tracks_of
 from .corpus.comparing import METRICS, mean_and_margin
@@ -69,6 +69,19 @@ PARTS = {
     "protection of the subject": Part("fusion", "fusion.camera_path.protect_subject", _nothing),
     "estimate of capture times": Part("fusion", "geometry.capture_time._shot_intervals", lambda stated, *_: stated),
 }
+
+GUARDS = {
+    "correction of pixel locking": "test_small_steps_have_their_true_length_with_and_without_downscaling",
+    "distrust of copied blocks": "test_faint_blocks_that_an_encoder_leaves_in_place_are_no_still_background",
+    "layer classifier": "test_a_rattling_layer_is_never_the_background",
+    "test of single matches for a rider": "test_a_tripod_does_not_follow_a_rattling_net_that_has_most_of_the_corners",
+    "memory of each track's layer": "test_the_shake_is_measured_on_a_vehicle_that_hides_the_scene",
+    "refit of a slanted plane": "test_the_direct_fit_covers_a_road_and_not_only_its_horizon",
+    "test for a still camera": "test_a_tripod_is_still_from_its_first_frame_at_any_frame_rate",
+    "removal of focus breathing": "test_breathing_is_removed",
+    "protection of the subject": "test_a_subject_is_protected_from_the_given_size",
+}
+"""For each part whose gain the corpus does not show, a test that fails without it."""
 
 
 def measure_clip(clip: str, _: Path) -> dict[str, Scores]:
@@ -121,9 +134,11 @@ def ablation_table(results: Results) -> str:
         clips = [losses[title] for losses in results.values()]
         *ratios, disturbed = (ratio([one[name] for one in clips if name in one]) for name in (*COLUMNS, "disturbed"))
         harmed = sum(max(one.values()) > np.log(VISIBLE_RATIO) for one in clips)
-        rows.append([title, *ratios, (part.disturbance or "").replace("_", " "), disturbed, harmed])
+        rows.append(
+            [title, *ratios, (part.disturbance or "").replace("_", " "), disturbed, harmed, guard(GUARDS, title)]
+        )
     titles = "switched off", "acceleration", "worst jerk", "shake", "disturbance", "acceleration under it"
-    return table({**dict.fromkeys(titles, TEXT), "clips harmed": 0}, rows)
+    return table({**dict.fromkeys(titles, TEXT), "clips harmed": 0, GUARD_TITLE: TEXT}, rows)
 
 
 STUDY = Study(TUNING, measure_clip, {"ablation": ablation_table})

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Collection, Iterable
 from pathlib import Path
 
 import numpy as np
@@ -11,7 +11,7 @@ from ..judge import LONG_SIDE
 from ..peers import REAL_CLIPS
 from ..scenes import clip_file
 from ..study import TEXT, Results, Study, finite_median, table
-from .chart import Point, draw_chart, draw_ratios
+from .chart import Point, draw_chart
 from .versions import INPUT, Score, score_versions, write_ours, write_vidstab
 
 SMOOTHINGS = (10, 30, 60)  # of vid.stab, in frames
@@ -27,7 +27,6 @@ METRICS = {
 }
 HIGHER_IS_BETTER = ("cropping_ratio", "distortion")
 TIE_RATIO = 1.005  # a clip that neither program corrects must not count as a win
-CHART, EQUAL_CROP_CHART = "shake-and-view.svg", "equal-crop.svg"
 
 
 def measure(clip: str, folder: Path) -> dict[str, Score]:
@@ -67,7 +66,7 @@ def _per_clip(results: Results, metric: str) -> str:
     return f"{finite_median(own / peer for own, peer in pairs):.2f} times"
 
 
-def at_equal_crop(clip: Results) -> Results:
+def at_equal_crop(clip: Results, metrics: Collection[str] = METRICS) -> Results:
     """Return the metrics of each version of `COMPARED`, at the lowest cropping ratio that both programs reach.
 
     Ours reaches that of its default run. Each program's metrics are interpolated linearly between the input and its
@@ -83,30 +82,14 @@ def at_equal_crop(clip: Results) -> Results:
 
     return {
         INPUT: clip[INPUT],
-        PEER: {metric: interpolate(peer, metric) for metric in clip[INPUT] if metric in METRICS},
-        OURS: {metric: interpolate(own, metric) for metric in clip[INPUT] if metric in METRICS},
+        PEER: {metric: interpolate(peer, metric) for metric in clip[INPUT] if metric in metrics},
+        OURS: {metric: interpolate(own, metric) for metric in clip[INPUT] if metric in metrics},
     }
 
 
-def shake_ratio_at_equal_crop(clip: Results) -> float:
-    """Return our shake as a multiple of vid.stab's, as `at_equal_crop` gives them."""
-    versions = at_equal_crop(clip)
-    return float(versions[OURS]["shake"] / versions[PEER]["shake"])
-
-
-def headline(results: Results) -> str:
-    """Write the README's table and the link to its chart, and count the clips that each program wins."""
-    equal = {name: at_equal_crop(clip) for name, clip in results.items()}
-    titles = {"shake": "shake (%)", "acceleration": "acceleration (px)", "distortion": "distortion"}
-    rows = ([title, *medians(equal, metric)] for metric, title in titles.items())
-    won = {metric: wins(equal, metric, OURS, PEER) for metric in titles}
-    lost = {metric: wins(equal, metric, PEER, OURS) for metric in titles}
-    return (
-        f"{table({f'median of {len(equal)} clips': TEXT} | dict.fromkeys(COMPARED, 2), rows)}\n\n"
-        f"![Our shake relative to vid.stab's, for each clip](docs/images/{EQUAL_CROP_CHART})\n\n"
-        f"We leave less shake on {won['shake']} of these clips, and less acceleration on {won['acceleration']}. "
-        f"vid.stab leaves less shake on {lost['shake']}, and distorts less on {lost['distortion']}."
-    )
+def equal_crop_table(results: Results) -> str:
+    """Write the table of `summary` at equal crop."""
+    return summary({name: at_equal_crop(clip) for name, clip in results.items()})
 
 
 def summary(results: Results) -> str:
@@ -117,12 +100,6 @@ def summary(results: Results) -> str:
         for metric, title in METRICS.items()
     ]
     return table({f"median over {len(results)} clips": TEXT} | dict.fromkeys(columns, 0), rows)
-
-
-def equal_crop_chart(results: Results) -> str:
-    """Draw the ratio of the shake at equal crop for each clip."""
-    ratios = {name: shake_ratio_at_equal_crop(clip) for name, clip in results.items()}
-    return draw_ratios(f"Our residual shake divided by vid.stab's, at equal crop, on {len(ratios)} real clips", ratios)
 
 
 def chart(results: Results) -> str:
@@ -138,5 +115,4 @@ def chart(results: Results) -> str:
     return draw_chart(f"Medians over {len(results)} real clips, at three settings of each program", curves)
 
 
-BLOCKS = {"headline-equal-crop": headline}
-STUDY = Study(REAL_CLIPS, measure, BLOCKS, {CHART: chart, EQUAL_CROP_CHART: equal_crop_chart})
+STUDY = Study(REAL_CLIPS, measure, {"equal-crop": equal_crop_table}, {"shake-and-view.svg": chart})

@@ -18,7 +18,7 @@ from stabilize.pipeline import refining
 
 from .. import judge
 from ..scenes import Scene
-from ..study import TEXT, Results, Study, table
+from ..study import GUARD_TITLE, TEXT, Results, Study, guard, table
 from . import depth_warps
 from .corpus.clips import choose_withheld, cut_of, track_frames
 from .corpus.comparing import METRICS, mean_and_margin
@@ -33,7 +33,6 @@ WALKS = ("near-lane", "near-market")
 FRAMES = 72
 NEVER, ALWAYS = (1e8, 1e9), (-2, -1)  # ramps that no value reaches, and that every value exceeds
 PARTS: dict[str, tuple[str, object]] = {
-    "weight by texture": ("flow.half_weight_texture", 1e-6),
     "rejection of nodes that stay in place": ("flow.static_ratio", 0),
     "calibration of the camera": ("calibration.windows", 0),
     "depth-aware correction": ("bob.confidence_range", NEVER),
@@ -47,6 +46,18 @@ PARTS: dict[str, tuple[str, object]] = {
     "fading out for a still camera": ("correction.shake_range", ALWAYS),
 }
 """For each step, a field of `Parameters.fusion.depth`, and the value that switches the step off."""
+GUARDS = {
+    "rejection of nodes that stay in place": "test_the_flow_is_what_the_step_leaves_and_ignores_what_is_not_the_scene",
+    "calibration of the camera": "test_a_walk_is_recovered_without_a_lens",
+    "its test for a straight walk": "test_an_object_that_bobs_is_left_alone_unless_the_camera_explains_it",
+    "dense correction": "test_the_vibration_of_a_rolling_shutter_is_removed",
+    "its distrust of unexplained frames": "test_frames_whose_tracks_are_noise_are_not_warped",
+    "keeping steady acceleration": "test_the_steady_acceleration_of_an_approaching_wall_is_kept",
+    "its stiffness": "test_frames_whose_tracks_are_noise_are_not_warped",
+    "protection of a moving subject": "test_a_subject_is_not_bent_with_the_background",
+    "fading out for a still camera": "test_nothing_is_corrected_before_a_camera_that_stands",
+}
+"""For each step whose gain these clips do not show, a test that fails without it."""
 REAL_COLUMNS = {"withheld_acceleration": "acceleration", "withheld_jerk": "worst jerk", "bending": "bending"}
 VISIBLE_RATIO = 1.1
 
@@ -121,8 +132,11 @@ def ratios_table(results: Results) -> str:
             cells.append(
                 "" if np.isnan(mean) else f"**{np.exp(mean):.3f}**" if mean > margin else f"{np.exp(mean):.3f}"
             )
-        rows.append([title, *cells, sum(max(one.values()) > np.log(VISIBLE_RATIO) for one in clips)])
-    return table({"switched off": TEXT, **dict.fromkeys(columns.values(), 3), "clips harmed": 0}, rows)
+        harmed = sum(max(one.values()) > np.log(VISIBLE_RATIO) for one in clips)
+        rows.append([title, *cells, harmed, guard(GUARDS, title)])
+    return table(
+        {"switched off": TEXT, **dict.fromkeys(columns.values(), 3), "clips harmed": 0, GUARD_TITLE: TEXT}, rows
+    )
 
 
 STUDY = Study((*REAL, *WALKS), measure, {"high-ablation": ratios_table})

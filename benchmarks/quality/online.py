@@ -14,21 +14,22 @@ HARD = ("confetti", "deer", "endoscope", "night", "roadside")
 OTHERS = ("cat", "courtyard", "dusk", "fpv", "noticeboards", "rover", "sculpture", "slowrot", "static_box", "walkin")
 FRAMES = 300
 LOOK_AHEADS = ("0", "3", "10", "30")
+OFFLINE = "whole clip (offline solver)"
 # An input with no more than this has no meaningful ratio.
 STILL = {"vibration": 0.05, "shake": 0.5, "roll": 0.05, "acceleration": 0.0}
 
 
 def measure(clip: str, folder: Path) -> dict[str, Score]:
-    """Score the start of a clip at each look-ahead."""
+    """Score the start of a clip at each look-ahead, and with the offline solver."""
     source = HARD_CLIPS / f"{clip}.mp4" if clip in HARD else cut_clip(clip_file(clip), folder, FRAMES)
     outputs = {
         frames: write_ours(source, folder, "--solver", "online", "--look-ahead", frames) for frames in LOOK_AHEADS
     }
-    return score_versions(source, outputs)
+    return score_versions(source, outputs | {OFFLINE: write_ours(source, folder)})
 
 
 def _rows(results: Results) -> Iterator[list[str | float]]:
-    for frames in LOOK_AHEADS:
+    for frames in (*LOOK_AHEADS, OFFLINE):
         vibration, shake, roll, acceleration = (
             {
                 clip: one[frames][metric] / one[INPUT][metric]

@@ -8,7 +8,6 @@ from pathlib import Path
 
 from ..peers import HARD_CLIPS
 from ..study import TEXT, Results, Study, table
-from .comparison import wins
 from .versions import Score, score_versions, write_ours, write_vidstab
 
 ONLINE = "stabilize, `online`"
@@ -43,20 +42,4 @@ def all_methods(results: Results) -> str:
     return table({"clip": TEXT, "method": TEXT, **columns}, rows) + f"\n\n{YU_NOTE}"
 
 
-def headline(results: Results) -> str:
-    """Write the README's comparison with DVS. It uses the online solver, because DVS cannot see the whole clip."""
-
-    def clips_won(metric: str, winner: str, loser: str) -> str:
-        count = wins(results, metric, winner, loser)
-        return "both" if count == len(results) == 2 else str(count)
-
-    shake, view = (clips_won(metric, ONLINE, "DVS") for metric in ("shake", "cropping_ratio"))
-    roll = clips_won("roll", "DVS", ONLINE)
-    return (
-        "We could compare with [the published videos](docs/internals/benchmarks/quality.md#published-results) of Deep "
-        f"Online Fused Video Stabilization (DVS) on only {len(results)} clips. Using the same look-ahead but no "
-        f"gyro log, we leave less shake on {shake} and crop less on {view}; DVS leaves less roll on {roll}."
-    )
-
-
-STUDY = Study(("night", "roadside"), measure, {"published": all_methods, "headline-published": headline})
+STUDY = Study(("night", "roadside"), measure, {"published": all_methods})

@@ -264,17 +264,6 @@ def measure_recording(name: str, _: Path) -> list[dict[str, Any]]:
     return [result.as_dict() for group in _groups(cases) for result in measure(group)]
 
 
-def headline(results: Results) -> str:
-    """Write the README's sentence, from the `Result.as_dict` of each recording."""
-    cases = [case for recording in results.values() for case in recording]
-    passed = sum(one["passed"] for one in cases)
-    unwarned = sum(not (one["passed"] or one["warnings"]) for one in cases)
-    return (
-        f"Of {len(cases)} cases with added disturbances, such as occlusion or blur, {passed} pass, "
-        f"and {unwarned} fail without a warning."
-    )
-
-
 def _describe_outcomes(results: Results) -> str:
     """Write the number of passed cases and of silent failures, from the `Result.as_dict` of each recording."""
     cases = [case for recording in results.values() for case in recording]
@@ -310,7 +299,7 @@ def _describe_causes(cases: Sequence[dict[str, Any]]) -> str:
     )
 
 
-BLOCKS = {"headline-robustness": headline, "robustness": pass_rates}
+BLOCKS = {"robustness": pass_rates}
 STUDY = Study([Path(clip).stem for clip in CLIPS["published"]], measure_recording, BLOCKS)
 
 

@@ -19,7 +19,7 @@ from ...tracks import CORNERS_PER_CELL, three_frame_tracks, track_both_ways, tra
 from .withholding import CLEARANCE_PX
 
 CACHE = ROOT / "benchmarks" / "work" / "corpus"
-FOLDERS = ("clips", "hard", "viewing", "everyday", "violent")
+FOLDERS = ("clips", "hard", "viewing", "everyday", "violent", "unseen")
 FRAMES = 240
 CRFS = (16, 14, 15, 17, 18)
 """The encodings of each cut. Comparisons use the first."""
@@ -38,8 +38,6 @@ _RESERVED = """
 """
 TUNING, RESERVED = tuple(_TUNING.split()), tuple(_RESERVED.split())
 """Parameters and designs are chosen on the first group. The second only confirms a finished choice."""
-UNTUNED = ("airshow", "bedroom", "locomotive", "robotrocks", "ski", "snowmobile", "sofa", "swimdog", "toydrone")
-"""The reserved clips on which no version was tuned. Versions up to 0.5.0 were developed with the others."""
 
 
 @dataclass(frozen=True, slots=True)

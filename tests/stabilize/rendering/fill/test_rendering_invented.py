@@ -22,7 +22,7 @@ from stabilize.settings import RenderConfig
 from stabilize.video.pixel_formats import LAYOUTS
 from stabilize.video.span import Span
 from stabilize.video.stereo_packing import Packing
-from tests.stabilize.rendering.rendering_scene import TICKS, WIDTH, ShiftPath, picture
+from tests.stabilize.rendering.rendering_scene import HEIGHT, TICKS, WIDTH, ShiftPath, picture
 
 GRAVEL = 0.5 + 0.2 * cv2.GaussianBlur(np.random.default_rng(0).normal(size=(256, 256)), (0, 0), 0.8)
 HOLE_PX = 20
@@ -130,6 +130,24 @@ def test_a_neighbour_under_another_light_takes_the_colour_of_the_frame(name):
     out, _ = output_frames(sources, path, open_backend(RenderConfig(), "left"), COMPOSERS["fill"])
     for plane, truth in zip(out.planes, picture((0, 0), 0, layout, shown=gravel).planes, strict=True):
         assert np.abs(plane - truth.astype(float))[:, : HOLE_PX // 2].mean() < 0.025 * layout.max_value
+
+
+def test_a_body_whose_fur_moves_does_not_vanish_from_the_border():
+    """Beside a still background, the neighbours resemble the frame only in part where it shows the animal."""
+    camera = np.array([(-4, 0.0)] * 3 + [(HOLE_PX, 0)] + [(-4, 0)] * 3)
+    path = ShiftPath(camera, 0 * camera, (slice(0, len(camera)),), "fill")
+
+    def scene(index):
+        def shown(x, y):
+            fur = 2.0 * (gravel(x + 31 * index, y + 57 * index) - 0.5)
+            return gravel(x, y) + (y > HEIGHT / 3) * (fur - 0.3 * (x < HOLE_PX - 6))
+
+        return shown
+
+    sources = [film(path, shown=scene(index))[index] for index in range(len(camera))]
+    body = np.s_[2 * HEIGHT // 3 :, : HOLE_PX - 8]
+    truth = picture((0, 0), 0, LAYOUTS["gray"], shown=scene(3)).planes[0]
+    assert render(sources, path, 3)[0][body].mean() == pytest.approx(truth[body].mean(), abs=20)
 
 
 @pytest.mark.parametrize("rate_hz", [30, 60, 240])
