@@ -14,7 +14,7 @@ from __future__ import annotations
 from stabilize import _compat  # noqa: F401  # installs the finder of submodules and their released names
 from stabilize.runtime.import_path import import_lazy_loader
 
-__version__ = "0.7.0"
+__version__ = "0.8.0"
 
 try:
     import_lazy_loader()
