@@ -23,7 +23,7 @@ def test_a_camera_profile_keeps_every_stored_value(file):
         if isinstance(entry, dict):
             assert profile.values[name] == (entry["value"], entry["std"]), name
         else:
-            assert getattr(profile, name) == entry, name
+            assert json.loads(json.dumps(getattr(profile, name))) == entry, name
     assert lens.K[0, 0] == pytest.approx(stored["focal_px"]["value"])
     assert lens.readout_s == pytest.approx(stored["readout_ms"]["value"] / 1000)
 

@@ -21,7 +21,7 @@ from tests.released.record import CLIPS, keys
 from tests.released.records import SAVED, saved
 from tests.short_clips import SMALL, TWO_SECONDS, write_small
 
-RELEASES = ("5eb91fd", "ec619e2", "50b9f34", "0eb8903", "e3f5380", "329e90d", "ee8d662")
+RELEASES = ("5eb91fd", "ec619e2", "50b9f34", "0eb8903", "e3f5380", "329e90d", "ee8d662", "a7096bb")
 PUBLISHED = ("0eb8903", "329e90d")  # these two have another set of files
 TUNED = [release for release in RELEASES if release not in PUBLISHED]  # with tuned settings, and a path of walk.mp4
 VIDEOS = {"bars_path": "bars.mp4", "sphere_path": "sphere.mp4", "ois_path": "phone.mp4", "dark_path": "dark.mp4"}
@@ -109,7 +109,7 @@ def test_a_motion_with_bars_is_solved_and_rendered_inside_them(folder, tmp_path)
 @pytest.mark.parametrize("file", saved("*/sphere_analysis.npz"))
 def test_the_motion_of_a_sphere_is_solved_as_a_sphere(file):
     before, after = stabilize.shake(stabilize.solve(load_motion(file)[0]))
-    shake_deg = {"50b9f34": 2.0, "0eb8903": 2.4, "e3f5380": 2.0, "329e90d": 2.4, "ee8d662": 2.0}[file.parent.name]
+    shake_deg = 2.4 if file.parent.name in PUBLISHED else 2.0  # these have another clip
     assert before.sphere_deg == pytest.approx(shake_deg, rel=0.1) and after.sphere_deg < 0.1 * before.sphere_deg
 
 
@@ -164,7 +164,7 @@ def test_a_batch_continues_with_its_tuned_settings_without_overwrite():
 @pytest.mark.slow
 @pytest.mark.usefixtures("batch", "cached_sift", "score_in_process")
 @pytest.mark.parametrize("folder", [SAVED / release for release in (*RELEASES, "7e37de3")], ids=lambda path: path.name)
-@pytest.mark.ci_cases("5eb91fd", "329e90d", "ee8d662")
+@pytest.mark.ci_cases("5eb91fd", "329e90d", "a7096bb")
 def test_scoring_continues_and_its_tables_keep_their_columns_and_keys():
     modes = sorted(file.stem for file in Path("scores").glob("*.json"))
 

@@ -25,6 +25,7 @@ MOTIONS = [
     *saved("50b9f34/walk_motion.npz"),
     *saved("e3f5380/walk_motion.npz"),
     *saved("ee8d662/walk_motion.npz"),
+    *saved("a7096bb/walk_motion.npz"),
     *saved("*/*_analysis.npz"),
 ]
 
