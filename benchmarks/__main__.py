@@ -18,13 +18,15 @@ from .runner import CodeChangedError, Runner
 from .study import STUDIES, load_study
 
 GROUPS = tuple(dict.fromkeys(name.split(".")[0] for name in STUDIES))
+HELD_OUT = "quality.unseen"  # It runs only if it is named, so that nobody develops on its clips by accident.
 
 
 def select_cases(names: Sequence[str], cases: Sequence[str] | None) -> dict[str, list[str]]:
     """Return the cases of each study among the named groups and studies. Raises ValueError for an unknown name."""
     if unknown := set(names) - {*GROUPS, *STUDIES}:
         raise ValueError(f"unknown group or study: {', '.join(sorted(unknown))}; --help lists them")
-    chosen = {name: load_study(name).cases for name in STUDIES if not names or {name, name.split(".")[0]} & {*names}}
+    in_groups = {name for name in STUDIES if not names or name.split(".")[0] in names} - {HELD_OUT}
+    chosen = {name: load_study(name).cases for name in STUDIES if name in in_groups or name in names}
     known = dict.fromkeys(case for own in chosen.values() for case in own)
     if unknown := set(cases or ()) - set(known):
         raise ValueError(f"unknown case: {', '.join(sorted(unknown))}; choose from {', '.join(known)}")

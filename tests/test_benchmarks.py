@@ -15,7 +15,7 @@ import numpy as np
 import pytest
 
 from benchmarks import pages, runner
-from benchmarks.__main__ import main
+from benchmarks.__main__ import main, select_cases
 from benchmarks.peers import ROOT, PeerError
 from benchmarks.quality import comparison, unseen
 from benchmarks.records import RESULTS, load_record, save_record, to_json
@@ -203,6 +203,14 @@ def test_a_run_repeats_only_unfinished_cases_and_keeps_nothing_of_changed_code(t
 def test_the_command_refuses_unknown_names_and_partial_published_results(words):
     with pytest.raises(SystemExit, match="2"):
         main(words)
+
+
+def test_the_unseen_clips_are_measured_only_on_request():
+    assert ["quality.unseen" in select_cases(names, None) for names in ([], ["quality"], ["quality.unseen"])] == [
+        0,
+        0,
+        1,
+    ]
 
 
 def test_the_tests_that_justify_a_mechanism_exist():
