@@ -88,7 +88,8 @@ def test_the_matching_part_of_a_trimmed_output_is_compared(before, tmp_path):
     found = judge(part, before)
     assert found.timing.offset_s == pytest.approx(0.7)
     assert found["visible"].value == pytest.approx(1, abs=0.002)
-    assert "part.mkv shows 0.70 to 1.40 s of shaky_pan.mkv" in found.notes[0]
+    assert found.notes[0].label == "part.mkv"
+    assert "0.70 to 1.40 s of shaky_pan.mkv" in found.notes[0]
     assert timing(before, part).offset_s == pytest.approx(-0.7)
 
 
