@@ -151,7 +151,7 @@ def test_the_notebook_runs(clips: Path, monkeypatch: pytest.MonkeyPatch) -> None
     monkeypatch.chdir(clips)
     cells = json.loads((ROOT / "docs" / "paths.ipynb").read_text())["cells"]
     exec("\n".join("".join(cell["source"]) for cell in cells if cell["cell_type"] == "code"), {})
-    assert (clips / "wider.mp4").exists()
+    assert (clips / "smoother.mp4").exists()
 
 
 def anchors(page: Path) -> set[str]:
