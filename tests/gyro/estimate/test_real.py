@@ -14,6 +14,8 @@ from stabilize.config import Config, with_settings
 from stabilize.fusion.gyro.match import motion_tracks
 from stabilize.gyro.axis_letters import letters_to_matrix
 from stabilize.gyro.estimate import match_logs
+from stabilize.gyro.estimate.problem import SyncSettings
+from stabilize.gyro.estimate.sync import synchronize
 from stabilize.gyro.readers import Candidate, gopro, read_log
 from stabilize.gyro.readers.gopro_image import image_log
 from tests.gyro.estimate.real_tracks import matched, tracks_of
@@ -39,8 +41,22 @@ def test_euroc_is_calibrated_from_scratch() -> None:
     assert abs(found.offset_s) < 1e-3
     assert abs(found.readout_s) < 1.5e-3 and abs(found.readout_s) < 2 * found.std["readout_s"]
     assert np.rad2deg((found.R_cam_gyro * truth.inv()).magnitude()) < 5
-    assert abs(found.focal_px - 458) < 10  # it was 36 px off before the exposure's blur was modelled
     assert found.evidence.turn_error_deg < 0.1
+
+
+@pytest.mark.exhaustive
+def test_the_focal_length_of_euroc_is_right_within_its_standard_error() -> None:
+    """The image moves by only 0.14 px per frame, so the fit's random sample of matches changes the result by 3 %.
+
+    The mean over many samples shows the bias. A fit that ignores the exposure's blur is 40 px too short, and fails.
+    """
+    true_focal_px = 458
+    tracks, log = tracks_of("gyro/euroc.mp4", 5), read_log(TEST_DATA / "gyro/euroc_imu.csv")
+    results = [synchronize(tracks, log, SyncSettings(seed=seed)) for seed in range(48)]
+    bias_px = np.mean([result.focal_px for result in results]) - true_focal_px
+    standard_error_px = np.mean([result.std["focal_px"] for result in results])
+    assert all(result.accepted for result in results)
+    assert abs(bias_px) < standard_error_px < 0.07 * true_focal_px
 
 
 def test_the_refusal_of_a_stabilised_video_names_the_cause() -> None:
