@@ -46,7 +46,7 @@ def crop_limit_summary(figures: Report | Evidence) -> list[str]:
     if "view_not_locked" in kinds:  # it has better advice
         return []
     where = "all frames" if share > 0.995 else f"{100 * share:.0f} % of the frames"
-    reached = f"the crop limit of {100 * limit:.0f} % of the width was reached in {where}"
+    reached = f"the crop limit of {100 * limit:.2g} % of the width was reached in {where}"
     if kinds & {"still_shakes", "crop_limit_binds"}:  # They name the options.
         return [reached]
     return [

@@ -104,6 +104,7 @@ def test_a_steady_input_that_comes_out_shaky_is_not_called_steady() -> None:
             "20 % of the width was reached in 61 % of the frames: try --max-crop 0.3 for a steadier result",
         ),
         (0.5, 1.0, "50 % of the width was reached in all frames: try --max-crop 0.6 for a steadier result"),
+        (0.004, 1.0, "0.4 % of the width was reached in all frames: try --max-crop 0.1 for a steadier result"),
         (0.0, 1.0, "0 % of the width was reached in all frames: try --max-crop 0.1 for a steadier result"),
     ],
 )
