@@ -8,6 +8,7 @@ import subprocess
 import sys
 import threading
 import time
+from contextlib import suppress
 from pathlib import Path
 
 import av
@@ -70,7 +71,8 @@ def test_the_start_is_found_and_the_jello_goes(stabilised, live, clip, tmp_path)
 
 def write_in_pieces(path: Path, data: bytes, pieces: int, pause_s: float = 0.02):
     def write():
-        with path.open("ab", buffering=0) as file:
+        # The video may end before the log does, and its reader then closes the pipe.
+        with suppress(BrokenPipeError), path.open("ab", buffering=0) as file:
             for piece in np.array_split(np.frombuffer(data, np.uint8), pieces):
                 file.write(piece.tobytes())
                 time.sleep(pause_s)
