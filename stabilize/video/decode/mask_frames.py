@@ -6,6 +6,7 @@ import math
 import os
 from collections.abc import Generator, Iterable
 from dataclasses import dataclass
+from functools import lru_cache
 from pathlib import Path
 from typing import Any, Literal
 
@@ -45,7 +46,14 @@ def open_masks(path: Path) -> MaskImages | MaskVideo:
         samples = (_decode(file) for file in sequence.files[:: _sample_step(len(sequence.files))])
         first, is_lossless = _decode(sequence.files[0]), sequence.pattern.suffix.lower() not in (".jpg", ".jpeg")
         return MaskImages(sequence.files, (first.width, first.height), _find_encoding(samples, is_lossless=is_lossless))
-    info = probe(path)
+    info = probe(path)  # first, because it explains why a file cannot be read
+    state = info.path.stat()
+    return _open_video(info.path, state.st_ino, state.st_size, state.st_mtime_ns, state.st_ctime_ns)
+
+
+@lru_cache(maxsize=4)  # Several stages of a run open the masks, and seeking to the samples takes seconds.
+def _open_video(file: Path, *_state: int) -> MaskVideo:
+    info = probe(file)
     pts = np.array(read_timestamps(info))
     samples = (_frame_at(info, int(one)) for one in pts[:: _sample_step(len(pts))])
     return MaskVideo(info, pts, _find_encoding(samples, is_lossless=info.video.codec in LOSSLESS_CODECS))
