@@ -5,6 +5,7 @@ Coordinates are in the unit frame: the origin is the centre of the frame, and on
 
 from __future__ import annotations
 
+from collections.abc import Iterable
 from dataclasses import dataclass, field
 from enum import IntEnum
 from itertools import pairwise
@@ -101,6 +102,11 @@ def shots_of(status: UInt8) -> list[slice]:
     """Return the frame ranges between cuts, from the status of each pair (n-1,)."""
     cuts = np.flatnonzero(status == PairStatus.CUT) + 1
     return [slice(a, b) for a, b in pairwise([0, *cuts.tolist(), len(status) + 1])]
+
+
+def shot_containing(shots: Iterable[slice], frame: int) -> slice:
+    """Return the one of a video's consecutive shots in which a frame lies."""
+    return next(shot for shot in shots if frame < shot.stop)
 
 
 @dataclass(frozen=True, slots=True)

@@ -12,6 +12,7 @@ from dataclasses import replace
 import numpy as np
 
 from stabilize.core import Float, FrameGeometry, Motion, PairMotion, PairStatus, UInt8
+from stabilize.core.motion import shot_containing
 from stabilize.errors import UsageError
 from stabilize.geometry.smoothing import true_runs
 from stabilize.motion.objects.box_track import BoxTrack, Fix
@@ -131,7 +132,7 @@ def lost_notes(motion: Motion, point: SubjectPoint, backwards: bool = True) -> t
         return (subject_after_end(point.time_s),)
     if subject is None or not subject.weight.any():
         return (subject_untrackable(point.time_s),)
-    shot = next(shot for shot in motion.shots if chosen < shot.stop)
+    shot = shot_containing(motion.shots, chosen)
     shot = shot if backwards else slice(chosen, shot.stop)
     times, notes = time_s[shot], []
     doubtful = true_runs(subject.weight[shot.start : shot.stop - 1] == 0)

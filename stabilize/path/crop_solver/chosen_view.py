@@ -7,6 +7,7 @@ from dataclasses import replace
 import numpy as np
 
 from stabilize.core import CameraPath, Float, Timeline
+from stabilize.core.motion import shot_containing
 from stabilize.errors import UsageError
 from stabilize.geometry.crop import half_size
 from stabilize.geometry.grid import node_points, sample
@@ -51,7 +52,7 @@ def with_frame_unbent(camera: CameraPath, frame: int) -> CameraPath:
 
     That frame then has no wobble, and the others also get the displacement that would have been removed from it.
     """
-    shot = next(shot for shot in camera.shots if frame < shot.stop)
+    shot = shot_containing(camera.shots, frame)
     extent, chosen_wobble = camera.geometry.half_extent, camera.wobble[frame : frame + 1]
     if not chosen_wobble.any():
         return camera

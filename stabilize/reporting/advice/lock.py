@@ -7,6 +7,7 @@ from collections.abc import Iterator
 import numpy as np
 
 from stabilize.core import Motion
+from stabilize.core.motion import shot_containing
 from stabilize.geometry.crop import half_span, output_span
 from stabilize.geometry.similarity import Complex, to_complex
 from stabilize.geometry.smoothing import gaussian_mean, in_frames, true_runs
@@ -32,7 +33,7 @@ def lock_warnings(motion: Motion, path: SolvedPath, config: PathConfig, paramete
     shots, timeline = list(path.shots), path.timeline
     if config.lock_at_s is not None and isinstance(path, SimilarityPath):
         frame = chosen_frame(timeline, config.lock_at_s)
-        shot = next(shot for shot in shots if frame < shot.stop)
+        shot = shot_containing(shots, frame)
         _, roll, *shift = path.crop_pose[frame]
         if roll != 0 or (path.border != "crop" and any(shift)):
             shots.remove(shot)
@@ -76,7 +77,7 @@ def _unlocked(
             needed = max(needed, _crop_to_lock(requested, pairs, thresholds) if can_lock else np.inf)
         elif drifts:
             drifting.append(shot)
-    option = Option("--tripod", True) if config.lock_at_s is None else Option("--lock-at")
+    option = notes.TRIPOD if config.lock_at_s is None else Option("--lock-at")
     if moving:
         yield notes.view_not_locked(timeline.ranges_s(moving), _if_helpful(needed, path, config), option)
     if drifting:
