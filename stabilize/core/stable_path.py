@@ -65,5 +65,6 @@ def without_bars(path: StablePath) -> StablePath:
     """Return the path of a video that is cropped to its active area.
 
     Its fields are the same, but they now describe whole frames, so they need no `ActiveAreaWarning`.
+    It builds and checks a whole path, so do not call it for each frame.
     """
     return path.resized(replace(path.geometry, bars=NO_BARS)) if path.geometry.bars else path

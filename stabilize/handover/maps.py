@@ -10,8 +10,8 @@ from __future__ import annotations
 import numpy as np
 
 from stabilize.core import Float, Float32, StablePath, WarpField
-from stabilize.core.stable_path import without_bars
 from stabilize.geometry.grid import node_positions
+from stabilize.path.whole_frame import active_area_field
 from stabilize.rendering.warp.extrapolated_field import ExtrapolatedField
 from stabilize.rendering.warp.tiles import nodes_to_pixels
 
@@ -47,7 +47,7 @@ def identity_map(rows: int, cols: int) -> Float:
 def warp_map(path: StablePath, frame: int) -> Float:
     """Return the map from stabilised to input positions for the path's frame with this index."""
     geometry, rotation_deg = path.geometry.whole, path.geometry.rotation or 0
-    source_px = without_bars(path).field(frame, path.timeline.time_at(frame)).source_px.astype(np.float64)
+    source_px = active_area_field(path, frame, path.timeline.time_at(frame)).source_px.astype(np.float64)
     source_px += path.geometry.bars.sides[:2]
     return _rotate_map((source_px + 0.5) / (geometry.width, geometry.height), rotation_deg, rotation_deg)
 

@@ -6,11 +6,11 @@ import cv2
 import numpy as np
 
 from stabilize.core import Float, StablePath, UInt8
-from stabilize.core.stable_path import without_bars
 from stabilize.inspection.drawing import BACKGROUND, RED, YELLOW, Rgb, draw_lines, tint
 from stabilize.inspection.layout import Key
 from stabilize.inspection.panel import BARS_KEY, Panel, PanelContext, PanelFrame
 from stabilize.path.measure import area_fractions
+from stabilize.path.whole_frame import active_area_field
 from stabilize.rendering.fill.mask import NEIGHBOURS, SYNTHETIC
 
 NEIGHBOUR_COLOUR: Rgb = (40, 200, 255)
@@ -20,7 +20,7 @@ FILL_OPACITY = 0.6
 
 def crop_outline(path: StablePath, index: int) -> Float:
     """Return the edge of an output frame in its input frame, as a closed line (k, 2) in the unit frame."""
-    nodes = without_bars(path).field(index, path.timeline.time_at(index)).source_px.astype(np.float64)
+    nodes = active_area_field(path, index, path.timeline.time_at(index)).source_px.astype(np.float64)
     return path.geometry.to_unit(np.concatenate([nodes[0], nodes[1:, -1], nodes[-1, -2::-1], nodes[-2::-1, 0]]))
 
 

@@ -12,7 +12,6 @@ import numpy as np
 from numpy.typing import NDArray
 
 from stabilize.core import MATCH_PARTS, Float, Motion, PairStatus, StablePath
-from stabilize.core.stable_path import without_bars
 from stabilize.geometry.frame_rate import rate_factor
 from stabilize.geometry.grid import cells_of, node_points, sample
 from stabilize.geometry.similarity import Complex, complex_points, nearest_similarity, real_points
@@ -20,6 +19,7 @@ from stabilize.geometry.smoothing import high_pass, in_frames
 from stabilize.geometry.visual_motion import apply_homographies, mesh_nodes, moved_points
 from stabilize.path.shake import SHAKE_SIGMA_S
 from stabilize.path.similarity import SimilarityPath
+from stabilize.path.whole_frame import active_area_field
 from stabilize.runtime import spool
 from stabilize.runtime.interpolation import interpolate_columns
 
@@ -110,7 +110,7 @@ def trace_to_source(path: StablePath, frames: slice, positions: Float) -> tuple[
     if isinstance(path, SimilarityPath):  # the same as below, without building every field
         return output, path.source_points(frames, output)
     fields = (
-        without_bars(path).field(index, path.timeline.time_at(index)) for index in range(frames.start, frames.stop)
+        active_area_field(path, index, path.timeline.time_at(index)) for index in range(frames.start, frames.stop)
     )
     source_px = np.concatenate([sample(field.source_px[None], positions, (1, 1)) for field in fields])
     return output, geometry.to_unit(source_px)

@@ -3,18 +3,28 @@
 from __future__ import annotations
 
 import warnings
+from contextvars import ContextVar
 from functools import cache
 
 import numpy as np
 
 from stabilize.core import Float, FrameGeometry, StablePath, WarpField, field_nodes
-from stabilize.core.stable_path import without_bars
 
 NODE_DENSITY = 4  # relative to the path's own nodes, which the new ones do not meet
+_expects_active_area = ContextVar("expects_active_area", default=False)
 
 
 class ActiveAreaWarning(UserWarning):
     """`path.field()` was called for a video with black bars, so its result refers to the area inside them."""
+
+
+def active_area_field(path: StablePath, source: int, time_s: float) -> WarpField:
+    """Return `path.field`, which refers to the area inside any black bars, without an `ActiveAreaWarning`."""
+    token = _expects_active_area.set(True)
+    try:
+        return path.field(source, time_s)
+    finally:
+        _expects_active_area.reset(token)
 
 
 def whole_frame_field(path: StablePath, source: int, time_s: float) -> WarpField:
@@ -37,7 +47,7 @@ def whole_frame_field(path: StablePath, source: int, time_s: float) -> WarpField
     Raises:
         ValueError: The frame and the time belong to different shots.
     """
-    field, geometry = without_bars(path).field(source, time_s), path.geometry
+    field, geometry = active_area_field(path, source, time_s), path.geometry
     if not geometry.bars:
         return field
     left, top, right, bottom = geometry.bars.sides
@@ -62,9 +72,9 @@ def _extend(nodes: Float, length_px: int, before_px: int, after_px: int) -> Floa
 def warn_of_active_area(geometry: FrameGeometry) -> None:
     """Warn a program that calls a path's `field` for a video with bars; `field` calls this first.
 
-    Releases before 0.3.0 returned a field of the whole frame. Code that knows the convention uses `without_bars`.
+    Releases before 0.3.0 returned a field of the whole frame. Code that knows this uses `active_area_field`.
     """
-    if geometry.bars:
+    if geometry.bars and not _expects_active_area.get():
         _warn_once(geometry)
 
 

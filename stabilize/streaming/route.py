@@ -21,7 +21,6 @@ import numpy as np
 
 from stabilize.core import Float, FrameGeometry, UInt8
 from stabilize.core.geometry import Bars
-from stabilize.core.stable_path import without_bars
 from stabilize.errors import UsageError
 from stabilize.geometry.warp import window_margin
 from stabilize.motion.sources import NETWORKS, SOURCES
@@ -29,6 +28,7 @@ from stabilize.motion.stream import picture_size, tracker_parameters
 from stabilize.motion.tracking.tracks import Tracker
 from stabilize.motion.tracking.view import View, prepare_view
 from stabilize.path.similarity import SimilarityPath
+from stabilize.path.whole_frame import active_area_field
 from stabilize.pipeline.plan import RunPlan
 from stabilize.rendering.overlays.bars import BarLayout, bar_layout
 from stabilize.rendering.warp.backends import open_backend
@@ -224,7 +224,7 @@ class LiveRoute:
         path = decision.path
         if take.shown != take.geometry:
             path = replace(path, camera=replace(path.camera, geometry=take.shown), margin=take.shown_margin)
-        self._warp(area, without_bars(path).field(0, 0.0), active_part(out, take.framing.output_bars))
+        self._warp(area, active_area_field(path, 0, 0.0), active_part(out, take.framing.output_bars))
         if whole is not None:
             take.framing.surround(whole, out)
         return replace(out, duration=area.duration)

@@ -12,9 +12,9 @@ import numpy as np
 from numpy.typing import ArrayLike
 
 from stabilize.core import Float, UInt8, WarpField
-from stabilize.core.stable_path import without_bars
 from stabilize.errors import UsageError
 from stabilize.notes.note import Note
+from stabilize.path.whole_frame import active_area_field
 from stabilize.pipeline.plan import plan_run
 from stabilize.pipeline.request import Request
 from stabilize.runtime.callers import level_of_caller
@@ -262,7 +262,7 @@ class LiveStabilizer:
     def _results(self, route: LiveRoute, decisions: list[Decision]) -> list[LiveFrame]:
         def field(decision: Decision) -> WarpField:
             left_and_top = np.array(decision.path.geometry.bars.sides[:2], np.float32)
-            return WarpField(without_bars(decision.path).field(0, 0.0).source_px + left_and_top)
+            return WarpField(active_area_field(decision.path, 0, 0.0).source_px + left_and_top)
 
         def image(decision: Decision) -> Any:
             return route.render(decision).planes[0] if self._renders and decision.arrival.area.planes else None

@@ -7,9 +7,9 @@ from typing import Any
 import numpy as np
 
 from stabilize.core import Float, Float32, FrameGeometry, Motion, PairStatus, StablePath
-from stabilize.core.stable_path import without_bars
 from stabilize.geometry.smoothing import true_runs
 from stabilize.path.measure import SolvedPath, kept, shake_along, steadied_parts
+from stabilize.path.whole_frame import active_area_field
 from stabilize.reporting.displayed import displayed_edge_crop, scene_motion
 from stabilize.reporting.evidence import Evidence
 from stabilize.reporting.headline import RESOLVED_PERCENT
@@ -60,7 +60,7 @@ def outline(path: SolvedPath, first: int) -> dict[str, Any]:
     return {
         "first": first,
         "frames": len(path.timeline),
-        "nodes": without_bars(path).field(0, 0.0).source_px.shape[:2],
+        "nodes": active_area_field(path, 0, 0.0).source_px.shape[:2],
         "output": {"width": width, "height": height, "border": path.border},
         "kept": kept(path),
     }
@@ -73,7 +73,7 @@ def fields(path: StablePath, first: int, count: int) -> bytes:
     time_s = path.timeline.time_s
     frames = range(first, min(first + min(count, FIELDS_MAX), len(time_s)))
     found = [
-        frame_fractions(without_bars(path).field(frame, float(time_s[frame])).source_px, path.geometry)
+        frame_fractions(active_area_field(path, frame, float(time_s[frame])).source_px, path.geometry)
         for frame in frames
     ]
     return np.array(found, np.float32).tobytes()

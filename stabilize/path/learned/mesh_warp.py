@@ -15,7 +15,6 @@ import numpy as np
 from numpy.typing import NDArray
 
 from stabilize.core import CameraPath, Float, Float16, WarpField
-from stabilize.core.stable_path import without_bars
 from stabilize.errors import SolveError
 from stabilize.geometry.crop import place
 from stabilize.geometry.grid import node_points, node_positions, sample
@@ -27,6 +26,7 @@ from stabilize.path.crop_solver.shrink import shrink_until_inside
 from stabilize.path.crop_solver.target import solve_towards
 from stabilize.path.parameters import DEFAULT_PARAMETERS, PathParameters
 from stabilize.path.similarity import SimilarityPath
+from stabilize.path.whole_frame import active_area_field
 from stabilize.runtime import spool
 from stabilize.runtime.progress import SolverProgress
 from stabilize.settings import FuseConfig, PathConfig
@@ -152,7 +152,7 @@ def _inside_frame(path: SimilarityPath, uniform: bool) -> SimilarityPath:
 
     def leaves_frame(pose: Float) -> NDArray[np.bool_]:
         trial = replace(path, crop_pose=pose)
-        fields = (without_bars(trial).field(index, path.timeline.time_at(index)) for index in range(len(pose)))
+        fields = (active_area_field(trial, index, path.timeline.time_at(index)) for index in range(len(pose)))
         sources = (_at_pixel_centres(field, size_px) for field in fields)
         return np.array([source.min() < 0 or (source > last_px).any() for source in sources])
 
