@@ -14,7 +14,7 @@ unexport PYTHONDONTWRITEBYTECODE
 .NOTPARALLEL:
 
 # An interrupted `venv` leaves a Python without pip, so the recipe tests for pip.
-$(STAMP): pyproject.toml constraints.txt setup.py $(wildcard stabilize/_compat/top_level/*.py stabilize/kernels/*.[ch])
+$(STAMP): pyproject.toml constraints.txt setup.py $(wildcard stabilize/kernels/*.[ch])
 	@test -x $(PY) || $(PYTHON) -c 'import sys; sys.version_info >= (3, 11) or sys.exit("$(PYTHON) is older than Python 3.11. Name a newer one, as in: make run PYTHON=python3.12")'
 	@$(PY) -m pip --version >/dev/null 2>&1 || { echo "Creating the virtual environment .venv" && $(PYTHON) -m venv .venv; }
 	@$(PY) .ci/install.py $(PIP_OPTIONS)

@@ -7,7 +7,6 @@ from pathlib import Path
 
 from setuptools import Extension, find_namespace_packages, setup
 from setuptools.command.build_ext import build_ext
-from setuptools.command.build_py import build_py
 
 PACKAGE_DIR = {"stabilize": "stabilize", "stabilize.gyro": "gyro", "stabilize.metrics": "metrics"}
 FOLDER = Path("stabilize/kernels")
@@ -55,21 +54,6 @@ class BuildKernels(build_ext):
         super().build_extension(ext)
 
 
-class BuildModules(build_py):
-    """Install the released top-level names as single files, which overwrite nobody's package.
-
-    An editable install gets copies too. Python consults its sources last, so a folder of logs called `gyro` would
-    otherwise hide them.
-    """
-
-    def run(self):
-        super().run()
-        target = self.get_finalized_command("install").install_lib if self.editable_mode else self.build_lib
-        for file in Path("stabilize/_compat/top_level").glob("*.py"):
-            if file.name != "__init__.py":
-                self.copy_file(str(file), target)
-
-
 def list_packages():
     """Return the import names of all folders, including those that hold only data."""
     below = (f"{name}.{sub}" for name, folder in PACKAGE_DIR.items() for sub in find_namespace_packages(folder))
@@ -81,6 +65,6 @@ if __name__ == "__main__":
         packages=list_packages(),
         package_dir=PACKAGE_DIR,
         ext_modules=[KERNELS],
-        cmdclass={"build_ext": BuildKernels, "build_py": BuildModules},
+        cmdclass={"build_ext": BuildKernels},
         options={"bdist_wheel": {"py_limited_api": "cp311"}},
     )

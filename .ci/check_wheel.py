@@ -27,8 +27,6 @@ with tempfile.TemporaryDirectory() as folder:
 
     python(ROOT / ".ci" / "small_clip.py", CLIP, "walk.mp4", 2)
     python("-c", "from stabilize.gyro import read_log; from stabilize.metrics import judge")
-    python("-c", "import gyro.readers, localfiles; from metrics import judge")  # the names of earlier releases
-    python("-c", "import stabilize_gyro.readers, stabilize_metrics, stabilize_system.locks")
     python("-m", "stabilize", "--version")
     python("-m", "stabilize", "run", "walk.mp4", "-o", "steady.mp4")
     python("-m", "stabilize", "run", "walk.mp4", "-o", "steady.mp4", "--gyro", CLIP.with_suffix(".csv"), "--overwrite")

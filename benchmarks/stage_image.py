@@ -12,7 +12,7 @@ import numpy as np
 
 from stabilize import Config, analyse
 from stabilize.charts.panels import Chart, Panel, render_image
-from stabilize.fusion.gyro.match import motion_tracks
+from stabilize.fusion.sync.match import motion_tracks
 from stabilize.gyro.estimate import match_logs
 from stabilize.gyro.plot import sync_chart
 from stabilize.gyro.readers import Candidate, read_log

@@ -12,7 +12,7 @@ import numpy as np
 from stabilize.gyro.errors import LogError
 from stabilize.gyro.log import Float, GyroLog, OisLog, RawOis
 from stabilize.gyro.readers.clock import gap_limit_s
-from stabilize.gyro.readers.table import MAX_ROWS
+from stabilize.gyro.readers.tables.table import MAX_ROWS
 
 CLOCK_GAP_S_MAX = 5.0  # of a clock that continues, beyond the time between the chapters
 

@@ -10,7 +10,7 @@ from stabilize.gyro.lens.model import Lens, unproject
 from stabilize.gyro.log import GyroLog
 
 if TYPE_CHECKING:
-    from stabilize.gyro.estimate.ois_model import OisModel
+    from stabilize.gyro.estimate.ois.model import OisModel
 
 FIELD_MAX_DEG = 200.0  # no lens sees more: the corners of such a frame lie outside its image circle
 

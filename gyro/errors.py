@@ -4,13 +4,12 @@ from __future__ import annotations
 
 from functools import partial
 
+from stabilize.errors import StabilizeError
 from stabilize.files import raise_as
 
 
-class GyroError(Exception):
-    """Base class of all errors that a log, a video or a setting can cause. `exit_code` is the command's exit code."""
-
-    exit_code = 1
+class GyroError(StabilizeError):
+    """Base class of all errors that a log, a video or a setting can cause."""
 
 
 class LogError(GyroError):

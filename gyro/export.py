@@ -15,7 +15,7 @@ from stabilize.gyro.errors import file_errors
 from stabilize.gyro.log import Float, GyroLog
 from stabilize.gyro.readers.gcsv import R_CAM_BODY
 from stabilize.gyro.readers.options import G_M_S2
-from stabilize.text.escaping import clean, csv_path
+from stabilize.notes.escaping import clean, csv_path
 
 CHUNK_ROWS = 65536  # per step: Python numbers take ten times the memory of an array
 

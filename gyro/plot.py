@@ -16,8 +16,8 @@ from stabilize.gyro.errors import UsageError, file_errors
 from stabilize.gyro.estimate import Match, Tracks
 from stabilize.gyro.estimate.diagnostics import lens_shift, median_residual_px, video_start_s
 from stabilize.gyro.estimate.integrate import integrals
-from stabilize.gyro.estimate.ois import LensShift, remove_lens_shift
-from stabilize.gyro.estimate.ois_model import OisModel
+from stabilize.gyro.estimate.ois.model import OisModel
+from stabilize.gyro.estimate.ois.shift import LensShift, remove_lens_shift
 from stabilize.gyro.estimate.result import signed_mount
 from stabilize.gyro.estimate.visual import camera_rates
 from stabilize.gyro.log import Float

@@ -4,16 +4,12 @@ from __future__ import annotations
 
 from functools import partial
 
+from stabilize.errors import StabilizeError
 from stabilize.files import raise_as
 
 
-class MetricsError(Exception):
-    """Base class of all errors caused by files and settings. The message states what is wrong, where, and what to do.
-
-    `exit_code` is the exit code of the command line.
-    """
-
-    exit_code = 1
+class MetricsError(StabilizeError):
+    """Base class of the errors of the metrics, which files and settings cause."""
 
 
 class UsageError(MetricsError):

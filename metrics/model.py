@@ -10,12 +10,10 @@ from typing import Any, Literal
 import numpy as np
 from numpy.typing import NDArray
 
-from stabilize._compat.old_names import resolve_alias
 from stabilize.metrics.digits import rounded_row
 from stabilize.metrics.video import VideoInfo
 from stabilize.notes.note import kind_of, notes_of_kind
 
-SCORES = "stabilize.metrics.model.Judgement.scores"  # the group of their old names
 SCHEMA = 1
 # Increase this whenever a score of any mode changes: stored scores of another version are not reused.
 VERSION = "13"
@@ -126,7 +124,7 @@ class Judgement:
         scores = {score.name: score for score in self.scores}
         if name == "cropping_ratio":  # the key of the row with that name
             name = "cropping" if "cropping" in scores else "visible"
-        return scores[name if name in scores else resolve_alias(SCORES, name) or name]
+        return scores[name]
 
     def __contains__(self, name: str) -> bool:
         return any(score.name == name for score in self.scores) or (name == "cropping_ratio" and "visible" in self)

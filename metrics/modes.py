@@ -7,11 +7,11 @@ from dataclasses import dataclass
 from typing import Any, Generic, TypeVar
 
 from stabilize.metrics import scene_scores
-from stabilize.metrics.compat import nndvs, programs
 from stabilize.metrics.errors import UsageError
 from stabilize.metrics.inputs.footage import Footage
 from stabilize.metrics.inputs.paired import Paired
 from stabilize.metrics.model import Judgement
+from stabilize.metrics.papers import nndvs, programs
 from stabilize.metrics.parallel import Work
 from stabilize.metrics.sphere import scores as sphere
 

@@ -1,4 +1,4 @@
-"""The names, units and one-line meanings that users see. Scores keep their released keys in Python and in JSON."""
+"""The names, units and one-line meanings that users see. Scores have their own keys in Python and in JSON."""
 
 from __future__ import annotations
 

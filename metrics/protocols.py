@@ -8,8 +8,8 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 
+from stabilize.notes.messages import Message, Option
 from stabilize.notes.note import kind_of, remark
-from stabilize.text.messages import Message, Option
 
 UNCROPPED_MODES = frozenset({"dvs", "nndvs"})
 ZOOMED_NOTE = remark(

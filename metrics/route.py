@@ -11,7 +11,6 @@ from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import Any
 
-from stabilize.metrics.compat.sift import BYTES_PER_PIXEL
 from stabilize.metrics.inputs.footage import index_shift
 from stabilize.metrics.inputs.matching import find_timing
 from stabilize.metrics.inputs.notes import damage_notes, timing_notes
@@ -22,6 +21,7 @@ from stabilize.metrics.model import Judgement, Timing
 from stabilize.metrics.modes import MODE_TABLE, SPHERE_MODE, Mode
 from stabilize.metrics.names import FLAT_SPHERE_NOTE
 from stabilize.metrics.open_videos import Opened, OpenVideos
+from stabilize.metrics.papers.sift import BYTES_PER_PIXEL
 from stabilize.metrics.parallel import Work, working
 from stabilize.metrics.progress import Tick
 from stabilize.metrics.robust.selection import Selection

@@ -9,11 +9,11 @@ from typing import Generic, TypeVar
 
 import numpy as np
 
-from stabilize.metrics.compat.accumulated_flow import flow_ratio, score_flow, track_flow
 from stabilize.metrics.inputs.footage import Footage
 from stabilize.metrics.inputs.paired import Paired
 from stabilize.metrics.inputs.scene import Bars, Mask
 from stabilize.metrics.model import Judgement, Score, Series, Timing
+from stabilize.metrics.papers.accumulated_flow import flow_ratio, score_flow, track_flow
 from stabilize.metrics.parallel import Work
 from stabilize.metrics.robust.judge import score_robust
 from stabilize.metrics.robust.measure import Measured, measure

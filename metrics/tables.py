@@ -26,9 +26,9 @@ from stabilize.metrics.names import (
 )
 from stabilize.metrics.protocols import REMEDIES, violation
 from stabilize.metrics.winners import Sample, beats
+from stabilize.notes.escaping import clean
+from stabilize.notes.gain import NOT_MEASURABLE
 from stabilize.notes.note import UNTYPED, Note, kind_of
-from stabilize.text.escaping import clean
-from stabilize.text.gain import NOT_MEASURABLE
 
 ARROWS = {"higher": "↑", "lower": "↓", "neither": ""}
 NUMERIC_CELL = re.compile(r"-?\d+(\.\d+)?( %| ± [\d.]+| \[-?[\d.]+, -?[\d.]+\])?")  # a number, a share, an interval

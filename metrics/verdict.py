@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from stabilize.metrics.model import Judgement, Score
-from stabilize.text.gain import NO_ROLL, NOT_MEASURABLE, UNKNOWN, Change, headline_text, rotation_text
+from stabilize.notes.gain import NO_ROLL, NOT_MEASURABLE, UNKNOWN, Change, headline_text, rotation_text
 
 BREATHING_SEEN = 0.5  # %, more than the input's
 EMPTY_SEEN = 0.005  # fraction of the frame

@@ -11,10 +11,15 @@ The package is loaded lazily, when one of these names is first used.
 
 from __future__ import annotations
 
-from stabilize import _compat  # noqa: F401  # installs the finder of submodules and their released names
-from stabilize.runtime.import_path import import_lazy_loader
+import os
+
+from stabilize.runtime.import_path import ROOT, import_lazy_loader
 
 __version__ = "0.8.0"
+
+# A clone keeps `gyro/` and `metrics/` beside this folder. An installation has them inside it.
+if not os.path.isdir(os.path.join(__path__[0], "gyro")):
+    __path__.append(ROOT)
 
 try:
     import_lazy_loader()

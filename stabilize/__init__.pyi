@@ -10,7 +10,6 @@ from .batches.run import batch as batch
 from .inspection.run import inspect_run as inspect_run
 from .notes.note import Note as Note
 from .path.measure import cropping_ratio as cropping_ratio
-from .path.measure import kept as kept
 from .path.measure import shake as shake
 from .path.points import points_to_input as points_to_input
 from .path.points import points_to_output as points_to_output
@@ -20,7 +19,6 @@ from .pipeline import analyse as analyse
 from .pipeline import analyze as analyze
 from .pipeline import gyro_rotation as gyro_rotation
 from .pipeline import render as render
-from .pipeline import rotation_of as rotation_of
 from .pipeline import solve as solve
 from .pipeline import stabilize_video as stabilize_video
 from .pipeline.parameters import Parameters as Parameters
@@ -29,7 +27,6 @@ from .settings.config import Config as Config
 from .settings.options.calls import with_options as with_options
 from .streaming.arrays import live as live
 from .streaming.arrays import stabilize_frames as stabilize_frames
-from .streaming.arrays import steady_frames as steady_frames
 from .streaming.sequences import stabilize_array as stabilize_array
 from .streaming.stabilizer import LiveFrame as LiveFrame
 from .streaming.stabilizer import LiveStabilizer as LiveStabilizer

@@ -1,7 +1,7 @@
 """The exceptions of `stabilize`.
 
-The command line prints each as one line and exits with its `exit_code`. An unreadable gyroscope log or lens profile
-raises `stabilize.gyro.GyroError`, which is not a `StabilizeError`.
+The command line prints each as one line and exits with its `exit_code`. `StabilizeError` is also the base of
+`stabilize.gyro.GyroError`, for logs and lens profiles, and of `stabilize.metrics.MetricsError`.
 """
 
 from __future__ import annotations

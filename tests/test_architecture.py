@@ -16,7 +16,7 @@ from tests.source_tree import PACKAGES, module_name, source_files
 
 ROOT = Path(__file__).parents[1]
 LAYERS = [
-    {"errors", "notes", "core", "settings", "runtime", "kernels", "files", "text", "terminal", "charts"},
+    {"errors", "notes", "core", "settings", "runtime", "kernels", "files", "terminal", "charts"},
     {"geometry", "video", "nets"},
     {"motion", "path", "rendering", "fusion"},
     {"storage", "reporting"},
@@ -24,7 +24,7 @@ LAYERS = [
     {"inspection"},
     {"batches", "streaming", "tuning", "handover", "training"},
     {"cli"},
-    {"__main__", "config", "dependencies", "_compat"},  # entry points, which our own code does not import
+    {"__main__", "config", "dependencies"},  # entry points, which our own code does not import
 ]
 RANK = {name: rank for rank, layer in enumerate(LAYERS) for name in layer}
 STAGES = {"motion", "fusion", "path", "rendering"}
@@ -45,24 +45,16 @@ IMPORTERS_OF = {
 }
 # The code that `gyro` and `metrics` share with the stabiliser. It imports nothing else of the project.
 SUPPORT = (
-    *(f"stabilize.{package}" for package in ("charts", "files", "terminal", "text")),
-    "stabilize.notes.note",
+    *(f"stabilize.{package}" for package in ("charts", "files", "terminal")),
+    "stabilize.errors",
+    *(f"stabilize.notes.{module}" for module in ("escaping", "gain", "messages", "note", "rectangles")),
     *(f"stabilize.runtime.{module}" for module in ("callers", "child", "import_path", "log_records")),
     *(f"stabilize.runtime.{module}" for module in ("heap", "memory", "parallel", "processes", "progress", "resources")),
 )
-# The parts of `_compat` that import no algorithm, for the few modules that handle an old name themselves.
-ALIAS_SUPPORT = tuple(
-    f"stabilize._compat.{module}" for module in ("old_names", "names", "modules", "retiring", "retired_parameters")
-)
 LEAVES = (ast.Name, ast.Constant, ast.expr_context)  # most nodes are of these kinds, which cannot import
-OTHER_HOOKS = {
-    "pipeline": ["stabilize._compat.solve_rotation"],
-    "batches": ["stabilize._compat.job_keys"],
-    "runtime": ["stabilize._compat.parameter_fields"],
-}
 IMPORTERS = {"import_module", "__import__"}  # functions that import by name
 COMPUTED = "?"  # a module whose name is not written where it is imported
-MAY_COMPUTE = {"__init__", "cli", "_compat", "old_names"}  # they import by tables of names
+MAY_COMPUTE = {"__init__", "cli"}  # they import by tables of names
 Package = tuple[str, ...]
 
 
@@ -147,8 +139,7 @@ def _fault(own: str, name: str) -> str | None:
     if name == COMPUTED:
         return None if own in MAY_COMPUTE else "imports a module that is not named there"
     words = name.split(".")
-    hooks = (*ALIAS_SUPPORT, *OTHER_HOOKS.get(own, ()))
-    if words[0] != "stabilize" or own == "__init__" or _is_within(name, "stabilize.__version__", *hooks):
+    if words[0] != "stabilize" or own == "__init__" or _is_within(name, "stabilize.__version__"):
         return None
     target = words[1] if len(words) > 1 else ""
     if importers := IMPORTERS_OF.get(f"stabilize.{target}"):
@@ -201,13 +192,12 @@ def test_no_module_hides_a_public_name(name: str) -> None:
 @pytest.mark.parametrize(
     "packages, allowed",
     [
-        (("stabilize.gyro", "stabilize.runtime.interpolation", "stabilize.runtime.row_queue"), SUPPORT + ALIAS_SUPPORT),
-        (("stabilize.metrics",), SUPPORT + ALIAS_SUPPORT),
+        (("stabilize.gyro", "stabilize.runtime.interpolation", "stabilize.runtime.row_queue"), SUPPORT),
+        (("stabilize.metrics",), SUPPORT),
         (("samples",), (*SUPPORT, "stabilize.gyro")),
         (SUPPORT, ()),
-        (ALIAS_SUPPORT, SUPPORT),
     ],
-    ids=["gyro", "metrics", "samples", "support", "aliases"],
+    ids=["gyro", "metrics", "samples", "support"],
 )
 def test_packages_import_only_support_code(packages: tuple[str, ...], allowed: tuple[str, ...]) -> None:
     files = [file for file in source_files(*PACKAGES, "samples") if _is_within(module_name(file), *packages)]
@@ -223,7 +213,7 @@ def test_packages_import_only_support_code(packages: tuple[str, ...], allowed: t
 def test_no_module_imports_a_name_that_users_may_have_taken(package: str) -> None:
     for file in source_files(package):
         imported = {name.split(".")[0] for name, _ in _imports_of(file)}
-        assert not imported & {"gyro", "metrics", "localfiles", "samples", "benchmarks", "pretraining", "tests"}, file
+        assert not imported & {"gyro", "metrics", "samples", "benchmarks", "pretraining", "tests"}, file
 
 
 @pytest.mark.parametrize("package", PACKAGES)
@@ -282,7 +272,6 @@ def test_this_test_sees_every_form_of_import(source: str, found: str) -> None:
         ("path", "stabilize.core.Motion", False),
         ("path", "stabilize.path.crop", False),
         ("path", "stabilize.files", False),
-        ("path", "stabilize._compat.legacy", True),
         ("path", "stabilize.gyro.log", True),
         ("fusion", "stabilize.path.solvers", True),
         ("fusion", "stabilize.motion.stream", False),

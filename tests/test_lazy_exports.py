@@ -16,11 +16,10 @@ def run_python(folder, *arguments):
     return subprocess.run(command, capture_output=True, text=True, check=False, cwd=folder, env=environment)
 
 
-@pytest.mark.parametrize("program", ["stabilize", "stabilize.metrics", "metrics"])
-def test_the_loader_is_not_imported_from_the_current_folder(program, tmp_path):
+def test_the_loader_is_not_imported_from_the_current_folder(tmp_path):
     for name in ("ast", "lazy_loader"):
         (tmp_path / f"{name}.py").write_text("raise SystemExit('run from the current folder')")
-    done = run_python(tmp_path, "-m", program, "--help")
+    done = run_python(tmp_path, "-m", "stabilize", "--help")
     assert done.returncode == 0, done.stderr
 
 

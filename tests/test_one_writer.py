@@ -19,9 +19,6 @@ ALLOWED = {  # (file, what it calls): why that reaches no path of a user
     ("stabilize/terminal/streams.py", "open"): "a standard stream",
     ("stabilize/terminal/streams.py", "os.open"): "the null device",
     ("stabilize/charts/panels.py", "figure.savefig"): "memory",
-    ("stabilize/_compat/old_names.py", "signature.replace"): "no file",
-    ("stabilize/_compat/old_names.py", "rest.pop(name).replace"): "no file",
-    ("stabilize/_compat/old_names.py", "one.replace"): "no file",
     ("gyro/readers/archive.py", "archive.open"): "a member of a zip, to be read",
     ("gyro/readers/archive.py", "target.open"): "the same in a temporary folder",
     ("metrics/report/media.py", "av.open"): "an MP4 in memory, to be embedded in the page",
@@ -55,7 +52,6 @@ ALLOWED = {  # (file, what it calls): why that reaches no path of a user
     ("stabilize/video/metadata/quicktime.py", "path.open"): "the same",
     ("stabilize/video/encode/streams.py", "av.open"): "the same",
     ("stabilize/pipeline/writing.py", "checkpoint.save"): "our PathCheckpoint, which writes through save_path",
-    ("stabilize/_compat/clip.py", "checkpoint.save"): "the same",
 }
 WRITERS = {  # functions and methods that write to the path they are given, whatever module they are of
     *("write_text", "write_bytes", "tofile", "touch", "truncate", "mkstemp", "NamedTemporaryFile"),

@@ -9,9 +9,9 @@ import pytest
 
 from stabilize.errors import OutputError, UsageError, file_errors
 from stabilize.files import WriteError
+from stabilize.notes.messages import Message, Option, join_messages
 from stabilize.notes.note import Note
 from stabilize.settings.options.advice import keyword_advice, with_keywords
-from stabilize.text.messages import Message, Option, join_messages
 
 ROOT = Path(__file__).parents[1]
 PACKAGES = ("stabilize", "gyro", "metrics")
@@ -57,7 +57,7 @@ def test_no_message_of_the_library_names_a_flag_as_plain_text():
         name, source = file.relative_to(ROOT).as_posix(), file.read_text(encoding="utf-8")
         if "--" in source and not any(part in name for part in EXEMPT):
             found += [f"{name}:{line}" for line in plain_flags(ast.parse(source))]
-    assert not found, "use Message and Option of stabilize.text.messages in:\n" + "\n".join(found)
+    assert not found, "use Message and Option of stabilize.notes.messages in:\n" + "\n".join(found)
 
 
 @pytest.mark.parametrize(

@@ -19,12 +19,11 @@ from pathlib import Path
 import pytest
 
 from stabilize import kernels
-from stabilize._compat.packages import PACKAGE_ALIASES
 from stabilize.nets.weights.checkpoints import BUNDLED
 from stabilize.video.probe import probe
 from tests.recordings import NO_TEST_DATA, TEST_DATA
 from tests.short_clips import write_small
-from tests.user_scripts import check_beside_users_modules, check_spellings_of_0_5
+from tests.user_scripts import check_beside_users_modules
 
 ROOT = Path(__file__).parents[1]
 KERNELS = "stabilize/kernels/_compiled.abi3.so"
@@ -96,7 +95,6 @@ def test_the_source_archive_is_the_project(built: Built) -> None:
 def test_the_wheel_has_every_package_and_nothing_else(built: Built) -> None:
     files = {f"stabilize/{name}" if name.startswith(("gyro/", "metrics/")) else name for name in committed()}
     wanted = {name for name in files if name.startswith("stabilize/")}
-    wanted |= {f"{name}.py" for name in (*PACKAGE_ALIASES, "_stabilize_old_imports")}
     assert wanted == {name for name in built.wheel if ".dist-info/" not in name} - {KERNELS}
     assert KERNELS in built.wheel or not kernels.USED
 
@@ -116,7 +114,6 @@ def test_the_metadata_can_be_published(built: Built) -> None:
 @pytest.mark.slow
 def test_the_wheel_works_beside_a_users_modules(site: Path, tmp_path: Path) -> None:
     check_beside_users_modules(tmp_path, installed_in=site)
-    check_spellings_of_0_5(tmp_path, installed_in=site)
 
 
 BUNDLED_RUNS = (

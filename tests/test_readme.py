@@ -56,13 +56,13 @@ def test_the_three_calls_know_how_the_video_is_turned(tmp_path: Path, monkeypatc
     upright(tmp_path / "walk.mp4")
     monkeypatch.chdir(tmp_path)
     asked = []
-    fuse = pipeline.fusion_stage.camera_path
+    fuse = pipeline.stages.fusion.camera_path
 
     def watched(motion: Motion, *more: Any, **named: Any):
         asked.append(motion.geometry.rotation)
         return fuse(motion, *more, **named)
 
-    monkeypatch.setattr(pipeline.fusion_stage, "camera_path", watched)
+    monkeypatch.setattr(pipeline.stages.fusion, "camera_path", watched)
     stabilize.stabilize_video("walk.mp4", "whole.mp4")
     stabilize.render("walk.mp4", stabilize.solve(stabilize.analyse("walk.mp4")), "steps.mp4")
     assert asked == [90, 90]  # of `stabilize_video`, and of the three calls

@@ -17,45 +17,27 @@ def run_script(folder, files, script, *, installed_in=ROOT, arguments=("script.p
         (folder / name).parent.mkdir(parents=True, exist_ok=True)
         (folder / name).write_text(text)
     environment = os.environ | {"PYTHONPATH": os.pathsep.join(filter(None, [str(folder), str(installed_in)]))}
-    command = [sys.executable, "-W", "error::DeprecationWarning:__main__", *arguments]
+    command = [sys.executable, *arguments]
     done = subprocess.run(command, cwd=folder, env=environment, capture_output=True, text=True, check=False)
     assert done.returncode == 0, done.stderr
     return done.stdout
 
 
 def check_beside_users_modules(folder, installed_in):
-    """Stabilise, read a log and score, with a module, a package and a bare folder of the user's in the way."""
+    """Stabilise, read a log and score, with a package and a bare folder of the user's in the way."""
     write_small(SAMPLE, folder / "in.mp4", 20, (160, 90))
     script = f"""
-import gyro, localfiles
+import gyro
 from metrics import psnr
 import stabilize
 from stabilize.gyro import read_log
 from stabilize.metrics import judge
 
-assert gyro.OWNER == localfiles.OWNER == psnr.OWNER == "user"
+assert gyro.OWNER == psnr.OWNER == "user"
 assert stabilize.gyro.__file__.startswith({str(installed_in)!r})
 assert stabilize.stabilize_video("in.mp4", "out.mp4").frames == 20
 assert isinstance(read_log({str(SAMPLE.with_suffix(".csv"))!r}), stabilize.gyro.GyroLog)
 assert judge("out.mp4").scores
 """
-    files = dict.fromkeys(["gyro/__init__.py", "localfiles.py", "metrics/psnr.py"], MINE)
+    files = dict.fromkeys(["gyro/__init__.py", "metrics/psnr.py"], MINE)
     run_script(folder, files, script, installed_in=installed_in)
-
-
-def check_spellings_of_0_5(folder, installed_in):
-    """Load pickles before anything is imported, and then compare them with the imports."""
-    script = r"""
-import pickle
-names = b"stabilize_gyro.log\nGyroLog", b"stabilize_metrics.model\nScore", b"stabilize_system.messages\nMessage"
-loaded = [pickle.loads(b"c" + name + b"\n.") for name in names]
-import stabilize.text.messages, stabilize.terminal.printing, stabilize_gyro, stabilize_metrics
-from stabilize_aliases.old_names import OldNameWarning
-from stabilize_system import read_text, terminal
-
-assert loaded == [stabilize.gyro.GyroLog, stabilize.metrics.Score, stabilize.text.messages.Message]
-assert (stabilize_gyro, stabilize_metrics) == (stabilize.gyro, stabilize.metrics)
-assert (read_text, terminal) == (stabilize.files.read_text, stabilize.terminal.printing)
-"""
-    run_script(folder, {}, script, installed_in=installed_in)
-    assert "judge" in run_script(folder, {}, "", installed_in=installed_in, arguments=["-mstabilize_metrics", "--help"])

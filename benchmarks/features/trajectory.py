@@ -40,10 +40,10 @@ class Poses:
 def export(video: Path, log: Path | None) -> Poses | None:
     """Return the exported poses, or None if the synchronisation rejects the log."""
     footage = Footage(select_video(video, Config()), Config(), log)
-    if log and footage.rotation is None:
+    if log and footage.synchronise().rotation is None:
         return None
     rows = np.loadtxt(io.StringIO(tum_poses(footage)))
-    focal_px = footage.trajectory.focal * footage.geometry.half_long_px
+    focal_px = footage.fit_trajectory().focal * footage.geometry.half_long_px
     return Poses(rows[:, 1:4], Rotation.from_quat(rows[:, 4:]).as_matrix(), focal_px).relative()
 
 

@@ -12,7 +12,7 @@ from pathlib import Path
 import numpy as np
 
 from stabilize import pipeline
-from stabilize.fusion.gyro.match import motion_tracks
+from stabilize.fusion.sync.match import motion_tracks
 from stabilize.gyro.estimate import Match, StatedValues, Tracks, match_logs
 from stabilize.gyro.estimate.problem import log_during
 from stabilize.gyro.lens import save_camera_profile

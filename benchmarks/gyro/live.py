@@ -11,7 +11,7 @@ from pathlib import Path
 import numpy as np
 
 from stabilize import LiveFrame, LiveStabilizer, pipeline
-from stabilize.fusion.gyro.match import motion_tracks
+from stabilize.fusion.sync.match import motion_tracks
 from stabilize.gyro.log import GyroLog
 from stabilize.gyro.readers import read_log
 from stabilize.settings.options.calls import with_options

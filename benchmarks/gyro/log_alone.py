@@ -16,15 +16,17 @@ from samples import CLIPS, ClipSpec, sample_log, write_log
 from samples.gyrolog import ois_log
 from stabilize import pipeline
 from stabilize.config import Config, GyroConfig, MotionConfig
-from stabilize.core import StablePath
-from stabilize.fusion.gyro.match import motion_tracks
+from stabilize.core import Motion, StablePath
+from stabilize.fusion.sync.match import motion_tracks
 from stabilize.gyro.estimate.diagnostics import video_start_s
 from stabilize.gyro.readers import read_log
 from stabilize.gyro.readers.ois_table import select_ois
+from stabilize.pipeline import Solution
 from stabilize.pipeline.context import Run
 from stabilize.pipeline.plan import plan_run
 from stabilize.pipeline.request import Request
-from stabilize.pipeline.route import solve_run
+from stabilize.pipeline.route import solve_motion, solve_run
+from stabilize.pipeline.stages.sync import synchronise_motion
 
 from .. import judge
 from ..quality import depth_truth, depth_warps
@@ -42,6 +44,10 @@ REAL = ("walk301", "walk801t", "neon", "hero5", "karma", "euroc")  # `pantilt` d
 FOG_CASE, FOG_FRAMES = "walk301 in fog", 150
 FOG = "gblur=sigma=12,eq=contrast=0.08:brightness=-0.35,noise=alls=8:allf=t"
 OIS_UNITS_PER_PX = (-7.0, 5.0)  # a scale that only the profile can know
+
+
+def _solve_with_log(motion: Motion, log: Path, config: Config) -> Solution:
+    return solve_motion(motion, config, synchronise_motion(motion, None, log, config.gyro))
 
 
 def measure(case: str, folder: Path) -> dict[str, float]:
@@ -72,7 +78,7 @@ def _generated(case: str, folder: Path) -> dict[str, float]:
     assert second.gyro is not None
     config = Config(gyro=GyroConfig(lens=str(profile), ois=ois, start_s=second.gyro.pad_s))
     path, points = (
-        pipeline.solve_motion(pipeline.analyse(black), config, gyro=log).path,
+        _solve_with_log(pipeline.analyse(black), log, config).path,
         depth_truth.scene_tracks(second),
     )
     warps = depth_warps.Warps.identity(len(path.timeline), size), depth_warps.Warps.from_path(path)
@@ -95,13 +101,13 @@ def _real(case: str, folder: Path) -> dict[str, float]:
     config = Config(gyro=GyroConfig(lens=str(profile), start_s=video_start_s(match)))
     if case == FOG_CASE:
         run_ffmpeg("-i", video, "-vf", FOG, "-frames:v", FOG_FRAMES, "-preset", "ultrafast", folder / "fog.mp4")
-        path = pipeline.solve_motion(pipeline.analyse(folder / "fog.mp4"), config, gyro=log_file).path
+        path = _solve_with_log(pipeline.analyse(folder / "fog.mp4"), log_file, config).path
         return {"alone": remaining_acceleration(withheld[:, : FOG_FRAMES - 2], path)}
     plan = plan_run(video, replace(config, motion=MotionConfig(flow="none")), Request(gyro=log_file))
     alone = solve_run(Run(plan)).solution.path
     scores = {"alone": remaining_acceleration(withheld, alone)}
     if accepted_match(motion_tracks(motion), log):  # Otherwise the result would be that of the image alone.
-        scores["fused"] = remaining_acceleration(withheld, pipeline.solve_motion(motion, gyro=log_file).path)
+        scores["fused"] = remaining_acceleration(withheld, _solve_with_log(motion, log_file, Config()).path)
     return scores
 
 

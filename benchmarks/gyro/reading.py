@@ -41,11 +41,8 @@ CAPTURE = writers.Capture(SPEC)
 SAMPLE_TIMES_S = np.arange(PERIOD_S * RATE_HZ) / RATE_HZ
 # Unlike getrusage, VmHWM does not include the memory of the parent process.
 READER = r"""
-import json, os, re, sys, time
-if not os.path.isfile("localfiles/__init__.py"):
-    from stabilize.gyro.readers import read_log
-else:  # an older checkout
-    from gyro.readers import read_log
+import json, re, sys, time
+from stabilize.gyro.readers import read_log
 start_s = time.process_time()
 log = read_log(sys.argv[1])
 cpu_s = time.process_time() - start_s

@@ -11,7 +11,8 @@ from pathlib import Path
 
 import numpy as np
 
-from stabilize import pipeline
+from stabilize.pipeline.route import solve_motion
+from stabilize.pipeline.stages.sync import synchronise_motion
 
 from .. import judge
 from ..peers import CLIPS
@@ -65,7 +66,7 @@ def _stabilise(recording: Recording, source: Path, withheld: np.ndarray) -> tupl
     motion, results = Withholding(source, withheld).analyse(), []
     scale = judge.LONG_SIDE / max(motion.geometry.displayed_size)
     for log in (None, recording.log_file):
-        solution = pipeline.solve_motion(motion, gyro=log)
+        solution = solve_motion(motion, gyro=synchronise_motion(motion, log=log))
         source_px, (width, height) = warp_fields(solution.path)
         warps = Warps.from_fields((source_px + 0.5) * scale - 0.5, (round(width * scale), round(height * scale)))
         results.append(np.pad(withheld_accelerations(withheld, warps), 1, constant_values=np.nan))

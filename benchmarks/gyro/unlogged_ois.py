@@ -14,13 +14,15 @@ import numpy as np
 from stabilize import pipeline
 from stabilize.config import Config, with_settings
 from stabilize.core import Motion
-from stabilize.fusion.gyro.match import motion_tracks
+from stabilize.fusion.sync.match import motion_tracks
 from stabilize.gyro.errors import SyncError
 from stabilize.gyro.estimate import Match, SyncSettings, Tracks, estimate_shift
 from stabilize.gyro.estimate.compare import compare
 from stabilize.gyro.estimate.problem import log_during
 from stabilize.gyro.log import GyroLog
 from stabilize.gyro.readers import read_log
+from stabilize.pipeline.route import solve_motion
+from stabilize.pipeline.stages.sync import synchronise_motion
 
 from ..scenes import Image
 from ..study import TEXT, Results, Study, table
@@ -102,7 +104,7 @@ def _black_second_px(clip: OisClip, folder: Path) -> list[float]:
     motion = pipeline.analyse(clip.edited(darken, folder / "black.mp4"), CONFIG)
     output, second, results = folder / "output.mp4", slice(BLACK_FRAMES.start, BLACK_FRAMES.stop), []
     for log in (None, clip.log):
-        path = pipeline.solve_motion(motion, CONFIG, gyro=log).path
+        path = solve_motion(motion, CONFIG, synchronise_motion(motion, None, log, CONFIG.gyro)).path
         pipeline.render(clip.video, path, output, CONFIG, check_source=False)
         results.append(track_acceleration(output, part=second).mean_px)
     return results

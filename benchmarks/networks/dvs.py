@@ -61,7 +61,7 @@ def measure(name: str, _: Path) -> dict[str, dict[str, float]]:
     """Score each method on a recording."""
     video = DATA / RECORDINGS[name].video
     motion = pipeline.analyse(video)
-    rotation = pipeline.rotation_of(video, motion, RECORDINGS[name].log_file)[0]
+    rotation = pipeline.gyro_rotation(video, motion, RECORDINGS[name].log_file)[0]
     return {method: score_path(motion, path) for method, path in solve_all(motion, rotation)}
 
 

@@ -16,7 +16,7 @@ import numpy as np
 from samples import write_clip
 from stabilize.cli.boundary import run
 from stabilize.pipeline import route
-from stabilize.pipeline.render_stage import render_output
+from stabilize.pipeline.stages.render import render_output
 
 from .. import judge
 from ..peers import Encoder, PeerError, run_arguments

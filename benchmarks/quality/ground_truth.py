@@ -14,7 +14,8 @@ import numpy as np
 
 import stabilize
 from samples import CLIPS, CameraMotion, ClipSpec, sample_log, write_log
-from stabilize.pipeline import solve_motion
+from stabilize.pipeline.route import solve_motion
+from stabilize.pipeline.stages.sync import synchronise_motion
 from tests.generated import generated_clip
 
 from ..scenes import SAMPLES, clip_file
@@ -80,7 +81,8 @@ def measure_true_clip(name: str, version: Version) -> dict[str, Scores]:
         if clip.spec.gyro:
             write_log(sample_log(clip.spec), log)
         for run, gyro in zip(run_names(name), (None, log), strict=False):
-            path = solve_motion(motion, config, gyro=gyro, parameters=parameters).path
+            synchronised = synchronise_motion(motion, None, gyro, config.gyro, parameters=parameters.fusion)
+            path = solve_motion(motion, config, synchronised, parameters=parameters).path
             results[run] = true_scores(depth_warps.Warps.from_path(path), clip.spec, groups)
     return results
 

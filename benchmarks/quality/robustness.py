@@ -43,7 +43,8 @@ from stabilize import Parameters
 from stabilize.core import Motion
 from stabilize.motion.parameters import PARAMETERS, MotionParameters
 from stabilize.notes.note import as_notes
-from stabilize.pipeline import analyse, solve_motion
+from stabilize.pipeline import analyse
+from stabilize.pipeline.route import solve_motion
 from stabilize.runtime.parallel import prepare_process
 
 from ..arguments import make_parser

@@ -40,10 +40,7 @@ PY_SPY = shutil.which("py-spy", path=Path(sys.executable).parent) or "py-spy"  #
 # The command line, on a machine with more cores. It announces each phase and waits for an answer.
 PROGRAM = """
 import os, sys
-if os.path.isfile("stabilize/runtime/resources.py"):
-    import stabilize.runtime.resources as resources
-else:  # an older checkout, in which the new name would import the installed version
-    import localfiles.resources as resources
+import stabilize.runtime.resources as resources
 cores = int(sys.argv.pop(1))
 resources.scheduled_cores, resources.cpu_quota = lambda: cores + 1, lambda: cores  # a quota reaches the encoder, too
 from stabilize.cli import main
@@ -54,15 +51,11 @@ def announce(module, name, phase=None):
         os.read(0, 1)
         return function(*args, **kwargs)
     setattr(module, name, announced)
-if os.path.isfile("stabilize/pipeline/route.py"):
-    import stabilize.pipeline.route as route
-    announce(route, "analyse_motion", "analyse")
-    announce(route, "synchronise_run", "gyro")
-    announce(route, "fuse_and_smooth", "solve")
-    announce(route, "render_output", "render")
-else:  # up to 0.6.0, each phase begins with timed(seconds, phase)
-    import stabilize.reporting.solution as solution
-    announce(solution, "timed")
+import stabilize.pipeline.route as route
+announce(route, "analyse_motion", "analyse")
+announce(route, "synchronise_run", "gyro")
+announce(route, "fuse_and_smooth", "solve")
+announce(route, "render_output", "render")
 main()
 """
 

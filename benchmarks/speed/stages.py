@@ -83,7 +83,7 @@ def main() -> None:
 
     stage("decode, reduced", lambda: deque(read_luma(info, picture_size(info.video.geometry, config.motion)), 0))
     motion = stage("motion", lambda: pipeline.analyse(info), "decode, reduced")
-    rotation, _ = stage("sync", lambda: pipeline.rotation_of(args.video, motion))
+    rotation, _ = stage("sync", lambda: pipeline.gyro_rotation(args.video, motion))
     path = stage("solve", lambda: pipeline.solve(motion, gyro=rotation))
     stage("decode", lambda: deque(read_frames(info), 0))
     stage("warp", lambda: deque(FrameRenderer(info, path, config.render).frames(), 0), "decode")

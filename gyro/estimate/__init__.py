@@ -6,8 +6,8 @@ from .known.fit import assume_log
 from .known.priors import check_priors, prior_settings
 from .known.sources import StatedValues
 from .match import match_logs
-from .ois import LensShift, logged_shift, remove_lens_shift, synchronize_with_ois
-from .ois_from_video import estimate_shift
+from .ois.from_video import estimate_shift
+from .ois.shift import LensShift, logged_shift, remove_lens_shift, synchronize_with_ois
 from .orientation import camera_orientation
 from .places import Place, VideoTurns, choose_places, find_places, video_turns
 from .problem import SyncSettings

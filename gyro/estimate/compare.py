@@ -24,9 +24,9 @@ from .duplicates import without_duplicates
 from .frame_rate import fitting_time_scale
 from .known.assumed import NOTE, TRUSTED_NOTE, can_assume, stated_sync
 from .known.clock import at_logged_times, stated_offset_s
-from .ois import synchronize_with_ois, with_gyro_delay
-from .ois_calibration import synchronize_with_raw_ois
-from .ois_from_video import with_lens_motion
+from .ois.calibration import synchronize_with_raw_ois
+from .ois.from_video import with_lens_motion
+from .ois.shift import synchronize_with_ois, with_gyro_delay
 from .problem import MATCHES_PER_PAIR_MIN, PAIRS_MIN, SyncSettings, normalize_points, visual_rates
 from .result import SyncResult, signed_mount
 from .scale import in_other_unit, in_unit_of_video

@@ -9,8 +9,8 @@ from stabilize.gyro.errors import SyncError
 
 from .compare import Match
 from .model import normals
-from .ois import LensShift, logged_shift, remove_lens_shift
-from .ois_from_video import estimate_shift, synchronized_model
+from .ois.from_video import estimate_shift, synchronized_model
+from .ois.shift import LensShift, logged_shift, remove_lens_shift
 from .residuals import residual_px
 from .result import SyncResult, signed_mount
 

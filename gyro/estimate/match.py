@@ -9,14 +9,14 @@ from pathlib import Path
 
 from stabilize.gyro.errors import SyncError
 from stabilize.gyro.readers import Candidate
+from stabilize.notes.messages import Message, Option
 from stabilize.notes.note import kind_of, remark
-from stabilize.text.messages import Message, Option
 
 from .compare import Match, is_contradicted
 from .known.fit import match_recording
 from .known.missing import obstacle
 from .known.sources import Recording, StatedValues, describe_recording
-from .ois import SyncWithOis
+from .ois.shift import SyncWithOis
 from .residuals import MotionModel
 from .result import SyncResult
 from .tracks import Tracks

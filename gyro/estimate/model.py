@@ -19,7 +19,7 @@ from scipy.spatial.transform import Rotation
 
 from stabilize.gyro.arrays import Float, cross, positions_in_blocks
 
-from .ois_model import LensDrive, OisModel, simulation_times
+from .ois.model import LensDrive, OisModel, simulation_times
 from .quaternions import multiply
 from .tracks import Int, Pairs, Tracks
 from .turning import GyroSpline, matrices

@@ -12,7 +12,6 @@ from dataclasses import dataclass, replace
 import numpy as np
 from scipy.spatial.transform import Rotation
 
-from stabilize._compat.old_names import positional_fields
 from stabilize.gyro.arrays import positions_in_blocks
 from stabilize.gyro.errors import SyncError
 from stabilize.gyro.lens import Lens, resize_lens, undistort
@@ -21,7 +20,7 @@ from stabilize.gyro.log import Float, GyroLog
 from .axes import rank_axes
 from .integrate import find_gaps, in_gaps
 from .model import Camera, Observations, observe
-from .ois_model import OisModel
+from .ois.model import OisModel
 from .seed import Seed
 from .slow_logs import with_more_samples
 from .solve import Prior
@@ -44,12 +43,6 @@ _TIMING_TOLERANCE_S = 0.05  # a pair must be this far, plus one frame interval, 
 _PAUSE_INTERVALS_MIN = 3  # a pair that lasts this many frame intervals is a pause of the video
 
 
-@positional_fields(
-    "offset_range_s max_drift focal_px focal_rel_std k1 k1_std readout_s readout_std_s R_cam_gyro rotation_std_rad "
-    "stated_rotation_std_rad bias_std_rad_s scale_rel_std lens seed",
-    "offset_range_s max_drift focal_px focal_rel_std k1 k1_std readout_s readout_std_s R_cam_gyro rotation_std_rad "
-    "stated_rotation_std_rad bias_std_rad_s lens seed",
-)
 @dataclass(frozen=True, slots=True, kw_only=True)
 class SyncSettings:
     """Priors for `synchronize`. None means unknown, and a standard deviation of 0 fixes a value."""
@@ -99,12 +92,6 @@ class SyncSettings:
     """Log time of the first frame. `match_logs` searches near it first, and uses it where the video shows nothing."""
     drift: float = 0.0
     """Relative clock drift to use where the video shows nothing."""
-
-    def __post_init__(self) -> None:
-        # An earlier release took `lens` at the position of `scale_rel_std`. On this TypeError, `positional_fields`
-        # tries that earlier order of the arguments.
-        if isinstance(self.scale_rel_std, Lens | None):
-            raise TypeError(f"scale_rel_std must be a number, not {type(self.scale_rel_std).__name__}")
 
     @property
     def known_mount(self) -> Float | None:

@@ -10,12 +10,12 @@ from scipy.spatial.transform import Rotation
 
 from stabilize.gyro.lens.model import Lens, division_lens
 from stabilize.gyro.log import Float
-from stabilize.text.messages import Message
+from stabilize.notes.messages import Message
 
 from .axes import nearest_axes
 from .evidence import ELECTRONIC, ZOOM_MIN, Evidence, refusal_reason
 from .model import INDEX, OIS, PARAMETERS, READOUT
-from .ois_model import OisModel
+from .ois.model import OisModel
 from .problem import Problem
 from .residuals import MotionModel
 from .seed import Seed

@@ -11,7 +11,7 @@ from scipy.spatial.transform import Rotation
 from stabilize.gyro.log import Float
 
 from .integrate import OrientationTrack
-from .ois import LensShift
+from .ois.shift import LensShift
 from .result import SyncResult
 
 

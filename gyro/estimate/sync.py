@@ -31,7 +31,7 @@ from .evidence import (
     measure_evidence,
 )
 from .model import INDEX, READOUT, Observations
-from .ois_detection import detect_ois, has_gain, with_small_drift
+from .ois.detection import detect_ois, has_gain, with_small_drift
 from .outliers import winsorised
 from .problem import (
     MATCHES_PER_PAIR_MIN,

@@ -28,7 +28,7 @@ from stabilize.gyro.lens.modes import (
 )
 from stabilize.gyro.lens.profiles import MALFORMED, MAX_BYTES, read_profile
 from stabilize.gyro.log import GyroLog
-from stabilize.text.messages import Message, Option
+from stabilize.notes.messages import Message, Option
 
 FOLDER_VARIABLE = "STABILIZE_LENSES"
 MAX_FILES = 50_000  # of any kind; Gyroflow's database has about 10,000

@@ -18,10 +18,10 @@ from stabilize.gyro.locations import file_beside
 from stabilize.gyro.log import Float, GyroLog
 from stabilize.gyro.readers import units
 from stabilize.gyro.readers.assemble import add_from_file, read_columns, with_note
-from stabilize.gyro.readers.columns import STEADY_LENGTH, accel_file_columns
-from stabilize.gyro.readers.layout import read_head
 from stabilize.gyro.readers.options import ACCEL_UNITS, G_M_S2, ReadOptions, unit_scale
-from stabilize.gyro.readers.programs import Program
+from stabilize.gyro.readers.tables.columns import STEADY_LENGTH, accel_file_columns
+from stabilize.gyro.readers.tables.layout import read_head
+from stabilize.gyro.readers.tables.programs import Program
 from stabilize.runtime.interpolation import interpolate_columns
 
 _GYRO_WORD = re.compile(r"(.*)(gyroscope|gyro|gyr)(.*)", re.IGNORECASE | re.DOTALL)

@@ -12,9 +12,9 @@ from pathlib import Path, PurePosixPath
 from stabilize.files.errors import reason
 from stabilize.gyro.errors import LogError, NoLogError, OutputError
 from stabilize.gyro.log import GyroLog
-from stabilize.gyro.readers import delimited
 from stabilize.gyro.readers.accel_file import accel_names
 from stabilize.gyro.readers.options import ReadOptions
+from stabilize.gyro.readers.tables import delimited
 from stabilize.gyro.readers.text import open_log
 
 MAX_BYTES = 1 << 30  # of one unpacked file

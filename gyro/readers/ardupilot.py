@@ -9,11 +9,11 @@ from pathlib import Path
 from stabilize.gyro.errors import NoLogError
 from stabilize.gyro.log import GyroLog
 from stabilize.gyro.readers.assemble import read_columns
-from stabilize.gyro.readers.cells import split_cells
-from stabilize.gyro.readers.columns import columns_by_name
 from stabilize.gyro.readers.options import ReadOptions
-from stabilize.gyro.readers.programs import Program
-from stabilize.gyro.readers.table import MAX_LINE_BYTES, TextForm
+from stabilize.gyro.readers.tables.cells import split_cells
+from stabilize.gyro.readers.tables.columns import columns_by_name
+from stabilize.gyro.readers.tables.programs import Program
+from stabilize.gyro.readers.tables.table import MAX_LINE_BYTES, TextForm
 from stabilize.gyro.readers.text import HEAD_BYTES, open_text
 
 KINDS = ("VSTB", "GYR", "IMU")  # rows with rates, best first: made to stabilise video, raw, as the autopilot has them

@@ -13,13 +13,13 @@ from stabilize.gyro.arrays import is_increasing
 from stabilize.gyro.errors import GyroError, LogError
 from stabilize.gyro.log import Damage, Float, GyroLog
 from stabilize.gyro.readers import arrival, clock, units
-from stabilize.gyro.readers.columns import Columns
 from stabilize.gyro.readers.faults import are_swapped, check_motion, with_sign
 from stabilize.gyro.readers.glitches import repaired
 from stabilize.gyro.readers.options import ACCEL_UNITS, G_M_S2, GYRO_UNITS, TIME_UNITS, ReadOptions, unit_scale
-from stabilize.gyro.readers.table import Table, TextForm, keep_rows, read_table, rows_within
+from stabilize.gyro.readers.tables.columns import Columns
+from stabilize.gyro.readers.tables.table import Table, TextForm, keep_rows, read_table, rows_within
+from stabilize.notes.messages import Message, Option
 from stabilize.notes.note import remark
-from stabilize.text.messages import Message, Option
 
 _EPOCH_FROM_S = 1e8  # three years, longer than any camera runs: larger times are an epoch
 # Fractions of the rows that may be left out without a warning: of the gyroscope's own, and of a file with other rows

@@ -11,7 +11,7 @@ from numpy.typing import NDArray
 from stabilize.gyro.arrays import is_increasing
 from stabilize.gyro.errors import LogError
 from stabilize.gyro.log import Damage, Float
-from stabilize.text.messages import Message, Option
+from stabilize.notes.messages import Message, Option
 
 Index = NDArray[np.intp]
 Lines = NDArray[np.int32]

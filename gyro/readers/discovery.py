@@ -10,14 +10,12 @@ from pathlib import Path
 from stabilize.gyro.errors import GyroError, InputError, LogError, NoLogError
 from stabilize.gyro.locations import side_files
 from stabilize.gyro.log import GyroLog, TooFewSamplesError
-from stabilize.gyro.readers import (
-    gopro,
-    telemetry,
-)
+from stabilize.gyro.readers import telemetry
+from stabilize.gyro.readers.cameras import gopro
+from stabilize.gyro.readers.cameras.mp4_boxes import track_ids
 from stabilize.gyro.readers.formats import READERS, detect_format, read_head, read_log, read_with_telemetry_parser
-from stabilize.gyro.readers.mp4_boxes import track_ids
 from stabilize.gyro.readers.options import ReadOptions
-from stabilize.text.messages import Message
+from stabilize.notes.messages import Message
 
 logger = logging.getLogger("stabilize.gyro.readers")
 

@@ -19,10 +19,10 @@ from stabilize.gyro.locations import DVS_LOG_START, file_beside, is_text_name, o
 from stabilize.gyro.log import Float, GyroLog, OisLog
 from stabilize.gyro.log_stamps import with_stamps
 from stabilize.gyro.readers.assemble import add_from_file, read_columns, with_note
-from stabilize.gyro.readers.cells import number
-from stabilize.gyro.readers.columns import Columns
 from stabilize.gyro.readers.options import ReadOptions
-from stabilize.gyro.readers.table import TextForm, read_table
+from stabilize.gyro.readers.tables.cells import number
+from stabilize.gyro.readers.tables.columns import Columns
+from stabilize.gyro.readers.tables.table import TextForm, read_table
 from stabilize.gyro.readers.units import READOUT_MAX_S
 from stabilize.gyro.timing import FrameStamps, Line, Moment, mid_exposure_s
 

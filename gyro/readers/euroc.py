@@ -9,9 +9,9 @@ from stabilize.gyro.errors import LogError, file_errors
 from stabilize.gyro.locations import file_beside
 from stabilize.gyro.log import GyroLog
 from stabilize.gyro.readers.assemble import add_from_file, read_columns, with_note
-from stabilize.gyro.readers.columns import Columns
 from stabilize.gyro.readers.options import ReadOptions
-from stabilize.gyro.readers.table import TextForm
+from stabilize.gyro.readers.tables.columns import Columns
+from stabilize.gyro.readers.tables.table import TextForm
 
 MAX_SENSOR_BYTES = 1 << 20
 COLUMNS = Columns(0, (1, 2, 3), (4, 5, 6), 1e-9, 1.0, 1.0, note="EuRoC IMU: ns, rad/s, m/s2")

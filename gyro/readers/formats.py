@@ -11,24 +11,13 @@ from pathlib import Path
 
 from stabilize.gyro.errors import InputError, LogError, NoLogError, NoMotionError, UsageError
 from stabilize.gyro.log import GyroLog
-from stabilize.gyro.readers import (
-    archive,
-    ardupilot,
-    delimited,
-    dvs,
-    euroc,
-    foreign,
-    gcsv,
-    gopro,
-    records,
-    telemetry,
-    videoimu,
-)
-from stabilize.gyro.readers.cameras import camm, dji, insta360, sony
+from stabilize.gyro.readers import archive, ardupilot, dvs, euroc, foreign, gcsv, records, telemetry, videoimu
+from stabilize.gyro.readers.cameras import camm, dji, gopro, insta360, sony
 from stabilize.gyro.readers.folders import select_log
-from stabilize.gyro.readers.layout import lone_header
 from stabilize.gyro.readers.options import ReadOptions
 from stabilize.gyro.readers.own_tables import is_own_table
+from stabilize.gyro.readers.tables import delimited
+from stabilize.gyro.readers.tables.layout import lone_header
 from stabilize.gyro.readers.text import HEAD_BYTES, head_text, open_log
 
 logger = logging.getLogger("stabilize.gyro.readers")

@@ -19,13 +19,13 @@ from stabilize.gyro.locations import mars_tables
 from stabilize.gyro.log import Float, GyroLog
 from stabilize.gyro.log_stamps import with_stamps
 from stabilize.gyro.readers.assemble import with_note
-from stabilize.gyro.readers.labels import read_label
-from stabilize.gyro.readers.layout import Head, read_head
 from stabilize.gyro.readers.options import TIME_UNITS
-from stabilize.gyro.readers.table import read_table
+from stabilize.gyro.readers.tables.labels import read_label
+from stabilize.gyro.readers.tables.layout import Head, read_head
+from stabilize.gyro.readers.tables.table import read_table
 from stabilize.gyro.readers.text import open_text
 from stabilize.gyro.timing import FrameStamps, Line, Moment, mid_exposure_s, usable_durations
-from stabilize.text.messages import Message, Option
+from stabilize.notes.messages import Message, Option
 
 # Frame rates from which an unstated unit is detected. They exclude a column of frame numbers, which would give 1 frame
 # per second as seconds, and 1000 as milliseconds.

@@ -11,11 +11,11 @@ from stabilize.gyro.axis_letters import letters_to_matrix
 from stabilize.gyro.errors import LogError
 from stabilize.gyro.log import GyroLog
 from stabilize.gyro.readers.assemble import read_columns
-from stabilize.gyro.readers.cells import number
-from stabilize.gyro.readers.columns import Columns, columns_by_name
-from stabilize.gyro.readers.layout import Head, read_head
 from stabilize.gyro.readers.options import G_M_S2, ReadOptions
-from stabilize.gyro.readers.programs import Program
+from stabilize.gyro.readers.tables.cells import number
+from stabilize.gyro.readers.tables.columns import Columns, columns_by_name
+from stabilize.gyro.readers.tables.layout import Head, read_head
+from stabilize.gyro.readers.tables.programs import Program
 from stabilize.gyro.readers.units import plausible_readout
 
 MAGIC = (b"GYROFLOW IMU LOG", b"CAMERA IMU LOG")

@@ -13,12 +13,12 @@ from stabilize.gyro.errors import InputError, LogError
 from stabilize.gyro.log import GyroLog, RawOis
 from stabilize.gyro.readers import dvs, units
 from stabilize.gyro.readers.assemble import with_note
-from stabilize.gyro.readers.columns import Columns
-from stabilize.gyro.readers.labels import read_label
-from stabilize.gyro.readers.layout import Head, read_head
 from stabilize.gyro.readers.options import TIME_UNITS, ReadOptions, unit_scale
-from stabilize.gyro.readers.table import read_table
-from stabilize.text.messages import Message, Option
+from stabilize.gyro.readers.tables.columns import Columns
+from stabilize.gyro.readers.tables.labels import read_label
+from stabilize.gyro.readers.tables.layout import Head, read_head
+from stabilize.gyro.readers.tables.table import read_table
+from stabilize.notes.messages import Message, Option
 
 OIS_OFF = "off"  # the value of `--ois` that is not a file name
 SAMPLES_MIN = 8

@@ -6,7 +6,7 @@ import math
 from dataclasses import dataclass, field
 
 from stabilize.gyro.errors import UsageError
-from stabilize.text.messages import Message, Option
+from stabilize.notes.messages import Message, Option
 
 TIME_UNITS = {"s": 1.0, "ms": 1e-3, "us": 1e-6, "ns": 1e-9}
 GYRO_UNITS = {"rad/s": 1.0, "deg/s": math.pi / 180, "mrad/s": 1e-3, "mdeg/s": math.pi / 180e3}

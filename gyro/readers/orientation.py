@@ -11,10 +11,10 @@ from stabilize.gyro.errors import LogError
 from stabilize.gyro.log import GyroLog
 from stabilize.gyro.readers import arrival, clock
 from stabilize.gyro.readers.assemble import build_log, time_finding
-from stabilize.gyro.readers.columns import Columns
 from stabilize.gyro.readers.options import ReadOptions
-from stabilize.gyro.readers.table import Table, TextForm, read_table
-from stabilize.text.messages import Message
+from stabilize.gyro.readers.tables.columns import Columns
+from stabilize.gyro.readers.tables.table import Table, TextForm, read_table
+from stabilize.notes.messages import Message
 
 LENGTH_TOLERANCE = 0.05  # of a quaternion whose length is 1
 

@@ -13,14 +13,14 @@ from stabilize.files import read_text
 from stabilize.gyro.errors import NoLogError, NoMotionError, file_errors
 from stabilize.gyro.log import Float, GyroLog
 from stabilize.gyro.readers.assemble import build_log, with_note
-from stabilize.gyro.readers.cells import value
-from stabilize.gyro.readers.columns import Columns, columns_by_name, requested_columns
 from stabilize.gyro.readers.json_events import ACCELEROMETERS, GYROSCOPES, Events, Record, read_events
-from stabilize.gyro.readers.layout import Head
 from stabilize.gyro.readers.options import G_M_S2, ReadOptions
 from stabilize.gyro.readers.orientation import log_from_orientation
-from stabilize.gyro.readers.programs import Program, find_program
-from stabilize.gyro.readers.table import TextForm, table_of
+from stabilize.gyro.readers.tables.cells import value
+from stabilize.gyro.readers.tables.columns import Columns, columns_by_name, requested_columns
+from stabilize.gyro.readers.tables.layout import Head
+from stabilize.gyro.readers.tables.programs import Program, find_program
+from stabilize.gyro.readers.tables.table import TextForm, table_of
 from stabilize.runtime.interpolation import interpolate_columns
 
 MAX_BYTES = 1 << 27  # an hour of a phone's gyroscope; objects need about ten times as much memory

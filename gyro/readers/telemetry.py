@@ -13,9 +13,9 @@ from stabilize.files import local_file
 from stabilize.gyro.errors import NoLogError, file_errors
 from stabilize.gyro.log import GyroLog
 from stabilize.gyro.readers.assemble import build_log
-from stabilize.gyro.readers.columns import Columns
 from stabilize.gyro.readers.options import ReadOptions
-from stabilize.gyro.readers.table import Table, check_sample_count
+from stabilize.gyro.readers.tables.columns import Columns
+from stabilize.gyro.readers.tables.table import Table, check_sample_count
 from stabilize.terminal.installing import install_command
 
 

@@ -11,7 +11,7 @@ from stabilize.gyro.errors import LogError
 from stabilize.gyro.log import Float
 from stabilize.gyro.readers.clock import median_period, row_chunks
 from stabilize.gyro.readers.options import ACCEL_UNITS, COUNT_UNITS, G_M_S2, GUESSED_GYRO_UNITS, GYRO_UNITS, TIME_UNITS
-from stabilize.text.messages import Message, Option
+from stabilize.notes.messages import Message, Option
 
 SAMPLES_MAX = 200_000
 READOUT_MAX_S = 0.2  # longer than the rolling-shutter readout of any camera

@@ -22,10 +22,10 @@ from stabilize.gyro.log import OIS_COUNTS_PER_FRAME, Float, GyroLog, OisLog
 from stabilize.gyro.log_stamps import with_stamps
 from stabilize.gyro.readers import clock
 from stabilize.gyro.readers.assemble import build_log, with_note
-from stabilize.gyro.readers.columns import Columns
 from stabilize.gyro.readers.options import ReadOptions
 from stabilize.gyro.readers.protobuf import Message, fields
-from stabilize.gyro.readers.table import table_of
+from stabilize.gyro.readers.tables.columns import Columns
+from stabilize.gyro.readers.tables.table import table_of
 from stabilize.gyro.readers.units import plausible_readout
 from stabilize.gyro.timing import FrameStamps, Line, Moment, mid_exposure_s, usable_durations
 

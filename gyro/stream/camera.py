@@ -13,7 +13,7 @@ from stabilize.gyro.estimate.known.assumed import stated_seed, with_wide_lens
 from stabilize.gyro.estimate.known.missing import PROFILE_ADVICE, impossible_camera_value, missing_camera_values
 from stabilize.gyro.estimate.known.priors import with_known_values
 from stabilize.gyro.estimate.known.sources import Recording, StatedValues, describe_recording
-from stabilize.gyro.estimate.ois_model import OisModel
+from stabilize.gyro.estimate.ois.model import OisModel
 from stabilize.gyro.estimate.tracks import Tracks
 from stabilize.gyro.lens import Lens, refocus_lens
 from stabilize.gyro.lens.camera_profile import OIS_SCALE
@@ -21,7 +21,7 @@ from stabilize.gyro.lens.model import division_lens
 from stabilize.gyro.log import OIS_COUNTS_PER_FRAME, GyroLog
 from stabilize.gyro.log_stamps import frame_stamps
 from stabilize.gyro.timing import FrameStamps, mid_exposure_s
-from stabilize.text.messages import Message, Option, join_messages
+from stabilize.notes.messages import Message, Option, join_messages
 
 
 @dataclass(frozen=True, slots=True)

@@ -6,7 +6,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from stabilize.gyro.arrays import Float
-from stabilize.gyro.estimate import ois_model
+from stabilize.gyro.estimate.ois import model as ois_model
 
 from .camera import StreamCamera
 from .samples import RateSeries, Series

@@ -18,19 +18,20 @@ from stabilize.files import text_encoding
 from stabilize.gyro.arrays import Float
 from stabilize.gyro.errors import LogError, NoLogError
 from stabilize.gyro.log import GyroLog, RawOis
-from stabilize.gyro.readers import assemble, delimited, euroc, gcsv, units
-from stabilize.gyro.readers.columns import Columns
+from stabilize.gyro.readers import assemble, euroc, gcsv, units
 from stabilize.gyro.readers.formats import detect_format, read_head
 from stabilize.gyro.readers.frame_times import FrameColumns, frame_columns
-from stabilize.gyro.readers.layout import HEADER_SCAN_LINES, NUMBERS_MIN, SAMPLE_ROWS, Head, inspect_head
 from stabilize.gyro.readers.ois_table import OisColumns, ois_columns_of_log, ois_columns_of_table
 from stabilize.gyro.readers.options import TIME_UNITS, ReadOptions
-from stabilize.gyro.readers.programs import find_program
-from stabilize.gyro.readers.table import MAX_LINE_BYTES, parse_lines
+from stabilize.gyro.readers.tables import delimited
+from stabilize.gyro.readers.tables.columns import Columns
+from stabilize.gyro.readers.tables.layout import HEADER_SCAN_LINES, NUMBERS_MIN, SAMPLE_ROWS, Head, inspect_head
+from stabilize.gyro.readers.tables.programs import find_program
+from stabilize.gyro.readers.tables.table import MAX_LINE_BYTES, parse_lines
 from stabilize.gyro.readers.text import HEAD_BYTES, plain
 from stabilize.gyro.timing import FrameStamps, Line
+from stabilize.notes.messages import Message
 from stabilize.runtime.row_queue import RowQueue
-from stabilize.text.messages import Message
 
 from .samples import Inbox
 

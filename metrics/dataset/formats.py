@@ -7,7 +7,7 @@ from collections.abc import Callable, Iterable, Iterator
 
 from stabilize.metrics.digits import NO_VALUE
 from stabilize.metrics.tables import NUMERIC_CELL, Table
-from stabilize.text.escaping import clean, csv_text, markdown_text
+from stabilize.notes.escaping import clean, csv_text, markdown_text
 
 LATEX_ESCAPES = {
     "\\": r"\textbackslash{}",

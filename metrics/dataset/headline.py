@@ -10,7 +10,7 @@ from stabilize.metrics.dataset.run import Outcome
 from stabilize.metrics.digits import ratio_operands
 from stabilize.metrics.tables import Table
 from stabilize.metrics.verdict import border_remarks
-from stabilize.text.gain import Change, headline_text
+from stabilize.notes.gain import Change, headline_text
 
 TITLE = "Mean vibration (px at 1920) and shake (% of the long side)"
 HEADER = "method", "input vibration", "vibration", "input shake", "shake"

@@ -26,7 +26,7 @@ from stabilize.metrics.dataset.summary import (
     with_reasons,
 )
 from stabilize.metrics.errors import OutputError, file_errors
-from stabilize.text.messages import Message, Option
+from stabilize.notes.messages import Message, Option
 
 CHECKSUM_FILE_BYTES_MAX = 1 << 16
 # The start of each kind of file that depends on neither the clips nor the version: four cells, a title, or two lines.

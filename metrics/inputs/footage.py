@@ -8,11 +8,11 @@ from dataclasses import dataclass, replace
 from functools import cached_property
 from itertools import count, islice
 
-from stabilize.metrics.compat.sift import Features
 from stabilize.metrics.inputs.levels import Levels
 from stabilize.metrics.inputs.scene import Bars, Mask, find_bars, find_overlays, sample_frames
 from stabilize.metrics.inputs.similarity import describe, match
 from stabilize.metrics.model import Timing
+from stabilize.metrics.papers.sift import Features
 from stabilize.metrics.spool import Spool
 from stabilize.metrics.video import (
     DEEP_GRAY,

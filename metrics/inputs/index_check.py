@@ -14,11 +14,11 @@ from dataclasses import dataclass
 import numpy as np
 from numpy.typing import NDArray
 
-from stabilize.metrics.compat.sift import Matrix
 from stabilize.metrics.inputs.footage import Footage
 from stabilize.metrics.inputs.scene import Mask
 from stabilize.metrics.inputs.similarity import INLIERS_MIN, describe, match, normalise_contrast
 from stabilize.metrics.opencv import cv2
+from stabilize.metrics.papers.sift import Matrix
 from stabilize.metrics.robust.motion import LK_CRITERIA, LK_WINDOW_PX
 from stabilize.metrics.video import Gray, working_size
 

@@ -18,7 +18,7 @@ from stabilize.metrics.inputs.storage import undo_storage
 from stabilize.metrics.sphere.footage import SphereFootage
 from stabilize.metrics.sphere.projection import choose_sphere, is_untagged_sphere
 from stabilize.metrics.video import probe
-from stabilize.text.messages import Message, Option
+from stabilize.notes.messages import Message, Option
 
 OUTPUT_ENDING = "_stabilized"
 NAME_LENGTH_MAX = 255  # the limit of common file systems

@@ -14,7 +14,6 @@ from dataclasses import dataclass, replace
 
 import numpy as np
 
-from stabilize.metrics.compat.sift import Features
 from stabilize.metrics.errors import MismatchError
 from stabilize.metrics.inputs.footage import Footage
 from stabilize.metrics.inputs.index_check import pairs_by_index
@@ -22,6 +21,7 @@ from stabilize.metrics.inputs.scene import SAMPLED_S, Bars
 from stabilize.metrics.inputs.similarity import count_distinctive, look_alike
 from stabilize.metrics.inputs.takes import Moment, are_unrelated, changes, is_degraded
 from stabilize.metrics.model import Series, Timing
+from stabilize.metrics.papers.sift import Features
 from stabilize.metrics.parallel import Work
 from stabilize.metrics.robust.cells import detect_corners
 from stabilize.metrics.robust.finish import Sample, estimate_finish

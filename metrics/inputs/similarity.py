@@ -7,9 +7,9 @@ from dataclasses import dataclass
 import numpy as np
 from numpy.typing import NDArray
 
-from stabilize.metrics.compat.sift import RANSAC_PX, Features, Matrix, detect, ratio_matches
 from stabilize.metrics.inputs.scene import Mask
 from stabilize.metrics.opencv import cv2
+from stabilize.metrics.papers.sift import RANSAC_PX, Features, Matrix, detect, ratio_matches
 from stabilize.metrics.video import Gray, working_size
 
 CONTRAST, GAIN_MAX = 60.0, 12.0  # standard deviation to which frames are normalised; more gain would only raise noise

@@ -10,7 +10,6 @@ from collections.abc import Iterator
 
 import numpy as np
 
-from stabilize.metrics.compat.sift import Features, Matrix
 from stabilize.metrics.errors import MismatchError
 from stabilize.metrics.inputs.footage import Footage
 from stabilize.metrics.inputs.levels import find_levels
@@ -18,6 +17,7 @@ from stabilize.metrics.inputs.scene import Bars
 from stabilize.metrics.inputs.similarity import describe, match
 from stabilize.metrics.model import Timing
 from stabilize.metrics.opencv import cv2
+from stabilize.metrics.papers.sift import Features, Matrix
 from stabilize.metrics.video import Gray, GrayFrame, Size
 from stabilize.notes.note import remark
 

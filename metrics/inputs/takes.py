@@ -14,10 +14,10 @@ from typing import Any
 import numpy as np
 from numpy.typing import NDArray
 
-from stabilize.metrics.compat.sift import Features, Matrix
 from stabilize.metrics.inputs.scene import Mask
 from stabilize.metrics.inputs.similarity import match
 from stabilize.metrics.opencv import cv2
+from stabilize.metrics.papers.sift import Features, Matrix
 from stabilize.metrics.robust.align import warp
 from stabilize.metrics.video import Gray, working_size
 

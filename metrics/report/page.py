@@ -21,7 +21,7 @@ from stabilize.metrics.report.plots import chart_html, crop_chart, path_chart, s
 from stabilize.metrics.sphere.projection import flat_only
 from stabilize.metrics.tables import ARROWS, score_cells
 from stabilize.metrics.verdict import verdict
-from stabilize.text.escaping import clean
+from stabilize.notes.escaping import clean
 
 OUTLINES_MAX = 3000  # crop outlines per output; longer videos are subsampled
 OUTPUTS_MAX = 6  # on a page: each has a player and a colour

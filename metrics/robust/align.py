@@ -8,9 +8,9 @@ from functools import partial
 import numpy as np
 from numpy.typing import NDArray
 
-from stabilize.metrics.compat.sift import detect as sift_detect
-from stabilize.metrics.compat.sift import homography as sift_homography
 from stabilize.metrics.opencv import cv2
+from stabilize.metrics.papers.sift import detect as sift_detect
+from stabilize.metrics.papers.sift import homography as sift_homography
 from stabilize.metrics.robust.lens import Lens
 from stabilize.metrics.robust.motion import Matrix, PairMotion, Points, fit, track
 from stabilize.metrics.video import Gray

@@ -12,9 +12,9 @@ from dataclasses import dataclass, replace
 
 import numpy as np
 
-from stabilize.metrics.compat.sift import ratio_matches
 from stabilize.metrics.inputs.similarity import describe
 from stabilize.metrics.opencv import cv2
+from stabilize.metrics.papers.sift import ratio_matches
 from stabilize.metrics.robust.lens import Lens, LensFit, Positions, RadialMap, fit_lens
 from stabilize.metrics.robust.motion import MIN_INLIERS, Matrix, Points, track
 from stabilize.metrics.robust.tone import fit_tone_curve, is_fading

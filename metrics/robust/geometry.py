@@ -7,8 +7,8 @@ from dataclasses import dataclass
 import numpy as np
 from numpy.typing import NDArray
 
-from stabilize.metrics.compat.figures import singular_ratio
 from stabilize.metrics.opencv import cv2
+from stabilize.metrics.papers.figures import singular_ratio
 from stabilize.metrics.robust.lens import Lens
 from stabilize.metrics.robust.motion import Matrix
 from stabilize.metrics.video import Size

@@ -15,8 +15,8 @@ from stabilize.metrics.opencv import cv2
 from stabilize.metrics.robust.motion import LK_WINDOW_PX
 from stabilize.metrics.robust.regions import Region
 from stabilize.metrics.video import Gray, Size, working_size
-from stabilize.text.messages import Message, Option
-from stabilize.text.rectangles import parse_rectangle
+from stabilize.notes.messages import Message, Option
+from stabilize.notes.rectangles import parse_rectangle
 
 TRACKED_FRACTION_MIN = 0.02  # of the frame, as in the stabiliser
 

@@ -4,9 +4,9 @@ from __future__ import annotations
 
 import numpy as np
 
-from stabilize.metrics.compat.sift import Features, ratio_matches
 from stabilize.metrics.inputs.footage import Footage, Scene
 from stabilize.metrics.inputs.similarity import INLIERS_MIN, describe, descriptor_similarity
+from stabilize.metrics.papers.sift import Features, ratio_matches
 from stabilize.metrics.sphere.faces import Faces
 from stabilize.metrics.sphere.fit import consensus_rotation
 from stabilize.metrics.video import GrayFrame

@@ -10,7 +10,7 @@ import numpy as np
 from stabilize.metrics.errors import MismatchError, UsageError, VideoReadError
 from stabilize.metrics.inputs.footage import Footage
 from stabilize.metrics.video import EQUIRECT, probe
-from stabilize.text.messages import Message, Option
+from stabilize.notes.messages import Message, Option
 
 AS_FLAT = Message("measure the frames as flat video with ", Option("--flat", True))
 AS_SPHERE = Option("--projection", EQUIRECT)

@@ -11,10 +11,10 @@ from pathlib import Path
 
 from stabilize.errors import UsageError, file_errors
 from stabilize.files.lists import Row
+from stabilize.notes.messages import Message, Option
 from stabilize.settings.config import Config, entries
 from stabilize.settings.overrides import MAX_NAME_CHARACTERS, nested, updated, with_settings
 from stabilize.settings.regions import regions_in
-from stabilize.text.messages import Message, Option
 
 SOURCE, OUTPUT, GYRO = "source", "output", "gyro"  # the columns that name files
 RELATIVE_FILES = ("render.lut", "gyro.frame_times")  # settings whose paths start at the list

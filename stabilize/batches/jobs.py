@@ -21,6 +21,7 @@ from stabilize.files.images import folder_entries, is_pattern, is_sequence_folde
 from stabilize.files.lists import Row, read_list
 from stabilize.gyro.readers import logs_beside
 from stabilize.notes import files as notes
+from stabilize.notes.messages import Message
 from stabilize.notes.note import Note, without_label
 from stabilize.pipeline.plan import with_output_rate
 from stabilize.settings.config import Config
@@ -29,7 +30,6 @@ from stabilize.settings.options.keywords import Options
 from stabilize.settings.overrides import with_overwrite
 from stabilize.storage.input_files import fingerprint_inputs
 from stabilize.storage.motion_file import fingerprint
-from stabilize.text.messages import Message
 from stabilize.video.chapters.detection import group_chapters, left_out_among
 from stabilize.video.encode.containers import CONTAINERS, output_suffix
 
@@ -41,7 +41,6 @@ NoteCallback = Callable[[Note], None]
 """Called with a warning or note."""
 ConfigOf = Callable[[Path], Config]
 """Returns the settings for a clip, before a clip list or the `tune` page overrides them."""
-_UnprefixedNote = without_label  # by which earlier releases pickled the notes of `find_jobs`
 
 
 @dataclass(frozen=True, slots=True)

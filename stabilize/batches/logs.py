@@ -9,9 +9,9 @@ from pathlib import Path
 from stabilize.batches.clip_list import GYRO, SOURCE
 from stabilize.batches.jobs import Job
 from stabilize.files.lists import relative_name
-from stabilize.fusion.gyro.folder import FoundLog, find_folder_logs
+from stabilize.fusion.sync.folder import FoundLog, find_folder_logs
+from stabilize.notes.escaping import csv_path
 from stabilize.runtime.progress import FrameProgress
-from stabilize.text.escaping import csv_path
 
 
 def with_logs(jobs: Sequence[Job], logs: Path, progress: FrameProgress | None = None) -> list[Job]:

@@ -22,8 +22,8 @@ from stabilize.batches.tuned import read_tuned
 from stabilize.files import local_file
 from stabilize.files.errors import LocalFileError
 from stabilize.files.videos import open_video
+from stabilize.notes.escaping import clean
 from stabilize.notes.note import Note
-from stabilize.text.escaping import clean
 
 PICTURE_PX = 320  # width
 QUALITY = 70  # of the JPEG pictures, 0 to 100

@@ -13,6 +13,7 @@ from pathlib import Path
 from typing import Any
 
 from stabilize.batches.jobs import Job
+from stabilize.batches.old_keys import key_in_version_0_4
 from stabilize.errors import InputError
 from stabilize.storage.checkpoints import checksum
 from stabilize.storage.motion_file import fingerprint
@@ -112,11 +113,9 @@ def describe_lost_range(job: Job, record: Record) -> str | None:
 
     Raises InputError.
     """
-    if "range_s" not in record:  # 0.4 saved no range, but equal keys mean equal settings, which include it
-        from stabilize._compat.job_keys import key_in_version_0_4
-
-        if record["key"] == key_in_version_0_4(job):
-            return None
+    # Version 0.4 saved no range, but equal keys mean equal settings, which include it.
+    if "range_s" not in record and record["key"] == key_in_version_0_4(job):
+        return None
     start_s, end_s = time_range_of(job)
     old_start_s, old_end_s = record.get("range_s", (0.0, None))  # an unknown range may be the whole clip
     if start_s <= old_start_s:

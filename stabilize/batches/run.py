@@ -23,12 +23,12 @@ from stabilize.errors import ClusterError, OutputError, StabilizeError, UsageErr
 from stabilize.files.collisions import File, check_distinct
 from stabilize.files.images import is_pattern
 from stabilize.files.writing import check_target, write_text
+from stabilize.notes.messages import Message, Option
 from stabilize.notes.note import Note
 from stabilize.pipeline.networks import download_motion_weights, download_render_weights
 from stabilize.reporting.report import Report
 from stabilize.reporting.summary import verdict
 from stabilize.storage.input_files import clip_files, shared_files
-from stabilize.text.messages import Message, Option
 
 PAGE = "stabilize-batch.html"
 ClipProgress = Callable[[Job, str, int, int], None]
@@ -84,7 +84,7 @@ def check_jobs(jobs: Sequence[Job], folder: Path, inputs: Iterable[File] = (), l
         raise UsageError(f"{pattern}: a batch writes only videos; name a video file, or write images with `run`")
     written = [*(job.target for job in jobs), *(folder / name for name in (LEDGER, PAGE, TUNED))]
     if logs is not None:
-        from stabilize.fusion.gyro.folder import logs_at_risk
+        from stabilize.fusion.sync.folder import logs_at_risk
 
         read += logs_at_risk(logs, written)
     with file_errors():

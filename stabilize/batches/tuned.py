@@ -15,8 +15,9 @@ from typing import Any
 from stabilize.errors import UsageError, file_errors
 from stabilize.files import read_text, write_text
 from stabilize.files.lists import relative_name
+from stabilize.notes.messages import Message
 from stabilize.settings.config import Config
-from stabilize.text.messages import Message
+from stabilize.settings.migrations import migrate_value
 
 TUNED = "stabilize-tuned.json"
 BYTES_MAX = 1 << 24
@@ -41,6 +42,7 @@ def read_tuned(folder: Path) -> Tuned:
         if not (isinstance(tuned, dict) and all(isinstance(values, dict) for values in tuned.values())):
             raise UsageError("expected an object with the settings of each output")
         for values in tuned.values():
+            values.update({name: migrate_value(name, value) for name, value in values.items()})
             with_values(Config(), values)
     except (ValueError, RecursionError, UsageError) as error:
         raise UsageError(Message(f"{file}: ", error, "; correct the file, or remove it")) from error

@@ -25,6 +25,7 @@ from stabilize.files import check_target
 from stabilize.files.images import sequence_at
 from stabilize.files.leftovers import remove_abandoned, remove_own, temporary_folder
 from stabilize.files.writing import before_rename
+from stabilize.notes.messages import Message
 from stabilize.notes.note import as_notes, merge_notes
 from stabilize.reporting.report import Report
 from stabilize.runtime import heap, signals
@@ -34,7 +35,6 @@ from stabilize.runtime.parallel import prepare_process
 from stabilize.runtime.processes import POLL_S, ChildExitError, ChildProcess
 from stabilize.runtime.progress import RESUME, StageProgress
 from stabilize.runtime.resources import peak_memory_bytes, reset_peak_memory, resident_memory_bytes
-from stabilize.text.messages import Message
 
 PROGRESS_INTERVAL_S = 0.2
 CLEAN_UP_S = 1.0  # time for a stopped process to remove its temporary files; after that, its parent removes them
@@ -130,7 +130,6 @@ def _forget_clip() -> None:
 
 def _run_job(job: Job) -> JobResult:
     """Stabilise a clip, send its progress to the parent, and turn any error into a result."""
-    from stabilize.gyro.errors import GyroError
 
     last_sent_s, resumed = 0.0, False
 
@@ -145,7 +144,7 @@ def _run_job(job: Job) -> JobResult:
     try:
         report = _stabilize(job, send_progress)
         return JobResult("done", report, "", peak_memory_bytes=peak_memory_bytes(), resumed=resumed)
-    except (StabilizeError, GyroError) as error:
+    except StabilizeError as error:
         return JobResult("failed", None, str(Message(error)))  # with flags, not the keywords of `stabilize_video`
     except Exception as error:  # noqa: BLE001 - a fault of ours in one clip must not end the others
         return JobResult("failed", None, memory_shortage(error) or f"internal error: {type(error).__name__}: {error}")

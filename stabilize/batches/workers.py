@@ -22,11 +22,12 @@ from stabilize.batches.idle_processes import IdleProcesses
 from stabilize.batches.jobs import Job
 from stabilize.batches.worker import JobResult, Progress, run_job_in_subprocess
 from stabilize.errors import ClusterError, StabilizeError
-from stabilize.runtime.parallel import prepare_process, usable_cores
+from stabilize.notes.messages import Message, Option
+from stabilize.runtime.parallel import prepare_process
 from stabilize.runtime.processes import ChildExitError, ChildProcess, process_pool
+from stabilize.runtime.resources import usable_cores
 from stabilize.storage.input_files import with_absolute_files
 from stabilize.terminal.installing import install_command
-from stabilize.text.messages import Message, Option
 
 CORES_PER_CLIP = 2  # cores that one clip keeps busy most of the time
 CLUSTER_CLIPS_MAX = 100_000  # clips that are submitted to a scheduler at once

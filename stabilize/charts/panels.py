@@ -22,7 +22,7 @@ from numpy.typing import ArrayLike, NDArray
 
 from stabilize.charts.context import matplotlib_context
 from stabilize.charts.svg import inline_svg
-from stabilize.text.escaping import clean
+from stabilize.notes.escaping import clean
 
 if TYPE_CHECKING:
     from matplotlib.artist import Artist

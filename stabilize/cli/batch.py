@@ -18,10 +18,10 @@ from stabilize.cli.options import Choices, with_settings_options
 from stabilize.cli.tune import Browser, Port, check_libraries, tune_batch
 from stabilize.errors import StabilizeError, UsageError
 from stabilize.notes import files as notes
+from stabilize.notes.escaping import clean
 from stabilize.runtime.signals import Interrupted
 from stabilize.terminal.printing import complain, say, say_json
 from stabilize.terminal.progress import announce, bar_display, on_terminal, progress
-from stabilize.text.escaping import clean
 
 # The library is imported inside the functions, so that --help is fast.
 if TYPE_CHECKING:
@@ -42,9 +42,7 @@ Folder = Annotated[
 ]
 AtOnce = Annotated[
     int | None,
-    typer.Option(
-        "--jobs", "-j", "--at-once", metavar="N", min=1, help="Clips to process in parallel (default: automatic)."
-    ),
+    typer.Option("--jobs", "-j", metavar="N", min=1, help="Clips to process in parallel (default: automatic)."),
 ]
 
 

@@ -5,23 +5,19 @@ from __future__ import annotations
 import os
 import re
 import signal
-import sys
 import traceback
 from collections.abc import Sequence
 
 import typer
 
-from stabilize._compat import old_names
 from stabilize.errors import InputError, OutputError, StabilizeError, UsageError
+from stabilize.notes.messages import Message
 from stabilize.runtime import memory, signals
 from stabilize.terminal import streams
-from stabilize.terminal.printing import complain, print_note
+from stabilize.terminal.printing import complain
 from stabilize.terminal.shell import command_arguments
-from stabilize.text.messages import Message
 
 INTERNAL_ERROR = 70  # EX_SOFTWARE
-PACKAGE_ERROR = 1  # of gyro and metrics, unless the error has its own exit code
-_PACKAGE_ERRORS = (("stabilize.gyro.errors", "GyroError"), ("stabilize.metrics.errors", "MetricsError"))
 _BOUNDS = {"greater": "least", "less": "most"}
 # What the option parser says of a wrong value, and how a person would say it.
 _PARSER_TEXTS = (
@@ -57,8 +53,7 @@ def run(arguments: Sequence[str], debug: bool = False) -> int:
         _check_arguments(arguments)
         from stabilize.cli.app import command
 
-        with old_names.redirect_deprecations(lambda text: print_note(text, "warning")):
-            result = command().main(args=list(arguments), prog_name="stabilize", standalone_mode=False)
+        result = command().main(args=list(arguments), prog_name="stabilize", standalone_mode=False)
         return result if isinstance(result, int) else 0
     except Exception as error:  # the one place where all errors are caught
         stop_signal = signals.received()
@@ -81,8 +76,6 @@ def describe(error: BaseException, debug: bool) -> tuple[str, int]:
     format_message = getattr(error, "format_message", None)
     if format_message is not None:  # an error of the option parser, whose classes are not public
         return _usage_message(error, format_message()), int(getattr(error, "exit_code", 2))
-    if isinstance(error, _package_errors()):
-        return Message(error), getattr(error, "exit_code", PACKAGE_ERROR)
     if shortage := memory.memory_shortage(error):
         return _with_notes(shortage, error), memory.EXIT_CODE
     hint = "" if debug else "; run it with --debug and report the traceback"
@@ -125,8 +118,3 @@ def _usage_message(error: BaseException, message: str) -> str:
     context = getattr(error, "ctx", None)
     path = context.command_path if context is not None else "stabilize"
     return f"{message.rstrip('.')} (see {path} --help)"
-
-
-def _package_errors() -> tuple[type[Exception], ...]:
-    """Base errors of the other packages, of those that are imported: the others cannot have been raised."""
-    return tuple(getattr(sys.modules[m], name) for m, name in _PACKAGE_ERRORS if m in sys.modules)

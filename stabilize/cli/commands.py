@@ -93,9 +93,11 @@ def solve(
     if motion is None:
         raise UsageError("the motion file is missing (MOTION); `stabilize analyze` writes one")
     from stabilize.cli.summary import show_path
-    from stabilize.pipeline import solve_motion
+    from stabilize.motion.display import displayed
     from stabilize.pipeline.networks import solver_weights
+    from stabilize.pipeline.route import solve_motion
     from stabilize.pipeline.source import select_video
+    from stabilize.pipeline.stages.sync import synchronise_motion
     from stabilize.runtime import spool
     from stabilize.storage.input_files import run_inputs
     from stabilize.storage.motion_file import check_origin, fingerprint, load_motion
@@ -113,7 +115,11 @@ def solve(
     with file_errors():
         check_files([motion, choices.file, *run_inputs(video, config, gyro)], [target], overwrite)
     with spool.use_folder_of(target), progress(not (quiet or as_json)) as step:
-        solution = solve_motion(loaded, config, video=video, gyro=gyro, progress=step)
+        info = None if video is None else select_video(video, config)
+        if info is not None:
+            loaded = displayed(loaded, info.video.rotation)  # a motion file of schema 1 has no display rotation
+        synchronised = synchronise_motion(loaded, video, gyro, config.gyro, step)
+        solution = solve_motion(loaded, config, synchronised, info, step)
         save_path(solution.path, solution.evidence, target, origin, overwrite=overwrite)
     show_path(solution, motion, target, quiet, as_json, weights=solver_weights(config))
 

@@ -11,8 +11,8 @@ from typing import TYPE_CHECKING, Annotated
 
 import typer
 
-from stabilize.gyro import cli as logs
-from stabilize.gyro.cli import AccelOpt, ColumnsOpt, FormatOpt, LogArg, OverwriteOpt, TimeOpt, UnitOpt
+from stabilize.cli import gyro_logs as logs
+from stabilize.cli.gyro_logs import AccelOpt, ColumnsOpt, FormatOpt, LogArg, OverwriteOpt, TimeOpt, UnitOpt
 from stabilize.gyro.errors import LogError, SyncError, UsageError, file_errors
 from stabilize.terminal.progress import progress
 from stabilize.terminal.shell import quote
@@ -22,7 +22,7 @@ if TYPE_CHECKING:
     from scipy.spatial.transform import Rotation
 
     from stabilize.core import Motion
-    from stabilize.fusion.gyro.folder import FoundLog
+    from stabilize.fusion.sync.folder import FoundLog
     from stabilize.gyro.estimate import Match, StatedValues, Tracks
     from stabilize.gyro.log import Float, GyroLog
     from stabilize.gyro.readers import Candidate
@@ -97,7 +97,7 @@ def sync(  # noqa: PLR0917
     Optical image stabilisation (OIS) that the log does not record is estimated too.
     The exit code is 1 if the log does not match the video.
     """
-    from stabilize.fusion.gyro.find import with_tables
+    from stabilize.fusion.sync.find import with_tables
     from stabilize.gyro.estimate import StatedValues, check_priors
     from stabilize.gyro.readers import Candidate, find_logs, read_log
     from stabilize.settings import GyroConfig
@@ -285,7 +285,7 @@ def match(
     from stabilize.batches.jobs import clips
     from stabilize.batches.logs import list_of_logs
     from stabilize.files import write_bytes
-    from stabilize.fusion.gyro.folder import find_folder_logs, logs_at_risk
+    from stabilize.fusion.sync.folder import find_folder_logs, logs_at_risk
     from stabilize.settings.config import Config
 
     videos = [job.source for job in clips(sources, Path(), Config())]
@@ -332,7 +332,7 @@ def _track_and_sync(
     quiet: bool,
 ) -> tuple[Match, tuple[str, ...]]:
     """Analyse the video and synchronise a log. The OIS-free video, if requested, is written from the same analysis."""
-    from stabilize.fusion.gyro.match import motion_tracks
+    from stabilize.fusion.sync.match import motion_tracks
     from stabilize.notes.note import as_notes
     from stabilize.pipeline.ois_free import plan_ois_free, write_ois_free
 
@@ -381,7 +381,7 @@ def _match_video(
 
 def measure_tracks(info: MediaInfo) -> Tracks:
     """Matches between the frames of a video, from the same analysis that `run` uses."""
-    from stabilize.fusion.gyro.match import motion_tracks
+    from stabilize.fusion.sync.match import motion_tracks
 
     return motion_tracks(_measure_motion(info), skipped_s=0.0)
 

@@ -1,7 +1,7 @@
 """Render the help of every command as compact plain text.
 
 `-h` shows the everyday options, each with the first line of its help. `--help-all` shows all options in full. Of an
-option's long names only the first is shown and completed: the others are names of earlier versions.
+option's long names only the first is shown and completed: the others are further spellings.
 """
 
 from __future__ import annotations
@@ -17,8 +17,8 @@ import typer
 
 from stabilize.cli.argument_warnings import argument_warnings, takes_value
 from stabilize.cli.pages import COMMANDS, OPTION_GROUPS
+from stabilize.cli.verbose_commands import VerboseCommand, VerboseGroup
 from stabilize.terminal.printing import print_note
-from stabilize.terminal.verbose_commands import VerboseCommand, VerboseGroup
 
 HELP_NAMES = {"help_option_names": ["-h", "--help"]}
 HELP_ALL = "--help-all"

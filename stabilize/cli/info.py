@@ -10,7 +10,7 @@ from typing import Any
 
 from stabilize.cli.capabilities import capabilities, capability_rows
 from stabilize.core.geometry import turned_sides
-from stabilize.fusion.gyro.camera_info import CameraFacts, camera_facts
+from stabilize.fusion.sync.camera_info import CameraFacts, camera_facts
 from stabilize.notes import output as output_notes
 from stabilize.notes.note import Note, as_notes, notes_json
 from stabilize.pipeline.plan import plan_run
@@ -99,7 +99,7 @@ def as_dict(plan: Plan) -> dict[str, Any]:
         "overlays": [dict(zip(("x", "y", "width", "height"), box, strict=True)) for box in plan.overlays],
         "preset": None if plan.preset is None else dict(zip(("name", "reason"), plan.preset, strict=True)),
         "warnings": messages["warnings"],
-        "notes": [note.message for note in output.details],  # released as strings
+        "notes": [note.message for note in output.details],
         "typed_notes": messages["notes"],
     }
 

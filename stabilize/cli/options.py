@@ -43,7 +43,7 @@ def _annotations(defaults: tuple[str, ...]) -> dict[str, Any]:
 def _annotation(entry: Entry) -> Any:
     """Annotation of a parameter for Typer: an enumeration, or text that is checked as a setting later."""
     extra = entry.extra
-    names, text = f"{extra['option']} {extra['old_option']}", _help_text(entry)
+    names, text = extra["option"], _help_text(entry)
     if typing.get_args(entry.hint)[0] is bool:
         return _option(bool, names, text)
     literal = next((k for k in kinds(entry.hint) if typing.get_origin(k) is typing.Literal), None)
@@ -55,8 +55,7 @@ def _annotation(entry: Entry) -> Any:
     metavar = extra["metavar"] or ("|".join(values) if len(values) <= MAX_INLINE_CHOICES else "NAME")
 
     def complete(incomplete: str) -> list[str]:
-        hidden = (*extra["names"], *extra["deprecated"])
-        return [value for value in values if value.startswith(incomplete) and value not in hidden]
+        return [value for value in values if value.startswith(incomplete) and value not in extra["deprecated"]]
 
     return _option(_enumeration(values), names, text, parser=parser, metavar=metavar, autocompletion=complete)
 
@@ -66,7 +65,7 @@ def _help_text(entry: Entry) -> str:
     extra, default = entry.extra, entry.default_text
     has_value = entry.default is not None and entry.default is not False
     unset = f"Default: {default}." if entry.default is None and default != "none" else ""
-    choices = (f"- {entry.shown(value)}: {meaning}" for value, meaning in extra["choices"].items())
+    choices = (f"- {value}: {meaning}" for value, meaning in extra["choices"].items())
     summary = with_default(extra["summary"], default) if has_value else extra["summary"]
     return "\n".join(filter(None, [summary, f"{extra['details']} {unset}".strip(), *choices]))
 

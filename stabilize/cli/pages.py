@@ -142,7 +142,7 @@ COMMANDS = {
         f"{_PATH} --aspect --output-size --speed {_ENCODING}",
     ),
     "metrics": CommandPage(
-        "stabilize.metrics.cli:metrics_command",
+        "stabilize.cli.metrics:metrics_command",
         MEASURE,
         "Measure stability, distortion and cropping ratio.",
         (
@@ -185,7 +185,7 @@ COMMANDS = {
     ),
     "gyro": CommandPage("stabilize.cli.gyroscope:app", GYROSCOPE, "Inspect, synchronise and export gyroscope logs."),
     "calibrate": CommandPage(
-        "stabilize.gyro.cli:calibrate", GYROSCOPE, "Make a lens profile from views of a chessboard."
+        "stabilize.cli.gyro_logs:calibrate", GYROSCOPE, "Make a lens profile from views of a chessboard."
     ),
     "weights": CommandPage("stabilize.cli.weights:app", NETWORKS, "List, download and import network weights."),
     "train": CommandPage("stabilize.cli.train:app", NETWORKS, "Train a network on your own footage."),

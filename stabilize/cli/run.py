@@ -139,7 +139,7 @@ def run(
 
 def _preload_gyro_code(config: Config) -> AbstractContextManager[None]:
     """Import the gyro code while the video is probed, if the run has no analysis during which to import it."""
-    from stabilize.pipeline.sync_stage import import_gyro_code
+    from stabilize.pipeline.stages.sync import import_gyro_code
 
     return run_meanwhile(import_gyro_code) if config.motion.is_log_only else nullcontext()
 

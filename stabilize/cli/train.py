@@ -33,7 +33,6 @@ FRAME_COMMANDS = {
     "restore": ("removes motion blur and restores detail", ("sttn", "nafssr"), "--restore"),
 }
 """Command -> what its networks do, their names, and the options of `run` that select one."""
-OLD_COMMANDS = {"interpolation": "between"}
 
 app = typer.Typer(help="Train neural networks on your own footage.")
 _option, _argument = partial(typer.Option, show_default=False), partial(typer.Argument, show_default=False)
@@ -53,17 +52,17 @@ Net = Annotated[
     _option("--net", metavar="NAME", parser=str.lower, help="Network architecture (default: the first above)."),
 ]
 Channels = Annotated[
-    int | None, _number("--channels", "--width", min=8, max=256, help="Feature channels (default: sized for a CPU).")
+    int | None, _number("--channels", min=8, max=256, help="Feature channels (default: sized for a CPU).")
 ]
 Yuv = Annotated[bool, typer.Option("--yuv/--rgb", help="Colour space in which the network works.")]
 Shuffle = Annotated[
     bool | None, _option("--pixel-shuffle/--no-pixel-shuffle", help="Upsample by pixel shuffle (default: per network).")
 ]
 BatchSize = Annotated[
-    int, _number("--batch-size", "--batch", min=1, max=256, help="Examples per training step.", show_default=True)
+    int, _number("--batch-size", min=1, max=256, help="Examples per training step.", show_default=True)
 ]
 PatchSize = Annotated[
-    int | None, _number("--patch-size", "--patch", min=32, max=1024, help="Patch size in px (default: per network).")
+    int | None, _number("--patch-size", min=32, max=1024, help="Patch size in px (default: per network).")
 ]
 Features = Annotated[
     Path | None, _option("--features", metavar="FILE", help="VGG or ResNet weights for the perceptual and gram losses.")
@@ -78,26 +77,26 @@ def _common_options(
     context: typer.Context,
     output: Annotated[Path, _option("--output", "-o", metavar="FILE", help="Checkpoint file, saved periodically.")],
     steps: Annotated[
-        int | None, _number("--steps", "--rounds", min=1, help=f"Training steps (without --minutes: {DEFAULT_STEPS}).")
+        int | None, _number("--steps", min=1, help=f"Training steps (without --minutes: {DEFAULT_STEPS}).")
     ] = None,
     minutes: Annotated[float | None, _number("--minutes", help="Stop after this many minutes.")] = None,
     loss: Annotated[
         list[str] | None, _option("--loss", metavar="NAME=WEIGHT", help="Set a loss weight; 0 disables. Repeatable.")
     ] = None,
     lr: Annotated[
-        float | None, _option("--lr", "--rate", metavar="RATE", help="Peak learning rate (default: per network).")
+        float | None, _option("--lr", metavar="RATE", help="Peak learning rate (default: per network).")
     ] = None,
     frames: Annotated[int, _number("--frames", min=1, help="Total frames to load.", show_default=True)] = 3000,
     seed: Annotated[int, typer.Option("--seed", min=0, max=2**64 - 1, metavar="N", help="Random seed.")] = 0,
     resume: Annotated[bool, _option("--resume", help="Resume from the output checkpoint, with its options.")] = False,
     init: Annotated[
-        Path | None, _option("--init", "--from", metavar="FILE", help="Start from these weights: a file or a name.")
+        Path | None, _option("--init", metavar="FILE", help="Start from these weights: a file or a name.")
     ] = None,
     device: Annotated[Device, typer.Option("--device", help="PyTorch device.")] = "auto",
     bf16: Annotated[bool, _option("--bf16", help="Use bfloat16 mixed precision.")] = False,
     int8: Annotated[bool, _option("--int8", help="Quantisation-aware training, for `export --int8`.")] = False,
     history: Annotated[Path | None, _option("--history", metavar="FILE.csv", help="Write the losses as CSV.")] = None,
-    plot: Annotated[Path | None, _option("--plot", "--curve", metavar="FILE.html", help="Plot the losses.")] = None,
+    plot: Annotated[Path | None, _option("--plot", metavar="FILE.html", help="Plot the losses.")] = None,
     tensorboard: Annotated[
         Path | None, _option("--tensorboard", metavar="FOLDER", help="Log the losses for TensorBoard.")
     ] = None,
@@ -228,8 +227,6 @@ def _add_frame_command(name: str, purpose: str, networks: tuple[str, ...], use: 
 
     summary = f"Train a network that {purpose}: {shown}."
     app.command(name, help=summary, epilog=epilog)(command)
-    if name in OLD_COMMANDS:
-        app.command(OLD_COMMANDS[name], help=summary, epilog=epilog, hidden=True)(command)
 
 
 for _name, _description in FRAME_COMMANDS.items():

@@ -77,7 +77,5 @@ class CameraPath:
         require(self.level is None or self.level.shape == (frames,), f"level must be ({frames},)")
         check_shots(self.shots, frames)
         for name, length in (("error", pairs), ("duplicate", pairs), ("mismatch", frames)):
-            if (values := getattr(self, name)) is not None and len(values) != length:
-                # Code that predates this field may shorten only the other arrays, with `dataclasses.replace`.
-                # The field then no longer matches the frames, so it is dropped.
-                object.__setattr__(self, name, None)
+            values = getattr(self, name)
+            require(values is None or len(values) == length, f"{name} must have {length} values")

@@ -184,11 +184,6 @@ class Motion:
         require(self.subject is None or len(self.subject.share) == frames, f"subject must have {frames} frames")
         if self.subject is not None and self.subject.cover is not None:
             check_array(self.subject.cover, "cover", np.uint8, (frames, *(nodes - 1 for nodes in self.mesh_shape)))
-        for name in ("match_residual", *PAIR_FRACTIONS):
-            if getattr(self, name) is not None and len(getattr(self, name)) != pairs:
-                # Code that predates this field may shorten only the other arrays, with `dataclasses.replace`.
-                # The field then no longer matches the frames, so it is dropped.
-                object.__setattr__(self, name, None)
         require(self.focus is None or self.focus.shape == (frames, 4), f"focus must be ({frames}, 4)")
         for name in PAIR_FRACTIONS:
             if (values := getattr(self, name)) is not None:

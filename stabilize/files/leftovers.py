@@ -20,8 +20,6 @@ from stabilize.files.locks import IS_WINDOWS, retry_while_busy, try_lock
 SUFFIX = ".stabilize-tmp.part"
 FOLDER_SUFFIX = ".stabilize-tmp.parts"
 LOCK_SUFFIX = ".stabilize-tmp.lock"
-# Version 0.2 locked the file or folder itself. It removes all unlocked ones with these names, so ours differ.
-OLD_SUFFIXES = (".stabilize.part", ".stabilize.parts")
 NAME_ATTEMPTS = 20
 _reserved: set[Path] = set()  # the lock files of this process; global like its stop signals
 
@@ -87,13 +85,11 @@ def remove_abandoned(folder: Path) -> None:
             with suppress(OSError):
                 if entry.name.startswith(".") and entry.name.endswith(LOCK_SUFFIX):
                     _remove_if_abandoned(Path(entry.path))
-                elif entry.name.startswith(".") and entry.name.endswith(OLD_SUFFIXES) and not IS_WINDOWS:
-                    _remove_old_if_abandoned(Path(entry.path))
 
 
 def _remove_if_abandoned(lock_file: Path) -> None:
     """Remove a lock file that nobody holds, and what it protects. Raises OSError."""
-    lock = try_lock(lock_file, create=False) if _is_ours(lock_file, is_folder=False) else None
+    lock = try_lock(lock_file, create=False) if _is_own_file(lock_file) else None
     if lock is None:
         return
     is_removed = False
@@ -109,23 +105,9 @@ def _remove_protected(lock_file: Path) -> bool:
     return all(_remove(lock_file.with_name(stem + suffix)) for suffix in (SUFFIX, FOLDER_SUFFIX))
 
 
-def _remove_old_if_abandoned(path: Path) -> None:
-    """Remove a temporary file or folder of version 0.2 that is not locked. Raises OSError."""
-    from filelock import lock_descriptor
-
-    is_folder = path.name.endswith(OLD_SUFFIXES[1])
-    if _is_ours(path, is_folder):
-        handle = os.open(path, os.O_RDONLY if is_folder else os.O_RDWR)
-        try:
-            if lock_descriptor(handle, blocking=False):
-                _remove(path)
-        finally:
-            os.close(handle)
-
-
-def _is_ours(path: Path, is_folder: bool) -> bool:
-    """Whether it is a folder or a regular file, as expected, and this user's (on Windows, permissions decide that)."""
-    if path.is_symlink() or not (path.is_dir() if is_folder else path.is_file()):
+def _is_own_file(path: Path) -> bool:
+    """Return whether it is a regular file of this user (on Windows, permissions decide that)."""
+    if path.is_symlink() or not path.is_file():
         return False
     return IS_WINDOWS or path.stat().st_uid == os.geteuid()
 

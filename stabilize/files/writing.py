@@ -17,7 +17,7 @@ from stabilize.files.errors import WriteError, reason
 from stabilize.files.leftovers import SUFFIX, temporary_name
 from stabilize.files.locks import IS_WINDOWS, retry_while_busy
 from stabilize.files.reading import PathLike
-from stabilize.text.messages import Message, Option
+from stabilize.notes.messages import Message, Option
 
 TEMPORARY_NAME_BYTES = 80  # length of the target's name in the temporary one; file names are limited in bytes
 SHARING_VIOLATION = 32  # Windows error code

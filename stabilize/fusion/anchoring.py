@@ -11,6 +11,7 @@ in the middle of the range through which the camera moves.
 from __future__ import annotations
 
 import logging
+from dataclasses import dataclass
 
 import numpy as np
 
@@ -27,13 +28,12 @@ from stabilize.geometry.similarity import (
 )
 from stabilize.geometry.smoothing import high_pass, running_sum
 from stabilize.runtime import spool
-from stabilize.runtime.parameter_class import parameter_class
 
 logger = logging.getLogger(__name__)
 PROBE_GRID = (6, 8)  # Rows and columns of the probe points.
 
 
-@parameter_class
+@dataclass(frozen=True)
 class AnchoringParameters:
     """Where the drift of perspective in a tripod shot is measured, and the limits within which it is removed."""
 

@@ -8,15 +8,16 @@ smoothed only where it swings, so it takes the shortest way between the frames w
 
 from __future__ import annotations
 
+from dataclasses import dataclass
+
 import numpy as np
 
 from stabilize.core import Float
 from stabilize.geometry import banded
 from stabilize.geometry.smoothing import KERNEL_SIGMAS, gaussian_mean, in_frames, running_maximum
-from stabilize.runtime.parameter_class import parameter_class
 
 
-@parameter_class
+@dataclass(frozen=True)
 class BreathingParameters:
     """Which slow changes of the scale are removed. Sizes are fractions; 0.01 moves a 640 px frame's edge by 3 px."""
 

@@ -7,21 +7,18 @@ frames, so the path solver needs the motion as it appears there.
 from __future__ import annotations
 
 from dataclasses import replace
-from pathlib import Path
 
 import numpy as np
 
 from stabilize.core import MESH_UNITS_MAX, Motion
 from stabilize.errors import UsageError
 from stabilize.fusion.gyro.rotation_fields import RotationFields
-from stabilize.fusion.rotation_from_motion import lens_of_settings
 from stabilize.geometry.grid import sample
 from stabilize.geometry.lens_correction import LensCorrection, correct_lens
-from stabilize.geometry.rotation import UnitLens
+from stabilize.geometry.rotation import StatedLens
 from stabilize.geometry.visual_motion import mesh_nodes, nodes_in_next_frame
+from stabilize.notes.messages import Message, Option
 from stabilize.runtime import spool
-from stabilize.settings import GyroConfig
-from stabilize.text.messages import Message, Option
 
 CHUNK_FRAMES = 256  # number of frames whose mesh nodes are converted at once
 NO_LENS = Message(
@@ -33,36 +30,29 @@ NO_LENS = Message(
 
 
 def correct_frames(
-    motion: Motion, fields: RotationFields | None, known: GyroConfig, share: float, video: Path | None = None
+    motion: Motion, fields: RotationFields | None, stated: StatedLens, share: float
 ) -> tuple[Motion, RotationFields | None, LensCorrection]:
     """Build the lens correction, and express the motion in the corrected frames.
 
     Args:
         motion: The visual motion of the input frames.
         fields: The motion that the gyro log predicts, or None. Its lens takes precedence.
-        known: The settings that name the lens profile to use without a log.
+        stated: The lens to use without a log.
         share: Fraction of the distortion to remove, from 0 to 1.
-        video: The video file, whose metadata helps to select a lens profile.
 
     Returns:
         `motion` and `fields` for the corrected frames, and the mapping between input and corrected frames.
 
     Raises:
         UsageError: Neither the log nor the settings give a lens.
-        GyroError: The lens profile cannot be read.
         SolveError: The distortion of this lens cannot be removed.
     """
-    geometry = motion.geometry
-    lens: UnitLens | None = None
-    if fields is not None:
-        lens = fields.camera.lens
-    elif known.lens is not None:
-        lens, notes = lens_of_settings(known, motion, video)
-        if lens is None:
-            raise UsageError(Message(Option("--lens-correction"), " needs a lens model, and ", notes[0].text))
+    lens = stated.lens if fields is None else fields.camera.lens
+    if lens is None and stated.notes:
+        raise UsageError(Message(Option("--lens-correction"), " needs a lens model, and ", stated.notes[0].text))
     if lens is None:
         raise UsageError(NO_LENS)
-    correction = correct_lens(lens, geometry, share)
+    correction = correct_lens(lens, motion.geometry, share)
     corrected_fields = None if fields is None else replace(fields, correction=correction)
     return _undistort_motion(motion, correction), corrected_fields, correction
 

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from dataclasses import field
+from dataclasses import dataclass, field
 
 from stabilize.fusion.anchoring import AnchoringParameters
 from stabilize.fusion.depth.parameters import DepthParameters
@@ -18,10 +18,9 @@ from stabilize.geometry.parameters import (
     SubjectProtectionParameters,
     VisualRotationParameters,
 )
-from stabilize.runtime.parameter_class import parameter_class
 
 
-@parameter_class
+@dataclass(frozen=True)
 class DuplicateParameters:
     """Which duplicate frames are frozen (`fusion.duplicates`), and when the user is told of stutter."""
 
@@ -37,7 +36,7 @@ class DuplicateParameters:
     """The fraction of the frame that must fall behind that far, unless a subject does."""
 
 
-@parameter_class
+@dataclass(frozen=True)
 class SphereFusionParameters:
     """The weights of the sources of a 360-degree camera's rotation (`fusion.sphere`)."""
 
@@ -53,7 +52,7 @@ class SphereFusionParameters:
     """Standard deviation of the window in which the direction of gravity is averaged."""
 
 
-@parameter_class
+@dataclass(frozen=True)
 class FusionParameters:
     """The thresholds by which the visual motion and a gyro log are combined."""
 

@@ -9,15 +9,16 @@ One filter cannot serve both: during a walk the scale keeps growing and never co
 
 from __future__ import annotations
 
+from dataclasses import dataclass, field
+
 import numpy as np
 
 from stabilize.core import Float
 from stabilize.fusion.breathing import BreathingParameters, breathing, scale_swing
 from stabilize.geometry.smoothing import KERNEL_SIGMAS, high_pass, in_frames, running_sum
-from stabilize.runtime.parameter_class import parameter_class
 
 
-@parameter_class
+@dataclass(frozen=True)
 class PumpingParameters:
     """Which changes of the image's scale are removed. A change of 0.001 moves the edge of a 640 px frame by 0.3 px."""
 
@@ -25,7 +26,7 @@ class PumpingParameters:
     """Standard deviation of the high-pass filter. It removes changes above about 2 Hz, and 98 % of those at 5 Hz."""
     coverage_range: tuple[float, float] = (0.1, 0.25)
     """The coverage of a pair that is too low to measure breathing, and the coverage that is enough."""
-    breathing: BreathingParameters = BreathingParameters()
+    breathing: BreathingParameters = field(default_factory=BreathingParameters)
     """The slower changes that come back."""
     eased_zoom_max: float = 0.03
     """Largest correction beyond what comes back. The filter also eases a sudden zoom, which costs this much crop."""

@@ -7,7 +7,7 @@ frame, shows what that estimate has left. This needs no new measurement, so it m
 
 from __future__ import annotations
 
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 
 import numpy as np
 
@@ -20,12 +20,11 @@ from stabilize.geometry.similarity import complex_points, nearest_similarity, re
 from stabilize.geometry.smoothing import KERNEL_SIGMAS, gaussian_mean, local_mean
 from stabilize.geometry.wobble import compose_wobble, limit_strain, limit_wobble, overlapping_chunks
 from stabilize.runtime import spool
-from stabilize.runtime.parameter_class import parameter_class
 
 INVERSION_STEPS = 2  # Each step multiplies the error of the inverse by the wobble's strain, which is rarely above 0.1.
 
 
-@parameter_class
+@dataclass(frozen=True)
 class FastWobbleParameters:
     """Which wobble is corrected in full. The values were chosen on tuning clips, violent ones and ground truth."""
 
@@ -42,7 +41,7 @@ class FastWobbleParameters:
     """
     limit: float = 0.2
     """Largest displacement of a node unless the user sets a limit, in units."""
-    strain: StrainParameters = StrainParameters()
+    strain: StrainParameters = field(default_factory=StrainParameters)
     """Prevention of folds."""
 
 

@@ -8,36 +8,31 @@ from __future__ import annotations
 
 import logging
 from dataclasses import replace
-from pathlib import Path
 
 import numpy as np
 
 from stabilize.core import Float, FrameGeometry, Motion, MotionModel, PairStatus
-from stabilize.fusion.gyro.find import read_camera_metadata
 from stabilize.fusion.gyro.horizon import UP, up_in_camera_axes
-from stabilize.fusion.gyro.lens import UnitFrameLens
+from stabilize.fusion.gyro.lens import pinhole
 from stabilize.fusion.gyro.rotation_fields import rotation_fields
 from stabilize.fusion.parameters import DEFAULT_FUSION, FusionParameters
 from stabilize.fusion.self_calibration import FocalEstimate, estimate_focal
 from stabilize.geometry.frame_rate import rate_factor
-from stabilize.geometry.rotation import CameraRotation, pair_rotations
+from stabilize.geometry.rotation import CameraRotation, StatedLens, pair_rotations
 from stabilize.geometry.smoothing import gaussian_mean, in_frames, interpolate_gaps
 from stabilize.geometry.visual_rotation import chain_rotations, fit_visual_rotation
-from stabilize.gyro.lens import refocus_lens, resize_lens, simple_lens
-from stabilize.gyro.lens.library import LensChoice, choose_lens, video_mode
 from stabilize.notes import gyro as gyro_notes
 from stabilize.notes.note import Note
 from stabilize.runtime import spool
-from stabilize.settings import FuseConfig, GyroConfig
+from stabilize.settings import FuseConfig
 
 logger = logging.getLogger(__name__)
 
 
 def estimate_visual_rotation(
     motion: Motion,
-    known: GyroConfig,
+    stated: StatedLens,
     config: FuseConfig,
-    video: Path | None = None,
     *,
     parameters: FusionParameters = DEFAULT_FUSION,
 ) -> CameraRotation:
@@ -45,18 +40,14 @@ def estimate_visual_rotation(
 
     Args:
         motion: The visual motion.
-        known: The settings that may give a lens profile or a focal length. Otherwise the focal length is estimated.
+        stated: The lens of the settings. Without one, the focal length is estimated.
         config: The settings for the wobble, which is the motion that the rotation does not explain.
-        video: The video file, whose metadata helps to select a lens profile.
         parameters: The thresholds of the self-calibration and of the fit.
 
     Returns:
         The rotation, with notes that say where its focal length comes from.
-
-    Raises:
-        GyroError: The lens profile cannot be read.
     """
-    lens, lens_notes = lens_of_settings(known, motion, video)
+    lens = stated.lens
     source_note, focal_source = gyro_notes.rotation_from_video(), "settings"
     if lens is None:
         estimate = estimate_focal(*_calibration_steps(motion), parameters=parameters.log)
@@ -64,10 +55,12 @@ def estimate_visual_rotation(
         source_note, focal_source = _focal_note(estimate, motion.geometry), f"self-calibration: {estimate.basis}"
     logger.info(
         "rotation from the visual motion, with a focal length of %.0f px (%s)",
-        lens.focal * lens.half_long_px,
+        lens.focal * motion.geometry.half_long_px,
         focal_source,
     )
-    return fit_visual_rotation(motion, lens, config, (source_note, *lens_notes), parameters=parameters.visual_rotation)
+    return fit_visual_rotation(
+        motion, lens, config, (source_note, *stated.notes), parameters=parameters.visual_rotation
+    )
 
 
 def blend_with_visual_rotation(
@@ -131,46 +124,6 @@ def _align_with_gravity(orientation: Float, log: CameraRotation, sigma_frames: f
     sine = np.maximum(np.linalg.norm(axis, axis=1, keepdims=True), 1e-12)
     drift_correction = Rotation.from_rotvec(axis / sine * np.arctan2(sine, up[:, 2:]))
     return (drift_correction * initial_alignment * R_world_cam).as_rotvec()
-
-
-def lens_of_settings(
-    config: GyroConfig, motion: Motion, video: Path | None
-) -> tuple[UnitFrameLens | None, tuple[Note, ...]]:
-    """Build the lens from the profile and the focal length in the settings.
-
-    If the settings name a folder of profiles, the metadata of `video` selects one. If none fits, the lens in that
-    metadata is used.
-
-    Returns:
-        The lens, or None if none is known; and a note if a folder was searched or the profile had to be changed.
-
-    Raises:
-        GyroError: The profile cannot be read, or does not fit the frames.
-    """
-    geometry, choice = motion.geometry, LensChoice()
-    size = _size_in_square_pixels(geometry)
-    if config.lens is not None:
-        metadata = None if video is None else read_camera_metadata(video)
-        choice = choose_lens(config.lens, video_mode(size, 1 / motion.timeline.interval_s, metadata))
-        if choice.lens is None and metadata is not None:
-            choice = LensChoice(metadata.camera_lens, choice.note)
-    notes = () if choice.note is None else (gyro_notes.lens_selected(choice.note),)
-    if choice.lens is None:
-        return None if config.focal_px is None else pinhole(geometry, config.focal_px / geometry.half_long_px), notes
-    lens = resize_lens(choice.lens, *size)
-    lens = lens if config.focal_px is None else refocus_lens(lens, config.focal_px)
-    return UnitFrameLens(lens, geometry.half_long_px), notes
-
-
-def pinhole(geometry: FrameGeometry, focal_units: float) -> UnitFrameLens:
-    """Return a lens without distortion, given its focal length in units of half the frame's long side."""
-    lens = simple_lens(*_size_in_square_pixels(geometry), focal_units * geometry.half_long_px)
-    return UnitFrameLens(lens, geometry.half_long_px)
-
-
-def _size_in_square_pixels(geometry: FrameGeometry) -> tuple[int, int]:
-    """Return the frame's width and height after anamorphic pixels are stretched to squares."""
-    return max(round(geometry.width * geometry.pixel_aspect), 1), geometry.height
 
 
 def _calibration_steps(motion: Motion) -> tuple[Float, Float]:

@@ -9,6 +9,8 @@ A mesh node's *support* is 1 among matches and near 0 far from them. Its error i
 
 from __future__ import annotations
 
+from dataclasses import dataclass
+
 import numpy as np
 from numpy.typing import NDArray
 
@@ -17,10 +19,9 @@ from stabilize.geometry.grid import cell_centres
 from stabilize.geometry.parameters import PX
 from stabilize.geometry.smoothing import in_frames, running_maximum
 from stabilize.geometry.visual_motion import mesh_nodes
-from stabilize.runtime.parameter_class import parameter_class
 
 
-@parameter_class
+@dataclass(frozen=True)
 class UncertaintyParameters:
     """The error model of the visual motion. The values were chosen on real recordings, intact and blurred."""
 

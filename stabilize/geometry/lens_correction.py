@@ -18,7 +18,7 @@ from stabilize.core.checks import require
 from stabilize.errors import SolveError
 from stabilize.geometry.crop import border_points, half_span, polygon_area
 from stabilize.geometry.rotation import UnitLens
-from stabilize.text.messages import Message, Option
+from stabilize.notes.messages import Message, Option
 
 # The candidates for the pinhole camera's focal length, relative to that of the lens: from 10 down to 0.5, in steps of
 # 0.3 %. Below 0.5, the corrected image of a very wide lens would consist mostly of stretched edges.

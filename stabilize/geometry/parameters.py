@@ -5,14 +5,12 @@ Lengths are in units: one unit is half the long side of the frame. A pair is two
 
 from __future__ import annotations
 
-from dataclasses import field
-
-from stabilize.runtime.parameter_class import parameter_class
+from dataclasses import dataclass, field
 
 PX = 1 / 320  # One pixel of a frame whose long side has 640 pixels, in units.
 
 
-@parameter_class
+@dataclass(frozen=True)
 class CaptureTimeParameters:
     """How the image motion decides whether an unusual interval between two timestamps is real."""
 
@@ -38,7 +36,7 @@ class CaptureTimeParameters:
     """Number of iterations. Each computes the velocities from the intervals that the previous one estimated."""
 
 
-@parameter_class
+@dataclass(frozen=True)
 class SkipParameters:
     """How a conversion to a lower frame rate is recognised from the camera's motion (`geometry.skipped_frames`)."""
 
@@ -60,7 +58,7 @@ class SkipParameters:
     """A shot with a larger fraction of such steps is left alone."""
 
 
-@parameter_class
+@dataclass(frozen=True)
 class SubjectProtectionParameters:
     """How a foreground subject is protected from the mesh correction of the background."""
 
@@ -78,7 +76,7 @@ class SubjectProtectionParameters:
     """Background shake per frame below which the subject is assumed not to share it; above 30 fps, per 1/30 s."""
 
 
-@parameter_class
+@dataclass(frozen=True)
 class StrainParameters:
     """How far a mesh correction may stretch or shear its cells."""
 
@@ -88,7 +86,7 @@ class StrainParameters:
     """Number of iterations that spread excess strain to the neighbouring cells."""
 
 
-@parameter_class
+@dataclass(frozen=True)
 class GapParameters:
     """How motion is interpolated across pairs without a measurement."""
 
@@ -98,7 +96,7 @@ class GapParameters:
     """Time from the edge of a gap after which about a third of the shake there remains."""
 
 
-@parameter_class
+@dataclass(frozen=True)
 class VisualRotationParameters:
     """How the camera's rotation is fitted to the image motion."""
 
@@ -114,7 +112,7 @@ class VisualRotationParameters:
     """Interpolation of the rotation across pairs without a measurement."""
 
 
-@parameter_class
+@dataclass(frozen=True)
 class SubjectJumpParameters:
     """When the shift of a duplicate frame would make a followed subject jump (`geometry.duplicates`)."""
 

@@ -18,6 +18,7 @@ from stabilize.core import Float, Float16, check_mesh
 from stabilize.core.checks import check_array
 from stabilize.core.gyro_sync import GyroSync
 from stabilize.geometry.grid import sample
+from stabilize.notes.note import Note
 from stabilize.runtime import spool
 
 if TYPE_CHECKING:
@@ -61,6 +62,16 @@ class HorizonError:
     def part(self, frames: slice | NDArray[np.intp]) -> HorizonError:
         """Return the uncertainty for a range or a selection of frames."""
         return HorizonError(self.roll_rad[frames], self.std_rad[frames])
+
+
+@dataclass(frozen=True, slots=True)
+class StatedLens:
+    """The lens of a profile or of a focal length in the settings."""
+
+    lens: UnitLens | None = None
+    """None if the settings state none, or if no profile of their folder fits the video."""
+    notes: tuple[Note, ...] = ()
+    """Which profile was chosen, if a folder was searched or the profile had to be changed."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -11,18 +11,16 @@ from typing import TYPE_CHECKING
 from stabilize.core import Motion, Timeline
 from stabilize.fusion.depth.structure.trajectory import Trajectory
 from stabilize.fusion.depth.structure.video import video_trajectory
-from stabilize.fusion.gyro.match import Comparison
 from stabilize.handover.placement import Placement, fit_placement
 from stabilize.notes import handover as handover_notes
 from stabilize.path.measure import SolvedPath
 from stabilize.pipeline.context import Run
-from stabilize.pipeline.motion_stage import analyse_motion
 from stabilize.pipeline.plan import plan_run
 from stabilize.pipeline.request import Request
-from stabilize.pipeline.route import solve_run
-from stabilize.pipeline.solving import solve_with
+from stabilize.pipeline.route import solve_motion, solve_run
 from stabilize.pipeline.source import Source, with_saved_projection
-from stabilize.pipeline.sync_stage import GyroResult, find_gyro_logs, synchronise_run
+from stabilize.pipeline.stages.motion import analyse_motion
+from stabilize.pipeline.stages.sync import GyroResult, find_gyro_logs, synchronise_run
 from stabilize.reporting.solution import Solution
 from stabilize.runtime.progress import StageProgress
 from stabilize.settings.config import Config
@@ -120,7 +118,7 @@ class Footage:
             self._motion, self._gyro, self._solution = solved.visual.motion, solved.gyro, solved.solution
             return self._solution
         gyro = self.synchronise()
-        solution = solve_with(self._motion, gyro.rotation, self.config, self.progress, self.info, has_log=gyro.has_log)
+        solution = solve_motion(self._motion, self.config, replace(gyro, notes=()), self.info, self.progress)
         self._solution = solution.after({}, self.notes)
         return self._solution
 
@@ -150,13 +148,3 @@ class Footage:
     def skipped_frames(self, timeline: Timeline) -> int:
         """Return the number of frames in the file before the timeline's first, assuming a constant frame rate."""
         return round(self.start_s(timeline) * self.rate)
-
-    # Earlier releases ran the stages through these attributes.
-    logs = property(lambda self: find_gyro_logs(self._run))
-    motion = property(analyse)
-    rotation = property(lambda self: self.synchronise().rotation)
-    comparison = property(lambda self: self.synchronise().comparison or Comparison())
-    solution = property(_run_remaining_stages)
-    path = property(solve)
-    placement = property(fit_placement)
-    trajectory = property(fit_trajectory)

@@ -16,8 +16,8 @@ from stabilize.handover import mlt, otio, stmap, tables, tracking, trf, tum, vid
 from stabilize.handover.footage import Footage
 from stabilize.handover.gyroflow import gyroflow_files
 from stabilize.notes import handover as handover_notes
+from stabilize.notes.messages import Message, Option
 from stabilize.pipeline.rules import require_analysis
-from stabilize.text.messages import Message, Option
 from stabilize.video.encode.sequence_writer import stale_image_warnings
 from stabilize.video.image_sequence import sequence_outputs
 

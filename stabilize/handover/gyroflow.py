@@ -18,7 +18,7 @@ from stabilize.gyro.log import GyroLog
 from stabilize.handover.footage import Footage
 from stabilize.handover.image_rates import image_motion_log
 from stabilize.handover.maps import rotated_size
-from stabilize.text.messages import Message, Option
+from stabilize.notes.messages import Message, Option
 
 PROJECT_VERSION = 2
 VQF, GYROSCOPE_ALONE = 2, 3  # Gyroflow's numbers of its integration methods

@@ -14,14 +14,15 @@ from scipy.spatial.transform import Rotation, RotationSpline
 
 from stabilize.core import Float, Motion, Timeline
 from stabilize.fusion.gyro.lens import lens_from_json
-from stabilize.fusion.gyro.match import SyncedGyro, synced_gyro
 from stabilize.fusion.rotation_from_motion import estimate_visual_rotation
+from stabilize.fusion.sync.match import SyncedGyro, synced_gyro
 from stabilize.geometry.rotation import CameraRotation
 from stabilize.geometry.visual_rotation import fit_visual_rotation
 from stabilize.gyro.estimate import Match
 from stabilize.gyro.lens import Lens, project, unproject
 from stabilize.gyro.log import GyroLog
 from stabilize.handover.footage import Footage
+from stabilize.pipeline.stated_lens import read_stated_lens
 from stabilize.runtime.interpolation import interpolate_columns
 
 # Gyroflow integrates the rates sample by sample, which delays them by half a sample, so slow logs are upsampled.
@@ -100,7 +101,8 @@ def _rotation_per_shift(lens: Lens) -> Float:
 def _log_from_visual_motion(footage: Footage) -> tuple[GyroLog, Lens]:
     """Derive the rates from the visual motion alone, with the lens of the settings or an estimated one."""
     motion = footage.analyse()
-    rotation = estimate_visual_rotation(motion, footage.config.gyro, footage.config.fuse, footage.info.path)
+    lens = read_stated_lens(footage.config.gyro, motion, footage.info.path)
+    rotation = estimate_visual_rotation(motion, lens, footage.config.fuse)
     footage.notes += rotation.notes
     time_s = _sample_times(motion.timeline, SAMPLES_PER_FRAME_MIN)
     rates = _angular_rates(rotation, motion, time_s)

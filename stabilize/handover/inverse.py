@@ -16,6 +16,7 @@ from stabilize.errors import InputError, MotionError, file_errors
 from stabilize.files import check_distinct
 from stabilize.handover import maps
 from stabilize.notes import handover as handover_notes
+from stabilize.notes.messages import Message, Option
 from stabilize.pipeline.plan import plan_run
 from stabilize.pipeline.request import Request
 from stabilize.pipeline.source import with_saved_projection
@@ -28,7 +29,6 @@ from stabilize.rendering.warp.size import DISTORTION_MAX
 from stabilize.runtime.parallel import cores, map_in_order
 from stabilize.runtime.progress import StageProgress
 from stabilize.settings.config import Config
-from stabilize.text.messages import Message, Option
 from stabilize.video.buffers import new_frame, plane_views
 from stabilize.video.decode.active_area import active_part, align_bars
 from stabilize.video.decode.open_input import reopen

@@ -13,8 +13,8 @@ from stabilize.errors import UsageError
 from stabilize.handover.footage import Footage
 from stabilize.handover.placement import Placement
 from stabilize.handover.tables import rounded_list
+from stabilize.notes.escaping import clean
 from stabilize.terminal.installing import install_command
-from stabilize.text.escaping import clean
 from stabilize.video.metadata.recording_time import timecode_frames
 from stabilize.video.probe import MediaInfo
 

@@ -29,7 +29,7 @@ from stabilize.files.errors import reason
 from stabilize.files.reading import open_regular
 from stabilize.geometry.similarity import Complex
 from stabilize.handover.maps import Size
-from stabilize.text.messages import Message, Option
+from stabilize.notes.messages import Message, Option
 
 BYTES_MAX = 1 << 30
 LINE_CHARACTERS_MAX = 1 << 22  # a line holds all fields of a frame, some 45 characters each

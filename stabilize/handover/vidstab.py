@@ -17,7 +17,7 @@ from numpy.typing import NDArray
 from stabilize.core import Float, FrameGeometry, Int, Motion, MotionModel, PairMotion, PairStatus, is_plausible_motion
 from stabilize.errors import MotionError, UsageError
 from stabilize.geometry.grid import node_positions
-from stabilize.geometry.similarity import Complex, inverse
+from stabilize.geometry.similarity import Complex, complex_points, inverse
 from stabilize.geometry.visual_motion import moved_points
 from stabilize.handover import trf
 from stabilize.handover.footage import Footage
@@ -25,12 +25,11 @@ from stabilize.handover.maps import Size, rotated_size
 from stabilize.motion.fitting import models
 from stabilize.motion.fitting.homography import WeightedMatches, best_similarity, fit_homography
 from stabilize.motion.fitting.mesh import flat_mesh, mesh_shape
-from stabilize.motion.fitting.models import as_complex
 from stabilize.motion.observation import FrameMotion, unmeasured
 from stabilize.motion.parameters import PARAMETERS
 from stabilize.motion.records import Records
+from stabilize.notes.messages import Message, Option
 from stabilize.runtime.progress import StageProgress
-from stabilize.text.messages import Message, Option
 from stabilize.video.decode.reader import read_frames
 from stabilize.video.probe import MediaInfo
 from stabilize.video.span import WHOLE
@@ -147,7 +146,7 @@ def _fit_local_motions(fields: Int, geometry: FrameGeometry) -> PairMotion:
     prev, next_ = prev[inliers], next_[inliers]
     # vid.stab rounds to whole pixels, so the fit uses the RANSAC threshold as its pixel size.
     matches = WeightedMatches(
-        as_complex(prev), as_complex(next_), np.full(len(prev), noise**2), np.ones(len(prev)), threshold
+        complex_points(prev), complex_points(next_), np.full(len(prev), noise**2), np.ones(len(prev)), threshold
     )
     fit = fit_homography(matches, best_similarity(matches, matches.weight, PARAMETERS), PARAMETERS)
     return _measured_pair(geometry, MotionModel.HOMOGRAPHY, fit.H_next_prev, float(inliers.mean()), fit.spread)

@@ -12,6 +12,7 @@ from stabilize.geometry.rotation import CameraRotation
 from stabilize.inspection.flow import FlowRecorder
 from stabilize.inspection.tracks import TrackRecorder
 from stabilize.notes.inspection import motion_missing, motion_not_reproduced
+from stabilize.notes.messages import Message, Option
 from stabilize.notes.note import Note
 from stabilize.pipeline.analysis import measure
 from stabilize.pipeline.context import Run
@@ -23,7 +24,6 @@ from stabilize.runtime import spool
 from stabilize.runtime.progress import StageProgress
 from stabilize.settings import PathConfig
 from stabilize.settings.config import Config
-from stabilize.text.messages import Message, Option
 from stabilize.video.decode.active_area import within
 from stabilize.video.decode.open_input import OpenInput
 from stabilize.video.probe import MediaInfo

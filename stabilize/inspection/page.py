@@ -25,13 +25,13 @@ from stabilize.files.reading import PathLike
 from stabilize.files.writing import pending_file
 from stabilize.geometry.rotation import CameraRotation
 from stabilize.inspection.timeline import Series, events_panel, frame_events, run_panels
+from stabilize.notes.escaping import clean
+from stabilize.notes.messages import Message, Option
 from stabilize.notes.note import as_notes
 from stabilize.path.measure import SolvedPath
 from stabilize.reporting.solution import Solution
 from stabilize.reporting.summary import evidence_rows, verdict
 from stabilize.runtime.progress import StageProgress
-from stabilize.text.escaping import clean
-from stabilize.text.messages import Message, Option
 
 VIDEO_BYTES_MAX = 200 << 20  # A browser holds the video in memory both as text and decoded.
 CHUNK_BYTES = 3 << 18  # The video is embedded in pieces of this size, which become 1 MiB of Base64 each.

@@ -14,13 +14,13 @@ from stabilize.errors import UsageError
 from stabilize.geometry.similarity import Complex
 from stabilize.inspection.timeline import Series, events_panel, path_panels, tracking_panels
 from stabilize.inspection.timeline_path import input_position
+from stabilize.notes.escaping import clean
 from stabilize.notes.motion import UNMEASURABLE
 from stabilize.path.measure import SolvedPath, path_steps, shake
 from stabilize.path.shake import rms
 from stabilize.reporting.analysis import unstabilised_solution
 from stabilize.reporting.evidence import Evidence, crop_breathing
 from stabilize.runtime.progress import StageProgress
-from stabilize.text.escaping import clean
 
 PANEL_HEIGHT_PX = 140
 COLUMNS = (

@@ -13,10 +13,10 @@ from stabilize.files import check_files
 from stabilize.files.collisions import File
 from stabilize.files.images import is_pattern
 from stabilize.inspection.sheets import PANELS, SPHERE_PANELS
+from stabilize.notes.messages import Message, Option
 from stabilize.pipeline.plan import RunPlan
 from stabilize.settings.parsing import parse_clock
 from stabilize.settings.schema import brief
-from stabilize.text.messages import Message, Option
 from stabilize.video.encode.containers import CONTAINERS
 
 PANEL_PX_MIN, PANEL_PX_MAX = 160, 1920

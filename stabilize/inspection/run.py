@@ -19,6 +19,7 @@ from stabilize.inspection.sheets import ANALYSIS_PANELS, SheetRenderer
 from stabilize.inspection.tracks import TrackRecorder
 from stabilize.motion.display import displayed
 from stabilize.notes.inspection import other_flow_files
+from stabilize.notes.messages import Message, Option
 from stabilize.notes.note import Note
 from stabilize.pipeline.mask_arrays import takes_mask_arrays
 from stabilize.pipeline.plan import RunPlan, plan_run
@@ -34,7 +35,6 @@ from stabilize.settings.options.keywords import Options
 from stabilize.storage.input_files import run_inputs
 from stabilize.storage.motion_file import check_origin, load_motion
 from stabilize.storage.path_file import load_path
-from stabilize.text.messages import Message, Option
 from stabilize.video.analysed_video import check_video
 
 IMAGE_FLOW_S = 10.0  # an image keeps only the flow within this time of its frame; longer than any frame interval

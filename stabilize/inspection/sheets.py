@@ -20,7 +20,6 @@ from stabilize.inspection.viewport import Viewport
 from stabilize.notes.note import Note, as_notes
 from stabilize.rendering.renderer import FrameRenderer
 from stabilize.runtime import spool
-from stabilize.settings.values import LEAST_SQUARES
 from stabilize.video.decode.trim import frame_number
 from stabilize.video.frame import Frame
 
@@ -120,8 +119,7 @@ class SheetRenderer:
     def _heading(self, index: int) -> str:
         run, shots = self.run, self.run.solution.path.shots
         solver = "rotation" if run.solution.path.geometry.is_sphere else run.plan.config.path.solver
-        solver_name = "least-squares" if solver == LEAST_SQUARES else solver
-        parts = ["saved path" if run.has_saved_path else f"solver {solver_name}"]
+        parts = ["saved path" if run.has_saved_path else f"solver {solver}"]
         if run.solution.gyro_weight is not None:
             parts.append(f"trust in the log {run.solution.gyro_weight[index]:.2f}")
         else:

@@ -12,12 +12,11 @@ from stabilize.fusion.gyro import blend
 from stabilize.fusion.gyro.rotation_fields import RotationFields, rotation_fields
 from stabilize.fusion.pair_motion import pairs_of_shot
 from stabilize.fusion.uncertainty import image_error
-from stabilize.geometry.rotation import CameraRotation
+from stabilize.geometry.rotation import CameraRotation, StatedLens
 from stabilize.path.rotation.path import RotationPath
 from stabilize.path.similarity import SimilarityPath
 from stabilize.reporting.solution import Solution
 from stabilize.runtime import spool
-from stabilize.settings import GyroConfig
 
 
 def source_weights(solution: Solution, motion: Motion, rotation: CameraRotation | None) -> dict[str, Float]:
@@ -36,7 +35,7 @@ def source_weights(solution: Solution, motion: Motion, rotation: CameraRotation 
     fields = rotation_fields(replace(rotation, agreement=solution.gyro_weight), motion.mesh_shape)
     trust = fields.trust * (motion.status != PairStatus.CUT)
     if isinstance(path, SimilarityPath) and path.correction is not None:
-        motion, _, correction = correct_frames(motion, fields, GyroConfig(), path.correction.share)
+        motion, _, correction = correct_frames(motion, fields, StatedLens(), path.correction.share)
         fields = replace(fields, correction=correction)
     # The rotation solvers cross-fade the sources by the trust alone (`blend_with_visual_rotation`).
     gyro = trust if isinstance(path, RotationPath) else _blended_log_weight(motion, fields)

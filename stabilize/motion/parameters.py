@@ -6,7 +6,7 @@
 
 from __future__ import annotations
 
-from dataclasses import field
+from dataclasses import dataclass, field
 
 from stabilize.motion.fitting.parameters import (
     CameraParameters,
@@ -25,10 +25,9 @@ from stabilize.motion.layers.parameters import (
 from stabilize.motion.objects.parameters import BoxFlowParameters, BoxTrackParameters
 from stabilize.motion.sphere.parameters import SphereParameters
 from stabilize.motion.tracking.parameters import LucasKanadeParameters, RivalParameters, TrackingParameters
-from stabilize.runtime.parameter_class import parameter_class
 
 
-@parameter_class
+@dataclass(frozen=True)
 class ShotParameters:
     """The detection of cuts and duplicate frames (`motion.shots`)."""
 
@@ -45,7 +44,7 @@ class ShotParameters:
     """Largest displacement of a duplicate frame, as a fraction of that of the frames around it."""
 
 
-@parameter_class
+@dataclass(frozen=True)
 class LookAheadParameters:
     """The number of later frames that each stage waits for (`motion.stream`)."""
 
@@ -59,7 +58,7 @@ class LookAheadParameters:
     """Look-ahead of the mask of drifting clouds: half of `drift.window_pairs`, and scaled like it."""
 
 
-@parameter_class
+@dataclass(frozen=True)
 class MotionParameters:
     """The main thresholds of the camera fit, followed by a group for each part of the analysis.
 

@@ -15,8 +15,8 @@ from stabilize.errors import OutputError, UsageError
 from stabilize.files.leftovers import temporary_folder
 from stabilize.nets.library_warnings import suppress_library_warnings
 from stabilize.nets.onnx_runtime import FATAL_ONLY
+from stabilize.notes.messages import Message, Option
 from stabilize.terminal.installing import install_command
-from stabilize.text.messages import Message, Option
 
 TESTED_TORCH = "2.13.0"
 OPSET = 20  # the first that samples volumes, and the last that PyTorch's tracer writes

@@ -5,8 +5,8 @@ from __future__ import annotations
 from collections.abc import Sequence
 from pathlib import Path
 
+from stabilize.notes.messages import Message, Option
 from stabilize.notes.note import Note
-from stabilize.text.messages import Message, Option
 
 
 def checkpoints_outdated() -> Note:

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
+from stabilize.notes.messages import Message, Option
 from stabilize.notes.note import Note
-from stabilize.text.messages import Message, Option
 
 
 def matrix_assumed(matrix: str) -> Note:

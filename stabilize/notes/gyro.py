@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
+from stabilize.notes.messages import Message, Option
 from stabilize.notes.note import Note, Severity, TimeRanges, describe_ranges
-from stabilize.text.messages import Message, Option
 
 FALLBACK = "was not used; falling back to visual motion"
 FROM_VIDEO = "without a gyroscope log, the camera rotation is estimated from the video"

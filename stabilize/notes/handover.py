@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
+from stabilize.notes.messages import Message, Option
 from stabilize.notes.note import Note, TimeRanges, describe_ranges
-from stabilize.text.messages import Message, Option
 
 
 def active_area_only(area: str) -> Note:

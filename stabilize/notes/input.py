@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
+from stabilize.notes.messages import Message, Option
 from stabilize.notes.note import Note, Severity
-from stabilize.text.messages import Message, Option
 
 
 def damaged_frames(count: int) -> Note:

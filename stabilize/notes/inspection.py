@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from pathlib import Path
 
+from stabilize.notes.messages import Message, Option
 from stabilize.notes.note import Note, TimeRanges, describe_ranges
-from stabilize.text.messages import Message, Option
 
 
 def motion_missing() -> Note:

@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
+from stabilize.notes.messages import Message, Option
 from stabilize.notes.note import Note
-from stabilize.text.messages import Message, Option
 
 
 def source_silent(source: str, waited_s: float) -> Note:

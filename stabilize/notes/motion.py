@@ -5,8 +5,8 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import Literal
 
+from stabilize.notes.messages import Message, Option
 from stabilize.notes.note import Note, TimeRanges, describe_ranges
-from stabilize.text.messages import Message, Option
 
 Unmeasurable = Literal[
     "short",

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Sequence
 from typing import Any, Literal, Self, TypedDict
 
-from stabilize.text.messages import Message
+from stabilize.notes.messages import Message
 
 Severity = Literal["warning", "note"]
 TimeRanges = Sequence[tuple[float, float]]
@@ -127,7 +127,7 @@ def _as_note(message: str) -> Note:
 
 
 def merge_notes(messages: Iterable[str]) -> tuple[str, ...]:
-    """Return the released form of `warnings`: the distinct warnings in their order, then one line with all notes."""
+    """Return the lines of `warnings`: the distinct warnings in their order, then one line with all notes."""
     notes = as_notes(messages)
     warnings = tuple(note for note in notes if note.severity == "warning")
     expected = "; ".join(note.message for note in notes if note.severity == "note")

@@ -8,8 +8,8 @@ from __future__ import annotations
 from collections.abc import Sequence
 from fractions import Fraction
 
+from stabilize.notes.messages import Message, Option, join_messages
 from stabilize.notes.note import Note, Severity, TimeRanges, describe_ranges
-from stabilize.text.messages import Message, Option, join_messages
 
 Size = tuple[int, int]  # (width, height) in px
 

@@ -5,8 +5,8 @@ from __future__ import annotations
 from collections.abc import Iterable, Sequence
 from math import ceil
 
+from stabilize.notes.messages import Message, Option, join_messages
 from stabilize.notes.note import Note, TimeRanges, as_notes, describe_ranges
-from stabilize.text.messages import Message, Option, join_messages
 
 SELECT_SUBJECT = Message("select one with ", Option("--subject", "X,Y@TIME"))
 INSTALL_SEGMENTATION = "install person segmentation with `stabilize weights fetch people`"

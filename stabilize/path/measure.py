@@ -72,8 +72,6 @@ class Shake:
 def cropping_ratio(path: SolvedPath) -> float:
     """Return the fraction of the input's frame area that a path retains, averaged over all frames.
 
-    `kept` is an older name of this function.
-
     Args:
         path: The result of `solve`.
 
@@ -81,9 +79,6 @@ def cropping_ratio(path: SolvedPath) -> float:
         The ratio of the areas; 1 means no crop. Cropping 20 % of the width and height gives 0.64.
     """
     return float(area_fractions(path).mean())
-
-
-kept = cropping_ratio  # its name in earlier releases
 
 
 def window_cropping_ratio(path: SolvedPath) -> float | None:

@@ -11,7 +11,7 @@ deviation of a Gaussian window in seconds. See "The path" in docs/internals/meth
 
 from __future__ import annotations
 
-from dataclasses import field
+from dataclasses import dataclass, field
 
 from stabilize.geometry.parameters import PX, CaptureTimeParameters, StrainParameters, SubjectProtectionParameters
 from stabilize.path.crop_solver.parameters import (
@@ -26,10 +26,9 @@ from stabilize.path.prepare.parameters import (
     SubjectParameters,
 )
 from stabilize.path.rotation.parameters import RotationParameters
-from stabilize.runtime.parameter_class import parameter_class
 
 
-@parameter_class
+@dataclass(frozen=True)
 class DiagnosisParameters:
     """When a warning or a suggestion is given. Accelerations are per frame squared; above 30 fps, per (1/30 s)²."""
 
@@ -71,7 +70,7 @@ class DiagnosisParameters:
     """Largest width and height of a single object, as fractions of the frame's."""
 
 
-@parameter_class
+@dataclass(frozen=True)
 class PathParameters:
     """The tunable thresholds of all solvers, and of the checks of their result."""
 

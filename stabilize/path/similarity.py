@@ -70,7 +70,7 @@ class SimilarityPath:
     def __post_init__(self) -> None:
         check_array(self.crop_pose, "crop_pose", np.float64, (len(self.camera.timeline), 4))
         if self.coverage is not None and len(self.coverage.budget) != len(self.crop_pose):
-            object.__setattr__(self, "coverage", None)  # Code that predates this field has shortened the others.
+            raise ValueError(f"coverage must have {len(self.crop_pose)} frames, or be None")
         if self.border not in get_args(Border):
             raise ValueError(f"border must be one of {', '.join(get_args(Border))}, not {brief(self.border)}")
         if not (np.abs(self.crop_pose) <= SHIFT_UNITS_MAX).all() or not self._scale.all():

@@ -14,6 +14,7 @@ from stabilize.errors import UsageError
 from stabilize.geometry.frame_selection import frames_without, originals, select_frames
 from stabilize.geometry.lens_correction import LensCorrection
 from stabilize.geometry.rotation import CameraRotation
+from stabilize.notes.messages import Message, Option
 from stabilize.notes.path import ignored_by_network
 from stabilize.path.crop_solver.hyperlapse import solve_hyperlapse
 from stabilize.path.crop_solver.solve import solve_path
@@ -26,7 +27,6 @@ from stabilize.runtime.plugins import Registry
 from stabilize.runtime.progress import SolverProgress
 from stabilize.settings import FuseConfig, PathConfig, SolverName
 from stabilize.settings.values import LEAST_SQUARES
-from stabilize.text.messages import Message, Option
 from stabilize.video.probe import MediaInfo
 
 WindowCamera = Callable[[slice, int], CameraPath]
@@ -60,8 +60,6 @@ class SolverTask:
     """(n-1,) standard error of each step, in the unit frame; the same as `camera.error`."""
     jitter: Float | None = None
     """(n-1,) acceleration of the tracks that the camera path does not explain, in the unit frame."""
-    transition: Float32 | None = None
-    """Deprecated, and always None: a dissolve or a wipe lies within a shot."""
     fuse: FuseConfig = field(default_factory=FuseConfig)
     """The settings of the wobble correction, which also limit the mesh that a network predicts."""
     flow: Callable[[], Float32] | None = None
@@ -280,7 +278,7 @@ ROTATION_SOLVERS: tuple[SolverName, ...] = ("rotation", "dvs", "dvs-gyro", "dvs-
 """Those that work on the camera's rotation."""
 SOLVERS: Registry[Solver] = Registry(
     "stabilize.solvers",
-    dict.fromkeys(("least-squares", LEAST_SQUARES), TaskSolver(_least_squares))
+    {LEAST_SQUARES: TaskSolver(_least_squares)}
     | {"online": TaskSolver(_online), "rotation": TaskSolver(_rotation)}
     | dict.fromkeys(("dvs", "dvs-gyro", "dvs-compat"), TaskSolver(_dvs))
     | dict.fromkeys(FLOW_SOLVERS, TaskSolver(_flow_network))

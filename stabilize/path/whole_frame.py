@@ -72,7 +72,7 @@ def _extend(nodes: Float, length_px: int, before_px: int, after_px: int) -> Floa
 def warn_of_active_area(geometry: FrameGeometry) -> None:
     """Warn a program that calls a path's `field` for a video with bars; `field` calls this first.
 
-    Releases before 0.3.0 returned a field of the whole frame. Code that knows this uses `active_area_field`.
+    That field covers only the active area. Code that expects this uses `active_area_field`.
     """
     if geometry.bars and not _expects_active_area.get():
         _warn_once(geometry)

@@ -11,7 +11,7 @@ import numpy as np
 
 from stabilize.core import FrameGeometry, Motion, MotionModel, PairStatus, Timeline
 from stabilize.errors import InputError, MotionError
-from stabilize.fusion.gyro.sync_ranges import sync_time_filter
+from stabilize.fusion.sync.sync_ranges import sync_time_filter
 from stabilize.motion.estimate import estimate_frames
 from stabilize.motion.fitting.mesh import mesh_shape
 from stabilize.motion.layers.moving_regions import MovingRegions, empty_masks, has_moving_regions

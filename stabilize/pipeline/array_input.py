@@ -24,7 +24,7 @@ from stabilize.files import raise_as, write_text
 from stabilize.files.frame_arrays import FPS_MAX, FPS_MIN, FrameArrays, check_fps, to_numpy, write_video
 from stabilize.files.leftovers import temporary_folder
 from stabilize.files.reading import PathLike
-from stabilize.fusion.gyro.find import with_tables
+from stabilize.fusion.sync.find import with_tables
 from stabilize.gyro.log import GyroLog
 from stabilize.pipeline.context import Run
 from stabilize.pipeline.plan import plan_run

@@ -7,21 +7,21 @@ from pathlib import Path
 
 from stabilize.core import Motion
 from stabilize.errors import UsageError
-from stabilize.fusion.gyro.match import Comparison, estimate_unlogged_ois, synced_gyro
 from stabilize.fusion.gyro.parameters import DEFAULT_LOG_PARAMETERS
-from stabilize.fusion.gyro.rotation import camera_rotation
+from stabilize.fusion.sync.match import Comparison, estimate_unlogged_ois, synced_gyro
+from stabilize.fusion.sync.rotation import camera_rotation
 from stabilize.gyro.errors import SyncError
 from stabilize.gyro.estimate import Match
+from stabilize.notes.messages import Message, Option
 from stabilize.notes.note import notes_of_kind
 from stabilize.pipeline.plan import RunPlan, check_outputs, plan_run
-from stabilize.pipeline.render_stage import render_path
 from stabilize.pipeline.request import Request
 from stabilize.pipeline.sinks import check_sinks
+from stabilize.pipeline.stages.render import render_path
 from stabilize.rendering.ois_free import OisFreePath
 from stabilize.runtime.progress import StageProgress
 from stabilize.settings import EncodeConfig
 from stabilize.settings.config import Config
-from stabilize.text.messages import Message, Option
 from stabilize.video.decode.open_input import reopen
 from stabilize.video.probe import MediaInfo
 

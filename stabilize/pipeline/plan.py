@@ -14,6 +14,7 @@ from stabilize.files import check_files, collisions
 from stabilize.motion.layers.moving_regions import MovingRegions, has_moving_regions
 from stabilize.motion.layers.regions import excluded_blocks
 from stabilize.motion.stream import picture_size
+from stabilize.notes.messages import Message, Option
 from stabilize.path.crop_solver.chosen_view import check_lock_time
 from stabilize.pipeline.preview import is_preview
 from stabilize.pipeline.request import Request
@@ -26,7 +27,6 @@ from stabilize.settings import Border
 from stabilize.settings.config import Config
 from stabilize.settings.overrides import with_overwrite
 from stabilize.storage.checkpoints import OUTPUT_STAGE, saved_stages
-from stabilize.text.messages import Message, Option
 from stabilize.video.decode.active_area import check_area
 from stabilize.video.decode.trim import part_of
 from stabilize.video.encode.containers import container_of

@@ -16,6 +16,7 @@ from stabilize.geometry.smoothing import high_pass, in_frames, running_sum
 from stabilize.motion.estimate import estimate_motion
 from stabilize.motion.layers.overlay_boxes import EXCERPT_FRAMES, Box, overlay_boxes
 from stabilize.motion.stream import picture_size
+from stabilize.notes.messages import Message, Option
 from stabilize.pipeline.analysis import duration_s
 from stabilize.rendering.warp.size import sphere_output_size
 from stabilize.runtime.parallel import prefetch
@@ -23,7 +24,6 @@ from stabilize.settings import MotionConfig, PartConfig
 from stabilize.settings.config import Config
 from stabilize.settings.keyframes import counted_from
 from stabilize.settings.regions import SEPARATOR
-from stabilize.text.messages import Message, Option
 from stabilize.video.decode.trim import sample_frames
 from stabilize.video.encode.containers import container_of
 from stabilize.video.encode.streams import PREVIEW_KEY

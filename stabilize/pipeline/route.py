@@ -1,7 +1,7 @@
 """The route of a run: motion, synchronisation, fusion, path and rendering. Start reading here.
 
 Each stage is a function of the results of earlier ones. `writing.write_run` checks the outputs and calls `run_stages`.
-Entry points that start from a `Motion` join the route at `solving.fuse_and_smooth`.
+Entry points that start from a `Motion` join the route at `solve_motion`.
 """
 
 from __future__ import annotations
@@ -9,15 +9,24 @@ from __future__ import annotations
 from collections.abc import Callable
 from dataclasses import dataclass
 
+from stabilize.core import Motion
+from stabilize.core.sphere_camera import SphereCamera
+from stabilize.path.measure import SolvedPath
+from stabilize.pipeline.assessment import assess_path
 from stabilize.pipeline.context import Run
 from stabilize.pipeline.focus import with_focus
-from stabilize.pipeline.fusion_stage import SolveInputs, check_lens_available
-from stabilize.pipeline.motion_stage import MotionResult, analyse_motion
-from stabilize.pipeline.render_stage import RenderResult, render_output
+from stabilize.pipeline.parameters import DEFAULT_PARAMETERS, Parameters
 from stabilize.pipeline.second_analysis import retry_ambiguous_scene
-from stabilize.pipeline.solving import assess_path, fuse_and_smooth
-from stabilize.pipeline.sync_stage import GyroResult, find_gyro_logs, synchronise_run
+from stabilize.pipeline.solve_plan import SolveInputs, check_lens_available, plan_solve
+from stabilize.pipeline.stages.fusion import FusedMotion, fuse_motion
+from stabilize.pipeline.stages.motion import MotionResult, analyse_motion
+from stabilize.pipeline.stages.path import smooth_path
+from stabilize.pipeline.stages.render import RenderResult, render_output
+from stabilize.pipeline.stages.sync import NO_LOG, GyroResult, find_gyro_logs, synchronise_run
 from stabilize.reporting.solution import Solution, timed
+from stabilize.runtime.progress import StageProgress
+from stabilize.settings.config import Config
+from stabilize.video.probe import MediaInfo
 
 
 @dataclass(frozen=True, slots=True)
@@ -45,18 +54,43 @@ def solve_run(run: Run) -> SolvedRun:
     gyro = synchronise_run(run, visual.motion, logs)
     visual, gyro = retry_ambiguous_scene(run, visual, gyro)
 
-    seconds = {"analyse": visual.duration_s, "gyro": gyro.duration_s}
-    with timed(seconds, "solve"):
-        motion = with_focus(visual.motion, run.config, run.info, run.progress)  # what a reframed window follows
-        inputs = SolveInputs(motion, gyro.rotation, run.config, run.progress, run.info)
+    # 3. Fusion: the path that the camera took.
+    # 4. Path: the smoothest path within the crop limit.
+    solution = solve_motion(visual.motion, run.config, gyro, run.info, run.progress)
+    return SolvedRun(visual, gyro, solution.after({"analyse": visual.duration_s}, (*run.setup_notes, *visual.notes)))
 
-        # 3. Fusion: the path that the camera took.
-        # 4. Path: the smoothest path within the crop limit.
+
+def solve_motion(
+    motion: Motion,
+    config: Config | None = None,
+    gyro: GyroResult = NO_LOG,
+    video: MediaInfo | None = None,
+    progress: StageProgress | None = None,
+    *,
+    parameters: Parameters = DEFAULT_PARAMETERS,
+) -> Solution:
+    """Run stages 3 and 4, and return the path with what a report needs. Raises like `solve`.
+
+    The solution has the notes and the duration of `gyro` too. `video` is for the steps that read frames.
+    """
+    config = config or Config()
+    seconds = {"gyro": gyro.duration_s}
+    with timed(seconds, "solve"):
+        motion = with_focus(motion, config, video, progress, parameters=parameters)  # what a reframed window follows
+        inputs = plan_solve(motion, gyro.rotation, config, progress, video, parameters)
         fused, path = fuse_and_smooth(inputs)
         solution = assess_path(path, fused, inputs, has_log=gyro.has_log)
+    return solution.after(seconds, gyro.notes)
 
-    solution = solution.after(seconds, (*run.setup_notes, *visual.notes, *gyro.notes))
-    return SolvedRun(visual, gyro, solution)
+
+def fuse_and_smooth(inputs: SolveInputs) -> tuple[FusedMotion | SphereCamera, SolvedPath]:
+    """Run stages 3 and 4, and return the result of each. Raises like `solve`.
+
+    Every entry point except live video calls this function, so a stage between fusion and path belongs here.
+    """
+    fused = fuse_motion(inputs)
+    path = smooth_path(fused, inputs)
+    return fused, path
 
 
 def run_stages(run: Run, *, on_solved: Callable[[Solution], None] | None = None) -> tuple[Solution, RenderResult]:

@@ -6,6 +6,7 @@ from collections.abc import Collection, Iterator
 
 from stabilize.errors import UsageError
 from stabilize.motion.layers.moving_regions import has_moving_regions
+from stabilize.notes.messages import Message, Option
 from stabilize.path.solvers import FRAME_SOLVERS, NETWORKS, is_default_or_plugin
 from stabilize.pipeline.request import Purpose, Request
 from stabilize.settings import AxisStrength, Border, RenderConfig
@@ -14,7 +15,6 @@ from stabilize.settings.entry import Entry
 from stabilize.settings.live import LIVE_SETTINGS
 from stabilize.settings.schema import brief
 from stabilize.settings.values import LEAST_SQUARES
-from stabilize.text.messages import Message, Option
 
 INVERSE_SETTINGS = {"render.interpolation", "render.backend", "render.device"}  # of its section, all that it reads
 RUN: tuple[Purpose, ...] = ("run", "tune")
@@ -251,7 +251,7 @@ def check_live_settings(config: Config, named: Collection[str] = ()) -> None:
     if has_moving_regions(config.motion):
         raise UsageError("live video takes one mask image for all frames: use `stabilize run` for a mask video")
     for entry, reason in unsupported_live_settings(config, named):
-        value = True if entry.default is True else brief(entry.shown(entry.default))
+        value = True if entry.default is True else brief(entry.default)
         option = Option(entry.extra["option"] or entry.name, value)
         raise UsageError(Message(option, f" is not possible with live video: {reason}; use `stabilize run` for it"))
 

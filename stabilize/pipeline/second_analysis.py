@@ -10,8 +10,8 @@ from dataclasses import replace
 from stabilize.core import Motion
 from stabilize.notes.gyro import scene_chosen_by_log
 from stabilize.pipeline.context import Run
-from stabilize.pipeline.motion_stage import MotionResult, analyse_motion
-from stabilize.pipeline.sync_stage import GyroResult, find_gyro_logs, synchronise_run
+from stabilize.pipeline.stages.motion import MotionResult, analyse_motion
+from stabilize.pipeline.stages.sync import GyroResult, find_gyro_logs, synchronise_run
 
 AMBIGUITY_TO_RETRY = 0.2  # mean `Motion.ambiguity` from which a refused log is compared with the other layer
 

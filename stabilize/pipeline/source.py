@@ -10,9 +10,9 @@ from dataclasses import replace
 from stabilize.core import FrameGeometry, Timeline
 from stabilize.errors import InputError, UsageError
 from stabilize.files.reading import PathLike
+from stabilize.notes.messages import Message, Option
 from stabilize.settings import PartConfig
 from stabilize.settings.config import Config
-from stabilize.text.messages import Message, Option
 from stabilize.video.decode.active_area import with_bars
 from stabilize.video.decode.hwaccel import with_hwaccel
 from stabilize.video.decode.interlace_detection import with_interlacing

@@ -6,10 +6,10 @@ from collections.abc import Collection
 from typing import Any
 
 from stabilize.errors import UsageError
+from stabilize.notes.messages import Message, Option
 from stabilize.pipeline.request import Request
 from stabilize.settings.config import Config, entries
 from stabilize.settings.presets import PRESETS
-from stabilize.text.messages import Message, Option
 
 NO_CROP = "a sphere has no border to crop or fill"
 NO_LENS = "a stitched sphere has no lens model"

@@ -12,7 +12,7 @@ from stabilize.fusion.gyro.horizon import horizon_notes
 from stabilize.path.measure import Shake, SolvedPath
 from stabilize.path.rotation.sphere_path import SpherePath
 from stabilize.path.shake import SHAKE_SIGMA_S
-from stabilize.pipeline.fusion_stage import SolveInputs
+from stabilize.pipeline.solve_plan import SolveInputs
 from stabilize.reporting.advice.tracking import untracked_warnings
 from stabilize.reporting.evidence import evidence, with_gyro_use
 from stabilize.reporting.prediction import RANDOM_WALK_VARIANCE

@@ -12,8 +12,8 @@ from stabilize.pipeline import networks, sinks
 from stabilize.pipeline.checkpoints.output_checkpoint import finished_report, save_output_checkpoint
 from stabilize.pipeline.checkpoints.parts import has_parts
 from stabilize.pipeline.context import Run, with_checkpoints
-from stabilize.pipeline.render_stage import RenderResult, render_output
 from stabilize.pipeline.route import run_stages
+from stabilize.pipeline.stages.render import RenderResult, render_output
 from stabilize.reporting.invented import invented_notes
 from stabilize.reporting.report import Report
 from stabilize.reporting.solution import Solution

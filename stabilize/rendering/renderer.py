@@ -15,6 +15,7 @@ from stabilize.errors import MotionError
 from stabilize.geometry.frame_rate import rate_factor
 from stabilize.geometry.parameters import SkipParameters
 from stabilize.notes import rendering as rendering_notes
+from stabilize.notes.messages import Message, Option
 from stabilize.notes.note import Note
 from stabilize.rendering.compose import COMPOSERS, Composer, filling_composer
 from stabilize.rendering.fill.invented import InventedArea
@@ -40,7 +41,6 @@ from stabilize.runtime.parallel import cores, map_in_order, prefetch
 from stabilize.settings import RenderConfig
 from stabilize.settings.deprecated import deprecation_warnings
 from stabilize.settings.view import parse_view
-from stabilize.text.messages import Message, Option
 from stabilize.video.analysed_video import check_video
 from stabilize.video.buffers import new_frame
 from stabilize.video.decode.active_area import align_bars

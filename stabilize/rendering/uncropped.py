@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from stabilize.core import StablePath
 from stabilize.errors import UsageError
+from stabilize.notes.messages import Message, Option
 from stabilize.rendering.compose import with_border
-from stabilize.text.messages import Message, Option
 
 
 def uncropped_path(path: StablePath) -> StablePath:

@@ -4,8 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from stabilize.notes.motion import UNMEASURABLE
-from stabilize.text.gain import (
+from stabilize.notes.gain import (
     ALREADY_STEADY,
     STEADIER_RATIO_MIN,
     UNKNOWN,
@@ -15,6 +14,7 @@ from stabilize.text.gain import (
     rotation_text,
     stays_steady,
 )
+from stabilize.notes.motion import UNMEASURABLE
 
 if TYPE_CHECKING:
     from stabilize.reporting.evidence import Evidence

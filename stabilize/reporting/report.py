@@ -5,7 +5,6 @@ from __future__ import annotations
 from dataclasses import asdict, dataclass
 from typing import Any
 
-from stabilize._compat.old_names import positional_fields
 from stabilize.core.geometry import Projection
 from stabilize.core.gyro_sync import GyroSync
 from stabilize.notes.motion import Unmeasurable
@@ -14,13 +13,6 @@ from stabilize.path.measure import Shake
 from stabilize.settings import Border
 
 
-@positional_fields(
-    "source target mask frames shots margin unmeasured gyro_used crop_kept least_crop_kept shake_before shake_after "
-    "crop_breathing crop_limit at_crop_limit border filled most_filled seconds warnings support subject_before "
-    "subject_after crop_speed",
-    "source target frames shots unmeasured gyro_used crop_kept least_crop_kept shake_before shake_after seconds "
-    "warnings",
-)
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Report:
     """The results of a run, as returned by `stabilize_video`.

@@ -4,11 +4,11 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
+from stabilize.notes.gain import ALREADY_STEADY, Change, keeps_pans
+from stabilize.notes.messages import Message, Option, join_messages
 from stabilize.reporting.advice.crop_limit import crop_limit_summary
 from stabilize.reporting.headline import headline, shake_change, vibration_change, without_pans_change
 from stabilize.reporting.report import Report
-from stabilize.text.gain import ALREADY_STEADY, Change, keeps_pans
-from stabilize.text.messages import Message, Option, join_messages
 
 if TYPE_CHECKING:
     from stabilize.reporting.evidence import Evidence
@@ -21,12 +21,11 @@ GYRO_THROUGHOUT = 0.995  # fraction of the frames; it is printed as 100 %
 MEASURED_THROUGHOUT = 0.95  # fraction of the pairs; cuts alone leave out a few
 
 
-def verdict(figures: Report | Evidence, frames: int = 0) -> str:
+def verdict(figures: Report | Evidence) -> str:
     """Summarise a run in one line, as in "vibration 6.1x lower, shake 3.2x lower (predicted), cropping ratio 0.88".
 
     Args:
         figures: The report of a run, or the evidence of a solved path.
-        frames: Not used; programs for earlier versions pass it.
 
     Returns:
         The reductions of vibration and shake, the cropping ratio, the range of the zoom and, if the crop limit was

@@ -2,13 +2,10 @@
 
 import sys
 
-SKIPPED_PACKAGES = {"stabilize", "_stabilize_old_imports", "copy", "dataclasses", "importlib"}
-
 
 def level_of_caller() -> int:
-    """The `stacklevel`, for the function that calls this one, of the nearest line outside of the packages."""
+    """Return the `stacklevel`, for the function that calls this one, of the nearest line outside of `stabilize`."""
     frame, level = sys._getframe(1), 1
-    while frame.f_back is not None and frame.f_globals.get("__name__", "").partition(".")[0] in SKIPPED_PACKAGES:
-        level += "importlib._bootstrap" not in frame.f_code.co_filename  # `warnings` does not count these frames
-        frame = frame.f_back
+    while frame.f_back is not None and frame.f_globals.get("__name__", "").partition(".")[0] == "stabilize":
+        frame, level = frame.f_back, level + 1
     return level

@@ -6,9 +6,6 @@ import sys
 ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 """The folder that holds `stabilize/`: `site-packages`, or a clone of the repository."""
 
-ROOT_PACKAGES = ("stabilize.gyro", "stabilize.metrics")
-"""The sub-packages that a clone keeps in its root. An installation has them inside `stabilize/`."""
-
 
 def leave_current_folder() -> None:
     """Remove the current folder from the module search path, where `python -m` puts it first.

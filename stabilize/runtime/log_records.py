@@ -12,7 +12,7 @@ from collections.abc import Callable, Iterator, Mapping
 from contextlib import contextmanager
 from typing import Any
 
-from stabilize.text.escaping import clean
+from stabilize.notes.escaping import clean
 
 LOGGER_NAME = "stabilize"
 RecordFields = dict[str, Any]

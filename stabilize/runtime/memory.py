@@ -7,7 +7,7 @@ import mmap
 import re
 import sys
 
-from stabilize.text.messages import Message, Option
+from stabilize.notes.messages import Message, Option
 
 EXIT_CODE = 9
 OUT_OF_MEMORY = "not enough memory; close other programs, or use a smaller video or fewer workers"

@@ -13,8 +13,7 @@ from concurrent.futures import Future, ThreadPoolExecutor
 from contextlib import contextmanager, suppress
 from typing import Generic, TypeVar
 
-from stabilize.runtime.resources import scheduled_cores
-from stabilize.runtime.resources import usable_cores as usable_cores  # noqa: PLC0414 - a released name of this module
+from stabilize.runtime.resources import scheduled_cores, usable_cores
 
 K = TypeVar("K", bound=Hashable)
 S = TypeVar("S")

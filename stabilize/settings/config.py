@@ -10,7 +10,6 @@ from collections.abc import Iterator
 from dataclasses import dataclass, field, fields, is_dataclass, replace
 from typing import Any
 
-from stabilize._compat.old_names import positional_fields
 from stabilize.settings import (
     DecodeConfig,
     EncodeConfig,
@@ -25,7 +24,6 @@ from stabilize.settings.entry import Entry
 from stabilize.settings.schema import hints, is_described
 
 
-@positional_fields("motion gyro fuse path render encode part decode")
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Config:
     """All settings of a run, in one immutable section per stage. The defaults suit a handheld clip.
@@ -97,7 +95,7 @@ def entries(config: Any = None, prefix: str = "") -> Iterator[Entry]:
     for field_name in sorted(values, key=lambda name: is_dataclass(values[name])):
         value = values[field_name]
         annotation = hints(type(config))[field_name]
-        if is_described(annotation):  # sections and deprecated fields have no description
+        if is_described(annotation):  # sections have no description
             yield Entry(f"{prefix}{field_name}", annotation, value)
         if is_dataclass(value):
             yield from entries(value, f"{prefix}{field_name}.")

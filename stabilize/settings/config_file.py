@@ -9,6 +9,7 @@ from stabilize.errors import UsageError
 from stabilize.files import ReadError, read_text
 from stabilize.settings.config import Config, entries
 from stabilize.settings.entry import Entry
+from stabilize.settings.migrations import migrate_tables
 from stabilize.settings.overrides import updated
 from stabilize.settings.schema import Settings
 from stabilize.settings.toml import parse_toml, toml_value
@@ -40,7 +41,7 @@ def load_config(path: str | Path, base: Config | None = None) -> Config:
         raise UsageError(str(error)) from error
     except ValueError as error:
         raise UsageError(f"{path}: not valid TOML ({error})") from error
-    return updated(base or Config(), changes)
+    return updated(base or Config(), migrate_tables(changes))
 
 
 def to_toml(config: Config | Settings, prefix: str = "") -> str:
@@ -74,6 +75,4 @@ def _format_setting(entry: Entry) -> str:
     value = entry.default  # despite its name, this field holds the value in the config that is being formatted
     if value is None:  # TOML has no null, so a comment says what the absence of a value means
         return f"# {key} is not set: {entry.extra['none']}"
-    documented_name = entry.shown(value)  # such as "least-squares" for the stored value "l1"
-    comment = f"  # {documented_name}" if documented_name != value else ""
-    return f"{key} = {toml_value(value)}{comment}"
+    return f"{key} = {toml_value(value)}"

@@ -26,12 +26,8 @@ class Entry:
     def text(self) -> str:
         """Its description, and that of each choice."""
         note = description(self.hint)
-        choices = "; ".join(f"`{self.shown(value)}`: {meaning}" for value, meaning in self.extra["choices"].items())
+        choices = "; ".join(f"`{value}`: {meaning}" for value, meaning in self.extra["choices"].items())
         return f"{note.description}{f' {choices}.' if choices else ''}"
-
-    def shown(self, value: Any) -> Any:
-        """Return the standard name of a stored value, such as least-squares for l1, or else the value itself."""
-        return self.extra["names"].get(value, value) if isinstance(value, str) else value
 
     @property
     def extra(self) -> dict[str, Any]:
@@ -47,6 +43,4 @@ class Entry:
             return "auto"
         if is_dataclass(self.default):
             return ", ".join(f"{name}={value:g}" for name, value in asdict(self.default).items())  # type: ignore[call-overload, arg-type, unused-ignore]
-        return (
-            f"{self.default:g}" if isinstance(self.default, float) else toml_value(self.shown(self.default)).strip('"')
-        )
+        return f"{self.default:g}" if isinstance(self.default, float) else toml_value(self.default).strip('"')

@@ -7,7 +7,6 @@ from typing import Annotated, Literal
 
 from msgspec import Meta
 
-from stabilize._compat.old_names import positional_fields
 from stabilize.settings.parsing import parse_clock
 from stabilize.settings.regions import SEPARATOR, parse_regions
 from stabilize.settings.schema import Settings, about
@@ -28,7 +27,6 @@ class SubjectPoint:
     """Width and height of a box around the object; None for a point."""
 
 
-@positional_fields("long_side flow device mesh reference flat subject", "long_side flow mesh reference")
 @dataclass(frozen=True, slots=True, kw_only=True)
 class MotionConfig(Settings):
     """Settings of motion estimation: the optical flow method, the analysis size and the regions to track.
@@ -165,7 +163,6 @@ class MotionConfig(Settings):
         return self.reference or self.subject is not None
 
 
-@positional_fields("use columns gyro_unit time_unit focal_px lens nudge_ms")
 @dataclass(frozen=True, slots=True, kw_only=True)
 class GyroConfig(Settings):
     """Settings of the gyroscope log and the lens. Whatever is left at None is detected or estimated.

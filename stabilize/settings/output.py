@@ -8,7 +8,7 @@ from typing import Annotated, Any, cast
 
 from msgspec import Meta
 
-from stabilize._compat.old_names import positional_fields
+from stabilize.notes.messages import Message, Option
 from stabilize.settings import values
 from stabilize.settings.deprecated import DEPRECATED_NETWORKS
 from stabilize.settings.schema import SettingError, Settings, about, brief
@@ -30,7 +30,6 @@ from stabilize.settings.values import (
     Text,
 )
 from stabilize.settings.view import parse_view
-from stabilize.text.messages import Message, Option
 
 FILTER_FIELDS = (  # of `RenderConfig`
     *("lut", "vf", "color", "color_primaries", "color_trc", "colorspace", "color_range", "master_display", "max_cll"),
@@ -43,11 +42,6 @@ _BitRateText = Annotated[
 _BIT_RATE_UNITS = {"": 1, "k": 10**3, "m": 10**6, "g": 10**9}
 
 
-@positional_fields(
-    "interpolation backend device fill_net restore scale size slow speed pitch fps between no_enlarge deblur "
-    "variable_rate hyperlapse",
-    "interpolation backend device scale size deblur",
-)
 @dataclass(frozen=True, slots=True, kw_only=True)
 class RenderConfig(Settings):
     """Settings of rendering: output size, resampling, speed, frame interpolation and restoration.
@@ -159,7 +153,6 @@ class RenderConfig(Settings):
         about(
             "Frame interpolation method.",
             "--interpolator",
-            old_option="--between",
             choices={
                 "flow": "bidirectional dense optical flow",
                 "rife": "the RIFE network, much slower on a CPU",
@@ -175,7 +168,6 @@ class RenderConfig(Settings):
         about(
             "Keep the cropped area at its own resolution instead of scaling it up to the input's size.",
             "--no-upscale",
-            old_option="--no-enlarge",
         ),
     ] = False
     remove_bars: Annotated[bool, about("Crop off the input's black bars.", "--remove-bars")] = False
@@ -187,7 +179,6 @@ class RenderConfig(Settings):
         about(
             "When interpolating, write a variable frame rate, so that every input frame keeps its exact time.",
             "--vfr",
-            old_option="--variable-rate",
         ),
     ] = False
     hyperlapse: Annotated[
@@ -297,7 +288,6 @@ class RenderConfig(Settings):
         return self.hyperlapse is None and (self.slow != 1 or self.speed != 1 or self.fps is not None)
 
 
-@positional_fields("codec crf preset pix_fmt overwrite threads")
 @dataclass(frozen=True, slots=True, kw_only=True)
 class EncodeConfig(Settings):
     """Settings of the video encoder: codec, hardware, quality or bit rate, and pixel format.

@@ -13,12 +13,11 @@ from contextlib import suppress
 from dataclasses import fields, is_dataclass, replace
 from typing import TYPE_CHECKING, Any, TypeVar
 
-from stabilize._compat.old_names import resolve_alias
 from stabilize.errors import UsageError
+from stabilize.notes.messages import Message, Option
 from stabilize.settings.config import Config, entries
-from stabilize.settings.schema import Settings, brief, checked, hints, is_described
+from stabilize.settings.schema import Settings, brief, checked, hints
 from stabilize.settings.toml import MAX_LINE_CHARACTERS, parse_value
-from stabilize.text.messages import Message, Option
 
 if TYPE_CHECKING:
     from _typeshed import DataclassInstance
@@ -49,25 +48,20 @@ def updated(config: Table, changes: Mapping[str, Any], where: str = "") -> Table
         'static'
     """
     field_types = hints(type(config))
-    # Fields without a description are deprecated. They are accepted only through the translation of old names below.
-    valid_keys = [name for name, hint in field_types.items() if is_dataclass(hint) or is_described(hint)]
     if isinstance(config, Settings):
         changes = config.with_implied(changes)  # for example, a smoothing time turns automatic smoothing off
     new_values: dict[str, Any] = {}
     for key, value in changes.items():
         dotted_name = f"{where}.{key}" if where else key
-        # A name of an earlier release is translated to the current one, with a deprecation warning.
-        field_name = key if key in valid_keys else resolve_alias(type(config), key, f"the setting {dotted_name}")
-        if field_name is None:
-            raise UsageError(_unknown_setting_message(dotted_name, valid_keys))
-        # `changes` may hold the same table twice: under its old name and under its current one.
-        current = new_values.get(field_name, getattr(config, field_name))
+        if key not in field_types:
+            raise UsageError(_unknown_setting_message(dotted_name, list(field_types)))
+        current = getattr(config, key)
         if is_dataclass(current) != isinstance(value, Mapping):
             raise UsageError(_wrong_nesting_message(dotted_name, current))
         if isinstance(value, Mapping):
-            new_values[field_name] = updated(current, value, dotted_name)
+            new_values[key] = updated(current, value, dotted_name)
         else:
-            new_values[field_name] = checked(value, field_types[field_name], dotted_name)
+            new_values[key] = checked(value, field_types[key], dotted_name)
     return replace(config, **new_values)
 
 

@@ -9,8 +9,9 @@ from typing import Annotated, Any, Literal, TypeVar
 
 from msgspec import Meta
 
-from stabilize._compat.old_names import positional_fields
 from stabilize.errors import UsageError
+from stabilize.notes.messages import Message, Option
+from stabilize.settings.migrations import restore_section
 from stabilize.settings.schema import Settings, about
 from stabilize.settings.strength import AxisStrength
 from stabilize.settings.values import (
@@ -27,7 +28,6 @@ from stabilize.settings.values import (
     WarpModel,
     Zoom,
 )
-from stabilize.text.messages import Message, Option
 
 SMOOTHNESS_S = 1.0
 MAX_INVENTED = 0.02
@@ -47,7 +47,6 @@ def _sets_implied(kind: type[Section]) -> type[Section]:
     return kind
 
 
-@positional_fields("wobble_s wobble_limit unused_doubt")
 @_sets_implied
 @dataclass(frozen=True, slots=True, kw_only=True)
 class FuseConfig(Settings):
@@ -100,10 +99,6 @@ class FuseConfig(Settings):
             "--tripod may correct perspective by up to four times as much."
         ),
     ] = WOBBLE_LIMIT
-    unused_doubt: Annotated[Share | None, Meta(extra_json_schema={"deprecated": True})] = field(
-        default=None, compare=False
-    )
-    """Deprecated and without effect: the value that was passed as `doubt`."""
     auto_wobble_limit: Annotated[
         bool,
         about(
@@ -124,30 +119,21 @@ class FuseConfig(Settings):
             return {"auto_wobble_limit": False, **values}
         return {**values, "auto_wobble_limit": False}
 
+    def __setstate__(self, values: list[Any]) -> None:
+        restore_section(self, "fuse", values, removed_index=5)
+
     @property
     def is_wobble_limit_hard(self) -> bool:
         """Whether `wobble_limit` also applies to fast wobble."""
-        return not self.auto_wobble_limit or self.wobble_limit != WOBBLE_LIMIT  # an old pickle has only the limit
-
-    @property
-    def doubt(self) -> float:
-        """Deprecated and without effect: the value that was set."""
-        return self.unused_doubt or 0.0
+        return not self.auto_wobble_limit
 
 
-@positional_fields(
-    "solver look_ahead smoothness_s max_crop zoom frame border max_fill steady aspect center tripod strength "
-    "lens_correction horizon_deg unused_loss",
-    "solver look_ahead smoothness_s max_crop zoom frame border max_fill tripod strength lens_correction horizon_deg",
-    "smoothness_s max_crop zoom loss tripod strength horizon_deg",
-)
 @_sets_implied
 @dataclass(frozen=True, slots=True, kw_only=True)
 class PathConfig(Settings):
     """Settings of the smoothed camera path: smoothness, crop limit, borders and framing.
 
-    The `path` table of `docs/reference/settings.md` describes every field. The default solver is named "least-squares";
-    `solver` accepts that name and stores it as "l1", its name in earlier versions.
+    The `path` table of `docs/reference/settings.md` describes every field.
 
     Raises:
         UsageError: If a value has the wrong type or is out of range.
@@ -175,7 +161,6 @@ class PathConfig(Settings):
                 "yu2020": "a small network after Yu and Ramamoorthi, from mesh flow to warp fields",
             },
             plugins=True,
-            names={LEAST_SQUARES: "least-squares"},
         ),
     ] = LEAST_SQUARES
     look_ahead: Annotated[
@@ -285,7 +270,6 @@ class PathConfig(Settings):
             "What to stabilise when a subject moves against the background.",
             "--stabilize-on",
             metavar="TARGET",
-            old_option="--steady",
             choices={
                 "auto": "both, as far as the subject gains more than the background loses",
                 "background": "only the background",
@@ -335,10 +319,6 @@ class PathConfig(Settings):
             details="Needs a gyroscope log with accelerometer data.",
         ),
     ] = None
-    unused_loss: Annotated[Literal["l1", "l2"] | None, Meta(extra_json_schema={"deprecated": True})] = field(
-        default=None, compare=False
-    )
-    """Deprecated and without effect: the value that was passed as `loss`."""
     lock_at_s: Annotated[
         Annotated[float, Meta(ge=0, le=1e6)] | None,
         about(
@@ -363,6 +343,9 @@ class PathConfig(Settings):
         if isinstance(given, int | float) and given == SMOOTHNESS_S:
             return {"auto_smoothness": False, **values}
         return values if given is None else {**values, "auto_smoothness": False}
+
+    def __setstate__(self, values: list[Any]) -> None:
+        restore_section(self, "path", values, removed_index=18)
 
     @property
     def output_border(self) -> Border:
@@ -418,8 +401,3 @@ class PathConfig(Settings):
             return None
         width, height = map(float, self.aspect.split(":"))
         return width / height
-
-    @property
-    def loss(self) -> str:
-        """Deprecated and without effect: the value that was set."""
-        return self.unused_loss or "l1"

@@ -5,9 +5,9 @@ from __future__ import annotations
 import os
 from pathlib import Path
 
+from stabilize.notes.messages import Message, Option
+from stabilize.notes.rectangles import Rectangle, parse_rectangle
 from stabilize.settings.schema import SettingError, brief
-from stabilize.text.messages import Message, Option
-from stabilize.text.rectangles import Rectangle, parse_rectangle
 
 SEPARATOR = ";"
 IMAGE_SUFFIXES = (".png", ".jpg", ".jpeg", ".tif", ".tiff", ".bmp", ".pgm", ".ppm", ".webp", ".dpx", ".jp2")

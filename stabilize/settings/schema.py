@@ -14,7 +14,7 @@ import msgspec
 from msgspec import Meta
 
 from stabilize.errors import UsageError
-from stabilize.text.messages import Message, Option
+from stabilize.notes.messages import Message, Option
 
 MAX_KEY_FRAMES = 100_000
 MAX_SHOWN_CHARACTERS = 60  # of a value in a message
@@ -38,8 +38,6 @@ def about(  # noqa: PLR0917
     separator: str = "",
     *,
     details: str = "",
-    old_option: str = "",
-    names: Mapping[str, str] | None = None,
     deprecated: tuple[str, ...] = (),
     aliases: Mapping[str, str] | None = None,
 ) -> Meta:
@@ -56,14 +54,11 @@ def about(  # noqa: PLR0917
         suffix: If given, the path of a file with one of these suffixes is accepted too.
         separator: If given, the option is repeatable and its values are joined by this.
         details: Further sentences, for `--help-all` and the reference.
-        old_option: The option's name in earlier versions, which is accepted but not shown.
-        names: Stored value -> the standard name that is shown and accepted for it. The stored value does not change,
-            because released programs and saved files rely on it.
         deprecated: Values that are accepted but not shown.
         aliases: Another program's name for a value, in lower case -> the value. It is accepted but not shown.
     """
-    shown = {"unit": unit, "none": str(none), "choices": dict(choices or {}), "names": dict(names or {})}
-    extra: dict[str, Any] = shown | {"summary": text, "details": details, "option": option, "old_option": old_option}
+    shown = {"unit": unit, "none": str(none), "choices": dict(choices or {})}
+    extra: dict[str, Any] = shown | {"summary": text, "details": details, "option": option}
     extra |= {"metavar": metavar, "plugins": plugins, "suffix": suffix, "separator": separator}
     extra |= {"none": none, "deprecated": deprecated, "aliases": dict(aliases or {})}
     whole = f"{text} {details}".strip()
@@ -77,7 +72,6 @@ class SettingError(UsageError, ValueError):
 class Settings:
     """Base of every stage's settings: a frozen dataclass whose values are checked on construction.
 
-    New fields are keyword-only; `positional_fields` lists those that released versions take by position.
     Raises SettingError with the name of the setting and the values it accepts.
     """
 
@@ -126,7 +120,7 @@ def checked(value: Any, hint: Any, name: str, typed: str | None = None) -> Any:
         raise SettingError(_wrong_keyframe(meant, hint, name) or _wrong_value(value, hint, name, typed)) from error
     if isinstance(result, tuple) and not _are_increasing(result):
         raise SettingError(Message(Option(name), f": needs 1 to {MAX_KEY_FRAMES} keyframes with increasing times"))
-    return next((stored for stored, name in _extra(hint).get("names", {}).items() if name == result), result)
+    return result
 
 
 def _is_fraction(hint: Any) -> bool:
@@ -255,7 +249,7 @@ def kinds(hint: Any) -> list[Any]:
 
 def _type_text(kind: Any, extra: Mapping[str, Any]) -> str:
     if typing.get_origin(kind) is Literal:
-        hidden = (*extra.get("names", ()), *extra.get("deprecated", ()))
+        hidden = extra.get("deprecated", ())
         return f"one of {', '.join(str(one) for one in typing.get_args(kind) if one not in hidden)}"
     info = msgspec.inspect.type_info(kind)
     if isinstance(info, msgspec.inspect.Metadata):

@@ -7,7 +7,6 @@ from typing import Annotated, Literal
 
 from msgspec import Meta
 
-from stabilize._compat.old_names import positional_fields
 from stabilize.settings.schema import Settings, about
 from stabilize.settings.values import ActiveArea, HwAccel
 
@@ -35,7 +34,6 @@ class PartConfig(Settings):
     ] = None
 
 
-@positional_fields("deinterlace fps stereo eyes")
 @dataclass(frozen=True, slots=True, kw_only=True)
 class DecodeConfig(Settings):
     """Settings of decoding: deinterlacing, stereo layout, black bars and the frame rate of image sequences.
@@ -93,7 +91,6 @@ class DecodeConfig(Settings):
         about(
             "Whether the views of a 3-D video are stored at full or half resolution.",
             "--eye-resolution",
-            old_option="--eyes",
             choices={
                 "auto": "guess from their aspect ratio",
                 "full": "each view is displayed as stored",

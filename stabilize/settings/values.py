@@ -122,10 +122,10 @@ Between: TypeAlias = Literal["flow", "rife", "superslomo", "rrin", "flavr", "fil
 Pitch: TypeAlias = Literal["keep", "follow"]
 FrameSize: TypeAlias = Literal["same", "expand"]
 SolverName: TypeAlias = Literal[
-    "least-squares", "l1", "rotation", "online", "dvs", "dvs-gyro", "dvs-compat", "dut", "stabnet", "xu2018", "yu2020"
+    "least-squares", "rotation", "online", "dvs", "dvs-gyro", "dvs-compat", "dut", "stabnet", "xu2018", "yu2020"
 ]
-LEAST_SQUARES: Final = "l1"
-"""The default solver, as `PathConfig.solver` and saved files store it. Its first version minimised an L1 norm."""
+LEAST_SQUARES: Final = "least-squares"
+"""The default solver."""
 Interpolation: TypeAlias = Literal["bilinear", "bicubic", "lanczos"]
 BackendName: TypeAlias = Literal["cpu", "torch", "cuda"]
 Device: TypeAlias = Literal["auto", "cpu", "cuda", "mps"]

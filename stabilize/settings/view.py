@@ -5,8 +5,8 @@ from __future__ import annotations
 import math
 from typing import NamedTuple
 
+from stabilize.notes.messages import Message, Option
 from stabilize.settings.schema import SettingError
-from stabilize.text.messages import Message, Option
 
 # A flat view of 180 degrees would be infinitely wide.
 RANGES_DEG = {"yaw": (-360, 360), "pitch": (-90, 90), "field of view": (1, 170)}

@@ -22,7 +22,7 @@ from stabilize.core.source import SourceVideo
 from stabilize.errors import MotionError, file_errors
 from stabilize.files.fingerprints import size_and_hash
 from stabilize.files.reading import PathLike
-from stabilize.fusion.gyro.sync_ranges import sync_time_filter
+from stabilize.fusion.sync.sync_ranges import sync_time_filter
 from stabilize.geometry.grid import node_positions, sample
 from stabilize.geometry.visual_motion import apply_homographies
 from stabilize.motion.fitting.mesh import mesh_shape

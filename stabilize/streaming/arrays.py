@@ -22,9 +22,9 @@ from stabilize.pipeline.array_input import ArrayInput, GyroInput, is_in_memory, 
 from stabilize.pipeline.context import Run
 from stabilize.pipeline.mask_arrays import takes_mask_arrays
 from stabilize.pipeline.plan import plan_run
-from stabilize.pipeline.render_stage import render_frames
 from stabilize.pipeline.request import Request
 from stabilize.pipeline.route import solve_run
+from stabilize.pipeline.stages.render import render_frames
 from stabilize.runtime.callers import level_of_caller
 from stabilize.runtime.parallel import prefetch
 from stabilize.settings import RenderConfig
@@ -155,7 +155,6 @@ def stabilize_frames(
 
     A file or a sequence is analysed completely before the first frame is yielded. An iterator is stabilised by `live`
     with one second of look-ahead, and so is a sequence if a look-ahead or the online solver is set.
-    `steady_frames` is an older name of this function.
 
     Frames in memory give one output frame each, and the settings that `live` ignores are ignored for all of them, with
     a `UserWarning`. `stabilize_array` applies every setting, and also returns the report and the path.
@@ -212,9 +211,6 @@ def stabilize_frames(
     path = solve_run(run).solution.path
     for time_s, frame in render_frames(run, path):
         yield StabilizedFrame(time_s, convert(frame))
-
-
-steady_frames, SteadyPicture = stabilize_frames, StabilizedFrame  # their names in earlier releases
 
 
 def _runs_offline(frames: Any, config: Config) -> bool:

@@ -28,10 +28,10 @@ from stabilize.gyro.stream.whole import WholeLog
 from stabilize.gyro.timing import FrameStamps
 from stabilize.notes import gyro as gyro_notes
 from stabilize.notes import live as live_notes
+from stabilize.notes.messages import Message
 from stabilize.notes.note import Note
 from stabilize.settings import GyroConfig
 from stabilize.streaming.tails import open_tail
-from stabilize.text.messages import Message
 
 LEAD_S = 1.5  # of samples beyond a frame that are read before it, if they are there
 BACKLOG_MAX = SAMPLES_MAX // 2  # samples beyond that, among which an unknown start is searched

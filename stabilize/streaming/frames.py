@@ -5,7 +5,6 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator
 
 from stabilize.runtime.parallel import prefetch
-from stabilize.streaming.route import PAUSE_S as PAUSE_S  # noqa: PLC0414 - a released name of this module
 from stabilize.streaming.route import Arrival, Decision, LiveRoute
 from stabilize.video.frame import Frame
 

@@ -1,6 +1,6 @@
 """Settings that the commands refuse, but the functions that yield arrays ignore with a warning.
 
-Programs pass one `Config` to several functions, and releases before 0.3.0 accepted that.
+A program can thus pass one `Config` to several functions.
 """
 
 from __future__ import annotations
@@ -17,7 +17,7 @@ from stabilize.runtime.callers import level_of_caller
 from stabilize.settings.config import Config
 from stabilize.settings.overrides import updated
 
-# Those that `live` accepted before 0.3.0. It refuses the other unsupported settings, as every release has.
+# `live` refuses the other settings that it does not support.
 IGNORED_LIVE = {
     *("path.solver", "path.max_fill", "path.lens_correction", "path.horizon_deg"),
     *("render.deblur", "render.restore", "render.fill_net", "render.no_enlarge"),
@@ -38,7 +38,7 @@ def without_offline_settings(config: Config) -> Config:
 
 
 def sequence_settings(config: Config) -> Config:
-    """Reset what `stabilize_frames` has always ignored for frames in memory, and warn of each setting.
+    """Reset what `stabilize_frames` ignores for frames in memory, and warn of each setting.
 
     Programs rely on one output frame per input frame, and pass settings whose logs or networks they do not have.
     """

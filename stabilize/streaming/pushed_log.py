@@ -19,11 +19,11 @@ from stabilize.gyro.readers.options import GYRO_UNITS, unit_scale
 from stabilize.gyro.stream.samples import RateSeries, Series
 from stabilize.gyro.stream.tables import empty_log
 from stabilize.gyro.timing import FrameStamps, Line, Moment
+from stabilize.notes.messages import Message, Option
 from stabilize.notes.note import Note
 from stabilize.settings import GyroConfig
 from stabilize.streaming.images import check_seconds
 from stabilize.streaming.route import LiveGyro
-from stabilize.text.messages import Message, Option
 
 
 class PushedLog:

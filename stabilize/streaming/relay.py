@@ -14,8 +14,9 @@ from typing import TYPE_CHECKING
 
 from stabilize.errors import OutputError, UsageError
 from stabilize.files.reading import PathLike
-from stabilize.fusion.gyro.find import first_log_file
+from stabilize.fusion.sync.find import first_log_file
 from stabilize.notes import live as live_notes
+from stabilize.notes.messages import Message, Option
 from stabilize.notes.note import Note
 from stabilize.pipeline.plan import RunPlan, plan_run
 from stabilize.pipeline.request import PIPE, Request
@@ -24,7 +25,6 @@ from stabilize.settings.config import Config
 from stabilize.streaming.feed import Feed
 from stabilize.streaming.frames import routed_frames
 from stabilize.streaming.route import PAUSE_S, LiveGyro, LiveRoute, planned_format
-from stabilize.text.messages import Message, Option
 from stabilize.video.decode.active_area import area_notes, with_bars
 from stabilize.video.descriptions import log_input
 from stabilize.video.encode.destinations import Destination

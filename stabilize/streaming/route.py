@@ -27,6 +27,7 @@ from stabilize.motion.sources import NETWORKS, SOURCES
 from stabilize.motion.stream import picture_size, tracker_parameters
 from stabilize.motion.tracking.tracks import Tracker
 from stabilize.motion.tracking.view import View, prepare_view
+from stabilize.notes.messages import Message, Option
 from stabilize.path.similarity import SimilarityPath
 from stabilize.path.whole_frame import active_area_field
 from stabilize.pipeline.plan import RunPlan
@@ -45,7 +46,6 @@ from stabilize.settings.config import Config
 from stabilize.streaming.steadiness import Steadiness
 from stabilize.streaming.turns import Turns, known_lens
 from stabilize.streaming.warps import DecidedWarp, WarpStream
-from stabilize.text.messages import Message, Option
 from stabilize.video.decode.active_area import active_part, given_bars
 from stabilize.video.decode.reader import gray_for_tracking
 from stabilize.video.frame import Frame

@@ -20,8 +20,8 @@ from stabilize.path.measure import SolvedPath
 from stabilize.pipeline.array_input import ArrayInput, GyroInput, array_errors, open_run
 from stabilize.pipeline.mask_arrays import takes_mask_arrays
 from stabilize.pipeline.plan import RunPlan
-from stabilize.pipeline.render_stage import RenderResult, render_frames
 from stabilize.pipeline.route import solve_run
+from stabilize.pipeline.stages.render import RenderResult, render_frames
 from stabilize.pipeline.writing import report_run
 from stabilize.reporting.report import Report
 from stabilize.runtime.progress import StageProgress

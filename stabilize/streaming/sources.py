@@ -16,11 +16,11 @@ import av
 from stabilize.errors import InputError, UsageError, file_errors
 from stabilize.files.videos import DEMUXERS, MAX_PIXELS, METADATA_OPTIONS, open_video
 from stabilize.notes import live as live_notes
+from stabilize.notes.messages import Message, Option
 from stabilize.settings import DecodeConfig
 from stabilize.settings.values import HwAccel
 from stabilize.streaming.newest import SilenceError
 from stabilize.streaming.packets import LivePackets, first_frame
-from stabilize.text.messages import Message, Option
 from stabilize.video.decode.container import pick_video
 from stabilize.video.decode.hwaccel import with_hwaccel
 from stabilize.video.decode.interlace_detection import with_flagged_interlacing, with_interlacing

@@ -13,6 +13,7 @@ from numpy.typing import ArrayLike
 
 from stabilize.core import Float, UInt8, WarpField
 from stabilize.errors import UsageError
+from stabilize.notes.messages import Message, Option
 from stabilize.notes.note import Note
 from stabilize.path.whole_frame import active_area_field
 from stabilize.pipeline.plan import plan_run
@@ -27,7 +28,6 @@ from stabilize.streaming.ignored import array_settings, without_offline_settings
 from stabilize.streaming.images import check_seconds, gray_of_image, image_frame, image_info, nominal_rate
 from stabilize.streaming.route import Decision, LiveGyro, LiveRoute, planned_format
 from stabilize.streaming.turns import known_lens
-from stabilize.text.messages import Message, Option
 from stabilize.video.frame import Frame
 
 if TYPE_CHECKING:

@@ -10,8 +10,8 @@ import textwrap
 from collections.abc import Mapping
 from typing import Any, TextIO
 
+from stabilize.notes.escaping import clean
 from stabilize.notes.note import Severity
-from stabilize.text.escaping import clean
 
 
 def say(line: object) -> None:

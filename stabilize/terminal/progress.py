@@ -10,9 +10,9 @@ from collections.abc import Callable, Iterator
 from contextlib import contextmanager, nullcontext
 from typing import TYPE_CHECKING
 
+from stabilize.notes.escaping import clean
 from stabilize.runtime.progress import DOWNLOAD, RESUME, StageProgress
 from stabilize.terminal.printing import complain
-from stabilize.text.escaping import clean
 
 if TYPE_CHECKING:
     from rich.progress import Progress, TaskID

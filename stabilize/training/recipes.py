@@ -8,7 +8,7 @@ from functools import partial
 from pathlib import Path
 
 from stabilize.errors import InputError, UsageError
-from stabilize.fusion.gyro.recordings import load_orientations
+from stabilize.fusion.sync.recordings import load_orientations
 from stabilize.nets.flow import multigrid, pwc_small
 from stabilize.nets.frame_network import KINDS
 from stabilize.nets.path.dvs import is_narrow

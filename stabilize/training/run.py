@@ -14,7 +14,7 @@ from stabilize.errors import InputError, OutputError, file_errors
 from stabilize.files import ReadError, check_distinct, check_files, read_text, write_text
 from stabilize.files.errors import reason
 from stabilize.files.reading import PathLike
-from stabilize.fusion.gyro.folder import logs_at_risk
+from stabilize.fusion.sync.folder import logs_at_risk
 from stabilize.nets.devices import launched_as, require_package, require_torch
 from stabilize.nets.weights import stored_files, weights_name
 from stabilize.runtime.progress import StageProgress

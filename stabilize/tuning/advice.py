@@ -5,8 +5,8 @@ from __future__ import annotations
 from contextlib import suppress
 from functools import cache
 
+from stabilize.notes.messages import Message, Option
 from stabilize.settings.config import entries
-from stabilize.text.messages import Message, Option
 from stabilize.tuning.labels import FULL_FRAME, LABELS, PERCENT_SETTINGS
 from stabilize.tuning.text import page_text
 

@@ -13,19 +13,18 @@ from typing import TYPE_CHECKING
 from stabilize.core import Motion
 from stabilize.errors import StabilizeError
 from stabilize.geometry.rotation import CameraRotation
-from stabilize.gyro.errors import GyroError
 from stabilize.motion.records import Records
+from stabilize.notes.messages import Message
 from stabilize.pipeline.analysis import measure
 from stabilize.pipeline.context import Run
-from stabilize.pipeline.motion_stage import analyse_motion
 from stabilize.pipeline.networks import download_motion_weights
 from stabilize.pipeline.plan import plan_run
 from stabilize.pipeline.request import Request
-from stabilize.pipeline.sync_stage import choose_log, find_gyro_logs
+from stabilize.pipeline.stages.motion import analyse_motion
+from stabilize.pipeline.stages.sync import choose_log, find_gyro_logs
 from stabilize.runtime.memory import memory_shortage
 from stabilize.settings import RenderConfig
 from stabilize.settings.config import Config
-from stabilize.text.messages import Message
 from stabilize.video.probe import MediaInfo
 
 if TYPE_CHECKING:
@@ -109,7 +108,7 @@ class Analysis:
             self._measure()
         except Stopped:
             pass
-        except (StabilizeError, GyroError, OSError) as error:
+        except (StabilizeError, OSError) as error:
             self.error = Message(error)
         except Exception as error:
             self.error = memory_shortage(error) or INTERNAL_ERROR

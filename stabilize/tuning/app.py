@@ -18,7 +18,6 @@ from starlette.routing import Route
 
 from stabilize.errors import OutputError, StabilizeError, UsageError
 from stabilize.files import LocalFileError
-from stabilize.gyro.errors import GyroError
 from stabilize.tuning import shown
 from stabilize.tuning.advice import advice_text
 from stabilize.tuning.answers import ANSWERS, Session
@@ -36,7 +35,7 @@ def page_app(session: Session) -> Starlette:
 
 def application(routes: Sequence[Route]) -> Starlette:
     """Its paths begin with any word: `guard.Guard` checks it."""
-    kinds = (StabilizeError, GyroError, LocalFileError)
+    kinds = (StabilizeError, LocalFileError)
     return Starlette(routes=routes, exception_handlers=dict.fromkeys(kinds, _told))
 
 

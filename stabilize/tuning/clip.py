@@ -17,7 +17,8 @@ from stabilize.pipeline.analysis import motion_look_ahead
 from stabilize.pipeline.focus import with_focus
 from stabilize.pipeline.plan import plan_run
 from stabilize.pipeline.request import Request
-from stabilize.pipeline.solving import solve_with
+from stabilize.pipeline.route import solve_motion
+from stabilize.pipeline.stages.sync import GyroResult
 from stabilize.reporting.solution import Solution
 from stabilize.settings.config import Config
 from stabilize.tuning.analysis import Analysis, Known
@@ -102,8 +103,8 @@ class Clip:
                 # High quality would read all frames again after every edit, so only Render applies it.
                 previewed = replace(config, fuse=replace(config.fuse, quality="standard"))
                 motion = self._motion(known, config, may_search=True)
-                has_log = bool(analysis.has_logs)
-                solution = solve_with(*slice_motion(motion, rotation, frames), previewed, video=info, has_log=has_log)
+                motion, rotation = slice_motion(motion, rotation, frames)
+                solution = solve_motion(motion, previewed, GyroResult(rotation, has_log=bool(analysis.has_logs)), info)
             solution = solution.after({}, (*known.notes, *notes))
             solved = Solved(next(self._numbers), config, solution, known, frames.start)
         self._solved.append(solved)

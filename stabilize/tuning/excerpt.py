@@ -11,8 +11,8 @@ from stabilize.core import Motion, Timeline
 from stabilize.core.matches import no_matches
 from stabilize.geometry.rotation import CameraRotation
 from stabilize.path.measure import SolvedPath
-from stabilize.pipeline.fusion_stage import SolveInputs
-from stabilize.pipeline.solving import fuse_and_smooth
+from stabilize.pipeline.route import fuse_and_smooth
+from stabilize.pipeline.solve_plan import plan_solve
 from stabilize.settings.config import Config
 from stabilize.settings.keyframes import counted_from
 
@@ -31,7 +31,7 @@ def solve_excerpt(motion: Motion, rotation: CameraRotation | None, config: Confi
     """The path of these frames alone. Raises like `pipeline.solve`."""
     part, rotation = slice_motion(motion, rotation, frames)
     config = shift_keyframes(config, motion.timeline.time_at(frames.start))
-    _, path = fuse_and_smooth(SolveInputs(part, rotation, config))
+    _, path = fuse_and_smooth(plan_solve(part, rotation, config))
     return path
 
 

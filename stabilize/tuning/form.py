@@ -12,15 +12,15 @@ from pathlib import Path
 from typing import Any
 
 from stabilize.errors import UsageError
+from stabilize.notes.messages import Message, Option
 from stabilize.settings.config import Config, entries
 from stabilize.settings.entry import Entry
-from stabilize.settings.overrides import nested, updated, with_overwrite
+from stabilize.settings.overrides import nested, updated
 from stabilize.settings.presets import PRESETS, with_preset
 from stabilize.settings.reference import json_schema
 from stabilize.settings.regions import SEPARATOR, is_mask, split_regions
 from stabilize.settings.schema import brief
 from stabilize.settings.toml import toml_value
-from stabilize.text.messages import Message, Option
 from stabilize.tuning.advice import advice_text
 from stabilize.tuning.labels import FULL_FRAME, LIMIT_SLIDER_ENDS, PERCENT_SETTINGS, SECTIONS, choices_of
 from stabilize.tuning.text import page_text, shell_command
@@ -81,9 +81,6 @@ def changed(config: Config, values: Mapping[str, Any]) -> Config:
     for table, changes in tables.items():  # together, because settings of one table imply or exclude each other
         config = updated(config, nested(table, changes))
     return config
-
-
-replacing = with_overwrite  # its released name
 
 
 def command(source: Path, config: Config, gyro: Path | None, output: Path) -> str:

@@ -9,8 +9,8 @@ from typing import Any
 import numpy as np
 
 from stabilize.core import Motion
-from stabilize.fusion.gyro.match import Comparison, adjust_offset
-from stabilize.fusion.gyro.synchronised import rotation_from_comparison
+from stabilize.fusion.sync.match import Comparison, adjust_offset
+from stabilize.fusion.sync.synchronised import rotation_from_comparison
 from stabilize.gyro.plot import log_rates, video_rates
 from stabilize.tuning.text import page_text
 

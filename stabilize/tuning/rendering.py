@@ -7,12 +7,11 @@ from pathlib import Path
 
 from stabilize.errors import MotionError, StabilizeError
 from stabilize.files import LocalFileError
-from stabilize.gyro.errors import GyroError
+from stabilize.notes.messages import Message
 from stabilize.pipeline import stabilize_path
 from stabilize.reporting.summary import summary_message
 from stabilize.runtime.memory import memory_shortage
 from stabilize.settings.config import Config
-from stabilize.text.messages import Message
 from stabilize.tuning.analysis import INTERNAL_ERROR, Stage, Stopped
 from stabilize.tuning.clip import Clip
 from stabilize.tuning.trim import trim_video
@@ -44,7 +43,7 @@ class Rendering:
             report = self._write()
         except Stopped:
             self.status, self.said = "stopped", "Rendering was cancelled; no file was written."
-        except (StabilizeError, GyroError, LocalFileError, OSError) as error:
+        except (StabilizeError, LocalFileError, OSError) as error:
             self.status, self.said = "failed", Message(error)
         except Exception as error:
             self.status, self.said = "failed", memory_shortage(error) or INTERNAL_ERROR

@@ -11,7 +11,7 @@ from contextlib import closing, contextmanager
 import uvicorn
 
 from stabilize.errors import UsageError
-from stabilize.text.messages import Message, Option
+from stabilize.notes.messages import Message, Option
 from stabilize.tuning.guard import App, Guard
 
 End = Callable[[], None]

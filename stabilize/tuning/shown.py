@@ -8,14 +8,14 @@ import numpy as np
 
 from stabilize.core import Float, Float32, FrameGeometry, Motion, PairStatus, StablePath
 from stabilize.geometry.smoothing import true_runs
-from stabilize.path.measure import SolvedPath, kept, shake_along, steadied_parts
+from stabilize.notes.gain import STEADY_SHAKE_PERCENT, Change, reduction_text
+from stabilize.path.measure import SolvedPath, cropping_ratio, shake_along, steadied_parts
 from stabilize.path.whole_frame import active_area_field
 from stabilize.reporting.displayed import displayed_edge_crop, scene_motion
 from stabilize.reporting.evidence import Evidence
 from stabilize.reporting.headline import RESOLVED_PERCENT
 from stabilize.reporting.solution import Solution
 from stabilize.reporting.summary import smoothing_text, summary_message
-from stabilize.text.gain import STEADY_SHAKE_PERCENT, Change, reduction_text
 from stabilize.tuning.advice import advice_text
 
 FIELDS_MAX = 128  # that are asked for at once
@@ -62,7 +62,7 @@ def outline(path: SolvedPath, first: int) -> dict[str, Any]:
         "frames": len(path.timeline),
         "nodes": active_area_field(path, 0, 0.0).source_px.shape[:2],
         "output": {"width": width, "height": height, "border": path.border},
-        "kept": kept(path),
+        "kept": cropping_ratio(path),
     }
 
 

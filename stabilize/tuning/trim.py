@@ -14,10 +14,10 @@ import numpy as np
 
 from stabilize.core import Timeline
 from stabilize.errors import UsageError
+from stabilize.notes.messages import Message, Option
 from stabilize.settings import PartConfig
 from stabilize.settings.config import Config
 from stabilize.settings.schema import brief
-from stabilize.text.messages import Message, Option
 from stabilize.tuning.excerpt import shift_keyframes
 from stabilize.video.decode.trim import part_of
 from stabilize.video.probe import MediaInfo

@@ -6,7 +6,7 @@ from collections.abc import Iterator
 
 from stabilize.core import Motion, StablePath, Timeline, UInt8
 from stabilize.errors import MotionError
-from stabilize.text.messages import Message, Option
+from stabilize.notes.messages import Message, Option
 from stabilize.video.probe import MediaInfo
 
 BEYOND_S = 1.0  # a video whose time range differs from the analysed one by more than this is another video

@@ -17,7 +17,7 @@ from scipy.spatial.transform import Rotation
 
 from stabilize.charts.panels import LEFT_PX, RIGHT_PX
 from stabilize.cli.boundary import run
-from stabilize.gyro.cli import sync_lines
+from stabilize.cli.gyro_logs import sync_lines
 from stabilize.gyro.errors import UsageError
 from stabilize.gyro.estimate import Match, SyncResult, SyncSettings, Tracks, prior_settings
 from stabilize.gyro.estimate.compare import compare
@@ -203,7 +203,7 @@ def test_sync_uses_the_log_of_the_lens(tmp_path: Path, monkeypatch: pytest.Monke
         seen.append(tracks)
         return replace(_true(SCENE), offset_s=0.0, drift=0.0)
 
-    monkeypatch.setattr("stabilize.gyro.estimate.ois.synchronize", sync)
+    monkeypatch.setattr("stabilize.gyro.estimate.ois.shift.synchronize", sync)
     monkeypatch.setattr("stabilize.cli.gyroscope.measure_tracks", lambda info: tracks)
     assert command("gyro", "sync", CLIPS / "walk.mp4", tmp_path / "v_gyro.txt") == (0, "")
     first, held = seen

@@ -211,8 +211,8 @@ def test_a_file_that_claims_a_terabyte_is_refused_at_once(tmp_path: Path, reader
 
 
 def test_a_file_of_blank_lines_is_not_a_log(tmp_path: Path, log: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr("stabilize.gyro.readers.table.MAX_LINES", 1000)
-    monkeypatch.setattr("stabilize.gyro.readers.table.CHUNK_BYTES", 1 << 16)
+    monkeypatch.setattr("stabilize.gyro.readers.tables.table.MAX_LINES", 1000)
+    monkeypatch.setattr("stabilize.gyro.readers.tables.table.CHUNK_BYTES", 1 << 16)
     log.write_text(LOG_TEXT + "\n" * 300_000)
     with pytest.raises(LogError, match="too long for a gyroscope log"):
         read_log(log)

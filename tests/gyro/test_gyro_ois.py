@@ -13,11 +13,11 @@ from scipy.spatial.transform import Rotation
 from benchmarks.gyro import ois_clips
 from stabilize import analyse, stabilize_video
 from stabilize.cli.boundary import run
+from stabilize.cli.gyro_logs import sync_facts
 from stabilize.cli.gyroscope import measure_tracks
 from stabilize.errors import UsageError
-from stabilize.fusion.gyro.find import candidate_logs
-from stabilize.fusion.gyro.match import compare_logs, synced_gyro
-from stabilize.gyro.cli import sync_facts
+from stabilize.fusion.sync.find import candidate_logs
+from stabilize.fusion.sync.match import compare_logs, synced_gyro
 from stabilize.gyro.concatenate import concatenate_logs
 from stabilize.gyro.errors import LogError
 from stabilize.gyro.estimate import logged_shift, match_logs

@@ -5,7 +5,7 @@ from dataclasses import replace
 import numpy as np
 import pytest
 
-from stabilize.gyro.cli import sync_facts
+from stabilize.cli.gyro_logs import sync_facts
 from stabilize.gyro.estimate import match_logs
 from stabilize.gyro.log import RawOis
 from stabilize.gyro.plot import sync_chart

@@ -15,9 +15,9 @@ import numpy as np
 import pytest
 from typer.testing import CliRunner
 
-from stabilize.metrics.__main__ import app
 from stabilize.metrics.errors import MetricsError
 from tests.metrics import scenes
+from tests.metrics.commandline import app
 
 RUNNER = CliRunner()
 
@@ -31,7 +31,7 @@ def strict_json(text: str) -> dict[str, object]:
 
 @pytest.mark.slow
 def test_the_table_has_the_main_metrics_and_the_others_on_request(walk_before: Path) -> None:
-    command = ["judge", str(walk_before), "--ref", str(walk_before), "-q"]
+    command = ["metrics", str(walk_before), "--ref", str(walk_before), "-q"]
     main, explained, everything = (RUNNER.invoke(app(), command + more) for more in ([], ["--explain"], ["--all"]))
     assert main.exit_code == everything.exit_code == 0
     names = re.findall(r"^(.+) [↑↓] ", main.stdout, re.MULTILINE)
@@ -44,7 +44,7 @@ def test_the_table_has_the_main_metrics_and_the_others_on_request(walk_before: P
 
 def test_json_is_strict_and_complete_even_without_measurements(clips: Path) -> None:
     flat = scenes.write(clips / "flat_cli.mkv", (np.full((96, 160), 90, np.uint8) for _ in range(8)))
-    done = RUNNER.invoke(app(), ["judge", str(flat), "--ref", str(flat), "--json"])
+    done = RUNNER.invoke(app(), ["metrics", str(flat), "--ref", str(flat), "--json"])
     assert done.exit_code == 0
     scores = strict_json(done.stdout)["scores"]
     assert isinstance(scores, dict)
@@ -56,7 +56,7 @@ def test_json_is_strict_and_complete_even_without_measurements(clips: Path) -> N
 @pytest.mark.slow
 def test_csv_has_one_row_per_frame(walk_before: Path, tmp_path: Path) -> None:
     path = tmp_path / "frames.csv"
-    arguments = ["judge", str(walk_before), "--ref", str(walk_before), "--csv", str(path), "-q"]
+    arguments = ["metrics", str(walk_before), "--ref", str(walk_before), "--csv", str(path), "-q"]
     assert RUNNER.invoke(app(), arguments).exit_code == 0
     rows = list(csv.DictReader(io.StringIO(path.read_text())))
     assert len(rows) == scenes.WALK_FRAMES
@@ -86,7 +86,7 @@ USAGE, INPUT, OUTPUT = 2, 3, 4
     ],
 )
 def test_errors_are_one_line(arguments: list[str], message: str, code: int, walk_before: Path) -> None:
-    done = RUNNER.invoke(app(), ["judge", *(a.format(clip=walk_before) for a in arguments)])
+    done = RUNNER.invoke(app(), ["metrics", *(a.format(clip=walk_before) for a in arguments)])
     assert isinstance(done.exception, MetricsError)
     assert message in str(done.exception)
     assert "\n" not in str(done.exception)
@@ -96,7 +96,7 @@ def test_errors_are_one_line(arguments: list[str], message: str, code: int, walk
 @pytest.mark.slow
 def test_the_program_exits_with_the_code_of_the_error_and_no_traceback() -> None:
     done = subprocess.run(
-        [sys.executable, "-m", "metrics", "judge", "nowhere.mp4"], capture_output=True, text=True, check=False
+        [sys.executable, "-m", "metrics", "metrics", "nowhere.mp4"], capture_output=True, text=True, check=False
     )
     assert done.returncode == INPUT
     assert done.stderr.startswith("error: nowhere.mp4")
@@ -104,7 +104,7 @@ def test_the_program_exits_with_the_code_of_the_error_and_no_traceback() -> None
 
 
 def test_help_loads_no_heavy_library() -> None:
-    code = "import sys, stabilize.metrics.cli; print([m for m in ('cv2', 'scipy', 'av', 'numpy') if m in sys.modules])"
+    code = "import sys, stabilize.cli.metrics; print([m for m in ('cv2', 'scipy', 'av', 'numpy') if m in sys.modules])"
     started = time.monotonic()
     done = subprocess.run([sys.executable, "-c", code], capture_output=True, text=True, check=True)
     assert done.stdout.strip() == "[]"
@@ -113,7 +113,7 @@ def test_help_loads_no_heavy_library() -> None:
 
 @pytest.mark.exhaustive
 def test_the_same_call_gives_the_same_result(walk_before: Path) -> None:
-    call = ["judge", str(walk_before), "--ref", str(walk_before), "--json"]
+    call = ["metrics", str(walk_before), "--ref", str(walk_before), "--json"]
     assert RUNNER.invoke(app(), call).stdout == RUNNER.invoke(app(), call).stdout
 
 

@@ -14,8 +14,8 @@ import av
 import pytest
 from typer.testing import CliRunner
 
-from stabilize.metrics.__main__ import app
 from stabilize.metrics.errors import MetricsError
+from tests.metrics.commandline import app
 from tests.short_clips import write_small
 from tests.stabilize.video.disk import full_beyond
 
@@ -79,7 +79,7 @@ def test_a_judged_video_is_never_replaced(option: str, which: int, name: str, pa
     }
     make[name]()
     before = content(video.parent)
-    code, message = run("judge", pair[0], "--ref", pair[1], option, video if name == "itself" else target, "-y")
+    code, message = run("metrics", pair[0], "--ref", pair[1], option, video if name == "itself" else target, "-y")
     assert code == USAGE and "input itself" in message
     assert content(video.parent) == before
 
@@ -90,10 +90,10 @@ def test_a_judged_video_is_never_replaced(option: str, which: int, name: str, pa
 def test_an_existing_file_is_replaced_only_with_overwrite(option: str, pair: tuple[Path, Path]) -> None:
     target = pair[0].with_name("result")
     target.write_text("precious")
-    code, message = run("judge", pair[0], option, target)
+    code, message = run("metrics", pair[0], option, target)
     assert code == OUTPUT and "--overwrite" in message
     assert target.read_text() == "precious"
-    assert run("judge", pair[0], option, target, "-y", "-q") == (0, "")
+    assert run("metrics", pair[0], option, target, "-y", "-q") == (0, "")
     assert target.stat().st_size > 500
 
 
@@ -101,7 +101,7 @@ def test_an_existing_file_is_replaced_only_with_overwrite(option: str, pair: tup
 @pytest.mark.usefixtures("no_work")
 def test_an_invalid_target_is_refused_before_any_work(target: str, pair: tuple[Path, Path]) -> None:
     before = content(pair[0].parent)
-    assert run("judge", pair[0], "--csv", pair[0].parent / target)[0] == OUTPUT
+    assert run("metrics", pair[0], "--csv", pair[0].parent / target)[0] == OUTPUT
     assert content(pair[0].parent) == before
 
 
@@ -110,7 +110,7 @@ def test_an_invalid_target_is_refused_before_any_work(target: str, pair: tuple[P
 def test_a_folder_without_write_permission_is_refused_before_any_work(pair: tuple[Path, Path]) -> None:
     pair[0].parent.chmod(0o500)
     try:
-        assert run("judge", pair[0], "--csv", pair[0].parent / "x.csv")[0] == OUTPUT
+        assert run("metrics", pair[0], "--csv", pair[0].parent / "x.csv")[0] == OUTPUT
     finally:
         pair[0].parent.chmod(0o700)
 

@@ -8,7 +8,6 @@ import pytest
 from typer.testing import CliRunner
 
 from stabilize.files.leftovers import temporary_folder
-from stabilize.metrics.__main__ import app
 from stabilize.metrics.errors import UsageError
 from stabilize.metrics.inputs.input_search import input_candidates, recorded_name
 from stabilize.metrics.judging import judge
@@ -18,6 +17,7 @@ from stabilize.video.encode.containers import default_output
 from stabilize.video.encode.segments import join_segments
 from stabilize.video.probe import probe
 from tests.metrics import scenes
+from tests.metrics.commandline import app
 from tests.stabilize.video import clipmaker
 from tests.stabilize.video.segment_encoding import encode_segments, encode_whole
 
@@ -25,7 +25,7 @@ pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("cached_sift")]
 
 
 def metrics(*words):
-    return CliRunner().invoke(app(), ["judge", *map(str, words), "--json"])
+    return CliRunner().invoke(app(), ["metrics", *map(str, words), "--json"])
 
 
 def test_only_a_namesake_with_the_same_content_is_the_input(tmp_path):

@@ -11,12 +11,12 @@ from typer.testing import CliRunner
 
 import stabilize.errors
 from stabilize.cli.boundary import run
-from stabilize.metrics.__main__ import app
 from stabilize.metrics.dataset.layout import find_jobs
 from stabilize.metrics.errors import UsageError, VideoReadError
 from stabilize.metrics.judging import judge
 from stabilize.metrics.video import read_gray
 from tests.metrics import scenes
+from tests.metrics.commandline import app
 
 pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("cached_sift", "score_in_process")]
 FRAMES = 50
@@ -42,7 +42,7 @@ def write_images(folder, frames):
 
 
 def metrics(*words):
-    return CliRunner().invoke(app(), ["judge", *map(str, words), "--json"])
+    return CliRunner().invoke(app(), ["metrics", *map(str, words), "--json"])
 
 
 @pytest.fixture(scope="module")

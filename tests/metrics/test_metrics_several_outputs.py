@@ -8,7 +8,7 @@ from unittest.mock import Mock
 import numpy as np
 import pytest
 
-from stabilize.metrics.cli import metrics_command
+from stabilize.cli.metrics import metrics_command
 from stabilize.metrics.errors import MismatchError, VideoReadError
 from stabilize.metrics.model import Judgement, Score
 from stabilize.metrics.robust import tracking

@@ -17,13 +17,13 @@ import numpy as np
 import pytest
 
 from stabilize.metrics import progress, spool
-from stabilize.metrics.compat import alignment, nndvs, sift
 from stabilize.metrics.dataset import run
 from stabilize.metrics.dataset.frame_counts import FrameCounts, reporter
 from stabilize.metrics.dataset.layout import Job
 from stabilize.metrics.errors import MismatchError, VideoReadError
 from stabilize.metrics.inputs import footage
 from stabilize.metrics.judging import Session, judge
+from stabilize.metrics.papers import alignment, nndvs, sift
 from stabilize.metrics.video import GrayFrame, probe
 from stabilize.terminal import progress as terminal_progress
 from tests.metrics import scenes

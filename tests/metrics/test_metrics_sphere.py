@@ -10,9 +10,9 @@ from typer.testing import CliRunner
 
 from stabilize.cli.boundary import run
 from stabilize.metrics import MetricsError, MismatchError, judge, report_page
-from stabilize.metrics.__main__ import app
 from stabilize.metrics.names import FLAT_SPHERE_NOTE
 from stabilize.metrics.sphere.shake import measure_shake
+from tests.metrics.commandline import app
 from tests.metrics.sphere_clip_files import T_S, tag, write
 from tests.metrics.spheres import FPS, film, panorama, rotations, shake_degrees, v360
 
@@ -32,7 +32,7 @@ def steps_of(cameras):
 
 
 def metrics(*arguments):
-    return CliRunner().invoke(app(), ["judge", *map(str, arguments), "-q"], catch_exceptions=False)
+    return CliRunner().invoke(app(), ["metrics", *map(str, arguments), "-q"], catch_exceptions=False)
 
 
 @pytest.fixture(scope="module")

@@ -7,12 +7,12 @@ import numpy as np
 import pytest
 from typer.testing import CliRunner
 
-from stabilize.metrics.__main__ import app
 from stabilize.metrics.errors import MismatchError
 from stabilize.metrics.judging import judge
 from stabilize.metrics.model import find_span_note
 from stabilize.notes.note import notes_of_kind
 from tests.metrics import scenes
+from tests.metrics.commandline import app
 from tests.metrics.shifted_frames import FPS, SCENE, H, W, filmed, texture
 
 pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("cached_sift")]
@@ -124,6 +124,6 @@ def test_the_scores_of_the_input_do_not_depend_on_the_rate_of_the_output(plain, 
 def test_a_folder_of_videos_is_measured_like_their_list(tmp_path):
     files = [str(scenes.write(tmp_path / name, BEFORE[:2])) for name in ("a.mkv", "b.avi")]
     (tmp_path / "notes.txt").touch()
-    found = json.loads(CliRunner().invoke(app(), ["judge", str(tmp_path), "--json", "--mode", "flow"]).stdout)
+    found = json.loads(CliRunner().invoke(app(), ["metrics", str(tmp_path), "--json", "--mode", "flow"]).stdout)
     assert [one["out"]["path"] for one in found] == files
     assert found[0]["scores"]["accumulated_flow"]["value"] == pytest.approx(100 * np.hypot(6, 3) / W, rel=0.1)

@@ -5,10 +5,10 @@ import json
 import pytest
 from typer.testing import CliRunner
 
-from stabilize.metrics.__main__ import app
 from stabilize.metrics.judging import judge
 from stabilize.metrics.swap import SWAPPED_NOTE
 from tests.metrics import scenes
+from tests.metrics.commandline import app
 
 pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("cached_sift")]
 
@@ -36,7 +36,7 @@ def test_only_a_shakier_and_wider_output_is_suspect(out, ref, is_swapped, mode, 
 @pytest.mark.usefixtures("score_in_process")
 def test_each_command_asks_once_for_all_its_modes(folder, tmp_path):
     wide, tight, modes = folder / "shaky_wide", folder / "steady_tight", ["--mode", "robust", "--mode", "DIFRINT"]
-    for command in (["judge", wide / "a.mkv", "--ref", tight / "a.mkv"], ["score", tight, wide, "-o", tmp_path]):
+    for command in (["metrics", wide / "a.mkv", "--ref", tight / "a.mkv"], ["score", tight, wide, "-o", tmp_path]):
         done = CliRunner().invoke(app(), [*map(str, command), *modes, "--json"])
         assert done.exit_code == 0 and done.stderr.count("swapped?") == 1
         assert [result["mode"] for result in json.loads(done.stdout)] == ["robust", "difrint"]

@@ -13,7 +13,6 @@ from rich.cells import cell_len
 from typer.testing import CliRunner
 
 from stabilize.metrics import progress as progress_module
-from stabilize.metrics.__main__ import app
 from stabilize.metrics.dataset.layout import Job
 from stabilize.metrics.dataset.results import result_texts
 from stabilize.metrics.dataset.run import Outcome
@@ -21,6 +20,7 @@ from stabilize.metrics.dataset.summary import TABLE_SCORES, terminal_table
 from stabilize.metrics.progress import progress
 from stabilize.metrics.tables import Table, print_table
 from stabilize.terminal import progress as reporter
+from tests.metrics.commandline import app
 
 ESCAPES = "\x1b]52;c;cm0=\x07[red]x[/red]\x9b2J\u202e"  # writes the clipboard, rich markup, clears, turns the text
 NAME = ESCAPES.replace("/", "")  # a file's
@@ -105,7 +105,7 @@ def test_names_are_escaped_on_the_terminal_and_in_tables(
 def test_a_video_is_shown_by_its_file_name(walk_before: Path, tmp_path: Path) -> None:
     video, page = tmp_path / f"{NAME}<b>.mkv", tmp_path / "page.html"
     video.write_bytes(walk_before.read_bytes())
-    done = CliRunner().invoke(app(), ["judge", str(video), "--ref", str(video), "--report", str(page)])
+    done = CliRunner().invoke(app(), ["metrics", str(video), "--ref", str(video), "--report", str(page)])
     assert done.exit_code == 0
     assert "\\x07[red]x[red]\\x9b2J\\u202e<b>.mkv" in done.stdout
     assert is_printable(done.stdout) and is_printable(done.stderr) and is_printable(page.read_text())

@@ -15,7 +15,7 @@ from stabilize.metrics.scene_scores import _with_input_scores
 from stabilize.metrics.tables import comparison_table, headline_table
 from stabilize.metrics.verdict import verdict
 from stabilize.metrics.video import VideoInfo
-from stabilize.text.gain import NOT_MEASURABLE
+from stabilize.notes.gain import NOT_MEASURABLE
 
 
 def judgement(**shakes: tuple[float, float]) -> Judgement:

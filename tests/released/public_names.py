@@ -1,4 +1,4 @@
-"""Find the public Python names of a version: those that its documentation shows or its packages export.
+"""Find the public Python names of a version: those that its manual shows.
 
 `docs/reference/compatibility.md` states the rule.
 """
@@ -19,8 +19,6 @@ from tests.source_tree import PACKAGES, module_name, source_files
 
 ROOT = Path(__file__).parents[2]
 DOTTED = r"stabilize(?:\.\w+)*"
-# The first release offered all names of this module, which are now defined in the other.
-WHOLE_MODULES = {"stabilize.config": "stabilize.settings.config"}
 # Examples in the documentation use these members without naming their classes.
 IN_EXAMPLES = {
     "stabilize.training.task": "Entry Entry.held_out Task Task.val_metric_name",
@@ -34,7 +32,7 @@ Found = Iterator[tuple[str, str]]
 def public_names() -> dict[str, set[str]]:
     """Return the public names of each module."""
     found = {module: set(names.split()) for module, names in IN_EXAMPLES.items()}
-    for module, name in (*_exported(), *_in_reference(), *_in_pages()):
+    for module, name in (*_of_module("stabilize"), *_of_module("stabilize.gyro"), *_in_reference(), *_in_pages()):
         found.setdefault(module, set()).add(name)
     return dict(sorted(found.items()))
 
@@ -55,13 +53,6 @@ def members(kind: Any) -> set[str]:
     """Return the public fields, properties and methods of a class, except those that it has from other libraries."""
     own = [base for base in getattr(kind, "__mro__", ()) if base.__module__.partition(".")[0] == "stabilize"]
     return {name for base in own for name in (*vars(base), *inspect.get_annotations(base)) if name[0] != "_"}
-
-
-def _exported() -> Found:
-    files = (file for file in source_files(*PACKAGES) if file.name == "__init__.py")
-    packages = [module_name(file) for file in files if "__all__ =" in _text(file)]
-    for module in (*packages, *WHOLE_MODULES):
-        yield from _of_module(module)
 
 
 def _in_reference() -> Found:
@@ -86,13 +77,7 @@ def _in_pages() -> Found:
 
 def _of_module(path: str) -> Found:
     module = importlib.import_module(path)
-    # `stabilize.config` offers the classes of its sections, wherever they are defined.
-    own = (
-        name
-        for name, value in vars(module).items()
-        if name[0] != "_"
-        and (getattr(value, "__module__", "") == WHOLE_MODULES.get(path, path) or name.endswith("Config"))
-    )
+    own = (name for name, value in vars(module).items() if name[0] != "_" and getattr(value, "__module__", "") == path)
     for name in getattr(module, "__all__", None) or list(own):
         yield path, name
         yield from ((path, f"{name}.{member}") for member in members(getattr(module, name)))

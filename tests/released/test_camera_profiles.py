@@ -10,7 +10,7 @@ from stabilize.cli.boundary import run
 from stabilize.gyro.lens.profiles import load_profile
 from stabilize.metrics import judge
 from stabilize.storage.path_file import load_path
-from tests.released.records import saved
+from tests.released.saved import saved
 from tests.short_clips import CLIPS, SMALL, write_small
 
 

@@ -17,8 +17,8 @@ from stabilize.config import Config, with_settings
 from stabilize.storage.motion_file import load_motion
 from stabilize.storage.path_file import load_path
 from stabilize.video.decode.reader import read_frames
-from tests.released.record import CLIPS, keys
-from tests.released.records import SAVED, saved
+from tests.released.saved import SAVED, saved
+from tests.released.snapshot import CLIPS, keys
 from tests.short_clips import SMALL, TWO_SECONDS, write_small
 
 RELEASES = ("5eb91fd", "ec619e2", "50b9f34", "0eb8903", "e3f5380", "329e90d", "ee8d662", "a7096bb")

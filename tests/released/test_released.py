@@ -1,12 +1,8 @@
-"""What was released keeps working: the programs, motions, paths and settings of each version."""
+"""Stored data keeps opening: the motions, paths and settings of each version."""
 
 from __future__ import annotations
 
 import json
-import os
-import shutil
-import subprocess
-import sys
 import tomllib
 from dataclasses import replace
 from pathlib import Path
@@ -16,7 +12,6 @@ import numpy as np
 import pytest
 
 import stabilize
-from stabilize._compat.old_names import OldNameWarning
 from stabilize.config import load_config
 from stabilize.core import FrameGeometry
 from stabilize.errors import MotionError
@@ -24,35 +19,9 @@ from stabilize.motion.fitting.mesh import mesh_shape
 from stabilize.storage.archive import Archive, FileKind, read_archive, write_archive
 from stabilize.storage.motion_file import MOTION, load_motion
 from stabilize.storage.path_file import PATH, load_path
-from tests.released.records import saved
-from tests.short_clips import SMALL, TWO_SECONDS, write_small
+from tests.released.saved import saved
 
 ROOT = Path(__file__).parents[2]
-# The programs that accept a small clip, and the frames that they need of it.
-WALK_FRAMES = {"ee707d0": 240, "ba5d727": TWO_SECONDS, "5eb91fd": TWO_SECONDS}
-# These only pass `handheld.mp4` to a batch, or do not read it.
-SHORT_HANDHELD = {*WALK_FRAMES, "0b6750e"}
-PROGRAMS = saved("*/program.py.txt")
-# Commits that were recorded but not published. CI runs the programs of all others.
-CANDIDATES = ("ec619e2", "50b9f34", "e3f5380")
-
-
-@pytest.mark.slow
-@pytest.mark.timeout(900)
-@pytest.mark.parametrize("program", PROGRAMS)
-@pytest.mark.ci_cases(*(program.id for program in PROGRAMS if not program.id.startswith(CANDIDATES)))
-def test_a_program_runs_to_its_end(program: Path, tmp_path: Path) -> None:
-    for file in (ROOT / "samples" / "clips").iterdir():
-        shutil.copy(file, tmp_path)
-    if program.parent.name in WALK_FRAMES:
-        write_small("walk", tmp_path / "walk.mp4", WALK_FRAMES[program.parent.name], (160, 90))
-    if program.parent.name in SHORT_HANDHELD:
-        write_small("handheld", tmp_path / "handheld.mp4", 10, SMALL)
-    shutil.copy(program, tmp_path / "program.py")
-    where = os.environ | {"PYTHONPATH": str(ROOT)}
-    words = [sys.executable, "program.py"]
-    done = subprocess.run(words, cwd=tmp_path, env=where, capture_output=True, text=True, check=False)
-    assert done.returncode == 0 and done.stdout.splitlines()[-1] == "ok", done.stderr
 
 
 @pytest.mark.parametrize("file", saved("*/*_motion.npz"))
@@ -69,7 +38,7 @@ def test_a_motion_opens_and_steadies_its_video(file: Path) -> None:
 def test_a_log_can_be_compared_with_a_motion(file: Path) -> None:
     """Also with one of the first version, which has no matches."""
     clip = ROOT / "samples" / "clips" / "walk.mp4"
-    rotation, notes = stabilize.rotation_of(clip, load_motion(file)[0], clip.with_suffix(".csv"))
+    rotation, notes = stabilize.gyro_rotation(clip, load_motion(file)[0], clip.with_suffix(".csv"))
     assert rotation is not None and notes == ()
 
 
@@ -92,12 +61,13 @@ def test_a_path_of_another_shape_or_speed_opens(file: Path) -> None:
 
 
 @pytest.mark.parametrize("file", saved("*/current_settings.toml"))
-@pytest.mark.filterwarnings("ignore::stabilize._compat.old_names.OldNameWarning")
 def test_every_stored_setting_keeps_its_value(file: Path) -> None:
     def check(config: Any, table: dict[str, Any]) -> None:
         for name, value in table.items():
             if isinstance(value, dict):
                 check(getattr(config, name), value)
+            elif (name, value) == ("solver", "l1"):
+                assert config.solver == "least-squares"
             else:
                 assert json.loads(json.dumps(getattr(config, name))) == value, name
 
@@ -106,8 +76,7 @@ def test_every_stored_setting_keeps_its_value(file: Path) -> None:
 
 @pytest.mark.parametrize("file", saved("*/settings.toml"))
 def test_settings_are_read(file: Path) -> None:
-    with pytest.warns(OldNameWarning):
-        config = load_config(file)
+    config = load_config(file)
     written = tomllib.loads(file.read_text())
     assert config.path.max_crop == written["path"]["max_crop"]
     assert config.render.interpolation == written["warp" if "warp" in written else "render"]["interpolation"]

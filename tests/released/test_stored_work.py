@@ -14,7 +14,7 @@ from stabilize.cli.boundary import run
 from stabilize.config import Config
 from stabilize.metrics.dataset import state
 from stabilize.storage.motion_file import load_motion
-from tests.released.records import SAVED, saved
+from tests.released.saved import SAVED, saved
 
 WEIGHTS = saved("*/pwc-small.pth")
 MOTIONS = [
@@ -113,7 +113,7 @@ def test_a_training_resumes(file, tmp_path):
     from stabilize.training.checkpoint_file import read_history
 
     copy = shutil.copy(file, tmp_path / file.name)
-    assert run(["train", "flow", "-o", str(copy), "--resume", "--rounds", "3", "-q"]) == 0
+    assert run(["train", "flow", "-o", str(copy), "--resume", "--steps", "3", "-q"]) == 0
     before, after = read_history(file)[1], read_history(copy)[1]
     assert after[: len(before)] == before and len(after) > len(before)
 

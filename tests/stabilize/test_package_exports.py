@@ -12,16 +12,11 @@ import stabilize
 
 ROOT = Path(__file__).parents[2]
 FUNCTIONS = {
-    *("analyse", "batch", "find_jobs", "kept", "live", "render", "rotation_of", "shake", "solve", "stabilize_video"),
-    *("join", "steady_frames", "analyze", "cropping_ratio", "gyro_rotation", "stabilize_frames", "whole_frame_field"),
+    *("analyse", "batch", "find_jobs", "live", "render", "shake", "solve", "stabilize_video"),
+    *("join", "analyze", "cropping_ratio", "gyro_rotation", "stabilize_frames", "whole_frame_field"),
     *("with_options", "stabilize_array", "inspect_run", "points_to_input", "points_to_output"),
 }
-ALIASES = {
-    "analyze": "analyse",
-    "kept": "cropping_ratio",
-    "rotation_of": "gyro_rotation",
-    "steady_frames": "stabilize_frames",
-}
+ALIASES = {"analyze": "analyse"}
 
 
 def said(script: str) -> str:

@@ -7,11 +7,11 @@ from fractions import Fraction
 
 import numpy as np
 
-from stabilize import pipeline
 from stabilize.config import Config
 from stabilize.core import FrameGeometry, Motion, MotionModel, PairStatus, Timeline
 from stabilize.path.similarity import SimilarityPath
 from stabilize.pipeline.parameters import Parameters
+from stabilize.pipeline.route import solve_motion
 
 from .cases import HEIGHT, WIDTH, Shot
 
@@ -48,7 +48,7 @@ def solve_shot(shot: Shot, config: Config, parameters: Parameters | None = None)
     """Return the output's poses (n, 2), and the CPU seconds of the solve stage."""
     motion = exact_motion(shot)
     start_s = time.process_time()
-    path = pipeline.solve_motion(motion, config, parameters=parameters).path
+    path = solve_motion(motion, config, parameters=parameters or Parameters()).path
     cpu_s = time.process_time() - start_s
     if not isinstance(path, SimilarityPath):
         raise TypeError("this solver's path can be scored only with --render")

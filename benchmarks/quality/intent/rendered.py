@@ -15,6 +15,8 @@ from scipy.ndimage import gaussian_filter
 
 from stabilize import pipeline
 from stabilize.config import Config, with_settings
+from stabilize.pipeline.route import solve_motion
+from stabilize.pipeline.source import select_video
 
 from .cases import HEIGHT, WIDTH, Shot
 
@@ -41,7 +43,7 @@ def stabilise_video(shot: Shot, config: Config, width: int) -> tuple[np.ndarray,
         film(shot, source, width)
         motion = pipeline.analyse(source, config)
         start_s = time.process_time()
-        path = pipeline.solve_motion(motion, config, video=source).path
+        path = solve_motion(motion, config, video=select_video(source, config)).path
         cpu_s = time.process_time() - start_s
         pipeline.render(source, path, target, config)
         crop = [measure_crop(*pair) for pair in zip(_read_frames(source), _read_frames(target), strict=True)]

@@ -24,15 +24,15 @@ from stabilize.gyro.estimate.compare import (
 )
 from stabilize.gyro.estimate.evidence import EXPLAINED_SHARE_MIN, shake_frames
 from stabilize.gyro.estimate.integrate import integrals
-from stabilize.gyro.estimate.ois import with_gyro_delay
+from stabilize.gyro.estimate.ois.shift import with_gyro_delay
 from stabilize.gyro.estimate.problem import SyncSettings, log_during, normalize_points
 from stabilize.gyro.estimate.result import signed_mount
 from stabilize.gyro.estimate.smoothing import running_mean
 from stabilize.gyro.estimate.tracks import Int, Tracks
 from stabilize.gyro.lens.camera_profile import Known
 from stabilize.gyro.log import Float, GyroLog
+from stabilize.notes.messages import Message, Option
 from stabilize.notes.note import remark
-from stabilize.text.messages import Message, Option
 
 from .contradictions import START_TOLERANCE_S, contradicted_timing
 from .fit import IMAGE_NOTE, SECOND_CHANCE_SHAKE_MIN, assume_recording, match_values

@@ -8,8 +8,8 @@ import numpy as np
 
 from stabilize.gyro.estimate.compare import Match
 from stabilize.gyro.lens.camera_profile import MISALIGNMENT, CameraProfile, Known
+from stabilize.notes.messages import Message, Option
 from stabilize.notes.note import Note, remark
-from stabilize.text.messages import Message, Option
 
 from .priors import mount_of
 from .sources import Recording, StatedValues

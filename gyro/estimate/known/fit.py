@@ -15,12 +15,12 @@ import numpy as np
 
 from stabilize.gyro.errors import SyncError
 from stabilize.gyro.estimate.compare import Match, compare, is_contradicted, may_fit_by_chance
-from stabilize.gyro.estimate.ois import with_gyro_delay
+from stabilize.gyro.estimate.ois.shift import with_gyro_delay
 from stabilize.gyro.estimate.seed import SEED_DISTANCE_MIN_S
 from stabilize.gyro.estimate.tracks import Tracks
 from stabilize.gyro.lens.camera_profile import MISALIGNMENT, CameraProfile, refine_profile, without_values
 from stabilize.gyro.log import GyroLog
-from stabilize.text.messages import Message, Option
+from stabilize.notes.messages import Message, Option
 
 from .assumed import TRUSTED_NOTE, unchecked_sync
 from .clock import at_logged_times, stated_offset_s

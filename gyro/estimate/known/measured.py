@@ -9,7 +9,7 @@ import numpy as np
 from stabilize.gyro.axis_letters import split_mount
 from stabilize.gyro.estimate.compare import Match
 from stabilize.gyro.estimate.model import OIS, PARAMETERS
-from stabilize.gyro.estimate.ois_detection import TYPICAL_LENS
+from stabilize.gyro.estimate.ois.detection import TYPICAL_LENS
 from stabilize.gyro.estimate.result import SyncResult, signed_mount, zooms
 from stabilize.gyro.lens.camera_profile import MISALIGNMENT, OIS_MODEL, QUANTITIES, CameraProfile, Clip, Known
 from stabilize.gyro.log import GyroLog

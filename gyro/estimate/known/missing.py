@@ -9,7 +9,7 @@ import numpy as np
 from stabilize.gyro.estimate.problem import SyncSettings
 from stabilize.gyro.estimate.tracks import Tracks
 from stabilize.gyro.log import GyroLog
-from stabilize.text.messages import Message, Option, join_messages
+from stabilize.notes.messages import Message, Option, join_messages
 
 from .clock import at_logged_times
 from .priors import lacks_ois_scale, table_readout_s, with_known_values

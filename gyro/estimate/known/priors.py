@@ -10,9 +10,9 @@ from scipy.spatial.transform import Rotation
 
 from stabilize.gyro.axis_letters import letters_to_matrix
 from stabilize.gyro.errors import UsageError
-from stabilize.gyro.estimate.ois import merge_repeated_samples
-from stabilize.gyro.estimate.ois_detection import LENS_STD, TYPICAL_LENS
-from stabilize.gyro.estimate.ois_model import OisModel
+from stabilize.gyro.estimate.ois.detection import LENS_STD, TYPICAL_LENS
+from stabilize.gyro.estimate.ois.model import OisModel
+from stabilize.gyro.estimate.ois.shift import merge_repeated_samples
 from stabilize.gyro.estimate.problem import SyncSettings
 from stabilize.gyro.lens import Lens, refocus_lens, resize_lens
 from stabilize.gyro.lens.camera_profile import MISALIGNMENT, OIS_MODEL, OIS_SCALE, CameraProfile

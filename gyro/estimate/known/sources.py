@@ -16,7 +16,7 @@ from stabilize.gyro.lens.model import READOUT_MAX_S
 from stabilize.gyro.log import GyroLog
 from stabilize.gyro.log_stamps import frame_stamps
 from stabilize.gyro.timing import Moment
-from stabilize.text.messages import Message, Option
+from stabilize.notes.messages import Message, Option
 
 from .clock import (
     at_logged_times,

@@ -1,1 +1,1 @@
-"""Readers of the motion data that cameras other than GoPro's embed in their video files."""
+"""Readers of the motion data that cameras embed in their video files."""

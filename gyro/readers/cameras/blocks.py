@@ -17,7 +17,7 @@ from numpy.typing import NDArray
 from stabilize.gyro.arrays import Float, positions_in_blocks
 from stabilize.gyro.readers.cameras.series import SampleStream, Series
 from stabilize.gyro.readers.clock import Index
-from stabilize.gyro.readers.table import check_sample_count
+from stabilize.gyro.readers.tables.table import check_sample_count
 
 MEMORY_BYTES_MAX = 1 << 16  # a spool writes whatever exceeds this to a temporary file
 BLOCK_STEP_TOLERANCE = 0.2  # largest relative change of the sample interval that makes a block meet the next one

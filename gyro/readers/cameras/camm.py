@@ -21,7 +21,7 @@ from stabilize.gyro.readers.cameras.series import VALUE_MAX
 from stabilize.gyro.readers.cameras.tracks import has_track, open_track
 from stabilize.gyro.readers.clock import Index
 from stabilize.gyro.readers.options import ReadOptions
-from stabilize.gyro.readers.table import check_sample_count
+from stabilize.gyro.readers.tables.table import check_sample_count
 from stabilize.gyro.timing import FrameStamps, Line, Moment
 
 NEIGHBOURS = 5  # orientations on either side of a zero record that show how fast the camera rotates

@@ -21,7 +21,7 @@ from stabilize.gyro.readers.clock import row_chunks
 from stabilize.gyro.readers.gcsv import R_CAM_BODY
 from stabilize.gyro.readers.options import G_M_S2, ReadOptions
 from stabilize.gyro.readers.protobuf import Message
-from stabilize.gyro.readers.table import check_sample_count
+from stabilize.gyro.readers.tables.table import check_sample_count
 from stabilize.gyro.readers.text import open_log
 from stabilize.gyro.timing import FrameStamps, Line, Moment
 

@@ -20,8 +20,8 @@ from numpy.typing import NDArray
 
 from stabilize.files.boxes import Box, child_boxes, find_box, movie_box, read_start
 from stabilize.gyro.errors import InputError
+from stabilize.gyro.readers.cameras.mp4_boxes import SAMPLE_TABLE, header_number, track_boxes
 from stabilize.gyro.readers.clock import row_chunks
-from stabilize.gyro.readers.mp4_boxes import SAMPLE_TABLE, header_number, track_boxes
 from stabilize.gyro.readers.text import open_log
 
 _PLAIN_TABLES = [{b"stsd", b"stts", b"stsc", b"stsz", offsets} for offsets in (b"stco", b"co64")]

@@ -15,10 +15,10 @@ from stabilize.gyro.readers import clock
 from stabilize.gyro.readers.assemble import build_log, convert_accel
 from stabilize.gyro.readers.cameras.quaternions import rotate_into_body, write_rates
 from stabilize.gyro.readers.cameras.series import VALUE_MAX, SampleStream, Series
-from stabilize.gyro.readers.columns import Columns
 from stabilize.gyro.readers.options import G_M_S2, ReadOptions
 from stabilize.gyro.readers.orientation import LENGTH_TOLERANCE
-from stabilize.gyro.readers.table import table_of
+from stabilize.gyro.readers.tables.columns import Columns
+from stabilize.gyro.readers.tables.table import table_of
 from stabilize.gyro.readers.units import plausible_readout
 from stabilize.gyro.timing import FrameStamps, mid_exposure_s
 from stabilize.notes.note import kind_of

@@ -26,7 +26,7 @@ from stabilize.gyro.readers.cameras.sony_tags import TagBatch, Tags, mp4_sets, m
 from stabilize.gyro.readers.cameras.tracks import DataTrack, camera_name, has_track, open_track
 from stabilize.gyro.readers.clock import row_chunks
 from stabilize.gyro.readers.options import G_M_S2, ReadOptions
-from stabilize.gyro.readers.table import check_sample_count
+from stabilize.gyro.readers.tables.table import check_sample_count
 from stabilize.gyro.readers.text import HEAD_BYTES, open_log
 from stabilize.gyro.timing import FrameStamps, Line, Moment
 

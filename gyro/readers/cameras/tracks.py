@@ -13,9 +13,9 @@ import numpy as np
 
 from stabilize.gyro.errors import LogError, LogTooLongError, file_errors
 from stabilize.gyro.log import Float
+from stabilize.gyro.readers.cameras.mp4_boxes import track_ids
 from stabilize.gyro.readers.cameras.sample_table import container_without_index, read_sample_table
-from stabilize.gyro.readers.mp4_boxes import track_ids
-from stabilize.gyro.readers.table import MAX_ROWS
+from stabilize.gyro.readers.tables.table import MAX_ROWS
 from stabilize.gyro.readers.text import open_log
 
 MAX_FRAMES = 2_000_000  # with a packet each: nine hours at 60 fps

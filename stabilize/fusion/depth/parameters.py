@@ -7,7 +7,7 @@ corrections were chosen on the tuning clips of docs/internals/benchmarks/feature
 
 from __future__ import annotations
 
-from dataclasses import field
+from dataclasses import dataclass, field
 
 from stabilize.geometry.parameters import (
     PX,
@@ -16,10 +16,9 @@ from stabilize.geometry.parameters import (
     StrainParameters,
     SubjectProtectionParameters,
 )
-from stabilize.runtime.parameter_class import parameter_class
 
 
-@parameter_class
+@dataclass(frozen=True)
 class TrackingParameters:
     """How corners are tracked when the frames must be read again. Pixels are those of the analysis."""
 
@@ -43,7 +42,7 @@ class TrackingParameters:
     """Coverage of a mesh cell by the subject, out of 255, above which its points are left out."""
 
 
-@parameter_class
+@dataclass(frozen=True)
 class LinkingParameters:
     """How the matches that the analysis has stored are linked into tracks."""
 
@@ -59,7 +58,7 @@ class LinkingParameters:
     """Within `length_range`, each pair keeps its longest tracks until it has this many matches."""
 
 
-@parameter_class
+@dataclass(frozen=True)
 class WindowParameters:
     """How the video is divided into windows for the bundle adjustment, and how their results are joined."""
 
@@ -79,7 +78,7 @@ class WindowParameters:
     """Time constant with which the chained orientation returns to that of a gyro log, so that it cannot drift."""
 
 
-@parameter_class
+@dataclass(frozen=True)
 class BundleParameters:
     """The iterations, robust weights and priors of the bundle adjustment."""
 
@@ -114,7 +113,7 @@ class BundleParameters:
     """
 
 
-@parameter_class
+@dataclass(frozen=True)
 class CalibrationParameters:
     """How the intrinsics are estimated without a gyro log."""
 
@@ -126,7 +125,7 @@ class CalibrationParameters:
     """Factor by which a fit understates its standard errors, because neighbouring matches have correlated errors."""
 
 
-@parameter_class
+@dataclass(frozen=True)
 class EvidenceParameters:
     """When the translation of a window is believed."""
 
@@ -144,7 +143,7 @@ class EvidenceParameters:
     """Iterations of the robust fit of the smooth field against which parallax is measured."""
 
 
-@parameter_class
+@dataclass(frozen=True)
 class ResidualFlowParameters:
     """How the optical flow between rectified frames is weighted."""
 
@@ -156,7 +155,7 @@ class ResidualFlowParameters:
     """Weights are divided by their frame's mean, but at least by this, so that a textureless frame counts little."""
 
 
-@parameter_class
+@dataclass(frozen=True)
 class BobParameters:
     """How the bob, the fast part of the camera's translation, is extracted, and when it is corrected."""
 
@@ -177,7 +176,7 @@ class BobParameters:
     """Ratio of the camera's net displacement to its path length over which it sets in. Walks have more than 0.9."""
 
 
-@parameter_class
+@dataclass(frozen=True)
 class ParallaxParameters:
     """How each node's relative inverse depth is estimated. Accelerations are in units per frame squared."""
 
@@ -197,7 +196,7 @@ class ParallaxParameters:
     """Iterations of the edge-preserving smoothing."""
 
 
-@parameter_class
+@dataclass(frozen=True)
 class DenseParameters:
     """The objective and the robust weights of the dense correction."""
 
@@ -231,7 +230,7 @@ class DenseParameters:
     """Conjugate gradient steps per round."""
 
 
-@parameter_class
+@dataclass(frozen=True)
 class CorrectionParameters:
     """Where the sum of the corrections is reduced. Accelerations are in units per frame squared."""
 
@@ -251,7 +250,7 @@ class CorrectionParameters:
     """Largest correction of a node."""
 
 
-@parameter_class
+@dataclass(frozen=True)
 class DepthParameters:
     """All thresholds of the trajectory's estimation and of the corrections that use it."""
 

@@ -1,1 +1,1 @@
-"""Find the gyro log of a video, synchronise it, and weigh its rotation against the visual motion."""
+"""Predict the motion of the image from a synchronised gyro log, and blend it with the visual motion."""

@@ -32,7 +32,6 @@ from stabilize.geometry.grid import node_points, sample
 from stabilize.geometry.parameters import PX
 from stabilize.geometry.smoothing import gaussian_mean, in_frames, running_median
 from stabilize.geometry.visual_motion import apply_homographies, mesh_nodes, nodes_in_next_frame
-from stabilize.runtime.parameter_class import parameter_class
 
 # Pairs that are further apart than this multiple of `parallax_memory_s` have no noticeable effect on each other.
 REACH_MEMORIES = 5.0
@@ -51,7 +50,7 @@ PAIR_SUMMARY = np.dtype(
 )
 
 
-@parameter_class
+@dataclass(frozen=True)
 class BlendParameters:
     """The weights of image and log. Lengths are in units. The values were chosen on real recordings."""
 

@@ -11,7 +11,7 @@ import numpy as np
 
 from stabilize.core import Float, FrameGeometry
 from stabilize.gyro.errors import LensError
-from stabilize.gyro.lens import Lens, project, unproject
+from stabilize.gyro.lens import Lens, project, simple_lens, unproject
 
 # Inverting a distortion takes milliseconds, and online fusion asks for the rays of the same mesh nodes in every frame.
 CACHED_POINTS_MAX = 1000
@@ -72,3 +72,14 @@ def lens_from_json(facts: Mapping[str, Any], geometry: FrameGeometry) -> UnitFra
     except LensError as error:
         raise ValueError(str(error)) from error
     return UnitFrameLens(lens, geometry.half_long_px)
+
+
+def pinhole(geometry: FrameGeometry, focal_units: float) -> UnitFrameLens:
+    """Return a lens without distortion, given its focal length in units of half the frame's long side."""
+    lens = simple_lens(*size_in_square_pixels(geometry), focal_units * geometry.half_long_px)
+    return UnitFrameLens(lens, geometry.half_long_px)
+
+
+def size_in_square_pixels(geometry: FrameGeometry) -> tuple[int, int]:
+    """Return the frame's width and height after anamorphic pixels are stretched to squares."""
+    return max(round(geometry.width * geometry.pixel_aspect), 1), geometry.height

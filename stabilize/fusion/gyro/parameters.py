@@ -7,13 +7,12 @@ values are in docs/internals/method.md. The priors of the synchronisation itself
 from __future__ import annotations
 
 import math
-from dataclasses import field
+from dataclasses import dataclass, field
 
 from stabilize.geometry.parameters import PX
-from stabilize.runtime.parameter_class import parameter_class
 
 
-@parameter_class
+@dataclass(frozen=True)
 class MatchingParameters:
     """Which parts of the video and of the log are compared."""
 
@@ -27,7 +26,7 @@ class MatchingParameters:
     """Duration of the excerpts at the start and the end of a video that are searched for in a folder of logs."""
 
 
-@parameter_class
+@dataclass(frozen=True)
 class AgreementParameters:
     """How the visual motion confirms or contradicts a synchronised log, frame by frame."""
 
@@ -55,7 +54,7 @@ class AgreementParameters:
     """Shortest disagreement that is reported to the user with its time range."""
 
 
-@parameter_class
+@dataclass(frozen=True)
 class HorizonParameters:
     """How far the direction of gravity is trusted when the horizon is levelled."""
 
@@ -74,7 +73,7 @@ class HorizonParameters:
     """Standard deviation of the Gaussian that smooths the alignment of a blended rotation with the log's vertical."""
 
 
-@parameter_class
+@dataclass(frozen=True)
 class SelfCalibrationParameters:
     """How the focal length is estimated from homographies if there is neither a log nor a lens profile."""
 
@@ -100,7 +99,7 @@ class SelfCalibrationParameters:
     """Scale of the Cauchy loss, as a multiple of the median residual."""
 
 
-@parameter_class
+@dataclass(frozen=True)
 class LogParameters:
     """The thresholds for deriving the camera's rotation from a gyro log or from the image, grouped by topic."""
 

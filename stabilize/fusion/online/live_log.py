@@ -8,7 +8,7 @@ import numpy as np
 
 from stabilize.core import FrameGeometry
 from stabilize.fusion.gyro.lens import UnitFrameLens
-from stabilize.fusion.gyro.match import stated_values
+from stabilize.fusion.sync.match import stated_values
 from stabilize.geometry.grid import node_points
 from stabilize.geometry.visual_motion import apply_homographies
 from stabilize.gyro.estimate.tracks import Tracks

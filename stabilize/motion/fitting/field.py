@@ -12,10 +12,10 @@ import numpy as np
 
 from stabilize.core import Float, is_plausible_motion
 from stabilize.geometry.grid import sample
-from stabilize.geometry.similarity import Complex
+from stabilize.geometry.similarity import Complex, complex_points, real_points
 from stabilize.motion.fitting.homography import RobustFit, WeightedMatches, best_similarity, fit_homography
 from stabilize.motion.fitting.mesh import fit_mesh, mesh_shape
-from stabilize.motion.fitting.models import as_complex, as_points, transfer
+from stabilize.motion.fitting.models import transfer
 from stabilize.motion.fitting.rows import RowTerm
 from stabilize.motion.fitting.smoother import HOMOGRAPHY_ENTRIES
 from stabilize.motion.parameters import MotionParameters
@@ -90,9 +90,9 @@ class FieldFitter:
 
     def map_points(self, points: Complex, H_next_prev: Float, mesh: Float) -> Complex:
         """Return the positions to which a homography and a mesh move points (k,)."""
-        xy = as_points(points)
+        xy = real_points(points)
         local_motion = sample(mesh[None], xy[None], self.half_extent)[0]
-        return as_complex(transfer(H_next_prev, xy) + local_motion)
+        return complex_points(transfer(H_next_prev, xy) + local_motion)
 
     def _extend_to_plane(self, matches: WeightedMatches, vote: Float, fit: RobustFit) -> RobustFit:
         """Refit from a wide robust scale if most matches are outliers, and keep the result if it is much better.
@@ -113,8 +113,8 @@ class FieldFitter:
         half_weight_error = 2 * self.parameters.model_error_px * matches.pixel
         weight = mesh_weight / (1 + matches.variance / half_weight_error**2)
         outlier_distance = self.parameters.local_px * matches.pixel
-        points = as_points(matches.prev)
-        return fit_mesh(points, as_points(residual), weight, self.half_extent, outlier_distance, self.parameters)
+        points = real_points(matches.prev)
+        return fit_mesh(points, real_points(residual), weight, self.half_extent, outlier_distance, self.parameters)
 
     def _agreement(self, matches: WeightedMatches, fit: RobustFit) -> Float:
         """Return how well each match (k,) agrees with a fit, from 0 to 1."""

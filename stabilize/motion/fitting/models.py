@@ -12,17 +12,15 @@ from numpy.typing import ArrayLike
 
 from stabilize import kernels
 from stabilize.core import Float
-from stabilize.geometry.similarity import complex_points, real_points
+from stabilize.geometry.similarity import complex_points
 from stabilize.kernels import packed
 
 RIDGE = 1e-9  # added to the diagonal of the normal matrix, so that collinear points do not make it singular
 
-as_complex, as_points = complex_points, real_points  # their released names in this module
-
 
 def similarity(prev: Float, next_: Float, weight: Float) -> Float:
     """Fit a rotation, a uniform scale and a shift (Umeyama 1991, in complex numbers)."""
-    p, q = as_complex(prev), as_complex(next_)
+    p, q = complex_points(prev), complex_points(next_)
     total = weight.sum()
     p_mean, q_mean = weight @ p / total, weight @ q / total
     p = p - p_mean

@@ -24,10 +24,10 @@ import numpy as np
 from numpy.typing import NDArray
 
 from stabilize.core import Float, MotionModel, PairMotion, PairStatus
-from stabilize.geometry.similarity import Complex
+from stabilize.geometry.similarity import Complex, complex_points, real_points
 from stabilize.motion.fitting.field import Field, FieldFitter
 from stabilize.motion.fitting.homography import WeightedMatches
-from stabilize.motion.fitting.models import as_complex, as_points, transfer
+from stabilize.motion.fitting.models import transfer
 from stabilize.motion.fitting.rows import RowTerm
 from stabilize.motion.fitting.smoother import HOMOGRAPHY_ENTRIES, OffsetSmoother, mean_squared_displacement
 from stabilize.motion.layers.model import Index, LayerEvidence, LayerModel
@@ -187,7 +187,7 @@ class PairEstimator:
             agreement, confidence = background_fit.agreement, fits.background_confidence
         else:
             H_filtered, _ = self._fitter.split(self._reference + self._smoother.offset)
-            predicted = as_complex(transfer(H_filtered, as_points(matches.prev)))
+            predicted = complex_points(transfer(H_filtered, real_points(matches.prev)))
             # The prediction drifts. The tolerance grows with it, so that the background is recognised when it is back.
             drift = parameters.homography.inlier_sigmas * np.sqrt(self._smoother.variance)
             tolerance = np.hypot(2 * parameters.inlier_px * matches.pixel, drift)

@@ -6,12 +6,10 @@ A penalty with a weight of 1 "in matches" counts as much as the squared residual
 
 from __future__ import annotations
 
-from dataclasses import field
-
-from stabilize.runtime.parameter_class import parameter_class
+from dataclasses import dataclass, field
 
 
-@parameter_class
+@dataclass(frozen=True)
 class CameraParameters:
     """The reasons for a failure, key frames and stereo views (`fitting.pair`, `fitting.camera`)."""
 
@@ -35,7 +33,7 @@ class CameraParameters:
     """Difference between the shifts of two stereo views beyond which they follow different layers: 3 px of 640."""
 
 
-@parameter_class
+@dataclass(frozen=True)
 class HomographyParameters:
     """RANSAC and iteratively reweighted least squares (`fitting.homography`)."""
 
@@ -63,7 +61,7 @@ class HomographyParameters:
     """Factor by which the refit must raise the votes of precise inliers. A road gives 1.5 to 3, two layers about 1."""
 
 
-@parameter_class
+@dataclass(frozen=True)
 class MeshParameters:
     """The regularisation of the mesh (`fitting.mesh`)."""
 
@@ -77,7 +75,7 @@ class MeshParameters:
     """Smallest fraction of its area that a cell may shrink to; less than 1."""
 
 
-@parameter_class
+@dataclass(frozen=True)
 class VibrationParameters:
     """The detection of rolling-shutter vibration (`fitting.rows`)."""
 

@@ -12,10 +12,9 @@ from dataclasses import replace
 import numpy as np
 
 from stabilize.core import Float
-from stabilize.geometry.similarity import Complex
+from stabilize.geometry.similarity import Complex, real_points
 from stabilize.motion.fitting.homography import RobustFit, WeightedMatches, fit_homography, squared
 from stabilize.motion.fitting.mesh import mesh_shape
-from stabilize.motion.fitting.models import as_points
 from stabilize.motion.parameters import MotionParameters
 
 
@@ -60,7 +59,7 @@ class RowTerm:
         if gained_weight <= self._parameters.row_gain * min(outlier_weight, inlier_weight):
             return None
 
-        shifts = np.expand_dims(as_points(fit.term), 1 - readout_axis)
+        shifts = np.expand_dims(real_points(fit.term), 1 - readout_axis)
         term = self._previous_term = np.broadcast_to(shifts, (*mesh_shape(self._half_extent), 2))
         if previous_term is not None and _has_changed_shape(term, previous_term):
             self._evidence += thresholds.evidence_rate

@@ -13,9 +13,9 @@ import numpy as np
 from stabilize.core import Float, MotionModel
 from stabilize.geometry.frame_rate import REFERENCE_INTERVAL_S, RateMeter
 from stabilize.geometry.grid import node_points
-from stabilize.geometry.similarity import Complex
+from stabilize.geometry.similarity import Complex, complex_points
 from stabilize.motion.fitting.mesh import flat_mesh
-from stabilize.motion.fitting.models import as_complex, transfer
+from stabilize.motion.fitting.models import transfer
 from stabilize.motion.observation import FrameMotion
 from stabilize.motion.parameters import MotionParameters
 
@@ -109,7 +109,7 @@ class StillFilter:
         The mesh is ignored, because it may follow a slowly moving object.
         """
         points = node_points((4, 4), self._half_extent) * 0.8
-        return as_complex(transfer(H_next_prev, points) - points)
+        return complex_points(transfer(H_next_prev, points) - points)
 
 
 def _without_motion(frame: FrameMotion) -> FrameMotion:

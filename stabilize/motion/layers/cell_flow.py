@@ -13,7 +13,8 @@ import numpy as np
 from numpy.typing import NDArray
 
 from stabilize.core import Float, Float32
-from stabilize.motion.fitting.models import as_complex, robust_weight
+from stabilize.geometry.similarity import complex_points
+from stabilize.motion.fitting.models import robust_weight
 from stabilize.motion.tracking.view import View
 
 Flow = NDArray[np.complex64]
@@ -33,7 +34,7 @@ def pair_cells(previous: View, view: View) -> Cells:
     assert view.matches is not None
     corners = previous.corners
     cells = np.zeros(corners.grid, CELL)
-    cells["flow"].flat[corners.cell] = as_complex(view.matches.points - corners.points)
+    cells["flow"].flat[corners.cell] = complex_points(view.matches.points - corners.points)
     cells["weight"].flat[corners.cell] = view.matches.weight
     cells["error"].flat[corners.cell] = view.matches.error_px
     before, after = (cv2.resize(one.thumbnail.astype(np.float32), corners.grid[::-1]) for one in (previous, view))

@@ -19,9 +19,9 @@ import numpy as np
 
 from stabilize.core import Float, Float32
 from stabilize.geometry.frame_rate import REFERENCE_INTERVAL_S, RateMeter
-from stabilize.geometry.similarity import Complex
+from stabilize.geometry.similarity import Complex, complex_points, real_points
 from stabilize.geometry.smoothing import gaussian_mean
-from stabilize.motion.fitting.models import as_complex, as_points, errors, robust_weight
+from stabilize.motion.fitting.models import errors, robust_weight
 from stabilize.motion.layers.model import Index
 from stabilize.motion.parameters import PARAMETERS, MotionParameters
 from stabilize.motion.sources import PointMatches
@@ -48,8 +48,8 @@ class CellFlow:
         cells, found = corners.grid[0] * corners.grid[1], matches.weight >= parameters.tracking.weight_min
         point, flow, strength = np.zeros(cells, complex), np.zeros(cells, complex), np.zeros(cells, np.float32)
         cell = corners.cell[found]
-        point[cell] = as_complex(corners.points)[found]
-        flow[cell] = as_complex(matches.points - corners.points)[found]
+        point[cell] = complex_points(corners.points)[found]
+        flow[cell] = complex_points(matches.points - corners.points)[found]
         strength[cell] = corners.strength[found]
         return cls(point, flow, strength)
 
@@ -178,7 +178,7 @@ def _trends(window: Sequence[CellFlow], corners: Corners, least: float, paramete
     turn, shift, velocity = _split(point - centre, flow, measured, parameters)
     own = (flow - turn[:, None] * (point - centre) - shift[:, None] - velocity) * measured
     path = _about_line(np.cumsum(shift)[:, None])
-    slow = gaussian_mean(as_points(path), len(window) / 10)
+    slow = gaussian_mean(real_points(path), len(window) / 10)
     # With parabolic weights, the mean of the steps is the slope of the least-squares line through the path.
     weight = np.arange(1, len(window) + 1) * np.arange(len(window), 0, -1)
     mean_turn, mean_shift = (np.average(steps, weights=weight) for steps in (turn, shift))
@@ -189,8 +189,8 @@ def _trends(window: Sequence[CellFlow], corners: Corners, least: float, paramete
     noise_px = thresholds.trend_per_wander * np.median(wander_px)
     return _Trends(
         cell,
-        as_points(place),
-        as_points(place + trend),
+        real_points(place),
+        real_points(place + trend),
         wander_px,
         np.sqrt(strength[:, cell].sum(axis=0) / measured.sum(axis=0)),
         float(np.hypot(thresholds.trend_per_wander * np.sqrt(np.mean(slow**2)), thresholds.drift_min_px / 2)),

@@ -5,12 +5,10 @@ The search runs after the analysis. Pixels are those of its downscaled frames; a
 
 from __future__ import annotations
 
-from dataclasses import field
-
-from stabilize.runtime.parameter_class import parameter_class
+from dataclasses import dataclass, field
 
 
-@parameter_class
+@dataclass(frozen=True)
 class SaliencyParameters:
     """The salient regions of one frame (`layers.saliency`). A range gives the ends of a linear ramp from 0 to 1."""
 
@@ -48,7 +46,7 @@ class SaliencyParameters:
     """Height of the top of a region that must stay in view, as a fraction of the frame's short side."""
 
 
-@parameter_class
+@dataclass(frozen=True)
 class LinkingParameters:
     """The linking of regions into tracks (`layers.focus`). Evidence is measured in seconds at a score of 1."""
 
@@ -80,7 +78,7 @@ class LinkingParameters:
     """Fraction of the displayed half width beyond which a track enters or leaves the frame."""
 
 
-@parameter_class
+@dataclass(frozen=True)
 class FocusParameters:
     """All thresholds of the search. Pass the same ones to `sample_frames` and `find_focus`."""
 

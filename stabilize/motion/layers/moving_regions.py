@@ -21,9 +21,9 @@ from stabilize.motion.layers.regions import EXCLUDED_MIN, RegionCanvas, excluded
 from stabilize.motion.parameters import PARAMETERS, MotionParameters
 from stabilize.motion.stream import picture_size
 from stabilize.motion.tracking.view import Mask
+from stabilize.notes.messages import Message, Option
 from stabilize.runtime import spool
 from stabilize.settings import MotionConfig
-from stabilize.text.messages import Message, Option
 from stabilize.video.decode.mask_frames import MaskImages, MaskVideo, open_masks
 from stabilize.video.decode.packet_times import read_timestamps
 from stabilize.video.probe import MediaInfo, probe

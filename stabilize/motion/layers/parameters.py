@@ -5,12 +5,10 @@ These are groups of `MotionParameters`. Pixels are those of the analysed frames;
 
 from __future__ import annotations
 
-from dataclasses import field
-
-from stabilize.runtime.parameter_class import parameter_class
+from dataclasses import dataclass, field
 
 
-@parameter_class
+@dataclass(frozen=True)
 class RiderParameters:
     """The separation of a rider from the scene by their motions (`layers.riders`).
 
@@ -57,7 +55,7 @@ class RiderParameters:
     """Log odds that the layers are not the other way round, between which the separation is accepted."""
 
 
-@parameter_class
+@dataclass(frozen=True)
 class ClassifierParameters:
     """How the layer classifier is applied (`layers.assignment`, `layers.decision`).
 
@@ -97,7 +95,7 @@ class ClassifierParameters:
     """The separation of a rider that shares its cells with the scene."""
 
 
-@parameter_class
+@dataclass(frozen=True)
 class LayerParameters:
     """The probability that a track is background (`layers.model`)."""
 
@@ -109,7 +107,7 @@ class LayerParameters:
     """Amount by which it is lower at the bottom edge, which shows bodies, bonnets and nearby ground."""
 
 
-@parameter_class
+@dataclass(frozen=True)
 class OverlayParameters:
     """The report of overlays (`layers.overlays`), and the regions that the user excludes."""
 
@@ -121,7 +119,7 @@ class OverlayParameters:
     """Margin around the regions that the user excludes: half a tracking window plus half a block."""
 
 
-@parameter_class
+@dataclass(frozen=True)
 class DriftParameters:
     """The separation of the ground from drifting clouds or water in tripod mode (`layers.drift`).
 
@@ -167,7 +165,7 @@ class DriftParameters:
     """Trend, in standard deviations, beyond which a layer cannot be the ground under a stationary camera."""
 
 
-@parameter_class
+@dataclass(frozen=True)
 class SubjectParameters:
     """The search for a subject that moves differently from the background (`layers.subject`).
 
@@ -214,7 +212,7 @@ class SubjectParameters:
     """Fraction of the subject that people must cover for the segmentation to replace its outline."""
 
 
-@parameter_class
+@dataclass(frozen=True)
 class CandidateParameters:
     """The confirmation of a moving region as the subject (`layers.candidate`)."""
 

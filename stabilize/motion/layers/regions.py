@@ -12,10 +12,10 @@ from stabilize.errors import UsageError
 from stabilize.geometry.coherence import BLOCK_PX, block_grid
 from stabilize.motion.parameters import PARAMETERS, MotionParameters
 from stabilize.motion.tracking.view import Mask
+from stabilize.notes.messages import Message, Option
+from stabilize.notes.rectangles import Rectangle
 from stabilize.settings import MotionConfig
 from stabilize.settings.regions import is_mask, parse_regions, split_regions
-from stabilize.text.messages import Message, Option
-from stabilize.text.rectangles import Rectangle
 from stabilize.video.decode.mask_frames import is_single_image
 from stabilize.video.decode.mask_image import read_mask_image
 

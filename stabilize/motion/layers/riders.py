@@ -14,8 +14,9 @@ from dataclasses import dataclass
 import numpy as np
 
 from stabilize.core import Float, Float32
+from stabilize.geometry.similarity import real_points
 from stabilize.geometry.smoothing import gaussian_mean
-from stabilize.motion.fitting.models import as_points, robust_weight
+from stabilize.motion.fitting.models import robust_weight
 from stabilize.motion.layers.cell_flow import TINY, Cells, Flow, affine_flow, blur_cells, flow_and_weight
 from stabilize.motion.layers.classifier import BACKGROUND, RIDER
 from stabilize.motion.layers.parameters import RiderParameters
@@ -133,7 +134,7 @@ def _mean_length_px(flow: Flow, weight: Float) -> Float:
 def _travel_px(layer: Layer, parameters: RiderParameters) -> float:
     """Return the median speed of a layer, after its rattle has been averaged out."""
     velocity = np.average(layer.flow, axis=1, weights=layer.weight).astype(np.complex128)
-    smooth_velocity = gaussian_mean(as_points(velocity), parameters.travel_sigma_steps)
+    smooth_velocity = gaussian_mean(real_points(velocity), parameters.travel_sigma_steps)
     return float(np.median(np.linalg.norm(smooth_velocity, axis=1)))
 
 

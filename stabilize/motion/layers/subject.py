@@ -21,6 +21,7 @@ from numpy.typing import NDArray
 from stabilize import kernels
 from stabilize.core import Float, Float32, PairMotion, PairStatus, Subject, Timeline, UInt8
 from stabilize.geometry.grid import cells_of, sample
+from stabilize.geometry.similarity import real_points
 from stabilize.geometry.smoothing import (
     gaussian_mean,
     in_frames,
@@ -31,7 +32,7 @@ from stabilize.geometry.smoothing import (
 from stabilize.geometry.subject import displacement_at
 from stabilize.kernels import packed
 from stabilize.motion.fitting.mesh import mesh_shape
-from stabilize.motion.fitting.models import as_points, errors, robust_weight, similarity, weighted_median
+from stabilize.motion.fitting.models import errors, robust_weight, similarity, weighted_median
 from stabilize.motion.layers.candidate import Candidate, Sighting
 from stabilize.motion.observation import NOTHING, FrameMotion, PairMatches, SubjectObservation
 from stabilize.motion.parameters import PARAMETERS, MotionParameters
@@ -247,7 +248,7 @@ def subject_as_seen(followed: NDArray[np.void], covers: UInt8) -> Subject | None
 def _way(subject: Subject, shot: slice) -> Float:
     """How far (n, 2) its middle has moved since the first frame of a shot, units."""
     pairs = slice(shot.start, shot.stop - 1)
-    return as_points(running_sum(displacement_at(subject.step[pairs], subject.centre[pairs])))
+    return real_points(running_sum(displacement_at(subject.step[pairs], subject.centre[pairs])))
 
 
 def _outline(cover: UInt8, of_pairs: UInt8, way_cells: Float, lead: int, parameters: MotionParameters) -> None:

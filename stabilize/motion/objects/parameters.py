@@ -5,10 +5,10 @@ These are groups of `MotionParameters`. Pixels are those of the analysed frames;
 
 from __future__ import annotations
 
-from stabilize.runtime.parameter_class import parameter_class
+from dataclasses import dataclass
 
 
-@parameter_class
+@dataclass(frozen=True)
 class BoxTrackParameters:
     """Template tracking of the object's box (`objects.box_track`, `objects.template`, `objects.tracker`).
 
@@ -87,7 +87,7 @@ class BoxTrackParameters:
     """Limits of the object's size, relative to its initial size."""
 
 
-@parameter_class
+@dataclass(frozen=True)
 class BoxFlowParameters:
     """The point tracks inside the object's box (`objects.box_flow`)."""
 

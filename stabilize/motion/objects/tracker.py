@@ -19,9 +19,9 @@ from stabilize.motion.objects.box_track import BoxTrack, Fix
 from stabilize.motion.objects.frame_stack import FrameStack
 from stabilize.motion.observation import NOTHING, SubjectObservation
 from stabilize.motion.parameters import PARAMETERS, MotionParameters
+from stabilize.notes.messages import Message, Option
 from stabilize.notes.motion import subject_after_end, subject_in_one_shot, subject_lost, subject_untrackable
 from stabilize.settings import SubjectPoint
-from stabilize.text.messages import Message, Option
 
 TIME_TOLERANCE_S = 1e-6  # of rounding, where the time is exactly that of a frame
 REPORTED_S = 0.3  # shortest stretch without a measured step that the user is told of

@@ -10,7 +10,7 @@ from numpy.typing import NDArray
 
 from stabilize import kernels
 from stabilize.core import Float, Float32, UInt8
-from stabilize.motion.fitting.models import as_complex, as_points
+from stabilize.geometry.similarity import complex_points, real_points
 from stabilize.motion.parameters import PARAMETERS
 
 CELL_PX = 20  # nominal side of a cell
@@ -57,7 +57,7 @@ class Corners:
 
     def to_unit(self, points_px: Float32) -> Float:
         """Return points (k, 2) of the frame in units."""
-        return as_points((as_complex(points_px) - complex(*self.size) / 2 + (0.5 + 0.5j)) * (2 / max(self.size)))
+        return real_points((complex_points(points_px) - complex(*self.size) / 2 + (0.5 + 0.5j)) * (2 / max(self.size)))
 
     def to_px(self, points: Float) -> Float32:
         """Return points (k, 2) in units as pixels of the frame."""

@@ -5,12 +5,10 @@ These are groups of `MotionParameters`. Pixels are those of the analysed frames;
 
 from __future__ import annotations
 
-from dataclasses import field
-
-from stabilize.runtime.parameter_class import parameter_class
+from dataclasses import dataclass, field
 
 
-@parameter_class
+@dataclass(frozen=True)
 class TrackingParameters:
     """Which matches are used, and when a track continues (`tracking.tracks`)."""
 
@@ -44,7 +42,7 @@ class TrackingParameters:
     """Mean weight that those points must gain for all to be tracked that way."""
 
 
-@parameter_class
+@dataclass(frozen=True)
 class LucasKanadeParameters:
     """The built-in tracker and its error model (`tracking.lucas_kanade`, `tracking.levels`).
 
@@ -89,7 +87,7 @@ class LucasKanadeParameters:
     instead of a moving object."""
 
 
-@parameter_class
+@dataclass(frozen=True)
 class RivalParameters:
     """The choice between equally good matches (`sources.rivals`). Chosen on generated patterns and the tuning clips."""
 

@@ -10,8 +10,9 @@ from numpy.typing import NDArray
 
 from stabilize import kernels
 from stabilize.core import MATCH_PARTS, Float, Float16, Float32
+from stabilize.geometry.similarity import complex_points
 from stabilize.motion.fitting.homography import WeightedMatches, squared
-from stabilize.motion.fitting.models import as_complex, transfer
+from stabilize.motion.fitting.models import transfer
 from stabilize.motion.observation import PairMatches
 from stabilize.motion.parameters import PARAMETERS, MotionParameters
 from stabilize.motion.sources import PointMatches
@@ -39,7 +40,7 @@ def weighted_matches(
         count = kernels.compiled.weigh_matches(*arrays, corners.size, parameters.tracking.error_per_motion)
         return WeightedMatches(prev[:count], next_[:count], variance[:count], weight[:count], pixel), cell[:count]
     found = np.flatnonzero(matches.weight > 0)
-    prev, next_ = (as_complex(corners.to_unit(points))[found] for points in (corners.points, matches.points))
+    prev, next_ = (complex_points(corners.to_unit(points))[found] for points in (corners.points, matches.points))
     tracking_variance = (matches.error_px[found].astype(np.float64) * pixel) ** 2
     variance = tracking_variance + parameters.tracking.error_per_motion**2 * squared(next_ - prev)
     return WeightedMatches(prev, next_, variance, matches.weight[found].astype(np.float64), pixel), corners.cell[found]
@@ -66,7 +67,7 @@ def kept_matches(
 
     def unit(points_px: Float32) -> Float32:
         scale = 2 * np.array(half_extent) / corners.size  # per axis: the analysis size is rounded
-        centred = as_complex(points_px)[chosen] - complex(width - 1, height - 1) / 2
+        centred = complex_points(points_px)[chosen] - complex(width - 1, height - 1) / 2
         return np.stack([centred.real * scale[0], centred.imag * scale[1]], axis=1, dtype=np.float32)
 
     weight = np.minimum(matches.weight[chosen] / thresholds.cell_weight, 1)

@@ -18,7 +18,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from stabilize import kernels
-from stabilize.motion.fitting.models import as_complex, as_points
+from stabilize.geometry.similarity import complex_points, real_points
 from stabilize.motion.observer import FlowCallback, TrackedPoints
 from stabilize.motion.parameters import PARAMETERS, MotionParameters
 from stabilize.motion.sources import (
@@ -157,7 +157,7 @@ def continue_tracks(
         count = kernels.compiled.continue_tracks(*inputs, xy, cell, strength, origin, fresh.size, fresh.grid, *limits)
         return Corners(xy[:count], cell[:count], strength[:count], fresh.grid, fresh.size, fresh.hidden, origin)
     points = np.zeros(cell_count, np.complex64)  # x + iy
-    points[fresh.cell] = as_complex(fresh.points)
+    points[fresh.cell] = complex_points(fresh.points)
     strength = np.zeros(cell_count, np.float32)
     strength[fresh.cell] = fresh.strength
 
@@ -166,10 +166,10 @@ def continue_tracks(
     origin[reached_cell] = before.cell[best_match]
 
     # A track slides off its corner over time, so it is put back on a corner that was detected nearby.
-    tracked = as_complex(matches.points)[best_match]
+    tracked = complex_points(matches.points)[best_match]
     detected = points[reached_cell]
     is_corner = strength[reached_cell] > thresholds.corner_strength_min
-    is_near = _max_norm(as_points(detected - tracked)) < thresholds.snap_px
+    is_near = _max_norm(real_points(detected - tracked)) < thresholds.snap_px
     points[reached_cell] = np.where(is_corner & is_near, detected, tracked)
 
     cell = np.flatnonzero((strength > 0) | (origin >= 0))
@@ -217,7 +217,9 @@ def _clean_matches(matches: PointMatches, corners: Corners, parameters: MotionPa
         kernels.compiled.clean_matches(corners.as_arrays()[0], *given, *clean, position_max, thresholds.error_max_px)
         return PointMatches(*clean, ambiguity_px=matches.ambiguity_px)
     is_valid = np.isfinite(weight + error_px) & (_max_norm(matches.points) < position_max)
-    points = as_points(np.where(is_valid & (weight > 0), as_complex(matches.points), as_complex(corners.points)))
+    points = real_points(
+        np.where(is_valid & (weight > 0), complex_points(matches.points), complex_points(corners.points))
+    )
     weight = np.where(is_valid, weight, 0)
     error_px = np.where(is_valid, error_px, thresholds.error_max_px)
     clean = [np.asarray(values, np.float32) for values in (points, weight, error_px)]

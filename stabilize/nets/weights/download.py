@@ -28,8 +28,8 @@ from stabilize.nets.weights.locations import (
     mirror_url,
 )
 from stabilize.nets.weights.package_index import project_url, wheel_url
+from stabilize.notes.messages import Message, Option
 from stabilize.runtime.processes import ChildExitError, ChildProcess
-from stabilize.text.messages import Message, Option
 
 ByteProgress = Callable[[int, int], None]
 """progress(done, total): bytes; `total` is 0 if the server does not state it."""

@@ -13,8 +13,8 @@ from stabilize.geometry.crop import half_size
 from stabilize.geometry.grid import node_points, sample
 from stabilize.geometry.similarity import Complex, complex_points, real_points, to_complex, to_real
 from stabilize.geometry.smoothing import running_sum
+from stabilize.notes.messages import Message, Option
 from stabilize.runtime import spool
-from stabilize.text.messages import Message, Option
 
 LOG_ZOOM_MAX = 3.0  # no crop follows more, and a long shot's product could overflow
 INVERSION_STEPS = 3  # each leaves an error of the wobble's gradient, a few percent, times the previous one

@@ -16,12 +16,12 @@ import numpy as np
 from stabilize.core import Float
 from stabilize.errors import SolveError
 from stabilize.geometry.crop import corner_rows, half_span, output_span
+from stabilize.notes.messages import Message
 from stabilize.path.crop_solver.inputs import SolverInput
 from stabilize.path.crop_solver.interior_point import Constraints
 from stabilize.path.crop_solver.objective import COMPONENTS, ROLL, SCALE, X, Y
 from stabilize.path.crop_solver.shrink import LESS_WOBBLE
 from stabilize.settings.keyframes import values_at
-from stabilize.text.messages import Message
 
 # Space kept free at each side of the frame (0.13 px of 640), because the warp is checked only at sample points.
 SAFETY_UNITS = 4e-4

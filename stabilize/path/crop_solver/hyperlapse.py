@@ -26,6 +26,7 @@ from stabilize.errors import SolveError, UsageError
 from stabilize.geometry.frame_selection import take_rows
 from stabilize.geometry.similarity import compose, to_complex, to_real
 from stabilize.geometry.smoothing import high_pass, in_frames, running_sum
+from stabilize.notes.messages import Message, Option
 from stabilize.path.crop_solver.parameters import HyperlapseParameters
 from stabilize.path.crop_solver.solve import solve_path
 from stabilize.path.parameters import DEFAULT_PARAMETERS, PathParameters
@@ -33,7 +34,6 @@ from stabilize.path.similarity import SimilarityPath
 from stabilize.runtime import spool
 from stabilize.runtime.progress import SolverProgress
 from stabilize.settings import FuseConfig, PathConfig
-from stabilize.text.messages import Message, Option
 
 logger = logging.getLogger(__name__)
 

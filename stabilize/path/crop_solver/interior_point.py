@@ -21,7 +21,7 @@ from stabilize import kernels
 from stabilize.core import Float
 from stabilize.errors import SolveError
 from stabilize.geometry import banded
-from stabilize.text.messages import Message, Option
+from stabilize.notes.messages import Message, Option
 
 ITERATIONS_MAX = 200
 TOLERANCE = 1e-4  # of the mean complementarity, and of the residuals relative to their initial values

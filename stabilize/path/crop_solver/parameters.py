@@ -7,10 +7,10 @@ deviation of a Gaussian window in seconds. See "The path" in docs/internals/meth
 
 from __future__ import annotations
 
-from stabilize.runtime.parameter_class import parameter_class
+from dataclasses import dataclass
 
 
-@parameter_class
+@dataclass(frozen=True)
 class Energy:
     """A term of the objective: the logarithm of a quantity's local RMS size, above a floor."""
 
@@ -22,7 +22,7 @@ class Energy:
     """Above 0, this power of the energy replaces its logarithm, so halving a large motion is worth more crop."""
 
 
-@parameter_class
+@dataclass(frozen=True)
 class ObjectiveParameters:
     """The objective of `crop_solver.objective`.
 
@@ -84,7 +84,7 @@ class ObjectiveParameters:
     """Factor for the weight of the velocity in tripod mode, where no single view fits the whole shot."""
 
 
-@parameter_class
+@dataclass(frozen=True)
 class DistortionParameters:
     """Where slow wobble is not worth the distortion that corrects it. The values were chosen on real clips."""
 
@@ -96,7 +96,7 @@ class DistortionParameters:
     """Standard deviation of the window in which the two are compared."""
 
 
-@parameter_class
+@dataclass(frozen=True)
 class CoverageParameters:
     """The corridor of an output whose border is filled from neighbouring frames.
 
@@ -127,7 +127,7 @@ class CoverageParameters:
     """Speed of the output, in units per second, below which it counts on the renderer's mosaic of a hold."""
 
 
-@parameter_class
+@dataclass(frozen=True)
 class HyperlapseParameters:
     """The frame selection of a hyperlapse. Weights are relative to that of the view's squared acceleration."""
 

@@ -12,7 +12,7 @@ from stabilize.errors import SolveError
 from stabilize.geometry.crop import margins
 from stabilize.geometry.frame_rate import rate_factor
 from stabilize.geometry.warp import Margin
-from stabilize.text.messages import Message, Option
+from stabilize.notes.messages import Message, Option
 
 # These are applied in turn, and few frames need a second. They grow slowly, because the last one mostly crops too much.
 SHRINK_FACTORS = 1 - np.geomspace(5e-4, 0.15, 16)

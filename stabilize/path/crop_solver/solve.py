@@ -14,6 +14,7 @@ from stabilize.core import CameraPath, Float, Float16, Timeline
 from stabilize.errors import SolveError
 from stabilize.geometry.crop import IDENTITY, relax_edge_wobble
 from stabilize.notes import path as path_notes
+from stabilize.notes.messages import Message
 from stabilize.path.crop_solver.chosen_view import check_lock_time, chosen_frame, with_frame_unbent
 from stabilize.path.crop_solver.corridor import add_hold_mosaics, leaves_corridor, with_coverage
 from stabilize.path.crop_solver.distortion import without_masked_wobble
@@ -26,7 +27,6 @@ from stabilize.path.similarity import SimilarityPath
 from stabilize.runtime import spool
 from stabilize.runtime.progress import SolverProgress
 from stabilize.settings.path import SMOOTHNESS_S, PathConfig
-from stabilize.text.messages import Message
 
 logger = logging.getLogger(__name__)
 

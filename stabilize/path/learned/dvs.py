@@ -22,14 +22,14 @@ from stabilize.geometry.crop import place
 from stabilize.geometry.grid import node_positions
 from stabilize.geometry.rotation import CameraRotation
 from stabilize.geometry.similarity import inverse, to_complex, to_real
-from stabilize.path.learned.dvs_compat import REACH_STEPS, STEP_S, turns_by_frame
+from stabilize.notes.messages import Message, Option
 from stabilize.path.learned.dvs_narrow import residual_flow, steer_camera
+from stabilize.path.learned.dvs_published import REACH_STEPS, STEP_S, turns_by_frame
 from stabilize.path.parameters import DEFAULT_PARAMETERS, PathParameters
 from stabilize.path.rotation.path import RotationPath
 from stabilize.path.rotation.solver import NO_ROTATION, solve_rotation
 from stabilize.runtime.progress import SolverProgress
 from stabilize.settings import PathConfig
-from stabilize.text.messages import Message, Option
 
 FLOW_PX = (480, 270)  # width, height
 NO_PUBLISHED_WEIGHTS = Message(

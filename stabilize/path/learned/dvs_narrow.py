@@ -21,7 +21,7 @@ from stabilize.geometry.grid import node_points, sample
 from stabilize.geometry.lens_correction import correct_lens
 from stabilize.geometry.rotation import CameraRotation, UnitLens, pair_rotations, rotate_rays
 from stabilize.geometry.visual_rotation import chain_rotations
-from stabilize.path.learned.dvs_compat import STEP_S
+from stabilize.path.learned.dvs_published import STEP_S
 from stabilize.path.rotation.solver import CHUNK_FRAMES, SAFETY_UNITS
 from stabilize.runtime import spool
 from stabilize.runtime.interpolation import interpolate_columns

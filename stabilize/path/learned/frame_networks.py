@@ -14,12 +14,12 @@ from stabilize.core import CameraPath, Float, UInt8
 from stabilize.errors import UsageError
 from stabilize.geometry.grid import node_positions
 from stabilize.nets.devices import require_torch
+from stabilize.notes.messages import Message, Option
 from stabilize.path.learned.mesh_warp import solve_meshes
 from stabilize.path.parameters import DEFAULT_PARAMETERS, PathParameters
 from stabilize.path.similarity import SimilarityPath
 from stabilize.runtime.progress import SolverProgress
 from stabilize.settings import FuseConfig, PathConfig
-from stabilize.text.messages import Message, Option
 from stabilize.video.analysed_video import images_on_timeline
 from stabilize.video.decode.active_area import within
 from stabilize.video.decode.reader import read_luma

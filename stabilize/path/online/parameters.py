@@ -2,13 +2,12 @@
 
 from __future__ import annotations
 
-from dataclasses import field
+from dataclasses import dataclass, field
 
 from stabilize.geometry.parameters import PX, SubjectJumpParameters
-from stabilize.runtime.parameter_class import parameter_class
 
 
-@parameter_class
+@dataclass(frozen=True)
 class ControlParameters:
     """The limits within which the policy moves the crop. Its objective is in `pretraining.online.objective`."""
 
@@ -26,7 +25,7 @@ class ControlParameters:
     """Largest acceleration with which a revised estimate begins to take effect, in units per second squared."""
 
 
-@parameter_class
+@dataclass(frozen=True)
 class IntentParameters:
     """How the dynamic zoom tells shake from intended moves. Chosen in closed loop on real clips and generated moves."""
 
@@ -46,7 +45,7 @@ class IntentParameters:
     """Tracking noise that is subtracted from the speed of the shake, in units per second."""
 
 
-@parameter_class
+@dataclass(frozen=True)
 class ZoomParameters:
     """The dynamic zoom. A crop is a fraction of the width."""
 
@@ -90,7 +89,7 @@ class ZoomParameters:
     """Fraction of its room from which the crop is about to be pushed, so that `resting_shortfall` does not apply."""
 
 
-@parameter_class
+@dataclass(frozen=True)
 class FreezeParameters:
     """Which duplicate frames keep the warp of their original."""
 
@@ -98,7 +97,7 @@ class FreezeParameters:
     """When a followed subject would jump."""
 
 
-@parameter_class
+@dataclass(frozen=True)
 class OnlineParameters:
     """All parameters of the online solver. They are a group of `PathParameters`."""
 

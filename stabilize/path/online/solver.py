@@ -14,6 +14,7 @@ from stabilize.core.outlook import Outlook
 from stabilize.errors import UsageError
 from stabilize.geometry.crop import IDENTITY
 from stabilize.geometry.warp import window_margin
+from stabilize.notes.messages import Message, Option
 from stabilize.path.online.duplicates import frozen_frames
 from stabilize.path.online.planner import Planner
 from stabilize.path.online.zoom import approached_limit
@@ -23,7 +24,6 @@ from stabilize.runtime import spool
 from stabilize.runtime.progress import SolverProgress
 from stabilize.settings import PathConfig
 from stabilize.settings.keyframes import settings_at
-from stabilize.text.messages import Message, Option
 
 logger = logging.getLogger(__name__)
 

@@ -26,6 +26,7 @@ from stabilize.geometry.smoothing import (
 )
 from stabilize.geometry.subject import displacement_at
 from stabilize.geometry.warp import Margin
+from stabilize.notes.messages import Message, Option
 from stabilize.notes.path import (
     MAX_CROP_MOST,
     center_ignored,
@@ -44,7 +45,6 @@ from stabilize.path.shake import PERCENT_PER_UNIT
 from stabilize.path.similarity import SimilarityPath
 from stabilize.settings import PathConfig
 from stabilize.settings.keyframes import values_at
-from stabilize.text.messages import Message, Option
 
 ANYWHERE_UNITS = 2.0  # a half width of the corridor that is too large to restrict the window
 MAX_FILL = 0.5  # the largest limit that a note suggests

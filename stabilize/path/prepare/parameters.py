@@ -6,12 +6,10 @@ deviation of a Gaussian window in seconds. See "The path" in docs/internals/meth
 
 from __future__ import annotations
 
-from dataclasses import field
-
-from stabilize.runtime.parameter_class import parameter_class
+from dataclasses import dataclass, field
 
 
-@parameter_class
+@dataclass(frozen=True)
 class AccelerationLimitParameters:
     """The acceleration that following a subject may add to the background."""
 
@@ -27,7 +25,7 @@ class AccelerationLimitParameters:
     """Fraction of the limit that is added to each axis in that comparison, so that neither gets nothing."""
 
 
-@parameter_class
+@dataclass(frozen=True)
 class SubjectParameters:
     """The blend of the background's motion with a subject's."""
 
@@ -63,7 +61,7 @@ class SubjectParameters:
     """Limits the acceleration that the blend adds to the background."""
 
 
-@parameter_class
+@dataclass(frozen=True)
 class HeadParameters:
     """The search for the head in a subject's silhouette, which is given as the covered fraction of each mesh cell."""
 
@@ -81,7 +79,7 @@ class HeadParameters:
     """Half the size assumed for a subject without a silhouette."""
 
 
-@parameter_class
+@dataclass(frozen=True)
 class FramingParameters:
     """The placement of the output window for `--aspect` and `--center`.
 

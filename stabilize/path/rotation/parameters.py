@@ -2,10 +2,10 @@
 
 from __future__ import annotations
 
-from stabilize.runtime.parameter_class import parameter_class
+from dataclasses import dataclass
 
 
-@parameter_class
+@dataclass(frozen=True)
 class RotationParameters:
     """How the virtual camera yields to the crop limit.
 

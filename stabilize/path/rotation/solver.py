@@ -25,6 +25,7 @@ from stabilize.geometry.crop import border_points, half_span
 from stabilize.geometry.lens_correction import LensCorrection, correct_lens
 from stabilize.geometry.rotation import CameraRotation, nearest_rotations, rotate_rays
 from stabilize.geometry.smoothing import gaussian_mean, in_frames, running_maximum, true_runs
+from stabilize.notes.messages import Message, Option
 from stabilize.notes.path import rotation_extrapolated
 from stabilize.path.parameters import DEFAULT_PARAMETERS, PathParameters
 from stabilize.path.rotation.parameters import RotationParameters
@@ -34,7 +35,6 @@ from stabilize.runtime import spool
 from stabilize.runtime.progress import SolverProgress
 from stabilize.settings import AxisStrength, PathConfig
 from stabilize.settings.keyframes import values_at
-from stabilize.text.messages import Message, Option
 
 logger = logging.getLogger(__name__)
 

@@ -11,14 +11,11 @@ from pathlib import Path
 
 from stabilize.core import Motion
 from stabilize.errors import InputError, MotionError, OutputError
-from stabilize.motion.records import FrameCallback
 from stabilize.motion.sources import CLASSICAL_SOURCES, NETWORKS, is_network_file
-from stabilize.pipeline.analysis import analysis_key, measure
+from stabilize.pipeline.analysis import analysis_key
 from stabilize.runtime.caches import cache_folder
-from stabilize.runtime.progress import StageProgress
 from stabilize.settings.config import Config
 from stabilize.storage.motion_file import load_motion, save_motion
-from stabilize.video.decode.open_input import OpenInput
 from stabilize.video.probe import MediaInfo
 
 logger = logging.getLogger(__name__)
@@ -30,22 +27,10 @@ OWN_NAME = re.compile(r"[0-9a-f]{32}\.npz")  # the folder may also hold files of
 CACHED_FLOWS = (*CLASSICAL_SOURCES, *NETWORKS, "auto")  # the code of a plug-in may change unnoticed
 
 
-def measure_cached(
-    source: MediaInfo | OpenInput,
-    config: Config,
-    progress: StageProgress | None = None,
-    matches: bool = True,
-    heard: FrameCallback | None = None,
-) -> tuple[Motion, tuple[str, ...]]:
-    """Return the cached motion, or else call `analysis.measure` with these arguments and cache its result."""
-    info = source.info if isinstance(source, OpenInput) else source
-    return through_cache(info, config, matches, lambda: measure(source, config, progress, matches, heard))
-
-
 def through_cache(
     info: MediaInfo, config: Config, matches: bool, analyse: Callable[[], tuple[Motion, tuple[str, ...]]]
 ) -> tuple[Motion, tuple[str, ...]]:
-    """Like `measure_cached`, with any function that returns what `analysis.measure` would."""
+    """Return the cached motion, or else call `analyse`, which returns what `analysis.measure` would, and cache that."""
     file = _cache_file(info, config, matches)
     cached = _load(file, config)
     if cached is not None:

@@ -15,8 +15,8 @@ from pathlib import Path
 import av.filter
 
 from stabilize.files.images import expand_pattern
+from stabilize.notes.messages import Message, Option
 from stabilize.rendering.filters.syntax import FilterSpec, chain_error, parse_chain
-from stabilize.text.messages import Message, Option
 
 
 def _names(text: str) -> frozenset[str]:

@@ -18,11 +18,11 @@ import av
 import av.filter
 
 from stabilize.errors import UsageError
+from stabilize.notes.messages import Message, Option
 from stabilize.rendering.filters.catalogue import RETIMING_ADVICE, chain_files
 from stabilize.rendering.filters.links import append_chain
 from stabilize.rendering.filters.syntax import chain_error
 from stabilize.runtime.parallel import cores
-from stabilize.text.messages import Message, Option
 from stabilize.video.buffers import convert_for_encoder, new_frame, plane_views
 from stabilize.video.encode.limits import check_output_size
 from stabilize.video.encode.streams import tag_colour

@@ -7,6 +7,7 @@ from contextlib import ExitStack, closing
 from dataclasses import replace
 
 from stabilize.notes import filters as notes
+from stabilize.notes.messages import Option
 from stabilize.notes.note import Note
 from stabilize.rendering.filters.catalogue import LUT_FILTERS, changes_projection, colour_chain
 from stabilize.rendering.filters.colour_transform import ColourTransform
@@ -21,7 +22,6 @@ from stabilize.rendering.filters.tags import (
 )
 from stabilize.runtime.parallel import map_in_order
 from stabilize.settings import RenderConfig
-from stabilize.text.messages import Option
 from stabilize.video.buffers import in_layout
 from stabilize.video.frame import Frame, PixelLayout
 from stabilize.video.metadata.colour import FULL_RANGE, UNSPECIFIED, Colour

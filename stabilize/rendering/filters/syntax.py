@@ -7,8 +7,8 @@ from collections.abc import Collection
 from typing import NamedTuple
 
 from stabilize.errors import UsageError
+from stabilize.notes.messages import Message, Option
 from stabilize.settings.schema import brief
-from stabilize.text.messages import Message, Option
 
 _PROTECTED = r"\\.|'[^']*'"  # an escaped character, or quoted text
 _LABELS = r"(?:\s*\[[^\[\]]+\])*+"

@@ -7,9 +7,9 @@ from dataclasses import replace
 
 from stabilize.errors import UsageError
 from stabilize.notes import filters as notes
+from stabilize.notes.messages import Message, Option
 from stabilize.notes.note import Note
 from stabilize.settings import RenderConfig
-from stabilize.text.messages import Message, Option
 from stabilize.video.metadata.colour import (
     FULL_RANGE,
     LIMITED_RANGE,

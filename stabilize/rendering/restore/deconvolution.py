@@ -11,6 +11,8 @@ only the frequencies that blur has weakened are changed.
 
 from __future__ import annotations
 
+from dataclasses import dataclass
+
 import cv2
 import numpy as np
 from numpy.lib.stride_tricks import sliding_window_view
@@ -19,14 +21,13 @@ from scipy import fft
 
 from stabilize.core import Float32
 from stabilize.rendering.restore.burst import Burst
-from stabilize.runtime.parameter_class import parameter_class
 
 Spectra = NDArray[np.complex64]
 EXPOSURES = np.linspace(0, 1, 15, dtype=np.float32) ** 1.5  # candidates, as fractions of the frame interval
 HOP_MIN_PX = 16
 
 
-@parameter_class
+@dataclass(frozen=True)
 class DeconvolutionParameters:
     """The values were chosen on clips that `benchmarks.features.deblurring` does not use."""
 

@@ -13,9 +13,9 @@ from stabilize.core import FrameGeometry
 from stabilize.core.geometry import NO_BARS
 from stabilize.errors import UsageError
 from stabilize.geometry.warp import Margin, window_margin
+from stabilize.notes.messages import Message, Option
 from stabilize.settings import PathConfig, RenderConfig
 from stabilize.settings.view import parse_view
-from stabilize.text.messages import Message, Option
 from stabilize.video.encode.limits import check_output_size
 from stabilize.video.frame import Frame
 from stabilize.video.metadata.stereo import one_eye

@@ -4,11 +4,11 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
+from stabilize.notes.gain import STEADY_ROTATION_DEG, STEADY_SHAKE_PERCENT
+from stabilize.notes.messages import Message, Option
 from stabilize.notes.motion import tracking_unreliable
 from stabilize.notes.note import kind_of
 from stabilize.notes.path import FULL_FRAME, MAX_CROP_MOST
-from stabilize.text.gain import STEADY_ROTATION_DEG, STEADY_SHAKE_PERCENT
-from stabilize.text.messages import Message, Option
 
 if TYPE_CHECKING:
     from stabilize.path.measure import Shake

@@ -7,6 +7,7 @@ from itertools import chain, islice
 
 from stabilize.core import Motion
 from stabilize.notes import path as notes
+from stabilize.notes.messages import Option
 from stabilize.notes.note import Note
 from stabilize.path.cadence import Cadence
 from stabilize.path.diagnose import unsteady_stretches
@@ -20,7 +21,6 @@ from stabilize.reporting.advice.lock import lock_warnings
 from stabilize.settings import AxisStrength, PathConfig
 from stabilize.settings.keyframes import values_at
 from stabilize.settings.values import LEAST_SQUARES
-from stabilize.text.messages import Option
 
 ADVICE_MAX = 2
 

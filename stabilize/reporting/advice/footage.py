@@ -11,9 +11,9 @@ from stabilize.core import Motion
 from stabilize.geometry.smoothing import KERNEL_SIGMAS, gaussian_mean, in_frames, running_maximum
 from stabilize.geometry.wobble import overlapping_chunks
 from stabilize.notes import path as notes
+from stabilize.notes.messages import Option
 from stabilize.notes.note import Note
 from stabilize.path.parameters import DiagnosisParameters
-from stabilize.text.messages import Option
 
 
 def footage_suggestions(motion: Motion, available: Collection[str], parameters: DiagnosisParameters) -> Iterator[Note]:

@@ -12,6 +12,7 @@ from stabilize.geometry.crop import half_span, output_span
 from stabilize.geometry.similarity import Complex, to_complex
 from stabilize.geometry.smoothing import gaussian_mean, in_frames, true_runs
 from stabilize.notes import path as notes
+from stabilize.notes.messages import Option
 from stabilize.notes.note import Note
 from stabilize.notes.path import MAX_CROP_MOST, round_up_limit
 from stabilize.path.crop_solver.chosen_view import chosen_frame, largest_upright_view, poses_from_frame
@@ -25,7 +26,6 @@ from stabilize.path.similarity import SimilarityPath
 from stabilize.settings import AxisStrength, PathConfig
 from stabilize.settings.keyframes import values_at
 from stabilize.settings.values import LEAST_SQUARES
-from stabilize.text.messages import Option
 
 
 def lock_warnings(motion: Motion, path: SolvedPath, config: PathConfig, parameters: PathParameters) -> Iterator[Note]:

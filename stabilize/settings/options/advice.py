@@ -1,43 +1,36 @@
 """Spell the options in an error message as keyword arguments, for callers of the Python functions.
 
-Errors name their options as data (`stabilize.text.messages`). By default they read as on the command line, such as
+Errors name their options as data (`stabilize.notes.messages`). By default they read as on the command line, such as
 `--border fill`. When an error leaves a public function, that becomes `border="fill"`.
 """
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterator
 from contextlib import contextmanager
 
 from stabilize.errors import StabilizeError
-from stabilize.gyro.errors import GyroError
+from stabilize.notes.messages import Message, Option
 from stabilize.settings.options.choices import keyword_of
 from stabilize.settings.options.keywords import Options
-from stabilize.text.messages import Message, Option
 
 # Options that name a file. In Python they are ordinary parameters of the functions, so `Options` does not list them.
 FILE_KEYWORDS = ("gyro", "mask", "video")
 
 
 @contextmanager
-def keyword_advice(names: Iterable[str] = ()) -> Iterator[None]:
-    """Spell the options as keyword arguments in any error of this library that the block raises.
-
-    `names` is not used; programs for earlier versions pass it.
-    """
+def keyword_advice() -> Iterator[None]:
+    """Spell the options as keyword arguments in any error of this library that the block raises."""
     try:
         yield
-    except (StabilizeError, GyroError) as error:
+    except StabilizeError as error:
         if error.args and isinstance(error.args[0], Message):
             error.args = (with_keywords(error.args[0]), *error.args[1:])
         raise
 
 
-def with_keywords(message: str, names: Iterable[str] = ()) -> str:
-    """Return a `Message` with its options spelled as keyword arguments. Plain text is not changed.
-
-    `names` is not used; programs for earlier versions pass it.
-    """
+def with_keywords(message: str) -> str:
+    """Return a `Message` with its options spelled as keyword arguments. Plain text is not changed."""
     return Message(message).spell_options(_spell_as_keyword)
 
 

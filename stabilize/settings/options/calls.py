@@ -12,7 +12,7 @@ from typing import Any, ParamSpec, TypeVar, Unpack, cast
 
 from stabilize.settings.config import Config
 from stabilize.settings.options.advice import keyword_advice
-from stabilize.settings.options.choices import Choices, keyword_of
+from stabilize.settings.options.choices import Choices
 from stabilize.settings.options.choices import options as setting_options
 from stabilize.settings.options.keywords import Options
 from stabilize.settings.schema import brief
@@ -124,8 +124,6 @@ def _unknown_keyword_hint(name: str, accepted: Collection[str]) -> str:
     for keyword, setting in setting_options().items():
         if keyword in accepted:
             field_name = setting.name.rpartition(".")[2]
-            deprecated_keyword = keyword_of(setting.extra["old_option"])
             keyword_by_spelling.setdefault(field_name, keyword)
-            keyword_by_spelling.setdefault(deprecated_keyword, keyword)
     similar = get_close_matches(name, keyword_by_spelling, n=1, cutoff=_SIMILARITY_MIN)
     return f"; did you mean {keyword_by_spelling[similar[0]]!r}?" if similar else ""

@@ -17,6 +17,7 @@ from pathlib import Path
 from typing import Any
 
 from stabilize.errors import UsageError
+from stabilize.notes.messages import Message, Option
 from stabilize.settings.config import Config, entries
 from stabilize.settings.config_file import load_config
 from stabilize.settings.entry import Entry
@@ -26,7 +27,6 @@ from stabilize.settings.presets import with_preset
 from stabilize.settings.schema import SettingError, checked
 from stabilize.settings.strength import AxisStrength
 from stabilize.settings.values import X26X_PRESETS, EncoderName
-from stabilize.text.messages import Message, Option
 
 # FFmpeg users write `-preset veryfast` and `-codec h264_nvenc`, but here those values belong to other options.
 # Each row maps the keyword that was given to the keyword that is meant, and the values for which that holds.

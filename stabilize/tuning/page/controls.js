@@ -124,10 +124,10 @@ export class Controls {
     return box;
   }
 
-  #choice({ name, choices, names, none, value: initial }, kinds) {
+  #choice({ name, choices, none, value: initial }, kinds) {
     const main = make("select");
     if (kinds.some((kind) => kind.type === "null")) main.add(Object.assign(new Option(unsetText(none), ""), { title: none }));
-    for (const [choice, meaning] of Object.entries(choices)) main.add(Object.assign(new Option(names?.[choice] ?? choice, choice), { title: meaning }));
+    for (const [choice, meaning] of Object.entries(choices)) main.add(Object.assign(new Option(choice, choice), { title: meaning }));
     if (initial !== null && !(initial in choices)) main.add(new Option(initial)); // a plug-in or file from the command line
     main.addEventListener("change", () => this.#put(name, main.value || null));
     return { main, show: (value) => { main.value = value ?? ""; } };
@@ -210,8 +210,8 @@ function unsetText(none = "") {
 }
 
 // The setting's option, its description, and the meaning of its present value.
-function helpText({ name, option, description, choices, names, none, inPercent }, value) {
-  const meaning = value === null && none ? ` Not set: ${none}.` : choices?.[value] ? ` ${names?.[value] ?? value}: ${choices[value]}.` : "";
+function helpText({ name, option, description, choices, none, inPercent }, value) {
+  const meaning = value === null && none ? ` Not set: ${none}.` : choices?.[value] ? ` ${value}: ${choices[value]}.` : "";
   return `(${option || `--set ${name}`}) ${description}${meaning}${inPercent ? " This field is in percent." : ""}`;
 }
 

@@ -7,7 +7,7 @@ from dataclasses import dataclass
 from pathlib import Path
 
 from stabilize.errors import InputError, UsageError
-from stabilize.text.messages import Message, Option
+from stabilize.notes.messages import Message, Option
 from stabilize.video.decode.open_input import reopen
 from stabilize.video.encode.containers import CONTAINERS, Container, TrackPlan, check_tracks, is_regenerated, refusal
 from stabilize.video.probe import MediaInfo, Track, probe

@@ -15,9 +15,9 @@ from stabilize.core import UInt8
 from stabilize.core.geometry import AREA_PX_MIN, NO_BARS, Bars, FrameGeometry, turned_sides
 from stabilize.errors import InputError, UsageError
 from stabilize.notes import input as input_notes
+from stabilize.notes.messages import Message, Option
 from stabilize.notes.note import Note
 from stabilize.settings import DecodeConfig, PartConfig
-from stabilize.text.messages import Message, Option
 from stabilize.video.decode.bar_detection import detect_bars
 from stabilize.video.decode.container import open_container, pick_video
 from stabilize.video.decode.reader import read_frames, to_gray8

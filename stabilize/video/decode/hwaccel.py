@@ -16,8 +16,8 @@ from av.video.reformatter import VideoReformatter
 
 from stabilize.errors import InputError
 from stabilize.notes import input as input_notes
+from stabilize.notes.messages import Message, Option
 from stabilize.settings.values import HwAccel
-from stabilize.text.messages import Message, Option
 from stabilize.video.buffers import frame_layout, plane_views
 from stabilize.video.decode.container import open_container
 from stabilize.video.ffmpeg_log import DeviceError, device_errors

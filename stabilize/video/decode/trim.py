@@ -15,8 +15,8 @@ import av
 from stabilize.core import UInt8
 from stabilize.core.geometry import NO_BARS, Bars
 from stabilize.errors import UsageError
+from stabilize.notes.messages import Message, Option
 from stabilize.settings import PartConfig
-from stabilize.text.messages import Message, Option
 from stabilize.video.buffers import convert_decoded, frame_layout, plane_views
 from stabilize.video.decode.container import open_container, pick_video
 from stabilize.video.decode.reader import to_gray8

@@ -7,9 +7,9 @@ from functools import lru_cache
 from pathlib import Path
 
 from stabilize.errors import UsageError
+from stabilize.notes.messages import Message, Option
 from stabilize.settings import EncodeConfig
 from stabilize.settings.output import BIT_RATE_MAX, BIT_RATE_MIN, parse_bit_rate
-from stabilize.text.messages import Message, Option
 from stabilize.video.decode.container import open_container, read_packets
 from stabilize.video.probe import MediaInfo
 

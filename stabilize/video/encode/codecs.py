@@ -10,12 +10,12 @@ from av.codec.codec import PixFmtLoss, find_best_pix_fmt_of_list
 
 from stabilize.errors import UsageError
 from stabilize.notes import output as output_notes
+from stabilize.notes.messages import Message, Option
 from stabilize.notes.note import Note
 from stabilize.runtime.resources import scheduled_cores, usable_cores
 from stabilize.settings import EncodeConfig
 from stabilize.settings.output import BIT_RATE_MAX
 from stabilize.settings.values import X26X_PRESETS
-from stabilize.text.messages import Message, Option
 from stabilize.video.encode.containers import Container, suffix_for
 from stabilize.video.frame import PixelLayout
 from stabilize.video.metadata.colour import FULL_RANGE

@@ -13,7 +13,7 @@ from pathlib import Path
 from stabilize.errors import UsageError
 from stabilize.files.reading import PathLike
 from stabilize.notes import output as output_notes
-from stabilize.text.messages import Message, Option
+from stabilize.notes.messages import Message, Option
 from stabilize.video.probe import MediaInfo, Track
 
 _MP4_AUDIO = frozenset({"aac", "mp3", "mp2", "ac3", "eac3", "alac", "opus", "flac", "dts", "truehd", "vorbis"})

@@ -15,7 +15,7 @@ from io import FileIO
 from pathlib import Path
 
 from stabilize.errors import OutputError, UsageError
-from stabilize.text.messages import Message, Option
+from stabilize.notes.messages import Message, Option
 
 Y4M = "y4m"
 FORMATS = {

@@ -10,8 +10,8 @@ from typing import Any
 import av
 
 from stabilize.errors import OutputError
+from stabilize.notes.messages import Message, Option
 from stabilize.runtime.memory import can_allocate
-from stabilize.text.messages import Message, Option
 from stabilize.video.buffers import convert_for_encoder, crop_frame
 from stabilize.video.encode.output_plan import OutputPlan
 from stabilize.video.encode.streams import add_video, output_time_base, tag_colour

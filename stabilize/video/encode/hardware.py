@@ -9,7 +9,7 @@ from dataclasses import dataclass, replace
 import av
 
 from stabilize.errors import UsageError
-from stabilize.text.messages import Message, Option
+from stabilize.notes.messages import Message, Option
 from stabilize.video.encode.codecs import ENCODERS, Encoding, pick_size
 from stabilize.video.pixel_formats import LAYOUTS, can_hold
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from stabilize.errors import UsageError
 from stabilize.files.videos import MAX_PIXELS, MAX_SIDE
-from stabilize.text.messages import Message, Option
+from stabilize.notes.messages import Message, Option
 from stabilize.video.probe import MediaInfo
 
 FRAMES_MAX = 1 << 23  # 77 hours at 30 frames/s

@@ -7,9 +7,9 @@ from pathlib import Path
 
 from stabilize.files.reading import PathLike
 from stabilize.notes import output as output_notes
+from stabilize.notes.messages import Option
 from stabilize.notes.note import Note, as_notes
 from stabilize.settings import EncodeConfig
-from stabilize.text.messages import Option
 from stabilize.video.encode.bit_rate import target_bit_rate
 from stabilize.video.encode.codecs import choose_encoding
 from stabilize.video.encode.containers import check_tracks, container_of

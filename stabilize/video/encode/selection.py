@@ -16,9 +16,9 @@ import av
 
 from stabilize.errors import OutputError, UsageError
 from stabilize.notes import output as output_notes
+from stabilize.notes.messages import Message, Option
 from stabilize.notes.note import Note
 from stabilize.settings import EncodeConfig
-from stabilize.text.messages import Message, Option
 from stabilize.video.buffers import frame_layout, new_frame
 from stabilize.video.encode.codecs import Encoding
 from stabilize.video.encode.encoder import FrameEncoder

@@ -18,8 +18,8 @@ from stabilize.files.images import output_images
 from stabilize.files.writing import write_bytes
 from stabilize.notes import files as notes
 from stabilize.notes import output as output_notes
+from stabilize.notes.messages import Message, Option
 from stabilize.notes.note import Note
-from stabilize.text.messages import Message, Option
 from stabilize.video.buffers import frame_to_ndarray
 from stabilize.video.frame import Frame
 from stabilize.video.image_formats import Channels

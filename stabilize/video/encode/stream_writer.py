@@ -20,11 +20,11 @@ import av
 from stabilize.errors import OutputError
 from stabilize.files.contexts import GeneratorContext
 from stabilize.files.videos import METADATA_OPTIONS
+from stabilize.notes.messages import Message, Option
 from stabilize.notes.note import Note
 from stabilize.runtime.memory import memory_shortage
 from stabilize.settings import EncodeConfig
 from stabilize.terminal.streams import write_all
-from stabilize.text.messages import Message, Option
 from stabilize.video.decode.open_input import OpenInput
 from stabilize.video.descriptions import log_encoding
 from stabilize.video.encode.containers import CONTAINERS

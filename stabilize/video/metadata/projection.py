@@ -6,9 +6,9 @@ from dataclasses import replace
 
 from stabilize.core.geometry import NO_BARS
 from stabilize.errors import InputError
+from stabilize.notes.messages import Message, Option
 from stabilize.settings import DecodeConfig
 from stabilize.terminal.shell import quote
-from stabilize.text.messages import Message, Option
 from stabilize.video.metadata.side_data import EQUIRECTANGULAR, SIDE_BY_SIDE, TOP_AND_BOTTOM, V360_INPUTS
 from stabilize.video.probe import MediaInfo
 

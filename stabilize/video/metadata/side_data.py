@@ -12,8 +12,8 @@ from typing import Any
 from av.sidedata.sidedata import Type as SideData
 
 from stabilize.errors import InputError
+from stabilize.notes.messages import Message, Option
 from stabilize.terminal.shell import quote
-from stabilize.text.messages import Message, Option
 
 _DYNAMIC_HDR = {SideData.DYNAMIC_HDR_PLUS: "HDR10+", SideData.DYNAMIC_HDR_VIVID: "HDR Vivid"}
 _FRAME_SIDE_DATA = (

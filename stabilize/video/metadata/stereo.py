@@ -6,8 +6,8 @@ from dataclasses import replace
 from fractions import Fraction
 
 from stabilize.errors import UsageError
+from stabilize.notes.messages import Message, Option
 from stabilize.settings import DecodeConfig
-from stabilize.text.messages import Message, Option
 from stabilize.video.encode.codecs import Encoding
 from stabilize.video.encode.containers import Container
 from stabilize.video.metadata.side_data import INVERTED, SIDE_BY_SIDE, TOP_AND_BOTTOM

@@ -6,7 +6,7 @@ from functools import cache
 
 from stabilize import analyse
 from stabilize.config import Config, with_settings
-from stabilize.fusion.gyro.match import motion_tracks
+from stabilize.fusion.sync.match import motion_tracks
 from stabilize.gyro.estimate import match_logs
 from stabilize.gyro.readers import Candidate, read_log
 from tests.recordings import TEST_DATA

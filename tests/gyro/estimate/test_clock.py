@@ -7,7 +7,7 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from stabilize.gyro.cli import profile_notes
+from stabilize.cli.gyro_logs import profile_notes
 from stabilize.gyro.errors import SyncError
 from stabilize.gyro.estimate import StatedValues, Tracks, assume_log, match_logs
 from stabilize.gyro.lens import CameraProfile, save_camera_profile

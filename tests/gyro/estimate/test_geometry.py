@@ -10,7 +10,7 @@ from scipy.spatial.transform import Rotation
 
 from stabilize.gyro.estimate.axes import align, handedness, nearest_axes, rank_axes, signed_permutations
 from stabilize.gyro.estimate.model import INDEX, OIS, PARAMETERS, Camera, Observations, observe
-from stabilize.gyro.estimate.ois_model import OisModel
+from stabilize.gyro.estimate.ois.model import OisModel
 from stabilize.gyro.estimate.problem import SyncSettings, normalize_points
 from stabilize.gyro.estimate.residuals import MotionModel, evaluate, jacobian
 from stabilize.gyro.estimate.tracks import Pairs

@@ -6,17 +6,17 @@ import numpy as np
 import pytest
 from scipy.spatial.transform import Rotation
 
-from stabilize.gyro.cli import profile_notes
+from stabilize.cli.gyro_logs import profile_notes
 from stabilize.gyro.errors import SyncError
 from stabilize.gyro.estimate import StatedValues, Tracks, assume_log, camera_orientation, match_logs
 from stabilize.gyro.estimate.diagnostics import lens_shift
 from stabilize.gyro.lens import CameraProfile, save_camera_profile
 from stabilize.gyro.lens.camera_profile import without_values
 from stabilize.gyro.lens.profiles import load_profile
-from stabilize.gyro.log import GyroLog, RawOis
+from stabilize.gyro.log import RawOis
 from stabilize.gyro.readers import Candidate
+from stabilize.notes.messages import Message, Option
 from stabilize.notes.note import kind_of
-from stabilize.text.messages import Message, Option
 from tests.gyro.estimate import simulate
 
 MOUNT = Rotation.from_euler("z", 93, degrees=True)
@@ -170,12 +170,6 @@ def test_a_profile_learns_the_shift_of_logged_frame_times(tmp_path):
         from_frame_30 = replace(BLACK, time_s=np.arange(30) / labelled_fps, start_s=30 / labelled_fps)
         match = assume_log(replace(log, frame_timestamp_s=np.arange(90) / labelled_fps), from_frame_30, lens=profile)
         assert match.sync.log_time(match.capture_s) == pytest.approx(FIRST.offset_s + TIME_S[30:60], abs=0.001)
-
-
-def test_a_log_pickled_before_it_had_its_last_fields_is_usable():
-    old = object.__new__(GyroLog)
-    old.__setstate__(simulate.log(FIRST).__getstate__()[:-5])
-    assert old.may_have_ois and assume_log(old, BLACK, 520, stated=TRUE).sync.accepted
 
 
 def test_the_log_of_a_stabilised_video_is_not_assumed():

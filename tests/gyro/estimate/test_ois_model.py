@@ -6,7 +6,7 @@ import numpy as np
 import pytest
 
 from stabilize.gyro.estimate import synchronize
-from stabilize.gyro.estimate.ois_model import LensDrive, OisModel, simulation_times
+from stabilize.gyro.estimate.ois.model import LensDrive, OisModel, simulation_times
 from tests.gyro.estimate import simulate
 
 TIME_S = np.arange(1001) / 250

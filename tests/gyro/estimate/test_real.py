@@ -11,13 +11,14 @@ from scipy.spatial.transform import Rotation
 
 from stabilize import analyse
 from stabilize.config import Config, with_settings
-from stabilize.fusion.gyro.match import motion_tracks
+from stabilize.fusion.sync.match import motion_tracks
 from stabilize.gyro.axis_letters import letters_to_matrix
 from stabilize.gyro.estimate import match_logs
 from stabilize.gyro.estimate.problem import SyncSettings
 from stabilize.gyro.estimate.sync import synchronize
-from stabilize.gyro.readers import Candidate, gopro, read_log
-from stabilize.gyro.readers.gopro_image import image_log
+from stabilize.gyro.readers import Candidate, read_log
+from stabilize.gyro.readers.cameras import gopro
+from stabilize.gyro.readers.cameras.gopro_image import image_log
 from tests.gyro.estimate.real_tracks import matched, tracks_of
 from tests.recordings import NO_TEST_DATA, TEST_DATA
 

@@ -6,8 +6,8 @@ import numpy as np
 import pytest
 from scipy.ndimage import gaussian_filter1d
 
-from stabilize.gyro.estimate.ois_detection import LENS_STD
-from stabilize.gyro.estimate.ois_model import OisModel
+from stabilize.gyro.estimate.ois.detection import LENS_STD
+from stabilize.gyro.estimate.ois.model import OisModel
 from stabilize.gyro.estimate.problem import SyncSettings
 from stabilize.gyro.estimate.seed import find_seeds
 from stabilize.gyro.estimate.sync import synchronize

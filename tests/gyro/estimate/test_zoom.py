@@ -8,7 +8,7 @@ from scipy.spatial.transform import Rotation
 
 from stabilize import pipeline
 from stabilize.config import Config, with_settings
-from stabilize.fusion.gyro.match import compare_logs
+from stabilize.fusion.sync.match import compare_logs
 from stabilize.gyro.estimate.evidence import ZOOM_MIN
 from stabilize.gyro.estimate.model import INDEX, PARAMETERS, Camera, observe
 from stabilize.gyro.estimate.residuals import MotionModel

@@ -7,7 +7,7 @@ import json
 import numpy as np
 import pytest
 
-from stabilize.fusion.gyro.find import candidate_logs
+from stabilize.fusion.sync.find import candidate_logs
 from stabilize.gyro.errors import LogError
 from stabilize.gyro.readers import read_log
 from stabilize.gyro.readers.units import time_unit

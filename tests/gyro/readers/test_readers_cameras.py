@@ -12,7 +12,7 @@ import pytest
 from scipy.spatial.transform import Rotation
 
 import samples
-from stabilize.gyro import cli
+from stabilize.cli import gyro_logs as cli
 from stabilize.gyro.errors import LogError, NoLogError
 from stabilize.gyro.estimate import integrate
 from stabilize.gyro.estimate.slow_logs import with_more_samples

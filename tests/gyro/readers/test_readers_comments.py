@@ -4,7 +4,7 @@ import numpy as np
 import pytest
 
 from stabilize.gyro.readers import ReadOptions, read_log
-from stabilize.gyro.readers.layout import read_head
+from stabilize.gyro.readers.tables.layout import read_head
 
 NAMES = ["t", "gx", "gy", "gz", "ax", "ay", "az"]
 

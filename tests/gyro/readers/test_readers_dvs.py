@@ -6,8 +6,8 @@ import numpy as np
 import pytest
 from scipy.spatial.transform import Rotation
 
-from stabilize.fusion.gyro.find import candidate_logs
-from stabilize.fusion.gyro.recordings import load_orientations
+from stabilize.fusion.sync.find import candidate_logs
+from stabilize.fusion.sync.recordings import load_orientations
 from stabilize.gyro.errors import InputError, NoLogError
 from stabilize.gyro.readers import find_log, read_log
 from stabilize.gyro.readers.companions import log_files

@@ -13,9 +13,9 @@ import pytest
 from scipy.spatial.transform import Rotation
 from typer.testing import CliRunner
 
+from stabilize.cli.gyro_logs import calibrate
 from stabilize.cli.gyroscope import app
 from stabilize.gyro.axis_letters import letters_to_matrix, matrix_to_letters
-from stabilize.gyro.cli import calibrate
 from stabilize.gyro.errors import LogError, OutputError, UsageError
 from stabilize.gyro.estimate import prior_settings
 from stabilize.gyro.estimate.tracks import Tracks
@@ -207,6 +207,7 @@ def test_calibrate_writes_a_profile(tmp_path, capsys):
 @pytest.mark.slow
 def test_help_is_fast():
     """No heavy library is imported before a command runs."""
-    code = "import stabilize.gyro.cli, sys; print(sorted({'numpy', 'cv2', 'scipy', 'av', 'torch'} & set(sys.modules)))"
+    heavy = {"numpy", "cv2", "scipy", "av", "torch"}
+    code = f"import stabilize.cli.gyro_logs, sys; print(sorted({heavy} & set(sys.modules)))"
     printed = subprocess.run([sys.executable, "-c", code], cwd=ROOT, capture_output=True, text=True, check=True)
     assert printed.stdout.strip() == "[]"

@@ -9,7 +9,7 @@ import pytest
 
 from stabilize.gyro.errors import LogError
 from stabilize.gyro.readers import read_log
-from stabilize.gyro.readers.gopro_clock import CONTAINER_WINDOW, sample_times
+from stabilize.gyro.readers.cameras.gopro_clock import CONTAINER_WINDOW, sample_times
 from tests.gyro.readers.gpmf_writer import element, gyro_stream, payload
 
 

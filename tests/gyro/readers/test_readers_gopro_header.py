@@ -15,9 +15,9 @@ import pytest
 from stabilize.gyro.estimate.known.priors import prior_settings
 from stabilize.gyro.lens import project
 from stabilize.gyro.readers import read_log
+from stabilize.gyro.readers.cameras.gopro_header import read_header
+from stabilize.gyro.readers.cameras.gopro_payloads import VideoTrack
 from stabilize.gyro.readers.discovery import stated_by_camera
-from stabilize.gyro.readers.gopro_header import read_header
-from stabilize.gyro.readers.gopro_payloads import VideoTrack
 from tests.gyro.readers.gpmf_writer import bursts, element, nest, remux
 
 WIDTH, HEIGHT, READOUT_MS = 5312, 2988, 15.3

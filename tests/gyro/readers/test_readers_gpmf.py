@@ -9,7 +9,8 @@ import numpy as np
 import pytest
 
 from stabilize.gyro.errors import InputError, LogError
-from stabilize.gyro.readers import find_logs, gopro, gpmf, read_log
+from stabilize.gyro.readers import find_logs, read_log
+from stabilize.gyro.readers.cameras import gopro, gpmf
 from tests.gyro.readers.gpmf_writer import GYRO_SCALE, RATE_HZ, bursts, element, gyro_stream, nest, payload, remux
 from tests.recordings import TEST_DATA
 

@@ -8,8 +8,9 @@ from scipy.ndimage import gaussian_filter1d
 
 from stabilize.gyro.estimate import seed
 from stabilize.gyro.log import GyroLog
-from stabilize.gyro.readers import read_log, table, units
-from stabilize.gyro.readers.table import TextForm, read_table
+from stabilize.gyro.readers import read_log, units
+from stabilize.gyro.readers.tables import table
+from stabilize.gyro.readers.tables.table import TextForm, read_table
 
 
 @pytest.mark.parametrize("delimiter", [",", ";", "\t", " "])

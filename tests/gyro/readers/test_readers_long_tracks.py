@@ -12,14 +12,15 @@ import pytest
 from scipy.spatial.transform import Rotation
 
 import samples
-from stabilize.fusion.gyro.camera_info import camera_facts
+from stabilize.fusion.sync.camera_info import camera_facts
 from stabilize.gyro.errors import LogError, LogTooLongError
-from stabilize.gyro.readers import ReadOptions, clock, options, read_log, table, units
+from stabilize.gyro.readers import ReadOptions, clock, options, read_log, units
 from stabilize.gyro.readers.cameras import blocks, dji, packed, sony
 from stabilize.gyro.readers.cameras.protobuf_batch import MessageBatch
 from stabilize.gyro.readers.cameras.quaternions import rotate_into_body, write_rates
 from stabilize.gyro.readers.cameras.series import Series
 from stabilize.gyro.readers.protobuf import Message
+from stabilize.gyro.readers.tables import table
 from stabilize.settings import GyroConfig
 from stabilize.video.probe import probe
 from tests import generated

@@ -8,10 +8,10 @@ import numpy as np
 import pytest
 from scipy.spatial.transform import Rotation
 
+from stabilize.cli.metrics import _frames_csv
 from stabilize.gyro.errors import NoLogError
 from stabilize.gyro.export import write_path
 from stabilize.gyro.readers import find_logs, read_log
-from stabilize.metrics.cli import _frames_csv
 from stabilize.metrics.dataset.results import result_texts
 from stabilize.metrics.judging import judge
 from stabilize.metrics.modes import MODES

@@ -8,7 +8,7 @@ import numpy as np
 import pytest
 
 from stabilize.gyro.errors import NoLogError
-from stabilize.gyro.estimate.ois import logged_shift
+from stabilize.gyro.estimate.ois.shift import logged_shift
 from stabilize.gyro.export import gcsv_text
 from stabilize.gyro.readers import find_log, read_log
 from tests.gyro.readers.videoimu_writer import capture

@@ -5,7 +5,7 @@ from __future__ import annotations
 import numpy as np
 import pytest
 
-from stabilize.gyro.estimate.ois_model import OisModel
+from stabilize.gyro.estimate.ois.model import OisModel
 from stabilize.gyro.stream.samples import SAMPLES_MAX, Inbox, RateSeries
 from tests.gyro.stream.moving_camera import MovingCamera
 

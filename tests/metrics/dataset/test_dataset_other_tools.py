@@ -6,7 +6,7 @@ from dataclasses import replace
 
 import pytest
 
-from stabilize.metrics.dataset.cli import _warn_of_violations
+from stabilize.cli.score import _warn_of_violations
 from stabilize.metrics.dataset.headline import reduction_table
 from stabilize.metrics.dataset.layout import find_jobs
 from stabilize.metrics.dataset.result_names import original_names
@@ -16,8 +16,8 @@ from stabilize.metrics.inputs.storage import storage_note
 from stabilize.metrics.model import Judgement
 from stabilize.metrics.protocols import ZOOMED_NOTE
 from stabilize.metrics.video import VideoInfo
+from stabilize.notes.gain import Change, headline_text
 from stabilize.notes.note import notes_of_kind, remark
-from stabilize.text.gain import Change, headline_text
 from tests.metrics.dataset.scored_jobs import OUTCOMES, added_notes, outcome
 
 

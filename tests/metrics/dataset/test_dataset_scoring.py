@@ -16,7 +16,6 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 from typer.testing import CliRunner
 
-from stabilize.metrics.__main__ import app
 from stabilize.metrics.dataset import run, state
 from stabilize.metrics.dataset.formats import as_csv, as_latex, as_markdown
 from stabilize.metrics.dataset.frame_counts import FrameCounts
@@ -26,6 +25,7 @@ from stabilize.metrics.dataset.summary import as_dict, summary_tables
 from stabilize.metrics.errors import DatasetError
 from stabilize.metrics.tables import Table
 from tests.metrics import scenes
+from tests.metrics.commandline import app
 from tests.metrics.crash import judge_or_crash
 
 

@@ -6,12 +6,12 @@ import numpy as np
 import pytest
 from typer.testing import CliRunner
 
-from stabilize.metrics.__main__ import app
 from stabilize.metrics.errors import UsageError
 from stabilize.metrics.robust.common_motion import fit_common_motion
 from stabilize.metrics.robust.layers import SUPPORT_MIN, competing_ranges
 from stabilize.metrics.robust.selection import select
 from tests.metrics import scenes
+from tests.metrics.commandline import app
 
 
 @pytest.mark.slow
@@ -23,7 +23,7 @@ def test_a_smooth_pan_is_measured_beside_a_larger_jerking_object(tmp_path):
     clip = str(scenes.write(tmp_path / "a.mkv", map(frame, range(6))))
 
     def jerk(*words):
-        return json.loads(CliRunner().invoke(app(), ["judge", clip, "--json", *words]).stdout)["scores"]["worst_jerk"]
+        return json.loads(CliRunner().invoke(app(), ["metrics", clip, "--json", *words]).stdout)["scores"]["worst_jerk"]
 
     assert jerk()["value"] > 0.8
     assert jerk("--track-region", "80%,0,20%,100%")["value"] < 0.1
@@ -44,7 +44,9 @@ def test_a_passing_object_gives_a_warning_until_it_is_ignored(tmp_path):
         return np.vstack([scene[:35], train[35:157], scene[157:]])
 
     clip = str(scenes.write(tmp_path / "a.mkv", map(frame, range(24))))
-    warned, selected = (CliRunner().invoke(app(), ["judge", clip, *words]) for words in ([], ["--ignore=0,35,320,122"]))
+    warned, selected = (
+        CliRunner().invoke(app(), ["metrics", clip, *words]) for words in ([], ["--ignore=0,35,320,122"])
+    )
     assert "--track-region" in warned.stderr and "--ignore" in warned.stderr
     assert selected.exit_code == 0 and "--track-region" not in selected.stderr
 
@@ -60,7 +62,7 @@ def test_the_scene_is_measured_around_a_train_and_inside_a_rattling_window(tmp_p
         return np.vstack([outer[:top], inner[top:bottom], outer[bottom:]])
 
     clip = str(scenes.write(tmp_path / "a.mkv", map(frame, range(24))))
-    scores = json.loads(CliRunner().invoke(app(), ["judge", clip, "--json"]).stdout)["scores"]
+    scores = json.loads(CliRunner().invoke(app(), ["metrics", clip, "--json"]).stdout)["scores"]
     assert scores["worst_jerk"]["value"] < 0.3  # 1.9 or more for the other layer
 
 

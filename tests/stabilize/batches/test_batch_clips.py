@@ -23,7 +23,7 @@ from stabilize.cli import batch as command
 from stabilize.cli.boundary import run
 from stabilize.errors import InputError, UsageError
 from stabilize.files.videos import open_video
-from stabilize.fusion.gyro.folder import FoundLog
+from stabilize.fusion.sync.folder import FoundLog
 from stabilize.pipeline.plan import with_output_rate
 from tests.stabilize.video import clipmaker
 

@@ -14,7 +14,7 @@ from stabilize.batches.workers import _with_absolute_paths
 from stabilize.cli.boundary import run
 from stabilize.config import Config, with_settings
 from stabilize.errors import UsageError
-from stabilize.fusion.gyro.folder import FoundLog
+from stabilize.fusion.sync.folder import FoundLog
 from stabilize.gyro.export import gcsv_text
 from stabilize.gyro.readers import read_log
 from tests.stabilize.cli.result import ROOT

@@ -172,7 +172,7 @@ def test_the_page_shows_names_as_they_are(card: Path, tmp_path: Path) -> None:
 
 
 def _started(card: Path, out: Path) -> subprocess.Popen[bytes]:
-    words = ["batch", str(card), "-o", str(out), "-q", "--at-once", "2"]
+    words = ["batch", str(card), "-o", str(out), "-q", "--jobs", "2"]
     return subprocess.Popen([sys.executable, "-m", "stabilize", *words], cwd=ROOT, start_new_session=True)
 
 

@@ -84,8 +84,8 @@ WRITERS = {
         ("start.pth", "start.onnx", "start.pth"),
         ("raft-small --clip card -o o.onnx", "o.onnx", "card/c.mp4 weights/raft-small.pth"),
     ],
-    "train flow": [("list.csv card --from start.pth -o o.pth", "o.pth", f"list.csv {TRAIN}")],
-    "train homography": [("a.mp4 card --from start.pth -o new.pth --curve o.html", "o.html", TRAIN)],
+    "train flow": [("list.csv card --init start.pth -o o.pth", "o.pth", f"list.csv {TRAIN}")],
+    "train homography": [("a.mp4 card --init start.pth -o new.pth --plot o.html", "o.html", TRAIN)],
     "train path": [("--logs logs -o new.pth --history o.csv", "o.csv", "logs/y.csv")],
     "train fill": [("seq --features start.pth -o o.pth", "o.pth", f"start.pth {FRAMES}")],
     "train interpolation": [("card --teacher rife -o o.pth", "o.pth", "card/c.mp4 weights/raft-small.pth")],
@@ -276,8 +276,8 @@ def test_resuming_replaces_only_the_logs_of_that_training(tmp_path, cli, monkeyp
         run._save(job, task, Snapshot({"weight": torch.zeros(1)}, {}, log))
     Path("notes.csv").write_text("my,notes\n")
     resume = ["train", "path", "-o", "mine.pth", "--resume"]
-    assert cli(*resume, "--history", "mine.csv", "--curve", "mine.html").code == 0
-    for option, name in (("--history", "notes.csv"), ("--history", "other.csv"), ("--curve", "notes.csv")):
+    assert cli(*resume, "--history", "mine.csv", "--plot", "mine.html").code == 0
+    for option, name in (("--history", "notes.csv"), ("--history", "other.csv"), ("--plot", "notes.csv")):
         result = cli(*resume, option, name)
         assert result.code == 4 and f"{name}: already exists" in result.err
         assert cli(*resume, option, name, "-y").code == 0
@@ -295,7 +295,7 @@ def test_a_cache_folder_that_cannot_be_read_is_not_used(clip, cli, monkeypatch):
 def test_earlier_outputs_in_a_folder_of_logs_are_no_inputs(home):
     from stabilize.batches.jobs import LEDGER
     from stabilize.batches.run import check_jobs
-    from stabilize.fusion.gyro.folder import logs_at_risk
+    from stabilize.fusion.sync.folder import logs_at_risk
     from stabilize.gyro.readers.formats import detect_format
 
     Path("out", LEDGER).write_text('{"source": "c.mp4", "size": [96, 64, 12, 25, 1, 2]}\n')

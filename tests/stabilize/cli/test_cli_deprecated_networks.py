@@ -9,7 +9,8 @@ from typing import Any
 import pytest
 
 from stabilize import Config
-from stabilize.config import load_config, settings_table
+from stabilize.config import load_config
+from stabilize.settings.reference import settings_table
 from stabilize.tuning.form import controls
 
 NAMES = ("difrint-small", "fusta-small")

@@ -30,7 +30,7 @@ def test_auto_names_the_devices_that_it_uses(cli, source, tmp_path, monkeypatch,
 @pytest.mark.parametrize("option, code", [(("--encoder", "amf"), 4), (("--hwaccel", ABSENT), 3)])
 def test_named_device_fails_in_one_line_before_the_analysis(cli, source, tmp_path, monkeypatch, *, option, code):
     Devices().install(monkeypatch)
-    monkeypatch.setattr("stabilize.pipeline.motion_stage._measure", lambda *_: pytest.fail("the analysis has begun"))
+    monkeypatch.setattr("stabilize.pipeline.stages.motion._measure", lambda *_: pytest.fail("the analysis has begun"))
     result = cli("run", source, "-o", tmp_path / "out.mp4", *option)
     assert result.code == code and f"{option[0]} auto" in result.err and len(result.err.splitlines()) == 1
     assert not list(tmp_path.iterdir())

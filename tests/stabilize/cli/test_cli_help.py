@@ -10,18 +10,10 @@ import pytest
 from stabilize import config
 from stabilize.cli.app import command
 from stabilize.cli.pages import COMMANDS, OPTION_GROUPS
-from stabilize.path.solvers import SOLVERS
-from stabilize.settings import PathConfig
+from stabilize.settings.presets import preset_values
 
 LARGE = [name for name, page in COMMANDS.items() if page.everyday]
 GROUPED = [name for names in OPTION_GROUPS.values() for name in names.split()]
-RENAMED = [
-    ("--interpolator rife", "--between rife"),
-    ("--no-upscale", "--no-enlarge"),
-    ("--vfr", "--variable-rate"),
-    ("--stabilize-on subject", "--steady subject"),
-    ("--eye-resolution half", "--eyes half"),
-]
 
 
 @pytest.fixture(autouse=True)
@@ -57,7 +49,7 @@ def test_the_full_help_shows_defaults_and_presets(cli):
     for name in ("smoothness_s", "max_crop", "zoom"):
         assert f"(default: {str(getattr(config.Config().path, name)).removesuffix('.0')})" in text, name
     for name, preset in config.PRESETS.items():
-        assert f"{name}: {preset.text} ({', '.join(config.preset_values(preset)) or 'the defaults'})" in text, name
+        assert f"{name}: {preset.text} ({', '.join(preset_values(preset)) or 'the defaults'})" in text, name
     assert "(default: least-squares)" in text and "<bool>" not in text
     assert "long_side = 480" in cli("live", "--print-config", "camera").out  # the command's own default
 
@@ -68,21 +60,6 @@ def test_the_examples_are_valid_command_lines(name):
         words = shlex.split(next(part for part in line.split("|") if "stabilize " in part))
         assert words[:2] == ["stabilize", name]
         load(name).make_context(name, words[2:])
-
-
-@pytest.mark.parametrize("new, old", RENAMED)
-def test_an_old_option_works_but_is_not_shown(new, old, cli):
-    default, by_new, by_old = (cli("run", "--print-config", *words.split()) for words in ("", new, old))
-    assert by_old.code == 0 and by_old.out == by_new.out != default.out
-    assert old.split()[0] not in cli("run", "--help-all").out
-
-
-def test_the_default_solver_has_two_names_and_one_stored_value(cli):
-    default = cli("run", "--print-config").out
-    for name in ("least-squares", "l1"):
-        assert PathConfig(solver=name).solver == "l1" and SOLVERS[name] is SOLVERS["l1"]
-        assert cli("run", "--print-config", "--solver", name).out == default
-        assert cli("run", "--print-config", "--solver=online", f"--set=path.solver={name}").out == default
 
 
 def test_commands_are_listed_once_in_groups_with_both_spellings_of_analyze(cli):

@@ -11,8 +11,8 @@ import pytest
 
 from stabilize import Config
 from stabilize.batches.jobs import find_jobs
-from stabilize.fusion.gyro.folder import find_folder_logs
 from stabilize.fusion.gyro.parameters import LogParameters, MatchingParameters
+from stabilize.fusion.sync.folder import find_folder_logs
 from tests.recordings import NO_TEST_DATA, TEST_DATA
 from tests.short_clips import SMALL, write_small
 from tests.stabilize.cli.result import ROOT, CommandResult

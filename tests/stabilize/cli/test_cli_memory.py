@@ -11,7 +11,6 @@ import pytest
 
 from stabilize.batches import worker
 from stabilize.cli.boundary import INTERNAL_ERROR, describe
-from stabilize.metrics import __main__ as metrics_main
 from tests.stabilize.cli.result import ROOT
 
 EXIT_CODE = 9
@@ -70,16 +69,6 @@ def test_a_batch_worker_gives_the_same_message(monkeypatch):
     monkeypatch.setattr(worker, "_stabilize", numpy_fails)
     ended = worker._run_job(None)
     assert ended.status == "failed" and describe(MemoryError(), debug=False) == (ended[2], EXIT_CODE)
-
-
-def test_metrics_alone_has_the_same_exit_code(monkeypatch):
-    monkeypatch.setattr("stabilize.terminal.streams.guard", lambda: None)
-    monkeypatch.setattr("stabilize.terminal.streams.lost", lambda _: None)
-    monkeypatch.setattr(metrics_main, "app", numpy_fails)
-    monkeypatch.setattr(sys, "argv", ["metrics"])
-    with pytest.raises(SystemExit) as caught:
-        metrics_main.main()
-    assert caught.value.code == EXIT_CODE
 
 
 @pytest.mark.parametrize("method", ["open_device", "_to_av_frame"])

@@ -6,7 +6,7 @@ from fractions import Fraction
 
 import pytest
 
-from stabilize.text.escaping import clean
+from stabilize.notes.escaping import clean
 from tests.stabilize.video import clipmaker
 
 SUGGESTIONS = [

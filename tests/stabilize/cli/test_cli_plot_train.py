@@ -81,7 +81,7 @@ def test_trained_weights_can_be_imported(tmp_path: Path, monkeypatch: pytest.Mon
     pytest.importorskip("torch")
     monkeypatch.setenv("STABILIZE_WEIGHTS", str(tmp_path / "weights"))
     target = str(tmp_path / "mine.pth")
-    assert run_process(["train", "path", "-o", target, "--rounds", "1", "--loss", "smooth=0.5", "-q"]) == 0
+    assert run_process(["train", "path", "-o", target, "--steps", "1", "--loss", "smooth=0.5", "-q"]) == 0
     assert run_process(["weights", "import", "dvs", target]) == 0
     assert run_process(["weights", "import", "sttn", target]) == 3 and not list(tmp_path.glob("weights/sttn*"))
     from stabilize.nets.path.dvs import Dvs

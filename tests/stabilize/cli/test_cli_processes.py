@@ -27,7 +27,7 @@ pytestmark = [
 
 COMMANDS = {
     "run --workers": ["run", "in/clip.mp4", "-o", "out/clip.mp4", "--workers", "2", "--set", "gyro.use=off"],
-    "batch": ["batch", "in", "-o", "out", "--at-once", "2"],
+    "batch": ["batch", "in", "-o", "out", "--jobs", "2"],
     "score": ["score", "in", "-o", "out", "-j", "2"],
     "weights fetch": ["weights", "fetch", "gmflow"],  # by pip, from an index that never answers
 }

@@ -92,7 +92,7 @@ def test_every_choice_of_a_setting_is_described():
     for entry in config.entries():
         if entry.extra.get("choices"):
             literal = next(k for k in kinds(entry.hint) if get_args(k))
-            hidden = (*entry.extra["names"].values(), *entry.extra["deprecated"])
+            hidden = entry.extra["deprecated"]
             stored = [value for value in get_args(literal) if value not in hidden]
             assert list(entry.extra["choices"]) == stored
 
@@ -126,6 +126,6 @@ def test_commands_take_the_options_of_their_stages(cli):
 @pytest.mark.slow
 def test_the_log_is_passed_to_the_pipeline(clip, cli, monkeypatch):
     logs = []
-    monkeypatch.setattr("stabilize.pipeline.sync_stage.candidate_logs", lambda video, log, *_, **__: logs.append(log))
+    monkeypatch.setattr("stabilize.pipeline.stages.sync.candidate_logs", lambda video, log, *_, **__: logs.append(log))
     assert cli("run", clip, "-q", "--gyro", clip.with_name("log.gcsv")).code == 0
     assert logs == [clip.with_name("log.gcsv")]

@@ -62,7 +62,7 @@ def test_a_rate_may_be_a_ratio(option, tmp_path, cli):
 def test_at_a_variable_rate_each_frame_has_its_own_time(tmp_path, cli):
     pts, unit = (0, 3000, 9100, 11900, 15000, 21000), Fraction(1, 90000)
     source = write(tmp_path / "in.mp4", frames=len(pts), pts=pts, time_base=unit)
-    assert cli("run", source, "--slow", 3, "--fps", 30, "--variable-rate", "-o", tmp_path / "out.mp4").code == 0
+    assert cli("run", source, "--slow", 3, "--fps", 30, "--vfr", "-o", tmp_path / "out.mp4").code == 0
     times = list(_shown(tmp_path / "out.mp4"))
     assert {3 * one * unit for one in pts} < set(times)
     assert np.diff(np.array(times, float)) == pytest.approx(1 / 30, rel=0.1)
@@ -116,7 +116,7 @@ def test_flavr_makes_the_pictures_of_a_ramp(tmp_path, monkeypatch, cli):
 
     monkeypatch.setenv("STABILIZE_WEIGHTS", str(tmp_path / "weights"))
     source, target = write(tmp_path / "in.mp4", frames=3, size=(52, 36)), tmp_path / "out.mp4"
-    run = "run", source, "--speed", "0:1, 0.08:0.5", "--between", "flavr", "--quiet", "-o", target
+    run = "run", source, "--speed", "0:1, 0.08:0.5", "--interpolator", "flavr", "--quiet", "-o", target
     assert "weights import flavr" in cli(*run).err
     state = weights_by_formula({name: list(one.shape) for name, one in Flavr(1).state_dict().items()})
     torch.save({"state_dict": state}, tmp_path / "net.pth")

@@ -115,15 +115,15 @@ def installed(program: str) -> list[str]:
     return [str(script)]
 
 
-STARTS = [*product(("script", "stabilize"), ("gyro", "metrics", "calibrate", "run")), ("metrics", "judge")]
+STARTS = list(product(("script", "stabilize"), ("gyro", "metrics", "calibrate", "run")))
 
 
 @pytest.mark.slow
 @pytest.mark.parametrize("program, word", every_value_once(STARTS))
 def test_files_in_the_current_folder_are_never_run(program, word, tmp_path):
-    """A folder of clips may contain an unrelated gyro.py. (`-m metrics` beside a metrics.py does run that one.)"""
+    """A folder of clips may contain an unrelated gyro.py."""
     command = installed("stabilize") if program == "script" else [sys.executable, "-m", program]
-    for name in {"gyro", "metrics", "localfiles", "stabilize_system", "stabilize", "samples"} - {program}:
+    for name in {"gyro", "metrics", "stabilize", "samples"} - {program}:
         (tmp_path / f"{name}.py").write_text("raise SystemExit('run from the current folder')\n")
     done = subprocess.run([*command, word, "--help"], capture_output=True, text=True, check=False, cwd=tmp_path)
     assert done.returncode == 0, done.stderr
@@ -132,15 +132,16 @@ def test_files_in_the_current_folder_are_never_run(program, word, tmp_path):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("program", ["stabilize", "metrics"])
-def test_a_clone_runs_its_own_code(program, tmp_path):
+def test_a_clone_runs_its_own_code(tmp_path):
     """`python -m` in another clone than the installed one."""
     for package in ("stabilize", "gyro", "metrics"):
         shutil.copytree(ROOT / package, tmp_path / package, ignore=shutil.ignore_patterns("__pycache__"))
-    folder = tmp_path / program
+    folder = tmp_path / "stabilize"
     shutil.rmtree(folder / "cli", ignore_errors=True)
     (folder / "cli.py").write_text("raise SystemExit('the clone')\n")
-    done = subprocess.run([sys.executable, "-m", program], capture_output=True, text=True, check=False, cwd=tmp_path)
+    done = subprocess.run(
+        [sys.executable, "-m", "stabilize"], capture_output=True, text=True, check=False, cwd=tmp_path
+    )
     assert done.stderr == "the clone\n"
 
 

@@ -68,7 +68,7 @@ def store(name: str, network) -> None:
 def test_a_resumed_training_gives_a_solver_that_steadies(clip: Path, capfd, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("stabilize.training.yu2020.FRAMES", 8)
     training = "train path --net yu2020 -o a.pth --history a.csv --plot a.html --lr 0.03"
-    assert run(training, "--rounds", 4) == 0
+    assert run(training, "--steps", 4) == 0
     assert run(training, "--steps", 80) == 4
     capfd.readouterr()
     assert run(training, "--steps", 80, "--resume", "--json") == 0
@@ -99,8 +99,8 @@ def test_the_output_stays_inside_the_frame_whatever_xu2018_says(clip: Path) -> N
     [
         ("train path -o a.pth", 2, "dvs is trained on gyro logs"),
         ("train flow -o a.pth --minutes nan", 2, "above 0"),
-        ("train flow -o a.pth --curve a.pth", 2, "different files"),
-        ("train path --net yu2020 -o a.pth --from", 3, "is not a checkpoint"),
+        ("train flow -o a.pth --plot a.pth", 2, "different files"),
+        ("train path --net yu2020 -o a.pth --init", 3, "is not a checkpoint"),
         ("export gmflow --clip", 2, "choose one of pwc-small"),
         ("export pwc-small --int8 -o", 2, "--clip"),
     ],

@@ -109,8 +109,8 @@ def test_a_network_of_the_published_shape_is_foretold(name: str, cli: Any) -> No
         ("restore reds --loss gram=1", "--features FILE"),
         ("restore reds --loss distillation=1", "--teacher NAME"),
         ("restore reds --teacher rife", "edvr, sttn"),
-        ("between reds --teacher rife", "weights fetch rife"),
-        ("between reds --patch 96", "multiple of 64"),
+        ("interpolation reds --teacher rife", "weights fetch rife"),
+        ("interpolation reds --patch-size 96", "multiple of 64"),
         ("fill reds --net fusta-small --pixel-shuffle", "fixed upsampling"),
     ],
 )

@@ -10,7 +10,7 @@ import stabilize
 from stabilize.cli.boundary import run
 from stabilize.storage.path_file import load_path
 from tests.released.clip import write_clip
-from tests.released.records import SAVED
+from tests.released.saved import SAVED
 
 FOLDER = SAVED / "5eb91fd"
 

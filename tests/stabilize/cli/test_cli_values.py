@@ -42,7 +42,7 @@ WRONG = [
     ("--bitrate 8", "stabilize: --bitrate must be from"),
     ("--bitrate 8M --crf 20", "stabilize: --bitrate and --crf cannot be combined"),
     ("--aspect 2,39:1", "write 2.39:1"),
-    ("--between nothing", "for '--interpolator': 'nothing' is not one of 'flow'"),
+    ("--interpolator nothing", "for '--interpolator': 'nothing' is not one of 'flow'"),
     ("--set path.strength=1", "path.strength.x, path.strength.y, path.strength.roll"),
     ("--zoom statik", "'--zoom': 'statik' is not one of 'dynamic', 'static'"),
     ("--workers many", "'--workers': give a whole number"),

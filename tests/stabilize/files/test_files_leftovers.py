@@ -65,16 +65,3 @@ def test_a_lock_that_another_process_removes_before_it_is_locked_is_made_again(
     with temporary_folder(tmp_path) as folder:
         remove_abandoned(tmp_path)
         assert folder.is_dir() and len(os.listdir(tmp_path)) == 2
-
-
-@pytest.mark.parametrize("suffix", leftovers.OLD_SUFFIXES)
-def test_what_version_0_2_has_left_is_removed_unless_it_is_in_use(suffix: str, tmp_path: Path) -> None:
-    old = tmp_path / f".x{suffix}"
-    old.mkdir() if suffix.endswith("s") else old.touch()
-    handle = os.open(old, os.O_RDONLY)
-    filelock.lock_descriptor(handle)
-    remove_abandoned(tmp_path)
-    assert old.exists()
-    os.close(handle)
-    remove_abandoned(tmp_path)
-    assert not old.exists()

@@ -10,7 +10,7 @@ import numpy as np
 
 import samples
 from stabilize.core import FrameGeometry, Motion, MotionModel, PairStatus, Timeline
-from stabilize.fusion.gyro.match import SyncedGyro
+from stabilize.fusion.sync.match import SyncedGyro
 from stabilize.gyro.estimate import LensShift, OrientationTrack
 from stabilize.gyro.lens import Lens
 

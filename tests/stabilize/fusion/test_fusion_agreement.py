@@ -9,9 +9,9 @@ import pytest
 
 from stabilize import Config, solve
 from stabilize.core import MotionModel, PairStatus
-from stabilize.fusion.gyro.agreement import weigh_by_agreement
 from stabilize.fusion.gyro.rotation_fields import rotation_fields
 from stabilize.fusion.rotation_from_motion import blend_with_visual_rotation
+from stabilize.fusion.sync.agreement import weigh_by_agreement
 from stabilize.settings import FuseConfig, PathConfig, SolverName
 from tests.stabilize.fusion.shifting_camera import COLS, FRAMES, ROWS, FarLens, log, motion, shake
 
@@ -82,7 +82,7 @@ def test_the_rotation_solver_follows_the_image_through_a_spike_and_a_gap() -> No
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("solver", ["l1", "rotation"])
+@pytest.mark.parametrize("solver", ["least-squares", "rotation"])
 def test_no_solver_turns_by_a_log_that_the_picture_contradicts(solver: SolverName) -> None:
     """A camera that steadies the picture from the second shot on: the log still has all of its body's shake."""
     half, shown = FRAMES // 2, TURNED.copy()

@@ -6,7 +6,7 @@ import numpy as np
 import pytest
 
 import stabilize
-from stabilize.fusion.gyro.find import candidate_logs
+from stabilize.fusion.sync.find import candidate_logs
 from stabilize.settings import GyroConfig
 from tests.stabilize.video import clipmaker
 

@@ -12,9 +12,9 @@ import pytest
 
 import samples
 from samples.spec import FrameDefects
-from stabilize.fusion.gyro.agreement import weigh_by_agreement
-from stabilize.fusion.gyro.match import compare_logs
-from stabilize.fusion.gyro.synchronised import rotation_from_comparison
+from stabilize.fusion.sync.agreement import weigh_by_agreement
+from stabilize.fusion.sync.match import compare_logs
+from stabilize.fusion.sync.synchronised import rotation_from_comparison
 from stabilize.gyro.readers import Candidate
 from stabilize.settings import GyroConfig
 from tests.stabilize.fusion.logged_clip import (

@@ -9,7 +9,8 @@ from stabilize import Parameters
 from stabilize.core import Subject
 from stabilize.fusion.parameters import DuplicateParameters, FusionParameters
 from stabilize.geometry.parameters import SubjectJumpParameters
-from stabilize.pipeline.solving import solve_with
+from stabilize.pipeline.route import solve_motion
+from stabilize.pipeline.stages.sync import GyroResult
 from stabilize.settings import PathConfig, RenderConfig
 from stabilize.settings.config import Config
 from tests.stabilize.fusion.shifting_camera import log, motion
@@ -31,7 +32,7 @@ def solve_pan(intervals=INSERTED, subject_px=None, *, with_log=False, config=Non
         subject = Subject(step, np.zeros((PAIRS + 1, 2)), np.full(PAIRS + 1, 0.03), np.ones(PAIRS))
         measured = replace(measured, subject=subject)
     rotation = replace(log(PAN_PX * unit_shift), capture_s=np.append(0, intervals.cumsum()) / 30)
-    return solve_with(measured, rotation if with_log else None, config or Config(), **keywords)
+    return solve_motion(measured, config, GyroResult(rotation if with_log else None), **keywords)
 
 
 def has_note(solution):

@@ -17,8 +17,8 @@ from stabilize import analyse, stabilize_video
 from stabilize.cli import info
 from stabilize.cli.boundary import run
 from stabilize.config import Config
-from stabilize.fusion.gyro.match import compare_logs
-from stabilize.fusion.gyro.synchronised import rotation_from_comparison
+from stabilize.fusion.sync.match import compare_logs
+from stabilize.fusion.sync.synchronised import rotation_from_comparison
 from stabilize.gyro.readers import find_logs
 from stabilize.settings import GyroConfig, MotionConfig
 from tests import generated

@@ -8,10 +8,10 @@ import pytest
 from scipy.spatial.transform import Rotation
 
 from stabilize.core import Timeline
-from stabilize.fusion.gyro.agreement import weigh_by_agreement
 from stabilize.fusion.gyro.rotation_fields import rotation_fields
 from stabilize.fusion.rotation_from_motion import _calibration_steps
 from stabilize.fusion.self_calibration import estimate_focal
+from stabilize.fusion.sync.agreement import weigh_by_agreement
 from tests.stabilize.fusion.shifting_camera import log, motion
 
 pytestmark = pytest.mark.parametrize("fps", [30, 60, 240])

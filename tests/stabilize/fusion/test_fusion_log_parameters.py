@@ -6,9 +6,7 @@ from dataclasses import replace
 import numpy as np
 import pytest
 
-from stabilize.fusion.gyro.find import candidate_logs
 from stabilize.fusion.gyro.horizon import horizon_notes
-from stabilize.fusion.gyro.match import compare_logs
 from stabilize.fusion.gyro.parameters import (
     AgreementParameters,
     HorizonParameters,
@@ -16,12 +14,15 @@ from stabilize.fusion.gyro.parameters import (
     MatchingParameters,
     SelfCalibrationParameters,
 )
-from stabilize.fusion.gyro.synchronised import rotation_from_comparison
 from stabilize.fusion.parameters import FusionParameters
 from stabilize.fusion.rotation_from_motion import estimate_visual_rotation
+from stabilize.fusion.sync.find import candidate_logs
+from stabilize.fusion.sync.match import compare_logs
+from stabilize.fusion.sync.synchronised import rotation_from_comparison
+from stabilize.geometry.rotation import StatedLens
 from stabilize.gyro.log import OisLog
 from stabilize.gyro.readers import Candidate
-from stabilize.pipeline.sync_stage import synchronise_logs
+from stabilize.pipeline.stages.sync import synchronise_logs
 from stabilize.settings import FuseConfig, GyroConfig, PathConfig
 from tests.stabilize.fusion.logged_clip import CLIP, GYRO, logged, true_motion
 
@@ -65,7 +66,7 @@ def test_the_horizon_is_out_of_view_below_the_required_length(motion, comparison
 def test_self_calibration_falls_back_to_the_given_focal_length(motion):
     self_calibration = SelfCalibrationParameters(pairs_min=1000, focal_typical_units=3.0)
     parameters = FusionParameters(log=LogParameters(self_calibration=self_calibration))
-    assert estimate_visual_rotation(motion, GyroConfig(), FuseConfig(), parameters=parameters).lens.focal == 3.0
+    assert estimate_visual_rotation(motion, StatedLens(), FuseConfig(), parameters=parameters).lens.focal == 3.0
 
 
 def test_frames_far_from_an_ois_sample_are_not_covered(motion, comparison, caplog):

@@ -13,11 +13,12 @@ from stabilize import analyse
 from stabilize.config import Config
 from stabilize.core import FrameGeometry, Motion
 from stabilize.core.matches import Matches, no_matches
-from stabilize.fusion.gyro.match import motion_tracks
-from stabilize.fusion.gyro.sync_ranges import sync_time_filter
+from stabilize.fusion.sync.match import motion_tracks
+from stabilize.fusion.sync.sync_ranges import sync_time_filter
 from stabilize.gyro.estimate import synchronize
 from stabilize.gyro.readers import read_log
-from stabilize.pipeline import measure, rotation_of
+from stabilize.pipeline import gyro_rotation
+from stabilize.pipeline.analysis import measure
 from stabilize.settings import MotionConfig
 from stabilize.video.probe import probe
 
@@ -77,13 +78,13 @@ def test_matches_of_low_weight_are_left_out(motion: Motion) -> None:
 @pytest.mark.slow
 def test_nothing_is_decoded_to_match_a_log(walked: Motion, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("stabilize.video.decode.reader.FrameReader._read", lambda *_: pytest.fail("decoded"))
-    fields, notes = rotation_of(CLIPS / "walk.mp4", walked)
+    fields, notes = gyro_rotation(CLIPS / "walk.mp4", walked)
     assert fields is not None and notes == ()
 
 
 @pytest.mark.slow
 def test_a_motion_without_matches_says_why_its_log_is_not_used(motion: Motion) -> None:
-    fields, notes = rotation_of(CLIPS / "handheld.mp4", replace(motion, matches=no_matches()))
+    fields, notes = gyro_rotation(CLIPS / "handheld.mp4", replace(motion, matches=no_matches()))
     assert fields is None and "matches" in notes[0]
 
 

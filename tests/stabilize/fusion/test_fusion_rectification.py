@@ -60,7 +60,7 @@ def test_a_limit_that_is_set_is_hard_even_if_it_equals_the_default(limit):
 def test_only_a_limit_turns_the_automatic_one_off():
     assert not replace(FuseConfig(), wobble_s=0.2).is_wobble_limit_hard
     assert replace(FuseConfig(), wobble_limit=0.05).is_wobble_limit_hard
-    assert with_settings(Config(fuse=FuseConfig(0.3, 0.05)), ["fuse.auto_wobble_limit=true"]) == Config()
+    assert with_settings(Config(fuse=FuseConfig(wobble_limit=0.05)), ["fuse.auto_wobble_limit=true"]) == Config()
 
 
 @pytest.mark.slow

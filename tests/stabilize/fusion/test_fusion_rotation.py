@@ -11,11 +11,11 @@ import numpy as np
 import pytest
 
 import samples
-from stabilize import rotation_of, stabilize_video
+from stabilize import gyro_rotation, stabilize_video
 from stabilize.config import Config
 from stabilize.core import Motion
-from stabilize.fusion.gyro.rotation import camera_rotation
 from stabilize.fusion.gyro.rotation_fields import rotation_fields
+from stabilize.fusion.sync.rotation import camera_rotation
 from stabilize.geometry.grid import node_positions, sample
 from stabilize.gyro.errors import GyroError, LensError
 from stabilize.settings import GyroConfig
@@ -83,12 +83,12 @@ def test_a_log_of_another_clip_is_refused(handheld: Path, handheld_motion: Motio
     """Whichever way it disagrees, a note gives the reason and the log is not used."""
     other = replace(samples.CLIPS["handheld"], seed=99)
     samples.write_log(samples.sample_log(other), tmp_path / "other.csv")
-    fields, notes = rotation_of(handheld, handheld_motion, tmp_path / "other.csv")
+    fields, notes = gyro_rotation(handheld, handheld_motion, tmp_path / "other.csv")
     assert fields is None
     assert notes[0].kind == "gyro_unused"
     (tmp_path / "none.csv").write_text("nothing\n")
     with pytest.raises(GyroError):
-        rotation_of(handheld, handheld_motion, tmp_path / "none.csv")
+        gyro_rotation(handheld, handheld_motion, tmp_path / "none.csv")
 
 
 @pytest.mark.slow
@@ -97,13 +97,13 @@ def test_a_file_with_only_the_name_of_a_log_causes_a_note(tmp_path: Path) -> Non
     clip, motion = tmp_path / "clip.mp4", motion_of(CAMERAS["global"])
     shutil.copy(CLIP, clip)
     (tmp_path / "clip.csv").write_text("frame,x,y,w,h\n" + "".join(f"{i},{i % 7},3,40,50\n" for i in range(60)))
-    fields, notes = rotation_of(clip, motion)
+    fields, notes = gyro_rotation(clip, motion)
     assert fields is None
     assert [note.kind for note in notes] == ["gyro_unused"] and "clip.csv" in notes[0]
     with pytest.raises(GyroError):  # it is an error only where it is named
-        rotation_of(clip, motion, tmp_path / "clip.csv")
+        gyro_rotation(clip, motion, tmp_path / "clip.csv")
     shutil.copy(CLIP.with_suffix(".csv"), tmp_path / "clip_gyro.csv")
-    fields, notes = rotation_of(clip, generated.motion_of(clip))
+    fields, notes = gyro_rotation(clip, generated.motion_of(clip))
     assert fields is not None and fields.known.any()
     assert [note.kind for note in notes] == ["gyro_unused"] and "clip.csv" in notes[0]
 
@@ -111,9 +111,9 @@ def test_a_file_with_only_the_name_of_a_log_causes_a_note(tmp_path: Path) -> Non
 def test_given_files_are_read_before_any_work_and_unused_logs_are_noted(tmp_path: Path) -> None:
     motion, log = motion_of(CAMERAS["global"]), CLIP.with_suffix(".csv")
     off = Config(gyro=GyroConfig(use="off"))
-    rotation, (note,) = rotation_of(CLIP, motion, log, off)
+    rotation, (note,) = gyro_rotation(CLIP, motion, log, off)
     assert rotation is None and note.kind == "gyro_off" and str(log) in note
-    assert rotation_of(CLIP, motion, config=off) == (None, ())
+    assert gyro_rotation(CLIP, motion, config=off) == (None, ())
     (tmp_path / "lens.json").write_text("{}")
     stages: list[str] = []
     with pytest.raises(LensError):
@@ -145,6 +145,6 @@ def test_the_lens_log_of_a_recording_is_used(tmp_path: Path) -> None:
 def test_progress_of_synchronisation() -> None:
     seen: list[tuple[str, int, int]] = []
     motion = generated.motion_of(CLIP)
-    fields, _ = rotation_of(CLIP, motion, config=Config(), progress=lambda *step: seen.append(step))
+    fields, _ = gyro_rotation(CLIP, motion, config=Config(), progress=lambda *step: seen.append(step))
     assert fields is not None
     assert seen[-1] == ("gyro", len(motion.timeline), len(motion.timeline))

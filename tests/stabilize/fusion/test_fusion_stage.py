@@ -1,13 +1,12 @@
 """The contract of the stage: one motion and one error per pair, with or without a log, for every solver."""
 
-from dataclasses import fields as dataclass_fields
 from dataclasses import replace
 
 import numpy as np
 import pytest
 
 import stabilize
-from stabilize.core import CameraPath, MotionModel, PairStatus, Timeline
+from stabilize.core import MotionModel, PairStatus, Timeline
 from stabilize.errors import UsageError
 from stabilize.fusion.camera_path import camera_path
 from stabilize.fusion.gyro.rotation_fields import rotation_fields
@@ -132,10 +131,8 @@ def test_a_solver_called_by_a_plugin_gets_what_applies_to_the_camera_that_it_is_
     def plugin(camera, *rest):
         timeline = Timeline(camera.timeline.pts[:10], camera.timeline.time_base)
         record(camera, *rest)
-        record(
-            replace(camera, timeline=timeline, step=camera.step[:9], wobble=camera.wobble[:10], shots=(slice(0, 10),)),
-            *rest,
-        )
+        shortened = {name: getattr(camera, name)[:9] for name in ("step", "error")}
+        record(replace(camera, timeline=timeline, wobble=camera.wobble[:10], shots=(slice(0, 10),), **shortened), *rest)
         raise InterruptedError
 
     monkeypatch.setitem(SOLVERS, "test.record", plugin)
@@ -144,14 +141,8 @@ def test_a_solver_called_by_a_plugin_gets_what_applies_to_the_camera_that_it_is_
     record(tasks[0].camera, None, None, tasks[0].config, None)
     whole, shortened, afterwards = tasks
     assert len(whole.error) == len(whole.jitter) == len(whole.flow()) == PAIRS
-    assert shortened.error is shortened.jitter is shortened.flow is afterwards.jitter is None
-
-
-def test_a_camera_path_pickled_before_it_had_errors_loads(noisy):
-    camera = fuse(noisy, None)
-    restored = object.__new__(CameraPath)
-    restored.__setstate__([getattr(camera, field.name) for field in dataclass_fields(camera)[:8]])
-    assert restored.step is camera.step and replace(restored).error is None
+    assert len(shortened.error) == 9
+    assert shortened.jitter is shortened.flow is afterwards.jitter is None
 
 
 def test_wrong_arguments_and_results_are_named(noisy, monkeypatch):

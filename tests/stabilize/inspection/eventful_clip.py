@@ -6,7 +6,8 @@ import numpy as np
 
 from stabilize.config import Config, with_settings
 from stabilize.core import MotionModel, PairStatus
-from stabilize.pipeline import solve_with
+from stabilize.pipeline.route import solve_motion
+from stabilize.pipeline.stages.sync import GyroResult
 from tests.stabilize.path.jittering_camera import FRAMES, PX, SHIFT, motion_of
 
 CUT, DUPLICATE, DARK = 60, 20, 30  # frames
@@ -22,4 +23,4 @@ def eventful_motion():
 
 
 def solved(motion, *settings, rotation=None):
-    return solve_with(motion, rotation, with_settings(Config(), settings))
+    return solve_motion(motion, with_settings(Config(), settings), GyroResult(rotation))

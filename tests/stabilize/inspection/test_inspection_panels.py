@@ -133,7 +133,7 @@ def test_observing_does_not_change_the_motion(clip):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("solver", ["l1", "online", "rotation"])
+@pytest.mark.parametrize("solver", ["least-squares", "online", "rotation"])
 def test_the_crop_window_contains_the_output(portrait, solver):
     config = stabilize.with_options(solver=solver, active_area=PORTRAIT_AREA, remove_bars=True, start=0.1, focal=900)
     run = observe_run(plan_run(portrait, config, Request()), None, None, None, None)

@@ -10,7 +10,8 @@ import pytest
 from stabilize.config import Config
 from stabilize.core import FrameGeometry, PairStatus
 from stabilize.motion.estimate import estimate_motion
-from stabilize.pipeline import solve, solve_with
+from stabilize.pipeline import solve
+from stabilize.pipeline.route import solve_motion
 from stabilize.settings import MotionConfig, PathConfig
 from stabilize.storage.motion_file import load_motion, save_motion
 from tests.stabilize.motion.two_scenes import HEIGHT, OTHER, WIDTH, WORLD, seen
@@ -66,7 +67,7 @@ def test_a_still_shot_stays_still_beside_a_transition(is_wipe, order):
         pose_px = solve(motion, Config(path=PathConfig(zoom=zoom))).crop_pose[::order] * WIDTH / 2
         assert np.ptp(pose_px[:26], axis=0).max() < 1
         assert np.abs(np.diff(pose_px[:, 2:] + shake(70), 2, axis=0))[42:].max() < 0.3  # the other shot is stabilised
-    locked = solve_with(motion, None, Config(path=PathConfig(tripod=True)))
+    locked = solve_motion(motion, Config(path=PathConfig(tripod=True)))
     assert "view_not_locked" not in [note.kind for note in locked.evidence.notes]
 
 

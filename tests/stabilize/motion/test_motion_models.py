@@ -3,9 +3,10 @@
 import numpy as np
 import pytest
 
+from stabilize.geometry.similarity import complex_points
 from stabilize.motion.fitting.field import FieldFitter
 from stabilize.motion.fitting.homography import WeightedMatches
-from stabilize.motion.fitting.models import affine, as_complex, errors, homography, similarity, transfer
+from stabilize.motion.fitting.models import affine, errors, homography, similarity, transfer
 from stabilize.motion.fitting.rows import RowTerm
 from stabilize.motion.fitting.smoother import OffsetSmoother
 from stabilize.motion.parameters import PARAMETERS
@@ -30,7 +31,7 @@ def points(H, count=300, seed=0, noise=NOISE):
 
 def fit(prev, next_, noise=NOISE, rows=None):
     weight = np.ones(len(prev))
-    matches = WeightedMatches(as_complex(prev), as_complex(next_), weight * noise**2, weight, PIXEL)
+    matches = WeightedMatches(complex_points(prev), complex_points(next_), weight * noise**2, weight, PIXEL)
     return FieldFitter(EXTENT, PARAMETERS).fit(matches, weight, weight, rows)
 
 

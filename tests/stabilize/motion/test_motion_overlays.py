@@ -15,7 +15,7 @@ from stabilize.motion.estimate import estimate_motion
 from stabilize.motion.layers.overlay_boxes import overlay_boxes
 from stabilize.motion.layers.regions import excluded_blocks
 from stabilize.motion.stream import MotionStream
-from stabilize.pipeline import solve_with
+from stabilize.pipeline.route import solve_motion
 from stabilize.settings import MotionConfig
 from tests.stabilize.motion.overlay_scene import FRAMES, GEOMETRY, HEIGHT, PANEL, SHAKY, TIME_BASE, WIDTH, WORLD
 from tests.stabilize.motion.textures import textured
@@ -216,7 +216,7 @@ def test_a_region_without_detail_is_named_as_the_cause():
         frame[100:] = 128
     config = Config(motion=MotionConfig(track_region="0,60%,100%,40%"))
     motion = estimate_motion(enumerate(frames), GEOMETRY, TIME_BASE, config.motion)
-    [note] = solve_with(motion, None, config).evidence.notes
+    [note] = solve_motion(motion, config).evidence.notes
     assert note.kind == "regions_too_small"
 
 

@@ -29,7 +29,7 @@ torch = pytest.importorskip("torch")
 from stabilize.nets.path.dvs import FlowCode, RotationNet  # noqa: E402
 from stabilize.nets.weights.state_dict import load_weights  # noqa: E402
 from stabilize.path.learned.dvs import picture_flow  # noqa: E402
-from stabilize.path.learned.dvs_compat import turns_by_frame  # noqa: E402
+from stabilize.path.learned.dvs_published import turns_by_frame  # noqa: E402
 from tests.stabilize.nets.dvs_vectors import VECTORS, by_formula, flow_of  # noqa: E402
 from tests.stabilize.nets.upstream import imported  # noqa: E402
 from tests.stabilize.path.shaking_camera import camera_of, shaky_steps  # noqa: E402

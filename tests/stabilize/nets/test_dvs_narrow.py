@@ -125,7 +125,7 @@ def test_on_a_real_walk_it_is_nearly_as_steady_as_the_online_solver() -> None:
     from benchmarks.networks.dvs import score_path, solve_all
 
     motion = pipeline.analyse(PHONE / "walk301.mp4", with_settings(Config(), ["part.end_s=4"]))
-    rotation, _ = pipeline.rotation_of(PHONE / "walk301.mp4", motion, PHONE / "imu.csv")
+    rotation, _ = pipeline.gyro_rotation(PHONE / "walk301.mp4", motion, PHONE / "imu.csv")
     assert rotation is not None
     paths, acceleration, width = solve_all(motion, rotation), "RMS acceleration", "retained width"
     online, dvs, gyro, untrained = (score_path(motion, next(paths)[1]) for _ in range(4))

@@ -1,4 +1,4 @@
-"""Typed notes: they are strings for released programs, and their kinds are documented."""
+"""Typed notes: they are strings, and their kinds are documented."""
 
 import ast
 import copy
@@ -9,8 +9,8 @@ from pathlib import Path
 
 import pytest
 
+from stabilize.notes.messages import Message, Option
 from stabilize.notes.note import UNTYPED, Note, as_notes, merge_notes, notes_json, remark
-from stabilize.text.messages import Message, Option
 
 ROOT = Path(__file__).parents[3]
 LOST = Note("untracked", "warning", "lost", "add a log", [(1, 2.5)])
@@ -50,20 +50,6 @@ def test_a_remark_reads_as_its_text_and_becomes_a_note_of_a_run_with_all_its_par
     (of_run,) = as_notes([carried])
     assert of_run.record() == Note(note.kind, "note", str(note)).record()
     assert any(isinstance(part, Option) for part in of_run.parts)
-
-
-@pytest.mark.filterwarnings("ignore::stabilize._compat.old_names.OldNameWarning")
-def test_the_notes_that_earlier_versions_pickled_load():
-    of_run = pickle.loads(b"cstabilize.notes.note\nNote\n(Vblank\nVnote\nVdark\nN(ttR.")  # noqa: S301
-    of_metrics = pickle.loads(b"cstabilize.metrics.notes\nTypedNote\n(Vspan\nVcut\ntR.")  # noqa: S301
-    assert [(note, note.kind) for note in (of_run, of_metrics)] == [("note: dark", "blank"), ("cut", "span")]
-    for name in (
-        b"readers.assemble\nStatedUnitNote",
-        b"estimate.match\nAcceptedLogNote",
-        b"estimate.ois_calibration\nOisNote",
-        b"estimate.contradictions\nContradiction",
-    ):
-        assert pickle.loads(b"cstabilize.gyro." + name + b"\n(Vwords\nt\x81.") == "words"  # noqa: S301
 
 
 def test_the_docs_list_exactly_the_kinds_that_exist():

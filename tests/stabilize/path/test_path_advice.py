@@ -8,7 +8,7 @@ import pytest
 from stabilize.cli.summary import show_path
 from stabilize.config import Config, with_settings
 from stabilize.core import MATCH_PARTS
-from stabilize.pipeline import solve_with
+from stabilize.pipeline.route import solve_motion
 from tests.stabilize.path.jittering_camera import FRAMES, PX, SHIFT, motion_of
 
 CELLS = (FRAMES - 1, *MATCH_PARTS, 2)
@@ -23,7 +23,7 @@ def flicker(shift, blurred=6):
 
 
 def kinds(motion, *settings):
-    notes = solve_with(motion, None, with_settings(Config(), settings)).evidence.notes
+    notes = solve_motion(motion, with_settings(Config(), settings)).evidence.notes
     return [note.kind for note in notes if note.severity == "note"]
 
 
@@ -68,7 +68,7 @@ def test_a_binding_crop_limit_suggests_the_full_frame_which_is_steadier():
     assert kinds(motion_of(SWAY)) == ["crop_limit_binds"]
     assert kinds(motion_of(SWAY), "path.solver=online") == []
     cropped, filled = (
-        solve_with(motion_of(SWAY), None, with_settings(Config(), settings)).evidence
+        solve_motion(motion_of(SWAY), with_settings(Config(), settings)).evidence
         for settings in ([], ["path.border=fill"])
     )
     assert filled.shake_after.shift_percent < 0.75 * cropped.shake_after.shift_percent and not filled.notes
@@ -94,5 +94,5 @@ def test_at_most_two_options_are_suggested():
 @pytest.mark.slow
 @pytest.mark.parametrize("quiet", [False, True])
 def test_an_option_is_suggested_once_and_not_when_quiet(quiet, capsys, tmp_path):
-    show_path(solve_with(motion_of(SWAY), None, Config()), tmp_path / "in", tmp_path / "out", quiet, as_json=False)
+    show_path(solve_motion(motion_of(SWAY), Config()), tmp_path / "in", tmp_path / "out", quiet, as_json=False)
     assert "".join(capsys.readouterr()).count("--max-crop") == (not quiet)

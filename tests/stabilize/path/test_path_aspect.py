@@ -13,7 +13,7 @@ from stabilize.core import FrameGeometry
 from stabilize.errors import UsageError
 from stabilize.geometry.warp import window_margin
 from stabilize.path.crop_solver.solve import solve_path
-from stabilize.path.measure import kept, shake
+from stabilize.path.measure import cropping_ratio, shake
 from stabilize.rendering.warp.size import planned_size
 from stabilize.settings import PathConfig
 from stabilize.video.probe import probe
@@ -51,7 +51,7 @@ def test_the_width_to_spare_takes_out_sideways_shake_without_a_crop() -> None:
     step[:, 3] = 0
     wide, upright = (solve_path(camera_of(step), PathConfig(aspect=aspect)) for aspect in (None, "9:16"))
     assert upright.crop.max() < 0.01 and wide.crop.max() > 0.1
-    assert kept(upright) == pytest.approx((9 / 16) ** 2, abs=0.01)
+    assert cropping_ratio(upright) == pytest.approx((9 / 16) ** 2, abs=0.01)
     assert shake(upright)[1].shift_percent < 0.1 * shake(upright)[0].shift_percent
 
 

@@ -19,7 +19,7 @@ from stabilize.path.crop_solver.solve import solve_path
 from stabilize.path.crop_solver.target import solve_towards
 from stabilize.path.similarity import SimilarityPath
 from stabilize.path.solvers import SOLVERS
-from stabilize.pipeline.solving import solve_with
+from stabilize.pipeline.route import solve_motion
 from stabilize.settings import PathConfig
 from stabilize.settings.config import Config
 from stabilize.storage.path_file import load_path, save_path
@@ -29,7 +29,7 @@ FILL = PathConfig(border="fill")
 
 
 def solved(camera: CameraPath, **changes: object) -> SimilarityPath:
-    return SOLVERS["l1"](camera, None, None, replace(FILL, **changes), None)
+    return SOLVERS["least-squares"](camera, None, None, replace(FILL, **changes), None)
 
 
 def unseen(path: SimilarityPath, index: int) -> float:
@@ -120,7 +120,7 @@ def test_only_an_explicit_limit_overrules_a_locked_view() -> None:
 @pytest.mark.ci_cases("foreground", "parallax")
 def test_unreliable_neighbours_narrow_the_corridor(changes: dict[str, object]) -> None:
     motions = motion_of(swaying_pan()), motion_of(swaying_pan(), **changes)
-    wide, narrow = (solve_with(motion, None, Config(path=FILL)).path.coverage.radius for motion in motions)
+    wide, narrow = (solve_motion(motion, Config(path=FILL)).path.coverage.radius for motion in motions)
     assert narrow.mean() - 1 < 0.7 * (wide.mean() - 1)
 
 
@@ -150,7 +150,7 @@ def test_jitter_is_removed_even_without_usable_neighbours() -> None:
 
 @pytest.mark.slow
 def test_the_plotted_corridor_of_a_saved_path_ends_where_the_recording_does(tmp_path: Path) -> None:
-    solution = solve_with(motion_of(swaying_pan()), None, Config(path=FILL))
+    solution = solve_motion(motion_of(swaying_pan()), Config(path=FILL))
     save_path(solution.path, solution.evidence, tmp_path / "path.npz")
     path = load_path(tmp_path / "path.npz")[0]
     drawn = output_path(path)

@@ -5,19 +5,19 @@ import pytest
 
 from stabilize.config import Config
 from stabilize.core import MATCH_PARTS
-from stabilize.pipeline import solve_with
+from stabilize.pipeline.route import solve_motion
 from stabilize.settings import AxisStrength, GyroConfig, PathConfig
 from tests.stabilize.path.jittering_camera import FRAMES, SHIFT, motion_of
 from tests.stabilize.path.pivoting_camera import FOCAL, turning_camera
 
 ALMOST_FULL = AxisStrength(0.99, 0.99, 0.99)
 PARTIAL = [ALMOST_FULL, AxisStrength(0.3, 0.3, 0.3), AxisStrength(x=0), AxisStrength(x=((0, 1), (1, 0.2)))]
-SOLVERS = ["l1", pytest.param("rotation", marks=pytest.mark.slow)]
+SOLVERS = ["least-squares", pytest.param("rotation", marks=pytest.mark.slow)]
 
 
 def note_kinds(motion, **path_settings):
     config = Config(path=PathConfig(**path_settings), gyro=GyroConfig(focal_px=320 * FOCAL))
-    return {note.kind for note in solve_with(motion, None, config).evidence.notes}
+    return {note.kind for note in solve_motion(motion, config).evidence.notes}
 
 
 @pytest.mark.parametrize("solver", SOLVERS)
@@ -29,7 +29,7 @@ def test_a_pan_that_cannot_be_locked_is_reported(solver):
 @pytest.mark.slow
 @pytest.mark.parametrize("solver", SOLVERS)
 @pytest.mark.parametrize("strength", PARTIAL)
-@pytest.mark.ci_cases("strength0-l1", "strength1-rotation", "strength2-l1", "strength3-rotation")
+@pytest.mark.ci_cases("strength0-least-squares", "strength1-rotation", "strength2-least-squares", "strength3-rotation")
 def test_intended_motion_is_not_a_failed_lock(solver, strength):
     motion, _ = turning_camera(np.linspace(0, 0.06, 45))
     assert "view_not_locked" not in note_kinds(motion, solver=solver, tripod=True, strength=strength)

@@ -35,7 +35,7 @@ def cuts(path: SimilarityPath) -> float:
 @pytest.mark.slow
 @pytest.mark.parametrize("wobble", [0.0, 0.01])
 def test_all_frames_are_seen_whole_in_the_smallest_output(wobble: float) -> None:
-    path = SOLVERS["l1"](camera_of(shaky_steps(80, 4, 0.05, 0.02), wobble), None, None, EXPAND, None)
+    path = SOLVERS["least-squares"](camera_of(shaky_steps(80, 4, 0.05, 0.02), wobble), None, None, EXPAND, None)
     assert isinstance(path, SimilarityPath) and path.border == "fill"
     assert cuts(path) < 0.3
     x, y = path.margin
@@ -47,7 +47,7 @@ def test_all_frames_are_seen_whole_in_the_smallest_output(wobble: float) -> None
 
 def test_the_larger_output_shows_the_same_in_its_middle() -> None:
     camera = camera_of(shaky_steps(40, 4, 0.05, 0.02))
-    larger = SOLVERS["l1"](camera, None, None, EXPAND, None)
+    larger = SOLVERS["least-squares"](camera, None, None, EXPAND, None)
     assert isinstance(larger, SimilarityPath)
     same = replace(larger, margin=(0, 0))
     x, y = larger.margin
@@ -60,7 +60,7 @@ def test_the_larger_output_shows_the_same_in_its_middle() -> None:
 
 def test_the_output_is_at_most_twice_as_large() -> None:
     camera = camera_of(shaky_steps(60, 4, 0.5, 0.2))
-    path = SOLVERS["l1"](camera, None, None, replace(EXPAND, max_fill=0.5), None)
+    path = SOLVERS["least-squares"](camera, None, None, replace(EXPAND, max_fill=0.5), None)
     assert path.margin == (320, 180)
 
 
@@ -69,13 +69,13 @@ def test_a_corrected_lens_is_seen_whole_too() -> None:
     lens = UnitFrameLens(Lens(640, 360, K, "polynomial", (-0.1, 0.01, 0, 0)), HD.half_long_px)
     still = np.tile([1.0, 0, 0, 0], (10, 1))
     correction = correct_lens(lens, HD, 1.0)
-    path = SOLVERS["l1"](camera_of(still[1:]), None, correction, EXPAND, None)
+    path = SOLVERS["least-squares"](camera_of(still[1:]), None, correction, EXPAND, None)
     assert isinstance(path, SimilarityPath)
     assert min(path.margin) > 0 and cuts(path) < 0.3
 
 
 def test_a_still_camera_needs_no_margin() -> None:
-    path = SOLVERS["l1"](camera_of(np.tile([1.0, 0, 0, 0], (9, 1))), None, None, EXPAND, None)
+    path = SOLVERS["least-squares"](camera_of(np.tile([1.0, 0, 0, 0], (9, 1))), None, None, EXPAND, None)
     assert path.margin == (0, 0)
 
 

@@ -10,7 +10,7 @@ from benchmarks.quality.intent.paths import solve_shot
 from benchmarks.quality.intent.scores import rates_agree, score
 from stabilize.config import Config, with_settings
 from stabilize.core import MATCH_PARTS, FrameGeometry, Motion, MotionModel, Timeline
-from stabilize.pipeline import solve_with
+from stabilize.pipeline.route import solve_motion
 
 PIXEL = 1 / 320
 
@@ -31,7 +31,7 @@ def evidence_of(x_px, pts, ticks_per_s, *settings, noise_px=0.0):
         np.zeros(pairs, np.float32),
         match_residual=noise.astype(np.float16),
     )
-    return solve_with(motion, None, with_settings(Config(), list(settings))).evidence
+    return solve_motion(motion, with_settings(Config(), list(settings))).evidence
 
 
 @pytest.mark.slow

@@ -8,7 +8,6 @@ import cv2
 import numpy as np
 import pytest
 
-from stabilize._compat.legacy import next_poses
 from stabilize.core import CameraPath, FrameGeometry, Subject
 from stabilize.geometry.crop import output_span
 from stabilize.path.crop_solver.solve import solve_path
@@ -86,17 +85,6 @@ def test_the_window_holds_the_head_in_every_frame(background: np.ndarray, head: 
 def test_without_a_subject_the_window_stays_near_the_centre() -> None:
     pose = solve_path(camera_of(steps_of(np.outer(np.sin(3 * TIME_S), (0.6, 0)))), UPRIGHT).crop_pose
     assert np.abs(pose[:, 2]).max() < 0.26
-
-
-@pytest.mark.slow
-def test_a_live_window_reaches_a_new_subject_without_a_jerk() -> None:
-    camera, count = portrait(STILL, STILL + np.array([0.5, -0.15])), 25
-    shown = np.tile([1.0, 0, 0, 0], (10, 1))
-    while len(shown) < 110:
-        poses = next_poses(camera, shown, count, UPRIGHT, np.tile([1.0, 0, 0, 0], (1, 2, 1)))
-        shown = poses[: len(shown) + count, 0]
-    assert 320 * np.abs(np.diff(shown[:, 2], 2)).max() < 1
-    assert shown[-1, 2] == pytest.approx(0.5, abs=0.1)
 
 
 @pytest.mark.slow

@@ -20,6 +20,7 @@ from stabilize.geometry.lens_correction import correct_lens
 from stabilize.geometry.visual_motion import nodes_in_next_frame
 from stabilize.gyro.lens import Lens, save_lens
 from stabilize.path.crop_solver.solve import solve_path
+from stabilize.pipeline.stated_lens import read_stated_lens
 from stabilize.settings import GyroConfig, PathConfig
 from tests.stabilize.path.shaking_camera import HD, camera_of, shaky_steps, stays_inside
 
@@ -111,7 +112,8 @@ def test_corrected_frames_move_as_those_of_a_pinhole_camera(tmp_path: Path) -> N
         residual=np.zeros(1, np.float32),
     )
     save_lens(lens.lens, tmp_path / "lens.json")
-    corrected, _, correction = correct_frames(motion, None, GyroConfig(lens=str(tmp_path / "lens.json")), 1.0)
+    lens = read_stated_lens(GyroConfig(lens=str(tmp_path / "lens.json")), motion, None)
+    corrected, _, correction = correct_frames(motion, None, lens, 1.0)
     rays = turn.apply(np.column_stack([nodes / correction.focal, np.ones(len(nodes))]))
     pinhole = correction.focal * rays[:, :2] / rays[:, 2:]
     as_filmed, error = (

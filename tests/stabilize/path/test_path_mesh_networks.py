@@ -11,11 +11,11 @@ import numpy as np
 import pytest
 
 from stabilize import Config, analyse, solve
-from stabilize._compat.legacy import solve_dut, vertex_paths
 from stabilize.config import with_settings
 from stabilize.core import FrameGeometry, Motion, MotionModel, PairStatus, Timeline
 from stabilize.fusion.camera_path import vertex_flow
 from stabilize.path.learned import flow_networks
+from stabilize.path.learned.flow_networks import solve_by_flow
 from stabilize.path.residual import residual_motion
 from stabilize.runtime import spool
 from stabilize.settings import PathConfig
@@ -131,7 +131,7 @@ def test_dut_smooths_each_vertex_by_itself() -> None:
 @pytest.mark.usefixtures("smoother")
 def test_the_path_of_dut_is_steadier_and_inside_the_frame_also_in_short_shots() -> None:
     shots = slice(0, 40), slice(40, 41), slice(41, 43)
-    path = solve_dut(camera_of(shaky_steps(43), wobble=0.003, shots=shots), PathConfig())
+    path = solve_by_flow(camera_of(shaky_steps(43), wobble=0.003, shots=shots), PathConfig(solver="dut"), None)
     before, after = (np.abs(np.diff(poses[:40, 1], 2)).mean() for poses in path.poses())
     assert stays_inside(path) and after < 0.1 * before
 
@@ -143,13 +143,6 @@ def test_a_long_shot_in_chunks_gives_the_same_dut_meshes(smoother: dut.Smoother,
     path = torch.tensor(-np.cumsum(np.pad(flow, ((1, 0), (0, 0), (0, 0), (0, 0))), axis=0)).movedim(-1, 0)
     whole = (smoother.smoothed(path) - path).movedim(0, -1)
     np.testing.assert_allclose(list(flow_networks._dut_meshes(smoother, flow, (1, 1))), whole, atol=2e-5)
-
-
-def test_vertices_move_back_as_the_picture_moves() -> None:
-    step = np.tile([1.0, 0, 0.02, -0.01], (4, 1))
-    path = vertex_paths(camera_of(step), slice(1, 5), np.zeros((3, 5, 2)))
-    np.testing.assert_allclose(path[0, :, 1, 2], -0.02 * np.arange(4), atol=1e-7)
-    np.testing.assert_allclose(path[1, :, 1, 2], 0.01 * np.arange(4), atol=1e-7)
 
 
 def test_each_frame_has_its_picture_and_a_missing_one_that_before() -> None:

@@ -12,16 +12,14 @@ import pytest
 import stabilize
 from benchmarks.quality.intent.cases import Shot
 from benchmarks.quality.intent.paths import exact_motion
-from stabilize._compat.legacy import next_poses
 from stabilize.config import Config, with_settings
-from stabilize.core import CameraPath, FrameGeometry, Timeline
+from stabilize.core import FrameGeometry, Timeline
 from stabilize.geometry.crop import half_span
 from stabilize.motion.estimate import estimate_motion
 from stabilize.motion.stream import MotionStream
 from stabilize.path.online.budget import split_look_ahead
 from stabilize.path.online.room import fitting_wobble
-from stabilize.path.shake import output_steps
-from stabilize.settings import AxisStrength, PathConfig
+from stabilize.settings import AxisStrength
 from tests.recordings import TEST_DATA
 from tests.short_clips import small_pictures
 from tests.stabilize.path.online_solving import FPS, PX, along_x, solved, sway
@@ -177,22 +175,6 @@ def test_wobble_beside_the_edge_changes_only_by_its_excess():
     for gap in (0.02, 0.009, 0.005):
         fitting = fitting_wobble(wobble, np.array([0.8, 0, 0.2 * span[0] - gap, 0]), geometry, span)
         assert np.abs(fitting - wobble).max() == pytest.approx(max(0.01 - gap, 0), abs=0.001)
-
-
-@pytest.mark.slow
-def test_the_released_function_continues_a_path_smoothly():
-    position = along_x(0.01 * np.arange(70)) + tremor(70)
-    camera, shown = solved(position, 0)[0].camera, np.zeros((0, 4))
-    for count in range(1, 71):
-        known = CameraPath(
-            Timeline(np.arange(count), Fraction(1, FPS)),
-            camera.geometry,
-            camera.step[: count - 1],
-            camera.wobble[:count],
-            (slice(0, count),),
-        )
-        shown = next_poses(known, shown, 1, PathConfig(max_crop=((0, 0.2), (9, 0.2))), np.zeros((1, 2, 4)))[:, 0]
-    assert np.diff(output_steps(camera.step, shown)[:, 1].real).std() < 0.2 * np.diff(position[:, 0], 2).std()
 
 
 @pytest.mark.slow

@@ -7,7 +7,6 @@ from functools import cache
 import numpy as np
 import pytest
 
-from stabilize._compat.old_names import OldNameWarning
 from stabilize.core import Subject, Timeline
 from stabilize.path.crop_solver.hyperlapse import solve_hyperlapse
 from stabilize.path.crop_solver.solve import solve_path
@@ -15,7 +14,6 @@ from stabilize.path.crop_solver.target import solve_towards
 from stabilize.path.online.solver import solve_outlooks
 from stabilize.path.online.windows import window_outlooks
 from stabilize.path.parameters import PathParameters
-from stabilize.path.prepare.subject import with_subject
 from stabilize.path.residual import residual_motion
 from stabilize.path.rotation.solver import solve_rotation
 from stabilize.path.similarity import SimilarityPath
@@ -25,7 +23,6 @@ from tests.stabilize.path.jittering_camera import FAULT, FRAMES, motion_of, wron
 from tests.stabilize.path.shaking_camera import camera_of, shaky_steps
 
 # An inner function warns if its caller has not passed the parameters on.
-pytestmark = pytest.mark.filterwarnings("error::stabilize._compat.old_names.OldNameWarning")
 CAMERA = camera_of(shaky_steps(20))
 IDENTITY = np.array([1.0, 0, 0, 0])
 
@@ -120,13 +117,6 @@ def default_result(run):
 )
 def test_a_parameter_changes_the_result(run, name, value):
     assert not np.array_equal(run(with_value(PathParameters(), name, value)), default_result(run))
-
-
-def test_a_released_call_without_parameters_gets_the_defaults_and_a_warning():
-    with pytest.warns(OldNameWarning, match="with_subject now takes the keyword parameters") as caught:
-        camera = with_subject(CAMERA, PathConfig())
-    assert caught[0].filename == __file__
-    np.testing.assert_array_equal(camera.step, CAMERA.step)
 
 
 @pytest.mark.slow_after_first

@@ -9,9 +9,10 @@ import pytest
 from stabilize.config import Config, with_settings
 from stabilize.core import MATCH_PARTS, Subject, Timeline
 from stabilize.path.residual import residual_motion
-from stabilize.pipeline import solve, solve_with
-from stabilize.pipeline.fusion_stage import SolveInputs
-from stabilize.pipeline.solving import fuse_and_smooth
+from stabilize.pipeline import solve
+from stabilize.pipeline.route import fuse_and_smooth, solve_motion
+from stabilize.pipeline.solve_plan import plan_solve
+from stabilize.pipeline.stages.sync import GyroResult
 from stabilize.runtime import spool
 from stabilize.storage.motion_file import load_motion, save_motion
 from tests.stabilize.path.jittering_camera import FAULT, FRAMES, PX, SHIFT, motion_of, wrong_gyro
@@ -42,7 +43,7 @@ def test_a_jump_of_the_subject_does_not_reach_the_output():
 def test_the_residual_is_that_of_the_warp_fields():
     """For any kind of path."""
     motion, _ = wrong_mesh()
-    _, path = fuse_and_smooth(SolveInputs(motion, None, Config()))
+    _, path = fuse_and_smooth(plan_solve(motion, None, Config()))
 
     class OnlyFields:
         geometry, margin, timeline, field = path.geometry, path.margin, path.timeline, path.field
@@ -62,7 +63,7 @@ def test_the_summary_is_of_the_image_motion_and_not_of_the_solver():
     orientation = np.zeros((FRAMES, 3))
     orientation[:, 1] = 0.03 * np.sin(np.arange(FRAMES))
     config = with_settings(Config(), ["path.solver=online"])
-    evidence = solve_with(still, replace(rotation, orientation=orientation), config).evidence
+    evidence = solve_motion(still, config, GyroResult(replace(rotation, orientation=orientation))).evidence
     assert evidence.shake_before.shift_percent == 0
     assert evidence.shake_after.shift_percent > 0.1
 
@@ -72,7 +73,7 @@ def test_advice_names_the_time_and_an_option_that_helps():
     shift = SHIFT / 4
     shift[30:60, 0] += 28 * PX * np.cos(0.9 * np.arange(30))
     config = with_settings(Config(), ["path.max_crop=0.02"])
-    solution = solve_with(motion_of(shift), None, config)
+    solution = solve_motion(motion_of(shift), config)
     [note] = (note for note in solution.evidence.notes if note.kind == "still_shakes")
     [(start_s, end_s)] = note.ranges_s
     assert 0.5 < start_s < 1.1
@@ -84,7 +85,7 @@ def test_advice_names_the_time_and_an_option_that_helps():
 
 def test_advice_where_the_steady_layer_was_tracked():
     residual = np.broadcast_to(5 * SHIFT[:, None, None], (FRAMES - 1, *MATCH_PARTS, 2)).astype(np.float16)
-    [note] = solve_with(motion_of(0 * SHIFT, match_residual=residual), None, Config()).evidence.notes
+    [note] = solve_motion(motion_of(0 * SHIFT, match_residual=residual), Config()).evidence.notes
     assert note.kind == "other_layer_shakes"
 
 
@@ -109,4 +110,4 @@ def test_the_same_shake_has_the_same_jerk_at_any_frame_rate(fps, monkeypatch):
 def test_a_good_path_is_left_as_it_is():
     path = solve(motion_of())
     assert not path.notes
-    assert np.array_equal(path.crop_pose, fuse_and_smooth(SolveInputs(motion_of(), None, Config()))[1].crop_pose)
+    assert np.array_equal(path.crop_pose, fuse_and_smooth(plan_solve(motion_of(), None, Config()))[1].crop_pose)

@@ -190,7 +190,7 @@ def test_perspective_of_a_large_rotation_is_removed() -> None:
         np.zeros(pairs, np.float32),
     )
     config = PathConfig(max_crop=0.5, tripod=True, zoom="static")
-    similarity = SOLVERS["l1"](camera_path(motion, FuseConfig()), None, None, config, None)
+    similarity = SOLVERS["least-squares"](camera_path(motion, FuseConfig()), None, None, config, None)
     rotation = SOLVERS["rotation"](path_with_shots(), camera.rotation(), None, config, None)
     assert _motion_px(camera, rotation) < 0.05
     assert _motion_px(camera, similarity) > 2

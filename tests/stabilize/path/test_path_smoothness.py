@@ -86,7 +86,6 @@ def test_a_given_time_is_fixed_however_it_is_given(tmp_path):
     (tmp_path / "old.toml").write_text("[path]\nsmoothness_s = 1.0\n")
     given = [
         PathConfig(smoothness_s=1),
-        PathConfig("l1", 30, 1.0),
         replace(PathConfig(), smoothness_s=2),
         replace(PathConfig(smoothness_s=2), smoothness_s=1),
         with_settings(Config(), ["path.smoothness_s=1"]).path,

@@ -8,10 +8,11 @@ from typing import Any
 import numpy as np
 import pytest
 
-from stabilize._compat.legacy import next_poses
 from stabilize.core import CameraPath, Subject
 from stabilize.errors import UsageError
 from stabilize.path.crop_solver.solve import solve_path
+from stabilize.path.online.planner import Planner
+from stabilize.path.online.windows import outlook_at
 from stabilize.path.prepare.parameters import SubjectParameters
 from stabilize.path.prepare.subject import with_subject
 from stabilize.reporting.evidence import subject_shake
@@ -127,9 +128,13 @@ def test_an_upright_window_is_drawn_to_the_subject() -> None:
 @pytest.mark.exhaustive
 def test_a_path_that_is_still_arriving_follows_as_well() -> None:
     camera = filmed(HAND, WALK, 0.5)
-    expected = np.tile([1.0, 0, 0, 0], (1, 2, 1))
-    with_person = next_poses(camera, np.zeros((0, 4)), 30, PathConfig(), expected)[:, 0]
-    without = next_poses(replace(camera, subject=None), np.zeros((0, 4)), 30, PathConfig(), expected)[:, 0]
+    config, whole = PathConfig(), outlook_at(camera, 0)
+
+    def poses(outlook):
+        planner = Planner(camera.geometry, config)
+        return np.array([planner.decide(replace(outlook, position=index), config)[0] for index in range(30)])
+
+    with_person, without = poses(whole), poses(outlook_at(replace(camera, subject=None), 0))
     assert np.abs(with_person - without).max() > 0.005
 
 

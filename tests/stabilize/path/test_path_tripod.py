@@ -7,14 +7,14 @@ import pytest
 
 from stabilize.config import Config, with_settings
 from stabilize.path.crop_solver import windows
-from stabilize.pipeline import solve_with
+from stabilize.pipeline.route import solve_motion
 from stabilize.reporting.summary import verdict
 from tests.stabilize.path.pivoting_camera import FOCAL, turning_camera
 from tests.stabilize.path.shaking_camera import stays_inside
 
 
 def solved(filmed, *settings):
-    return solve_with(filmed, None, with_settings(Config(), ["path.tripod=true", *settings]))
+    return solve_motion(filmed, with_settings(Config(), ["path.tripod=true", *settings]))
 
 
 def drift_px(path, to_world, frames, nodes=np.s_[:, :]):

@@ -33,7 +33,7 @@ def decoded(file):
 def in_one_pass(source, target, config):
     with pytest.MonkeyPatch.context() as patch:
         patch.setattr(segments, "ONE_PASS_S", 60)
-        patch.setattr("stabilize.pipeline.motion_stage.has_parts", lambda info: False)
+        patch.setattr("stabilize.pipeline.stages.motion.has_parts", lambda info: False)
         patch.setattr("stabilize.pipeline.writing.has_parts", lambda info: False)
         return stabilize_video(source, target, config)
 

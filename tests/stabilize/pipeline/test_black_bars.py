@@ -20,6 +20,8 @@ from stabilize.handover.inverse import render_inverse
 from stabilize.handover.maps import warp_map
 from stabilize.motion.layers.regions import excluded_blocks
 from stabilize.notes.note import as_notes
+from stabilize.pipeline.route import solve_motion
+from stabilize.pipeline.source import select_video
 from stabilize.rendering.renderer import FrameRenderer
 from stabilize.rendering.warp.size import planned_size
 from stabilize.storage.motion_file import load_motion, save_motion
@@ -81,7 +83,7 @@ def motions(clips):
 
 
 def rendered(clip, motion, config):
-    info, path = pipeline.select_video(clip, config), pipeline.solve(motion, config)
+    info, path = select_video(clip, config), pipeline.solve(motion, config)
     return lumas(FrameRenderer(info, path, config.render).frames())
 
 
@@ -128,7 +130,7 @@ def test_without_its_bars_the_output_is_that_of_the_plain_clip(clips, motions, s
 )
 def test_scaling_leaks_no_black(clips, motions, settings, size, black_columns):
     config = configured(*settings)
-    frames, video = rendered(clips[1], motions[1], config), pipeline.select_video(clips[1], config).video
+    frames, video = rendered(clips[1], motions[1], config), select_video(clips[1], config).video
     assert frames.shape[:0:-1] == size == planned_size(video, config.path, config.render)
     middle = frames[:, size[1] // 4 : size[1] // 2]
     is_black = middle < 70
@@ -149,9 +151,9 @@ def test_an_odd_edge_stays_where_it_is_and_nothing_shakes_beside_it(tmp_path):
 
 @pytest.mark.slow
 def test_saved_files_do_not_depend_on_the_detector(clips, motions, tmp_path):
-    info, config = pipeline.select_video(clips[1], Config()), configured("path.aspect=4:3")
+    info, config = select_video(clips[1], Config()), configured("path.aspect=4:3")
     save_motion(motions[1], tmp_path / "motion.npz")
-    solution = pipeline.solve_motion(load_motion(tmp_path / "motion.npz")[0], config)
+    solution = solve_motion(load_motion(tmp_path / "motion.npz")[0], config)
     save_path(solution.path, solution.evidence, tmp_path / "path.npz")
     path = load_path(tmp_path / "path.npz")[0]
     assert path.geometry.active_area == (40, 8, WIDTH, HEIGHT)
@@ -164,10 +166,10 @@ def test_saved_files_do_not_depend_on_the_detector(clips, motions, tmp_path):
 
 
 def test_the_area_by_hand(clips):
-    geometry = pipeline.select_video(clips[0], configured("decode.active_area=10,20,100,80")).video.geometry
+    geometry = select_video(clips[0], configured("decode.active_area=10,20,100,80")).video.geometry
     assert geometry.bars == Bars((10, 20, 50, 20))
     with pytest.raises(UsageError, match="inside the frame, which is 160x120"):
-        pipeline.select_video(clips[0], configured("decode.active_area=100,0,100,80"))
+        select_video(clips[0], configured("decode.active_area=100,0,100,80"))
 
 
 @pytest.mark.slow
@@ -211,7 +213,7 @@ def test_live_arrays_with_an_area_by_hand():
 def test_handover_refers_to_the_whole_input_frame(clips, motions, tmp_path):
     plain, barred = (warp_map(pipeline.solve(motion), 3) for motion in motions)
     np.testing.assert_allclose(barred * (224, 144), plain * (WIDTH, HEIGHT) + SIDES[:2], atol=1e-6)
-    footage = Footage(pipeline.select_video(clips[1], Config()), Config(), saved_motion=motions[1])
+    footage = Footage(select_video(clips[1], Config()), Config(), saved_motion=motions[1])
     with pytest.raises(UsageError, match="--active-area off"):
         export_files(footage, ExportRequest([tmp_path / "out.trf"], [], False, False, None))
 
@@ -244,8 +246,8 @@ def test_bars_are_not_removed_by_a_path_of_whole_frames(clips, tmp_path):
 
 
 def test_a_lens_profile_is_of_the_whole_frame(clips):
-    assert pipeline.select_video(clips[1], Config()).video.geometry.bars
-    assert not pipeline.select_video(clips[1], configured("gyro.lens=lens.json")).video.geometry.bars
+    assert select_video(clips[1], Config()).video.geometry.bars
+    assert not select_video(clips[1], configured("gyro.lens=lens.json")).video.geometry.bars
 
 
 @pytest.mark.slow

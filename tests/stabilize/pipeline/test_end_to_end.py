@@ -19,14 +19,14 @@ import cv2
 import numpy as np
 import pytest
 
-from stabilize import Config, render, rotation_of, solve, stabilize_video
+from stabilize import Config, gyro_rotation, render, solve, stabilize_video
 from stabilize.config import with_settings
 from stabilize.core import Motion, Timeline
 from stabilize.core.matches import no_matches
 from stabilize.errors import InputError, MotionError, OutputError, UsageError
 from stabilize.gyro.errors import LogError
 from stabilize.path.similarity import SimilarityPath
-from stabilize.pipeline import path_stage
+from stabilize.pipeline.stages import path as path_stage
 from stabilize.runtime import spool
 from stabilize.runtime.parallel import prefetch
 from stabilize.storage.motion_file import load_motion, save_motion
@@ -83,7 +83,7 @@ def test_analyse_solve_render_equal_stabilize_video(
 ) -> None:
     save_motion(handheld_motion, tmp_path / "motion.npz")
     motion, _ = load_motion(tmp_path / "motion.npz")
-    rotation, _ = rotation_of(handheld, motion, config=config)
+    rotation, _ = gyro_rotation(handheld, motion, config=config)
     assert (rotation is None) == (config.gyro.use == "off")
     render(handheld, solve(motion, gyro=rotation), tmp_path / "again.mp4", config)
     for a, b in zip(_gray_frames(steady_clip, 20), _gray_frames(tmp_path / "again.mp4", 20), strict=True):

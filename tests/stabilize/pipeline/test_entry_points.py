@@ -14,8 +14,8 @@ import stabilize
 from stabilize.cli.boundary import run
 from stabilize.config import Config, load_config, with_settings
 from stabilize.errors import UsageError
+from stabilize.notes.messages import Message
 from stabilize.settings.options.advice import with_keywords
-from stabilize.text.messages import Message
 from stabilize.video.buffers import frame_to_ndarray
 from stabilize.video.decode.reader import read_frames
 from tests.short_clips import small_pictures, write_small
@@ -81,7 +81,7 @@ def entry_points(tmp_path, capfdbinary, monkeypatch):
         return Result(decoded(report.target), list(report.warnings), report.frames)
 
     def arrays(source, settings):
-        frames = stabilize.steady_frames(source, with_settings(Config(), settings))
+        frames = stabilize.stabilize_frames(source, with_settings(Config(), settings))
         return Result(np.array([frame.picture for frame in frames]))
 
     def raising(call):
@@ -151,7 +151,7 @@ def test_same_error_before_any_work(entry_points, clip, settings, named, monkeyp
     for module in ("pipeline.route", "handover.footage", "tuning.analysis"):
         monkeypatch.setattr(f"stabilize.{module}.analyse_motion", lambda *_, **__: pytest.fail("analysed"))
     if settings in (["render.fill_net=fusta"], ["render.between=rife"]):
-        del entry_points["arrays"]  # it warns instead: tests/released/test_programs_of_0_2.py
+        del entry_points["arrays"]  # it warns instead: tests/stabilize/streaming/test_ignored_settings.py
     errors = {name: call(clip, settings).error for name, call in entry_points.items()}
     assert named in errors["video"]
     in_python = with_keywords(errors["python"])

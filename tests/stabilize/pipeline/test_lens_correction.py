@@ -76,7 +76,9 @@ def clip(tmp_path_factory: pytest.TempPathFactory) -> Path:
     return path
 
 
-def _run(clip: Path, target: Path, share: float, solver: SolverName = "l1", lens: bool = True) -> list[np.ndarray]:
+def _run(
+    clip: Path, target: Path, share: float, solver: SolverName = "least-squares", lens: bool = True
+) -> list[np.ndarray]:
     gyro = GyroConfig(lens=str(clip.parent / "lens.json") if lens else None)
     stabilize_video(clip, target, Config(gyro=gyro, path=PathConfig(solver=solver, lens_correction=share)))
     return read_gray_frames(target)
@@ -96,8 +98,8 @@ def _bend_px(picture: np.ndarray) -> float:
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("solver", ["l1", "rotation"])
-@pytest.mark.ci_cases("l1")
+@pytest.mark.parametrize("solver", ["least-squares", "rotation"])
+@pytest.mark.ci_cases("least-squares")
 def test_straight_lines_become_straight(clip: Path, tmp_path: Path, solver: SolverName) -> None:
     bent = np.median([_bend_px(frame) for frame in read_gray_frames(clip)])
     whole, half = (

@@ -9,8 +9,8 @@ from stabilize.config import Config
 from stabilize.pipeline.context import Run
 from stabilize.pipeline.plan import plan_run
 from stabilize.pipeline.request import Request
-from stabilize.pipeline.route import solve_run
-from stabilize.pipeline.stages import solve_motion
+from stabilize.pipeline.route import solve_motion, solve_run
+from stabilize.pipeline.stages.sync import synchronise_motion
 from stabilize.tuning import clip as tuning
 from stabilize.video.probe import probe
 from tests.metrics import scenes
@@ -21,7 +21,8 @@ def run(video):
 
 
 def solve(video):
-    return solve_motion(analyse(video), video=video)
+    motion = analyse(video)
+    return solve_motion(motion, gyro=synchronise_motion(motion, video), video=probe(video))
 
 
 def tune(video):

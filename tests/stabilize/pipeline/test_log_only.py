@@ -69,7 +69,7 @@ def acceleration_ratio(path, first=0):
 
 
 @pytest.mark.slow_after_first
-@pytest.mark.parametrize("solver", ["l1", "rotation", "online"])
+@pytest.mark.parametrize("solver", ["least-squares", "rotation", "online"])
 def test_the_log_alone_removes_the_shake_without_decoding(recording, solver, monkeypatch):
     plan = plan_run(recording[0], with_options(None, **KNOWN, solver=solver), Request(gyro=recording[1]))
     monkeypatch.setattr(FrameReader, "__next__", lambda _: pytest.fail("a frame was decoded"))

@@ -21,6 +21,7 @@ from stabilize.storage.motion_file import MOTION, load_motion
 from stabilize.storage.path_file import load_path
 from stabilize.video.probe import probe
 from tests.released.clip import write_clip
+from tests.stabilize.pipeline.entry_points import measure_cached
 
 
 @pytest.fixture
@@ -38,7 +39,7 @@ def test_a_kept_motion_is_of_the_code_that_would_measure_it(
     shutil.copytree(keys.CODE, tmp_path / "code", ignore=shutil.ignore_patterns("__pycache__"))
     monkeypatch.setattr(keys, "CODE", tmp_path / "code")
     info = probe(clip)
-    motion_cache.measure_cached(info, Config())
+    measure_cached(info, Config())
     assert motion_cache.load_cached_motion(info, Config()) is not None
     with monkeypatch.context() as other:
         other.setattr("cv2.__version__", "5.9.9")

@@ -17,7 +17,7 @@ from stabilize import Config, motion
 from stabilize.config import with_settings
 from stabilize.errors import OutputError
 from stabilize.motion.estimate import estimate_motion
-from stabilize.pipeline import analyse, stabilize_in_parts, stabilize_video
+from stabilize.pipeline import analyse, stabilize_video
 from stabilize.pipeline.checkpoints import parts
 from stabilize.pipeline.checkpoints.resume import Workers
 from stabilize.pipeline.source import select_video
@@ -27,6 +27,7 @@ from stabilize.video.decode.reader import read_frames
 from stabilize.video.probe import probe
 from tests.generated import generated_frames
 from tests.short_clips import write_small
+from tests.stabilize.pipeline.entry_points import stabilize_in_parts
 
 
 @pytest.fixture(scope="module")

@@ -18,8 +18,8 @@ from stabilize.config import Config, with_settings
 from stabilize.motion.layers.saliency import salient_regions
 from stabilize.nets import weights
 from stabilize.nets.person_segmentation import people_net
-from stabilize.pipeline import solve_motion
 from stabilize.pipeline.focus import with_focus
+from stabilize.pipeline.route import solve_motion
 from stabilize.storage.motion_file import save_motion
 from stabilize.storage.path_file import load_path, save_path
 from stabilize.video.probe import probe
@@ -83,7 +83,7 @@ def walk(tmp_path_factory):
 def test_the_window_holds_a_small_mover_also_while_it_rests(walk):
     clip, motion = walk
     truth = {frame: walker(frame / FPS)[0][0] for frame in range(len(motion.timeline))}
-    solution = solve_motion(motion, VERTICAL, video=clip)
+    solution = solve_motion(motion, VERTICAL, video=probe(clip))
     assert motion.subject is None and shown_fraction(solve(motion, VERTICAL), truth, MOVER[0] / 2) < 0.2
     assert shown_fraction(solution.path, truth, MOVER[0] / 2 + 3) == 1
     assert "no_subject" not in [note.kind for note in solution.evidence.notes]
@@ -147,7 +147,7 @@ def passers_by(time_s: float) -> list[tuple[float, float]]:
 @pytest.mark.ci_cases("logo")
 def test_the_window_does_not_hunt(seconds, places, in_frame, tmp_path):
     clip = film(tmp_path / "clip.mp4", seconds, places, in_frame=in_frame)
-    solution = solve_motion(analyse(clip), VERTICAL, video=clip)
+    solution = solve_motion(analyse(clip), VERTICAL, video=probe(clip))
     centres = [window(solution.path, frame)[:, 0].mean() for frame in range(seconds * FPS)]
     assert np.abs(np.subtract(centres, WIDTH / 2)).max() < 8
     (note,) = (note for note in solution.evidence.notes if note.kind == "no_subject")
@@ -166,7 +166,7 @@ def test_a_saved_motion_needs_the_video_and_says_so(walk, tmp_path, capsys):
 @pytest.mark.slow
 def test_the_cropping_ratio_is_also_relative_to_the_largest_window(walk, tmp_path):
     clip, motion = walk
-    solution = solve_motion(motion, VERTICAL, video=clip)
+    solution = solve_motion(motion, VERTICAL, video=probe(clip))
     areas = [np.ptp(window(solution.path, frame), axis=0).prod() for frame in range(6 * FPS)]
     ratio = solution.evidence.window_cropping_ratio
     assert ratio == pytest.approx(np.mean(areas) / (HEIGHT * HEIGHT * 9 / 16), abs=0.04)

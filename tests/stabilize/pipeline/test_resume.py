@@ -14,11 +14,12 @@ from stabilize import Config
 from stabilize.cli.boundary import run
 from stabilize.config import with_settings
 from stabilize.errors import OutputError
-from stabilize.pipeline import analyse, render, solve, stabilize_in_parts, stabilize_video
+from stabilize.pipeline import analyse, render, solve, stabilize_video
 from stabilize.pipeline.checkpoints import parts, segments
 from stabilize.runtime.processes import process_pool
 from stabilize.storage.checkpoints import resume_folder
 from stabilize.video.probe import probe
+from tests.stabilize.pipeline.entry_points import stabilize_in_parts
 from tests.stabilize.pipeline.resuming import FRAMES, check_resumed, decoded, in_one_pass, interrupted, write_clip
 from tests.stabilize.video.devices import OPTIONS, Devices
 

@@ -7,9 +7,6 @@ import pytest
 
 import stabilize
 from stabilize import pipeline
-from stabilize._compat.old_names import OldNameWarning
-from stabilize.pipeline.plan import plan_run
-from stabilize.pipeline.request import Request
 from tests.short_clips import write_small
 
 pytestmark = pytest.mark.slow
@@ -50,15 +47,6 @@ def test_the_motion_and_its_decoder_are_freed_before_rendering(video, tmp_path):
 
     report = stabilize.stabilize_video(video, tmp_path / "out.mp4", analysis=analysis, rendering=rendering)
     assert "rendered" in report.warnings
-
-
-def test_the_released_clip_class_runs_the_stages(video, tmp_path):
-    with pytest.warns(OldNameWarning):
-        clip = pipeline.Clip(plan_run(video, None, Request(tmp_path / "out.mp4")))
-    motion = clip.motion
-    assert clip.rotation is None and clip.comparison.match is None
-    assert clip.solution is clip.solution and clip.motion is motion
-    assert len(list(clip.frames())) == clip.report("", FRAMES, ()).path_frames == clip.write().frames == FRAMES
 
 
 def test_solve_explains_an_argument_of_the_wrong_kind(video):

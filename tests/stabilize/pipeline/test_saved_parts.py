@@ -10,10 +10,10 @@ from stabilize import Config
 from stabilize.cli.boundary import run
 from stabilize.config import with_settings
 from stabilize.pipeline.context import Run
-from stabilize.pipeline.motion_stage import analyse_motion
 from stabilize.pipeline.plan import plan_run
 from stabilize.pipeline.request import Request
-from stabilize.pipeline.sync_stage import find_gyro_logs, synchronise_run
+from stabilize.pipeline.stages.motion import analyse_motion
+from stabilize.pipeline.stages.sync import find_gyro_logs, synchronise_run
 from stabilize.storage.path_file import load_path
 from stabilize.tuning.log import ComparedLog
 from stabilize.video.decode.reader import read_frames

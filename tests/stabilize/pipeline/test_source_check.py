@@ -1,6 +1,5 @@
 """Python's `render` uses a path only for the footage and the time range that were analysed."""
 
-import pickle
 import shutil
 
 import av
@@ -111,8 +110,3 @@ def test_a_path_class_with_its_own_timeline_renders_any_video(path, tmp_path):
 def test_an_explicit_earlier_start_is_rendered_with_a_warning(clip, path, tmp_path):
     assert "unmatched_frames" in kinds(render(clip, path, tmp_path / "out.mp4", start=0.5))
     assert frame_count(tmp_path / "out.mp4") == 8
-
-
-def test_a_timeline_that_was_pickled_without_a_source_loads(path, monkeypatch):
-    monkeypatch.setattr(Timeline, "__getstate__", lambda self: [self.pts, self.time_base])
-    assert pickle.loads(pickle.dumps(path.timeline)).source is None  # noqa: S301

@@ -17,7 +17,7 @@ from stabilize import Config, stabilize_video
 from stabilize.cli.boundary import run_process
 from stabilize.config import with_settings
 from stabilize.errors import UsageError
-from stabilize.pipeline.checkpoints.motion_cache import FOLDER_VARIABLE, load_cached_motion, measure_cached
+from stabilize.pipeline.checkpoints.motion_cache import FOLDER_VARIABLE, load_cached_motion
 from stabilize.pipeline.preview import preview_config, proposed_preset
 from stabilize.rendering.side_by_side import write_side_by_side
 from stabilize.rendering.warp.size import scaled_size
@@ -27,6 +27,7 @@ from stabilize.video.decode.reader import read_frames
 from stabilize.video.decode.trim import part_of
 from stabilize.video.probe import probe
 from tests.generated import generated_clip
+from tests.stabilize.pipeline.entry_points import measure_cached
 from tests.stabilize.video import clipmaker
 from tests.stabilize.video.clipmaker import number_of
 

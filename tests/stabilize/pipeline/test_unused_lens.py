@@ -4,8 +4,8 @@ import numpy as np
 import pytest
 
 from stabilize import with_options
-from stabilize.pipeline import solve_with
-from tests.released.records import SAVED
+from stabilize.pipeline.route import solve_motion
+from tests.released.saved import SAVED
 from tests.stabilize.path.pivoting_camera import turning_camera
 
 PROFILE = SAVED / "5eb91fd" / "lens.json"
@@ -25,5 +25,5 @@ PROFILE = SAVED / "5eb91fd" / "lens.json"
 )
 def test_a_clip_without_a_log(options, is_unused):
     motion, _ = turning_camera(np.zeros(6))
-    notes = solve_with(motion, None, with_options(**options)).evidence.notes
+    notes = solve_motion(motion, with_options(**options)).evidence.notes
     assert any(note.kind == "lens_unused" for note in notes) == is_unused

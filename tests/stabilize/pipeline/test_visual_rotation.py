@@ -96,7 +96,7 @@ def test_the_output_stands_still_and_differs_from_the_input_by_rotations(clip, m
     report = stabilize_video(clip, turned, replace(_config(), encode=encode), analysis=lambda *_: (motion, ()))
     assert not report.gyro_used
     assert ("focal_estimated", "note") in [(note.kind, note.severity) for note in report.notes]
-    l1 = Config(path=replace(STILL, solver="l1"), encode=encode)
+    l1 = Config(path=replace(STILL, solver="least-squares"), encode=encode)
     render(clip, solve(motion, l1), flat, l1)
     before, after, similar = (read_gray_frames(path) for path in (clip, turned, flat))
     assert _steps_px(after) < 0.15 * _steps_px(before)

@@ -16,8 +16,8 @@ from scipy.spatial.transform import Rotation
 from stabilize.core import Timeline
 from stabilize.path.rotation.sphere_path import SpherePath
 from stabilize.pipeline.plan import plan_run
-from stabilize.pipeline.render_stage import render_path
 from stabilize.pipeline.request import Request
+from stabilize.pipeline.stages.render import render_path
 from stabilize.settings import DecodeConfig, RenderConfig
 from stabilize.settings.config import Config
 from tests.stabilize.video.boxes import SAMPLE_ENTRY, add, box

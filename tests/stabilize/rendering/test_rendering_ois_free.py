@@ -6,7 +6,7 @@ import numpy as np
 import pytest
 
 import samples
-from stabilize.fusion.gyro.rotation import camera_rotation
+from stabilize.fusion.sync.rotation import camera_rotation
 from stabilize.rendering.ois_free import OisFreePath
 from tests.stabilize.fusion.exact_gyro import CAMERAS, FRAMES, known_gyro, motion_of
 

@@ -4,7 +4,8 @@ import numpy as np
 
 from stabilize.config import Config, with_settings
 from stabilize.core import MotionModel, PairStatus
-from stabilize.pipeline import solve_with
+from stabilize.pipeline.route import solve_motion
+from stabilize.pipeline.stages.sync import GyroResult
 from tests.stabilize.path.jittering_camera import FRAMES, SHIFT, motion_of
 
 PAIRS = np.arange(FRAMES - 1)
@@ -24,4 +25,4 @@ def losing(lost, status=PairStatus.NO_CONSENSUS, shift=SHIFT):
 
 
 def evidence_of(motion, *settings, rotation=None):
-    return solve_with(motion, rotation, with_settings(Config(), list(settings))).evidence
+    return solve_motion(motion, with_settings(Config(), list(settings)), GyroResult(rotation)).evidence

@@ -9,7 +9,7 @@ from stabilize.cli.summary import seconds_line
 from stabilize.config import Config, with_settings
 from stabilize.core import PairStatus, Timeline
 from stabilize.path.measure import Shake
-from stabilize.pipeline import solve_with
+from stabilize.pipeline.route import solve_motion
 from stabilize.reporting.summary import evidence_rows, verdict
 from stabilize.reporting.tracking import tracking_of
 from stabilize.storage.motion_file import load_motion, save_motion
@@ -105,7 +105,7 @@ def test_the_zoom_is_constant_only_if_the_warp_has_one_scale(zoom):
     shift = SHIFT * np.linspace(0.1, 8, FRAMES - 1)[:, None]
     shift[:, 0] += 0.05 * np.sin(np.arange(FRAMES - 1) / 15)  # A hold would have a constant zoom either way.
     settings = [f"path.zoom={zoom}"]
-    solution = solve_with(motion_of(shift), None, with_settings(Config(), settings))
+    solution = solve_motion(motion_of(shift), with_settings(Config(), settings))
     rows = [solution.path.field(index, index / 30).source_px[0] for index in range(FRAMES)]
     scales = [640 / np.linalg.norm(row[-1] - row[0]) for row in rows]
     assert solution.evidence.zoom_range == pytest.approx((min(scales), max(scales)), abs=0.002)
@@ -131,7 +131,7 @@ def test_pinning_is_recommended_only_where_it_would_be_accepted(setting):
 def test_saved_files_keep_what_the_summary_needs(tmp_path):
     motion = replace(losing(PAIRS >= 40), overlay=fractions(0.02), texture=fractions(0.7))
     save_motion(motion, tmp_path / "motion.npz")
-    solution = solve_with(load_motion(tmp_path / "motion.npz")[0], None, Config())
+    solution = solve_motion(load_motion(tmp_path / "motion.npz")[0], Config())
     save_path(solution.path, solution.evidence, tmp_path / "path.npz")
     loaded = load_path(tmp_path / "path.npz")[1]
     assert loaded == evidence_of(motion) and kinds(loaded) == ["untracked", "overlay"]

@@ -8,13 +8,13 @@ import pytest
 
 from stabilize.config import Config, RenderConfig, with_settings
 from stabilize.core import Subject, Timeline
+from stabilize.notes.gain import PANS_KEPT
 from stabilize.path.cadence import Cadence, without_stutter
 from stabilize.path.measure import Shake
-from stabilize.pipeline import solve_with
+from stabilize.pipeline.route import solve_motion
 from stabilize.reporting.analysis import unstabilised_solution
 from stabilize.reporting.summary import verdict
 from stabilize.storage.path_file import load_path, save_path
-from stabilize.text.gain import PANS_KEPT
 from tests.stabilize.fusion.shifting_camera import motion
 
 PX, PERCENT_PER_PX = 1 / 320, 100 / 640
@@ -50,7 +50,7 @@ def test_slow_sway_is_not_a_pan():
 
 @pytest.mark.slow
 def test_a_kept_pan_counts_as_shake_but_hardly_as_vibration():
-    evidence = solve_with(filmed(300, 3), None, Config()).evidence
+    evidence = solve_motion(filmed(300, 3), Config()).evidence
     assert evidence.shake_before.shift_percent < 1.3 * evidence.shake_after.shift_percent
     assert 2.5 < evidence.without_pans_before.shift_percent / max(evidence.without_pans_after.shift_percent, 0.08) < 7
     assert evidence.vibration_before_px == pytest.approx(3 * 1920 / 640, rel=0.05)
@@ -74,7 +74,7 @@ def test_stutter_is_evened_out_and_shake_stays(kind):
 def test_stutter_counts_until_it_is_interpolated_also_in_a_saved_path(tmp_path):
     subject = Subject(np.tile([1.0, 0, 0, 0], (120, 1)), np.zeros((121, 2)), np.full(121, 0.03), np.ones(120))
     followed = replace(motion(np.outer(~FIFTH, (9 * PX, 0))), duplicate=FIFTH.astype(np.float32), subject=subject)
-    solution = solve_with(followed, None, Config())
+    solution = solve_motion(followed, Config())
     assert not still_shakes(solution)
     save_path(solution.path, solution.evidence, tmp_path / "path.npz")
     solution = replace(solution, evidence=load_path(tmp_path / "path.npz")[1])
@@ -87,5 +87,5 @@ def test_stutter_counts_until_it_is_interpolated_also_in_a_saved_path(tmp_path):
 @pytest.mark.slow
 @pytest.mark.parametrize("shake_px", [0, 20])
 def test_a_whip_pan_is_not_reported_as_shake(shake_px):
-    solution = solve_with(filmed(1500, shake_px, pan_s=0.5), None, with_settings(Config(), ["path.max_crop=0"]))
+    solution = solve_motion(filmed(1500, shake_px, pan_s=0.5), with_settings(Config(), ["path.max_crop=0"]))
     assert still_shakes(solution) == bool(shake_px)

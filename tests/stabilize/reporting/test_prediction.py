@@ -9,10 +9,7 @@ import pytest
 from stabilize.core import FrameGeometry, PairStatus, Timeline
 from stabilize.path.residual import residual_motion
 from stabilize.reporting.analysis import unstabilised_solution
-from stabilize.reporting.evidence import Evidence
-from stabilize.reporting.summary import verdict
 from stabilize.reporting.vibration import vibration_px
-from tests.stabilize.cli.summary_evidence import EVIDENCE
 from tests.stabilize.path.jittering_camera import FRAMES, PX, motion_of
 from tests.stabilize.reporting.solved_evidence import evidence_of, fractions
 
@@ -53,12 +50,6 @@ def test_little_texture_is_enough_if_the_errors_are_smaller_than_the_shake(error
     evidence = evidence_of(motion_of(6 * CIRCLE, status=np.full(FRAMES - 1, PairStatus.FAINT, np.uint8), **quality))
     assert evidence.shake_unknown == cause
     assert evidence.vibration_bound_px is None if cause else 3 * error_px < evidence.vibration_bound_px < 18
-
-
-def test_a_pickle_without_the_vibration_still_has_a_summary():
-    restored = object.__new__(Evidence)
-    restored.__setstate__(EVIDENCE.__getstate__()[: Evidence.__slots__.index("vibration_before_px")])
-    assert restored.vibration_after_px is None and "6.1x" in verdict(restored)
 
 
 def test_the_bound_covers_layers_that_sway_against_each_other():

@@ -15,7 +15,7 @@ from stabilize.inspection.hold_strip import BAR_COLOUR, HELD_COLOUR, draw_hold_s
 from stabilize.inspection.path_plot import path_image, path_page
 from stabilize.inspection.timeline import HELD, frame_events, run_panels
 from stabilize.path.residual import residual_motion
-from stabilize.pipeline import solve_with
+from stabilize.pipeline.route import solve_motion
 from stabilize.reporting.analysis import unstabilised_solution
 from stabilize.reporting.holds import output_holds
 from stabilize.reporting.summary import evidence_rows
@@ -41,7 +41,7 @@ def test_sway_and_vibration_are_not_holds(frequency_hz):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("setting", ["path.solver=l1", "path.solver=online", "path.tripod=true"])
+@pytest.mark.parametrize("setting", ["path.solver=least-squares", "path.solver=online", "path.tripod=true"])
 def test_untracked_frames_are_not_held(setting):
     evidence = evidence_of(losing((PAIRS >= 30) & (PAIRS < 60), shift=STILL), setting)
     np.testing.assert_allclose(evidence.holds_s, [(0, 1), (2, 89 / 30)])
@@ -55,7 +55,7 @@ def test_nothing_is_claimed_without_reliable_tracking():
 
 @pytest.mark.slow
 def test_a_locked_path_is_held_only_if_it_cancels_the_tracked_motion():
-    solution = solve_with(motion_of(), None, with_settings(Config(), ["path.tripod=true"]))
+    solution = solve_motion(motion_of(), with_settings(Config(), ["path.tripod=true"]))
     assert solution.evidence.held_fraction == 1
     assert output_holds(solution.path, residual_motion(motion_of(SHIFT + PX), solution.path)) == ()
 

@@ -15,11 +15,11 @@ from stabilize.cli.app import _load
 from stabilize.cli.boundary import run
 from stabilize.config import to_toml, with_overwrite
 from stabilize.errors import OutputError, UsageError
+from stabilize.notes.messages import Message, Option
 from stabilize.settings.options import keywords
 from stabilize.settings.options.advice import with_keywords
 from stabilize.settings.options.choices import option_of, options
 from stabilize.settings.schema import kinds
-from stabilize.text.messages import Message, Option
 from tests.stabilize.video import clipmaker
 
 NOT_ONE_SETTING = {"preset", "set", "tripod", "full_frame", "duration", "overwrite"}

@@ -12,7 +12,7 @@ from stabilize.core import PAIR_FRACTIONS, Subject
 from stabilize.path.coverage import Coverage, covered_radii
 from stabilize.path.crop_solver.parameters import CoverageParameters
 from stabilize.path.rotation.sphere_path import SpherePath
-from stabilize.pipeline import solve_with
+from stabilize.pipeline.route import solve_motion
 from stabilize.storage.motion_file import save_motion
 from stabilize.storage.path_file import PATH_FORMATS, save_path
 from tests.stabilize.path.jittering_camera import FRAMES, PX, SHIFT, motion_of
@@ -56,7 +56,7 @@ def test_the_arrays_of_a_path(tmp_path, kind):
 
 def test_the_example_gives_the_true_shift_and_the_reported_zoom(tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
-    solution, names = solve_with(motion_of(), None, Config()), {}
+    solution, names = solve_motion(motion_of(), Config()), {}
     save_motion(motion_of(), "clip_motion.npz")
     save_path(solution.path, solution.evidence, "clip_path.npz")
     exec(PAGE.partition("```python")[2].partition("```")[0], names)

@@ -20,10 +20,11 @@ import numpy as np
 import pytest
 
 import stabilize
-from stabilize._compat.live_frames import steady_frames
 from stabilize.config import Config, with_settings
 from stabilize.errors import UsageError
+from stabilize.streaming.frames import routed_frames
 from stabilize.streaming.newest import Newest
+from stabilize.streaming.route import LiveFormat, LiveRoute
 from stabilize.video.frame import Frame
 from stabilize.video.pixel_formats import LAYOUTS
 from stabilize.video.y4m import parse_header, read_header, read_y4m
@@ -143,7 +144,7 @@ def test_a_pause_and_another_size_begin_anew() -> None:
             else:
                 yield frame
 
-    came = list(steady_frames(changing(), Fraction(1, 30), config))
+    came = list(routed_frames(LiveRoute(LiveFormat(Fraction(1, 30), config)), changing()))
     assert [frame.pts for frame in came] == [*range(20), *range(120, 140)]
     assert [frame.size[1] for frame in came] == [96] * 30 + [80] * 10
 
@@ -180,7 +181,7 @@ def test_memory_is_flat() -> None:
     config = with_settings(Config(), ["path.look_ahead=0", "motion.mesh=false"])
     traced_bytes = []
     try:
-        for i, _ in enumerate(steady_frames(_frames(141), Fraction(1, 30), config)):
+        for i, _ in enumerate(routed_frames(LiveRoute(LiveFormat(Fraction(1, 30), config)), _frames(141))):
             if i == 40:
                 tracemalloc.start()  # it sees NumPy's buffers too
             elif i in (100, 140):

@@ -198,7 +198,7 @@ def test_what_this_ffmpeg_cannot_open_is_said(name: str, words: str, live: Live,
 @pytest.mark.parametrize(
     "words",
     [
-        ["--solver", "l1"],
+        ["--solver", "least-squares"],
         ["--solver", "rotation"],
         ["--deblur"],
         ["--max-fill", "0.3"],

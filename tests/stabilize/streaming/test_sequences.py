@@ -18,7 +18,7 @@ from stabilize.gyro.log import GyroLog, RawOis
 from stabilize.gyro.readers import read_log
 from stabilize.metrics import MetricsError, judge
 from stabilize.pipeline.array_input import ArrayInput, open_run
-from stabilize.pipeline.sync_stage import find_gyro_logs
+from stabilize.pipeline.stages.sync import find_gyro_logs
 from tests.short_clips import small_pictures, write_small
 
 NOISE = np.random.default_rng(0).integers(0, 256, (2, 33, 47, 3), np.uint8)

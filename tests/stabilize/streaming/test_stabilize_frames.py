@@ -42,7 +42,7 @@ def written(tmp_path_factory: pytest.TempPathFactory) -> list[np.ndarray]:
 
 @pytest.mark.exhaustive
 def test_arrays_are_the_pictures_of_the_file(written: list[np.ndarray]) -> None:
-    steady = list(stabilize.steady_frames(CLIP, SHORT))
+    steady = list(stabilize.stabilize_frames(CLIP, SHORT))
     assert [round(time_s * 30) for time_s, _ in steady] == list(range(len(written)))
     assert all(
         np.abs(picture.astype(int) - truth).max() <= 2 for (_, picture), truth in zip(steady, written, strict=True)
@@ -51,10 +51,10 @@ def test_arrays_are_the_pictures_of_the_file(written: list[np.ndarray]) -> None:
 
 @pytest.mark.slow
 def test_pixels_can_be_chosen(written: list[np.ndarray]) -> None:
-    found = {pixels: next(stabilize.steady_frames(CLIP, SHORT, pixels=pixels)).picture for pixels in ("bgr", "gray")}
+    found = {pixels: next(stabilize.stabilize_frames(CLIP, SHORT, pixels=pixels)).picture for pixels in ("bgr", "gray")}
     assert np.abs(found["bgr"][..., ::-1].astype(int) - written[0]).max() <= 2
     assert found["gray"].shape == written[0].shape[:2]
-    native = next(stabilize.steady_frames(CLIP, SHORT, pixels="native")).picture
+    native = next(stabilize.stabilize_frames(CLIP, SHORT, pixels="native")).picture
     assert [plane.shape for plane in native] == [(360, 640), (180, 320), (180, 320)]
 
 
@@ -66,8 +66,8 @@ def test_pictures_come_upright(tmp_path: Path) -> None:
     clip = clipmaker.write(tmp_path / "portrait.mp4", frames=6, setup=turned)
     rotation = probe(clip).video.rotation
     assert rotation in (90, 270)
-    upright = next(stabilize.steady_frames(clip)).picture
-    native = next(stabilize.steady_frames(clip, pixels="native")).picture[0]
+    upright = next(stabilize.stabilize_frames(clip)).picture
+    native = next(stabilize.stabilize_frames(clip, pixels="native")).picture[0]
     assert upright.shape[:2] == native.shape[::-1]
 
 
@@ -75,7 +75,7 @@ def test_pictures_come_upright(tmp_path: Path) -> None:
 def test_an_iterator_of_pictures_is_steadied_too() -> None:
     world = np.random.default_rng(0).integers(0, 255, (200, 260, 3), dtype=np.uint8)
     pictures = [world[20 + i % 3 : 180 + i % 3, 30:220] for i in range(12)]
-    steady = list(stabilize.steady_frames(iter(pictures), fps=25))
+    steady = list(stabilize.stabilize_frames(iter(pictures), fps=25))
     assert [one.time_s for one in steady] == pytest.approx([i / 25 for i in range(12)])
     assert steady[0].picture.shape == pictures[0].shape
 
@@ -123,7 +123,7 @@ def test_plugins_take_part() -> None:
     @SOLVERS.register("test.as-filmed")
     def solve(*words: Any) -> SolvedPath:
         calls.append("path")
-        return SOLVERS["l1"](*words)
+        return SOLVERS["least-squares"](*words)
 
     @BACKENDS.register("test.black")
     def renderer(*_: object) -> Warp:
@@ -135,7 +135,7 @@ def test_plugins_take_part() -> None:
 
     SOURCES.register("test.flow")(SOURCES["klt"])
     names = ["path.solver=test.as-filmed", "render.backend=test.black", "motion.flow=test.flow"]
-    steady = next(stabilize.steady_frames(CLIP, with_settings(SHORT, names), pixels="native"))
+    steady = next(stabilize.stabilize_frames(CLIP, with_settings(SHORT, names), pixels="native"))
     assert calls == ["path"] and (steady.picture[0] == 128).all()
 
 

@@ -7,8 +7,7 @@ from functools import partial
 import cv2
 import numpy as np
 
-from stabilize.training import flow, meshes
-from stabilize.training import xu2018 as steady_frames
+from stabilize.training import flow, meshes, xu2018
 from stabilize.training import yu2020 as warp_fields
 from stabilize.training.shots import Footage
 
@@ -20,6 +19,6 @@ FOOTAGE = Footage([SHOT], [SHOT[:, ::-1]])
 TASKS = {
     "pwc-small": partial(flow.flow_task, "pwc-small", FOOTAGE, flow.LOSS_WEIGHTS),
     "multigrid": partial(meshes.mesh_task, FOOTAGE, meshes.LOSS_WEIGHTS),
-    "xu2018": partial(steady_frames.xu2018_task, FOOTAGE, steady_frames.LOSS_WEIGHTS),
+    "xu2018": partial(xu2018.xu2018_task, FOOTAGE, xu2018.LOSS_WEIGHTS),
     "yu2020": partial(warp_fields.warp_task, FOOTAGE, warp_fields.LOSS_WEIGHTS),
 }

@@ -16,7 +16,7 @@ torch = pytest.importorskip("torch")
 
 from stabilize.nets.path.dvs import Dvs, NarrowNet, is_narrow  # noqa: E402
 from stabilize.path.learned.dvs import STEP_S, Flow, poses_between, turns_by_time  # noqa: E402
-from stabilize.path.learned.dvs_compat import turns_by_frame  # noqa: E402
+from stabilize.path.learned.dvs_published import turns_by_frame  # noqa: E402
 from stabilize.training import dvs_narrow  # noqa: E402
 from stabilize.training.cameras import HANDLINGS, Cameras, camera_maker, make_cameras, noise  # noqa: E402
 from stabilize.training.checkpoint_file import write_snapshot  # noqa: E402

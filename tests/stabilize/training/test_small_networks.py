@@ -10,8 +10,11 @@ torch = pytest.importorskip("torch")
 
 from stabilize.nets.flow.multigrid import contextual_correlation  # noqa: E402
 from stabilize.nets.homography import fitted_homography, homography_flow  # noqa: E402
-from stabilize.training import flow, meshes  # noqa: E402
-from stabilize.training import xu2018 as steady_frames  # noqa: E402
+from stabilize.training import (  # noqa: E402
+    flow,
+    meshes,
+    xu2018,
+)
 from stabilize.training import yu2020 as warp_fields  # noqa: E402
 from stabilize.training.task import Plan  # noqa: E402
 from stabilize.training.trainer import train  # noqa: E402
@@ -21,9 +24,9 @@ from tests.stabilize.training.small_tasks import BLOBS, TASKS  # noqa: E402
 @pytest.fixture(autouse=True)
 def _short_log(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("stabilize.training.trainer.ENTRIES", 1)  # each entry evaluates the held-out examples
-    for task in (flow, meshes, steady_frames):
+    for task in (flow, meshes, xu2018):
         monkeypatch.setattr(task, "HELD_OUT", 16)
-    for task in (steady_frames, warp_fields):
+    for task in (xu2018, warp_fields):
         monkeypatch.setattr(task, "FRAMES", 8)
 
 

@@ -11,7 +11,7 @@ import pytest
 from stabilize.config import Config
 from stabilize.errors import UsageError
 from stabilize.notes import path as notes
-from stabilize.text.messages import Message, Option
+from stabilize.notes.messages import Message, Option
 from stabilize.tuning import answers, form
 from stabilize.tuning.advice import advice_text
 from stabilize.tuning.clip import Clip

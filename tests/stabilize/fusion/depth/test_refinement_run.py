@@ -16,7 +16,7 @@ from stabilize.fusion.depth.refinement.flow import FlowMeter
 from stabilize.fusion.depth.structure.video import analysis_images
 from stabilize.motion.sources import SOURCES
 from stabilize.path.residual import residual_motion
-from stabilize.pipeline.solving import solve_with
+from stabilize.pipeline.route import solve_motion
 from stabilize.storage.path_file import load_path, save_path
 from stabilize.video.probe import probe
 from tests.short_clips import small_pictures, write_small
@@ -38,7 +38,7 @@ def motion(clip):
 @pytest.mark.slow
 def test_jello_is_removed_inside_the_crop_and_the_path_can_be_saved(clip, motion, tmp_path):
     stages = set()
-    solution = solve_with(motion, None, HIGH, lambda stage, *_: stages.add(stage), probe(clip))
+    solution = solve_motion(motion, HIGH, video=probe(clip), progress=lambda stage, *_: stages.add(stage))
     assert {"trajectory", "refine"} <= stages and "track" not in stages
     save_path(solution.path, solution.evidence, tmp_path / "path.npz")
     loaded = load_path(tmp_path / "path.npz")[0]

@@ -45,7 +45,7 @@ def _rendered(
 ) -> Frame:
     """The picture shown by an output that lies further to the left and up."""
     path = ShiftPath(np.zeros((1, 2)), np.array([shift]), (slice(0, 1),), border)
-    config = RenderConfig("bicubic", backend)  # type: ignore[arg-type]
+    config = RenderConfig(interpolation="bicubic", backend=backend)  # type: ignore[arg-type]
     source = SourceFrame(0, 0.0, _picture(layout))
     return next(output_frames([source], path, open_backend(config, "left"), COMPOSERS[border]))
 
@@ -116,7 +116,7 @@ def test_the_edge_lies_between_pixels_where_the_frame_does() -> None:
     white = replace(_picture(YUV), planes=tuple(np.full_like(p, 235) for p in _picture(YUV).planes))
     for part in (0.25, 0.5, 0.75):
         path = ShiftPath(np.zeros((1, 2)), np.array([[-10 - part, 0.0]]), (slice(0, 1),), "black")
-        warp = open_backend(RenderConfig("bilinear"), "left")
+        warp = open_backend(RenderConfig(interpolation="bilinear"), "left")
         frame = next(output_frames([SourceFrame(0, 0.0, white)], path, warp, COMPOSERS["black"]))
         luma = (frame.planes[0][5].astype(float) - 16) / (235 - 16)
         assert luma[:30].sum() == pytest.approx(30 - 10 - part, abs=0.02)

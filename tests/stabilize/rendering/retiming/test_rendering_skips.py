@@ -11,7 +11,7 @@ import pytest
 from stabilize.core import Subject, Timeline
 from stabilize.geometry.parameters import SkipParameters
 from stabilize.geometry.skipped_frames import skipped_pairs
-from stabilize.pipeline.solving import solve_with
+from stabilize.pipeline.route import solve_motion
 from stabilize.rendering.frames.matching import SourceFrame
 from stabilize.rendering.retiming.duplicates import path_time_between
 from stabilize.rendering.retiming.skips import at_capture_times, skip_offsets_s
@@ -68,5 +68,5 @@ def test_a_note_appears_only_if_a_second_layer_jumps():
 
     pan = motion(np.outer(np.diff(KEPT[:61]), (4 * PX, 0)))
     subject = Subject(np.tile([1.0, 0, 0, 0], (60, 1)), np.zeros((61, 2)), np.full(61, 0.03), np.ones(60))
-    alone, followed = (solve_with(one, None, Config()) for one in (pan, replace(pan, subject=subject)))
+    alone, followed = (solve_motion(one, Config()) for one in (pan, replace(pan, subject=subject)))
     assert has_note(followed) and not has_note(alone) and not has_note(followed.as_rendered(RenderConfig(fps=30)))

@@ -29,11 +29,11 @@ DEVICE = os.environ.get("STABILIZE_TEST_DEVICE", "cpu")
 
 def _config(backend: str, kernel: str = "bicubic") -> RenderConfig:
     if backend == "cpu":
-        return RenderConfig(kernel)  # type: ignore[arg-type]
+        return RenderConfig(interpolation=kernel)  # type: ignore[arg-type]
     torch = pytest.importorskip("torch")
     if "cuda" in (backend, DEVICE) and not torch.cuda.is_available():
         pytest.skip("PyTorch finds no CUDA device")
-    return RenderConfig(kernel, backend, DEVICE)  # type: ignore[arg-type]
+    return RenderConfig(interpolation=kernel, backend=backend, device=DEVICE)  # type: ignore[arg-type]
 
 
 def _place(layout: PixelLayout, index: int, siting: str) -> tuple[np.ndarray, np.ndarray]:
@@ -174,7 +174,7 @@ def test_backends_agree_to_one_code_value(name: str, size: tuple[int, int], kern
 @pytest.mark.parametrize(
     "config, message",
     [
-        (RenderConfig("lanczos", "torch", "cpu"), "no lanczos kernel"),
+        (RenderConfig(interpolation="lanczos", backend="torch", device="cpu"), "no lanczos kernel"),
         (RenderConfig(device="cuda"), "needs render.backend=torch"),
     ],
 )

@@ -1,5 +1,0 @@
-"""A released name of the support code in `stabilize`. A user's own module of this name takes precedence."""
-
-from _stabilize_old_imports import stand_in
-
-stand_in(__name__, "stabilize_system")

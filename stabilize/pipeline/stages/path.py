@@ -1,0 +1,74 @@
+"""Stage 4, path: give the fused motion to the solver that the settings name.
+
+The solver enforces the crop limit. For the default one, see `frame_constraints` in `path/crop_solver/constraints.py`.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from functools import partial
+
+import numpy as np
+
+from stabilize.core import CameraPath
+from stabilize.core.outlook import Outlook
+from stabilize.core.sphere_camera import SphereCamera
+from stabilize.fusion.camera_path import vertex_flow
+from stabilize.fusion.parameters import FusionParameters
+from stabilize.path.measure import SolvedPath
+from stabilize.path.mismatch import with_mismatch
+from stabilize.path.solvers import SolverTask, run_solver
+from stabilize.pipeline.parameters import Parameters
+from stabilize.pipeline.solve_plan import SolveInputs
+from stabilize.pipeline.stages.fusion import FusedMotion
+
+
+def smooth_path(fused: FusedMotion | SphereCamera, inputs: SolveInputs) -> SolvedPath:
+    """Return the stabilised path. Raises like `solve`."""
+    progress = partial(inputs.progress, "solve") if inputs.progress else None
+    parameters = inputs.parameters
+    if isinstance(fused, SphereCamera):
+        from stabilize.path.rotation.sphere import solve_sphere  # imported late: it loads SciPy
+
+        return solve_sphere(fused, inputs.config.path, progress, parameters.path.rotation)
+
+    camera, motion, config = fused.camera, fused.motion, fused.config
+    if config.path.invented_limit is not None:
+        camera = with_mismatch(camera, motion, parameters.path.coverage)
+    speed_up = config.render.hyperlapse
+    task = SolverTask(
+        camera,
+        fused.rotation,
+        fused.correction,
+        config.path,
+        progress,
+        error=camera.error,
+        jitter=np.sqrt(2) * motion.residual.astype(np.float64),  # an acceleration has the errors of two pairs
+        fuse=config.fuse,
+        flow=partial(vertex_flow, motion, fused.fields, parameters=parameters.fusion),
+        window_camera=partial(_fuse_window, fused, parameters.fusion),
+        video=inputs.video,
+        hyperlapse=None if speed_up is None else (speed_up, config.render.fps),
+        parameters=parameters.path,
+        outlooks=partial(_fuse_stream, fused, parameters),
+    )
+    return run_solver(task)
+
+
+def _fuse_stream(fused: FusedMotion, parameters: Parameters, look_ahead: int) -> Iterator[Outlook]:
+    """Yield what live video would know of the camera when each frame is due."""
+    from stabilize.pipeline.online import motion_outlooks, stream_settings  # imported late: few solvers need them
+
+    motion = fused.motion
+    settings = stream_settings(motion.geometry, motion.timeline.time_base, fused.config, parameters)
+    return motion_outlooks(motion, fused.fields, settings, look_ahead)
+
+
+def _fuse_window(fused: FusedMotion, parameters: FusionParameters, frames: slice, pending: int = 0) -> CameraPath:
+    """Return the camera path of some frames alone, for a solver that must not use later ones."""
+    from stabilize.pipeline.online import window_camera  # imported late: only plug-ins need it
+
+    config = fused.config
+    return window_camera(
+        fused.motion, config.fuse, fused.fields, frames, pending, model=config.path.model, parameters=parameters
+    )

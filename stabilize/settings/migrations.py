@@ -1,0 +1,40 @@
+"""Read settings that were stored under other names: in a TOML file, or by position in a pickle."""
+
+from __future__ import annotations
+
+from dataclasses import fields
+from typing import Any
+
+from stabilize.settings.values import LEAST_SQUARES
+
+FORMER_SOLVER = "l1"
+"""The name under which versions up to 0.8 stored the default solver."""
+REMOVED_SETTINGS = {"fuse": "doubt", "path": "loss"}
+"""Table -> a setting of 0.1 that has no counterpart: every motion has its own error, and the loss is quadratic."""
+
+
+def migrate_tables(stored: dict[str, Any]) -> dict[str, Any]:
+    """Return the tables of a settings file of any release with today's names. Invalid entries are left as they are."""
+    tables = {name: dict(table) if isinstance(table, dict) else table for name, table in stored.items()}
+    if isinstance(tables.get("warp"), dict) and isinstance(tables.setdefault("render", {}), dict):
+        tables["render"] = tables.pop("warp") | tables["render"]
+    for name, setting in REMOVED_SETTINGS.items():
+        if isinstance(tables.get(name), dict):
+            tables[name].pop(setting, None)
+    if isinstance(tables.get("path"), dict) and "solver" in tables["path"]:
+        tables["path"]["solver"] = migrate_value("path.solver", tables["path"]["solver"])
+    return tables
+
+
+def migrate_value(name: str, value: Any) -> Any:
+    """Return today's form of the stored value of a setting, which is given by its dotted name."""
+    return LEAST_SQUARES if name == "path.solver" and value == FORMER_SOLVER else value
+
+
+def restore_section(section: Any, table: str, values: list[Any], *, removed_index: int) -> None:
+    """Set the fields of a section from a pickle. One of 0.8.0 has a further value at `removed_index`."""
+    names = [field.name for field in fields(section)]
+    if len(values) > len(names):
+        values = values[:removed_index] + values[removed_index + 1 :]
+    for name, value in zip(names, values, strict=True):
+        object.__setattr__(section, name, migrate_value(f"{table}.{name}", value))

@@ -1,1 +1,0 @@
-"""Text to and from users: messages that name options, escaping, and the syntax of rectangles."""
