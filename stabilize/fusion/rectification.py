@@ -11,7 +11,6 @@ from dataclasses import dataclass, field
 
 import numpy as np
 
-from stabilize import kernels
 from stabilize.core import Float, Float16
 from stabilize.geometry.crop import place
 from stabilize.geometry.grid import node_points, sample_extrapolated
@@ -127,13 +126,6 @@ def rectified_motion(motion: InputMotion, wobble: Float) -> tuple[Float, Float]:
 def _deviation_from_steps(motion: InputMotion, wobble: Float) -> Float:
     """Follow each node into the next rectified frame. Return how far (m, k, 2) it is from where the step takes it."""
     nodes, extent, step = motion.nodes, motion.extent, motion.step
-    if kernels.USED and len(step):  # the compiled equivalent of the code below
-        out = np.empty((len(step), nodes.size))
-        local, meshes, cols = kernels.as_rows(motion.local), kernels.as_rows(wobble), motion.local.shape[2]
-        kernels.compiled.follow_nodes(
-            nodes.reshape(1, -1), kernels.as_rows(step), local, meshes, out, cols, *extent, INVERSION_STEPS
-        )
-        return out.reshape(-1, *nodes.shape)
     in_input = nodes + wobble[:-1].reshape(-1, *nodes.shape)
     in_next_input = place(in_input, step) + sample_extrapolated(motion.local.astype(np.float64), in_input, extent)
     arrived = by_step = place(nodes, step)

@@ -10,7 +10,6 @@ from functools import lru_cache
 import numpy as np
 from numpy.typing import NDArray
 
-from stabilize import kernels
 from stabilize.core import Float, Float16, Float32
 
 
@@ -58,11 +57,7 @@ def sample(values: Float | Float32 | Float16, points: Float, half_extent: tuple[
     n, rows, cols, _ = values.shape
     if points.ndim == 2:
         points = np.broadcast_to(points, (n, *points.shape))
-    if kernels.USED and points.size and len(points) == n:  # the compiled equivalent of the code below
-        grids, positions, out = kernels.as_rows(values), kernels.as_rows(points), np.empty(points.shape)
-        kernels.compiled.sample_grids(grids, positions, out.reshape(n, -1), cols, *half_extent)
-        return out
-    # Unlike `clip`, `fmax` also clamps NaN, as the kernel does.
+    # Unlike `clip`, `fmax` also clamps NaN.
     col = np.minimum(np.fmax((points[..., 0] / half_extent[0] + 1) / 2 * (cols - 1), 0), cols - 1)
     row = np.minimum(np.fmax((points[..., 1] / half_extent[1] + 1) / 2 * (rows - 1), 0), rows - 1)
     left, top = np.minimum(col.astype(np.intp), cols - 2), np.minimum(row.astype(np.intp), rows - 2)

@@ -13,7 +13,6 @@ from typing import TYPE_CHECKING, Any, Protocol
 import numpy as np
 from numpy.typing import NDArray
 
-from stabilize import kernels
 from stabilize.core import Float, Float16, check_mesh
 from stabilize.core.checks import check_array
 from stabilize.core.gyro_sync import GyroSync
@@ -201,20 +200,9 @@ class CameraRotation:
         if not (line_rotvec.any() or line_shift.any()):
             return points
         for _ in range(SHUTTER_ITERATIONS):
-            turned, shift = self._turn_by_line(line_rotvec, line_shift, rays, points)
-            points = self.lens.points(turned) + shift
+            rotvec, shift = interpolate_lines(self, line_rotvec, line_shift, points)
+            points = self.lens.points(rotate_rays(rotvec, rays)) + shift
         return points
-
-    def _turn_by_line(self, line_rotvec: Float, line_shift: Float, rays: Float, points: Float) -> tuple[Float, Float]:
-        """Rotate rays (n, k, 3) as at the lines of points (n, k, 2), and return them with the lens shifts there."""
-        if kernels.USED and points.size and len(points) == len(line_rotvec):  # the equivalent of the code below
-            axis = 0 if self.by_columns else 1
-            bands, lines = np.concatenate([line_rotvec, line_shift], axis=2), points[..., axis] / self.half_extent[axis]
-            turned, shift = np.empty(rays.shape), np.empty(points.shape)
-            kernels.compiled.turn_by_line(*map(kernels.as_rows, (bands, lines, rays, turned, shift)))
-            return turned, shift
-        rotvec, shift = interpolate_lines(self, line_rotvec, line_shift, points)
-        return rotate_rays(rotvec, rays), shift
 
 
 def interpolate_lines(

@@ -26,18 +26,13 @@ except ImportError as error:
 else:
     USED = WANTED and getattr(compiled, "INTERFACE", None) == INTERFACE
 
-__all__ = ["USED", "as_rows", "compiled", "packed", "takes"]
+__all__ = ["USED", "compiled", "packed", "takes"]
 
 
 def packed(values: ArrayLike) -> NDArray[np.float64]:
     """Return contiguous, aligned float64 for the compiled kernels. A field of a structured array may be unaligned."""
     array = np.ascontiguousarray(values, np.float64)
     return array if array.flags.aligned else array.copy()
-
-
-def as_rows(array: NDArray[Any]) -> NDArray[np.float64]:
-    """Return an array (n, ...) as the n contiguous, aligned rows of float64 that the kernels take."""
-    return packed(array).reshape(len(array), -1)
 
 
 def takes(*planes: NDArray[Any], deep: bool = False) -> bool:

@@ -78,9 +78,6 @@ def add_to_gap(depth: Float32, confidence: Float32, offset: Float32, state: Floa
 def add_grid(grid: Float32, plane: _Samples, deep: bool, /) -> None:
     """Add the code values of an edge-to-edge node grid to a plane of 8 bits, or of 10 if `deep`."""
 
-def similarity_field(wobble: Float, nodes: Float, out: Float32, cols: int, /, *mapping: tuple[float, ...]) -> None:
-    """Fill `out` as `geometry.similarity_field` does. Each array is one row of (x, y) pairs."""
-
 def extend_flow(before: Float32, after: Float32, overlap: Float32, flow: Float32, /, *constants: float) -> None:
     """Change `flow` (rows, 2 * cols) in place, as `_extend_flow` of `rendering.fill.layers`."""
 
@@ -154,21 +151,6 @@ def transfer_points(H: Float, points: Float, out: Float, /) -> None:
 def transfer_errors(H: Float, prev: Float, next_: Float, out: Float, /) -> None:
     """Write the distances (1, k) between `prev` (k, 2), mapped by `H` (1, 9), and `next_`."""
 
-def sample_grids(grids: Float, points: Float, out: Float, cols: int, half_width: float, half_height: float, /) -> None:
-    """Write the bilinear values (n, 2 p) of grids (n, 2 rows cols) at points (n, 2 p), as `fields.grid.sample`."""
-
-def follow_nodes(nodes: Float, steps: Float, local: Float, wobble: Float, out: Float, /, *arguments: float) -> None:
-    """Write `rectification._deviation_from_steps` (m, 2 k) for nodes (1, 2 k), steps (m, 4), and their meshes.
-
-    The other arguments are the number of columns, the half width and height, and the number of inversion steps.
-    """
-
-def turn_by_line(bands: Float, lines: Float, rays: Float, turned: Float, shifts: Float, /) -> None:
-    """Write the rays (n, 3 k) rotated as at their `lines` (n, k) from -1 to 1, and the lens shifts (n, 2 k) there.
-
-    `bands` (n, 5 BANDS) holds the rotation vector and the lens shift of each band.
-    """
-
 def fit_group(prev: Float, next_: Float, weight: Float, scales: Float, H: Float, /) -> None:
     """Move `H` (1, 9) from the identity to the median shift of matches (k, 2) with a `weight` (1, k).
 
@@ -197,31 +179,6 @@ def fit_mesh(points: Float, residuals: Float, trust: Float, scales: Float, bendi
 
     `trust` (1, k) is weighted robustly for each of the `scales` (1, m). `bending` (n, 2 cols + 1) is the transposed
     lower band of the regulariser. Returns False if the equations are not positive definite.
-    """
-
-def band_factorise(band: Float, /) -> bool:
-    """Make Cholesky's factor of a transposed lower band (n, h), in place; False where there is none."""
-
-def band_solve(factor: Float, x: Float, /) -> None:
-    """Make solutions of right sides (m, n), in place."""
-
-def interior_point(
-    band: Float,
-    gradient: Float,
-    rows: Float,
-    limit: Float,
-    compliance: Float,
-    state: Float,
-    iterations: int,
-    tolerance: float,
-    step_fraction: float,
-    regularisation: float,
-    /,
-) -> bool:
-    """Iterate on a `state` (1, 4 n + 2 n c) of `path.crop_solver.interior_point` in place, and say if it converged.
-
-    `band` (4 n, h) and `gradient` (1, 4 n) are the objective. `rows` (n, 4 c), `limit` (n, c) and `compliance`
-    (1, n c) are the constraints.
     """
 
 def apply_lut(

@@ -1,19 +1,5 @@
-/* Place a neighbouring frame, correct it by optical flow, and compare it with the frame whose border it fills. */
+/* Correct a neighbouring frame by optical flow, and compare it with the frame whose border it fills. */
 #include "grids.h"
-
-KERNEL void similarity_field(Array wobble, Array nodes, Array out, FieldMap map, double *scratch) {
-    double *rectified = scratch, *offset = scratch + nodes.cols, *node = ROW(double, nodes, 0);
-    for (int i = 0; i < nodes.cols; i += 2) {
-        rectified[i] = map.a * node[i] - map.b * node[i + 1] + map.x;
-        rectified[i + 1] = map.b * node[i] + map.a * node[i + 1] + map.y;
-    }
-    Array points = {(char *)rectified, 0, 1, nodes.cols}, offsets = {(char *)offset, 0, 1, nodes.cols};
-    sample_grids(wobble, map.wobble_cols, points, map.half_width, map.half_height, offsets);
-    for (int i = 0; i < nodes.cols; i += 2) {
-        ROW(float, out, 0)[i] = (float)((rectified[i] + offset[i]) * map.scale_x + map.centre_x);
-        ROW(float, out, 0)[i + 1] = (float)((rectified[i + 1] + offset[i + 1]) * map.scale_y + map.centre_y);
-    }
-}
 
 KERNEL void extend_flow(Array before, Array after, Array overlap, Array flow, float flow_max, float residual_levels,
                         float known, float *scratch) {

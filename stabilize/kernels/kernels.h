@@ -117,12 +117,6 @@ typedef struct {
 } FitQuality;
 
 typedef struct {
-    Array band, gradient, rows, limit, compliance;
-    int iterations;
-    double tolerance, step_fraction, regularisation;
-} Programme;
-
-typedef struct {
     int deep, linear; /* 10 bits instead of 8; bilinear instead of bicubic */
 } Sampling;
 
@@ -135,11 +129,6 @@ typedef struct {
 typedef struct {
     float node_px, edge_px, edge_weight, enough;
 } GapWeights;
-
-typedef struct {
-    int wobble_cols;
-    double half_width, half_height, a, b, x, y, scale_x, scale_y, centre_x, centre_y;
-} FieldMap;
 
 typedef struct {
     float offset_max, partial_confidence, partial_ramp[2], similarity_ramp[2], overlap_ramp[2];
@@ -163,7 +152,6 @@ void sample_bilinear(Array image, Array x, Array y, Array out, float scale, floa
 void locate_nodes(Array field, Array out, float first, float last_x, float last_y, float *scratch); /* 6 rows of `out` */
 void add_to_gap(Array depth, Array confidence, Array offset, Array state, GapWeights how);
 void add_grid(Array grid, Array plane, int deep, float *scratch); /* 2 rows of `plane` */
-void similarity_field(Array wobble, Array nodes, Array out, FieldMap map, double *scratch); /* 2 rows */
 void extend_flow(Array before, Array after, Array overlap, Array flow, float flow_max, float residual_levels, float known,
                  float *scratch); /* 5 images, and PUSH_PULL_SCRATCH for 2 channels */
 void compare_images(Array first, Array second, Array both, Array out, Comparison how,
@@ -185,10 +173,6 @@ void block_means(Array plane, Array out, uint16_t *scratch); /* a row */
 void area_means(Array plane, Array out, int deep, float *scratch); /* zeros: a row, and (AREA_TAPS + 2) (out.cols + 9) */
 void transfer_points(const double *H, Array points, Array out);
 void transfer_errors(const double *H, Array prev, Array next, double *out);
-void sample_grids(Array grids, int cols, Array points, double half_width, double half_height, Array out);
-void follow_nodes(const double *nodes, Array steps, Array local, Array wobble, int cols, double half_width, double half_height,
-                  int inversion_steps, Array out);
-void turn_by_line(Array bands, Array lines, Array rays, Array turned, Array shifts);
 void fit_group(Array prev, Array next, const double *trust, Array scales, double *H, double *scratch); /* 2 per match */
 void test_agreement(Array residual, const double *variance, double tolerance2, double sigmas, double *out);
 void best_similarity(UnitMatches matches, Array draws, double model_error2, double sigmas, double damping, Array residual,
@@ -199,7 +183,6 @@ int fit_mesh(Array points, Array residuals, const double *trust, Array scales, A
              double *scratch); /* `bending` and `values` again */
 int band_factorise(Array band);
 void band_solve(Array factor, double *x);
-int interior_point(Programme programme, double *state, double *scratch); /* the band, 2 per unknown, 7 per bound */
 
 /* The tables of `apply_lut`, as _compiled.pyi describes them. */
 typedef struct {

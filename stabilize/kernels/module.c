@@ -221,20 +221,6 @@ static PyObject *call_add_grid(PyObject *module, PyObject *arguments) {
     return release(&given, fit);
 }
 
-static PyObject *call_similarity_field(PyObject *module, PyObject *arguments) {
-    Arguments given = {0};
-    PyObject **o = given.objects;
-    FieldMap map;
-    int fit = PyArg_ParseTuple(arguments, "OOOi(dd)(dddd)(dd)(dd)", o, o + 1, o + 2, &map.wobble_cols, &map.half_width,
-                               &map.half_height, &map.a, &map.b, &map.x, &map.y, &map.scale_x, &map.scale_y, &map.centre_x,
-                               &map.centre_y) && hold(&given, "ddf", 1);
-    Array *a = given.arrays, wobble = a[0], nodes = a[1], out = a[2];
-    fit = fit && wobble.rows == 1 && map.wobble_cols >= 2 && wobble.cols / 4 >= map.wobble_cols && nodes.rows == 1 &&
-          nodes.cols % 2 == 0 && has_shape(out, 1, nodes.cols) && reserve(&given, 2 * nodes.cols, sizeof(double));
-    if (fit) similarity_field(wobble, nodes, out, map, given.scratch); /* too brief to release the GIL */
-    return release(&given, fit);
-}
-
 static PyObject *call_extend_flow(PyObject *module, PyObject *arguments) {
     Arguments given = {0};
     PyObject **o = given.objects;
@@ -525,47 +511,6 @@ static PyObject *call_transfer_errors(PyObject *module, PyObject *arguments) {
     return release(&given, fit);
 }
 
-static PyObject *call_sample_grids(PyObject *module, PyObject *arguments) {
-    Arguments given = {0};
-    PyObject **o = given.objects;
-    int cols;
-    double half_width, half_height;
-    int fit = PyArg_ParseTuple(arguments, "OOOidd", o, o + 1, o + 2, &cols, &half_width, &half_height) &&
-              hold(&given, "ddd", 1);
-    Array *a = given.arrays, grids = a[0], points = a[1], out = a[2];
-    fit = fit && cols >= 2 && cols <= grids.cols / 4 && points.rows == grids.rows && points.cols % 2 == 0 &&
-          has_shape(out, points.rows, points.cols);
-    if (fit) sample_grids(grids, cols, points, half_width, half_height, out);
-    return release(&given, fit);
-}
-
-static PyObject *call_follow_nodes(PyObject *module, PyObject *arguments) {
-    Arguments given = {0};
-    PyObject **o = given.objects;
-    int cols, inversion_steps;
-    double half_width, half_height;
-    int fit = PyArg_ParseTuple(arguments, "OOOOOiddi", o, o + 1, o + 2, o + 3, o + 4, &cols, &half_width, &half_height,
-                               &inversion_steps) && hold(&given, "ddddd", 1);
-    Array *a = given.arrays, nodes = a[0], steps = a[1], local = a[2], wobble = a[3], out = a[4];
-    fit = fit && cols >= 2 && cols <= nodes.cols / 4 && nodes.cols % (2 * cols) == 0 && nodes.rows == 1 && steps.cols == 4 &&
-          has_shape(local, steps.rows, nodes.cols) && has_shape(wobble, steps.rows + 1, nodes.cols) &&
-          has_shape(out, steps.rows, nodes.cols);
-    if (fit) follow_nodes(ROW(double, nodes, 0), steps, local, wobble, cols, half_width, half_height, inversion_steps, out);
-    return release(&given, fit);
-}
-
-static PyObject *call_turn_by_line(PyObject *module, PyObject *arguments) {
-    Arguments given = {0};
-    PyObject **o = given.objects;
-    int fit = PyArg_ParseTuple(arguments, "OOOOO", o, o + 1, o + 2, o + 3, o + 4) && hold(&given, "ddddd", 2);
-    Array *a = given.arrays, bands = a[0], lines = a[1], rays = a[2], turned = a[3], shifts = a[4];
-    fit = fit && bands.cols >= 10 && lines.rows == bands.rows && lines.cols <= INT32_MAX / 3 &&
-          has_shape(rays, lines.rows, 3 * lines.cols) && has_shape(turned, rays.rows, rays.cols) &&
-          has_shape(shifts, lines.rows, 2 * lines.cols);
-    if (fit) turn_by_line(bands, lines, rays, turned, shifts);
-    return release(&given, fit);
-}
-
 static PyObject *call_fit_group(PyObject *module, PyObject *arguments) {
     Arguments given = {0};
     PyObject **o = given.objects;
@@ -629,55 +574,6 @@ static PyObject *call_fit_mesh(PyObject *module, PyObject *arguments) {
     return fit ? PyBool_FromLong(definite) : NULL;
 }
 
-static PyObject *call_band_factorise(PyObject *module, PyObject *arguments) {
-    Arguments given = {0};
-    PyObject **o = given.objects;
-    int fit = PyArg_ParseTuple(arguments, "O", o) && hold(&given, "d", 1);
-    Array *a = given.arrays, band = a[0];
-    fit = fit && band.cols > 0;
-    int definite;
-    Py_BEGIN_ALLOW_THREADS
-    definite = fit && band_factorise(band);
-    Py_END_ALLOW_THREADS
-    Py_XDECREF(release(&given, fit));
-    return fit ? PyBool_FromLong(definite) : NULL;
-}
-
-static PyObject *call_band_solve(PyObject *module, PyObject *arguments) {
-    Arguments given = {0};
-    PyObject **o = given.objects;
-    int fit = PyArg_ParseTuple(arguments, "OO", o, o + 1) && hold(&given, "dd", 1);
-    Array *a = given.arrays, factor = a[0], x = a[1];
-    fit = fit && factor.cols > 0 && x.cols == factor.rows;
-    Py_BEGIN_ALLOW_THREADS
-    for (int row = 0; fit && row < x.rows; row++) band_solve(factor, ROW(double, x, row));
-    Py_END_ALLOW_THREADS
-    return release(&given, fit);
-}
-
-static PyObject *call_interior_point(PyObject *module, PyObject *arguments) {
-    Arguments given = {0};
-    PyObject **o = given.objects;
-    Programme p;
-    int fit = PyArg_ParseTuple(arguments, "OOOOOOiddd", o, o + 1, o + 2, o + 3, o + 4, o + 5, &p.iterations,
-                               &p.tolerance, &p.step_fraction, &p.regularisation) &&
-              hold(&given, "dddddd", 1);
-    Array *a = given.arrays, state = a[5];
-    p.band = a[0], p.gradient = a[1], p.rows = a[2], p.limit = a[3], p.compliance = a[4];
-    int64_t bounds = (int64_t)p.limit.rows * p.limit.cols;
-    fit = fit && bounds > 0 && p.band.cols >= 4 && p.band.rows == 4 * (int64_t)p.limit.rows &&
-          has_shape(p.gradient, 1, p.band.rows) && p.rows.rows == p.limit.rows &&
-          p.rows.cols == 4 * (int64_t)p.limit.cols && p.compliance.rows == 1 && p.compliance.cols == bounds &&
-          state.rows == 1 && state.cols == p.band.rows + 2 * bounds &&
-          reserve(&given, (size_t)p.band.rows * (p.band.cols + 2) + 7 * (size_t)bounds, sizeof(double));
-    int has_converged = 0;
-    Py_BEGIN_ALLOW_THREADS
-    if (fit) has_converged = interior_point(p, ROW(double, state, 0), given.scratch);
-    Py_END_ALLOW_THREADS
-    Py_XDECREF(release(&given, fit));
-    return fit ? PyBool_FromLong(has_converged) : NULL;
-}
-
 static PyMethodDef functions[] = {
     {"warp_bicubic", call_warp_bicubic, METH_VARARGS, NULL},
     {"warp_bilinear", call_warp_bilinear, METH_VARARGS, NULL},
@@ -689,7 +585,6 @@ static PyMethodDef functions[] = {
     {"locate_nodes", call_locate_nodes, METH_VARARGS, NULL},
     {"add_to_gap", call_add_to_gap, METH_VARARGS, NULL},
     {"add_grid", call_add_grid, METH_VARARGS, NULL},
-    {"similarity_field", call_similarity_field, METH_VARARGS, NULL},
     {"extend_flow", call_extend_flow, METH_VARARGS, NULL},
     {"compare_images", call_compare_images, METH_VARARGS, NULL},
     {"contrast_pyramid", call_contrast_pyramid, METH_VARARGS, NULL},
@@ -706,16 +601,10 @@ static PyMethodDef functions[] = {
     {"area_means", call_area_means, METH_VARARGS, NULL},
     {"transfer_points", call_transfer_points, METH_VARARGS, NULL},
     {"transfer_errors", call_transfer_errors, METH_VARARGS, NULL},
-    {"sample_grids", call_sample_grids, METH_VARARGS, NULL},
-    {"follow_nodes", call_follow_nodes, METH_VARARGS, NULL},
-    {"turn_by_line", call_turn_by_line, METH_VARARGS, NULL},
     {"fit_group", call_fit_group, METH_VARARGS, NULL},
     {"best_similarity", call_best_similarity, METH_VARARGS, NULL},
     {"fit_homography", call_fit_homography, METH_VARARGS, NULL},
     {"fit_mesh", call_fit_mesh, METH_VARARGS, NULL},
-    {"band_factorise", call_band_factorise, METH_VARARGS, NULL},
-    {"band_solve", call_band_solve, METH_VARARGS, NULL},
-    {"interior_point", call_interior_point, METH_VARARGS, NULL},
     {0},
 };
 static PyModuleDef definition = {PyModuleDef_HEAD_INIT, .m_name = "_compiled", .m_methods = functions};

@@ -7,14 +7,12 @@ from typing import get_args
 
 import numpy as np
 
-from stabilize import kernels
 from stabilize.core import SHIFT_UNITS_MAX, CameraPath, Float, FrameGeometry, Timeline, WarpField
 from stabilize.core.checks import check_array
 from stabilize.geometry.crop import edge_crop, edge_middles, fraction_outside, place
 from stabilize.geometry.grid import sample
 from stabilize.geometry.lens_correction import LensCorrection
 from stabilize.geometry.similarity import Complex, compose, inverse, to_complex, to_real
-from stabilize.geometry.similarity_field import compiled_similarity_field
 from stabilize.geometry.smoothing import running_sum
 from stabilize.geometry.warp import finite_points, nodes_for, output_nodes, warp_field
 from stabilize.path.coverage import Coverage
@@ -186,12 +184,9 @@ class SimilarityPath:
         """
         warn_of_active_area(self.geometry)
         pose, frame = self._pose(source, time_s), slice(source, source + 1)
-        if kernels.USED and self.correction is None:
-            field = compiled_similarity_field(pose, self.camera.wobble[frame], self.geometry, self.margin)
-        else:
-            grid = self.geometry, self.margin, nodes_for(self.camera.wobble)
-            rectified = place(output_nodes(*grid), to_real(pose[None]))
-            field = warp_field(self._filmed(frame, rectified)[0], *grid)
+        grid = self.geometry, self.margin, nodes_for(self.camera.wobble)
+        rectified = place(output_nodes(*grid), to_real(pose[None]))
+        field = warp_field(self._filmed(frame, rectified)[0], *grid)
         if source % spool.CHUNK_FRAMES == 0:
             spool.release(self.camera.wobble)
         return field

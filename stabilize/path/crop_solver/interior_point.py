@@ -17,7 +17,6 @@ from itertools import combinations_with_replacement
 
 import numpy as np
 
-from stabilize import kernels
 from stabilize.core import Float
 from stabilize.errors import SolveError
 from stabilize.geometry import banded
@@ -58,14 +57,8 @@ def minimise(band: Float, gradient: Float, constraints: list[Constraints]) -> Fl
     # The state holds the unknowns, then the slack of each constraint, then its multiplier.
     state = np.concatenate([np.zeros_like(gradient), np.abs(limit) + INITIAL_SLACK, np.ones_like(limit)], axis=None)
     has_converged = False
-    if kernels.USED:
-        arrays = band.T, gradient.reshape(1, -1), rows.reshape(len(rows), -1), limit, compliance.reshape(1, -1)
-        has_converged = kernels.compiled.interior_point(
-            *arrays, state[None], ITERATIONS_MAX, TOLERANCE, STEP_FRACTION, REGULARISATION
-        )
-    else:
-        with np.errstate(all="ignore"), suppress(np.linalg.LinAlgError):
-            has_converged = _iterate(band, gradient, Constraints(rows, limit, compliance), state)
+    with np.errstate(all="ignore"), suppress(np.linalg.LinAlgError):
+        has_converged = _iterate(band, gradient, Constraints(rows, limit, compliance), state)
     if not has_converged:
         raise SolveError(
             Message("the path solver did not converge: try another ", Option("--smoothness"), ", and report the clip")
@@ -74,7 +67,7 @@ def minimise(band: Float, gradient: Float, constraints: list[Constraints]) -> Fl
 
 
 def _iterate(band: Float, gradient: Float, constraints: Constraints, state: Float) -> bool:
-    """Improve the state in place, and return whether it has converged. `kernels/interior_point.c` does the same."""
+    """Improve the state in place, and return whether it has converged."""
     rows = constraints.rows
     positive = state[gradient.size :].reshape(2, *constraints.limit.shape)
     slack, multiplier = positive

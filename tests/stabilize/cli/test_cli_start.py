@@ -12,7 +12,6 @@ from pathlib import Path
 
 import pytest
 
-from stabilize import kernels
 from stabilize.cli.boundary import run
 from tests.products import every_value_once
 from tests.short_clips import write_small
@@ -67,7 +66,6 @@ def test_a_plain_run_loads_only_what_it_needs(tmp_path):
         "scipy.spatial",
         "yaml",
     }
-    assert ("scipy.linalg" in modules) != kernels.USED
     assert ("stabilize.gyro.readers" in modules) == (find_spec("telemetry_parser") is not None)
 
 

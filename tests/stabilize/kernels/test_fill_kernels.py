@@ -2,13 +2,10 @@
 
 from __future__ import annotations
 
-from dataclasses import replace
-
 import numpy as np
 import pytest
 
 from stabilize.core import WarpField
-from stabilize.path.similarity import SimilarityPath
 from stabilize.rendering.fill import layers
 from stabilize.rendering.fill.gap import Gap
 from stabilize.rendering.fill.lighting import add_levels
@@ -17,7 +14,6 @@ from stabilize.rendering.frames.matching import SourceFrame
 from stabilize.video.frame import Frame
 from stabilize.video.pixel_formats import LAYOUTS
 from tests.stabilize.kernels.fallbacks import built, with_and_without
-from tests.stabilize.path.shaking_camera import camera_of, shaky_steps
 
 
 @built
@@ -87,12 +83,3 @@ def test_levels_are_added_as_by_opencv(name, dtype, shape):
         return frame.planes[0].astype(int)
 
     np.testing.assert_allclose(*with_and_without(add), atol=1)
-
-
-@built
-def test_the_field_of_a_neighbour_is_that_of_numpy():
-    camera = camera_of(shaky_steps(5))
-    wobble = np.random.default_rng(4).normal(0, 0.01, camera.wobble.shape).astype(np.float16)
-    camera = replace(camera, wobble=wobble, geometry=replace(camera.geometry, pixel_aspect=1.2))
-    path = SimilarityPath(camera, np.tile([0.9, 0.1, 0.2, -0.1], (5, 1)), margin=(-40, 0))
-    np.testing.assert_allclose(*with_and_without(lambda: path.field(4, 0.05).source_px), atol=1e-4)

@@ -10,12 +10,6 @@ import pytest
 
 from stabilize import kernels
 from stabilize.core import WarpField
-from stabilize.fusion.gyro.lens import UnitFrameLens
-from stabilize.fusion.rectification import InputMotion, rectified_motion
-from stabilize.geometry import banded
-from stabilize.geometry.grid import sample
-from stabilize.geometry.rotation import BANDS, CameraRotation
-from stabilize.gyro.lens import simple_lens
 from stabilize.motion.fitting.homography import WeightedMatches, best_similarity, fit_homography
 from stabilize.motion.fitting.mesh import fit_mesh
 from stabilize.motion.fitting.models import errors, transfer
@@ -28,7 +22,6 @@ from stabilize.motion.tracking.levels import combine_levels
 from stabilize.motion.tracking.lucas_kanade import contrast_pyramid, track_points
 from stabilize.motion.tracking.stored_matches import kept_matches, median_residuals, weighted_matches
 from stabilize.motion.tracking.tracks import _clean_matches, continue_tracks
-from stabilize.path.crop_solver import interior_point
 from stabilize.rendering.filters.colour_transform import ColourTransform
 from stabilize.rendering.filters.cube import Lut, Table
 from stabilize.rendering.warp.cpu_backend import CpuWarp
@@ -39,7 +32,6 @@ from stabilize.video.frame import Frame
 from stabilize.video.metadata.colour import Colour
 from stabilize.video.pixel_formats import LAYOUTS
 from tests.stabilize.kernels.fallbacks import built, with_and_without
-from tests.stabilize.path.quadratic_programme import random_programme
 
 
 def texture(height, width):
@@ -335,65 +327,6 @@ def test_the_mesh_is_fitted_as_by_numpy(half_extent):
     compiled, plain = with_and_without(lambda: fit_mesh(points, residual, trust, half_extent, 0.012))
     assert np.abs(plain).max() > 0.003
     np.testing.assert_allclose(compiled, plain, atol=1e-7, rtol=1e-3)
-
-
-@pytest.mark.parametrize(("height", "size"), [(1, 3), (4, 4), (9, 5), (26, 70)])
-def test_banded_matrices_behave_like_full_ones(height, size):
-    rng = np.random.default_rng(0)
-    band, right, full = rng.normal(size=(height, size)), rng.normal(size=(2, size)), np.zeros((size, size))
-    band[0] += 4 * height
-    for below, column in np.ndindex(band.shape):
-        if column + below < size:
-            full[column + below, column] = full[column, column + below] = band[below, column]
-
-    def check():
-        np.testing.assert_allclose(banded.solve(banded.factorise(band.copy()), right) @ full, right)
-        with pytest.raises(np.linalg.LinAlgError):
-            banded.factorise(-band)
-
-    with_and_without(check)
-
-
-@built
-@pytest.mark.parametrize("frames", [4, 41])
-def test_the_path_solver_finds_the_same_poses(frames):
-    _, programme = random_programme(frames, 1)
-    compiled, plain = with_and_without(lambda: interior_point.minimise(*programme))
-    assert np.abs(plain).max() > 0.01
-    np.testing.assert_allclose(compiled, plain, atol=1e-7)
-
-
-@built
-@pytest.mark.parametrize("shape", [(1, 2, 2), (3, 10, 17), (2, 17, 10)])
-@pytest.mark.parametrize("dtype", [np.float16, np.float64])
-def test_grids_are_sampled_alike(shape, dtype):
-    rng = np.random.default_rng(0)
-    grids, points = rng.normal(size=(*shape, 2)).astype(dtype), rng.uniform(-1.2, 1.2, (shape[0], 50, 2))
-    points[:, :3] = (-1, -0.6), (1, 0.6), (np.nan, np.nan)
-    np.testing.assert_allclose(*with_and_without(lambda: sample(grids, points, (1.0, 0.6))), atol=1e-12)
-
-
-@built
-@pytest.mark.parametrize("shape", [(2, 2), (10, 17), (17, 10)])
-def test_motion_is_rectified_alike(shape):
-    rng = np.random.default_rng(0)
-    step = rng.normal((1, 0, 0, 0), 0.1, (3, 4))  # which takes nodes out of the frame
-    motion = InputMotion(step, rng.normal(0, 0.01, (3, *shape, 2)).astype(np.float16), (1.0, 0.6))
-    wobble = rng.normal(0, 0.01, (4, *shape, 2))
-    for compiled, plain in zip(*with_and_without(lambda: rectified_motion(motion, wobble)), strict=True):
-        np.testing.assert_allclose(compiled, plain, atol=1e-12)
-
-
-@built
-@pytest.mark.parametrize("by_columns", [False, True])
-def test_rays_are_projected_alike_through_a_rolling_shutter(by_columns):
-    rng = np.random.default_rng(0)
-    turn, shift = rng.normal(0, 0.02, (3, BANDS, 3)), rng.normal(0, 0.01, (3, BANDS, 2))
-    turn[0] = 0
-    lens = UnitFrameLens(simple_lens(640, 360, 500), 320)
-    camera = CameraRotation(np.zeros((3, 3)), turn, shift, by_columns, np.ones(3, bool), False, (1.0, 0.5625), lens)
-    rays = rng.normal((0, 0, 1), 0.5, (3, 200, 3))  # some are outside the frame, or behind the camera
-    np.testing.assert_allclose(*with_and_without(lambda: camera.project(slice(0, 3), rays)), rtol=1e-9, atol=1e-12)
 
 
 @built
