@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import difflib
 import glob
-import os
 import re
 from collections.abc import Iterable
 from pathlib import Path
@@ -15,9 +14,10 @@ from stabilize.notes.messages import Message, Option
 from stabilize.settings.config import Config, entries
 from stabilize.settings.overrides import MAX_NAME_CHARACTERS, nested, updated, with_settings
 from stabilize.settings.regions import regions_in
+from stabilize.storage.input_files import FILE_SETTINGS
 
 SOURCE, OUTPUT, GYRO = "source", "output", "gyro"  # the columns that name files
-RELATIVE_FILES = ("render.lut", "gyro.frame_times")  # settings whose paths start at the list
+RELATIVE_FILES = ("render.lut", "gyro.frame_times", "gyro.lens", "gyro.ois")  # settings whose paths start at the list
 # A column of this form is meant as a setting, so a typing error in it is refused and not ignored.
 _SETTING = re.compile(r"[a-z_]{2,}\.[a-z_].*")
 _LABEL = re.compile(r"[^\W\d_][^/\\_]{0,60}")  # begins with a letter; has no folder and no underscore
@@ -34,11 +34,9 @@ def row_config(row: Row, config: Config) -> Config:
     folder = Path(row.path).parent
     for name in cells.keys() & {"motion.ignore", "motion.track_region"}:
         cells[name] = regions_in(folder, cells[name])
-    # Released lists name these two from the working folder, which therefore comes first.
-    either = cells.keys() & {"gyro.lens", "gyro.ois"}
-    beside = [name for name in either if not os.path.exists(cells[name]) and os.path.exists(folder / cells[name])]
-    for name in (*RELATIVE_FILES, *beside):
-        if cells.pop(name, None):
+    for name in RELATIVE_FILES:
+        if name in cells and FILE_SETTINGS[name](cells[name]):
+            del cells[name]
             with file_errors():
                 config = updated(config, nested(name, str(row.file(name))))
     listed = with_settings(config, [f"{name}={_as_toml(cell)}" for name, cell in cells.items()])

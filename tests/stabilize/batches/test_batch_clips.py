@@ -227,3 +227,15 @@ def test_the_progress_bar_shows_names_as_they_are(tmp_path: Path, monkeypatch: p
         step(job, "render", 1, 2)
     assert r"\x1b]0;title\x07[red]x.mp4: render" in terminal.getvalue()
     assert "\x1b]0" not in terminal.getvalue()
+
+
+@pytest.mark.parametrize("setting", ["lens", "ois"])
+def test_the_files_of_a_list_are_never_taken_from_the_working_folder(setting, tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    Path("card").mkdir()
+    for file in ("values", "card/values", "card/off"):
+        Path(file).write_text("1")
+    Path("card/list.csv").write_text(f"source,gyro.{setting}\na.mp4,values\nb.mp4,off\n")
+    named, off = (getattr(job.config.gyro, setting) for job in find_jobs([Path("card/list.csv")], Path("out")))
+    assert Path(named) == Path("card/values")
+    assert (off == "off") == (setting == "ois")
