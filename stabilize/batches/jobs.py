@@ -72,7 +72,9 @@ class Job:
             return images.files if (images := sequence_at(self.source)) else self.videos
 
     def key(self) -> str:
-        """Return a hash of the input, all other files, the settings and the version. Equal keys give the same output.
+        """Return a hash of the input, all other files, the settings and the version.
+
+        A video counts by its size and its ends. A batch also compares its times and, if they differ, all its bytes.
 
         Raises:
             InputError: The input cannot be read.

@@ -2,7 +2,7 @@
 
 It survives a killed batch, because lines are only appended and an incomplete line is ignored. The record of a finished
 clip identifies its footage, time range and output (`provenance.py`). If the batch was killed before it could write that
-record, the worker's receipt supplies it (`receipts.py`).
+record, the worker's receipt supplies it (`receipts.py`). Paths are relative to the ledger (`record_paths.py`).
 """
 
 from __future__ import annotations
@@ -30,7 +30,9 @@ from stabilize.batches.provenance import (
     time_range_of,
 )
 from stabilize.batches.receipts import matches_receipt, read_receipt, remove_receipt
+from stabilize.batches.record_paths import with_relative_paths
 from stabilize.batches.tuned import output_name
+from stabilize.batches.video_states import VideoState, VideoStates, is_edited
 from stabilize.errors import OutputError
 from stabilize.files.errors import DISK_FULL
 from stabilize.files.leftovers import LOCK_SUFFIX
@@ -46,6 +48,7 @@ class Ledger:
     def __init__(self, file: BinaryIO, folder: Path) -> None:
         self._file = file
         self._folder = folder
+        self._video_states = VideoStates()
         file.seek(0)
         lines = file.readlines()
         records = [record for line in lines if (record := _parse_record(line))]
@@ -63,6 +66,19 @@ class Ledger:
     def _name(self, job: Job) -> str:
         return output_name(job.target, self._folder)
 
+    def video_states(self, job: Job) -> list[VideoState]:
+        """Return the states of a job's videos. Those that are new or have other times are read. Raises InputError."""
+        return self._video_states.get(job, self._finished.get(self._name(job), {}).get("videos", ()))
+
+    def _is_edited(self, job: Job, record: dict[str, Any]) -> bool:
+        """Records up to version 0.8 have no states. They are never current, because the key includes the version."""
+        return "videos" in record and is_edited(self.video_states(job), record["videos"])
+
+    def _source(self, record: dict[str, Any]) -> str:
+        """Return the path of a record's input. Up to version 0.8, it was recorded as the command had named it."""
+        source: str = record["source"]
+        return os.path.normpath(self._folder / source) if "videos" in record else source
+
     def may_replace(self, job: Job, footage: Footage | None = None) -> bool:
         """Whether the file at a job's target is a batch's unchanged result of the same footage, and may be replaced."""
         return self._name(job) in self._finished and job.target.exists() and self.conflict(job, footage) is None
@@ -76,34 +92,36 @@ class Ledger:
             return None
         if change := output_change(record, job.target):
             return f"was changed after the batch wrote it ({change})"
-        is_same = has_footage(job, record, footage or ())
-        return describe_lost_range(job, record) if is_same else describe_footage(job, record)
+        is_same = has_footage(job, record, footage or ()) and not self._is_edited(job, record)
+        return describe_lost_range(job, record) if is_same else describe_footage(job, record, self._source(record))
 
     def is_done(self, job: Job, key: str) -> bool:
-        """Whether the output is there, was made with this key, and has not changed since."""
+        """Whether the output is there, was made with this key, and neither it nor the videos have changed since."""
         record = self._finished.get(self._name(job))
         if record is None or record["key"] != key or not job.target.exists():
             return False
-        return output_change(record, job.target) is None
+        return output_change(record, job.target) is None and not self._is_edited(job, record)
 
     def refresh(self, job: Job, key: str, footage: Footage | None = None) -> None:
         """Bring the last record of a job that `is_done` up to date.
 
-        A later attempt may have failed, the record may be of an earlier version, or the output may have been copied.
+        A later attempt may have failed, the record may be of an earlier version, or files may have been copied.
         """
         record = self._finished[self._name(job)]
         is_last = record is self._last[self._name(job)]
-        if is_last and "range_s" in record and record.get("mtime_ns") == job.target.stat().st_mtime_ns:
+        videos = self.video_states(job)
+        has_same_videos = "videos" in record and list(map(VideoState._make, record["videos"])) == videos
+        if is_last and has_same_videos and record.get("mtime_ns") == job.target.stat().st_mtime_ns:
             return
         results = ("seconds", "peak_memory_bytes", "resumed", "verdict", "report")
         facts = {name: record[name] for name in results if name in record}
         remove_receipt(job.target)  # it would be that of another attempt
-        self.write(job, key, DONE, **facts, footage=footage or footage_of(job))
+        self.write(job, key, DONE, **facts, footage=footage or footage_of(job), videos=videos)
 
     def write(self, job: Job, key: str, status: str, **facts: Any) -> None:
         """Append a record, which is on the disk when this returns. Raises OutputError."""
-        record: dict[str, Any] = {"status": status, "source": str(job.source), "target": self._name(job), "key": key}
-        record |= {"time_s": time.time(), "range_s": time_range_of(job)} | facts
+        record: dict[str, Any] = {"status": status, "key": key, "time_s": time.time(), "range_s": time_range_of(job)}
+        record = with_relative_paths(record | facts, job, self._folder)
         if status == DONE:
             record |= read_receipt(job.target) or output_state(job.target)
         else:
@@ -136,6 +154,7 @@ def _parse_record(line: bytes) -> dict[str, Any] | None:
         known = all(isinstance(record[name], str) for name in ("status", "source", "target", "key"))
         complete = record["status"] != DONE or record.keys() >= {"bytes", "report", "verdict"}
         msgspec.convert(record.get("footage", []), list[tuple[Annotated[int, msgspec.Meta(ge=0)], str]])
+        msgspec.convert(record.get("videos", []), list[tuple[int, int, int, int]])
         msgspec.convert(record.get("range_s", (0, None)), TimeRange)
         return record if known and complete and isinstance(record["time_s"], float) else None
     except (ValueError, TypeError, KeyError, msgspec.ValidationError):

@@ -91,16 +91,16 @@ def has_footage(job: Job, record: Record, known: Sequence[list[Any]] = ()) -> bo
         return False
 
 
-def describe_footage(job: Job, record: Record) -> str:
-    """Say what an output was made from, given that `has_footage` is false."""
+def describe_footage(job: Job, record: Record, source: str) -> str:
+    """Say what a record's output was made from, given that it is not the job's footage. `source` is its input."""
     if "footage" not in record:
-        origin = f"an earlier version made it from {record['source']} and saved no checksum"
+        origin = f"an earlier version made it from {source} and saved no checksum"
         return f"cannot be verified as the result of this footage ({origin})"
     if (chapters := len(record["footage"])) > len(job.videos) and os.path.isfile(job.source):
         return f"was joined from {chapters} chapters, and would be replaced by the result of {len(job.videos)}"
-    if record["source"] == str(job.source):
+    if os.path.abspath(source) == os.path.abspath(job.source):
         return f"is the result of other footage, which was at {job.source} before"
-    return f"is the result of other footage, {record['source']}"
+    return f"is the result of other footage, {source}"
 
 
 def time_range_of(job: Job) -> TimeRange:

@@ -17,6 +17,7 @@ from stabilize.batches.memory import memory_bytes, usable_memory_bytes
 from stabilize.batches.page import is_own_page, page
 from stabilize.batches.provenance import Footage, FootageCache
 from stabilize.batches.tuned import TUNED
+from stabilize.batches.video_states import VideoState
 from stabilize.batches.worker import JobResult, Progress
 from stabilize.batches.workers import Workers, cluster_workers, local_workers
 from stabilize.errors import ClusterError, OutputError, StabilizeError, UsageError, file_errors
@@ -68,6 +69,8 @@ class _Running:
     key: str
     footage: Footage
     """The fingerprints of its videos when it started."""
+    videos: list[VideoState]
+    """Their times and checksums."""
     size_bytes: int
     """Memory that it needs."""
 
@@ -242,14 +245,15 @@ def _start(  # noqa: PLR0917
             remedy = Message("choose another output folder, or use ", Option("--overwrite", True), " to replace it")
             raise OutputError(Message(f"{job.target}: {conflict}; ", remedy))
         is_replaced = ledger.may_replace(job, footage)
+        videos = ledger.video_states(job)
         job.target.parent.mkdir(parents=True, exist_ok=True)
     except (StabilizeError, OSError) as error:
         ledger.write(job, key, FAILED, error=str(error))
         return Result(job, "failed", error=str(error), is_refused=conflict is not None)
-    ledger.write(job, key, STARTED, footage=footage)
+    ledger.write(job, key, STARTED, footage=footage, videos=videos)
     with_notes = replace(job, notes=(*job.notes, *notes)) if (notes := download_notes.get(job.target)) else job
     future = workers.start(allow_overwrite(with_notes) if is_replaced else with_notes)
-    running[future] = _Running(job, key, footage, size_bytes)
+    running[future] = _Running(job, key, footage, videos, size_bytes)
     future.add_done_callback(events.put)
     return None
 
@@ -270,5 +274,5 @@ def _handle_event(event: Event, ledger: Ledger, running: Running, progress: Clip
     summary = "" if outcome.report is None else verdict(outcome.report)
     facts = {"seconds": outcome.seconds, "verdict": summary, "report": report, "error": outcome.error}
     usage: dict[str, Any] = {"peak_memory_bytes": outcome.peak_memory_bytes, "resumed": outcome.resumed}
-    ledger.write(clip.job, clip.key, outcome.status, **facts, **usage, footage=clip.footage)
+    ledger.write(clip.job, clip.key, outcome.status, **facts, **usage, footage=clip.footage, videos=clip.videos)
     return Result(clip.job, outcome.status, outcome.seconds, outcome.report, summary, outcome.error, **usage)

@@ -17,6 +17,7 @@ from stabilize.config import with_overwrite, with_settings
 from stabilize.errors import OutputError
 from stabilize.files import write_bytes
 from stabilize.settings import PartConfig
+from stabilize.storage.checkpoints import checksum
 from tests.stabilize.video import clipmaker
 
 CLIP, OUT = Path("day1/C0001.MP4"), Path("out")
@@ -46,7 +47,8 @@ def result_of(source=CLIP, config=None, folder=OUT):
 def strip_ledger():
     """Leave the fields that version 0.3 wrote."""
     records = map(json.loads, (OUT / LEDGER).read_text().splitlines())
-    old = ({name: one[name] for name in one.keys() - {"footage", "crc32", "mtime_ns", "range_s"}} for one in records)
+    later = {"footage", "crc32", "mtime_ns", "range_s", "videos"}
+    old = ({name: one[name] for name in one.keys() - later} | {"source": str(CLIP)} for one in records)
     (OUT / LEDGER).write_text("".join(json.dumps(record) + "\n" for record in old))
 
 
@@ -152,6 +154,44 @@ def test_a_changed_output_is_not_called_done(is_truncated):
     assert RESULT.read_bytes() == changed
     assert result_of(CLIP, with_overwrite(Config())).status == "done"
     assert RESULT.read_bytes() == whole
+
+
+@pytest.mark.slow_after_first
+@pytest.mark.parametrize("keeps_time", [False, True])
+def test_an_input_that_was_edited_in_its_middle_is_done_again(keeps_time):
+    whole = bytes(range(256)) * (3 << 12)
+    CLIP.write_bytes(whole)
+    os.utime(CLIP, (1, 1))
+    result_of()
+    middle = len(whole) // 2
+    redacted = whole[:middle] + bytes(16) + whole[middle + 16 :]
+    CLIP.write_bytes(redacted)
+    if keeps_time:
+        os.utime(CLIP, (1, 1))
+    assert result_of().is_refused and RESULT.read_bytes() == whole
+    assert result_of(config=with_overwrite(Config())).status == "done" and RESULT.read_bytes() == redacted
+    assert result_of().status == "kept"
+
+
+def test_a_copied_card_is_read_once_and_not_done_again(monkeypatch):
+    result_of()
+    copy, read = Path(shutil.copy(CLIP, CLIP.name)), []
+    os.utime(copy, (1, 1))
+    monkeypatch.setattr("stabilize.batches.video_states.checksum", lambda file: read.append(file) or checksum(file))
+    assert [result_of(copy).status for _ in range(2)] == ["kept", "kept"]
+    assert read == [copy]
+
+
+@pytest.mark.slow
+def test_the_ledger_and_the_page_hold_no_absolute_path(tmp_path, monkeypatch):
+    monkeypatch.setattr("stabilize.batches.workers.run_job_in_subprocess", run_job_in_subprocess)
+    CLIP.with_stem("broken").write_text("no video")
+    folder = tmp_path / OUT
+    results = batch(find_jobs([tmp_path / CLIP.parent], folder), folder, at_once=1)
+    assert sorted(result.status for result in results) == ["done", "failed"]
+    assert not any(tmp_path.name in (OUT / name).read_text() for name in (LEDGER, PAGE))
+    done = next(one for one in map(json.loads, (OUT / LEDGER).read_text().splitlines()) if one["status"] == "done")
+    assert (OUT / done["source"]).samefile(CLIP) and (OUT / done["report"]["target"]).samefile(RESULT)
 
 
 def test_a_page_of_the_user_is_replaced_only_with_overwrite():

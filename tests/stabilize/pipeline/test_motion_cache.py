@@ -49,6 +49,16 @@ def test_a_kept_motion_is_of_the_code_that_would_measure_it(
     assert motion_cache.load_cached_motion(info, Config()) is None
 
 
+def test_an_edit_in_the_middle_of_a_video_changes_the_key_of_its_motion_and_checkpoints(clip: Path) -> None:
+    info, content = probe(clip), bytearray(3 << 20)
+    clip.write_bytes(content)
+    os.utime(clip, (1, 1))
+    before = keys.result_key(info)
+    content[len(content) // 2] = 1
+    clip.write_bytes(content)
+    assert keys.result_key(info) != before
+
+
 def appears_meanwhile(target: Path, function: Callable[..., Any]) -> Callable[..., Any]:
     """The function, at whose end another program has written the target."""
 
