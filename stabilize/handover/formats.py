@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Sequence
 from dataclasses import dataclass
+from functools import partial
 from pathlib import Path
 from typing import Literal
 
@@ -34,9 +35,9 @@ class Format:
     """Tells the user how to open or apply the file."""
 
 
+TABLE_USE = "camera path and per-frame corrections"
 FORMATS = {
-    ".csv": Format(tables.csv_table, "corner pin", "camera path and per-frame corrections"),
-    ".json": Format(tables.json_table, "corner pin", "camera path and per-frame corrections"),
+    ".csv": Format(tables.csv_table, "corner pin", TABLE_USE),
     ".nk": Format(tracking.nuke_nodes, "corner pin", "Nuke: select the Read node, then File > Insert Comp Nodes"),
     ".jsx": Format(tracking.after_effects_script, "corner pin", "After Effects: File > Scripts > Run Script File"),
     ".py": Format(tracking.blender_script, "transform", "run it in Blender's text editor"),
@@ -48,7 +49,7 @@ FORMATS = {
 }
 LOCAL_MOTIONS = {"text": trf.motions_text, "binary": trf.motions_binary}
 GYROFLOW = (".gcsv", ".gyroflow")
-SUFFIXES = (*FORMATS, *stmap.ENCODERS, *GYROFLOW, ".tum")
+SUFFIXES = (*FORMATS, ".json", *stmap.ENCODERS, *GYROFLOW, ".tum")
 
 
 @dataclass(frozen=True, slots=True)
@@ -180,7 +181,8 @@ def _write_target(footage: Footage, target: Path, request: ExportRequest) -> Exp
     if suffix == ".trf" and request.trf is not None:
         _write(target, LOCAL_MOTIONS[request.trf](vidstab.local_motions(footage)), request)
         return ExportResult(str(target), 1, "FFmpeg: vidstabtransform=input=FILE, which does its own smoothing")
-    text_format, placement = FORMATS[suffix], footage.fit_placement()
+    json_format = Format(partial(tables.json_table, folder=target.parent), "corner pin", TABLE_USE)
+    text_format, placement = json_format if suffix == ".json" else FORMATS[suffix], footage.fit_placement()
     _write(target, text_format.text(footage).encode(), request)
     error_px = placement.transform_error_px if text_format.fit == "transform" else placement.pin_error_px
     use = (

@@ -3,11 +3,13 @@
 from __future__ import annotations
 
 import json
+from pathlib import Path
 from typing import Any
 
 import numpy as np
 from numpy.typing import NDArray
 
+from stabilize.files.lists import relative_name
 from stabilize.handover.footage import Footage
 from stabilize.handover.placement import CORNER_NAMES
 from stabilize.reporting.displayed import EDGES, displayed_edge_crop, scene_motion
@@ -22,9 +24,10 @@ def csv_table(footage: Footage) -> str:
     return "\n".join([",".join(rows[0]), *(",".join(map(str, row.values())) for row in rows)]) + "\n"
 
 
-def json_table(footage: Footage) -> str:
-    """Return JSON text with the video's properties and one object per frame."""
-    return json.dumps({"version": VERSION, **video_properties(footage), "frames": _rows(footage)}, indent=1) + "\n"
+def json_table(footage: Footage, folder: Path) -> str:
+    """Return JSON text with the video's properties and one object per frame. Its path is relative to `folder`."""
+    properties = video_properties(footage) | {"video": relative_name(footage.info.path, folder)}
+    return json.dumps({"version": VERSION, **properties, "frames": _rows(footage)}, indent=1) + "\n"
 
 
 def video_properties(footage: Footage) -> dict[str, Any]:

@@ -135,6 +135,14 @@ def test_tables_have_the_correction_and_the_cameras_path(cases: Cases, tmp_path:
 
 
 @pytest.mark.slow
+def test_the_json_names_the_video_relative_to_itself(cases: Cases, tmp_path: Path) -> None:
+    video = cases("mesh").video
+    stabilize("handover", video.absolute(), "--end", 0.2, "-o", tmp_path / "a.json")
+    name = Path(json.loads((tmp_path / "a.json").read_text())["video"])
+    assert not name.is_absolute() and (tmp_path / name).samefile(video)
+
+
+@pytest.mark.slow
 def test_a_part_has_the_numbers_of_its_frames_in_the_file(cases: Cases, tmp_path: Path) -> None:
     stabilize("handover", cases("mesh").video, "--start", 0.6, "-o", tmp_path / "%d.png", "-o", tmp_path / "a.json")
     first = json.loads((tmp_path / "a.json").read_text())["frames"][0]
