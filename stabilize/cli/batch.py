@@ -147,7 +147,7 @@ def _job_finder(request: Request, quiet: bool) -> Callable[[], list[Job]]:
     """Return a function that finds the clips and checks all files of the batch. It prints each note once."""
     from stabilize.batches.jobs import collect_jobs, with_rate_of
     from stabilize.batches.run import check_jobs
-    from stabilize.cli.summary import show_warnings
+    from stabilize.cli.summary import announce_substitute, show_warnings
     from stabilize.files.images import is_pattern
     from stabilize.video.chapters.detection import find_chapter_pair
     from stabilize.video.image_sequence import DEFAULT_FPS
@@ -155,12 +155,15 @@ def _job_finder(request: Request, quiet: bool) -> Callable[[], list[Job]]:
     folder, inputs = _folder(request.output), [*request.sources, request.config_file]
     suggest_kernels(quiet)
     note = cache(lambda message: show_warnings([message]))
+    announce = cache(announce_substitute)
     chapter_pair = lru_cache(maxsize=1)(find_chapter_pair)  # --watch asks again every few seconds
     config_of = partial(with_rate_of, config=request.config)
 
     def find() -> list[Job]:
         jobs = collect_jobs(request.sources, folder, config_of, note=note, join=request.join)
         check_jobs(jobs, folder, inputs, request.logs)
+        for job in jobs:
+            announce(job.config.motion.flow)
         for job in () if quiet else (job for job in jobs if job.videos[1:]):
             note(notes.chapters_joined(job.videos))
         for job in () if quiet else (job for job in jobs if is_pattern(job.source) or os.path.isdir(job.source)):

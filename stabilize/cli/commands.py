@@ -55,7 +55,7 @@ def analyse(
     with file_errors():
         check_files([choices.file, *source_files(source, pictures, config)], [target], overwrite)
     opened = context.with_resource(video_file(source, pictures, target, config, quiet=quiet or as_json))
-    from stabilize.cli.summary import show_motion
+    from stabilize.cli.summary import announce_substitute, show_motion
     from stabilize.pipeline.analysis import measure
     from stabilize.pipeline.networks import motion_weights, substitution_notes
     from stabilize.pipeline.source import select_video
@@ -67,9 +67,11 @@ def analyse(
     origin = fingerprint(info.path)
     prepare_process()
     suggest_kernels(quiet or as_json)
+    announce_substitute(config.motion.flow)
     with spool.use_folder_of(target), progress(not (quiet or as_json)) as step:
         motion, warnings = measure(info, config, step)
-        warnings += substitution_notes(config) + opened.warnings + untracked_warnings(motion, None, config.motion)
+        warnings += substitution_notes(config.motion.flow) + opened.warnings
+        warnings += untracked_warnings(motion, None, config.motion)
         warnings += (info.decoder_note,) if info.decoder_note else ()
     save_motion(motion, target, origin, overwrite=overwrite)
     with spool.use_folder_of(target):

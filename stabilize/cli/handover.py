@@ -71,7 +71,7 @@ def handover(
         raise UsageError("no output file was given: add -o FILE.mlt, for example; --help lists the formats")
     if path is not None:
         saved.check_solved(choices, gyro)
-    from stabilize.cli.summary import show_warnings
+    from stabilize.cli.summary import announce_substitute, show_warnings
     from stabilize.handover.footage import Footage
     from stabilize.handover.formats import ExportRequest, check_export, export_files, whole_frame_targets
     from stabilize.notes.note import notes_json
@@ -86,6 +86,8 @@ def handover(
     request = ExportRequest(output, inputs, overwrite, inverse, trf)
     check_export(request, info.path)
     prepare_process()
+    if motion is None and path is None:
+        announce_substitute(config.motion.flow)
     with progress(not (quiet or as_json)) as step:
         saved_motion = None if motion is None else saved.motion_of(motion, info, config, step)
         saved_path = None if path is None else saved.solution_of(path, info.path).path

@@ -71,7 +71,7 @@ def inspect(
     source, config, silent = require_video(source), choices.resolve(), quiet or as_json
     if path is not None:
         saved.check_solved(choices, gyro)
-    from stabilize.cli.summary import show_warnings
+    from stabilize.cli.summary import announce_substitute, show_warnings
     from stabilize.inspection.request import InspectionRequest
     from stabilize.inspection.run import write_inspection
     from stabilize.notes.note import notes_json
@@ -89,6 +89,8 @@ def inspect(
     with video_file(source, sequence, target, config, quiet=silent) as opened:
         run = Request(gyro=gyro, frame_numbers=() if sequence is None else tuple(sequence.numbers))
         plan, saved_motion, solution = saved.plan_saved(opened.file, config, run, motion, path, silent)
+        if saved_motion is None:
+            announce_substitute(config.motion.flow)
         with progress(not silent) as step:
             result = write_inspection(plan, request, step, motion=saved_motion, solution=solution, title=source.name)
     notes = (*opened.warnings, *result.notes)

@@ -211,13 +211,14 @@ def _follow_log(log: Path | None, video: Path | None, config: Config, stack: Exi
 
 def _prepare_network(config: Config, *, shown: bool) -> None:
     """Download the flow network's weights on its first use, and say if another network stands in for it."""
-    from stabilize.cli.summary import show_warnings
-    from stabilize.pipeline.networks import download_motion_weights, substitution_notes
+    from stabilize.cli.summary import announce_substitute, show_warnings
+    from stabilize.pipeline.networks import download_motion_weights
     from stabilize.terminal.progress import progress
 
     with progress(shown) as step:
         notes = download_motion_weights(config, step)
-    show_warnings(notes + substitution_notes(config))
+    show_warnings(notes)
+    announce_substitute(config.motion.flow)
 
 
 def _show(passed: Passed, target: str, quiet: bool, as_json: bool) -> None:

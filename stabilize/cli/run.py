@@ -198,17 +198,19 @@ def write_clip(
 
     `motion` or `solution` is a saved one. `source` names the input in the report, in place of a temporary file.
     """
-    from stabilize.cli.summary import show_report
+    from stabilize.cli.summary import announce_substitute, show_report, sizes_text
     from stabilize.pipeline.context import Run
     from stabilize.pipeline.writing import write_run
 
     suggest_kernels(quiet or as_json)
+    if motion is None and solution is None:
+        announce_substitute(plan.config.motion.flow)
     if not (quiet or as_json):
         say_forecast(plan)
     with progress(not (quiet or as_json)) as step, _executor(plan.request) as executor:
         planned = Run(plan, step, saved_motion=motion, saved_solution=solution, executor=executor)
         report = write_run(planned, warnings)
-    show_report(report if source is None else replace(report, source=str(source)), quiet, as_json)
+    show_report(report if source is None else replace(report, source=str(source)), quiet, as_json, sizes_text(plan))
 
 
 def _executor(request: Request) -> AbstractContextManager[Executor | None]:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import os
 import sys
 from collections.abc import Iterable
 from contextlib import nullcontext, redirect_stdout
@@ -18,6 +19,7 @@ from stabilize.reporting.summary import evidence_rows, frames_text, verdict
 from stabilize.terminal.printing import print_note, say, say_json
 
 if TYPE_CHECKING:
+    from stabilize.pipeline.plan import RunPlan
     from stabilize.reporting.report import Report
     from stabilize.reporting.solution import Solution
 
@@ -30,10 +32,14 @@ PAIR_LABELS = {
     "textureless": "without texture",
     "no_consensus": "with inconsistent motion",
 }
+ANNOUNCED = "bundled_pwc"  # the kind of note that `announce_substitute` prints, and no summary repeats
 
 
-def show_report(report: Report, quiet: bool, as_json: bool) -> None:
-    """Print the report of a run; with `quiet`, only its warnings. If the video is piped, print to stderr."""
+def show_report(report: Report, quiet: bool, as_json: bool, sizes: str = "") -> None:
+    """Print the report of a run; with `quiet`, only its warnings. If the video is piped, print to stderr.
+
+    `sizes` is the result of `sizes_text`.
+    """
     summary = verdict(report)
     with redirect_stdout(sys.stderr) if report.target == PIPE else nullcontext():
         if as_json:
@@ -44,7 +50,7 @@ def show_report(report: Report, quiet: bool, as_json: bool) -> None:
             say(f"stabilize: {summary}")
             show_warnings(report.notes or report.warnings)
         else:
-            say_table(report.target, _rows(report, summary))
+            say_table(report.target, _rows(report, summary, sizes))
 
 
 def show_warnings(warnings: Iterable[str], quiet: bool = False, *, about: str = "") -> None:
@@ -52,13 +58,25 @@ def show_warnings(warnings: Iterable[str], quiet: bool = False, *, about: str = 
 
     `about` names the clip, where there are several.
     """
-    for note in sorted(without_suggestions(warnings) if quiet else as_notes(warnings), key=_rank):
+    for note in _in_order(without_suggestions(warnings) if quiet else warnings):
         print_note(f"{about}: {note.message}" if about else note.message, note.severity)
 
 
 def warning_rows(warnings: Iterable[str]) -> list[tuple[str, str]]:
     """Return (label, text) for each warning and note, the most important first."""
-    return [(note.severity, note.message) for note in sorted(as_notes(warnings), key=_rank)]
+    return [(note.severity, note.message) for note in _in_order(warnings)]
+
+
+def announce_substitute(flow: str) -> None:
+    """Say before the analysis if another flow network will run than the one that `--flow` names."""
+    from stabilize.pipeline.networks import substitution_notes
+
+    for note in substitution_notes(flow):
+        print_note(note.message, note.severity)
+
+
+def _in_order(warnings: Iterable[str]) -> list[Note]:
+    return sorted((note for note in as_notes(warnings) if note.kind != ANNOUNCED), key=_rank)
 
 
 def _rank(note: Note) -> int:
@@ -125,10 +143,11 @@ def show_path(
         say_table(str(target), rows + warning_rows(evidence.notes))
 
 
-def _rows(report: Report, summary: str) -> list[tuple[str, str]]:
+def _rows(report: Report, summary: str, sizes: str) -> list[tuple[str, str]]:
     return [
         *evidence_rows(report, summary, report.frames, report.shots),
         *_margin_rows(report.margin),
+        *([("file size", sizes)] if sizes else []),
         *([("mask", report.mask)] if report.mask is not None else []),
         *_weights_rows(report.weights),
         ("seconds", seconds_line(report.seconds, report.frames)),
@@ -143,6 +162,25 @@ def _weights_rows(weights: tuple[str, ...]) -> list[tuple[str, str]]:
 def _margin_rows(margin: tuple[int, int]) -> list[tuple[str, str]]:
     """Return a row for the margin if the output is larger than the input frame."""
     return [("margin", "{} x {} px on each side of the frame".format(*margin))] if max(margin) > 0 else []
+
+
+def sizes_text(plan: RunPlan) -> str:
+    """Format the sizes of the output and the input of a finished run; "" unless the output is a video file."""
+    target = plan.request.target
+    if target is None or not plan.request.is_video_file:
+        return ""
+    try:
+        output, source = (_bytes_text(os.path.getsize(file)) for file in (target, plan.info.path))
+    except OSError:  # another program has already moved a file
+        return ""
+    if plan.request.frame_numbers:  # the input is a temporary video, whose images may have been converted
+        return output
+    return f"{output} ({'whole ' if plan.info.is_part else ''}input {source})"
+
+
+def _bytes_text(size_bytes: int) -> str:
+    unit, name = (1e9, "GB") if size_bytes >= 1e9 else (1e6, "MB") if size_bytes >= 1e6 else (1e3, "kB")
+    return f"{size_bytes / unit:.{2 if size_bytes < 10 * unit else 1}f} {name}"
 
 
 def seconds_line(seconds: dict[str, float], frames: int) -> str:

@@ -108,9 +108,9 @@ def network_absent(flow: str, reason: str) -> Note:
 
 
 def bundled_pwc() -> Note:
-    """The published weights of PWC-Net are not installed, so the smaller bundled network ran."""
+    """The published weights of PWC-Net are not installed, so the smaller bundled network runs."""
     fetch = "`stabilize weights fetch pwc-nvlabs --accept-licence`"
-    text = f" used pwc-small, our smaller variant; for the authors' non-commercial weights, run {fetch}"
+    text = f" uses pwc-small, our smaller variant; for the authors' non-commercial weights, run {fetch}"
     return Note("bundled_pwc", "note", Message(Option("--flow", "pwc"), text))
 
 

@@ -37,9 +37,9 @@ def _download(networks: list[str], device: Device, progress: StageProgress | Non
     return notes
 
 
-def substitution_notes(config: Config) -> tuple[str, ...]:
-    """Return a note if another flow network runs than the one that the settings name."""
-    return () if flow_in_use(config.motion.flow) == config.motion.flow else (bundled_pwc(),)
+def substitution_notes(flow: str) -> tuple[Note, ...]:
+    """Return a note if another flow network runs than the named one."""
+    return () if flow_in_use(flow) == flow else (bundled_pwc(),)
 
 
 def motion_weights(config: Config) -> tuple[str, ...]:

@@ -56,7 +56,8 @@ def analyse_motion(run: Run, *, has_log: bool) -> MotionResult:
         else:
             motion, warnings = _measure(run, needs_matches)
     duration_s = time.perf_counter() - start_s
-    return MotionResult(motion, (*download_notes, *networks.substitution_notes(config), *warnings), duration_s)
+    substitution_notes = networks.substitution_notes(config.motion.flow)
+    return MotionResult(motion, (*download_notes, *substitution_notes, *warnings), duration_s)
 
 
 def _measure(run: Run, matches: bool) -> tuple[Motion, tuple[str, ...]]:
