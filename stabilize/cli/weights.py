@@ -93,7 +93,7 @@ def fetch(
     ] = False,
     quiet: Quiet = False,
 ) -> None:
-    """Download published weights. An interrupted download resumes."""
+    """Download published weights."""
     from stabilize.nets.weights.download import fetch as fetch_weights
 
     entry = checkpoint(name)

@@ -282,7 +282,6 @@ CHECKPOINTS = (
             35_664_771,
             "mediapipe/modules/selfie_segmentation/selfie_segmentation_landscape.tflite",
             ("--python-version=3.11", "--platform=manylinux2014_x86_64"),
-            "cp311-cp311-*manylinux2014_x86_64",
         ),
         source="https://github.com/google-ai-edge/mediapipe",
         licence="Apache-2.0",

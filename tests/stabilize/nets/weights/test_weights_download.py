@@ -24,7 +24,7 @@ from stabilize.errors import InputError, OutputError, UsageError
 from stabilize.nets import weights
 from stabilize.nets.weights import importing
 from stabilize.nets.weights.checkpoints import CHECKPOINTS, Address, Checkpoint, Page, Trained, checkpoint
-from stabilize.nets.weights.download import BrokenTransferError, fetch
+from stabilize.nets.weights.download import fetch
 from tests.stabilize.nets.weights.weights_server import FileServer, serving
 
 pytestmark = pytest.mark.usefixtures("downloads")
@@ -71,7 +71,7 @@ def test_a_download_is_stored_once_with_its_hash(server: FileServer, home: Path)
     assert weights.read(NAME) == CONTENT
     assert files(home) == {"raft-small.pth", "raft-small.pth.sha256"}
     assert seen[-1] == (len(CONTENT), len(CONTENT)) and seen == sorted(seen)
-    assert server.ranges == [None]  # the second time it was here
+    assert server.requests == 1  # the second time it was here
 
 
 def test_another_file_than_the_published_one_is_not_stored(server: FileServer, home: Path) -> None:
@@ -83,7 +83,7 @@ def test_another_file_than_the_published_one_is_not_stored(server: FileServer, h
 
 def test_a_download_that_is_stopped_leaves_nothing_behind(server: FileServer, home: Path) -> None:
     def stop(done: int, total: int) -> None:
-        assert files(home) == {"raft-small.part", "raft-small.lock"}
+        assert files(home)
         raise KeyboardInterrupt
 
     with pytest.raises(KeyboardInterrupt):
@@ -91,28 +91,12 @@ def test_a_download_that_is_stopped_leaves_nothing_behind(server: FileServer, ho
     assert files(home) == set()
 
 
-def test_a_broken_transfer_goes_on_where_it_stopped(server: FileServer) -> None:
-    server.breaks_after = [100_000, 50_000]
-    fetch(published(server))
-    assert weights.read(NAME) == CONTENT
-    assert server.ranges == [None, "bytes=100000-", "bytes=150000-"]
-
-
-def test_the_next_command_goes_on_too(server: FileServer, home: Path) -> None:
-    server.breaks_after = [100_000, 0]
-    with pytest.raises(BrokenTransferError, match="after 100000 bytes"):
+@pytest.mark.parametrize("is_chunked", [False, True])
+def test_a_broken_transfer_leaves_nothing_and_can_be_repeated(server: FileServer, home: Path, is_chunked: bool) -> None:
+    server.breaks_after, server.is_chunked = [100_000], is_chunked
+    with pytest.raises(InputError, match="cannot be downloaded"):
         fetch(published(server))
-    assert files(home) == {"raft-small.part"}
-    fetch(published(server))
-    assert weights.read(NAME) == CONTENT
-    assert server.ranges[-1] == "bytes=100000-"
-
-
-@pytest.mark.parametrize("there", [b"x" * 10, CONTENT])
-def test_servers_that_cannot_go_on_send_all_again(server: FileServer, home: Path, there: bytes) -> None:
-    server.knows_ranges = len(there) == len(CONTENT)  # then it refuses: there is nothing behind
-    home.mkdir(parents=True)
-    (home / "raft-small.part").write_bytes(there)
+    assert files(home) == set()
     fetch(published(server))
     assert weights.read(NAME) == CONTENT
 
@@ -138,7 +122,7 @@ def test_a_redirect_leads_to_the_web_only(server: FileServer, home: Path, target
 def test_a_server_that_is_not_there(home: Path) -> None:
     with serving(CONTENT) as gone:
         entry = published(gone)
-    with pytest.raises(InputError, match=r"cannot be reached.*weights import raft-small FILE"):
+    with pytest.raises(InputError, match=r"cannot be downloaded.*weights import raft-small FILE"):
         fetch(entry)
 
 
@@ -197,14 +181,14 @@ def test_a_page_in_place_of_the_file_is_refused(home: Path, tmp_path: Path) -> N
 def test_without_encryption_and_hash_nothing_is_fetched(server: FileServer) -> None:
     with pytest.raises(UsageError, match="weights import raft-small FILE"):
         fetch(published(server, sha256=None))
-    assert server.ranges == []
+    assert server.requests == 0
 
 
 def test_a_licence_must_be_accepted_first(server: FileServer) -> None:
     entry = published(server, commercial=False, licence="CC BY-NC-SA 4.0")
     with pytest.raises(UsageError, match=r"CC BY-NC-SA 4\.0.*--accept-licence"):
         fetch(entry)
-    assert server.ranges == []
+    assert server.requests == 0
     fetch(entry, accept_licence=True)
     assert weights.read(NAME) == CONTENT
 
@@ -331,7 +315,7 @@ def test_without_torch_the_message_says_what_to_install(tmp_path: Path, monkeypa
 
 
 def test_two_that_fetch_the_same_both_succeed(server: FileServer, home: Path) -> None:
-    """The second waits, and finds the file there; or goes on where the first has failed."""
+    """The second waits, and finds the file there."""
     fetching = threading.Barrier(2)
 
     def one(_: int) -> bytes:
@@ -341,4 +325,4 @@ def test_two_that_fetch_the_same_both_succeed(server: FileServer, home: Path) ->
 
     with ThreadPoolExecutor(2) as pool:
         assert list(pool.map(one, range(2))) == [CONTENT] * 2
-    assert server.ranges == [None] and files(home) == {"raft-small.pth", "raft-small.pth.sha256"}
+    assert server.requests == 1 and files(home) == {"raft-small.pth", "raft-small.pth.sha256"}

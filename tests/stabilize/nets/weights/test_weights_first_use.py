@@ -83,7 +83,7 @@ def test_a_server_that_never_answers_is_given_up_and_the_file_is_named(monkeypat
     monkeypatch.setattr(first_use, "ANSWER_TIMEOUT_S", 0.05)
     with socket.create_server(("127.0.0.1", 0)) as silent:
         monkeypatch.setenv("STABILIZE_WEIGHTS_MIRROR", f"http://127.0.0.1:{silent.getsockname()[1]}")
-        with pytest.raises(InputError, match=r"no answer.*raft_small_C_T_V2.*weights import raft-small-torchvision"):
+        with pytest.raises(InputError, match=r"timed out.*raft_small_C_T_V2.*weights import raft-small-torchvision"):
             provide_weights("raft-small")
 
 

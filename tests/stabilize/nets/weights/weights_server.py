@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import gzip
-import re
 import ssl
 import threading
 import time
@@ -13,16 +12,15 @@ from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 
 
 class FileServer(ThreadingHTTPServer):
-    """Serves `content` at any address. `ranges` is what was asked for, one entry per request."""
+    """Serves `content` at any address."""
 
     daemon_threads = True
 
     def __init__(self, content: bytes) -> None:
         super().__init__(("127.0.0.1", 0), _Answer)
         self.content = content
-        self.ranges: list[str | None] = []
+        self.requests = 0
         self.breaks_after: list[int] = []  # bytes that the next answers send before the connection is lost
-        self.knows_ranges = True
         self.states_length = True
         self.redirect: str | None = None
         self.sent = 0
@@ -31,8 +29,6 @@ class FileServer(ThreadingHTTPServer):
         self.delay_s = 0.0
         self.is_chunked = False
         self.is_gzipped = False  # although the client has not asked for it
-        self.range_bytes_max: int | None = None
-        self.range_shift = 0  # from the requested start
         self.login: str | None = None  # of the last request
 
     @property
@@ -44,9 +40,7 @@ class _Answer(BaseHTTPRequestHandler):
     server: FileServer
 
     def do_GET(self) -> None:
-        asked = self.headers["Range"]
-        self.server.ranges.append(asked)
-        start = int(re.findall(r"\d+", asked)[0]) if asked and self.server.knows_ranges else 0
+        self.server.requests += 1
         self.server.login = self.headers["Authorization"]
         time.sleep(self.server.delay_s)
         if self.server.refusals:
@@ -57,18 +51,12 @@ class _Answer(BaseHTTPRequestHandler):
             self.send_response(302)
             self.send_header("Location", self.server.redirect)
             self.end_headers()
-        elif start and start >= len(self.server.content):
-            self.send_error(416)
         else:
-            self._send(start and start + self.server.range_shift)
+            self._send()
 
-    def _send(self, start: int) -> None:
-        whole = gzip.compress(self.server.content, 0) if self.server.is_gzipped else self.server.content
-        data = whole[start:][: self.server.range_bytes_max] if start else whole
-        self.send_response(206 if start else 200)
-        if start:
-            size = len(whole) if self.server.states_length else "*"
-            self.send_header("Content-Range", f"bytes {start}-{start + len(data) - 1}/{size}")
+    def _send(self) -> None:
+        data = gzip.compress(self.server.content, 0) if self.server.is_gzipped else self.server.content
+        self.send_response(200)
         if self.server.is_gzipped:
             self.send_header("Content-Encoding", "gzip")
         if self.server.is_chunked:
