@@ -128,7 +128,10 @@ def _fetch_address(entry: Checkpoint, address: Address, progress: ByteProgress, 
         if _is_current(entry):  # another process has fetched it while this one waited
             return
         file = temporary / entry.name
-        download_file(address.url, file, bytes_max, progress, timeout_s)
+        try:
+            download_file(address.url, file, bytes_max, progress, timeout_s)
+        except OSError as error:
+            raise OutputError(f"{folder}: cannot be written ({error.strerror})") from error
         if entry.has_hash:
             store(entry, file, exact=True)
         else:

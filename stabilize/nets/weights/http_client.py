@@ -6,7 +6,7 @@ Pooch is not used, because it prints the password of an address and reads a resp
 from __future__ import annotations
 
 import re
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
 from pathlib import Path
 from ssl import SSLError
 from typing import Any
@@ -34,19 +34,26 @@ ByteProgress = Callable[[int, int], None]
 
 
 def download_file(url: str, file: Path, bytes_max: int, progress: ByteProgress, timeout_s: float) -> None:
-    """Write the content at an address to a file. Raises InputError, and OSError if the file cannot be created."""
-    with _UrlLoginSession() as session, file.open("wb") as output:
-        session.mount(url.partition(":")[0], HTTPAdapter(max_retries=RETRIES))
+    """Write the content at an address to a file. Raises InputError, and OSError if the file cannot be written."""
+    with file.open("wb") as output:
+        for chunk, total in _chunks(url, timeout_s):
+            output.write(chunk)
+            if output.tell() > bytes_max:
+                raise InputError(f"{without_login(url)}: not the published file: it is larger than {bytes_max} bytes")
+            progress(output.tell(), total)
+
+
+def _chunks(url: str, timeout_s: float) -> Iterator[tuple[bytes, int]]:
+    """Yield the content at an address in chunks, each with the size that the server states for the whole."""
+    with _UrlLoginSession() as session:
+        for prefix in ("http://", "https://"):
+            session.mount(prefix, HTTPAdapter(max_retries=RETRIES))
         try:
             with session.get(url, stream=True, timeout=timeout_s, hooks={"response": _check_redirect}) as response:
                 if not response.ok:
                     raise InputError(f"{without_login(url)}: the server returned {response.status_code}")
                 total = response.raw.length_remaining or 0
-                for chunk in response.iter_content(CHUNK_BYTES):
-                    output.write(chunk)
-                    if output.tell() > bytes_max:
-                        raise InputError(f"{without_login(url)}: not the published file: larger than {bytes_max} bytes")
-                    progress(output.tell(), total)
+                yield from ((chunk, total) for chunk in response.iter_content(CHUNK_BYTES))
         except InputError:
             raise
         except (OSError, ValueError) as error:  # not chained, because its text may contain a password
