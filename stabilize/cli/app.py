@@ -6,7 +6,7 @@ import os
 from difflib import get_close_matches
 from functools import cache
 from importlib import import_module
-from itertools import pairwise
+from itertools import groupby, pairwise
 from typing import Annotated, Any
 
 import typer
@@ -38,6 +38,11 @@ class LazyGroup(Group):
         if cmd_name in NAMES:
             return Command(cmd_name, help=COMMANDS[NAMES[cmd_name]].summary, hidden=cmd_name not in COMMANDS)
         return None
+
+    def format_commands(self, ctx: Any, formatter: Any) -> None:
+        for title, pages in groupby(COMMANDS.items(), lambda item: item[1].group):
+            with formatter.section(title):
+                formatter.write_dl([(", ".join([name, *page.aliases]), page.summary) for name, page in pages])
 
     def parse_args(self, ctx: Any, args: list[str]) -> list[str]:
         if len(args) > 1 and args[0] == "-i" and not ctx.resilient_parsing:  # as FFmpeg is called

@@ -34,7 +34,7 @@ if TYPE_CHECKING:
 DEFAULT_FOLDER = "stabilized"
 Sources = Annotated[
     list[Path] | None,
-    typer.Argument(metavar="SRC...", help="Videos, folders (recursive) or clip lists (.csv)."),
+    typer.Argument(metavar="SRC", help="Videos, folders (recursive) or clip lists (.csv)."),
 ]
 Folder = Annotated[
     Path | None,

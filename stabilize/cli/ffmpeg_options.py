@@ -6,11 +6,11 @@ import os
 import re
 from collections.abc import Container, Mapping, Sequence
 
-from stabilize.cli.argument_warnings import INPUT
 from stabilize.errors import UsageError
 from stabilize.settings.options.choices import keyword_for_value, keyword_of, option_of
 from stabilize.terminal.shell import quote
 
+INPUT = "-i"
 _OUTPUT = re.compile(r"-[qvy]*o|--output$")  # also after other short options, as in -qo
 _LOG_LEVELS = ("quiet", "panic", "fatal", "error", "warning", "info", "verbose", "debug", "trace")  # of FFmpeg's -v
 FFMPEG_OPTIONS = {

@@ -270,7 +270,7 @@ def export(  # noqa: PLR0917
 
 @app.command()
 def match(
-    sources: Annotated[list[Path], typer.Argument(metavar="SRC...", help="Videos, or folders to search recursively.")],
+    sources: Annotated[list[Path], typer.Argument(metavar="SRC", help="Videos, or folders to search recursively.")],
     folder: Annotated[Path, typer.Option("--logs", metavar="FOLDER", help="Folder to search for logs, recursively.")],
     output: Annotated[
         Path | None, typer.Option("--output", "-o", metavar="LIST.csv", help="Write a clip list for `stabilize batch`.")

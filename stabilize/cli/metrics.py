@@ -31,7 +31,7 @@ Quiet = Annotated[bool, typer.Option("--quiet", "-q", help="Do not show progress
 Outputs = Annotated[
     list[Path],
     typer.Argument(
-        metavar="OUT...", help="The stabilised video, several that were made from one input, or a folder of them."
+        metavar="OUT", help="The stabilised video, several that were made from one input, or a folder of them."
     ),
 ]
 Reference = Annotated[

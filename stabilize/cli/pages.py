@@ -168,7 +168,7 @@ COMMANDS = {
         "Show the tracks, flow, mesh and crop window of a run.",
         (
             "stabilize inspect clip.mp4 --gyro clip.gcsv -o clip.html",
-            "stabilize inspect clip.mp4 --flow dis --show tracks,flow --at 2.5 -o flow.png",
+            "stabilize inspect clip.mp4 --flow dis --show flow --at 2.5 -o flow.png",
             "stabilize inspect clip.mp4 --motion clip_motion.npz --path clip_path.npz",
         ),
         f"{_PATH} --gyro --ignore --start --end --flow --solver",

@@ -14,7 +14,7 @@ from stabilize.terminal.printing import say
 
 Paths = Annotated[
     list[Path],
-    typer.Argument(metavar="FILE.npz...", help="Path files from `solve`, or motion files from `analyze`."),
+    typer.Argument(metavar="FILE.npz", help="Path files from `solve`, or motion files from `analyze`."),
 ]
 Page = Annotated[
     Path | None,

@@ -53,7 +53,7 @@ PREVIEW_S_MAX = 600
 Inputs = Annotated[
     list[Path] | None,
     typer.Argument(
-        metavar="IN...",
+        metavar="IN",
         help="A video or image sequence (img%04d.png). Several videos go into the folder of -o (default: stabilized).\n"
         "`-` reads standard input. Several videos or a folder run as a batch and keep their names, unless --join is "
         "given.",

@@ -32,7 +32,7 @@ Dataset = Annotated[
 Results = Annotated[
     list[Path] | None,
     typer.Argument(
-        metavar="RESULTS...",
+        metavar="RESULTS",
         help="Folders of stabilised videos, one per method, with the dataset's file names.",
         show_default=False,
     ),

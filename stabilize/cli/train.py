@@ -37,10 +37,10 @@ FRAME_COMMANDS = {
 app = typer.Typer(help="Train neural networks on your own footage.")
 _option, _argument = partial(typer.Option, show_default=False), partial(typer.Argument, show_default=False)
 _number = partial(_option, metavar="N")
-Clips = Annotated[list[Path] | None, _argument(metavar="CLIPS...", help="Videos, or folders of videos.")]
+Clips = Annotated[list[Path] | None, _argument(metavar="CLIPS", help="Videos, or folders of videos.")]
 Data = Annotated[
     list[Path] | None,
-    _argument(metavar="DATA...", help="Videos, video folders or datasets: Vimeo-90k, GoPro, REDS or Flickr1024."),
+    _argument(metavar="DATA", help="Videos, video folders or datasets: Vimeo-90k, GoPro, REDS or Flickr1024."),
 ]
 Logs = Annotated[Path | None, _option("--logs", metavar="FOLDER", help="Train on these gyro logs, too (dvs only).")]
 FlowName = Literal["pwc-small", "raft-small"]

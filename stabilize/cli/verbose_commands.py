@@ -9,13 +9,14 @@ import typer
 from typer.core import TyperCommand, TyperGroup
 
 _VERBOSITY = "stabilize.verbosity"  # key of the number of -v in `Context.meta`, which a group and its commands share
+_PLAIN_HELP = {"rich_markup_mode": None}
 
 
 class VerboseCommand(TyperCommand):
     """A command that prints log records on standard error if it, or a group above it, was given `-v`."""
 
     def __init__(self, *args: Any, **kwargs: Any) -> None:
-        super().__init__(*args, **kwargs)
+        super().__init__(*args, **kwargs | _PLAIN_HELP)
         self.params.append(_verbose_option())
 
     def invoke(self, ctx: Any) -> Any:
@@ -31,7 +32,7 @@ class VerboseGroup(TyperGroup):
     """A group that accepts `-v` on behalf of its commands."""
 
     def __init__(self, *args: Any, **kwargs: Any) -> None:
-        super().__init__(*args, **kwargs)
+        super().__init__(*args, **kwargs | _PLAIN_HELP)
         self.params.append(_verbose_option())
 
 

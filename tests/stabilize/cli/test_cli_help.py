@@ -64,6 +64,6 @@ def test_the_examples_are_valid_command_lines(name):
 
 def test_commands_are_listed_once_in_groups_with_both_spellings_of_analyze(cli):
     text = cli("-h").out
-    assert re.findall(r"^  ([a-z]+)\b", text, re.MULTILINE) == list(COMMANDS)
+    assert re.findall(r"^  ([a-z]+)(?:,|  )", text, re.MULTILINE) == list(COMMANDS)
     assert all(f"\n{page.group}:\n" in text for page in COMMANDS.values()) and "analyze, analyse" in text
     assert cli("analyse", "--print-config").out == cli("analyze", "--print-config").out != ""
