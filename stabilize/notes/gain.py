@@ -72,7 +72,7 @@ def headline_text(
     shake = reduction_text(shake_percent, SHAKE_RESOLUTION_PERCENT)
     if keeps_pans(vibration_px, shake_percent, without_pans):
         # The crop may explain an increase, but so may sway that was added during a pan.
-        return f"vibration {vibration}, {PANS_KEPT}" + ("" if shake == UNCHANGED else f" (shake {shake})")
+        return f"vibration {vibration}, {PANS_KEPT} (shake {shake})"
     if vibration == shake == NOT_MEASURABLE:
         return f"vibration and shake {NOT_MEASURABLE}"
     return f"vibration {vibration}, shake {shake}"

@@ -37,6 +37,7 @@ def test_a_video_is_already_steady_only_if_all_four_values_are_small():
     "shake, without_pans, is_pan",
     [
         (Change(2.0, 2.0), Change(0.5, 0.1), True),
+        (Change(4.47, 4.40), Change(0.5, 0.1), True),
         (Change(2.0, 2.4), Change(0.5, 0.1), True),  # magnified by the crop
         (Change(2.0, 2.0), Change(2.0, 2.0), False),  # there is no pan
         (Change(2.0, 2.0), Change(0.2, 0.6), False),  # shake was added beside the pan
@@ -46,12 +47,10 @@ def test_a_video_is_already_steady_only_if_all_four_values_are_small():
         (Change(2.0, 2.0), Change(None, None), False),
     ],
 )
-def test_kept_pans_replace_the_ratio_of_shake_only_where_they_explain_it(shake, without_pans, is_pan):
+def test_kept_pans_are_named_beside_the_change_of_shake_only_where_they_explain_it(shake, without_pans, is_pan):
     text = headline_text(Change(9.0, 1.0), shake, without_pans=without_pans)
-    assert (PANS_KEPT in text, reduction_text(shake, 0.01) in text) == (
-        is_pan,
-        not is_pan or shake.after > shake.before,
-    )
+    assert (PANS_KEPT in text) == is_pan
+    assert f"shake {reduction_text(shake, 0.01)}" in text
 
 
 def test_pans_do_not_excuse_an_output_that_still_vibrates():
