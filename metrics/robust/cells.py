@@ -13,6 +13,7 @@ from stabilize.metrics.robust.fidelity import BLACK_MAX
 from stabilize.metrics.robust.motion import (
     FORWARD_BACKWARD_MAX_PX,
     LK_WINDOW_PX,
+    MIN_INLIERS,
     Mask,
     Points,
     forward_backward_px,
@@ -29,6 +30,10 @@ NOISE_CORNER = 1.2e-5
 RATIO_MAX = 2.0  # A track has half its confidence at the limit of noise or error, and is lost at this multiple.
 # The edge of a black border moves with the warp and not with the scene. In a night scene, all corners get this factor.
 NEXT_TO_BLACK_FACTOR = 0.05
+# An encoder does not code the motion of faint detail: it copies the blocks, whose corners then stand still however the
+# camera moves. With H.264 at CRF 23 to 38, such corners have a contrast of up to 6 grey levels, which is this strength.
+FAINT_CORNER = 4e-4
+FROZEN_PX, FROZEN_FRACTION_MAX = 0.2, 0.3  # Tracks are frozen if so many of them move less than this.
 
 CellTracks = NDArray[np.float16]
 """(..., cells, 5): x, y, dx and dy in px, and a confidence from 0 to 1. A lost track has a confidence of 0."""
@@ -113,7 +118,21 @@ def track_cells(prev: Gray, following: Gray, corners: Corners) -> CellTracks:
     is_found = np.maximum(noise_ratio, error_ratio) < RATIO_MAX
     tracks[is_textured, 2:4] = np.where(is_found[:, None], end - start, 0)
     tracks[is_textured, 4] = is_found * corners.confidence[is_textured] / (1 + noise_ratio**4 + error_ratio**4)
+    tracks[_may_be_frozen(tracks, corners), 4] = 0
     return tracks
+
+
+def _may_be_frozen(tracks: CellTracks, corners: Corners) -> Mask:
+    """Select the faint tracks if many of them stand still, and too few clear ones could outvote them.
+
+    Those that move are selected too, because their windows reach into the copied blocks.
+    """
+    is_found, is_clear = tracks[:, 4] > 0, corners.strength >= FAINT_CORNER
+    is_faint = is_found & ~is_clear
+    is_still = np.hypot(tracks[:, 2], tracks[:, 3]) < FROZEN_PX
+    has_evidence = np.count_nonzero(is_found & is_clear) >= MIN_INLIERS
+    is_frozen = np.count_nonzero(is_faint & is_still) > FROZEN_FRACTION_MAX * np.count_nonzero(is_faint)
+    return np.asarray(is_faint & (is_frozen and not has_evidence))
 
 
 def confident_tracks(tracks: CellTracks) -> tuple[Points, Points]:

@@ -13,6 +13,9 @@ from stabilize.metrics.video import Gray
 QUANTISATION_MSE = 1 / 12  # rounding error of 8 bits; limits PSNR to 58.9 dB
 BLACK_MAX = 6  # gray level of the output up to which it was blacked out,
 LIT_MIN = 24  # where the warped input has at least this one
+# Beside a border, the output has the input's brightness. Where a vignette turns black, it has a quarter of it at most.
+BORDER_GAIN_MIN = 0.33
+BORDER_BLUR_PX, GAIN_WINDOW_PX = 2, 7  # The gain is measured so far from a border, in windows of this size.
 SAMPLED_PIXELS = 25_000  # of a frame, which suffice for a mean that needs a warp
 MIN_MASK_SHARE = 0.02  # of the frame; comparisons over less overlap have no value
 
@@ -55,14 +58,35 @@ def frame_mask(shape: tuple[int, ...], H: Matrix, target: tuple[int, ...], margi
 def blackened_pixels(out: Gray, warped_in: Gray, black_level: int = 0) -> tuple[Gray, Gray]:
     """Return two masks: where the output has a black border although the warped input is lit, and where that is lit.
 
-    A border is a black region that touches the output's edge. A grade may have raised its level to `black_level`.
+    A border is a black region that touches the output's edge, and begins abruptly. A grade may have raised its level
+    to `black_level`. Where the output fades to black instead, as in a vignette, the input does not count as lit.
     """
     lit = cv2.inRange(warped_in, black_level + LIT_MIN, 255)
     # A frame of black around the image joins all borders, so that one flood fill finds them.
     black = cv2.copyMakeBorder(cv2.inRange(out, 0, black_level + BLACK_MAX), *[1] * 4, cv2.BORDER_CONSTANT, value=255)
     cv2.floodFill(black, None, (0, 0), 1)
     border = cv2.bitwise_and(cv2.inRange(black[1:-1, 1:-1], 1, 1), lit)
-    return cv2.morphologyEx(border, cv2.MORPH_OPEN, np.ones((3, 3), np.uint8)), lit  # specks are noise
+    border = cv2.morphologyEx(border, cv2.MORPH_OPEN, np.ones((3, 3), np.uint8))  # specks are noise
+    if not cv2.countNonZero(border):
+        return border, lit
+    levels = (cv2.subtract(gray, black_level) for gray in (out, warped_in))
+    is_faded = (border > 0) & (_nearest_gain(*levels, border) < BORDER_GAIN_MIN)
+    border[is_faded] = lit[is_faded] = 0
+    return border, lit
+
+
+def _nearest_gain(out: Gray, warped_in: Gray, border: Gray) -> NDArray[np.float32]:
+    """Return the output's brightness (H, W) relative to the input's, at the nearest lit place outside the border."""
+    is_usable = (cv2.dilate(border, None, iterations=BORDER_BLUR_PX) == 0) & (warped_in >= LIT_MIN)
+    if not is_usable.any():
+        return np.ones(out.shape, np.float32)
+    window = GAIN_WINDOW_PX, GAIN_WINDOW_PX
+    after, before = (cv2.boxFilter(gray * is_usable, cv2.CV_32F, window)[is_usable] for gray in (out, warped_in))
+    # The labels count the usable pixels from 1, row by row.
+    _, nearest = cv2.distanceTransformWithLabels(
+        (~is_usable).astype(np.uint8), cv2.DIST_L2, 3, labelType=cv2.DIST_LABEL_PIXEL
+    )
+    return np.asarray(after / np.maximum(before, 1e-3))[nearest - 1]
 
 
 def sharpness(out: Gray, ref: Gray, B_out_in: Matrix, inside: Gray | None = None) -> float | None:

@@ -42,6 +42,13 @@ class Finish:
     """(256,) the output's level for each of the input's."""
     is_fading: bool = False
     """Whether the frames have different tone curves, as in a fade. None of them is then used."""
+    is_assumed: bool = False
+    """Whether it could not be estimated, as under a strong vignette."""
+
+    @property
+    def may_change_brightness(self) -> bool:
+        """Whether the output's brightness may differ from the input's, so that an alignment has to match it."""
+        return self.tone is not None or self.is_fading or self.is_assumed
 
     @property
     def is_plain(self) -> bool:

@@ -157,7 +157,7 @@ def _with_finish(pairs: Iterable[_Pair], failed: deque[bool]) -> Iterator[_Pair]
 
     `failed` says which of the latest frames could not be aligned. If none could, a lens or a grade is estimated again.
     """
-    finish, is_known = Finish(), False
+    finish, is_known = Finish(is_assumed=True), False
     held: list[_Pair] = []
     for pair in chain(pairs, [None]):
         ends_shot = pair is None or (pair.ref_step is not None and pair.ref_step.is_cut)
@@ -187,7 +187,7 @@ def _aligned(pairs: Iterable[_Pair], aligner: Aligner, overlap: Overlap, failed:
             continue
         if pair.finish.lens is not aligner.lens:
             aligner = Aligner(lens=pair.finish.lens)
-        aligner.is_graded = pair.finish.tone is not None or pair.finish.is_fading
+        aligner.is_graded = pair.finish.may_change_brightness
         assert pair.corners is not None
         ref, motions = replace(pair.ref, gray=pair.finish.graded(pair.ref.gray)), _straight_motions(pair)
         alignment = aligner.step(pair.out.gray, ref.gray, pair.corners.reliable, motions)

@@ -133,3 +133,17 @@ def test_without_alignment_the_motion_is_still_compared(monkeypatch):
 def test_a_radial_map_is_inverted(division, cubic):
     radial, points = RadialMap(SIZE, division, cubic), np.random.default_rng(0).uniform(0, SIZE, (100, 2))
     np.testing.assert_allclose(radial.invert(radial.apply(points)), points, atol=0.05)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("bar_px", [0, 20])
+def test_a_vignette_that_fades_to_black_is_no_border_and_hides_none(bar_px):
+    frames, warps = (part[:16] for part in shaky_clip())
+    x, y = np.meshgrid(*(np.linspace(-0.5, 0.5, side) * side for side in SIZE))
+    gain = np.cos(1.35 * np.hypot(x, y) / np.hypot(x, y).max()) ** 4
+    gain[:bar_px, 150:250] = 0
+    outputs = [(gain * Finishing().render(*pair)).astype(np.uint8) for pair in zip(frames, warps, strict=True)]
+    assert np.mean(outputs[0] < 6) > 0.05
+    found, painted = judge(outputs, frames), np.mean(gain == 0)
+    assert found["black_max"].value == pytest.approx(painted, abs=0.004)
+    assert found["visible"].value == pytest.approx(0.85**2 * (1 - painted), abs=0.01)
