@@ -61,13 +61,13 @@ class Table:
     """The cells with the best values."""
 
 
-def winning_cells(contests: Iterable[tuple[str, Mapping[Cell, Sample]]]) -> frozenset[Cell]:
-    """Return the cells that clearly beat all others of their group, which is given with its direction."""
+def winning_cells(contests: Iterable[tuple[str, str, Mapping[Cell, Sample]]]) -> frozenset[Cell]:
+    """Return the cells that clearly beat all others of their group, which is given with its direction and unit."""
     return frozenset(
         cell
-        for better, samples in contests
+        for better, unit, samples in contests
         for cell, sample in samples.items()
-        if len(samples) > 1 and all(beats(sample, samples[other], better) for other in samples if other != cell)
+        if len(samples) > 1 and all(beats(sample, samples[other], better, unit) for other in samples if other != cell)
     )
 
 
@@ -133,8 +133,8 @@ def _side_by_side(judgements: list[Judgement], keys: list[str]) -> Table:
         [{find_span_note(one.notes): (one[key].value, one[key].uncertainty)} for one in judgements] for key in keys
     )
     contests = (
-        (first[keys[row]].better, {(row, column): sample for column, sample in enumerate(of_row, 1)})
-        for row, of_row in enumerate(samples)
+        (first[key].better, first[key].unit, {(row, column): sample for column, sample in enumerate(of_row, 1)})
+        for row, (key, of_row) in enumerate(zip(keys, samples, strict=True))
     )
     header = ("metric", *names, *(["input"] if first.ref else []), "unit")
     violated = violation(note for one in judgements for note in one.notes)

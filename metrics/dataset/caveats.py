@@ -89,7 +89,7 @@ def ranking_notes(outcomes: Sequence[Outcome], names: Sequence[str], mode: str) 
             notes += [INPUT_FIRST_NOTE] * (fmean(inputs.values()) > means[leader])
         for rival, values in by_method.items():
             pairs = [(values[clip], by_method[leader][clip]) for clip in values.keys() & by_method[leader].keys()]
-            wins = duel(rival, leader, pairs, better).wins
+            wins = duel(rival, leader, pairs, better, measured[0].score(name)["unit"]).wins
             if len(pairs) >= MIN_CLIPS and wins > len(pairs) / 2:
                 notes.append(
                     f"In {label(name, mode)}, {leader} has the best mean, "

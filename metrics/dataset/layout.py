@@ -47,7 +47,9 @@ class Job:
     searched: tuple[Path, ...] = field(default=(), kw_only=True, compare=False)
     """For a result that was not found, the paths that it could have had, with any video extension."""
     fps: float | None = field(default=None, kw_only=True)
-    """Frame rate of image sequences; None means that of the input if it is a video, or else 30."""
+    """Frame rate of image sequences; None means that of the input if it is a video, or else that of `clock`."""
+    clock: Path | None = field(default=None, kw_only=True, compare=False)
+    """For an input of images, the video whose frame rate they have. Without one, they have 30 fps."""
 
     def in_mode(self, mode: str) -> Job:
         """Return the job for a mode, with the version of the result that the mode expects."""

@@ -10,11 +10,12 @@ import os
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from concurrent.futures import FIRST_COMPLETED, BrokenExecutor, Executor, Future, wait
 from contextlib import AbstractContextManager, closing
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from functools import partial
 from pathlib import Path
 from typing import Any
 
+from stabilize.files.lists import relative_name
 from stabilize.metrics.dataset import state
 from stabilize.metrics.dataset.frame_counts import FrameCounts, count_frames, reporter
 from stabilize.metrics.dataset.layout import Job
@@ -68,6 +69,17 @@ class Outcome:
         """Return a score's value; None if the clip failed or the score could not be measured."""
         return self.score(name).get("value")
 
+    def relative_to(self, folder: Path) -> Outcome:
+        """Return the outcome as a file in `folder` records it: with relative paths, which reveal no home folder."""
+        ref, out = (Path(relative_name(video, folder)) for video in (self.job.ref, self.job.out))
+        judgement, error = self.judgement, self.error
+        for key, video in ("ref", ref), ("out", out):
+            if judgement and judgement.get(key):
+                judgement = judgement | {key: judgement[key] | {"path": str(video)}}
+        for video in self.job.ref, self.job.out, *self.job.searched:
+            error = error.replace(os.path.abspath(video), relative_name(video, folder))
+        return replace(self, job=replace(self.job, ref=ref, out=out), judgement=judgement, error=error)
+
 
 @dataclass(frozen=True)
 class LocalWorkers:
@@ -109,7 +121,7 @@ def score_dataset(
     `tick` is called with the number of finished jobs, and `on_frames` with the measured and the total output frames.
     """
     modes = (mode,) if isinstance(mode, str) else mode
-    jobs = tuple(job.in_mode(name) for job in jobs for name in modes)
+    jobs = tuple(job.in_mode(name) for job in _with_clocks(tuple(jobs)) for name in modes)
     done: dict[Job, Outcome] = {}
     with closing(FrameCounts(on_frames)) as counts:
         for outcome in _outcomes(jobs, folder, workers, counts):
@@ -118,6 +130,14 @@ def score_dataset(
             if tick is not None:
                 tick(len(done))
     return tuple(done[job] for job in jobs)
+
+
+def _with_clocks(jobs: tuple[Job, ...]) -> Iterator[Job]:
+    """Give each input of images the frame rate of its first result video, so that all methods share one clock."""
+    clocks = {job.ref: job.out for job in reversed(jobs) if os.path.isfile(job.out)}
+    for job in jobs:
+        has_own_rate = job.fps is not None or os.path.isfile(job.ref)
+        yield job if has_own_rate else replace(job, clock=clocks.get(job.ref))
 
 
 def _outcomes(jobs: tuple[Job, ...], folder: Path, workers: Workers, counts: FrameCounts) -> Iterator[Outcome]:
@@ -161,8 +181,8 @@ def _stored(outcome: Outcome, folder: Path, content: _Content) -> Outcome:
     job = outcome.job
     if _stamps(job) != content.stamps:
         return Outcome(job, None, f"{job.out} or {job.ref}: changed while it was being scored; run `score` again")
-    if outcome.judgement is not None:
-        state.store(folder, content.key, outcome.judgement, (job.ref, job.out))
+    if (judgement := outcome.relative_to(folder).judgement) is not None:
+        state.store(folder, content.key, judgement, (job.ref, job.out))
     return outcome
 
 
@@ -183,7 +203,8 @@ def _pool(jobs: list[Job], workers: Workers, counts: FrameCounts, *, retry: bool
         for task, paths, count in zip(tasks, outs, threads, strict=True):
             files = [counts.file(job) if isinstance(workers, LocalWorkers) else None for job in task]
             ref, modes = os.path.abspath(task[0].ref), [job.mode for job in task]
-            judge = partial(_judge, flat=task[0].flat, fps=task[0].fps)
+            clock = task[0].clock and Path(os.path.abspath(task[0].clock))
+            judge = partial(_judge, flat=task[0].flat, fps=task[0].fps, clock=clock)
             futures[_submit(pool, judge, paths, ref, modes, count, files)] = task
         for future in _as_completed(futures, counts.show):
             task, error = futures[future], future.exception()
@@ -232,6 +253,7 @@ def _judge(
     *,
     flat: bool = False,
     fps: float | None = None,
+    clock: Path | None = None,
 ) -> list[Result]:
     """Judge the outputs of one input, in a worker. The lists have an entry per job."""
     from stabilize.metrics.judging import Session, sequence_fps
@@ -240,7 +262,7 @@ def _judge(
     prepare_process()
     results: list[Result] = []
     is_sphere = False if flat else None
-    fps = sequence_fps([Path(ref)], fps)  # not that of an output, on which the scores of the others must not depend
+    fps = sequence_fps([Path(ref), clock], fps)
     session = Session(Path(ref), sorted(set(modes)), len(set(outs)), threads, is_sphere=is_sphere, fps=fps)
     with closing(session):
         for out, mode, file in zip(outs, modes, progress_files, strict=True):

@@ -58,12 +58,12 @@ class _Judgement(msgspec.Struct, forbid_unknown_fields=True):
 
 
 def fingerprint(job: Job, mode: str) -> str:
-    """Hash the content of both files, the mode and the score version. Raises `VideoReadError`."""
+    """Hash the content of the job's files, the mode and the score version. Raises `VideoReadError`."""
     digest = hashlib.sha256(f"{SCHEMA} {VERSION} {mode}".encode())
     if mode != "robust":  # earlier releases stored these without the retained area and the check of the protocol
         digest.update(b"protocol")
     with file_errors():
-        for video in job.ref, job.out:
+        for video in filter(None, (job.ref, job.out, job.clock)):
             images = sequence_at(video)
             digest.update(_describe_sequence(images, job.fps) if images else _hash_video(video))
     return digest.hexdigest()[:32]

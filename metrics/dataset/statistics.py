@@ -9,6 +9,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from stabilize.metrics.model import Better
+from stabilize.metrics.winners import resolution_of
 
 SEED = 20240501
 RESAMPLES = 4000
@@ -16,7 +17,6 @@ CONFIDENCE_LEVEL = 0.95
 MIN_CLIPS = 3  # for an interval
 MAX_BATCH_VALUES = 1 << 22  # resampled values in memory at once (32 MiB)
 EQUAL_TOLERANCE = 1e-12  # relative difference below which values differ by rounding only
-TIE_TOLERANCE = 1e-4  # relative difference below which neither method wins
 
 
 @dataclass(frozen=True)
@@ -90,13 +90,13 @@ class Duel:
         return (self.wins + self.ties / 2) / self.clips if self.clips else None
 
 
-def duel(a: str, b: str, pairs: Sequence[tuple[float | None, float | None]], better: Better) -> Duel:
-    """Compare two methods clip by clip, ignoring clips where either has no value."""
+def duel(a: str, b: str, pairs: Sequence[tuple[float | None, float | None]], better: Better, unit: str) -> Duel:
+    """Compare two methods clip by clip, ignoring clips where either has no value. `unit` decides what is a tie."""
     wins = ties = losses = 0
     for x, y in pairs:
         if x is None or y is None:
             continue
-        if abs(x - y) <= TIE_TOLERANCE * max(abs(x), abs(y)):
+        if abs(x - y) < resolution_of(unit):
             ties += 1
         elif (x > y) == (better == "higher"):
             wins += 1

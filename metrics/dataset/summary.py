@@ -119,7 +119,9 @@ def _best(outcomes: Sequence[Outcome], cells: Iterable[tuple[Cell, str, Sequence
         }
         if sample:
             contests.setdefault((name, *keys[1:]), {})[cell] = sample
-    return winning_cells((_first(outcomes, name, "better"), samples) for (name, *_), samples in contests.items())
+    return winning_cells(
+        (_first(outcomes, name, "better"), _unit(outcomes, name), samples) for (name, *_), samples in contests.items()
+    )
 
 
 def _mean_cell(outcomes: Iterable[Outcome], name: str, which: str) -> str:
@@ -333,7 +335,8 @@ def duel_table(outcomes: Sequence[Outcome], names: Sequence[str], mode: str) -> 
         duels = {}
         for name in names:
             better: Better = "lower" if _first(outcomes, name, "better") == "lower" else "higher"
-            duels[name] = duel(a, b, [(of_a.value(name), of_b.value(name)) for of_a, of_b in common], better)
+            pairs = [(of_a.value(name), of_b.value(name)) for of_a, of_b in common]
+            duels[name] = duel(a, b, pairs, better, _unit(outcomes, name))
         clips = max(one.clips for one in duels.values())
         rates = (NO_VALUE if one.rate is None else f"{100 * one.rate:.0f} %" for one in duels.values())
         rows.append((a, b, str(clips), *rates))

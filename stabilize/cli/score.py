@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import json
 from collections import Counter
 from dataclasses import replace
 from pathlib import Path
@@ -43,7 +42,7 @@ ScoresFolder = Annotated[
 Processes = Annotated[
     int, typer.Option("--jobs", "-j", metavar="N", min=0, help="Number of cores to use; 0 is all of them.")
 ]
-FPS_HELP = "Frame rate of image sequences. The default is that of the input if it is a video, or else 30."
+FPS_HELP = "Frame rate of image sequences. The default is that of the input or of its first result video, or else 30."
 ImageRate = Annotated[float | None, typer.Option("--fps", help=FPS_HELP, show_default=False)]
 TablesAsJson = Annotated[bool, typer.Option("--json", help="Print JSON instead of tables.")]
 OverwriteScores = Annotated[
@@ -76,7 +75,7 @@ def score(
     from stabilize.metrics.dataset.layout import find_jobs
     from stabilize.metrics.dataset.results import prepare, result_texts, write_results
     from stabilize.metrics.dataset.run import processes, score_dataset
-    from stabilize.metrics.dataset.summary import terminal_table
+    from stabilize.metrics.dataset.summary import as_dict, terminal_table
     from stabilize.metrics.judging import sequence_fps
     from stabilize.metrics.modes import parse_modes
     from stabilize.metrics.names import PAPER_MODES_HINT
@@ -96,10 +95,10 @@ def score(
     documents = []
     for name in modes:
         of_mode = [o for o in outcomes if o.job.mode == name]
-        texts = result_texts(of_mode, name)
-        write_results(to, texts, inputs, overwrite)
-        documents.append(json.loads(texts[f"{name}.json"]))
-        if not as_json:
+        write_results(to, result_texts([o.relative_to(to) for o in of_mode], name), inputs, overwrite)
+        if as_json:
+            documents.append(as_dict([o.relative_to(Path()) for o in of_mode], name))
+        else:
             if name != modes[0]:
                 say("")
             print_table(terminal_table(of_mode, name))

@@ -11,7 +11,7 @@ from stabilize.metrics.dataset.headline import reduction_table
 from stabilize.metrics.dataset.layout import find_jobs
 from stabilize.metrics.dataset.result_names import original_names
 from stabilize.metrics.dataset.run import processes, score_dataset
-from stabilize.metrics.dataset.summary import paper_table, terminal_table
+from stabilize.metrics.dataset.summary import duel_table, paper_table, terminal_table
 from stabilize.metrics.inputs.storage import storage_note
 from stabilize.metrics.model import Judgement
 from stabilize.metrics.protocols import ZOOMED_NOTE
@@ -105,3 +105,13 @@ def test_a_note_keeps_its_kind_in_pickles_and_stored_scores(tmp_path):
     found = Judgement("robust", VideoInfo(tmp_path, (64, 48), 30, 9, 0.3, 0), None, (), notes)
     stored = json.dumps(pickle.loads(pickle.dumps(found)).as_dict())  # noqa: S301 (our own data)
     assert notes_of_kind(replace(OUTCOMES[0], judgement=json.loads(stored)).notes, "skipped") == ["any words"]
+
+
+@pytest.mark.parametrize(("areas", "rate", "has_winner"), [((1e-5, 4e-5), "50 %", False), ((0, 0.01), "100 %", True)])
+def test_a_difference_below_the_resolution_is_a_tie(areas, rate, has_winner):
+    scored = []
+    for one in OUTCOMES:
+        score = one.judgement["scores"]["shake"] | {"value": areas[one.job.method == "b"], "unit": "share"}
+        scored.append(replace(one, judgement={"scores": {"empty": score, "visible": score}}))
+    assert duel_table(scored, ["empty"], "robust").rows == (("a", "b", "2", rate),)
+    assert bool(paper_table(scored, "robust").best) == has_winner

@@ -355,8 +355,8 @@ def test_bootstrap_is_seeded_and_leaves_out_what_is_not_there(values: list[float
 @pytest.mark.slow
 @given(st.lists(st.tuples(st.floats(0, 1), st.floats(0, 1)), min_size=1, max_size=10))
 def test_win_rates_of_two_methods_add_up_to_one(pairs: list[tuple[float | None, float | None]]) -> None:
-    one = duel("a", "b", pairs, "higher")
-    other = duel("b", "a", [(y, x) for x, y in pairs], "higher")
+    one = duel("a", "b", pairs, "higher", "share")
+    other = duel("b", "a", [(y, x) for x, y in pairs], "higher", "share")
     assert one.rate is not None and other.rate is not None
     assert one.rate + other.rate == pytest.approx(1)
-    assert duel("a", "b", pairs, "lower").wins == one.losses
+    assert duel("a", "b", pairs, "lower", "share").wins == one.losses
