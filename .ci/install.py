@@ -19,7 +19,8 @@ PIP = ("-m", "pip", "install", *sys.argv[1:])
 # Importing a module compiles all that it needs. Each group gets a process.
 IMPORTS = (
     "scipy.spatial.transform, scipy.interpolate, scipy.ndimage, scipy.signal",
-    "av, cv2, defusedxml.ElementTree, filelock, msgspec, platformdirs, psutil, rich.progress, tomli_w, typer, yaml, "
+    "av, charset_normalizer, cv2, defusedxml.ElementTree, filelock, msgspec, platformdirs, psutil, rich.progress, "
+    "tomli_w, typer, yaml, "
     "matplotlib.figure, matplotlib.style, matplotlib.backends.backend_agg, matplotlib.backends.backend_svg, "
     "starlette.applications, uvicorn",
 )

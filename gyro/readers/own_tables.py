@@ -25,7 +25,7 @@ _LIST_COLUMNS = {"source", "output", "gyro"}  # of a list for `batch`; its other
 
 def is_own_table(head: bytes) -> bool:
     """Whether a file that begins like this is such a table, and so no log; also where a spreadsheet has saved it."""
-    text = head.decode(text_encoding(head) or "latin-1", "replace").lstrip()
+    text = head.decode(text_encoding(head, is_head=True), "replace").lstrip()
     names = [name.strip(' "').lower() for name in re.split("[,;\t]", text.splitlines()[0])] if text else []
     is_list = "source" in names and all(name in _LIST_COLUMNS or "." in name for name in names)
     return is_list or tuple(names[:2]) in _FIRST_COLUMNS

@@ -26,17 +26,15 @@ def open_log(path: Path) -> BinaryIO:
 def open_text(path: Path) -> TextIO:
     """Open a log as text; all line ends become \\n. Raises as `open_log`."""
     file = open_log(path)
-    encoding = text_encoding(file.read(HEAD_BYTES)) or "latin-1"
+    encoding = text_encoding(file.read(HEAD_BYTES), is_head=True)
     file.seek(0)
     return io.TextIOWrapper(file, encoding=encoding, errors="replace")
 
 
 def head_text(head: bytes) -> str | None:
     """Return the start of a text with plain signs and \\n as line ends; None for binary data."""
-    encoding = text_encoding(head)
-    if encoding is None:
-        return None
-    return plain(io.TextIOWrapper(io.BytesIO(head), encoding, "replace").read())
+    text = io.TextIOWrapper(io.BytesIO(head), text_encoding(head, is_head=True), "replace").read()
+    return None if "\0" in text else plain(text)
 
 
 def plain(text: str) -> str:

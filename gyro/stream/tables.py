@@ -36,7 +36,6 @@ from stabilize.runtime.row_queue import RowQueue
 from .samples import Inbox
 
 FORMATS = ("gcsv", "euroc", "betaflight", "phone", "delimited")  # of `READERS` that can be read as a stream
-ENCODING_BYTES = 8  # that tell the encoding
 ROWS_MIN = 16  # that show the columns of a log, and its sample rate
 GUESSING_ROWS_MIN = 48  # if a unit has to be guessed from the values
 
@@ -48,18 +47,21 @@ class TextRows:
         self.path, self._numbers_min = path, numbers_min
         self.text = ""
         """The complete lines that have not been taken."""
-        self._undecoded, self._partial = b"", ""
-        self._decoder: io.IncrementalNewlineDecoder | None = None
+        self._head, self._undecoded, self._partial = b"", b"", ""
+        self._decoder: codecs.IncrementalDecoder | None = None
+        self._line_ends = io.IncrementalNewlineDecoder(None, translate=True)
 
     def add(self, data: bytes) -> None:
-        """Append bytes."""
-        if self._decoder is None:
-            data = self._undecoded = self._undecoded + data
-            if len(data) < ENCODING_BYTES:
+        """Append bytes. The encoding is decided at the first character that is not ASCII."""
+        self._head += data[: HEAD_BYTES - len(self._head)]
+        data, self._undecoded = self._undecoded + data, b""
+        if self._decoder is None and not data.isascii():
+            if not data[-2:].isascii():  # that character may be incomplete
+                self._undecoded = data[-HEAD_BYTES:]
                 return
-            encoding = text_encoding(data[:HEAD_BYTES]) or "utf-8"  # a serial port may begin with null bytes
-            self._decoder = io.IncrementalNewlineDecoder(codecs.getincrementaldecoder(encoding)("replace"), True)
-        complete, line_end, self._partial = (self._partial + plain(self._decoder.decode(data))).rpartition("\n")
+            self._decoder = codecs.getincrementaldecoder(text_encoding(self._head, is_head=True))("replace")
+        text = self._line_ends.decode(self._decoder.decode(data) if self._decoder else data.decode())
+        complete, line_end, self._partial = (self._partial + plain(text)).rpartition("\n")
         self._partial = self._partial[:MAX_LINE_BYTES]
         self.text += complete + line_end
 

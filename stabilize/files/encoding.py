@@ -2,26 +2,21 @@
 
 from __future__ import annotations
 
-import codecs
+import math
 
-UTF_16_NULS_MIN = 1 / 8  # share of the bytes of a text in UTF-16 without a mark: half in English, fewer elsewhere
+# The library's names -> the codecs that also remove a byte-order mark. In the order of preference.
+CODECS = {"utf_16": "utf-16", "utf_8": "utf-8-sig", "cp1252": "cp1252"}
+_NOT_ASCII = bytes(range(128, 256))
 
 
-def text_encoding(head: bytes) -> str | None:
-    """Return Python's name of a text's encoding, from its first bytes or all of them; None for binary data.
+def text_encoding(data: bytes, *, is_head: bool = False) -> str:
+    """Return the codec of a text; UTF-8 if none fits. With `is_head`, the data may end in the middle of a character.
 
-    Decoding removes a byte-order mark. What is neither UTF-8 nor UTF-16 is taken for Windows-1252, which has no
-    character for a few bytes. A large file is read by `io.TextIOWrapper(file, text_encoding(head), errors="replace")`,
-    which knows all kinds of line ends.
+    The library's ranking is not used: on short tables it takes valid UTF-8, such as `€5.mp4`, for Windows-1252.
     """
-    if head.startswith((codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE)):
-        return "utf-16"
-    nuls = head[::2].count(0), head[1::2].count(0)  # every other byte of a Latin letter is 0
-    if any(nuls):
-        is_utf_16 = min(nuls) == 0 and max(nuls) > UTF_16_NULS_MIN * len(head)
-        return ("utf-16-be" if nuls[0] else "utf-16-le") if is_utf_16 else None
-    try:
-        codecs.getincrementaldecoder("utf-8")().decode(head)  # the head may end in the middle of a character
-    except UnicodeDecodeError:
-        return "cp1252"
-    return "utf-8-sig"
+    from charset_normalizer import from_bytes  # not needed by a run that reads no text
+
+    whole = data[: len(data) // 2 * 2].rstrip(_NOT_ASCII) if is_head else data
+    matches = from_bytes(whole, cp_isolation=list(CODECS), threshold=math.inf, preemptive_behaviour=False)
+    fitting = {name for match in matches for name in match.could_be_from_charset}
+    return next((codec for name, codec in CODECS.items() if name in fitting), "utf-8")

@@ -1,4 +1,7 @@
-"""Lists of files, as people write them and spreadsheets save them: tables whose header names the columns."""
+"""Lists of files, as people write them and spreadsheets save them: tables whose header names the columns.
+
+`csv` reads the rows. Its `Sniffer` is not used, because a title above the header misleads it.
+"""
 
 from __future__ import annotations
 

@@ -100,6 +100,6 @@ def read_text(path: PathLike, limit: int, what: str) -> str:
 def decoded(data: bytes, path: PathLike, what: str) -> str:
     """Return the text of a file that has been read. Raises ReadError."""
     try:
-        return io.TextIOWrapper(io.BytesIO(data), text_encoding(data) or "utf-8").read()
+        return io.TextIOWrapper(io.BytesIO(data), text_encoding(data)).read()
     except UnicodeDecodeError as error:
         raise ReadError(f"{path}: the {what} is not UTF-8 text; save it as UTF-8 ({error})") from error

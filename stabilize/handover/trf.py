@@ -106,7 +106,7 @@ def read_trf(file: Path) -> LocalMotions | Float:
             if head.startswith(BINARY_MAGIC):
                 return dict(_binary_frames(stream, size, file))
             stream.seek(0)
-            with io.TextIOWrapper(stream, text_encoding(head) or "utf-8", errors="replace") as text:
+            with io.TextIOWrapper(stream, text_encoding(head, is_head=True), errors="replace") as text:
                 return _parse_lines(_lines(text, file))
     except OSError as error:
         raise InputError(f"{file}: cannot be read ({reason(error)})") from error

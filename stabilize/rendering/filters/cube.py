@@ -99,7 +99,7 @@ def _parse(data: bytes) -> Lut:
 
 def _content_lines(data: bytes) -> Iterator[_Line]:
     """Yield the lines that hold more than a comment. Titles and comments may be in any encoding."""
-    stream = io.TextIOWrapper(io.BytesIO(data), text_encoding(data) or "utf-8", errors="replace")
+    stream = io.TextIOWrapper(io.BytesIO(data), text_encoding(data), errors="replace")
     last_number = 0
     for number, line in enumerate(iter(lambda: stream.readline(LINE_CHARACTERS_MAX), ""), start=1):
         if len(line) == LINE_CHARACTERS_MAX or number - last_number > COMMENT_LINES_MAX:

@@ -35,7 +35,6 @@ def quoted(log: str, decimal: str = ".") -> str:
 
 SAVED: dict[str, Callable[[str], bytes]] = {
     "UTF-16 with tabs": lambda log: log.replace(",", "\t").encode("utf-16"),
-    "UTF-16 without a mark": lambda log: log.encode("utf-16-le"),
     "Windows-1252": lambda log: log.encode("cp1252"),
     "byte-order mark": lambda log: log.encode("utf-8-sig"),
     "CR line ends": lambda log: log.replace("\n", "\r").encode(),

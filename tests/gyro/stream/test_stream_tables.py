@@ -105,3 +105,12 @@ def test_each_row_of_frame_times_is_a_frame_even_if_it_is_damaged():
     stamp = table.stamp(7)
     assert (stamp.time_s[0], stamp.exposure_s[0], stamp.moment) == (pytest.approx(100.28), 0.008, Moment.END)
     assert table.stamp(10) is None and not table.has_skipped
+
+
+@pytest.mark.parametrize("encoding", ["utf-8", "utf-8-sig", "utf-16", "cp1252"])
+@pytest.mark.parametrize("piece", [7, 1 << 16])
+def test_signs_beyond_ascii_are_read_in_every_encoding(encoding, piece):
+    header = "Recorded in a car\ntime [µs],gyro x [°/s],gyro y [°/s],gyro z [°/s]\n"
+    text = header + rows("{:.0f},{:.5f},{:.5f},{:.5f}", 1e6, np.degrees(1)).replace("-", "–")
+    _, samples = streamed(text.encode(encoding), piece)
+    np.testing.assert_allclose(samples, np.column_stack([TIME_S, RATE]), atol=1e-6)

@@ -142,7 +142,7 @@ def test_a_link_keeps_its_own_name(tmp_path):
     assert local_file(tmp_path / "clip.mp4").name == "clip.mp4"
 
 
-@pytest.mark.parametrize("encoding", ["utf-8", "utf-8-sig", "utf-16", "utf-16-le", "utf-16-be", "cp1252"])
+@pytest.mark.parametrize("encoding", ["utf-8", "utf-8-sig", "utf-16", "cp1252"])
 @pytest.mark.parametrize("end", ["\n", "\r\n", "\r"])
 def test_text_is_the_same_in_whatever_way_it_is_saved(encoding, end, tmp_path):
     path, lines = tmp_path / "t", ["Zürich, 5 °C", "", "end"]
@@ -151,12 +151,19 @@ def test_text_is_the_same_in_whatever_way_it_is_saved(encoding, end, tmp_path):
 
 
 def test_the_beginning_of_a_text_tells_its_encoding():
-    data = "x°".encode()
-    assert text_encoding(data[:2]) == text_encoding(data) == "utf-8-sig"
-    assert text_encoding(b"x\0\0\x01\x02") is None
+    for encoding, codec in {"utf-8": "utf-8-sig", "utf-16": "utf-16", "cp1252": "cp1252"}.items():
+        data = "x (°/s)\n–0.5,–1\n–2".encode(encoding)
+        assert {text_encoding(data[:end], is_head=True) for end in range(8, len(data))} == {codec}
 
 
-@pytest.mark.parametrize("data", [b"\xff\xfeZ", b"\x81"])
+@pytest.mark.parametrize("encoding", ["utf-8", "utf-8-sig", "utf-16", "cp1252"])
+@pytest.mark.parametrize("text", ["source,gyro\n€5.mp4,a.csv\n", "°/s", "t,gx (µs)\n", "été_à_Nîmes.mp4", "Tom’s"])
+def test_a_short_text_is_not_misread(text, encoding, tmp_path):
+    (tmp_path / "t").write_bytes(text.encode(encoding))
+    assert read_text(tmp_path / "t", 100, "log") == text
+
+
+@pytest.mark.parametrize("data", [b"\xff\xfe\x81", b"\x81"])
 def test_what_is_no_text_is_refused(data, tmp_path):
     path = tmp_path / "t"
     path.write_bytes(data)
