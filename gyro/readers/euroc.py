@@ -30,12 +30,12 @@ def read(path: Path, options: ReadOptions) -> GyroLog:
 
 
 def _with_notes(log: GyroLog, sensor: Path) -> GyroLog:
-    from stabilize.gyro.keyed_files import parse_yaml  # loaded on demand: every run looks for logs, few find such
+    from stabilize.gyro.keyed_files import parse_keys  # loaded on demand: every run looks for logs, few find such
 
     with file_errors():
         text = read_text(sensor, MAX_SENSOR_BYTES, "calibration file")
     try:
-        keys = parse_yaml(text)
+        keys = parse_keys(text)
     except LogError as error:
         raise LogError(f"{sensor.name}: {error}") from error
     density = keys.get("gyroscope_noise_density")

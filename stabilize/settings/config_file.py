@@ -7,12 +7,13 @@ from pathlib import Path
 
 from stabilize.errors import UsageError
 from stabilize.files import ReadError, read_text
+from stabilize.files.toml import parse_toml
 from stabilize.settings.config import Config, entries
 from stabilize.settings.entry import Entry
 from stabilize.settings.migrations import migrate_tables
 from stabilize.settings.overrides import updated
 from stabilize.settings.schema import Settings
-from stabilize.settings.toml import parse_toml, toml_value
+from stabilize.settings.toml import toml_value
 
 MAX_TOML_BYTES = 1 << 20  # size limit of a settings file
 

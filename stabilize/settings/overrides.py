@@ -14,10 +14,11 @@ from dataclasses import fields, is_dataclass, replace
 from typing import TYPE_CHECKING, Any, TypeVar
 
 from stabilize.errors import UsageError
+from stabilize.files.toml import MAX_LINE_CHARACTERS
 from stabilize.notes.messages import Message, Option
 from stabilize.settings.config import Config, entries
 from stabilize.settings.schema import Settings, brief, checked, hints
-from stabilize.settings.toml import MAX_LINE_CHARACTERS, parse_value
+from stabilize.settings.toml import parse_value
 
 if TYPE_CHECKING:
     from _typeshed import DataclassInstance

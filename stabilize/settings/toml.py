@@ -1,25 +1,14 @@
-"""Parse and format the TOML of settings, in bounded time."""
+"""Parse and format single values of settings as TOML."""
 
 from __future__ import annotations
 
 import re
-import tomllib
 from contextlib import suppress
 from typing import Any
 
-# The parser's time grows with the square of a dotted key's length. Long enough for any path of a file.
-MAX_LINE_CHARACTERS = 1 << 11
+from stabilize.files.toml import parse_toml
+
 BARE_POINT = re.compile(r"(?<![\w.])[+-]?(\d+\.|\.\d+)(?![\w.])")  # .25 and 1., numbers everywhere but in TOML
-
-
-def parse_toml(text: str) -> dict[str, Any]:
-    """Parse TOML in bounded time. Raises ValueError for any error."""
-    if max(map(len, text.split("\n"))) > MAX_LINE_CHARACTERS:
-        raise ValueError(f"a line has more than {MAX_LINE_CHARACTERS} characters")
-    try:
-        return tomllib.loads(text)
-    except RecursionError as error:
-        raise ValueError("nested too deeply") from error
 
 
 def parse_value(text: str) -> Any:

@@ -178,7 +178,7 @@ def test_a_saved_profile_can_be_loaded(tmp_path, lens):
         (KALIBR.replace("equidistant", "omni"), "'omni' is not known"),
         (KALIBR.replace("[190.97, 190.97, 254.93, 256.89]", "[190.97]"), "not a lens profile"),
         ("{" * 100_000, "not valid JSON"),
-        ('{"a":' * 100_000, "not valid JSON"),
+        ('{"a":' * 100_000, "nested too deeply"),
         ("<opencv_storage></opencv_storage>", "does not map keys to values"),
         ("<opencv_storage><a>1</a></opencv_storage>", "has no camera_matrix"),
         ("<opencv_storage><!ENTITY x SYSTEM 'file:///etc/passwd'>&x;</opencv_storage>", "not valid XML"),
