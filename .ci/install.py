@@ -20,7 +20,7 @@ PIP = ("-m", "pip", "install", *sys.argv[1:])
 IMPORTS = (
     "scipy.spatial.transform, scipy.interpolate, scipy.ndimage, scipy.signal",
     "av, charset_normalizer, cv2, defusedxml.ElementTree, filelock, msgspec, platformdirs, psutil, rich.progress, "
-    "tomli_w, typer, yaml, "
+    "google.protobuf.descriptor_pb2, google.protobuf.message_factory, tomli_w, typer, yaml, "
     "matplotlib.figure, matplotlib.style, matplotlib.backends.backend_agg, matplotlib.backends.backend_svg, "
     "starlette.applications, uvicorn",
 )

@@ -64,6 +64,7 @@ LIMITS = [  # subject, quantity, unit, and the constant in the package `stabiliz
     ("GPMF", "payload size", "MiB", "gyro.readers.cameras.gpmf.MAX_PAYLOAD_BYTES"),
     ("DJI or Sony metadata", "frames", "frames", "gyro.readers.cameras.tracks.MAX_FRAMES"),
     ("DJI, Sony or CAMM metadata", "packet size", "MiB", "gyro.readers.cameras.tracks.MAX_PACKET_BYTES"),
+    ("DJI, Insta360 or VideoIMUCapture metadata", "message size", "MiB", "gyro.readers.protobuf.MESSAGE_BYTES_MAX"),
     ("DJI metadata as a bare file", "file size", "MiB", "gyro.readers.cameras.dji.MAX_BARE_BYTES"),
     ("synchronisation", "candidate offsets × video windows", "pairs", "gyro.estimate.seed.CORRELATION_CELLS_MAX"),
     ("lens profile", "file size", "MiB", "gyro.lens.profiles.MAX_BYTES"),

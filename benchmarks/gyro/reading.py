@@ -20,7 +20,7 @@ import numpy as np
 
 import samples
 from stabilize.gyro.readers.cameras.insta360_trailer import SIGNATURE
-from stabilize.gyro.readers.protobuf import Message
+from stabilize.gyro.readers.protobuf import Schema
 from tests.gyro.readers import camera_writers as writers
 
 from ..peers import ROOT
@@ -70,7 +70,8 @@ def write_sony(path: Path, periods: int) -> None:
 def write_dji(path: Path, periods: int) -> None:
     """Write the orientations of an air unit."""
     period = writers.dji_packets(CAPTURE, rate_hz=RATE_HZ)
-    blocks = [Message.parse(packet).message(3).parts[3][0] for _, packet in period]
+    schema = Schema(frame=(3, Schema(imu=(3, "bytes"))))
+    blocks = [schema.parse(packet).frame.imu for _, packet in period]
     packets = period[:1]
     for index in range(1, periods * len(blocks)):
         header = writers.proto(_1=index, _2=writers.DJI_BOOT_US + index * 1_000_000 // FPS)

@@ -1,20 +1,76 @@
-"""The wire format of Protocol Buffers (protobuf.dev/programming-guides/encoding), without a schema."""
+"""Parse Protocol Buffers with the library `protobuf`, by schemas that name only the fields in use."""
 
 from __future__ import annotations
 
-import struct
 from collections.abc import Iterator
-from dataclasses import dataclass, field
-from itertools import islice
+from functools import cached_property
+from typing import Any
 
 from stabilize.gyro.errors import LogError
 
-FIELDS_MAX = 1000  # of one message that is not the file itself
+MESSAGE_BYTES_MAX = 1 << 20  # of one that is not the file itself; parsing may need 50 times as much memory
 _VARINT, _BYTES, _FIXED_BYTES = 0, 2, {1: 8, 5: 4}
+Message = Any
+"""A parsed message. A field that is absent or of another type is zero, or empty."""
+
+
+class Schema:
+    """A type of message. Each field is its number and its type: a name such as "float", or a `Schema`.
+
+    A type in a list marks a repeated field.
+    """
+
+    def __init__(self, **fields: tuple[int, str | Schema | list[str] | list[Schema]]) -> None:
+        self._fields = fields
+
+    def parse(self, data: bytes) -> Message:
+        """Parse a message. Raises LogError if it is damaged or too large."""
+        import google.protobuf.message  # loaded on demand: every run looks for logs, few find such
+
+        if len(data) > MESSAGE_BYTES_MAX:
+            raise LogError("a message is too large")
+        try:
+            return self._message_class.FromString(data)
+        except google.protobuf.message.DecodeError as error:
+            raise LogError("a field is damaged or cut off") from error
+
+    def parse_or_empty(self, data: bytes) -> Message:
+        """Parse a message that some products use for other content, and return an empty one for those."""
+        try:
+            return self.parse(data)
+        except LogError:
+            return self.parse(b"")
+
+    @cached_property
+    def _message_class(self) -> Any:
+        from google.protobuf import descriptor_pb2, message_factory
+
+        file = descriptor_pb2.FileDescriptorProto(name="log.proto", syntax="proto2")
+        self._describe(file.message_type.add(name="Root"), ".Root")
+        return message_factory.GetMessages([file])["Root"]
+
+    def _describe(self, descriptor: Any, path: str) -> None:
+        for name, (number, declared) in self._fields.items():
+            kind, label = (declared[0], "REPEATED") if isinstance(declared, list) else (declared, "OPTIONAL")
+            field = descriptor.field.add(name=name, number=number, label=f"LABEL_{label}")
+            if isinstance(kind, Schema):
+                field.type, field.type_name = field.TYPE_MESSAGE, f"{path}.Type{number}"
+                kind._describe(descriptor.nested_type.add(name=f"Type{number}"), field.type_name)
+            else:
+                field.type = field.Type.Value(f"TYPE_{kind.upper()}")
+
+
+def padded(values: Any, count: int, default: float = 0.0) -> list[float]:
+    """Return the first `count` values of a repeated field; `default` for all of them if there are fewer."""
+    return values[:count] if len(values) >= count else [default] * count
 
 
 def fields(data: bytes) -> Iterator[tuple[int, int | bytes]]:
-    """Yield the number and value of each field: an integer, or its bytes. Raises LogError at the first damaged one."""
+    """Yield the number and value of a file's fields: an integer, or its bytes. Raises LogError at a damaged one.
+
+    The library parses only whole messages, so it would lose a recording that is cut off, and expand a hostile one to
+    gigabytes before it could be refused.
+    """
     place, end = 0, len(data)
     while place < end:
         tag, place = _varint(data, place)
@@ -39,47 +95,3 @@ def _varint(data: bytes, place: int) -> tuple[int, int]:
         if byte < 0x80:
             return value, place + i + 1
     raise LogError("a number is damaged or cut off")
-
-
-@dataclass(frozen=True, slots=True)
-class Message:
-    """The fields of a message. One that is absent or of another type has the default of proto3: zero, or empty."""
-
-    integers: dict[int, int] = field(default_factory=dict)
-    parts: dict[int, list[bytes]] = field(default_factory=dict)
-
-    @classmethod
-    def parse(cls, data: bytes) -> Message:
-        """Parse the first FIELDS_MAX fields. Raises LogError where they are damaged."""
-        message = cls()
-        for number, value in islice(fields(data), FIELDS_MAX):
-            if isinstance(value, int):
-                message.integers[number] = value
-            else:
-                message.parts.setdefault(number, []).append(value)
-        return message
-
-    def integer(self, number: int) -> int:
-        return self.integers.get(number, 0)
-
-    def floats(self, number: int, count: int, default: float = 0.0) -> tuple[float, ...]:
-        """Return the first `count` 32-bit floats of a field, packed or not; `default` where there are fewer."""
-        data = b"".join(self.parts.get(number, ()))
-        return struct.unpack_from(f"<{count}f", data) if len(data) >= 4 * count else (default,) * count
-
-    def double(self, number: int) -> float:
-        data = self.parts.get(number, [b""])[0]
-        return float(struct.unpack("<d", data)[0]) if len(data) == 8 else 0.0
-
-    def text(self, number: int) -> str:
-        return self.parts.get(number, [b""])[0].decode("utf-8", "replace")
-
-    def message(self, number: int) -> Message:
-        """Return the first message in a field; an empty one where the field holds anything else."""
-        try:
-            return Message.parse(self.parts.get(number, [b""])[0])
-        except LogError:
-            return Message()
-
-    def messages(self, number: int) -> list[Message]:
-        return [Message.parse(data) for data in self.parts.get(number, ())]

@@ -23,7 +23,7 @@ from stabilize.gyro.log_stamps import with_stamps
 from stabilize.gyro.readers import clock
 from stabilize.gyro.readers.assemble import build_log, with_note
 from stabilize.gyro.readers.options import ReadOptions
-from stabilize.gyro.readers.protobuf import Message, fields
+from stabilize.gyro.readers.protobuf import Message, Schema, fields, padded
 from stabilize.gyro.readers.tables.columns import Columns
 from stabilize.gyro.readers.tables.table import table_of
 from stabilize.gyro.readers.units import plausible_readout
@@ -34,6 +34,31 @@ MESSAGE_BYTES_MIN = 16  # in the mean: a sample with a time and three rates has 
 SHIFT_MAX = 0.1  # of the frame's long side, a few times what a lens can do
 UNSTAMPED_FRAMES_MAX = 100_000  # about an hour; a larger frame number is damage
 _CAMERA, _IMU, _FRAME = 2, 4, 5
+_SIZE = Schema(width=(1, "uint64"), height=(2, "uint64"))
+_CAMERA_SCHEMA = Schema(
+    intrinsics=(1, ["float"]),
+    distortion=(2, ["float"]),
+    is_stabilized=(4, "bool"),
+    is_undistorted=(10, "bool"),
+    video=(11, _SIZE),
+    sensor=(12, _SIZE),
+    rotation_deg=(14, "uint64"),  # clockwise, from the sensor's image to the video
+)
+_IMU_SCHEMA = Schema(
+    time_ns=(1, "uint64"),
+    rate=(2, ["float"]),
+    rate_bias=(3, ["float"]),
+    accel=(4, ["float"]),
+    accel_bias=(5, ["float"]),
+)
+_FRAME_SCHEMA = Schema(
+    time_ns=(1, "uint64"),
+    index=(2, "uint64"),
+    exposure_ns=(3, "uint64"),
+    readout_ns=(5, "uint64"),
+    focal_px=(8, "float"),
+    ois=(10, [Schema(time_ns=(1, "uint64"), x_px=(2, "float"), y_px=(3, "float"))]),
+)
 _START = re.compile(rb'\n[\x06-\x0c]\x08.{0,1000}\{Sensor name="', re.DOTALL)  # the date, then the sensors' names
 # Android's axes are x right, y up and z out of the screen; the back camera looks along -z.
 _R_CAM_PHONE = np.diag([1.0, -1, -1])
@@ -44,7 +69,7 @@ _BACK_CAMERA_DEG = 90  # its sensor orientation
 class _Capture:
     """The content of a file, row after row."""
 
-    camera: Message = field(default_factory=Message)
+    camera: Message = field(default_factory=lambda: _CAMERA_SCHEMA.parse(b""))
     imu: array[float] = field(default_factory=lambda: array("d"))
     """Time, rates, their bias, acceleration, its bias."""
     frames: array[float] = field(default_factory=lambda: array("d"))
@@ -75,7 +100,7 @@ def read(path: Path, options: ReadOptions) -> GyroLog:
         log = with_note(log, f"only its first {len(imu)} samples were read{capture.damage}", is_warning=True)
     frames = _rows(capture.frames, 5)
     log = _with_frames(log, frames, capture.camera)
-    return _with_camera(log, capture, frames[:, 3]) if capture.camera.parts else log
+    return _with_camera(log, capture, frames[:, 3]) if capture.camera.ByteSize() else log
 
 
 def _parse(data: bytes) -> _Capture:
@@ -85,32 +110,32 @@ def _parse(data: bytes) -> _Capture:
             if count > len(data) // MESSAGE_BYTES_MIN:
                 raise LogError("it has too many empty fields")
             if number in (_CAMERA, _IMU, _FRAME) and isinstance(value, bytes):
-                _collect(capture, number, Message.parse(value))
+                _collect(capture, number, value)
     except LogError as error:
         capture.damage = f" ({error})"
     return capture
 
 
-def _collect(capture: _Capture, number: int, one: Message) -> None:
+def _collect(capture: _Capture, number: int, data: bytes) -> None:
     if number == _IMU:
-        rates, accel = one.floats(2, 3, math.nan), one.floats(4, 3, math.nan)
-        capture.imu.extend((one.integer(1), *rates, *one.floats(3, 3), *accel, *one.floats(5, 3)))
+        imu = _IMU_SCHEMA.parse(data)
+        rate, accel = padded(imu.rate, 3, math.nan), padded(imu.accel, 3, math.nan)
+        capture.imu.extend((imu.time_ns, *rate, *padded(imu.rate_bias, 3), *accel, *padded(imu.accel_bias, 3)))
     elif number == _FRAME:
-        capture.frames.extend((one.integer(1), one.integer(3), one.integer(5), *one.floats(8, 1), one.integer(2)))
-        for sample in one.messages(10):
-            capture.ois.extend((sample.integer(1), *sample.floats(2, 1), *sample.floats(3, 1)))
+        frame = _FRAME_SCHEMA.parse(data)
+        capture.frames.extend((frame.time_ns, frame.exposure_ns, frame.readout_ns, frame.focal_px, frame.index))
+        for sample in frame.ois:
+            capture.ois.extend((sample.time_ns, sample.x_px, sample.y_px))
     else:
-        _size(one, 11), _size(one, 12)  # damage in them shows here
-        capture.camera = one
+        capture.camera = _CAMERA_SCHEMA.parse(data)
 
 
 def _rows(values: array[float], width: int) -> Float:
     return np.array(values).reshape(-1, width)
 
 
-def _size(camera: Message, number: int) -> tuple[int, int]:
-    """Return the width and height of the video (field 11) or of the sensor (12); zeros where they are not stated."""
-    return next(((size.integer(1), size.integer(2)) for size in camera.messages(number)), (0, 0))
+def _size(size: Message) -> tuple[int, int]:
+    return size.width, size.height
 
 
 def _with_frames(log: GyroLog, frames: Float, camera: Message) -> GyroLog:
@@ -121,9 +146,9 @@ def _with_frames(log: GyroLog, frames: Float, camera: Message) -> GyroLog:
     sensor_s, notes = plausible_readout(float(np.median(frames[:, 2])) * 1e-9)
     log = replace(log, notes=(*log.notes, *notes))
     if sensor_s:
-        video, sensor = sorted(_size(camera, 11)), sorted(_size(camera, 12))
+        video, sensor = sorted(_size(camera.video)), sorted(_size(camera.sensor))
         used = min(video[0] * sensor[1] / (video[1] * sensor[0]), 1) if video[0] and sensor[0] else 1
-        rotation_deg = camera.integer(14)  # clockwise, from the sensor's image to the video
+        rotation_deg = camera.rotation_deg
         readout_s = sensor_s * used * (-1 if rotation_deg in (90, 180) else 1)
         log = replace(log, column_readout_s=readout_s) if rotation_deg % 180 else replace(log, readout_s=readout_s)
     stamps = _stamps(frames[clock.increasing_rows(frames[:, 0] * 1e-9 - log.origin_s)], log.origin_s)
@@ -148,22 +173,22 @@ def _with_camera(log: GyroLog, capture: _Capture, focal_px: Float) -> GyroLog:
     return replace(
         log,
         axes="Android's sensor axes",
-        R_cam_gyro=_R_CAM_PHONE.copy() if camera.integer(14) == _BACK_CAMERA_DEG else None,
-        camera_stabilization=bool(camera.integer(4)),
+        R_cam_gyro=_R_CAM_PHONE.copy() if camera.rotation_deg == _BACK_CAMERA_DEG else None,
+        camera_stabilization=camera.is_stabilized,
         camera_stabilization_name="video stabilisation",
         camera_lens=_lens(camera, focal_px),
         # Lens positions are on the camera's clock, as the frames are.
-        ois=None if log.frame_time_s is None else _ois(_rows(capture.ois, 3), _size(camera, 11), log.origin_s),
+        ois=None if log.frame_time_s is None else _ois(_rows(capture.ois, 3), _size(camera.video), log.origin_s),
     )
 
 
 def _lens(camera: Message, focal_px: Float) -> Lens | None:
     """Return the lens by the app's estimate for each frame, which includes zoom and focus, else by the calibration."""
     estimates = focal_px[np.isfinite(focal_px) & (focal_px > 0)]
-    k1, k2, k3 = (0.0, 0.0, 0.0) if camera.integer(10) else camera.floats(2, 3)  # 10: the camera has corrected it
+    k1, k2, k3 = (0.0, 0.0, 0.0) if camera.is_undistorted else padded(camera.distortion, 3)
     try:
         lens = simple_lens(
-            *_size(camera, 11), float(np.median(estimates)) if len(estimates) else camera.floats(1, 1)[0]
+            *_size(camera.video), float(np.median(estimates)) if len(estimates) else padded(camera.intrinsics, 1)[0]
         )
         return replace(lens, model="polynomial", coefficients=(k1, k2, 0.0, 0.0, k3)) if k1 else lens
     except LensError:

@@ -13,7 +13,6 @@ from dataclasses import dataclass, field, replace
 from pathlib import Path
 
 import numpy as np
-from numpy.typing import NDArray
 
 from stabilize.files import read_bytes
 from stabilize.gyro.errors import LogError, LogTooLongError, file_errors
@@ -21,14 +20,12 @@ from stabilize.gyro.lens.model import Lens
 from stabilize.gyro.log import Damage, Float, GyroLog
 from stabilize.gyro.readers.cameras.blocks import ArraySpool, SampleBlocks
 from stabilize.gyro.readers.cameras.lenses import fisheye_lens
-from stabilize.gyro.readers.cameras.packed import PackedBytes, packet_batches
-from stabilize.gyro.readers.cameras.protobuf_batch import MessageBatch
+from stabilize.gyro.readers.cameras.packed import packet_batches
 from stabilize.gyro.readers.cameras.samples import empty_log, with_damage, with_frame_times, with_samples
 from stabilize.gyro.readers.cameras.series import SampleStream, Series
 from stabilize.gyro.readers.cameras.tracks import MAX_FRAMES, DataTrack, camera_name, has_track, open_track
-from stabilize.gyro.readers.clock import Index
 from stabilize.gyro.readers.options import G_M_S2, ReadOptions
-from stabilize.gyro.readers.protobuf import Message, fields
+from stabilize.gyro.readers.protobuf import Message, Schema, fields, padded
 from stabilize.gyro.readers.text import open_log
 
 MAX_BARE_BYTES = 1 << 28
@@ -41,8 +38,19 @@ _R_CAM_BODY = np.array([[0.0, 1, 0], [0, 0, 1], [1, 0, 0]])  # the body's axes a
 _DOWN = np.array([0.0, 0, 1])
 _EIS_OFF = (0, 7)  # the second one with a crop
 _EIS_NAMES = {2: "HorizonSteady", 5: "HorizonBalancing"}
-_FULL_QUATERNION = np.dtype([("key", "u1"), ("value", "<f4")])  # four of these, unless a zero is left out
-_QUATERNION_KEYS = (0x0D, 0x15, 0x1D, 0x25)  # fields 1 to 4, as 32-bit floats
+_QUATERNION = Schema(w=(1, "float"), x=(2, "float"), y=(3, "float"), z=(4, "float"))
+_IMU = Schema(block=(2, "bytes"), stamped_block=(4, "bytes"), raw=(5, "bytes"))
+_FRAME_SCHEMA = Schema(header=(1, Schema(stamp_us=(2, "int64"))), camera=(2, "bytes"), imu=(3, "bytes"))
+_CAMERA = Schema(
+    zoom=(5, Schema(value=(1, "float"))),
+    orientation=(9, _QUATERNION),
+    accel=(10, Schema(x=(2, "float"), y=(3, "float"), z=(4, "float"))),
+)
+_BLOCK = Schema(stamp_us=(1, "uint32"), samples=(3, [_QUATERNION]), lead_samples=(4, "float"))
+_NESTED_BLOCKS = Schema(current=(1, "bytes"))  # those of the last and the next frame follow
+_PRODUCT = Schema(header=(1, Schema(schema_name=(1, "bytes"), model=(10, "bytes"))))
+_STREAM_SCHEMA = Schema(video=(3, Schema(width=(1, "uint64"), height=(2, "uint64"))))
+_INTEGER, _FLOATS = Schema(value=(1, "uint64")), Schema(values=(1, ["float"]))
 
 
 @dataclass(frozen=True, slots=True)
@@ -54,6 +62,11 @@ class _Schema:
     rate: int = 10
     is_stamped: bool = False
     """Whether a block's timestamp gives its start, rather than its offset from the frame."""
+
+    def parse_clip(self, data: bytes) -> Message:
+        """Parse the header of a recording."""
+        own = {"focal": (self.focal, _FLOATS), "eis": (self.eis, _INTEGER), "rate_hz": (self.rate, _INTEGER)}
+        return Schema(distortion=(3, _FLOATS), readout_ns=(4, _INTEGER), **own).parse_or_empty(data)
 
 
 # By a part of the schema's name. These are 360-degree cameras; all others that record orientations have the default.
@@ -68,8 +81,8 @@ class _Recording:
     """Orientations at a high rate. The offset of a block is the number of samples by which it precedes its frame."""
     frames: ArraySpool = field(default_factory=ArraySpool)
     """Rows of packet time, frame time, orientation, acceleration and digital zoom."""
-    clip: Message = field(default_factory=Message)
-    stream: Message = field(default_factory=Message)
+    clip: bytes = b""
+    stream: bytes = b""
     schema: _Schema = field(default_factory=_Schema)
     origin_us: int | None = None
     has_motion: bool = False
@@ -94,8 +107,8 @@ def read(path: Path, options: ReadOptions) -> GyroLog:
         with file_errors():
             track = DataTrack(iter([(0.0, read_bytes(path, MAX_BARE_BYTES, "DJI metadata file"))]))
         recording = _parse(path, track.packets, options.samples_wanted)
-    header = recording.clip.message(1)
-    log = empty_log(path, "djmd", camera_name("DJI", header.text(10)))
+    header = _PRODUCT.parse_or_empty(recording.clip).header
+    log = empty_log(path, "djmd", camera_name("DJI", header.model.decode(errors="replace")))
     if not recording.has_motion:  # the other fields of such a product's header have other meanings
         if recording.has_raw_imu:
             raise LogError(f"{path.name}: has raw IMU readings without orientations, which are not supported")
@@ -118,7 +131,7 @@ def _content(
 def _parse(path: Path, packets: Iterable[tuple[float, bytes]], samples_wanted: float) -> _Recording:
     recording = _Recording(SampleBlocks(path.name, 4))
     for packet_s, messages in packet_batches(_frame_messages(path, recording, packets), PROBED_FRAMES + 1):
-        _collect_frames(recording, PackedBytes(messages), packet_s)
+        _collect_frames(recording, messages, packet_s)
         lacks_motion = recording.packets > PROBED_FRAMES and not recording.has_motion
         if lacks_motion or max(recording.blocks.sample_count, recording.packets) >= samples_wanted:
             break
@@ -154,75 +167,66 @@ def _frame_messages(
 
 
 def _collect_header(recording: _Recording, number: int, data: bytes) -> None:
-    if number == _CLIP and not recording.clip.parts:
-        recording.clip = Message.parse(data)
-        name = recording.clip.message(1).text(1).lower()
+    if number == _CLIP and not recording.clip:
+        recording.clip = data
+        name = _PRODUCT.parse_or_empty(data).header.schema_name.decode(errors="replace").lower()
         recording.schema = next((schema for part, schema in _SCHEMAS.items() if part in name), _Schema())
     elif number == _STREAM:
-        recording.stream = Message.parse(data)
+        recording.stream = data
 
 
-def _collect_frames(recording: _Recording, packed: PackedBytes, packet_s: Float) -> None:
+def _collect_frames(recording: _Recording, messages: list[bytes], packet_s: Float) -> None:
     """Add the messages of a batch of frames."""
-    frame, is_stamped = MessageBatch(packed, packed.start, packed.stop), recording.schema.is_stamped
-    stamp_us, camera, imu = frame.message(1).integer(2), frame.message(2), frame.message(3)
-    block = _orientation_blocks(imu, is_stamped)
-    quaternions, counts, has_damaged_block = _quaternions(block)
-    damaged_s = packet_s[frame.is_damaged | has_damaged_block].tolist()
-    recording.damage += [Damage(0, time_s, "a field is damaged or cut off") for time_s in damaged_s]
-    if frame.is_damaged.all():
+    rows, blocks, stamps_us = [], [], []
+    for time_s, data in zip(packet_s.tolist(), messages, strict=True):
+        try:
+            frame = _FRAME_SCHEMA.parse(data)
+        except LogError as error:
+            recording.damage.append(Damage(0, time_s, str(error)))
+            continue
+        if recording.origin_us is None:
+            recording.origin_us = frame.header.stamp_us
+        camera = _CAMERA.parse_or_empty(frame.camera)
+        pose, accel = camera.orientation, camera.accel
+        zoom = camera.zoom.value if camera.zoom.HasField("value") else 1.0
+        frame_s = (frame.header.stamp_us - recording.origin_us) * 1e-6
+        rows.append((time_s, frame_s, pose.w, pose.x, pose.y, pose.z, accel.x, accel.y, accel.z, zoom))
+        stamps_us.append(frame.header.stamp_us)
+        blocks.append(_orientation_block(recording, _IMU.parse_or_empty(frame.imu), time_s))
+    if not rows:
         return
-    if recording.origin_us is None:
-        recording.origin_us = int(stamp_us[~frame.is_damaged][0])
-    time_s = (stamp_us - recording.origin_us) * 1e-6
-    orientation, accel = _floats(camera.message(9), (1, 2, 3, 4)), _floats(camera.message(10), (2, 3, 4))
-    zoom = camera.message(5).float32(1, default=1.0)
-    recording.frames.append(np.column_stack([packet_s, time_s, orientation, accel, zoom])[~frame.is_damaged])
-    recording.has_raw_imu |= is_stamped and bool(imu.has(5).any())
+    frames = np.array(rows)
+    recording.frames.append(frames)
+    values = (value for block in blocks for one in block.samples for value in (one.w, one.x, one.y, one.z))
+    quaternions = np.fromiter(values, np.float32).reshape(-1, 4)
     if not recording.has_motion:
-        both = np.vstack([orientation, quaternions])
+        both = np.vstack([frames[:, 2:6], quaternions])
         recording.has_motion = bool(np.any(both[:, 1:].any(axis=1) & (np.abs(np.linalg.norm(both, axis=1) - 1) < 0.01)))
-    if is_stamped:
-        lead_us = (stamp_us - block.integer(1) + 2**31) % 2**32 - 2**31  # the block's timestamp has 32 bits
-        start_s, lead_samples = time_s - lead_us * 1e-6, np.zeros(len(frame))
+    if recording.schema.is_stamped:
+        lead_us = (np.array(stamps_us) - [block.stamp_us for block in blocks] + 2**31) % 2**32 - 2**31  # of 32 bits
+        start_s, lead_samples = frames[:, 1] - lead_us * 1e-6, np.zeros(len(frames))
     else:
-        start_s, lead_samples = time_s, block.float32(4).astype(np.float64)
-    recording.blocks.add(quaternions, counts, start_s, lead_samples, scale=np.ones(len(frame)))
+        start_s, lead_samples = frames[:, 1], np.array([block.lead_samples for block in blocks])
+    counts = np.array([len(block.samples) for block in blocks])
+    recording.blocks.add(quaternions, counts, start_s, lead_samples, scale=np.ones(len(frames)))
 
 
-def _orientation_blocks(imu: MessageBatch, is_stamped: bool) -> MessageBatch:
-    """Return each frame's block: field 4 or 2, which may instead hold those of this, the last and the next frame."""
-    span = np.where(imu.has(4) & is_stamped, imu.span(4), imu.span(2))
-    outer = MessageBatch(imu.packed, *span)
-    is_nested = outer.has(1)
-    return MessageBatch(imu.packed, *np.where(is_nested, outer.span(1), span)) if is_nested.any() else outer
-
-
-def _floats(messages: MessageBatch, numbers: tuple[int, ...]) -> NDArray[np.float32]:
-    return np.column_stack([messages.float32(number) for number in numbers])
-
-
-def _quaternions(blocks: MessageBatch) -> tuple[NDArray[np.float32], Index, NDArray[np.bool_]]:
-    """Return w, x, y, z (k, 4) of all intact blocks, their number in each block (n,), and which blocks are damaged."""
-    block, (start, stop) = blocks.repeated(3)
-    # Nearly all messages have four fields in order, and need no parsing.
-    records = blocks.packed.read(start, _FULL_QUATERNION, 4)
-    is_irregular = stop - start != 4 * _FULL_QUATERNION.itemsize
-    for column, key in enumerate(_QUATERNION_KEYS):
-        is_irregular |= records["key"][:, column] != key
-    irregular = MessageBatch(blocks.packed, start[is_irregular], stop[is_irregular])
-    values = records["value"].copy()
-    values[is_irregular] = _floats(irregular, (1, 2, 3, 4))
-    is_damaged = np.zeros(len(blocks), bool)
-    is_damaged[block[is_irregular][irregular.is_damaged]] = True
-    is_kept = ~is_damaged[block]
-    return values.compress(is_kept, axis=0), np.bincount(block[is_kept], minlength=len(blocks)), is_damaged
+def _orientation_block(recording: _Recording, imu: Message, packet_s: float) -> Message:
+    """Return a frame's block of orientations. A damaged one is added to the recording's damage, and is empty."""
+    is_stamped = recording.schema.is_stamped
+    recording.has_raw_imu |= is_stamped and imu.HasField("raw")
+    data = imu.stamped_block if is_stamped and imu.HasField("stamped_block") else imu.block
+    try:
+        return _BLOCK.parse(_NESTED_BLOCKS.parse(data).current or data)
+    except LogError as error:
+        recording.damage.append(Damage(0, packet_s, str(error)))
+        return _BLOCK.parse(b"")
 
 
 def _fast_orientations(recording: _Recording, frame_s: Float) -> SampleStream:
     """Return the orientations of the blocks, without repetitions; none if there are no blocks."""
     blocks = recording.blocks
-    rate_hz = float(recording.clip.message(recording.schema.rate).integer(1))
+    rate_hz = float(recording.schema.parse_clip(recording.clip).rate_hz.value)
     if not rate_hz and blocks.sample_count and len(frame_s) > 1:
         rate_hz = float(blocks.sample_count / blocks.block_count / np.median(np.diff(frame_s)))
     if not 0 < rate_hz < np.inf:
@@ -237,24 +241,27 @@ def _fast_orientations(recording: _Recording, frame_s: Float) -> SampleStream:
 
 
 def _with_header(log: GyroLog, recording: _Recording, track: DataTrack, zoom: Float) -> GyroLog:
-    clip, schema = recording.clip, recording.schema
-    status = clip.message(schema.eis).integer(1) if schema.eis in clip.parts else None
+    clip = recording.schema.parse_clip(recording.clip)
+    status = clip.eis.value if clip.HasField("eis") else None
     is_stabilized = None if status is None else status not in _EIS_OFF
     is_as_calibrated = not is_stabilized and np.all(np.abs(zoom - 1) < 0.01)
     return replace(
-        empty_log(Path(log.source), log.format, log.camera, clip.message(4).integer(1) * 1e-9),
+        empty_log(Path(log.source), log.format, log.camera, clip.readout_ns.value * 1e-9),
         axes="forward, right, down",
         R_cam_gyro=_R_CAM_BODY.copy(),
         origin_s=(recording.origin_us or 0) * 1e-6,
         camera_stabilization=is_stabilized,
         camera_stabilization_name=None if status is None else _EIS_NAMES.get(status, "RockSteady"),
-        camera_lens=_lens(recording, track) if is_as_calibrated else None,
+        camera_lens=_lens(clip, recording.stream, track) if is_as_calibrated else None,
         video_frames=track.frames,
     )
 
 
-def _lens(recording: _Recording, track: DataTrack) -> Lens | None:
-    video, distortion = recording.stream.message(3), recording.clip.message(3)
-    size = (video.integer(1), video.integer(2)) if video.integer(1) else track.size
-    focal_px = recording.clip.message(recording.schema.focal).floats(1, 1)[0]
-    return fisheye_lens(size, focal_px, distortion.floats(1, 4), "stated by DJI") if size and distortion.parts else None
+def _lens(clip: Message, stream: bytes, track: DataTrack) -> Lens | None:
+    video = _STREAM_SCHEMA.parse_or_empty(stream).video
+    size = (video.width, video.height) if video.width else track.size
+    if not size or not clip.distortion.values:
+        return None
+    return fisheye_lens(
+        size, padded(clip.focal.values, 1)[0], tuple(padded(clip.distortion.values, 4)), "stated by DJI"
+    )

@@ -20,7 +20,7 @@ from stabilize.gyro.readers.cameras.tracks import MAX_FRAMES, camera_name
 from stabilize.gyro.readers.clock import row_chunks
 from stabilize.gyro.readers.gcsv import R_CAM_BODY
 from stabilize.gyro.readers.options import G_M_S2, ReadOptions
-from stabilize.gyro.readers.protobuf import Message
+from stabilize.gyro.readers.protobuf import Message, Schema
 from stabilize.gyro.readers.tables.table import check_sample_count
 from stabilize.gyro.readers.text import open_log
 from stabilize.gyro.timing import FrameStamps, Line, Moment
@@ -31,9 +31,19 @@ _SETTINGS, _IMU, _EXPOSURES = 1, 3, 4
 _COUNTS, _DOUBLES = np.dtype([("t", "<u8"), ("v", "<u2", 6)]), np.dtype([("t", "<u8"), ("v", "<f8", 6)])
 _EXPOSURE = np.dtype([("t", "<u8"), ("v", "<f8")])  # its end and its length in seconds
 _LIMITS = {_SETTINGS: 1 << 20, _EXPOSURES: MAX_FRAMES * _EXPOSURE.itemsize}
-# Fields of the settings
-_MODEL, _SIZE, _FIRST_FRAME, _READOUT_MS, _CROP, _GYRO_DELAY_MS, _HAS_GYRO_DELAY = 2, 19, 24, 25, 27, 28, 29
-_FLOWSTATE, _CALIBRATION, _IN_COUNTS, _RANGES = 42, 54, 62, 65
+_SETTINGS_SCHEMA = Schema(
+    model=(2, "bytes"),
+    size=(19, Schema(width=(1, "uint64"), height=(2, "uint64"))),
+    first_frame=(24, "uint64"),
+    readout_ms=(25, "double"),
+    crop=(27, Schema(width=(3, "uint64"), height=(4, "uint64"))),
+    gyro_delay_ms=(28, "double"),
+    has_gyro_delay=(29, "bool"),
+    flowstate=(42, "bool"),
+    calibration=(54, "bytes"),
+    in_counts=(62, "bool"),
+    ranges=(65, Schema(accel_g=(1, "uint64"), rate_deg_s=(2, "uint64"))),
+)
 _LENS_NUMBERS = 19  # of each lens in the calibration
 # The channels along up, left and backward, by model. With a calibration, they are first turned by the lens's roll.
 _AXES = {"Go": "xyZ", "OneRS": "yxz", "ONE X2": "xZy"}, "yXZ"
@@ -49,10 +59,10 @@ def read(path: Path, options: ReadOptions) -> GyroLog:
     """Read the IMU, with time 0 at the first frame's timestamp. Raises NoLogError where there are no samples."""
     records = read_records(path, _LIMITS)
     try:
-        settings = Message.parse(records[_SETTINGS])
+        settings = _SETTINGS_SCHEMA.parse(records[_SETTINGS])
     except (KeyError, LogError):
         raise LogError(f"{path.name}: the settings in its Insta360 trailer are missing or damaged") from None
-    in_counts, first = bool(settings.integer(_IN_COUNTS)), float(settings.integer(_FIRST_FRAME))
+    in_counts, first = settings.in_counts, float(settings.first_frame)
     tick_s = 1e-6 if in_counts else 1e-3
     data = records.get(_EXPOSURES, b"")  # a camera may leave a stray byte after its rows
     exposures = np.frombuffer(data, _EXPOSURE, len(data) // _EXPOSURE.itemsize)
@@ -68,14 +78,14 @@ def read(path: Path, options: ReadOptions) -> GyroLog:
 
 def _imu_stream(path: Path, settings: Message, tick_s: float, samples_wanted: float) -> SampleStream:
     """Return the acceleration in g and the angular rate in rad/s, as six channels that are read on demand."""
-    in_counts, first_tick = bool(settings.integer(_IN_COUNTS)), float(settings.integer(_FIRST_FRAME))
+    in_counts, first_tick = settings.in_counts, float(settings.first_frame)
     dtype = _COUNTS if in_counts else _DOUBLES
     offset, length = locate_records(path).get(_IMU, (0, 0))
     check_sample_count(length // dtype.itemsize, path.name)
     count = int(min(length // dtype.itemsize, samples_wanted))
-    delay_s = settings.double(_GYRO_DELAY_MS) / 1000 if settings.integer(_HAS_GYRO_DELAY) else 0.0
-    ranges = settings.message(_RANGES)  # in g and deg/s
-    full_scale = np.repeat([float(ranges.integer(1) or 16), np.radians(float(ranges.integer(2) or 2000))], 3)
+    delay_s = settings.gyro_delay_ms / 1000 if settings.has_gyro_delay else 0.0
+    ranges = settings.ranges
+    full_scale = np.repeat([float(ranges.accel_g or 16), np.radians(float(ranges.rate_deg_s or 2000))], 3)
 
     def chunks() -> Iterator[Series]:
         with open_log(path) as file:
@@ -95,14 +105,15 @@ def _imu_stream(path: Path, settings: Message, tick_s: float, samples_wanted: fl
 
 
 def _stated(path: Path, settings: Message) -> GyroLog:
-    model, calibration = settings.text(_MODEL), _calibration(settings.text(_CALIBRATION))
+    model = settings.model.decode(errors="replace")
+    calibration = _calibration(settings.calibration.decode(errors="replace"))
     by_model, usual = _AXES if calibration is None else _CALIBRATED_AXES
     axes = by_model.get(model.removeprefix("Insta360 "), usual)
     quarters = 0 if calibration is None else round(calibration[1][7] / 90) % 4
     R_lens_gyro = np.linalg.matrix_power(letters_to_matrix("yXZ"), quarters)
-    is_stabilized = bool(settings.integer(_FLOWSTATE))
+    is_stabilized = settings.flowstate
     return replace(
-        empty_log(path, "insta360", camera_name("Insta360", model), settings.double(_READOUT_MS) / 1000),
+        empty_log(path, "insta360", camera_name("Insta360", model), settings.readout_ms / 1000),
         axes=axes if not quarters else f"{axes}, after a roll of {90 * quarters} degrees",
         R_cam_gyro=R_CAM_BODY @ letters_to_matrix(axes) @ R_lens_gyro,
         camera_stabilization=is_stabilized,
@@ -124,8 +135,8 @@ def _calibration(text: str) -> tuple[float, Float] | None:
 
 def _lens(settings: Message, lenses: float, numbers: Float) -> Lens | None:
     """Convert the unified camera model (Mei and Rives 2007), without its small tangential terms."""
-    size, crop = settings.message(_SIZE), settings.message(_CROP)
-    frame, window = np.array([[size.integer(1), size.integer(2)], [crop.integer(3), crop.integer(4)]], np.float64)
+    size, crop = settings.size, settings.crop
+    frame, window = np.array([[size.width, size.height], [crop.width, crop.height]], np.float64)
     xi, focal, centre, k, sensor = numbers[0], numbers[1:3], numbers[3:5], numbers[11:14], numbers[16:18] / (lenses, 1)
     if not (np.all(frame > 0) and np.all(window > 0) and np.all(np.abs(centre / sensor - 0.5) < 0.25)):
         return None

@@ -13,13 +13,11 @@ from scipy.spatial.transform import Rotation
 
 import samples
 from stabilize.fusion.sync.camera_info import camera_facts
-from stabilize.gyro.errors import LogError, LogTooLongError
+from stabilize.gyro.errors import LogTooLongError
 from stabilize.gyro.readers import ReadOptions, clock, options, read_log, units
 from stabilize.gyro.readers.cameras import blocks, dji, packed, sony
-from stabilize.gyro.readers.cameras.protobuf_batch import MessageBatch
 from stabilize.gyro.readers.cameras.quaternions import rotate_into_body, write_rates
 from stabilize.gyro.readers.cameras.series import Series
-from stabilize.gyro.readers.protobuf import Message
 from stabilize.gyro.readers.tables import table
 from stabilize.settings import GyroConfig
 from stabilize.video.probe import probe
@@ -144,24 +142,6 @@ def test_samples_survive_a_full_or_missing_temporary_folder(monkeypatch, free_by
     for group in np.split(rows, 10):
         spool.append(group)
     np.testing.assert_array_equal(spool.concatenate(), rows)
-
-
-def test_batched_protobuf_agrees_with_the_plain_decoder_on_damaged_messages():
-    rng = np.random.default_rng(0)
-    intact = writers.proto(_1=2**40 + 5, _2=1.5, _3=[b"abc", b"", b"defg"], _20=np.float64(2), _4=7)
-    messages = [intact[:length] for length in range(len(intact) + 1)]
-    messages += [intact[:at] + rng.bytes(1) + intact[at + 1 :] for at in rng.integers(0, len(intact), 400)]
-    messages += [b"\x1a" + b"\xff" * 9 + b"\x01", b"\xff" * 30]
-    data = packed.PackedBytes(messages)
-    batch = MessageBatch(data, data.start, data.stop)
-    integers, (owner, spans) = batch.integer(1), batch.repeated(3)
-    for index, message in enumerate(messages):
-        try:
-            expected, is_damaged = Message.parse(message), False
-        except LogError:
-            expected, is_damaged = Message({}, {}), True
-        assert (batch.is_damaged[index], integers[index]) == (is_damaged, expected.integer(1))
-        assert [data.data[start:stop] for start, stop in spans.T[owner == index]] == expected.parts.get(3, [])
 
 
 def test_rates_and_gravity_do_not_depend_on_the_sign_or_length_of_quaternions():

@@ -61,3 +61,11 @@ def test_it_is_found_beside_the_apps_video_and_in_its_folder(tmp_path):
     source = read(tmp_path, capture()).source
     assert str(find_log(tmp_path / "video_recording.mp4")) == read_log(tmp_path).source == source
     assert find_log(tmp_path / "other.mp4") is None
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("start", [b"", b"\x2a\x80\x80\x80\x01"], ids=["in the file", "in one frame"])
+def test_a_million_empty_messages_are_refused_before_they_are_parsed(tmp_path, start):
+    (tmp_path / "video_meta.pb3").write_bytes(start + b"\x52\x00" * (1 << 20))
+    with pytest.raises(NoLogError, match=r"too many empty fields|too large"):
+        read_log(tmp_path / "video_meta.pb3")
