@@ -50,7 +50,9 @@ ALLOWED = {  # (file, what it calls): why that reaches no path of a user
     ("stabilize/video/chapters/writer.py", "av.open"): "joined chapters, in a temporary folder",
     ("stabilize/video/image_sequence.py", "av.open"): "numbered pictures as one video, in a temporary folder",
     ("stabilize/video/metadata/quicktime.py", "path.open"): "the same",
-    ("stabilize/video/encode/streams.py", "av.open"): "the same",
+    ("stabilize/video/metadata/quicktime.py", "file.truncate"): "the same",
+    ("stabilize/video/encode/copied_streams.py", "av.open"): "an MP4 in memory, as the template of a stream",
+    ("stabilize/video/encode/streams.py", "av.open"): "the pending file of a VideoWriter",
     ("stabilize/pipeline/writing.py", "checkpoint.save"): "our PathCheckpoint, which writes through save_path",
 }
 WRITERS = {  # functions and methods that write to the path they are given, whatever module they are of

@@ -3,10 +3,12 @@
 from __future__ import annotations
 
 import logging
+import os
 from collections.abc import Iterator
 from dataclasses import dataclass, replace
 from pathlib import Path
 
+from stabilize.files.videos import is_own_output
 from stabilize.gyro.errors import GyroError, InputError, LogError, NoLogError
 from stabilize.gyro.locations import side_files
 from stabilize.gyro.log import GyroLog, TooFewSamplesError
@@ -125,10 +127,20 @@ def has_camera_metadata(video: Path) -> bool:
 
 
 def _embedded_format(video: Path, has_data_track: bool = True) -> str | None:
-    """Return the format in which a video may have motion data, without reading that. Raises InputError."""
+    """Return the format in which a video may have motion data, without reading that. Raises InputError.
+
+    A stabilised video has none: the data that was copied into it describes the frames before their correction.
+    """
     head = read_head(video)
     names = (*IN_TRAILER, *IN_TRACK) if has_data_track else IN_TRAILER
-    return next((name for name in names if READERS[name].sniff(head, video)), None)
+    found = next((name for name in names if READERS[name].sniff(head, video)), None)
+    return None if found is None or is_own_output(video) else found
+
+
+def check_given_log(log: Path, video: Path | None) -> None:
+    """Raise LogError if a stabilised video is named as its own log."""
+    if video is not None and os.path.realpath(log) == os.path.realpath(video) and is_own_output(video):
+        raise LogError(f"{log}: is already stabilised, so its log does not describe its frames; use the original video")
 
 
 def video_log(video: Path | str, log: Path | str | None = None, options: ReadOptions | None = None) -> GyroLog | None:
@@ -172,7 +184,7 @@ def _embedded_candidates(video: Path, has_data_track: bool, *, preview: bool = F
         # The optional telemetry-parser package also reads MP4 files whose log is not in a data track. The first test
         # is whether that package is installed, and the second whether the file is an MP4.
         can_try_parser = telemetry.sniff(b"\0", video) and gopro.sniff(read_head(video), video)
-        if can_try_parser and (log := read_with_telemetry_parser(video, ReadOptions())):
+        if can_try_parser and not is_own_output(video) and (log := read_with_telemetry_parser(video, ReadOptions())):
             yield Candidate(log)
         return
     try:

@@ -1,10 +1,11 @@
-"""Find the input of a stabilised video by its recorded name or the default naming, and check its content."""
+"""Find the input of a stabilised video by its recorded fingerprint or the default naming, and check its content."""
 
 from __future__ import annotations
 
 import os
 from collections.abc import Callable, Sequence
 from contextlib import closing
+from itertools import islice
 from pathlib import Path
 
 from stabilize.files.errors import LocalFileError
@@ -23,6 +24,7 @@ from stabilize.notes.messages import Message, Option
 OUTPUT_ENDING = "_stabilized"
 NAME_LENGTH_MAX = 255  # the limit of common file systems
 INPUT_SUFFIXES = SUFFIXES | {".m2ts", ".mxf", ".flv", ".ogv", ".dv", ".vob", ".y4m", ".gif"}
+CAMERA_SUFFIXES = {".lrv", ".lrf", ".insv", ".360", ".qt", ".nut"}  # of inputs that a folder is not expanded to
 
 
 def expand_folders(paths: Sequence[Path]) -> list[Path]:
@@ -36,8 +38,8 @@ def expand_folders(paths: Sequence[Path]) -> list[Path]:
 
 
 def input_candidates(outs: Sequence[Path]) -> list[Path]:
-    """Return the files that may be the input of these outputs, starting with those whose name an output records."""
-    recorded = [file for out in outs for file in _by_recorded_name(out)]
+    """Return the files that may be the input of these outputs, starting with those whose fingerprint one records."""
+    recorded = [file for out in outs for file in _by_fingerprint(out) or _by_recorded_name(out)]
     namesakes = [file for out in outs for file in _by_default_name(out)]
     distinct: dict[str, Path] = {}
     for file in recorded + namesakes:
@@ -46,7 +48,7 @@ def input_candidates(outs: Sequence[Path]) -> list[Path]:
 
 
 def recorded_name(video: Path) -> str:
-    """Return the name of the input that a video's metadata states; empty if it has none or cannot be read.
+    """Return the name of the input that an output up to 0.8.0 states; empty if it has none or cannot be read.
 
     The tag is untrusted, so a path or an address is ignored.
     """
@@ -63,12 +65,34 @@ def _tag(video: Path, name: str) -> str:
         return ""
 
 
+def _searched_folders(out: Path) -> tuple[Path, ...]:
+    """Return the output's folder, the current folder, and the one above the output."""
+    return out.parent, Path(), Path(os.path.realpath(out)).parent.parent
+
+
+def _by_fingerprint(out: Path) -> list[Path]:
+    """Return the first video with the recorded fingerprint, if any. Those with the output's stem are tried first."""
+    fingerprint = _tag(out, FINGERPRINT_KEY)
+    if not fingerprint:
+        return []
+    videos = (file for folder in _searched_folders(out) for file in _videos_in(folder))
+    in_order = sorted(videos, key=lambda file: not out.stem.startswith(file.stem))
+    return list(islice((file for file in in_order if source_fingerprint(file) == fingerprint), 1))
+
+
+def _videos_in(folder: Path, own_suffix: str = "") -> list[Path]:
+    suffixes = INPUT_SUFFIXES | CAMERA_SUFFIXES | ({own_suffix} - {""})
+    try:
+        return sorted(file for file in folder.iterdir() if file.suffix.lower() in suffixes and os.path.isfile(file))
+    except (OSError, ValueError):  # a folder that cannot be listed has no candidates
+        return []
+
+
 def _by_recorded_name(out: Path) -> list[Path]:
-    """Return the files with the recorded name beside the output, in the current folder, and above the output."""
     name = recorded_name(out)
     if not name:
         return []
-    files = (folder / name for folder in (out.parent, Path(), Path(os.path.realpath(out)).parent.parent))
+    files = (folder / name for folder in _searched_folders(out))
     # The results of a batch have the name and the content of their input, but they also record that name.
     return [file for file in files if os.path.isfile(file) and recorded_name(file) != name]
 
@@ -78,11 +102,7 @@ def _by_default_name(out: Path) -> list[Path]:
     if not out.stem.endswith(OUTPUT_ENDING):
         return []
     stem, suffix = out.stem.removesuffix(OUTPUT_ENDING), out.suffix.lower()
-    try:
-        namesakes = sorted(file for file in out.parent.iterdir() if file.stem == stem and file.is_file())
-    except (OSError, ValueError):  # a folder that cannot be listed has no candidates
-        return []
-    videos = [file for file in namesakes if file.suffix.lower() in INPUT_SUFFIXES | {suffix}]
+    videos = [file for file in _videos_in(out.parent, suffix) if file.stem == stem]
     return sorted(videos, key=lambda file: file.suffix.lower() != suffix)
 
 
@@ -112,8 +132,8 @@ def choose_input(
     for candidate in matching.values():
         on_note(f"using {candidate} as the input")
         return candidate
-    if not candidates and (name := recorded_name(outs[0])):
-        on_note(Message(f"the input {name!r} of {outs[0]} was not found; pass it with ", Option("--ref")))
+    if not candidates and (_tag(outs[0], FINGERPRINT_KEY) or recorded_name(outs[0])):
+        on_note(Message(f"the input of {outs[0]} was not found; pass it with ", Option("--ref")))
     return None
 
 

@@ -266,7 +266,7 @@ def _target(video: Path, home: Path, folder: Path, config: Config) -> Path:
         images = video.parent if is_pattern(video) else video
         video, home = images.with_name(f"{images.name}.mp4"), images.parent if home == images else home
     wanted = folder / os.path.relpath(video, home)
-    return wanted.with_suffix(output_suffix(wanted, config.encode.named_codec))
+    return wanted.with_suffix(output_suffix(video, config.encode.named_codec))
 
 
 def _listed(

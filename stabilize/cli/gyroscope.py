@@ -100,6 +100,7 @@ def sync(  # noqa: PLR0917
     from stabilize.fusion.sync.find import with_tables
     from stabilize.gyro.estimate import StatedValues, check_priors
     from stabilize.gyro.readers import Candidate, find_logs, read_log
+    from stabilize.gyro.readers.discovery import check_given_log
     from stabilize.settings import GyroConfig
     from stabilize.video.metadata.stereo import one_eye
 
@@ -109,6 +110,8 @@ def sync(  # noqa: PLR0917
     inputs = _sync_inputs(video, log, lens, frame_times, ois)
     files = _SyncFiles(inputs, plot, ois_free, save_ois, save_profile, overwrite)
     _check_outputs(files, ois)
+    if log is not None:
+        check_given_log(log, video)
     found = find_logs(video, options) if log is None else [Candidate(read_log(log, options))]
     config = GyroConfig(ois=ois, start_s=start_s, frame_times=None if frame_times is None else str(frame_times))
     candidates = with_tables(found, config, video)

@@ -20,9 +20,9 @@ from stabilize.pipeline.source import Source
 from stabilize.settings.config import Config
 from stabilize.video.decode.active_area import area_text
 from stabilize.video.encode.codecs import Encoding
-from stabilize.video.encode.containers import TrackPlan, check_tracks, is_regenerated
 from stabilize.video.encode.output_plan import OutputPlan
 from stabilize.video.encode.plan import plan_output
+from stabilize.video.encode.track_plan import TrackPlan, check_tracks, is_regenerated
 from stabilize.video.probe import MediaInfo, Track, VideoInfo
 
 

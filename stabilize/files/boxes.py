@@ -57,3 +57,9 @@ def read_start(file: BinaryIO, box: Box, limit: int) -> bytes:
     """Return up to `limit` bytes from the start of a box's content."""
     file.seek(box.start)
     return file.read(min(box.stop - box.start, limit))
+
+
+def header_number(file: BinaryIO, header: Box) -> int:
+    """Return the number after the two dates of a header: a track's ID, or the ticks per second of movie or media."""
+    content = read_start(file, header, 24)
+    return int.from_bytes(content[20:] if content[:1] == b"\1" else content[12:16], signed=True)  # by its version

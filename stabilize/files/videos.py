@@ -10,7 +10,8 @@ from typing import Any, BinaryIO
 
 import av
 
-from stabilize.files.errors import ReadError
+from stabilize.files.boxes import find_box, header_number, movie_box
+from stabilize.files.errors import LocalFileError, ReadError
 from stabilize.files.reading import PathLike, local_file
 
 MAX_SIDE = 16384  # px
@@ -26,8 +27,9 @@ DEMUXERS = (
 METADATA_OPTIONS: dict[str, Any] = (
     {"metadata_errors": "surrogateescape"} if int(av.__version__.split(".")[0]) < 19 else {}
 )
-SOURCE_KEY = "stabilize_source"  # the tag with the file name of an output's input; Matroska writes it in capitals
-FINGERPRINT_KEY = "stabilize_source_fingerprint"  # the tag with that file's `source_fingerprint`
+FINGERPRINT_KEY = "stabilize_source_fingerprint"  # the tag with the `source_fingerprint` of an output's input
+SOURCE_KEY = "stabilize_source"  # the tag in which outputs up to 0.8.0 name their input; Matroska has both in capitals
+OWN_ENCODER = "stabilize"  # the first word of the encoder's name in the video track of an output
 FINGERPRINT_BYTES = 1 << 16
 _PLAYLISTS = (b"#EXTM3U", b"ffconcat", b"v=0", b"[playlist]", b"<MPD", b"<smil", b"<asx")
 _Y4M_SIZE = re.compile(rb"YUV4MPEG2(?= )(?=.*? W(?P<width>\d+))(?=.*? H(?P<height>\d+))")  # in either order
@@ -76,6 +78,33 @@ def source_fingerprint(path: Path) -> str:
             return hash_of_ends(file, file.seek(0, os.SEEK_END), FINGERPRINT_BYTES)[:16]
     except OSError:
         return ""
+
+
+def is_own_output(path: PathLike) -> bool:
+    """Return whether a video was written by this program. Its camera's metadata then describes the input's frames."""
+    try:
+        with open_video(path) as container:
+            encoders = [_lower_keys(stream.metadata).get("encoder", "") for stream in container.streams.video]
+            tags = _lower_keys(container.metadata)
+    except LocalFileError:
+        return False
+    if any(name.startswith(OWN_ENCODER) for name in encoders) or SOURCE_KEY in tags or FINGERPRINT_KEY in tags:
+        return True
+    is_unnamed = encoders == [""] and tags.get("encoder", "").startswith("Lavf62")
+    return is_unnamed and _has_fine_movie_clock(local_file(path))
+
+
+def _lower_keys(tags: dict[str, str]) -> dict[str, str]:
+    return {key.lower(): text for key, text in tags.items()}
+
+
+def _has_fine_movie_clock(path: Path) -> bool:
+    """Recognise the outputs up to 0.8.0 that have no tag, such as those of joined chapters.
+
+    Their movie has at least 24,000 ticks per second, where FFmpeg 8 by itself writes 1,000.
+    """
+    with path.open("rb") as file:
+        return header_number(file, find_box(file, movie_box(file), (b"mvhd",))) >= 24_000
 
 
 def pick_video(container: Any, path: PathLike) -> Any:

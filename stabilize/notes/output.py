@@ -136,6 +136,10 @@ def auxiliary_track_left_out(name: str) -> Note:
     return Note("track_left_out", "note", f"{name} is left out")
 
 
+def video_track_copied(index: int) -> Note:
+    return Note("track_not_stabilized", "note", f"video track {index} is copied without stabilisation")
+
+
 def tracks_left_out_of_recording() -> Note:
     text = "a recording in MP4 or QuickTime cannot hold subtitles or a cover image"
     return Note("track_left_out", "warning", text, remedy="record to .mkv to keep them")
@@ -180,22 +184,17 @@ def image_metadata_lost(kinds: Sequence[str]) -> Note:
     return Note("image_metadata_lost", "warning", text, remedy="ExifTool's -TagsFromFile can copy such metadata")
 
 
-def rotation_lost(degrees: int, muxer: str) -> Note:
-    text = f"the rotation tag ({degrees} degrees) is left out: {muxer} does not support it"
-    return Note("rotation_lost", "warning", text)
-
-
-def y4m_rotation_lost(degrees: int) -> Note:
-    remedy = f"rotate the output by {degrees} degrees clockwise to display it upright"
-    return Note("rotation_lost", "warning", "Y4M has no rotation tag", remedy=remedy)
-
-
 def transparency_lost(output: str, pix_fmt: str) -> Note:
     return Note("transparency_lost", "warning", f"transparency is left out: {output} does not support it ({pix_fmt})")
 
 
-def closed_captions_lost() -> Note:
-    return Note("closed_captions_lost", "warning", "closed captions embedded in the video stream are left out")
+def closed_captions_lost(reason: str) -> Note:
+    return Note("closed_captions_lost", "warning", f"the closed captions in the video stream are left out: {reason}")
+
+
+def camera_data_lost(names: Sequence[str], reason: str) -> Note:
+    """`names` are those of the boxes of an MP4 file, or "trailer"."""
+    return Note("camera_data_lost", "note", f"the camera's own data ({', '.join(names)}) is left out: {reason}")
 
 
 def hdr10_lost(encoder: str) -> Note:

@@ -110,7 +110,7 @@ def open_sinks(plan: RunPlan, renderer: FrameRenderer, source: OpenInput, stack:
     writer = stack.enter_context(VideoWriter(replace(source, info=output), request.target, encode, renderer.size))
     if request.mask is None:
         return [writer]
-    masks = mask_writer(output, request.mask, writer.plan.encoding.size, encode.overwrite)
+    masks = mask_writer(output, request.mask, writer.plan.used_size, encode.overwrite)
     return [writer, _Masks(stack.enter_context(masks), renderer)]
 
 

@@ -48,6 +48,7 @@ from stabilize.video.decode.frame_reader import FrameReader
 from stabilize.video.decode.open_input import OpenInput
 from stabilize.video.decode.reader import read_frames
 from stabilize.video.frame import Frame
+from stabilize.video.metadata.captions import CaptionRelay
 from stabilize.video.metadata.stereo import one_eye
 from stabilize.video.probe import MediaInfo
 from stabilize.video.retiming import retimed
@@ -142,7 +143,9 @@ class FrameRenderer:
             return slots
 
         with prefetch(reading, FRAMES_AHEAD) as decoded:
-            matching, sources = self._sources(decoded, around)
+            captions = CaptionRelay(info.video.time_base / self.output.video.time_base)
+            is_retimed = not self.output.pace.is_as_filmed
+            matching, sources = self._sources(decoded if is_retimed else captions.collect(decoded), around)
             if self._skip_offsets_s is not None:
                 sources = at_capture_times(sources, self._skip_offsets_s)
             self._input = reading, matching
@@ -159,7 +162,7 @@ class FrameRenderer:
             logger.debug("the compiled kernels are %s", "in use" if kernels.USED else "not in use")
             composed = output_frames(sources, path, warp, composer, record_slots, own, size, workers=workers)
             with closing(composed), closing(filters.apply(composed, workers) if filters else composed) as frames:
-                yield from ((kept.popleft(), frame) for frame in frames)
+                yield from ((kept.popleft(), frame) for frame in captions.attach(frames))
         self.warnings = (*reading.report.warnings, *self.warnings, *matching.warnings, *composer.warnings())
 
     def input_defects(self) -> tuple[bool, bool]:

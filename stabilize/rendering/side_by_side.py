@@ -17,15 +17,17 @@ from stabilize.runtime.parallel import prefetch
 from stabilize.runtime.progress import FrameProgress
 from stabilize.settings import EncodeConfig, RenderConfig
 from stabilize.settings.view import parse_view
-from stabilize.video.buffers import new_frame
+from stabilize.video.buffers import in_layout, new_frame
 from stabilize.video.decode.active_area import active_part
 from stabilize.video.decode.reader import read_frames
 from stabilize.video.encode.plan import plan_output
 from stabilize.video.encode.selection import software_settings
 from stabilize.video.encode.writer import VideoWriter
 from stabilize.video.frame import Frame
+from stabilize.video.metadata.colour import FULL_RANGE
 from stabilize.video.probe import MediaInfo, VideoInfo, probe
 from stabilize.video.stereo_packing import Packing, packed_size
+from stabilize.video.upright import AS_STORED, Orientation
 
 FRAMES_AHEAD = 4  # frames of each video that are decoded in advance
 INPUT_FIRST = (0, 270)  # display rotations at which the first stored half appears on the left
@@ -53,11 +55,13 @@ def write_side_by_side(  # noqa: PLR0917
     the LUT and the colour filters of `render`, since both halves share their colour tags, and its view of a sphere.
     Raises OutputError.
     """
-    stabilised = replace(probe(output), is_named_in_output=False)
+    stabilised = replace(probe(output), is_recorded_in_output=False)
     video = stabilised.video
     half = _even(video.width), _even(video.height)
     packing = Packing(not video.geometry.lies_on_its_side, right_first=video.rotation not in INPUT_FIRST)
-    inner = half if size is None else _fit_within(half, size)
+    orientation = AS_STORED if video.display_matrix else Orientation.of(info.video)  # that the output's pixels got
+    stored_half = orientation.size(half)
+    inner = stored_half if size is None else _fit_within(stored_half, size)
     both = packed_size(half, packing)
     bars = info.video.bars or NO_BARS
     read_size = (info.video.width, info.video.height) if bars else inner
@@ -72,7 +76,8 @@ def write_side_by_side(  # noqa: PLR0917
             out = new_frame(right.layout, *both, right.pts, right.duration)
             out_left, out_right = packing.eyes(out)
             black = black_levels(right)
-            _paste_centred(_input_image(left, info, inner, render), out_left, black)
+            image = orientation.apply(_input_image(left, info, inner, render))
+            _paste_centred(in_layout(image, right.layout, video.colour.range == FULL_RANGE), out_left, black)
             _paste_centred(right, out_right, black)
             writer.write(out)
             if progress:

@@ -21,6 +21,7 @@ from stabilize.gyro.lens.library import check_lens
 from stabilize.gyro.log import GyroLog
 from stabilize.gyro.log_stamps import with_stamps
 from stabilize.gyro.readers import ReadOptions, parse_columns, read_log
+from stabilize.gyro.readers.discovery import check_given_log
 from stabilize.gyro.readers.ois_table import OIS_OFF
 from stabilize.gyro.stream.samples import SAMPLES_MAX, RateSeries, Series
 from stabilize.gyro.stream.tables import FrameTable, GyroTable, OisTable, TextRows, is_streamed, with_ois_unit
@@ -73,6 +74,7 @@ class FollowedLog:
             self._gyro = GyroTable(path, options, self._rates.inbox, own_ois)
             self._gyro_input = _TextInput(self._gyro.rows, stack)
         else:
+            check_given_log(path, video)
             is_embedded = video is not None and os.path.samefile(path, video)
             self._gyro = WholeLog(replace(read_log(path, options), embedded=is_embedded), self._rates.inbox, own_ois)
         self._ois_table = None if config.ois in (None, OIS_OFF) else OisTable(Path(str(config.ois)), self._ois.inbox)

@@ -29,6 +29,7 @@ from stabilize.video.decode.active_area import area_notes, with_bars
 from stabilize.video.descriptions import log_input
 from stabilize.video.encode.destinations import Destination
 from stabilize.video.frame import Frame
+from stabilize.video.metadata.captions import CaptionRelay
 from stabilize.video.metadata.side_data import check_flat
 from stabilize.video.probe import MediaInfo
 
@@ -92,7 +93,8 @@ def relay(
     notes += plan.filters.notes if plan.filters else ()
     notes += _unread_log_notes(feed.source.path, plan) if log is None else ()
     route = LiveRoute(planned_format(plan), gyro=None if log is None else _gyro(log, feed, plan, notes.append))
-    steady = routed_frames(route, feed)
+    captions = CaptionRelay()
+    steady = routed_frames(route, captions.collect(feed))
     source, header = opened.input, opened.header
     if plan.filters is not None:
         steady = plan.filters.apply(steady)
@@ -107,7 +109,7 @@ def relay(
     with suppress(BrokenPipeError), closing(feed), output as sink:
         room = _room(target)
         try:
-            for frame in steady:
+            for frame in captions.attach(steady):
                 sink.write(frame)
                 passed = passed.and_one(feed.waited_s(frame.pts), feed.dropped, time.monotonic() - start_s)
                 report(replace(passed, warnings=(*notes, *output.warnings)))

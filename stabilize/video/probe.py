@@ -38,6 +38,7 @@ from stabilize.video.decode.deinterlace import Interlacing
 from stabilize.video.decode.timestamps import stated_rate
 from stabilize.video.first_frame import display_rotation, frame_colour, may_show_bars
 from stabilize.video.frame import PixelLayout
+from stabilize.video.metadata.camera_boxes import NO_CAMERA_DATA, CameraData, find_camera_data, is_timed_metadata
 from stabilize.video.metadata.camera_date import camera_date_tags
 from stabilize.video.metadata.colour import Colour
 from stabilize.video.metadata.description import StreamDescription, describe_streams
@@ -86,6 +87,10 @@ class Track:
     """Number of audio channels."""
     ambisonics: Ambisonics | None = None
     """Its format, if it is marked as ambisonic audio."""
+    rate_hz: int = 0
+    """Sample rate of audio."""
+    is_described: bool = False
+    """Whether the file states what a copy needs: the frame size of video, or the format of MP4's timed metadata."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -201,8 +206,10 @@ class MediaInfo:
     """How much of the file lies before the part that is used, in s."""
     is_previewed: bool = field(default=False, kw_only=True)
     """Whether the output is tagged as a preview, which the next one may replace."""
-    is_named_in_output: bool = field(default=True, kw_only=True)
-    """Whether the output records this file's name, by which `metrics` finds its input."""
+    is_recorded_in_output: bool = field(default=True, kw_only=True)
+    """Whether the output records this file's fingerprint, by which `metrics` finds its input."""
+    camera_data: CameraData = field(default=NO_CAMERA_DATA, kw_only=True)
+    """What the camera has stored in an MP4 or QuickTime file outside of its tracks and tags."""
     pace: TimeMap = NORMAL_SPEED
     """Speed map from the clock of the file to that of all other times here (`video.retiming`)."""
     pitch: Pitch = "keep"
@@ -269,6 +276,7 @@ def describe(container: Any, stream: Any, path: PathLike, sample: Sample, size_b
         chapters=tuple(_chapter(c) for c in container.chapters()),
         metadata=camera_date_tags(container.metadata, file, demuxer, video.codec, sample.key_frame),
         origin=_origin(container, Fraction(stream.time_base), sample.tagged.pts or 0),
+        camera_data=find_camera_data(file, container.metadata) if demuxer.startswith("mov") else NO_CAMERA_DATA,
         slow_motion_s=slow_motion_ranges(file),
         timecode=start_timecode(container, stream, file),
         may_start_with_bars=may_show_bars(sample.decoded),
@@ -398,7 +406,16 @@ def _track(stream: Any, description: str, starts_s: dict[int, Fraction], path: P
         is_lossless=is_audio and context.codec.lossless,
         channels=context.layout.nb_channels if is_audio else 0,
         ambisonics=find_ambisonics(stream, path) if is_audio else None,
+        rate_hz=context.sample_rate if is_audio else 0,
+        is_described=_is_described(stream, tag[1] if tag else "", path),
     )
+
+
+def _is_described(stream: Any, tag: str, path: Path) -> bool:
+    if stream.type == "video":
+        return stream.codec_context is not None and stream.codec_context.width > 0
+    is_mp4_data = stream.type == "data" and stream.container.format.name.startswith("mov")
+    return is_mp4_data and is_timed_metadata(path, tag)
 
 
 def _chapter(entry: dict[str, Any]) -> Chapter:

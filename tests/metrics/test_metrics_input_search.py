@@ -8,8 +8,9 @@ import pytest
 from typer.testing import CliRunner
 
 from stabilize.files.leftovers import temporary_folder
+from stabilize.files.videos import source_fingerprint
 from stabilize.metrics.errors import UsageError
-from stabilize.metrics.inputs.input_search import input_candidates, recorded_name
+from stabilize.metrics.inputs.input_search import input_candidates
 from stabilize.metrics.judging import judge
 from stabilize.rendering.side_by_side import write_side_by_side
 from stabilize.settings import EncodeConfig
@@ -58,24 +59,24 @@ def transcode(source, target):
 
 
 @pytest.mark.parametrize("suffix", [".mp4", ".mov", ".mkv", ".webm"])
-def test_an_output_records_only_the_name_of_its_own_input(tmp_path, suffix):
+def test_an_output_records_only_the_fingerprint_of_its_own_input(tmp_path, suffix):
     source = clipmaker.write(tmp_path / "café 1.mp4", frames=4, setup=lambda out, _: out.metadata.update(title="Walk"))
     once = transcode(source, tmp_path / f"once{suffix}")
-    assert recorded_name(once) == source.name and tmp_path.name.encode() not in once.read_bytes()
+    assert input_candidates([once]) == [source] and "café".encode() not in once.read_bytes()
 
     joined, info = tmp_path / f"joined{suffix}", probe(source)
     join_segments(info, encode_segments(info, joined, EncodeConfig(), (2,)), joined, EncodeConfig())
     assert probe(joined).metadata == probe(once).metadata
 
     twice = transcode(once, tmp_path / "twice.mp4")
-    assert recorded_name(twice) == once.name and source.name.encode() not in twice.read_bytes()
+    assert input_candidates([twice]) == [once] and source_fingerprint(source).encode() not in twice.read_bytes()
     assert b"\xa9nam" in twice.read_bytes(), "the title stays in the iTunes list"
     assert input_candidates([twice, once]) == [source, once]
     with temporary_folder(tmp_path) as folder:
-        assert recorded_name(transcode(shutil.copy(once, folder), tmp_path / f"nameless{suffix}")) == ""
+        assert input_candidates([transcode(shutil.copy(once, folder), tmp_path / f"nameless{suffix}")]) == []
 
 
-def test_the_recorded_name_leads_to_the_input_and_not_to_another_result(tmp_path, monkeypatch):
+def test_the_fingerprint_leads_to_the_input_and_not_to_another_result(tmp_path, monkeypatch):
     noise = np.random.default_rng(0).integers(16, 235, (2, 24, 40), np.uint8)
     own, other = ([image.repeat(6, 0).repeat(6, 1)] * 4 for image in noise)
     source = scenes.write(tmp_path / "a.mkv", own)
@@ -86,6 +87,15 @@ def test_the_recorded_name_leads_to_the_input_and_not_to_another_result(tmp_path
     assert json.loads(metrics(out).stdout)["ref"] is None
     source.unlink()
     assert "--ref" in metrics(out).stderr and "--ref" not in metrics(out, "--no-ref").stderr
+
+
+@pytest.mark.parametrize("has_fingerprint", [True, False])
+def test_the_tags_of_earlier_releases_lead_to_the_input(tmp_path, has_fingerprint):
+    source = clipmaker.write(tmp_path / "a.mp4", frames=2).rename(tmp_path / "a.unusual")
+    tags = {"stabilize_source": source.name}
+    tags |= {"stabilize_source_fingerprint": source_fingerprint(source)} if has_fingerprint else {}
+    out = clipmaker.write(tmp_path / "out.mkv", frames=2, setup=lambda out, _: out.metadata.update(tags))
+    assert input_candidates([out]) == [source]
 
 
 @pytest.mark.parametrize("name", ["{}/sub/a.mp4", "sub/a.mp4", "..", "sub", "*.mkv", "a" * 300, "\x1b[2J.mp4"])
@@ -101,4 +111,4 @@ def test_a_recorded_name_is_only_text(tmp_path, name):
 def test_a_side_by_side_video_records_no_input(tmp_path):
     source = clipmaker.write(tmp_path / "in.mp4", frames=4)
     write_side_by_side(probe(source), transcode(source, tmp_path / "out.mp4"), tmp_path / "both.mp4", EncodeConfig())
-    assert not recorded_name(tmp_path / "both.mp4")
+    assert not input_candidates([tmp_path / "both.mp4"])

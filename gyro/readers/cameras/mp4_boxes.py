@@ -6,7 +6,7 @@ from itertools import islice
 from pathlib import Path
 from typing import BinaryIO
 
-from stabilize.files.boxes import Box, child_boxes, find_box, movie_box, read_start, whole_file
+from stabilize.files.boxes import Box, child_boxes, find_box, header_number, movie_box, read_start, whole_file
 from stabilize.gyro.readers.text import open_log
 
 MAX_TRACKS = 32
@@ -33,9 +33,3 @@ def track_boxes(file: BinaryIO, code: bytes) -> list[Box]:
     tracks = islice(child_boxes(file, movie_box(file), b"trak"), MAX_TRACKS)
     description = (*SAMPLE_TABLE, b"stsd")
     return [track for track in tracks if read_start(file, find_box(file, track, description), 16)[12:] == code]
-
-
-def header_number(file: BinaryIO, header: Box) -> int:
-    """Return the number after the two dates of a header: a track's ID, or the ticks per second of movie or media."""
-    content = read_start(file, header, 24)
-    return int.from_bytes(content[20:] if content[:1] == b"\1" else content[12:16], signed=True)  # by its version

@@ -18,9 +18,9 @@ from typing import Any, BinaryIO
 import numpy as np
 from numpy.typing import NDArray
 
-from stabilize.files.boxes import Box, child_boxes, find_box, movie_box, read_start
+from stabilize.files.boxes import Box, child_boxes, find_box, header_number, movie_box, read_start
 from stabilize.gyro.errors import InputError
-from stabilize.gyro.readers.cameras.mp4_boxes import SAMPLE_TABLE, header_number, track_boxes
+from stabilize.gyro.readers.cameras.mp4_boxes import SAMPLE_TABLE, track_boxes
 from stabilize.gyro.readers.clock import row_chunks
 from stabilize.gyro.readers.text import open_log
 

@@ -214,7 +214,9 @@ def _read_given_log(log: Path, video: Path, options: ReadOptions) -> Candidate:
     """
     from stabilize.gyro.errors import NoMotionError
     from stabilize.gyro.readers import Candidate, read_log
+    from stabilize.gyro.readers.discovery import check_given_log
 
+    check_given_log(log, video)
     try:
         return Candidate(replace(read_log(log, options), embedded=os.path.realpath(log) == os.path.realpath(video)))
     except NoMotionError as error:

@@ -32,6 +32,7 @@ class AudioTranscoder:
 
     `pace` maps input time to output time. With `may_begin_late`, audio that begins after `start_s` keeps its start
     time instead of being padded with silence. With a `rotation`, the audio must be first-order AmbiX.
+    Audio with more than `channels_max` channels is mixed down to stereo.
 
     Raises FFmpeg's errors and ValueError for audio that cannot be decoded or encoded.
     """
@@ -48,10 +49,12 @@ class AudioTranscoder:
         *,
         may_begin_late: bool = False,
         rotation: SceneRotation | None = None,
+        channels_max: int | None = None,
     ) -> None:
         name = _ENCODERS.get(codec, codec)
         decoder = source.codec_context
-        layout = _usable_layout(name, decoder) if rotation is None else "ambisonic 1" if codec == "opus" else "4.0"
+        sound_field = "ambisonic 1" if codec == "opus" else "4.0"
+        layout = _usable_layout(name, decoder, channels_max) if rotation is None else sound_field
         self.stream = output.add_stream(name, rate=_rate(name, decoder.sample_rate))
         context = self.stream.codec_context
         context.layout = layout
@@ -153,10 +156,11 @@ def _rate(encoder: str, rate: int) -> int:
     return rate if not offered or rate in offered else min((r for r in offered if r > rate), default=max(offered))
 
 
-def _usable_layout(encoder: str, decoder: Any) -> str:
+def _usable_layout(encoder: str, decoder: Any, channels_max: int | None) -> str:
     """The layout of the input, one with as many channels, or stereo: the first that the encoder takes."""
     channels = decoder.layout.nb_channels  # 0 for live audio that has not begun yet
-    for layout in (decoder.layout.name, *_LAYOUTS.get(channels, ()), "stereo") if channels else ("stereo",):
+    is_kept = 0 < channels <= (channels_max or channels)
+    for layout in (decoder.layout.name, *_LAYOUTS.get(channels, ()), "stereo") if is_kept else ("stereo",):
         trial: Any = av.CodecContext.create(encoder, "w")
         trial.sample_rate, trial.layout = _rate(encoder, decoder.sample_rate), layout
         trial.format = trial.codec.audio_formats[0]

@@ -3,13 +3,14 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from pathlib import Path
 
 from stabilize.errors import InputError, UsageError
 from stabilize.notes.messages import Message, Option
 from stabilize.video.decode.open_input import reopen
-from stabilize.video.encode.containers import CONTAINERS, Container, TrackPlan, check_tracks, is_regenerated, refusal
+from stabilize.video.encode.containers import CONTAINERS, Container
+from stabilize.video.encode.track_plan import TrackPlan, check_tracks, is_regenerated, refusal
 from stabilize.video.probe import MediaInfo, Track, probe
 
 _START_CODES = (b"\0\0\1", b"\0\0\0\1")
@@ -23,7 +24,7 @@ class ChapterFile:
 
     info: MediaInfo
     tracks: tuple[Track, ...]
-    """The audio, subtitle and telemetry tracks that are joined."""
+    """The tracks that are joined, other than the main video."""
     audio_formats: tuple[str, ...]
     """Sample rate and channels of each audio track, for messages."""
     extradata: dict[int, bytes]
@@ -34,7 +35,8 @@ def inspect_chapter(file: Path) -> ChapterFile:
     """Probe a chapter. Raises InputError."""
     info = probe(file)
     _, container = joined_container(info)
-    tracks = tuple(one for one in info.tracks if one.kind == "audio" or _is_copied(one, container))
+    others = (one for one in info.tracks if one.index != info.video.index)
+    tracks = tuple(one for one in others if one.kind == "audio" or _is_copied(one, container))
     with reopen(info) as source:
         coded = {s.index: s.codec_context for s in source.container.streams if s.codec_context is not None}
         tracks = tuple(one for one in tracks if one.kind != "audio" or one.index in coded)
@@ -44,8 +46,22 @@ def inspect_chapter(file: Path) -> ChapterFile:
 
 
 def _is_copied(track: Track, container: Container) -> bool:
-    is_timed = track.kind in ("subtitle", "data") and not is_regenerated(track, container)
+    is_timed = track.kind in ("subtitle", "data", "video") and not (track.is_cover or is_regenerated(track, container))
     return is_timed and refusal(track, container) is None
+
+
+def with_common_tracks(chapters: Sequence[ChapterFile]) -> list[ChapterFile]:
+    """Return the chapters without those data and further video tracks whose number or format differs between them."""
+
+    def formats(chapter: ChapterFile, like: Track) -> list[tuple[str, bytes]]:
+        similar = (one for one in chapter.tracks if (one.kind, one.tag) == (like.kind, like.tag))
+        return [(one.codec, chapter.extradata.get(one.index, b"")) for one in similar]
+
+    def is_common(track: Track) -> bool:
+        is_optional = track.kind in ("data", "video")
+        return not is_optional or all(formats(one, track) == formats(chapters[0], track) for one in chapters)
+
+    return [replace(chapter, tracks=tuple(filter(is_common, chapter.tracks))) for chapter in chapters]
 
 
 def joined_container(info: MediaInfo) -> tuple[str, Container]:

@@ -19,6 +19,7 @@ from stabilize.files.leftovers import temporary_folder
 from stabilize.files.reading import PathLike
 from stabilize.files.writing import copy_newest_time
 from stabilize.notes import files as notes
+from stabilize.notes import output as output_notes
 from stabilize.runtime.progress import StageProgress
 from stabilize.video.chapters import compatibility, timeline
 from stabilize.video.chapters.compatibility import ChapterFile
@@ -26,6 +27,7 @@ from stabilize.video.chapters.detection import describe_break, has_gap, in_recor
 from stabilize.video.chapters.manifest import JoinedChapter, Manifest, write_manifest
 from stabilize.video.chapters.timeline import Placement
 from stabilize.video.chapters.writer import write_joined
+from stabilize.video.encode.track_plan import TrackPlan
 from stabilize.video.probe import probe
 
 CHAPTERS_MAX = 10_000
@@ -64,7 +66,7 @@ def join(
     if len(paths) == 1:
         yield paths[0]
         return
-    chapters = [compatibility.inspect_chapter(path) for path in paths]
+    chapters = compatibility.with_common_tracks([compatibility.inspect_chapter(path) for path in paths])
     compatibility.check_match(chapters)
     prefixes = compatibility.key_frame_prefixes(chapters)
     with file_errors(), temporary_folder(None if folder is None else Path(folder)) as place:
@@ -127,9 +129,19 @@ def _counter(progress: StageProgress | None, stage: str, total: int) -> Callable
     return lambda: progress(stage, next(done), total) if progress else None
 
 
+def _lost_track(lost: TrackPlan) -> str:
+    track = lost.track
+    return (lost.is_lost and lost.note) or notes.track_not_joined(track.index, track.kind, track.tag or track.codec)
+
+
 def _warnings(placements: Sequence[Placement], reencoded: Sequence[int]) -> Iterator[str]:
-    for lost in compatibility.lost_tracks(placements[0].scan.chapter):
-        yield lost.note or notes.track_not_joined(lost.track.index, lost.track.kind, lost.track.tag or lost.track.codec)
+    chapters = [place.scan.chapter for place in placements]
+    yield from dict.fromkeys(_lost_track(lost) for chapter in chapters for lost in compatibility.lost_tracks(chapter))
+    data = [chapter.info.camera_data for chapter in chapters]
+    if timed := sorted({name for one in data for name in one.timed_boxes}):
+        yield output_notes.camera_data_lost(timed, "it lists the HiLights of one chapter")
+    if data[0].outside:
+        yield output_notes.camera_data_lost(data[0].outside, "FFmpeg cannot write it")
     yield from map(notes.joined_audio_reencoded, reencoded)
     for before, after in pairwise(placements):
         pair = before.scan.chapter.info.path, after.scan.chapter.info.path

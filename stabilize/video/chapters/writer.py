@@ -8,6 +8,7 @@ from pathlib import Path
 from typing import Any
 
 import av
+from av.stream import Disposition
 
 from stabilize.files.videos import METADATA_OPTIONS
 from stabilize.video.audio.transcode import AudioTranscoder
@@ -16,9 +17,11 @@ from stabilize.video.chapters.timeline import Placement, decoding_times, place_a
 from stabilize.video.decode.container import read_packets
 from stabilize.video.decode.open_input import reopen
 from stabilize.video.encode.containers import Container
+from stabilize.video.encode.copied_streams import add_copied_stream
 from stabilize.video.encode.encoder import with_payload
 from stabilize.video.encode.remux import shift_packet
 from stabilize.video.encode.streams import clean_metadata, set_timecode
+from stabilize.video.metadata.camera_boxes import copy_descriptions, copy_user_data
 from stabilize.video.metadata.camera_date import add_avi_date
 from stabilize.video.metadata.matroska import set_pixel_aspect
 from stabilize.video.metadata.recording_time import recording_date
@@ -29,7 +32,7 @@ _MILLISECOND = Fraction(1, 1000)
 
 
 class _JoinedTrack:
-    """An audio, subtitle or telemetry track of the joined file."""
+    """A track of the joined file other than the main video."""
 
     def __init__(self, output: Any, stream: Any, placements: Sequence[Placement], number: int, tick: Fraction) -> None:
         first = placements[0].scan.chapter
@@ -43,9 +46,13 @@ class _JoinedTrack:
         self.converter = None
         if self._stops_s:
             self.converter = AudioTranscoder(stream, output, _audio_codec(track, container), Fraction(0), 0)
-        self._target = self.converter.stream if self.converter else output.add_stream_from_template(stream)
+        self._target = self.converter.stream if self.converter else add_copied_stream(output, stream, track, container)
         self._target.metadata.update(clean_metadata(stream.metadata))
         self._target.disposition = stream.disposition
+        self._is_video = track.kind == "video"
+        self._needs_key_frame = True
+        if self._is_video:
+            self._target.disposition &= ~Disposition.default  # so that the same track is stabilised as in a chapter
 
     def start_chapter(self, number: int) -> None:
         self._offset_s = self._offsets_s[number]
@@ -59,9 +66,21 @@ class _JoinedTrack:
             self._output.mux(list(self.converter.convert(packet)))
             return
         shift_packet(packet, -self._offset_s)
+        if self._is_video:
+            self._write_video(packet)
+            return
         time_s = packet.pts * Fraction(packet.time_base)
         if self._last_s is None or time_s > self._last_s or (time_s == self._last_s and _is_bitmap(packet)):
             self._last_s, packet.dts, packet.stream = time_s, packet.pts, self._target
+            self._output.mux(packet)
+
+    def _write_video(self, packet: Any) -> None:
+        """Skip the packets that overlap the previous chapter, and those after them up to a key frame."""
+        decoded_s = None if packet.dts is None else packet.dts * Fraction(packet.time_base)
+        if decoded_s is not None and self._last_s is not None and decoded_s <= self._last_s:
+            self._needs_key_frame = True
+        elif packet.is_keyframe or not self._needs_key_frame:
+            self._needs_key_frame, self._last_s, packet.stream = False, decoded_s, self._target
             self._output.mux(packet)
 
     def finish(self) -> None:
@@ -101,6 +120,8 @@ def write_joined(
             video = _add_video(output, streams[first.info.video.index], container, tick)
             video.codec_context.sample_aspect_ratio = first.info.video.sample_aspect_ratio
             tracks = [_JoinedTrack(output, streams[t.index], placements, n, tick) for n, t in enumerate(first.tracks)]
+            if any(track.kind == "video" for track in first.tracks):
+                video.disposition |= Disposition.default
             output.metadata.update(clean_metadata(first.info.metadata))
             set_timecode(output, video, first.info.timecode, container)
             if container.chapters:
@@ -116,6 +137,9 @@ def write_joined(
                 on_frame()
         for track in tracks:
             track.finish()
+    if container.is_quicktime:
+        copy_descriptions(first.info.path, target, [one.tag for one in first.tracks if one.kind == "data"])
+        copy_user_data(first.info.path, target, first.info.camera_data, keeps_times=False)
     if container.is_matroska and first.info.video.sample_aspect_ratio != 1:
         set_pixel_aspect(target, first.info.video.sample_aspect_ratio)
     if container.muxer == "avi" and (date := recording_date(first.info.metadata)):

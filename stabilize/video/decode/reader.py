@@ -15,6 +15,7 @@ from stabilize.video.decode.downscale import downscale_plane
 from stabilize.video.decode.frame_reader import FrameFormat, FrameReader, Source
 from stabilize.video.decode.open_input import OpenInput
 from stabilize.video.frame import Frame, PixelLayout, Plane
+from stabilize.video.metadata.captions import frame_captions
 from stabilize.video.probe import MediaInfo
 from stabilize.video.span import WHOLE, Span
 
@@ -22,6 +23,7 @@ USED_PERCENTILES = 0.1, 99.9  # without hot and dead pixels
 
 
 def _to_frame(pts: int, frame: Any, form: FrameFormat | None = None) -> Frame:
+    captions = frame_captions(frame)
     if form is not None and form != (frame.width, frame.height, frame_layout(frame)):
         duration, frame = frame.duration, convert_decoded(frame, *form)
         frame.duration = duration
@@ -29,7 +31,7 @@ def _to_frame(pts: int, frame: Any, form: FrameFormat | None = None) -> Frame:
     planes = plane_views(frame, layout)
     for plane in planes:
         plane.flags.writeable = False
-    return Frame(pts, layout, planes, frame.duration or 0, frame)
+    return Frame(pts, layout, planes, frame.duration or 0, frame, captions=captions)
 
 
 def read_frames(source: Source, span: Span = WHOLE, form: FrameFormat | None = None) -> FrameReader[Frame]:

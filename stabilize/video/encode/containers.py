@@ -1,7 +1,7 @@
-"""Describe the output containers, and decide which tracks are copied, converted or left out.
+"""The table of what each container and stream can carry, which `info`, `run` and `live` share.
 
-The descriptions are allow-lists, since one unsupported track makes the muxer fail. The table of
-docs/reference/files.md is built from them.
+Its entries are allow-lists, since one unsupported track makes the muxer fail. `track_plan` applies it to the tracks of
+an input, and `losses` to its other properties. The table of docs/reference/files.md is built from their results.
 """
 
 from __future__ import annotations
@@ -11,10 +11,9 @@ from fractions import Fraction
 from pathlib import Path
 
 from stabilize.errors import UsageError
+from stabilize.files.errors import LocalFileError
 from stabilize.files.reading import PathLike
-from stabilize.notes import output as output_notes
-from stabilize.notes.messages import Message, Option
-from stabilize.video.probe import MediaInfo, Track
+from stabilize.files.videos import open_video
 
 _MP4_AUDIO = frozenset({"aac", "mp3", "mp2", "ac3", "eac3", "alac", "opus", "flac", "dts", "truehd", "vorbis"})
 _MKV_PCM = frozenset(
@@ -23,17 +22,11 @@ _MKV_PCM = frozenset(
 _MP4_PCM = _MKV_PCM - {"pcm_u8"}
 _MOV_PCM = _MKV_PCM | {"pcm_s8", "pcm_f32be", "pcm_f64be", "pcm_alaw", "pcm_mulaw"}
 _MKV_AUDIO = _MP4_AUDIO | _MKV_PCM | {"wavpack", "tta"}
-_TEXT_SUBTITLES = frozenset({"subrip", "ass", "ssa", "webvtt", "text"})
-_TEXTS = _TEXT_SUBTITLES | {"mov_text"}
+TEXT_SUBTITLES = frozenset({"subrip", "ass", "ssa", "webvtt", "text"})
 _BITMAP_SUBTITLES = frozenset({"dvd_subtitle", "hdmv_pgs_subtitle", "dvb_subtitle"})
 _MILLISECOND = Fraction(1, 1000)
-_IN_SYNC_S = Fraction(1, 1000)  # largest audio offset that counts as in sync: the resolution of Matroska
-_TELEMETRY = frozenset({"gpmd"})  # GoPro's telemetry
-_DESCRIBED_BY_PACKETS = {"ac3", "eac3", "truehd"}  # their MP4 header is made from the first packet
-# Tracks that every clip of a camera has, that no output can hold and that players do not need, by four-character code.
-_AUXILIARY_DATA = {"mebx": "Apple's timed metadata", "fdsc": "GoPro's file recovery data"}
-_SPATIAL_AUDIO = "apac"  # Apple's; FFmpeg has no decoder
-_COVER_CODECS = frozenset({"mjpeg", "png"})
+_GOPRO_DATA = frozenset({"gpmd"})  # the only data track that FFmpeg's MP4 muxer describes by itself
+_OLDER_VIDEO = frozenset({"mjpeg", "mpeg4", "mpeg2video"})  # codecs that are copied, but never encoded
 _ALL_TAGS = frozenset({"colour", "matrix", "range", "aspect"})
 
 
@@ -50,7 +43,11 @@ class Container:
     subtitle: frozenset[str] = frozenset()
     """Subtitle codecs."""
     data: frozenset[str] = frozenset()
-    """Four-character codes of data tracks."""
+    """Four-character codes or codecs of the data tracks that the muxer copies."""
+    timed_metadata: bool = False
+    """Whether it also holds the other timed metadata of an MP4 or QuickTime file, described after muxing."""
+    other_video: frozenset[str] = frozenset()
+    """Codecs of further video tracks, which are copied."""
     attachments: bool = False
     """Whether it holds attached files."""
     covers: bool = False
@@ -58,7 +55,7 @@ class Container:
     chapters: bool = False
     """Whether it holds chapters."""
     rotation: bool = False
-    """Whether it holds a display rotation."""
+    """Whether it holds a display rotation. Otherwise the pixels are rotated."""
     lacks: frozenset[str] = frozenset()
     """What it has no place for, of "date", "position" (of the recording) and "timecode"."""
     time_base: Fraction | None = None
@@ -75,6 +72,10 @@ class Container:
     """Whether it holds additional packets for transparency, as VP9 needs."""
     audio_tracks_max: int | None = None
     """Largest number of audio tracks; None: no limit."""
+    channels_max: int | None = None
+    """Largest number of channels in an audio track; None: no limit."""
+    mp3_rates_hz: tuple[int, ...] = ()
+    """The sample rates of MP3 that it can signal; empty: all."""
     sound: tuple[str, str] = ("aac", "aac")
     """Codecs to which unsupported audio is converted: one for lossy sources, one for lossless sources."""
     text: str = ""
@@ -103,19 +104,32 @@ class Container:
         """Whether it can mark a video as a sphere."""
         return self.is_quicktime or self.is_matroska
 
+    def for_live_input(self) -> Container:
+        """Return the container for an input that cannot be read again, or for an output that is never completed.
+
+        The further video tracks of a live source are usually other renditions of the same video.
+        """
+        return replace(self, timed_metadata=False, other_video=frozenset())
+
     def without_tracks(self) -> Container:
         """Return the container restricted to the main video track."""
         none: frozenset[str] = frozenset()
-        fewer = replace(self, audio=none, subtitle=none, data=none, sound=("", ""), text="")
+        fewer = replace(self.for_live_input(), audio=none, subtitle=none, data=none, sound=("", ""), text="")
         return replace(fewer, attachments=False, covers=False, chapters=False, lacks=self.lacks | {"timecode"})
 
 
+_MP4_VIDEO = frozenset({"h264", "hevc", "av1", "vp9"})
+_MOV_VIDEO = frozenset({"h264", "hevc", "prores"})
+_MKV_VIDEO = _MP4_VIDEO | {"prores", "ffv1"}
+_WEBM_VIDEO = frozenset({"av1", "vp9"})
 _MP4 = Container(
     "mp4",
-    frozenset({"h264", "hevc", "av1", "vp9"}),
+    _MP4_VIDEO,
     _MP4_AUDIO | _MP4_PCM,
     frozenset({"mov_text", "dvd_subtitle"}),
-    _TELEMETRY,
+    _GOPRO_DATA,
+    timed_metadata=True,
+    other_video=_MP4_VIDEO | _OLDER_VIDEO,
     covers=True,
     chapters=True,
     rotation=True,
@@ -127,16 +141,18 @@ _MP4 = Container(
 _MOV = replace(
     _MP4,
     muxer="mov",
-    video=frozenset({"h264", "hevc", "prores"}),
+    video=_MOV_VIDEO,
+    other_video=_MOV_VIDEO | _OLDER_VIDEO,
     audio=_MP4_AUDIO - {"vorbis", "opus", "flac"} | _MOV_PCM | {"amr_nb"},
     subtitle=frozenset({"mov_text", "eia_608"}),
     covers=False,
 )
 _MKV = Container(
     "matroska",
-    frozenset({"h264", "hevc", "av1", "vp9", "prores", "ffv1"}),
+    _MKV_VIDEO,
     _MKV_AUDIO,
-    _TEXT_SUBTITLES | _BITMAP_SUBTITLES,
+    TEXT_SUBTITLES | _BITMAP_SUBTITLES,
+    other_video=_MKV_VIDEO | _OLDER_VIDEO | {"vp8"},
     attachments=True,
     covers=True,
     chapters=True,
@@ -151,7 +167,8 @@ _MKV = Container(
 _WEBM = replace(
     _MKV,
     muxer="webm",
-    video=frozenset({"av1", "vp9"}),
+    video=_WEBM_VIDEO,
+    other_video=_WEBM_VIDEO | {"vp8"},
     audio=frozenset({"opus", "vorbis"}),
     subtitle=frozenset({"webvtt"}),
     attachments=False,
@@ -164,6 +181,8 @@ _TS = Container(
     frozenset({"h264", "hevc"}),
     frozenset({"aac", "mp2", "mp3", "ac3", "eac3", "dts", "truehd", "opus"}),
     frozenset({"dvb_subtitle", "dvb_teletext", "hdmv_pgs_subtitle"}),
+    frozenset({"klv", "timed_id3"}),
+    other_video=frozenset({"h264", "hevc", "mpeg2video"}),
     time_base=Fraction(1, 90000),
     lacks=frozenset({"date", "position", "timecode"}),
 )
@@ -177,7 +196,15 @@ _AVI = Container(
     sound_times=False,
     lacks=frozenset({"position"}),
 )
-_FLV = Container("flv", frozenset({"h264"}), frozenset({"aac", "mp3"}), time_base=_MILLISECOND, audio_tracks_max=1)
+_FLV = Container(
+    "flv",
+    frozenset({"h264"}),
+    frozenset({"aac", "mp3"}),
+    time_base=_MILLISECOND,
+    audio_tracks_max=1,
+    channels_max=2,  # for more, FFmpeg writes a packet of Enhanced FLV, which older readers take for another track
+    mp3_rates_hz=(11025, 22050, 44100, 48000),
+)
 _3GP = Container(
     "3gp",
     frozenset({"h264"}),
@@ -209,7 +236,42 @@ CONTAINERS: dict[str, Container] = {
 }
 
 
+def _streamed(container: Container, *, fixed_header: bool = False) -> Container:
+    return replace(container.for_live_input(), fixed_header=fixed_header, negative_times=False)
+
+
+_RTSP = Container(
+    "rtsp",
+    _TS.video,
+    frozenset({"aac", "mp2", "mp3", "opus"}),  # RTP has no payload format in FFmpeg for AC-3, DTS or subtitles
+    time_base=_TS.time_base,
+    lacks=_TS.lacks,
+    channels_max=2,  # FFmpeg cannot send Opus with more, and few clients play them in another codec
+)
+
+STREAMS: dict[str, Container] = {
+    "mpegts": _streamed(_TS),
+    "rtp_mpegts": _streamed(_TS),
+    "rtsp": _streamed(_RTSP, fixed_header=True),
+    "flv": _streamed(_FLV),
+    "mp4": _streamed(_MP4, fixed_header=True),
+    "matroska": _streamed(_MKV, fixed_header=True),
+    "webm": _streamed(_WEBM),
+    "nut": _streamed(_NUT),
+}
+"""What a pipe or a network stream carries, by FFmpeg's name of its muxer."""
+
 _COMMON_SUFFIXES = (".mp4", ".mov", ".mkv")
+# The suffixes of each demuxer's format, the usual one first.
+_FORMAT_SUFFIXES = {
+    "mov": (".mp4", ".m4v", ".mov", ".qt", ".3gp"),
+    "matroska": (".mkv", ".webm"),
+    "mpegts": (".ts", ".mts", ".m2ts"),
+    "avi": (".avi",),
+    "flv": (".flv",),
+    "nut": (".nut",),
+}
+_HEADER_ONLY = {"skip_frame": "all"}  # FFmpeg's option with which opening a file decodes nothing
 
 
 def container_of(path: PathLike) -> Container:
@@ -229,144 +291,26 @@ def default_output(source: PathLike, codec: str | None = None) -> Path:
 
 
 def output_suffix(source: Path, codec: str | None = None) -> str:
-    """Return the input's suffix; .mkv if its container is not supported, another if that cannot hold the codec."""
-    suffix = source.suffix if source.suffix.lower() in CONTAINERS else ".mkv"
+    """Return the suffix of the input's format, or another if that cannot hold the codec."""
+    suffix = _format_suffix(source)
     if codec is None or codec in CONTAINERS[suffix.lower()].video:
         return suffix
     return suffix_for(codec, suffix)
 
 
+def _format_suffix(source: Path) -> str:
+    """Return the input's own suffix if it fits its content, or else the usual one; .mkv if neither can be written."""
+    try:
+        with open_video(source, _HEADER_ONLY) as container:
+            demuxer, brand = container.format.name.partition(",")[0], container.metadata.get("major_brand", "")
+    except LocalFileError:  # such as a name for images or chapters; a run reports an unreadable input itself
+        demuxer = brand = ""
+    suffixes = _FORMAT_SUFFIXES.get(demuxer)
+    if source.suffix.lower() in (suffixes or CONTAINERS):
+        return source.suffix
+    return ".mov" if brand.startswith("qt") else suffixes[0] if suffixes else ".mkv"
+
+
 def suffix_for(codec: str, default: str = ".mkv") -> str:
     """Return the suffix of the most common container that can hold a video codec."""
     return next((suffix for suffix in _COMMON_SUFFIXES if codec in CONTAINERS[suffix].video), default)
-
-
-def refusal(track: Track, container: Container) -> str | None:
-    """Return why the container cannot hold a track other than the main video; None if it can."""
-    if track.kind == "video":
-        if not track.is_cover:
-            return "only one video track is processed"
-        is_supported = container.covers and track.codec in _COVER_CODECS
-        return None if is_supported else f"{container.muxer} cannot hold this kind of cover image"
-    if track.kind == "attachment":
-        return None if container.attachments else f"{container.muxer} cannot hold attachments"
-    if track.kind == "data":
-        is_supported = is_regenerated(track, container) or track.tag in container.data
-        return (
-            None if is_supported else f"copying {track.tag or track.codec} data to {container.muxer} is not supported"
-        )
-    if track.ambisonics and track.ambisonics.is_in_bitstream and container.muxer == "mpegts":
-        return "mpegts cannot hold ambisonic opus audio"
-    allowed = {"audio": container.audio, "subtitle": container.subtitle}.get(track.kind, frozenset())
-    return None if track.codec in allowed else f"{container.muxer} cannot hold {track.codec} {track.kind}"
-
-
-def is_regenerated(track: Track, container: Container) -> bool:
-    """Return whether this track is written anew from metadata, or becomes metadata.
-
-    Copying QuickTime's time code or chapter track makes the muxer fail.
-    """
-    generated = {"tmcd": "timecode" not in container.lacks, "text": container.chapters}
-    return track.kind == "data" and generated.get(track.tag, False)
-
-
-@dataclass(frozen=True, slots=True)
-class TrackPlan:
-    """The handling of a track other than the main video."""
-
-    track: Track
-    """The track."""
-    reason: str | None = None
-    """Why it is left out or converted; None: it is kept."""
-    codec: str = ""
-    """Codec that it is converted to; "": it is not."""
-    note: str = ""
-    """A short `Note`, if the change is expected and needs no action; "": any change deserves a warning."""
-    is_requested: bool = False
-    """Whether the user asked for the change, which then needs no message."""
-    is_rotated: bool = False
-    """Whether it is ambisonic audio that is rotated with the image."""
-
-    @property
-    def keeps_channels(self) -> bool:
-        """Whether audio keeps the meaning of its channels; an ordinary conversion may remix them."""
-        return self.reason is None or self.is_rotated
-
-    @property
-    def is_lost(self) -> bool:
-        """Whether it is left out."""
-        return self.reason is not None and not self.codec
-
-
-def check_tracks(info: MediaInfo, container: Container) -> list[TrackPlan]:
-    """Plan the handling of every track except the main video."""
-    checked, audio_tracks = [], 0
-    has_plain_audio = any(track.kind == "audio" and track.tag != _SPATIAL_AUDIO for track in info.tracks)
-    for track in info.tracks:
-        if track.index == info.video.index:
-            continue
-        if track.kind == "audio" and container.no_audio:
-            checked.append(TrackPlan(track, Message(Option("--no-audio", True), " is set"), is_requested=True))
-            continue
-        if info.scene_rotation is not None and (of_sphere := _sphere_track(track, container)):
-            checked.append(of_sphere)
-            continue
-        reason, codec, note = refusal(track, container), "", ""
-        if track.kind == "data" and track.tag in _AUXILIARY_DATA:
-            note = output_notes.auxiliary_track_left_out(_AUXILIARY_DATA[track.tag])
-        elif track.kind == "audio" and track.tag == _SPATIAL_AUDIO:
-            reason = "spatial audio cannot be decoded"
-            note = output_notes.auxiliary_track_left_out("the spatial audio track") if has_plain_audio else ""
-        elif track.kind == "audio":
-            audio_tracks += 1
-            if container.audio_tracks_max is not None and audio_tracks > container.audio_tracks_max:
-                reason = f"{container.muxer} can hold only {container.audio_tracks_max} audio track"
-            else:
-                is_retimed = not info.pace.is_as_filmed
-                reason = "its speed is changed" if is_retimed else reason or _sync_problem(track, info, container)
-                reason = reason or _header_problem(track, info, container)
-                codec = container.sound[track.is_lossless] if reason else ""
-                is_lossless_cut = info.is_part and track.is_lossless and codec.startswith("pcm")
-                note = output_notes.audio_reencoded(codec) if codec and (is_retimed or is_lossless_cut) else ""
-        if reason and track.codec in _TEXTS:
-            codec = container.text
-        checked.append(TrackPlan(track, reason, codec, note))
-    return checked
-
-
-def _sphere_track(track: Track, container: Container) -> TrackPlan | None:
-    """Plan a track that depends on the orientation of a sphere; None for one that is handled as in flat video."""
-    if track.tag == "camm":
-        note = output_notes.auxiliary_track_left_out("the CAMM track, which describes the unstabilised camera,")
-        return TrackPlan(track, "it describes the unstabilised camera", note=note)
-    if not (track.ambisonics and track.ambisonics.can_rotate and container.holds_projection and container.audio):
-        return None
-    if track.codec.startswith("pcm") and track.codec in container.audio:
-        codec = track.codec
-    else:  # in Matroska, only Opus can say that it is ambisonic
-        codec = "opus" if container.is_matroska and not track.is_lossless else container.sound[track.is_lossless]
-    return TrackPlan(track, "it is rotated", codec, output_notes.ambisonics_rotated(codec), is_rotated=True)
-
-
-def _header_problem(track: Track, info: MediaInfo, container: Container) -> str | None:
-    """Return why the header cannot describe copied audio before its first packet, or None."""
-    is_adts = track.codec == "aac" and info.container == "mpegts"
-    if container.fixed_header and (is_adts or (container.is_quicktime and track.codec in _DESCRIBED_BY_PACKETS)):
-        return "this stream's header would need the first audio packet (mpegts does not)"
-    if (
-        container.early_header
-        and not container.fixed_header
-        and (track.codec in _DESCRIBED_BY_PACKETS or info.container == "mpegts")
-    ):
-        return f"a recording in {container.muxer} cannot copy this audio if it begins late (.mkv can)"
-    return None
-
-
-def _sync_problem(track: Track, info: MediaInfo, container: Container) -> str | None:
-    """Return why copied audio would be out of sync in a container without audio timestamps, or None."""
-    if container.sound_times:
-        return None
-    late_s = track.start_s - info.origin_s
-    late_s = late_s if late_s > 0 or not track.packet_s else late_s % track.packet_s  # packets before 0 are left out
-    is_in_sync = abs(late_s) <= _IN_SYNC_S and not info.is_part
-    return None if is_in_sync else f"{container.muxer} stores no audio timestamps"

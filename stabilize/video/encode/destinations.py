@@ -60,6 +60,11 @@ class Destination:
         return self.place == "-"
 
     @property
+    def muxer(self) -> str:
+        """FFmpeg's name of the muxer."""
+        return OWN_MUXERS.get(self.scheme, self.format)
+
+    @property
     def expects_real_time(self) -> bool:
         """Whether a recorded clip must not be sent faster than it plays."""
         return bool(self.scheme) and self.scheme not in UNPACED_SCHEMES

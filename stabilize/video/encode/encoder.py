@@ -5,6 +5,7 @@ from __future__ import annotations
 import os
 from collections.abc import Iterator
 from contextlib import contextmanager, nullcontext, suppress
+from dataclasses import replace
 from typing import Any
 
 import av
@@ -17,6 +18,7 @@ from stabilize.video.encode.output_plan import OutputPlan
 from stabilize.video.encode.streams import add_video, output_time_base, tag_colour
 from stabilize.video.ffmpeg_log import DeviceError, device_errors
 from stabilize.video.frame import Frame
+from stabilize.video.metadata.captions import add_captions
 from stabilize.video.metadata.colour import FULL_RANGE
 from stabilize.video.metadata.hdr10 import add_hdr10
 
@@ -55,6 +57,7 @@ class FrameEncoder:
         self.time_base = output_time_base(video, plan.container)
         self._ticks = video.time_base / self.time_base
         self._durations: dict[int, int] = {}
+        self._captions: dict[int, bytes] = {}
         self._last_pts: int | None = None
         self._last_av_pts = -(1 << 62)
 
@@ -128,25 +131,32 @@ class FrameEncoder:
     def _to_av_frame(self, frame: Frame) -> Any:
         encoding, colour = self._plan.encoding, self._plan.info.video.colour
         full_range = colour.range == FULL_RANGE
-        buffer = convert_for_encoder(
-            crop_frame(frame, encoding.size), encoding.pix_fmt, full_range, encoding.full_range
-        )
+        if frame.captions:  # some encoders would write those of a decoder's buffer a second time
+            frame = replace(frame, buffer=None)
+        upright = self._plan.orientation.apply(crop_frame(frame, self._plan.used_size))
+        buffer = convert_for_encoder(upright, encoding.pix_fmt, full_range, encoding.full_range)
         buffer.time_base = self.time_base
         pts = round((frame.pts - self._plan.info.origin) * self._ticks)
         buffer.pts = self._last_av_pts = max(self._last_av_pts + 1, pts)
         buffer.pict_type = 0  # else the encoder would repeat the frame types of the input
         tag_colour(buffer, colour, encoding.full_range)
         self._durations[buffer.pts] = round(frame.duration * self._ticks)
+        if frame.captions:
+            self._captions[buffer.pts] = frame.captions
         return buffer
 
     def _set_times(self, packets: list[Any]) -> list[Any]:
         if self._plan.encoding.encoder.is_hardware:
-            return [self._with_hdr10(self._with_own_times(packet)) for packet in packets]
+            return [self._with_captions(self._with_hdr10(self._with_own_times(packet))) for packet in packets]
         for packet in packets:
             if self.frames <= _UNORDERED_FRAMES_MAX:
                 packet.dts = packet.pts
             packet.duration = self._durations.pop(packet.pts, 0)
-        return packets
+        return [self._with_captions(packet) for packet in packets]
+
+    def _with_captions(self, packet: Any) -> Any:
+        captions, codec = self._captions.pop(packet.pts, b""), self._plan.encoding.encoder.codec
+        return with_payload(packet, add_captions(bytes(packet), codec, captions)) if captions else packet
 
     def _with_own_times(self, packet: Any) -> Any:
         """Give a packet the timestamps of its frame: QSV rounds them to 90 kHz, and drivers differ in their dts."""

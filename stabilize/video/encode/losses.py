@@ -1,4 +1,4 @@
-"""List the metadata and properties of the input that the output loses. `containers` does the same for tracks."""
+"""List the metadata and properties of the input that the output loses. `track_plan` does the same for tracks."""
 
 from __future__ import annotations
 
@@ -10,9 +10,11 @@ from stabilize.notes import output as output_notes
 from stabilize.notes.note import Note, as_notes
 from stabilize.video.audio.ambisonics import FIRST_ORDER_CHANNELS
 from stabilize.video.encode.codecs import Encoding
-from stabilize.video.encode.containers import Container, check_tracks
-from stabilize.video.encode.streams import embedded_date, gps_position, output_time_base
+from stabilize.video.encode.containers import Container
+from stabilize.video.encode.streams import embedded_date, gps_position, keeps_times, output_time_base
+from stabilize.video.encode.track_plan import check_tracks
 from stabilize.video.metadata.colour import UNSPECIFIED
+from stabilize.video.metadata.sei import SEI_CODECS
 from stabilize.video.metadata.stereo import can_store_layout
 from stabilize.video.pixel_formats import LAYOUTS
 from stabilize.video.probe import MediaInfo, VideoInfo
@@ -41,8 +43,6 @@ def check_retention(info: MediaInfo, container: Container, encoding: Encoding) -
     tags = encoder.tags | container.tags
     if info.chapters:
         yield Retention("chapters", container.chapters, output_notes.chapters_lost(muxer))
-    if video.rotation:
-        yield Retention("rotation", container.rotation, output_notes.rotation_lost(video.rotation, muxer))
     if video.layout.has_alpha:
         loss = output_notes.transparency_lost(f"{encoder.codec} in {muxer}", encoding.pix_fmt)
         yield Retention("transparency", LAYOUTS[encoding.pix_fmt].has_alpha, loss)
@@ -51,11 +51,14 @@ def check_retention(info: MediaInfo, container: Container, encoding: Encoding) -
     if video.interlacing and video.interlacing.note:
         yield Retention("fields", False, as_notes([video.interlacing.note])[0])
     if video.closed_captions:
-        yield Retention("closed captions", False, output_notes.closed_captions_lost())
+        reason = f"they cannot be written into {encoder.codec}" if info.pace.is_as_filmed else "the speed is changed"
+        is_kept = info.pace.is_as_filmed and encoder.codec in SEI_CODECS
+        yield Retention("closed captions", is_kept, output_notes.closed_captions_lost(reason))
     yield from _side_data(video, container, encoding)
     if info.scene_rotation is not None:
         yield from _sound_fields(info, container)
     yield from _recording_tags(info, container, encoding)
+    yield from _camera_data(info, container)
     yield from _colours(video, container, encoding)
     if _rounding(video, container) > ROUNDING_MAX:
         yield Retention("frame times", False, output_notes.timestamps_rounded(muxer))
@@ -113,6 +116,19 @@ def _recording_tags(info: MediaInfo, container: Container, encoding: Encoding) -
         yield Retention(what, what not in lacks, output_notes.recording_tag_lost(what, container.muxer))
     if info.slow_motion_s:
         yield Retention("slow-motion markers", False, output_notes.slow_motion_markers_lost(info.slow_motion_s))
+
+
+def _camera_data(info: MediaInfo, container: Container) -> Iterator[Retention]:
+    """Check the boxes and the trailer of an MP4 or QuickTime file that FFmpeg does not read."""
+    data = info.camera_data
+    if data.boxes:
+        loss = output_notes.camera_data_lost(data.boxes, f"{container.muxer} has no place for it")
+        yield Retention("camera data", container.is_quicktime, loss)
+    if data.timed_boxes and container.is_quicktime:
+        loss = output_notes.camera_data_lost(data.timed_boxes, "the times of its HiLights would be wrong")
+        yield Retention("HiLights", keeps_times(info), loss)
+    if data.outside:
+        yield Retention("trailer", False, output_notes.camera_data_lost(data.outside, "FFmpeg cannot write it"))
 
 
 def _colours(video: VideoInfo, container: Container, encoding: Encoding) -> Iterator[Retention]:

@@ -27,7 +27,8 @@ from stabilize.video.decode.open_input import OpenInput, reopen
 from stabilize.video.encode.encoder import FrameEncoder, ordinary_scheduling, with_payload
 from stabilize.video.encode.output_plan import OutputPlan
 from stabilize.video.encode.remux import TrackCopy, trim_range_s
-from stabilize.video.encode.streams import copy_tags, embedded_date, gps_position, open_output, source_tags
+from stabilize.video.encode.streams import copy_tags, embedded_date, gps_position, keeps_times, open_output, source_tags
+from stabilize.video.metadata.camera_boxes import copy_descriptions, copy_user_data
 from stabilize.video.metadata.camera_date import add_avi_date, add_mdpm_date
 from stabilize.video.metadata.matroska import set_pixel_aspect, set_sphere
 from stabilize.video.metadata.quicktime import (
@@ -174,6 +175,10 @@ class OutputFile(GeneratorContext):
         if self._date and container.muxer == "avi" and not add_avi_date(file, self._date):
             yield "the recording date"
         if container.is_quicktime:
+            if not copy_descriptions(info.path, file, self._copy.data_codes):
+                yield "the format of the data tracks"
+            if not copy_user_data(info.path, file, info.camera_data, keeps_times=keeps_times(info)):
+                yield "the camera's user data"
             position = gps_position(info.metadata)
             if position and not add_position(file, position):
                 yield "the GPS position"

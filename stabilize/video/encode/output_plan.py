@@ -9,6 +9,7 @@ from stabilize.notes.note import Note
 from stabilize.video.encode.codecs import Encoding
 from stabilize.video.encode.containers import Container
 from stabilize.video.probe import MediaInfo
+from stabilize.video.upright import AS_STORED, Orientation
 
 
 @dataclass(frozen=True, slots=True)
@@ -16,7 +17,7 @@ class OutputPlan:
     """The container, encoding and losses of one output file."""
 
     info: MediaInfo
-    """The input; its origin is that of the output."""
+    """The input; its origin, rotation tag and pixel aspect ratio are those of the output."""
     target: Path
     """Path of the output, as given."""
     size: tuple[int, int]
@@ -35,3 +36,10 @@ class OutputPlan:
     """Whether a recording is written without waiting for the first packet of every track."""
     details: tuple[Note, ...] = ()
     """The notes in full and their reasons, except those about other tracks."""
+    orientation: Orientation = AS_STORED
+    """How the frames are rotated before encoding, for a container without a rotation tag."""
+
+    @property
+    def used_size(self) -> tuple[int, int]:
+        """(width, height) in px of the part of each frame that is encoded, before any rotation."""
+        return self.orientation.size(self.encoding.size)

@@ -12,13 +12,15 @@ from stabilize.notes.note import Note, as_notes
 from stabilize.settings import EncodeConfig
 from stabilize.video.encode.bit_rate import target_bit_rate
 from stabilize.video.encode.codecs import choose_encoding
-from stabilize.video.encode.containers import check_tracks, container_of
+from stabilize.video.encode.containers import Container, container_of
 from stabilize.video.encode.limits import check_output_size
 from stabilize.video.encode.losses import check_retention
 from stabilize.video.encode.output_plan import OutputPlan
 from stabilize.video.encode.selection import select_encoder, software_settings
+from stabilize.video.encode.track_plan import check_tracks, needs_description
 from stabilize.video.metadata.stereo import add_frame_packing
 from stabilize.video.probe import MediaInfo
+from stabilize.video.upright import AS_STORED, Orientation, upright_video
 
 LATE_S = 1.0  # after the first frame, from which a recording does not wait for audio
 
@@ -31,9 +33,15 @@ def _on_ticks(info: MediaInfo) -> MediaInfo:
 
 
 def plan_output(
-    info: MediaInfo, target: PathLike, config: EncodeConfig | None = None, size: tuple[int, int] | None = None
+    info: MediaInfo,
+    target: PathLike,
+    config: EncodeConfig | None = None,
+    size: tuple[int, int] | None = None,
+    container: Container | None = None,
 ) -> OutputPlan:
     """Plan how `target` is written. `size` is (width, height) in px, by default that of the input.
+
+    The `container` is by default the one of the target's extension.
 
     Raises UsageError for settings that do not fit the video or the container, OutputError if a named hardware
     encoder does not work.
@@ -41,10 +49,16 @@ def plan_output(
     config = config or EncodeConfig()
     size = size or (info.video.width, info.video.height)
     check_output_size(size)
-    container = replace(container_of(target), no_audio=config.no_audio)
+    container = replace(container or container_of(target), no_audio=config.no_audio)
+    container = container if info.size_bytes else container.for_live_input()
+    orientation = AS_STORED if container.rotation else Orientation.of(info.video)
+    info = info if container.rotation else replace(info, video=upright_video(info.video))
     info = _on_ticks(info) if container.time_base == 0 else info
-    software = choose_encoding(software_settings(config), info.video, container, size, target_bit_rate(config, info))
-    plan = OutputPlan(info, Path(target), size, container, software, config.overwrite, warnings=())
+    coded_size, bit_rate = orientation.size(size), target_bit_rate(config, info)
+    software = choose_encoding(software_settings(config), info.video, container, coded_size, bit_rate)
+    plan = OutputPlan(
+        info, Path(target), size, container, software, config.overwrite, warnings=(), orientation=orientation
+    )
     encoding, passed_over = select_encoder(plan, config)
     encoding = add_frame_packing(encoding, info.video.stereo)
     lost = [item for item in check_retention(info, container, encoding) if not item.is_kept]
@@ -58,12 +72,14 @@ def plan_output(
 def as_recording(plan: OutputPlan) -> OutputPlan:
     """Return the plan for a live recording.
 
-    In a fragmented MP4, FFmpeg loses cover images, and moves subtitles or aborts. Those of a complete file are kept by
-    writing an ordinary MP4, since the run can be repeated; those of a stream or a growing file are left out.
+    In a fragmented MP4, FFmpeg loses cover images, and moves subtitles or aborts. Most timed metadata is valid only in
+    a finished file. Such tracks of a complete file are kept by writing an ordinary MP4, since the run can be repeated;
+    those of a stream or a growing file are left out.
     """
     container = plan.container
     kept = [one.track for one in check_tracks(plan.info, container) if not one.is_lost]
-    if not container.is_quicktime or not any(track.kind == "subtitle" or track.is_cover for track in kept):
+    needs_end = (track.kind == "subtitle" or track.is_cover or needs_description(track, container) for track in kept)
+    if not container.is_quicktime or not any(needs_end):
         return _with_late_audio(replace(plan, is_recording=True))
     if plan.info.size_bytes:
         return plan

@@ -9,15 +9,18 @@ from fractions import Fraction
 from typing import Any
 
 import av
+from av.stream import Disposition
 
 from stabilize.notes import output as output_notes
 from stabilize.notes.note import Note
 from stabilize.video.audio.ambisonics import Ambisonics, audio_number
 from stabilize.video.audio.transcode import AudioTranscoder
 from stabilize.video.decode.open_input import reopen
-from stabilize.video.encode.containers import Container, TrackPlan, check_tracks, is_regenerated
+from stabilize.video.encode.containers import Container
+from stabilize.video.encode.copied_streams import VideoCut, add_copied_stream
 from stabilize.video.encode.streams import output_tags
 from stabilize.video.encode.subtitles import SubtitleConverter
+from stabilize.video.encode.track_plan import TrackPlan, check_tracks, is_regenerated
 from stabilize.video.probe import MediaInfo, Track
 from stabilize.video.speed import TimeMap
 from stabilize.video.tracks import PassedTracks, TrackPackets
@@ -38,9 +41,11 @@ class TrackCopy:
         self.warnings: list[Note] = []
         self.ambisonics: dict[int, Ambisonics] = {}
         """The formats of a sphere's ambisonic tracks, by their `audio_number` in the output."""
+        self.data_codes: list[str] = []
+        """The four-character codes of the data tracks that are copied, in order."""
         self._output = output
+        self._container = container
         self._info = info
-        self._attaches = container.attachments
         # Matroska has no negative times. Its demuxer derives them from a delay that the copied track keeps.
         from_matroska = info.container.startswith("matroska") and container.sound_times
         self._keep_negative = container.negative_times or from_matroska
@@ -53,6 +58,7 @@ class TrackCopy:
         self._packets: TrackPackets = PassedTracks()  # empty until `start`
         self._start_s, self._stop_s = trim_range_s(info)
         self._covers = {track.index for track in info.tracks if track.is_cover}
+        self._videos: dict[int, VideoCut] = {}
         self._audio: dict[int, AudioTranscoder] = {}
         self._subtitles: dict[int, SubtitleConverter] = {}
         for plan in check_tracks(info, container):
@@ -82,11 +88,11 @@ class TrackCopy:
             self.warnings.append(warning)
 
     def _add(self, stream: Any, track: Track) -> None:
-        if track.is_cover and self._attaches:
+        if track.is_cover and self._container.attachments:
             self._attach(stream, track)
             return
         try:
-            target = self._output.add_stream_from_template(stream)
+            target = add_copied_stream(self._output, stream, track, self._container)
         except (av.FFmpegError, ValueError) as error:
             self.warnings.append(output_notes.track_left_out(_describe(track), str(error)))
             return
@@ -94,6 +100,12 @@ class TrackCopy:
             # AAC of a transport stream: FFmpeg inserts this filter by itself only for an ordinary MP4.
             self._adts[stream.index] = av.BitStreamFilterContext("aac_adtstoasc", stream)
         self._add_tags(target, stream)
+        if track.kind == "data":
+            self.data_codes.append(track.tag)
+        elif track.kind == "video" and not track.is_cover:
+            target.disposition &= ~Disposition.default  # players are to choose the stabilised track
+            start_s = max(self._start_s, self._info.origin_s)
+            self._videos[stream.index] = VideoCut(start_s, self._stop_s, has_edit_list=self._container.negative_times)
 
     def _add_tags(self, target: Any, stream: Any) -> None:
         target.metadata.update(output_tags(stream.metadata, self._info))
@@ -116,6 +128,7 @@ class TrackCopy:
                     self._info.pitch,
                     may_begin_late=self._is_late,
                     rotation=self._info.scene_rotation if plan.is_rotated else None,
+                    channels_max=self._container.channels_max,
                 )
             else:
                 self._subtitles[index] = SubtitleConverter(stream, self._output, plan.codec)
@@ -157,14 +170,28 @@ class TrackCopy:
             return
         if not self._info.pace.is_as_filmed:
             stretch_packet(packet, self._info.pace)
+        if index in self._videos:
+            for ready in self._videos[index].feed(packet):
+                shift_packet(ready, self._info.origin_s)
+                self._write(ready)
+            return
         if index not in self._covers:
             if self._info.is_part and not self._fit_into_part(packet):
                 return
             shift_packet(packet, self._info.origin_s)
+        if not self._keep_negative and packet.stream.type == "subtitle" and not packet.duration:
+            # The parts of a bitmap subtitle, such as AVCHD's date, come before the frame from which it is shown.
+            packet.pts, packet.dts = (time and max(time, 0) for time in (packet.pts, packet.dts))
         if not self._keep_negative and packet.pts is not None and packet.pts < 0:
             return  # encoder priming: if copied, the muxer would shift all other tracks
         if packet.size == 2 and packet.stream.name == "mov_text":
             return  # end of a text: the muxer writes its own
+        if packet.stream.type == "data" and not packet.duration:
+            packet.duration = 1  # an MP4's edit list would hide a last sample without duration
+        self._write(packet)
+
+    def _write(self, packet: Any) -> None:
+        index = packet.stream_index
         try:
             written = self._subtitles[index].convert(packet) if index in self._subtitles else packet
             if index in self._adts:

@@ -27,8 +27,9 @@ from stabilize.settings import EncodeConfig
 from stabilize.terminal.streams import write_all
 from stabilize.video.decode.open_input import OpenInput
 from stabilize.video.descriptions import log_encoding
-from stabilize.video.encode.containers import CONTAINERS
-from stabilize.video.encode.destinations import FORMATS, OWN_MUXERS, Destination, open_pipe, reader_gone
+from stabilize.video.encode.codecs import Encoding
+from stabilize.video.encode.containers import STREAMS
+from stabilize.video.encode.destinations import FORMATS, Destination, open_pipe, reader_gone
 from stabilize.video.encode.encoder import FrameEncoder, ordinary_scheduling
 from stabilize.video.encode.output_plan import OutputPlan
 from stabilize.video.encode.plan import as_recording, plan_output
@@ -37,6 +38,7 @@ from stabilize.video.frame import Frame
 
 KEY_FRAME_INTERVAL_S = 1.0  # A reader that joins late has to wait for one.
 INTERLEAVE_MAX_US = 200_000  # for which video waits for audio that is missing
+RATE_BUFFER_S = 0.5  # With a bit rate, a stream is at no time ahead of it by more than this.
 UDP_PACKET_BYTES = 7 * 188  # whole packets of a transport stream, within one Ethernet frame
 PRESETS = {"h264": "veryfast", "hevc": "ultrafast", "vp9": "8"}  # that keep up with a camera
 LOW_DELAY_OPTIONS = {
@@ -109,7 +111,7 @@ class StreamWriter(GeneratorContext):
                 write=partial(self._write_to_pipe, stack.enter_context(open_pipe(destination, self._is_over)))
             )
         options = {"flush_packets": "1", "max_interleave_delta": str(INTERLEAVE_MAX_US)}
-        muxer = OWN_MUXERS.get(destination.scheme, destination.format)
+        muxer = destination.muxer
         options |= MUXER_OPTIONS.get(muxer, {})
         self._output = av.open(place, "w", format=muxer, container_options=options, **METADATA_OPTIONS)
         stack.callback(self._close)
@@ -194,19 +196,26 @@ def _plan_stream(
     source: OpenInput, destination: Destination, config: EncodeConfig, size: tuple[int, int]
 ) -> OutputPlan:
     """Plan like a recording, but with defaults that encode in real time and that every player decodes."""
-    suffix, video = FORMATS[destination.format], source.info.video
-    codec = config.codec or ("h264" if "h264" in CONTAINERS[suffix].video else "vp9")
+    container, video = STREAMS[destination.muxer], source.info.video
+    codec = config.codec or ("h264" if "h264" in container.video else "vp9")
     config = replace(config, codec=codec)
     if config.encoder == "software":
         pix_fmt = config.pix_fmt or ("yuv420p" if video.layout.bits == 8 and codec in PRESETS else None)
         config = replace(config, preset=config.preset or PRESETS.get(codec), pix_fmt=pix_fmt)
-    plan = plan_output(source.info, f"stream{suffix}", config, size)
+    plan = plan_output(source.info, f"stream{FORMATS[destination.format]}", config, size, container)
     plan = as_recording(replace(plan, info=replace(plan.info, size_bytes=0)))
     options = {"g": str(max(round(KEY_FRAME_INTERVAL_S * video.average_rate), 1))}
     options |= LOW_DELAY_OPTIONS.get(plan.encoding.encoder.library, {})
-    has_header = destination.format in ("matroska", "mp4") or destination.scheme == "rtsp"
-    container = replace(plan.container, fixed_header=has_header, negative_times=False)
-    return replace(plan, container=container, encoding=replace(plan.encoding, options=plan.encoding.options | options))
+    options |= _rate_cap(plan.encoding)
+    return replace(plan, encoding=replace(plan.encoding, options=plan.encoding.options | options))
+
+
+def _rate_cap(encoding: Encoding) -> dict[str, str]:
+    """Return the options that make an average bit rate the peak too. A link cannot save up what quiet scenes leave."""
+    bit_rate = int(encoding.options.get("b", 0))
+    if not bit_rate or encoding.encoder.library == "libsvtav1":  # which takes a peak only at constant quality
+        return {}
+    return {"maxrate": str(bit_rate), "bufsize": str(round(RATE_BUFFER_S * bit_rate))}
 
 
 def _with_packet_size(destination: Destination) -> str:

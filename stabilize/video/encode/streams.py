@@ -15,7 +15,7 @@ import av
 from av.stream import Disposition
 
 from stabilize.files.leftovers import FOLDER_SUFFIX
-from stabilize.files.videos import FINGERPRINT_KEY, METADATA_OPTIONS, SOURCE_KEY, source_fingerprint
+from stabilize.files.videos import FINGERPRINT_KEY, METADATA_OPTIONS, OWN_ENCODER, SOURCE_KEY, source_fingerprint
 from stabilize.video.encode.codecs import Encoding
 from stabilize.video.encode.containers import Container
 from stabilize.video.metadata.colour import FULL_RANGE, LIMITED_RANGE, Colour
@@ -72,16 +72,16 @@ def output_tags(metadata: dict[str, str], info: MediaInfo) -> dict[str, str]:
     return shift_time_tags(clean_metadata(metadata), info.skipped_s, info.video.average_rate)
 
 
-def source_name(info: MediaInfo) -> str:
-    """Return the input's file name for the tag `SOURCE_KEY`; empty for a stream or one of our temporary files."""
-    is_temporary = info.path.parent.name.endswith(FOLDER_SUFFIX)
-    return info.path.name if info.is_named_in_output and os.path.isfile(info.path) and not is_temporary else ""
-
-
 def source_tags(info: MediaInfo) -> dict[str, str]:
-    """Return the tags by which `metrics` finds the input; none if it has no `source_name`."""
-    name = source_name(info)
-    return {SOURCE_KEY: name, FINGERPRINT_KEY: source_fingerprint(info.path)} if name else {}
+    """Return the tag by which `metrics` finds the input; none for a stream or one of our temporary files."""
+    is_temporary = info.path.parent.name.endswith(FOLDER_SUFFIX)
+    is_findable = info.is_recorded_in_output and os.path.isfile(info.path) and not is_temporary
+    return {FINGERPRINT_KEY: source_fingerprint(info.path)} if is_findable else {}
+
+
+def keeps_times(info: MediaInfo) -> bool:
+    """Return whether each moment of the input is in the output, at the same time."""
+    return not info.is_part and info.pace.is_as_filmed
 
 
 def gps_position(metadata: dict[str, str]) -> str | None:
@@ -151,6 +151,7 @@ def add_video(output: Any, video: VideoInfo, container: Container, encoding: Enc
     rate = min(video.average_rate, 1 / time_base)  # the rate of a damaged file can be larger
     rate = rate if encoder.max_rate is None else min(rate, Fraction(encoder.max_rate))
     stream = output.add_stream(encoder.library, rate=rate, time_base=time_base, width=width, height=height)
+    stream.metadata["encoder"] = f"{OWN_ENCODER} {encoder.library}"
     context = stream.codec_context
     context.pix_fmt = encoding.pix_fmt
     context.sample_aspect_ratio = video.sample_aspect_ratio
@@ -163,7 +164,7 @@ def add_video(output: Any, video: VideoInfo, container: Container, encoding: Enc
         context.codec_tag = "hvc1"  # Apple's players do not open hev1
     if container.muxer in ("avi", "nut"):
         context.max_b_frames = 0  # AVI has no presentation times, NUT no negative decoding times
-    if video.display_matrix is not None and container.rotation:
+    if video.display_matrix is not None:
         stream.set_display_matrix(video.display_matrix)
     if encoder.separate_alpha and LAYOUTS[encoding.pix_fmt].has_alpha:
         stream.metadata["alpha_mode"] = "1"
@@ -184,6 +185,8 @@ def copy_tags(output: Any, stream: Any, source: Any, info: MediaInfo, container:
     """Copy metadata of container and video track, disposition and chapters."""
     original = source.streams[info.video.index]
     stream.disposition = original.disposition & ~Disposition.multilayer
+    if any(track.kind == "video" and not track.is_cover and track.index != info.video.index for track in info.tracks):
+        stream.disposition |= Disposition.default
     for target, tags in ((stream, original.metadata), (output, info.metadata)):
         target.metadata.update(output_tags(tags, info))
     if info.video.projection and container.is_matroska:

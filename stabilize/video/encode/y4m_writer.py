@@ -18,11 +18,12 @@ from stabilize.video.frame import Frame
 from stabilize.video.metadata.colour import FULL_RANGE
 from stabilize.video.pixel_formats import LAYOUTS
 from stabilize.video.probe import MediaInfo
+from stabilize.video.upright import Orientation, upright_video
 from stabilize.video.y4m import Y4mHeader, header_of, nearest_format, resized_header, write_frame
 
 
 class Y4mOutput:
-    """A context manager that writes frames of one size; `header` is that of a Y4M source, which is passed on.
+    """A context manager that writes frames of one size upright; the `header` of a Y4M source is passed on.
 
     A named pipe is opened when it has a reader, unless `is_over` says before that none is wanted any more.
     """
@@ -36,7 +37,8 @@ class Y4mOutput:
         is_over: Callable[[], bool] = lambda: False,
     ) -> None:
         self._destination, self._is_over = destination, is_over
-        video = source.info.video
+        self._orientation = Orientation.of(source.info.video)
+        video, size = upright_video(source.info.video), self._orientation.size(size)
         self._format = nearest_format(video.layout) if header is None else video.layout.name
         self._full_range = video.colour.range == FULL_RANGE
         self._line = header_of(video, size, self._format) if header is None else resized_header(header, size)
@@ -55,7 +57,7 @@ class Y4mOutput:
             self._stream.close()
 
     def write(self, frame: Frame) -> None:
-        frame = in_layout(frame, LAYOUTS[self._format], self._full_range)
+        frame = in_layout(self._orientation.apply(frame), LAYOUTS[self._format], self._full_range)
         with _pipe_errors(self._destination):
             write_frame(self._stream, frame)
 
@@ -63,8 +65,8 @@ class Y4mOutput:
 def _lost(info: MediaInfo, pix_fmt: str) -> Iterator[Note]:
     """Yield a warning for each property that Y4M cannot store."""
     video = info.video
-    if video.rotation:
-        yield output_notes.y4m_rotation_lost(video.rotation)
+    if video.closed_captions:
+        yield output_notes.closed_captions_lost("Y4M cannot hold them")
     if video.variable_rate:
         yield output_notes.y4m_drifts()
     if video.layout.has_alpha and not LAYOUTS[pix_fmt].has_alpha:

@@ -2,44 +2,34 @@
 
 from __future__ import annotations
 
-import re
 import struct
 
+from stabilize.video.metadata.sei import TRAILING_BITS, add_sei
 from stabilize.video.metadata.side_data import Hdr
 
-# Codec -> the start of a slice in Annex B, and the header of a (prefix) SEI NAL unit.
-_NAL_UNITS = {
-    "h264": (re.compile(b"\0?\0\0\1[\x01\x21\x41\x61\x25\x45\x65]"), b"\x06"),
-    "hevc": (re.compile(b"\0?\0\0\1[\x00-\x3f]"), b"\x4e\x01"),
-}
 _SEI_DISPLAY, _SEI_LIGHT = 137, 144  # H.264 and H.265, annex D
 _OBU_METADATA, _OBU_FRAMES = 5, (3, 6)  # AV1, section 6.2.2: a frame starts with either of these
 _OBU_HAS_SIZE, _OBU_HAS_EXTENSION = 2, 4
 _METADATA_LIGHT, _METADATA_DISPLAY = 1, 2
 _DISPLAY_FIELDS = "HHHHHHHHII"  # four chromaticities, maximum and minimum luminance
-_TRAILING_BITS = b"\x80"
 
 
 def add_hdr10(key_frame: bytes, codec: str, hdr: Hdr) -> bytes:
     """Return an H.264 or HEVC (Annex B) or AV1 key frame with the metadata; one of another codec is unchanged."""
-    if codec == "av1":
-        at, units = _first_frame_obu(key_frame), _metadata_obus(hdr)
-    elif codec in _NAL_UNITS and (first := _NAL_UNITS[codec][0].search(key_frame)):
-        at, units = first.start(), _sei_units(hdr, _NAL_UNITS[codec][1])
-    else:
-        return key_frame
-    return key_frame if at is None else key_frame[:at] + units + key_frame[at:]
+    if codec != "av1":
+        return add_sei(key_frame, codec, _sei_payloads(hdr))
+    at = _first_frame_obu(key_frame)
+    return key_frame if at is None else key_frame[:at] + _metadata_obus(hdr) + key_frame[at:]
 
 
-def _sei_units(hdr: Hdr, header: bytes) -> bytes:
+def _sei_payloads(hdr: Hdr) -> dict[int, bytes]:
     payloads = {}
     if len(hdr.primaries) == 4 and hdr.luminance:
         red, green, blue, white = hdr.primaries
         payloads[_SEI_DISPLAY] = _pack(_DISPLAY_FIELDS, *green, *blue, *red, *white, *hdr.luminance)
     if hdr.light_level:
         payloads[_SEI_LIGHT] = _pack("HH", *hdr.light_level)
-    messages = (bytes([kind, len(payload)]) + payload + _TRAILING_BITS for kind, payload in payloads.items())
-    return b"".join(b"\0\0\0\1" + header + re.sub(b"\0\0(?=[\0-\3])", b"\0\0\3", message) for message in messages)
+    return payloads
 
 
 def _metadata_obus(hdr: Hdr) -> bytes:
@@ -51,7 +41,7 @@ def _metadata_obus(hdr: Hdr) -> bytes:
     if hdr.light_level:
         payloads[_METADATA_LIGHT] = _pack("HH", *hdr.light_level)
     header = _OBU_METADATA << 3 | _OBU_HAS_SIZE
-    return b"".join(bytes([header, len(data) + 2, kind]) + data + _TRAILING_BITS for kind, data in payloads.items())
+    return b"".join(bytes([header, len(data) + 2, kind]) + data + TRAILING_BITS for kind, data in payloads.items())
 
 
 def _pack(kinds: str, *values: int) -> bytes:

@@ -10,7 +10,7 @@ import io
 import math
 import os
 import struct
-from collections.abc import Callable
+from collections.abc import Callable, Iterable
 from functools import partial
 from itertools import islice
 from pathlib import Path
@@ -24,7 +24,8 @@ _HEAD = struct.Struct(">I4s")  # size, kind
 _ENGLISH = 0x15C7  # packed language code of the position, as phones write it
 _UTF8 = 1  # type code of a `data` box
 _TAG_NAMESPACE = b"stabilize"
-_FIRST_ENTRY = (b"moov", b"trak", b"mdia", b"minf", b"stbl", b"stsd", b"")  # that of the main video, the first track
+SAMPLE_DESCRIPTIONS = (b"mdia", b"minf", b"stbl", b"stsd")  # the route from a track
+_FIRST_ENTRY = (b"moov", b"trak", *SAMPLE_DESCRIPTIONS, b"")  # that of the main video, the first track
 _AUDIO_ENTRY_BYTES = {0: 28, 1: 44, 2: 64}  # by the version of the entry
 _BODY_BYTES_MAX = 4096  # that are read of a box
 _SPHERICAL_V1_UUID = bytes.fromhex("ffcc8263f8554a938814587a02521fdd")
@@ -51,6 +52,16 @@ def add_tag(path: Path, key: str, text: str) -> bool:
     name = _box(b"name", version_and_flags + key.encode())
     value = _box(b"data", struct.pack(">II", _UTF8, any_locale) + text.encode("utf-8", "surrogateescape"))
     return _add(path, (b"moov", b"udta"), _box(b"----", namespace + name + value))
+
+
+def add_user_data(path: Path, boxes: Iterable[tuple[bytes, bytes]]) -> bool:
+    """Write boxes, each as (type, body), to the user data. Returns False like `add_position`."""
+    return _add(path, (b"moov", b"udta"), b"".join(_box(kind, body) for kind, body in boxes))
+
+
+def set_sample_descriptions(path: Path, track: int, body: bytes) -> bool:
+    """Replace the one sample description of a track by that in the body of an `stsd`. Returns like `add_position`."""
+    return _edit(path, _FIRST_ENTRY[:-1], lambda _: body[FIELDS_BYTES[b"stsd"] :], track)
 
 
 def add_ambient_light(path: Path, light: tuple[int, int, int]) -> bool:
@@ -137,6 +148,7 @@ def _edit(path: Path, place: tuple[bytes, ...], edit: Callable[[bytes], bytes], 
         changed = _with(file.read(), place, edit, track)
         file.seek(start)
         file.write(changed)
+        file.truncate()
     return True
 
 

@@ -5,6 +5,7 @@ Uses PyAV and numpy only and nothing of stabilize.
 
 from __future__ import annotations
 
+import re
 import struct
 from collections.abc import Callable
 from dataclasses import dataclass
@@ -196,6 +197,61 @@ def _has_telemetry(path: Path) -> bool:
         return any(sum(bytes(p).startswith(b"DEVC") for p in container.demux(track)) == 3 for track in tracks)
 
 
+def two_videos(folder: Path) -> Path:
+    """A second video track, whose frames show the numbers from 40, with a key frame at 0 and at 6."""
+    first = write(folder / "first_track.mp4")
+    second = write(folder / "second_track.mp4", numbers=range(40, 52), options={"g": "6", "sc_threshold": "0"})
+    path = folder / "two.mp4"
+    with av.open(str(first)) as one, av.open(str(second)) as other, av.open(str(path), "w") as out:
+        streams = [out.add_stream_from_template(source.streams.video[0]) for source in (one, other)]
+        for source, stream in zip((one, other), streams, strict=True):
+            for packet in (packet for packet in source.demux() if packet.size):
+                packet.stream = stream
+                out.mux(packet)
+    return path
+
+
+def _has_second_video(path: Path) -> bool:
+    with av.open(str(path)) as container:
+        return len(container.streams.video) == 2 and len(list(container.decode(video=1))) == 12
+
+
+def captioned(folder: Path) -> Path:
+    """H.264 with two characters of CEA-608 in each frame, in an SEI message as ATSC A/72 defines it."""
+    path = folder / "captions.ts"
+    with av.open(str(write(folder / "plain.ts"))) as source, av.open(str(path), "w") as out:
+        video = out.add_stream_from_template(source.streams.video[0])
+        for number, packet in enumerate(packet for packet in source.demux() if packet.size):
+            user_data = b"\xb5\x00\x31GA94\x03\x41\xff\xfc" + bytes([0x41 + number, 0x61 + number]) + b"\xff"
+            sei = b"\0\0\1\x06\x04" + bytes([len(user_data)]) + user_data + b"\x80"
+            sent: Any = av.Packet(re.sub(b"(?=\0\0\1[\x01\x41\x65])", lambda _, sei=sei: sei, bytes(packet), count=1))
+            sent.stream, sent.time_base, sent.pts, sent.dts = video, packet.time_base, packet.pts, packet.dts
+            sent.is_keyframe = packet.is_keyframe
+            out.mux(sent)
+    return path
+
+
+def captions_of(path: Path) -> list[bytes]:
+    """The caption data of each frame, as FFmpeg decodes it."""
+    with av.open(str(path)) as container:
+        return [bytes(frame.side_data.get(SideData.A53_CC) or b"") for frame in container.decode(video=0)]
+
+
+def _with_settings(folder: Path) -> Path:
+    return add(write(folder / "settings.mp4"), (b"moov", b"udta"), box(b"SETT", b"settings"))
+
+
+def _with_trailer(folder: Path) -> Path:
+    path = write(folder / "trailer.mp4")
+    path.write_bytes(path.read_bytes() + b"appended by the camera")
+    return path
+
+
+def _is_upright(path: Path) -> str:
+    frame = _first_frame(path)
+    return "kept" if frame.rotation == -90 else "applied" if frame.width < frame.height else "lost"
+
+
 def _is_short(path: Path) -> bool:
     with av.open(str(path)) as container:
         ends = [(p.pts or p.dts or 0) * Fraction(p.time_base) for p in container.demux() if p.size]
@@ -226,7 +282,7 @@ THINGS = (
         _texts,
     ),
     Thing("chapters", "chapters", _chaptered, _is(_has_chapters)),
-    Thing("rotation tag", "rotation", _tagged, _is(lambda path: _first_frame(path).rotation == -90)),
+    Thing("rotation tag", "rotation", _tagged, lambda _, output: _is_upright(output)),
     Thing("colour tags (HLG, BT.2020)", "colours", _tagged, _is(_colours)),
     Thing("HDR10", "HDR10", _hdr10, _is(_side_data(SideData.MASTERING_DISPLAY_METADATA))),
     Thing("HDR viewing environment", "ambient light", _tagged, _is(_side_data(SideData.AMBIENT_VIEWING_ENVIRONMENT))),
@@ -237,6 +293,15 @@ THINGS = (
     Thing("recording date", "date", _tagged, _is(_date)),
     Thing("timecode", "timecode", _timecoded, _is(_has_tag("timecode", "01:02:03:04"))),
     Thing("GoPro telemetry", "data", telemetry, _is(_has_telemetry)),
-    Thing("other telemetry", "data", lambda folder: telemetry(folder, b"rtmd"), _is(_has_telemetry)),
+    Thing("timed metadata (Sony, DJI, Apple, CAMM)", "data", lambda f: telemetry(f, b"rtmd"), _is(_has_telemetry)),
+    Thing(
+        "user data (GoPro's settings and HiLights)",
+        "camera data",
+        _with_settings,
+        _is(lambda path: b"SETTsettings" in path.read_bytes()),
+    ),
+    Thing("trailer (Insta360, Samsung)", "trailer", _with_trailer, _is(lambda path: b"appended" in path.read_bytes())),
+    Thing("second video track (H.264)", "video", two_videos, _is(_has_second_video)),
+    Thing("closed captions", "closed captions", captioned, _is(lambda path: all(captions_of(path)))),
     Thing("timing, non-zero start PTS", "", lambda f: write_in_step(f / "late.mkv", start_s=20_000), _is(_is_short)),
 )

@@ -183,7 +183,8 @@ def test_samsung_slow_motion_markers_are_named(tmp_path, distance, is_valid):
     source.write_bytes(source.read_bytes() + box(b"sefd", entry, directory, struct.pack("<I", 24), b"SEFT"))
     warnings = plan_output(probe(source), "out.mp4").warnings
     ranges_s = ((0.0, 0.1), (0.02, 0.3))
-    assert [(note.kind, note.ranges_s) for note in warnings] == [("slow_motion_markers_lost", ranges_s)] * is_valid
+    markers = [("slow_motion_markers_lost", ranges_s)] * is_valid
+    assert [(note.kind, note.ranges_s) for note in warnings] == [*markers, ("camera_data_lost", ())]
 
 
 def test_spatial_video_warns_of_its_second_view(tmp_path):
@@ -196,7 +197,7 @@ def test_spatial_video_warns_of_its_second_view(tmp_path):
 def test_an_iphone_clip_gives_only_notes(tmp_path):
     source = add(telemetry(tmp_path, b"mebx"), ENTRY, box(b"dvvC", bytes([1, 0, 16, 37, 64]), bytes(19)))
     writer = rewrite(source, tmp_path / "out.mov")
-    assert graded(writer.warnings) == [("dolby_vision_lost", "note"), ("track_left_out", "note")]
+    assert graded(writer.warnings) == [("dolby_vision_lost", "note")]
     assert "profile 8.4" in writer.plan.details[0]
 
 
@@ -209,7 +210,7 @@ def test_retimed_audio_and_spatial_audio_are_notes(tmp_path):
     assert graded(plan.warnings) == [("track_left_out", "note")]
 
 
-@pytest.mark.parametrize("code, suffix", [(b"gpmd", ".mkv"), (b"rtmd", ".mp4")])
+@pytest.mark.parametrize("code, suffix", [(b"gpmd", ".mkv"), (b"rtmd", ".mkv")])
 def test_lost_telemetry_is_still_a_warning(tmp_path, code, suffix):
     (warning,) = rewrite(telemetry(tmp_path, code), tmp_path / f"out{suffix}").warnings
     assert graded([warning]) == [("track_left_out", "warning")] and code.decode() in warning

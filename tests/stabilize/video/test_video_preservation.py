@@ -16,9 +16,9 @@ import pytest
 from av.codec.codec import UnknownCodecError
 
 from stabilize.settings import DecodeConfig
-from stabilize.video.encode.containers import check_tracks
 from stabilize.video.encode.losses import check_retention
 from stabilize.video.encode.plan import plan_output
+from stabilize.video.encode.track_plan import check_tracks
 from stabilize.video.metadata.projection import with_projection
 from stabilize.video.metadata.stereo import with_stereo
 from stabilize.video.probe import MediaInfo, probe
@@ -52,7 +52,9 @@ def said(thing: Thing, info: MediaInfo, suffix: str) -> str:
     """What the product says becomes of a thing."""
     info = with_projection(info, DecodeConfig(), flat=False)
     plan = plan_output(with_stereo(info, DecodeConfig()), Path(f"out{suffix}"))
-    if thing.what in ("audio", "subtitle", "data"):
+    if thing.what == "rotation":
+        return "kept" if plan.container.rotation else "applied"
+    if thing.what in ("audio", "subtitle", "data", "video"):
         (track,) = (of for of in check_tracks(plan.info, plan.container) if of.track.kind == thing.what)
         return "kept" if track.reason is None else CODEC_NAMES[track.codec] if track.codec else "lost"
     kept = {fate.what: fate.is_kept for fate in check_retention(plan.info, plan.container, plan.encoding)}
@@ -84,7 +86,7 @@ def test_a_file_holds_what_the_product_says(
     writer = rewrite(source, target)
     outcome = thing.outcome(source, target)
     assert outcome == said(thing, probe(source), suffix)
-    assert outcome == "kept" or any("left out" in note or "written as" in note for note in writer.warnings)
+    assert outcome in ("kept", "applied") or any("left out" in note or "written as" in note for note in writer.warnings)
 
 
 @pytest.mark.slow

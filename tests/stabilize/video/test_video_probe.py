@@ -16,7 +16,8 @@ import pytest
 from av.video.reformatter import ColorPrimaries, ColorTrc
 
 from stabilize.errors import InputError
-from stabilize.video.encode.containers import CONTAINERS, check_tracks
+from stabilize.video.encode.containers import CONTAINERS
+from stabilize.video.encode.track_plan import check_tracks
 from stabilize.video.metadata.colour import Colour
 from stabilize.video.probe import probe
 from tests.recordings import NO_TEST_DATA, TEST_DATA

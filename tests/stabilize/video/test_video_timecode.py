@@ -37,9 +37,13 @@ def sony(tmp_path):
 
 
 def timecodes(path):
+    """Those of the file and its video, or else the one that FFmpeg reads from Sony's track."""
     with av.open(str(path)) as container:
-        owners = container, *container.streams
-        return {text for one in owners for key, text in one.metadata.items() if key.lower() == "timecode"}
+        return _timecodes(container, *container.streams.video) or _timecodes(*container.streams)
+
+
+def _timecodes(*owners):
+    return {text for one in owners for key, text in one.metadata.items() if key.lower() == "timecode"}
 
 
 @pytest.mark.parametrize("suffix", [".mp4", ".mov", ".mkv"])

@@ -99,7 +99,8 @@ def test_gopro_tracks(tmp_path: Path, clip: str, suffix: str) -> None:
     source = TEST_DATA / "gyro" / clip
     writer = transcode(source, tmp_path / f"out{suffix}", count=10, preset="ultrafast")
     tracks = {track.tag: track for track in probe(tmp_path / f"out{suffix}").tracks}
-    assert [note.kind for note in writer.warnings if note.severity == "note"] == ["track_left_out"]  # fdsc
+    notes = ["camera_data_lost"] * (suffix == ".mkv") + ["track_left_out"]  # the user data, and fdsc
+    assert [note.kind for note in writer.warnings if note.severity == "note"] == notes
     if suffix == ".mkv":
         assert kinds(writer.warnings).count("track_left_out") == 2  # the time code becomes a tag
         return
