@@ -20,7 +20,6 @@ from stabilize.settings import EncodeConfig
 from stabilize.video.encode.containers import container_of
 from stabilize.video.encode.writer import VideoWriter
 from stabilize.video.frame import Frame
-from stabilize.video.metadata.camera_boxes import NO_CAMERA_DATA
 from stabilize.video.metadata.colour import FULL_RANGE, Colour
 from stabilize.video.pixel_formats import LAYOUTS
 from stabilize.video.probe import MediaInfo
@@ -40,7 +39,7 @@ def mask_writer(info: MediaInfo, target: PathLike, size: tuple[int, int], overwr
         raise UsageError(f"{os.fspath(target)}: cannot hold a lossless mask; choose a name that ends in .mkv or .mp4")
     video = replace(info.video, layout=LAYOUTS["gray"], colour=Colour(range=FULL_RANGE), hdr=None)
     config = replace(LOSSLESS, overwrite=overwrite)
-    return VideoWriter(replace(info, video=video, camera_data=NO_CAMERA_DATA), target, config, size, alone=True)
+    return VideoWriter(replace(info, video=video), target, config, size, alone=True)
 
 
 def with_masks(composer: Composer, masks: dict[int, Frame]) -> Composer:

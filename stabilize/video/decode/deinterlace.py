@@ -44,7 +44,10 @@ def deinterlace_frames(
     """
     mode = "send_field" if interlacing.per_field else "send_frame"
     halves = 2 // interlacing.ticks  # the filter counts in half the time base of its input
-    for frame in filter_frames(frames, time_base, {"bwdif": f"mode={mode}:parity={interlacing.order}:deint=all"}):
+    filters = {"bwdif": f"mode={mode}:parity={interlacing.order}:deint=all"}
+    if interlacing.per_field:  # both fields get the captions of their frame, which would double every character
+        filters["sidedata"] = "mode=delete:type=A53_CC:enable=mod(n,2)"
+    for frame in filter_frames(frames, time_base, filters):
         frame.duration = (frame.duration or 0) // halves
         yield frame.pts // halves, frame
 

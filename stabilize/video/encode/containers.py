@@ -46,6 +46,8 @@ class Container:
     """Four-character codes or codecs of the data tracks that the muxer copies."""
     timed_metadata: bool = False
     """Whether it also holds the other timed metadata of an MP4 or QuickTime file, described after muxing."""
+    user_data: bool = False
+    """Whether it holds the user data of an MP4 or QuickTime file, which is added after muxing."""
     other_video: frozenset[str] = frozenset()
     """Codecs of further video tracks, which are copied."""
     attachments: bool = False
@@ -109,7 +111,7 @@ class Container:
 
         The further video tracks of a live source are usually other renditions of the same video.
         """
-        return replace(self, timed_metadata=False, other_video=frozenset())
+        return replace(self, timed_metadata=False, user_data=False, other_video=frozenset())
 
     def without_tracks(self) -> Container:
         """Return the container restricted to the main video track."""
@@ -129,6 +131,7 @@ _MP4 = Container(
     frozenset({"mov_text", "dvd_subtitle"}),
     _GOPRO_DATA,
     timed_metadata=True,
+    user_data=True,
     other_video=_MP4_VIDEO | _OLDER_VIDEO,
     covers=True,
     chapters=True,

@@ -122,9 +122,9 @@ def _camera_data(info: MediaInfo, container: Container) -> Iterator[Retention]:
     """Check the boxes and the trailer of an MP4 or QuickTime file that FFmpeg does not read."""
     data = info.camera_data
     if data.boxes:
-        loss = output_notes.camera_data_lost(data.boxes, f"{container.muxer} has no place for it")
-        yield Retention("camera data", container.is_quicktime, loss)
-    if data.timed_boxes and container.is_quicktime:
+        loss = output_notes.camera_data_lost(data.boxes, f"this {container.muxer} output has no place for it")
+        yield Retention("camera data", container.user_data, loss)
+    if data.timed_boxes and container.user_data:
         loss = output_notes.camera_data_lost(data.timed_boxes, "the times of its HiLights would be wrong")
         yield Retention("HiLights", keeps_times(info), loss)
     if data.outside:

@@ -28,7 +28,7 @@ from stabilize.video.encode.encoder import FrameEncoder, ordinary_scheduling, wi
 from stabilize.video.encode.output_plan import OutputPlan
 from stabilize.video.encode.remux import TrackCopy, trim_range_s
 from stabilize.video.encode.streams import copy_tags, embedded_date, gps_position, keeps_times, open_output, source_tags
-from stabilize.video.metadata.camera_boxes import copy_descriptions, copy_user_data
+from stabilize.video.metadata.camera_boxes import NO_CAMERA_DATA, copy_descriptions, copy_user_data
 from stabilize.video.metadata.camera_date import add_avi_date, add_mdpm_date
 from stabilize.video.metadata.matroska import set_pixel_aspect, set_sphere
 from stabilize.video.metadata.quicktime import (
@@ -177,7 +177,8 @@ class OutputFile(GeneratorContext):
         if container.is_quicktime:
             if not copy_descriptions(info.path, file, self._copy.data_codes):
                 yield "the format of the data tracks"
-            if not copy_user_data(info.path, file, info.camera_data, keeps_times=keeps_times(info)):
+            camera_data = info.camera_data if container.user_data else NO_CAMERA_DATA
+            if not copy_user_data(info.path, file, camera_data, keeps_times=keeps_times(info)):
                 yield "the camera's user data"
             position = gps_position(info.metadata)
             if position and not add_position(file, position):

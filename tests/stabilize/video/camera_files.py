@@ -216,10 +216,10 @@ def _has_second_video(path: Path) -> bool:
         return len(container.streams.video) == 2 and len(list(container.decode(video=1))) == 12
 
 
-def captioned(folder: Path) -> Path:
+def captioned(folder: Path, plain: Path | None = None) -> Path:
     """H.264 with two characters of CEA-608 in each frame, in an SEI message as ATSC A/72 defines it."""
     path = folder / "captions.ts"
-    with av.open(str(write(folder / "plain.ts"))) as source, av.open(str(path), "w") as out:
+    with av.open(str(plain or write(folder / "plain.ts"))) as source, av.open(str(path), "w") as out:
         video = out.add_stream_from_template(source.streams.video[0])
         for number, packet in enumerate(packet for packet in source.demux() if packet.size):
             user_data = b"\xb5\x00\x31GA94\x03\x41\xff\xfc" + bytes([0x41 + number, 0x61 + number]) + b"\xff"

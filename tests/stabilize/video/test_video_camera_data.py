@@ -27,7 +27,7 @@ from stabilize.video.encode.writer import VideoWriter
 from stabilize.video.probe import probe
 from tests.gyro.readers import camera_writers, gpmf_writer
 from tests.recordings import NO_TEST_DATA, TEST_DATA
-from tests.stabilize.video import clipmaker
+from tests.stabilize.video import clipmaker, interlaced
 from tests.stabilize.video.boxes import SAMPLE_ENTRY, add, box, boxes, found
 from tests.stabilize.video.camera_files import captioned, captions_of, telemetry, two_videos
 from tests.stabilize.video.transcoding import rewrite, transcode
@@ -129,6 +129,13 @@ def test_hilights_are_kept_as_long_as_their_times_hold(tmp_path):
     assert "camera_data_lost" in {note.kind for note in rewrite(source, tmp_path / "out.mkv").warnings}
 
 
+def test_a_stream_names_the_user_data_that_it_leaves_out(tmp_path, capfdbinary):
+    source = add(clipmaker.write(tmp_path / "in.mp4"), USER_DATA, box(b"LENS", b"wide"))
+    assert run(["live", str(source), "--format", "mp4", *QUICK]) == 0
+    stream, messages = capfdbinary.readouterr()
+    assert b"LENS" not in stream and b"LENS" in messages
+
+
 @pytest.mark.parametrize(
     "written, named, suffix",
     [(".mp4", ".LRV", ".mp4"), (".mov", ".bin", ".mov"), (".ts", ".tod", ".ts"), (".mp4", ".avi", ".mp4")],
@@ -167,6 +174,12 @@ def test_captions_stay_with_their_frames(tmp_path, words):
         assert b"".join(before).startswith(b"".join(after)) and len(b"".join(after)) >= len(b"".join(before[:-1]))
     else:
         assert after == before[5 * ("--start" in words) :] and all(after)
+
+
+def test_captions_are_not_repeated_for_the_second_field(tmp_path):
+    source = captioned(tmp_path, interlaced.write(tmp_path / "fields.ts", frames=8))
+    after = captions_of(stabilised(source, tmp_path / "out.mp4", "--deinterlace", "field"))
+    assert after[::2] == captions_of(source) and all(after[::2]) and not any(after[1::2])
 
 
 def test_captions_pass_through_live_video_and_are_written_once(tmp_path, capfdbinary):

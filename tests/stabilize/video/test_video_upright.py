@@ -10,8 +10,11 @@ import numpy as np
 import pytest
 
 from stabilize.cli.boundary import run
+from stabilize.settings import EncodeConfig
+from stabilize.video.encode.segments import join_segments
 from stabilize.video.probe import probe
 from tests.stabilize.video import clipmaker
+from tests.stabilize.video.segment_encoding import encode_segments
 from tests.stabilize.video.transcoding import rewrite
 
 pytestmark = pytest.mark.slow
@@ -62,6 +65,12 @@ def test_a_file_without_a_rotation_tag_is_upright(tmp_path, matrix, suffix, pix_
     assert not [note for note in rewrite(source, target).warnings if note.severity == "warning"]
     assert_alike(first_image(target), first_image(source, DISPLAYS[matrix]))
     assert probe(target).video.sample_aspect_ratio == (Fraction(4, 3) if matrix[0] else Fraction(3, 4))
+
+
+def test_so_is_one_that_is_joined_from_segments(tmp_path):
+    info, target = probe(write_rotated(tmp_path / "in.mp4", PORTRAIT, frames=4)), tmp_path / "out.ts"
+    join_segments(info, encode_segments(info, target, EncodeConfig(), (2,)), target, EncodeConfig())
+    assert_alike(first_image(target), first_image(info.path, DISPLAYS[PORTRAIT]))
 
 
 @pytest.mark.parametrize("words", [("run", "-o", "-"), ("live", "--format", "y4m"), ("live", "--format", "flv")])
