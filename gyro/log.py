@@ -152,6 +152,8 @@ class GyroLog:
     """The video's own time of each frame, from 0, if it may differ from `frame_time_s`. It locates a trimmed part."""
     recorded_stamps: FrameStamps | None = field(default=None, kw_only=True)
     """The recorded timestamps from which a reader has derived `frame_time_s`. They are ignored if that was changed."""
+    lead_s: float = field(default=0.0, kw_only=True)
+    """Seconds from the file's first row to the first sample; 0 unless the first rows were damaged."""
 
     def __post_init__(self) -> None:
         n = len(self.time_s)
@@ -168,6 +170,11 @@ class GyroLog:
     def files(self) -> tuple[str, ...]:
         """All files that the log was read from."""
         return self.source, *self.beside
+
+    @property
+    def start_s(self) -> float:
+        """Log time of the file's first row, usable or not. A stated start of the video counts from it."""
+        return float(self.time_s[0] - self.lead_s)
 
     @property
     def mid_frame_time_s(self) -> Float | None:

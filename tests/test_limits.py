@@ -53,7 +53,7 @@ LIMITS = [  # subject, quantity, unit, and the constant in the package `stabiliz
     ("gyroscope log as text", "file size", "MiB", "gyro.readers.tables.table.MAX_BYTES"),
     ("gyroscope log as text", "lines, including blank and bad ones", "lines", "gyro.readers.tables.table.MAX_LINES"),
     ("gyroscope log as text", "line length", "KiB", "gyro.readers.tables.table.MAX_LINE_BYTES"),
-    ("gyroscope log as text", "columns", "columns", "gyro.readers.tables.layout.MAX_COLUMNS"),
+    ("gyroscope log as text", "columns", "columns", "gyro.readers.tables.header.MAX_COLUMNS"),
     ("gyroscope log as JSON", "file size", "MiB", "gyro.readers.records.MAX_BYTES"),
     ("gyroscope log of VideoIMUCapture", "file size", "MiB", "gyro.readers.videoimu.MAX_BYTES"),
     ("gyroscope log in a zip", "unpacked size of each file", "MiB", "gyro.readers.archive.MAX_BYTES"),

@@ -17,7 +17,7 @@ from .result import SyncResult, signed_mount
 
 def video_start_s(match: Match) -> float:
     """Return the time from the log's first sample to the first frame; it is negative if the video starts earlier."""
-    return float(match.sync.offset_s - match.log.time_s[0])
+    return float(match.sync.offset_s - match.log.start_s)
 
 
 def misalignment_deg(sync: SyncResult) -> float:

@@ -68,6 +68,7 @@ def build_log(
     Raises LogError where fewer than half of the rows are in order, fewer than two are left, or the clock cannot be that
     of a gyroscope, and NoMotionError where the rates cannot be those of a camera.
     """
+    first_stamps = table.values[: clock.MAX_DAMAGE, 0].copy()
     restart_note = _join_restarts(table)
     clock_std = clock.common_error(table.values[:, 0])
     all_s, origin_s, rows, time_unit, clock_note = _timeline(path, table, columns, options)
@@ -108,8 +109,17 @@ def build_log(
         notes=tuple(note for note in notes if note),
         origin_s=origin_s,
         possible_units=tuple((unit, scale / gyro_unit.scale) for unit, scale in gyro_unit.possible),
+        lead_s=_lead_s(table, int(line[0]), (first_stamps - table.first_stamp) * time_unit.scale, time_s),
         warnings=(dropped,) if len(line) < (1 - DROPPED_MAX) * (len(table.line) + len(table.bad)) else (),
     )
+
+
+def _lead_s(table: Table, first_line: int, since_first_row_s: Float, time_s: Float) -> float:
+    """Return `GyroLog.lead_s`, given the line of the first usable sample and the stamps of the table's first rows."""
+    dropped = int(np.searchsorted(table.line, np.int32(first_line)))
+    unreadable = sum(bad.line < first_line for bad in table.bad)
+    stamped_lead_s = since_first_row_s[dropped] if dropped < len(since_first_row_s) else np.nan
+    return clock.lost_lead_s(dropped + unreadable, stamped_lead_s, time_s)
 
 
 def _join_restarts(table: Table) -> str:

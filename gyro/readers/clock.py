@@ -123,6 +123,20 @@ def join_restarts(time: Float, restarts: Index) -> None:
         time[row:] += time[row - 1] - time[row] + RESTART_ROWS * _median_step(time)
 
 
+def lost_lead_s(lost_rows: int, stamped_lead_s: float, time_s: Float) -> float:
+    """Return the time from the first row of a log to its first usable sample.
+
+    Args:
+        lost_rows: The number of rows before that sample.
+        stamped_lead_s: The result according to the first row's own timestamp, which may be damaged too, or NaN.
+        time_s: (n,) times of the usable samples.
+    """
+    if not lost_rows:
+        return 0.0
+    counted_s = lost_rows * _median_step(time_s)
+    return float(stamped_lead_s) if 0 <= stamped_lead_s <= GAP_MAX_STEPS * counted_s else counted_s
+
+
 def increasing_rows(time: Float) -> Index:
     """Return the largest set of rows whose times increase strictly, so that one wrong time costs one row only."""
     if is_increasing(time):

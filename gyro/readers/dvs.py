@@ -19,6 +19,7 @@ from stabilize.gyro.locations import DVS_LOG_START, file_beside, is_text_name, o
 from stabilize.gyro.log import Float, GyroLog, OisLog
 from stabilize.gyro.log_stamps import with_stamps
 from stabilize.gyro.readers.assemble import add_from_file, read_columns, with_note
+from stabilize.gyro.readers.frame_rows import fill_lost_rows, rows_of_frames
 from stabilize.gyro.readers.options import ReadOptions
 from stabilize.gyro.readers.tables.cells import number
 from stabilize.gyro.readers.tables.columns import Columns
@@ -102,8 +103,17 @@ def _with_ois(log: GyroLog, path: Path) -> GyroLog:
 def _with_frames(log: GyroLog, path: Path) -> GyroLog:
     """Read t_ns exposure_ns focus readout_ns t_ois_ns zoom frame. Both times are the end of the first line's exposure,
     on the clocks of the gyroscope and of the lens."""
-    time_ns, readout_ns, exposure_ns, ois_ns = read_table(path, _FORM, (0, 3, 1, 4), required=4).values.T
-    readout_s = float(np.median(readout_ns)) * 1e-9
+    table = read_table(path, _FORM, (0, 3, 1, 4), required=0).values
+    table[~np.isfinite(table).all(axis=1)] = np.nan
+    if np.isfinite(table[:, 0]).sum() < max(len(table) / 2, 2):
+        raise LogError(f"{path.name}: has too few rows with the times of a frame")
+    rows = fill_lost_rows(rows_of_frames(np.column_stack([table, np.full(len(table), np.nan)])))
+    time_ns, readout_ns, exposure_ns, ois_ns, _ = rows.T
+    is_intact = np.isfinite(exposure_ns)
+    if not is_intact.any():
+        raise LogError(f"{path.name}: frame times do not increase")
+    exposure_ns = np.where(is_intact, exposure_ns, np.nanmedian(exposure_ns))
+    readout_s = float(np.nanmedian(readout_ns)) * 1e-9
     if not 0 <= readout_s <= READOUT_MAX_S:
         raise LogError(f"{path.name}: a rolling-shutter readout time of {readout_s * 1e3:.4g} ms is implausible")
     exposures_s, readouts_s = exposure_ns * 1e-9, np.full(len(time_ns), readout_s)
@@ -113,7 +123,7 @@ def _with_frames(log: GyroLog, path: Path) -> GyroLog:
         raise LogError(f"{path.name}: frame times do not increase")
     if frame_time_s[0] > log.time_s[-1] or frame_time_s[-1] < log.time_s[0]:
         raise LogError(f"{path.name}: its frames were not recorded during the gyroscope log")
-    ois = log.ois and replace(log.ois, time_s=log.ois.time_s + float(np.median(time_ns - ois_ns)) * 1e-9)
+    ois = log.ois and replace(log.ois, time_s=log.ois.time_s + float(np.nanmedian(time_ns - ois_ns)) * 1e-9)
     log = with_stamps(replace(log, readout_s=readout_s, ois=ois), stamps)
     return with_note(log, f"readout {readout_s * 1e3:.2f} ms and {len(frame_time_s)} frame times from {path.name}")
 

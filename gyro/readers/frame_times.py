@@ -19,6 +19,7 @@ from stabilize.gyro.locations import mars_tables
 from stabilize.gyro.log import Float, GyroLog
 from stabilize.gyro.log_stamps import with_stamps
 from stabilize.gyro.readers.assemble import with_note
+from stabilize.gyro.readers.frame_rows import fill_lost_rows, rows_of_frames
 from stabilize.gyro.readers.options import TIME_UNITS
 from stabilize.gyro.readers.tables.labels import read_label
 from stabilize.gyro.readers.tables.layout import Head, read_head
@@ -33,11 +34,14 @@ RATE_MIN_HZ, RATE_MAX_HZ = 1.5, 990.0
 # Exposures that would all be shorter in the unit of the timestamps have another unit. The longest exposure of a video
 # in microseconds stays below this if it is read as nanoseconds.
 DURATION_MIN_S = 1e-4
+INCREASING_MIN = 0.75  # fraction of the steps in a column of times or frame numbers; the others may be damaged
 SAME_FRAME_S = 1e-4  # MARS Logger's two tables round the timestamp of a frame differently
 _EXPOSURE = re.compile(r"(android)?(sensor|frame|camera|actual)?exposure(time|duration|length)?")
 _READOUT = re.compile(r".*(readout|skew).*")
 _FRAME_NUMBER = re.compile(r"(frame)?(no|nr|num|number|id|idx|index)?")
 _RASPBERRY_PI = re.compile(r"# timecode format v2|.*\bSensorTimestamp\b")  # the first line of its two kinds of table
+# The headers of EuRoC's tables, and of TUM VI's `times.txt`. These datasets stamp the middle of the exposure.
+_EUROC = re.compile(r"#timestamp \[ns\],|# filename, timestamp \[s\], exposure time \[ms\]")
 
 
 @dataclass(frozen=True, slots=True)
@@ -66,14 +70,15 @@ def with_frame_times(
 
     Raises:
         InputError: The file cannot be read.
-        LogError: The table is damaged, or none of its columns holds usable frame times.
+        LogError: Most of the table is damaged, or none of its columns holds usable frame times.
     """
     path = Path(path)
     files = mars_tables(path) or (path,)
     try:
-        stamps = _read_stamps(files[0], log, needs_log_clock=needs_log_clock)
+        frame_count = None if video_s is None else len(video_s)
+        stamps, lost_count = _read_stamps(files[0], log, frame_count, needs_log_clock=needs_log_clock)
         if len(files) > 1:
-            stamps = _with_durations_of(stamps, _read_stamps(files[1], log, needs_log_clock=False))
+            stamps = _with_durations_of(stamps, _read_stamps(files[1], log, None, needs_log_clock=False)[0])
         has_exposure_column = bool(_named_columns(read_head(files[-1], numbers_min=1), _EXPOSURE))
     except OSError as error:
         raise InputError(f"{path}: {error.strerror or error}") from error
@@ -84,7 +89,8 @@ def with_frame_times(
     log = replace(log, beside=(*log.beside, *map(str, files)), has_given_frame_times=True)
     log = with_stamps(log, replace(stamps, frame=frame))
     exposure = "" if stamps.exposure_s is None else f", exposed for about {1000 * np.median(stamps.exposure_s):.3g} ms"
-    log = with_note(log, f"{len(stamps.time_s)} frame times from {files[0].name}{exposure}")
+    repair = f"; {lost_count} of them were damaged, and were interpolated" if lost_count else ""
+    log = with_note(log, f"{len(stamps.time_s)} frame times from {files[0].name}{exposure}{repair}")
     unusable = ""
     if has_exposure_column and not exposure:
         unusable = Message("has no usable exposure times, so give ", Option("--exposure"))
@@ -100,7 +106,7 @@ def frame_columns(path: Path, head: Head, text: str, log: GyroLog) -> FrameColum
     Raises LogError if no column holds timestamps.
     """
     units_s, log_s = _time_units(path, head), log.time_s[0] + log.origin_s
-    time = min(units_s, key=lambda column: abs(np.nanmin(head.sample[:, column]) * units_s[column] - log_s))
+    time = min(units_s, key=lambda column: abs(np.nanmedian(head.sample[:, column]) * units_s[column] - log_s))
     rows = head.sample[np.isfinite(head.sample[:, time])]
     time_s, is_raspberry_pi = rows[:, time] * units_s[time], _RASPBERRY_PI.match(text) is not None
 
@@ -111,10 +117,17 @@ def frame_columns(path: Path, head: Head, text: str, log: GyroLog) -> FrameColum
         return time, np.nan
 
     (exposure, exposure_unit_s), (readout, readout_unit_s) = map(duration_column, (_EXPOSURE, _READOUT))
-    moment = Moment.END if is_raspberry_pi else Moment.START
-    number, number_unit = next(((column, 1.0) for column in _named_columns(head, _FRAME_NUMBER)), (time, np.nan))
+    number = _number_column(head)
+    number, number_unit = (time, np.nan) if number is None else (number, 1.0)
     units = units_s[time], exposure_unit_s, readout_unit_s, number_unit
-    return FrameColumns((time, exposure, readout, number), units, moment)
+    return FrameColumns((time, exposure, readout, number), units, _stamped_moment(text))
+
+
+def _stamped_moment(text: str) -> Moment:
+    """Return the moment of the exposure that a table refers to, by the start of its text. Android's is the default."""
+    if _RASPBERRY_PI.match(text):
+        return Moment.END
+    return Moment.MIDDLE if _EUROC.match(text) else Moment.START
 
 
 def _doubt_about_clock(stamps: FrameStamps, log: GyroLog) -> str:
@@ -125,38 +138,62 @@ def _doubt_about_clock(stamps: FrameStamps, log: GyroLog) -> str:
     return Message("begins at 0, so it may have its own clock; ", remedy)
 
 
-def _read_stamps(path: Path, log: GyroLog, *, needs_log_clock: bool) -> FrameStamps:
-    """Read a table. The `frame` of the result is its column of frame numbers, whatever they count."""
+def _read_stamps(
+    path: Path, log: GyroLog, frame_count: int | None, *, needs_log_clock: bool
+) -> tuple[FrameStamps, int]:
+    """Read a table, and count its damaged rows. The stamps' `frame` is its column of numbers, whatever they count."""
     head = read_head(path, numbers_min=1)
-    time_s, time_unit_s, is_on_log_clock = _read_times(path, head, log)
+    time, time_unit_s, is_on_log_clock = _choose_clock(path, head, log)
+    exposures, readouts = _named_columns(head, _EXPOSURE), _named_columns(head, _READOUT)
+    columns = (time, *exposures, *readouts)
+    number = _number_column(head)
+    table = read_table(path, head.form, (*columns, time if number is None else number), required=0).values
+    if number is None:
+        table[:, -1] = np.nan
+    rows = rows_of_frames(table, frame_count)
+    lost_count = int(np.isnan(rows[:, 0]).sum())
+    if len(rows) - lost_count < max(lost_count, 2):
+        raise LogError(f"{path.name}: {lost_count} of its {len(rows)} rows have no usable timestamp")
+    rows = fill_lost_rows(rows)
+    time_s = (rows[:, 0] - log.origin_s / time_unit_s) * time_unit_s
+    if not is_increasing(time_s):
+        raise LogError(f"{path.name}: its clock goes back after {np.argmax(np.diff(time_s) <= 0) + 1} frames")
     if needs_log_clock and not is_on_log_clock:
         frames, samples = _span_text(time_s, log.origin_s), _span_text(log.time_s, log.origin_s)
         raise LogError(f"{path.name}: its frames ({frames}) do not overlap the gyro log ({samples})")
     with open_text(path) as file:
-        is_raspberry_pi = _RASPBERRY_PI.match(file.readline(1 << 12)) is not None
-    exposure_s, readout_s = (
-        _read_durations(path, head, name, time_s, time_unit_s, is_in_us=is_raspberry_pi)
-        for name in (_EXPOSURE, _READOUT)
+        first_line = file.readline(1 << 12)
+    is_in_us = _RASPBERRY_PI.match(first_line) is not None
+
+    def durations_s(candidates: list[int]) -> Float | None:
+        for column in candidates:
+            counts = rows[:, columns.index(column)]
+            if unit_s := _duration_unit(head, column, counts, time_s, time_unit_s, is_in_us=is_in_us):
+                return usable_durations(counts * unit_s, time_s)
+        return None
+
+    moment, numbers = _stamped_moment(first_line), _frame_numbers(rows[:, -1])
+    stamps = FrameStamps(
+        time_s, Line.FIRST, moment, numbers, durations_s(exposures), durations_s(readouts), is_on_log_clock
     )
-    moment = Moment.END if is_raspberry_pi else Moment.START
-    stamps = FrameStamps(time_s, Line.FIRST, moment, _read_numbers(path, head), exposure_s, readout_s, is_on_log_clock)
     if not is_increasing(mid_exposure_s(stamps)):
         raise LogError(f"{path.name}: its exposure or readout times put the frames out of order")
-    return stamps
+    return stamps, lost_count
 
 
-def _read_times(path: Path, head: Head, log: GyroLog) -> tuple[Float, float, bool]:
-    """Return the timestamps (m,) in seconds from the log's origin, their unit, and whether they overlap the log.
+def _choose_clock(path: Path, head: Head, log: GyroLog) -> tuple[int, float, bool]:
+    """Return the column of timestamps, its unit in seconds, and whether it overlaps the log.
 
-    They are those of the first column that does, or else of the first column of timestamps.
+    It is the first column that does, or else the first column of timestamps.
     """
-    on_other_clocks = []
-    for column, unit_s in _time_units(path, head).items():
-        time_s = (_read_increasing(path, head, column) - log.origin_s / unit_s) * unit_s
-        if time_s[0] <= log.time_s[-1] and time_s[-1] >= log.time_s[0]:
-            return time_s, unit_s, True
-        on_other_clocks.append((time_s, unit_s, False))
-    return on_other_clocks[0]
+    units_s = _time_units(path, head)
+    for column, unit_s in units_s.items():
+        counts = read_table(path, head.form, (column,), required=0).values[:, 0]
+        rows = rows_of_frames(np.column_stack([counts, np.full(len(counts), np.nan)]))
+        time_s = (rows[:, 0] - log.origin_s / unit_s) * unit_s
+        if np.any(time_s <= log.time_s[-1]) and np.any(time_s >= log.time_s[0]):
+            return column, unit_s, True
+    return *next(iter(units_s.items())), False
 
 
 def _time_units(path: Path, head: Head) -> dict[int, float]:
@@ -183,42 +220,15 @@ def _named_columns(head: Head, pattern: re.Pattern[str]) -> list[int]:
 def _seconds_per_count(head: Head, column: int) -> float | None:
     """Return the unit of a column, by its name or its frame rate; None if it does not increase like frame times."""
     values = head.sample[:, column]
-    steps = np.diff(values[np.isfinite(values)])
-    if not len(steps) or np.mean(steps > 0) < 0.75:  # a few bad rows are reported later, with their lines
+    row = np.flatnonzero(np.isfinite(values))
+    steps = np.diff(values[row]) / np.diff(row)
+    if not len(steps) or np.mean(steps > 0) < INCREASING_MIN:
         return None
     if column in head.form.clocks:
         return 1.0
     stated = read_label(head.header[column]).scale if column < len(head.header) else None
     rate = 1 / float(np.median(steps))
     return stated or next((scale for scale in TIME_UNITS.values() if RATE_MIN_HZ <= rate / scale <= RATE_MAX_HZ), None)
-
-
-def _read_increasing(path: Path, head: Head, column: int) -> Float:
-    """Read strictly increasing timestamps. No row may be skipped, because every later frame would get a wrong time."""
-    table = read_table(path, head.form, (column,), required=1)
-    if table.bad:
-        raise LogError(f"{path.name}: line {table.bad[0].line}: {table.bad[0].reason}")
-    stamps = table.values[:, 0]
-    unordered = np.flatnonzero(np.diff(stamps) <= 0)
-    if len(unordered):
-        raise LogError(f"{path.name}: line {table.line[unordered[0] + 1]}: the timestamp does not increase")
-    return stamps
-
-
-def _read_optional(path: Path, head: Head, column: int) -> Float:
-    """Read a column (m,) with NaN in place of cells that are not numbers."""
-    return read_table(path, head.form, (column,), required=0).values[:, 0]
-
-
-def _read_durations(
-    path: Path, head: Head, name: re.Pattern[str], time_s: Float, time_unit_s: float, *, is_in_us: bool
-) -> Float | None:
-    """Read exposure or readout times (m,) in seconds."""
-    for column in _named_columns(head, name):
-        counts = _read_optional(path, head, column)
-        if unit_s := _duration_unit(head, column, counts, time_s, time_unit_s, is_in_us=is_in_us):
-            return usable_durations(counts * unit_s, time_s)
-    return None
 
 
 def _duration_unit(
@@ -236,13 +246,20 @@ def _duration_unit(
     return next((unit_s for unit_s in candidates_s if usable_durations(counts * unit_s, time_s) is not None), None)
 
 
-def _read_numbers(path: Path, head: Head) -> NDArray[np.int64] | None:
-    """Read the frame numbers (m,); None unless a column of that name has increasing whole numbers."""
+def _number_column(head: Head) -> int | None:
+    """Return the first column that is named like a frame's number, and mostly increases by whole numbers."""
     for column in _named_columns(head, _FRAME_NUMBER):
-        numbers = _read_optional(path, head, column)
-        if np.all((numbers == np.rint(numbers)) & (numbers >= 0) & (numbers < 2**53)) and is_increasing(numbers):
-            return numbers.astype(np.int64)
+        values = head.sample[:, column]
+        steps = np.diff(values[np.isfinite(values)])
+        if len(steps) and np.mean((steps > 0) & (steps % 1 == 0)) >= INCREASING_MIN:
+            return column
     return None
+
+
+def _frame_numbers(values: Float) -> NDArray[np.int64] | None:
+    """Return a column (m,) as frame numbers; None unless they increase."""
+    numbers = np.rint(values)
+    return numbers.astype(np.int64) if np.all((numbers >= 0) & (numbers < 2**53)) and is_increasing(numbers) else None
 
 
 def _with_durations_of(frames: FrameStamps, captures: FrameStamps) -> FrameStamps:

@@ -90,7 +90,7 @@ def select_ois(log: GyroLog, choice: str | None) -> GyroLog:
     if _has_dvs_name(path) and log.ois is not None and os.path.realpath(path) in map(os.path.realpath, log.beside):
         return log  # the DVS reader has read this file, with the dataset's units and clock
     try:
-        head = read_head(path, numbers_min=2)  # not 3, so that a missing column or a bad first row is named
+        head = read_head(path, numbers_min=2)  # not 3, so that a missing column is named
         columns = ois_columns_of_table(path, head)
         return _with_samples(replace(log, beside=(*log.beside, choice)), path, head, columns)
     except OSError as error:
@@ -134,8 +134,6 @@ def _with_samples(log: GyroLog, path: Path, head: Head, columns: OisColumns, row
     is_gyro_table = path == Path(log.source)
     wanted = (columns.time, columns.x, columns.y)
     table = read_table(path, head.form, wanted, required=0 if is_gyro_table else 3, rows_wanted=rows_wanted)
-    if table.bad:
-        raise LogError(f"{path.name}: line {table.bad[0].line}: {table.bad[0].reason}")
     values = table.values[np.all(np.abs(table.values) < 1e30, axis=1)]
     stamps = np.unique(values[:, 0])
     if len(stamps) < SAMPLES_MIN:
@@ -156,5 +154,7 @@ def _with_samples(log: GyroLog, path: Path, head: Head, columns: OisColumns, row
         raise LogError(f"{path.name}: the OIS position never changes, so OIS was off or was not recorded")
     unit = "pixels of the video" if columns.is_in_pixels else "a unit that is estimated from the video"
     note = f"{len(time_s)} OIS samples from {path.name}, in {unit}"
+    if table.bad:
+        note += f"; {len(table.bad)} rows were dropped, the first in line {table.bad[0].line}: {table.bad[0].reason}"
     samples = RawOis(time_s, position, columns.is_in_pixels, source=str(path))
     return with_note(replace(log, ois=None, raw_ois=samples), note)

@@ -112,7 +112,7 @@ def stream_camera(
     )
     first_middle_s = 0.0 if stamps is None else camera.middle_s(stamps)
     if stated.start_s is not None:
-        return replace(camera, offset_s=stated.start_s - first_middle_s, is_from_first_sample=True)
+        return replace(camera, offset_s=stated.start_s - log.lead_s - first_middle_s, is_from_first_sample=True)
     if settings.offset_s is None and log.first_frame_s is None:
         return camera
     offset_s = stated_seed(frames, known, settings).offset_s - first_middle_s

@@ -13,30 +13,34 @@ from dataclasses import replace
 from pathlib import Path
 
 import numpy as np
+from numpy.typing import NDArray
 
 from stabilize.files import text_encoding
 from stabilize.gyro.arrays import Float
 from stabilize.gyro.errors import LogError, NoLogError
 from stabilize.gyro.log import GyroLog, RawOis
-from stabilize.gyro.readers import assemble, euroc, gcsv, units
+from stabilize.gyro.readers import assemble, clock, euroc, gcsv, units
 from stabilize.gyro.readers.formats import detect_format, read_head
-from stabilize.gyro.readers.frame_times import FrameColumns, frame_columns
+from stabilize.gyro.readers.frame_rows import FrameRows
+from stabilize.gyro.readers.frame_times import frame_columns
 from stabilize.gyro.readers.ois_table import OisColumns, ois_columns_of_log, ois_columns_of_table
 from stabilize.gyro.readers.options import TIME_UNITS, ReadOptions
 from stabilize.gyro.readers.tables import delimited
 from stabilize.gyro.readers.tables.columns import Columns
-from stabilize.gyro.readers.tables.layout import HEADER_SCAN_LINES, NUMBERS_MIN, SAMPLE_ROWS, Head, inspect_head
+from stabilize.gyro.readers.tables.header import NUMBERS_MIN
+from stabilize.gyro.readers.tables.layout import HEADER_SCAN_LINES, SAMPLE_ROWS, Head, inspect_head
 from stabilize.gyro.readers.tables.programs import find_program
-from stabilize.gyro.readers.tables.table import MAX_LINE_BYTES, parse_lines
+from stabilize.gyro.readers.tables.table import MAX_LINE_BYTES, VALUE_MAX, parse_lines, rows_within
 from stabilize.gyro.readers.text import HEAD_BYTES, plain
 from stabilize.gyro.timing import FrameStamps, Line
 from stabilize.notes.messages import Message
 from stabilize.runtime.row_queue import RowQueue
 
-from .samples import Inbox
+from .samples import Inbox, SampleOrder
 
 FORMATS = ("gcsv", "euroc", "betaflight", "phone", "delimited")  # of `READERS` that can be read as a stream
 ROWS_MIN = 16  # that show the columns of a log, and its sample rate
+FRAME_ROWS_MIN = 4  # that show the frame interval, even if one of their times is wrong
 GUESSING_ROWS_MIN = 48  # if a unit has to be guessed from the values
 
 
@@ -69,20 +73,29 @@ class TextRows:
         """Forget a line that its writer has not finished. Its last number may lack digits."""
         self._partial = ""
 
+    @property
+    def has_whole_head(self) -> bool:
+        """Whether there is as much text as the detection ever looks at, so that waiting for more cannot help."""
+        return len(self.text) >= HEAD_BYTES or self.text.count("\n") > 2 * SAMPLE_ROWS
+
     def head(self, rows_min: int) -> Head | None:
-        """Return the start of the table; None while it has fewer rows. Raises LogError if it will never have them."""
-        is_complete = len(self.text) >= HEAD_BYTES or self.text.count("\n") > 2 * SAMPLE_ROWS
+        """Return the start of the table; None while it has fewer intact rows. Raises LogError if it is no table."""
         try:
             head = inspect_head(self.text[:HEAD_BYTES], self.path.name, len(self.text) <= HEAD_BYTES, self._numbers_min)
         except LogError:
-            if is_complete:
+            if self.has_whole_head:
                 raise
             return None
-        return head if is_complete or len(head.sample) >= rows_min else None
+        intact_count = np.sum(np.isfinite(head.sample).sum(axis=1) >= self._numbers_min)
+        return head if self.has_whole_head or intact_count >= rows_min else None
+
+    def below_header(self, head: Head) -> str:
+        """Return the complete lines from the first row on."""
+        return self.text.split("\n", head.form.skip)[-1]
 
     def skip_header(self, head: Head) -> None:
         """Remove the lines above the first row."""
-        self.text = self.text.split("\n", head.form.skip)[-1]
+        self.text = self.below_header(head)
 
     def take(self) -> str:
         """Remove and return the complete lines."""
@@ -114,21 +127,30 @@ class GyroTable:
     def check_finished(self) -> None:
         """Raise LogError if the text has ended with many lines, but without rows of a time and three rates."""
         if self.log is None and self.rows.text.count("\n") > GUESSING_ROWS_MIN:
-            inspect_head(self.rows.text[:HEAD_BYTES], self.rows.path.name, False, NUMBERS_MIN)
+            path, start = self.rows.path, self.rows.text[:HEAD_BYTES]
+            table_columns(inspect_head(start, path.name, False, NUMBERS_MIN), start.encode(), path, self._options)
 
     def _detect(self) -> bool:
         path, options = self.rows.path, self._options
         if (head := self.rows.head(ROWS_MIN)) is None:
             return False
         start = self.rows.text[:HEAD_BYTES].encode()
-        columns = table_columns(head, start, path, options)
+        try:
+            columns = table_columns(head, start, path, options)
+        except LogError:
+            if head.header or self.rows.has_whole_head:
+                raise
+            return False  # Over a few rows, the rates of a pan can look like gravity or like a clock.
         if columns.gyro[0] < 0:
             raise LogError(f"{path.name}: has only orientations, which cannot be read while they are written")
         is_guessed = not (options.time_unit or columns.time_scale) or not (options.gyro_unit or columns.gyro_scale)
-        if is_guessed and self.rows.head(GUESSING_ROWS_MIN) is None:
+        wanted = (columns.time, *columns.gyro, *(columns.accel or ()))
+        all_rows = parse_lines(self.rows.below_header(head), head.form, wanted, required=0)
+        values = all_rows[_are_intact(all_rows)]
+        if len(values) < (GUESSING_ROWS_MIN if is_guessed else ROWS_MIN) and not self.rows.has_whole_head:
             return False
         self.rows.skip_header(head)
-        values = parse_lines(self.rows.text, head.form, (columns.time, *columns.gyro, *(columns.accel or ())), 4)
+        values = values[clock.increasing_rows(clock.spread_ties(values[:, 0]))]
         if len(values) < 2:
             raise LogError(f"{path.name}: its first rows have no numbers in the columns of the time and the rates")
         time_scale = (
@@ -140,6 +162,7 @@ class GyroTable:
         self._head, self._columns = head, replace(columns, time_scale=time_scale, gyro_scale=unit.scale)
         possible = tuple((name, scale / unit.scale) for name, scale in unit.possible)
         log = replace(empty_log(str(path), time_scale * values[0, 0]), possible_units=possible)
+        log = replace(log, lead_s=_lead_s(all_rows[:, :4] * (time_scale, 1, 1, 1)))
         try:
             if self._ois_inbox is not None and (ois := ois_columns_of_log(path, head, self._columns, options)):
                 self._ois, log = _with_time_unit(ois, head), with_ois_unit(log, ois)
@@ -147,6 +170,22 @@ class GyroTable:
             log = assemble.with_note(log, Message("the OIS columns were not used: ", error), is_warning=True)
         self.log = gcsv.with_header(log, head, path) if gcsv.sniff(start, path) else log
         return True
+
+
+def _are_intact(rows: Float) -> NDArray[np.bool_]:
+    """Return which rows (n, k) begin with a time and three rates."""
+    return rows_within(rows[:, :4], VALUE_MAX)
+
+
+def _lead_s(rows: Float) -> float:
+    """Return the time from the first of a log's rows (n, 4) to the first sample that a stream passes on."""
+    intact = np.flatnonzero(_are_intact(rows))
+    usable = intact[clock.increasing_rows(clock.spread_ties(rows[intact, 0]))]
+    usable = usable[clock.plausible_rows(rows[usable, 0])]
+    time_s = rows[usable, 0]
+    # Unlike a file, a stream also drops the few samples that come before a pause.
+    first_passed_s = next(iter(SampleOrder(3).ordered(rows[intact])[:, 0]), time_s[0])
+    return clock.lost_lead_s(int(usable[0]), time_s[0] - rows[0, 0], time_s) + float(first_passed_s - time_s[0])
 
 
 def table_columns(head: Head, start: bytes, path: Path, options: ReadOptions) -> Columns:
@@ -234,34 +273,45 @@ class FrameTable:
         """The stamps of the first frames; None until enough rows have arrived."""
         self.count = 0
         """Rows that have been read."""
-        self.has_skipped = False
-        """Whether the table's frame numbers have left any out."""
-        self._last_number, self._damaged_rows = np.nan, 0  # of the last valid row, and the rows after it
+        self._counter: FrameRows | None = None
         self._stamps = RowQueue((3,))  # the time, exposure and readout of the rows that are still needed
+
+    @property
+    def has_skipped(self) -> bool:
+        """Whether the table's frame numbers have left any out."""
+        return self._counter is not None and self._counter.has_skipped
 
     def parse(self, log: GyroLog) -> None:
         """Read the lines that have arrived. Raises LogError if no column holds frame times."""
-        if self.first is None:
-            if (head := self.rows.head(2)) is None:
-                return
-            self._head = head
-            self._columns: FrameColumns = frame_columns(self.rows.path, head, self.rows.text, log)
-            self.rows.skip_header(head)
-        columns = self._columns
-        for *stamp, number in (
-            parse_lines(self.rows.take(), self._head.form, columns.indices, required=0) * columns.units
-        ):
-            if np.isnan(stamp[0]):
-                self._damaged_rows += 1
-                continue
-            # A damaged row stands for a frame, unless the frame numbers show that it was no row at all.
-            skipped = number - self._last_number - 1
-            self.has_skipped |= bool(skipped > self._damaged_rows)
-            lost_rows = int(np.fmin(self._damaged_rows, max(skipped, 0)))
-            self._stamps.extend(np.full((lost_rows, 3), np.nan))
-            self._stamps.append(np.subtract(stamp, (log.origin_s, 0, 0)))
-            self.count, self._last_number, self._damaged_rows = self.count + lost_rows + 1, number, 0
-            self.first = self.first or self._as_stamps(self._stamps.rows[-1:])
+        self._counter = self._counter or self._detect(log)
+        if self._counter is None:
+            return
+        table = parse_lines(self.rows.take(), self._head.form, self._columns.indices, required=0)
+        stamps = self._counter.add(table * self._columns.units)[:, :3] - (log.origin_s, 0, 0)
+        if self.first is None and len(stamps):
+            # Later frames are extrapolated from an earlier one, but the first ones have none.
+            lost_count = int(np.argmax(np.isfinite(stamps[:, 0])))
+            stamps[:lost_count] = stamps[lost_count]
+            stamps[:lost_count, 0] -= self._counter.interval * np.arange(lost_count, 0, -1)
+            self.first = self._as_stamps(stamps[:1])
+        self._stamps.extend(stamps)
+        self.count += len(stamps)
+
+    def _detect(self, log: GyroLog) -> FrameRows | None:
+        if (head := self.rows.head(FRAME_ROWS_MIN)) is None:
+            return None
+        try:
+            columns = frame_columns(self.rows.path, head, self.rows.text, log)
+        except LogError:
+            if self.rows.head(ROWS_MIN) is None:  # a damaged row may be misleading so few others
+                return None
+            raise
+        time_s = head.sample[:, columns.indices[0]] * columns.units[0]
+        if np.isfinite(time_s).sum() < FRAME_ROWS_MIN and not self.rows.has_whole_head:
+            return None
+        self._head, self._columns = head, columns
+        self.rows.skip_header(head)
+        return FrameRows(time_s)
 
     def stamp(self, number: int) -> FrameStamps | None:
         """Return the stamp of a frame, and forget the earlier ones; None if its row is damaged or has not arrived."""

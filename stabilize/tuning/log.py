@@ -46,7 +46,7 @@ class ComparedLog:
             "name": page_text(Path(match.log.source).name),
             "refusal": match.sync.refusal and page_text(match.sync.refusal_text),
             "offsetMs": 1000 * offset_s,
-            "videoStartS": offset_s - float(match.log.time_s[0]),
+            "videoStartS": offset_s - match.log.start_s,
             "errorMs": 1000 * match.sync.std["offset_s"],
             "residual": float(np.sqrt(np.nanmean(squares))) if np.isfinite(squares).any() else None,
             "picture": picture.T.round(DIGITS).tolist(),

@@ -19,7 +19,6 @@ from stabilize.errors import UsageError
 from stabilize.fusion.sync.find import candidate_logs
 from stabilize.fusion.sync.match import compare_logs, synced_gyro
 from stabilize.gyro.concatenate import concatenate_logs
-from stabilize.gyro.errors import LogError
 from stabilize.gyro.estimate import logged_shift, match_logs
 from stabilize.gyro.log import RawOis
 from stabilize.gyro.readers import Candidate, read_log
@@ -114,8 +113,9 @@ def test_an_invalid_first_row_is_not_taken_for_the_header(tmp_path):
     gyro = write_table(tmp_path / "g.csv", "t_ns,gz,gy,gx\n1,N/A,0,0", STAMP_NS, RATES)
     log = read_log(gyro)
     np.testing.assert_allclose(log.gyro_rad_s, RATES[:, ::-1])
-    with pytest.raises(LogError, match="line 2"):
-        select_ois(log, str(write_table(tmp_path / "o.csv", "t_ns,ois_x,ois_y\n1,N/A,0", STAMP_NS, POSITION)))
+    log = select_ois(log, str(write_table(tmp_path / "o.csv", "t_ns,ois_y,ois_x\n1,N/A,0", STAMP_NS, POSITION)))
+    np.testing.assert_allclose(log.raw_ois.position, POSITION[:, ::-1])
+    assert "line 2" in log.notes[-1]
 
 
 def test_the_setting_replaces_or_removes_the_samples(tmp_path, table):
@@ -137,7 +137,7 @@ def test_the_setting_replaces_or_removes_the_samples(tmp_path, table):
         ("t_s,ois_x,ois_y", TIME_S, POSITION, "overlap"),
         ("t_ns,ois_x,ois_y", STAMP_NS, 0 * POSITION, "never changes"),
         ("t_ns,ois_x,ois_y", STAMP_NS[:3], POSITION[:3], "has 3"),
-        ("t_ns,ois_x,ois_y", STAMP_NS, np.vstack([POSITION[:-1], [0, np.inf]]), "line 101"),
+        ("t_ns,ois_x,ois_y", STAMP_NS, np.vstack([POSITION[:40], np.full((60, 2), np.inf)]), "line 42"),
         ("t_ns,ois_x,ois_y", STAMP_NS[:0], POSITION[:0], "no line"),
     ],
 )

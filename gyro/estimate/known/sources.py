@@ -135,7 +135,7 @@ def _known_offset_s(recording: Recording) -> float | None:
     frames, log, camera = recording.frames, recording.log, recording.camera
     if recording.stated.start_s is not None:
         skipped_s = skipped_log_s(recording.real_time_frames, log, camera.value("drift_percent") / 100)
-        return float(log.time_s[0] + recording.stated.start_s + skipped_s)
+        return float(log.start_s + recording.stated.start_s + skipped_s)
     if "time_shift_ms" in camera.values:
         origin_s = time_shift_origin_s(recording)
         return None if origin_s is None else origin_s + camera.value("time_shift_ms") / 1000

@@ -18,6 +18,13 @@ _ACCOUNTING_NEGATIVE = re.compile(rf"\({_MAGNITUDE}\)|{_MAGNITUDE}-")
 # A timestamp with thousands separators. Shorter numbers are not accepted, because their column could also hold 1.234.
 _GROUPED_INTEGER = re.compile(r"\d{1,3}([,.'\s])\d{3}(?:\1\d{3}){2,}")
 _COMMENT_MARKER = re.compile(r"\A\s*(?:#+|%+|//+)\s*")  # as NumPy, MATLAB and C programs write them
+# What loggers, C libraries and spreadsheets write in place of a number
+_PLACEHOLDER = re.compile(
+    r"[-+]?(?:nan(?:\(\w*\))?|inf|infinity|ovf|overflow|n/?a|null|none|nil|err|error|invalid|lost|missing|\?+|1\.#\w+)"
+    r"|#[a-z/0]+[!?]|#n/a",
+    re.IGNORECASE,
+)
+_FIRST_CELL = re.compile(r"[^,;\s]*")
 _EPOCH_DAY = date(1970, 1, 1).toordinal()
 DAY_S = 86400.0
 
@@ -37,9 +44,14 @@ def unquoted(cell: str) -> str:
     return cell.strip().strip('"').strip()
 
 
+def is_placeholder(cell: str) -> bool:
+    """Whether a cell stands for a number that is missing, as `NaN`, `ovf` and `#DIV/0!` do."""
+    return _PLACEHOLDER.fullmatch(cell) is not None
+
+
 def is_comment(line: str) -> bool:
-    """Whether a line starts with a comment marker."""
-    return _COMMENT_MARKER.match(line) is not None
+    """Whether a line starts with a comment marker. A spreadsheet's `#DIV/0!` is none."""
+    return _COMMENT_MARKER.match(line) is not None and not is_placeholder(_FIRST_CELL.findall(line.lstrip())[0])
 
 
 def without_comment_marker(text: str) -> str:

@@ -16,6 +16,7 @@ from stabilize.notes.messages import Message, Option
 
 Triple = tuple[int, int, int]
 Quadruple = tuple[int, int, int, int]
+FILLED_MIN = 0.5  # of the numbers in the fullest column; a column with fewer is not a sensor's
 STEADY_LENGTH = 0.3  # variation of its length below which a vector can be gravity
 MEAN_GRAVITY_MIN = 0.8  # length of the mean vector over the mean length: gravity hardly turns in a camera
 
@@ -154,7 +155,7 @@ def _time(labels: list[Label], sample: Float | None, sensor: tuple[str, ...]) ->
 def _unevenness(time: Float) -> float:
     """Return how much the steps of a clock vary, in whole steps: times of arrival come in bursts."""
     step = np.diff(time[np.isfinite(time)])
-    return float(np.round(np.mean(np.abs(step - np.median(step))) / max(float(np.mean(step)), 1e-300)))
+    return float(np.round(np.mean(np.abs(step - np.median(step))) / max(float(np.mean(step)), 1e-30)))
 
 
 def _with_units(columns: Columns, labels: list[Label], program: Program | None) -> Columns:
@@ -181,7 +182,8 @@ def _increases(column: Float) -> bool:
 
 
 def _counts_rows(column: Float) -> bool:
-    return bool(np.all(np.diff(column) == 1))
+    step = np.diff(column)
+    return bool(np.all(step[np.isfinite(step)] == 1))
 
 
 def columns_by_value(header: list[str], sample: Float) -> Columns:
@@ -191,7 +193,8 @@ def columns_by_value(header: list[str], sample: Float) -> Columns:
     their names are left out. Raises LogError where this is ambiguous.
     """
     labels = [read_label(name) for name in header] + [Label("")] * (sample.shape[1] - len(header))
-    numeric = [i for i in range(sample.shape[1]) if np.mean(np.isfinite(sample[:, i])) > 0.9]
+    filled = np.isfinite(sample).sum(axis=0)
+    numeric = [i for i in range(sample.shape[1]) if filled[i] > FILLED_MIN * filled.max()]
     rising = [i for i in numeric if labels[i].quantity in ("", "time") and _increases(sample[:, i])]
     counters = [i for i in rising if _counts_rows(sample[:, i])]
     times = [i for i in rising if i not in counters] or counters

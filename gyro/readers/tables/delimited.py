@@ -13,7 +13,8 @@ from stabilize.gyro.readers.ois_table import with_ois_columns
 from stabilize.gyro.readers.options import ReadOptions
 from stabilize.gyro.readers.orientation import read_orientation
 from stabilize.gyro.readers.tables.columns import Columns, columns_by_name, columns_by_value, requested_columns
-from stabilize.gyro.readers.tables.layout import NUMBERS_MIN, Head, TooManyColumnsError, inspect_head, read_head
+from stabilize.gyro.readers.tables.header import NUMBERS_MIN
+from stabilize.gyro.readers.tables.layout import Head, TooManyColumnsError, inspect_head, read_head
 from stabilize.gyro.readers.tables.programs import Program, find_program
 from stabilize.gyro.readers.text import HEAD_BYTES
 

@@ -78,10 +78,10 @@ def find_program(head: Head, path: Path) -> Program | None:
     for program in PROGRAMS:
         if re.match(program.header, names):
             return _betaflight(program, head.metadata) if program.format == "betaflight" else program
-    if _COUNTS.match(names) and np.all(head.sample[:, 1:4] == np.round(head.sample[:, 1:4])):
+    if _COUNTS.match(names) and not np.any(head.sample[:, 1:4] % 1 > 0):
         return _camera(path)
     unnamed = not head.header and path.name.endswith("gyro.csv") and head.sample.shape[1] == 4
-    return OPEN_CAMERA if unnamed and np.all(head.sample[:, -1] > 1e6) else None
+    return OPEN_CAMERA if unnamed and np.mean(head.sample[:, -1] > 1e6) > 0.5 else None
 
 
 def _betaflight(program: Program, metadata: dict[str, str]) -> Program:

@@ -30,7 +30,7 @@ MAX_LINES = 2 * MAX_ROWS  # with those that are blank or bad
 MAX_BYTES = 1 << 33  # of a text log
 REASONS_MAX = 1000
 _BLOCK = 256  # rows of a damaged chunk that are parsed at once before each is parsed alone
-_VALUE_MAX = 1e30  # no sensor measures more, and the square still fits a double
+VALUE_MAX = 1e30  # no sensor measures more, and the square still fits a double
 _FLOATS = msgspec.json.Decoder(list[float])
 
 
@@ -93,6 +93,8 @@ class Table:
     bad: tuple[BadLine, ...]
     unmarked: int = 0
     """Rows that were left out because they lack the gyroscope's mark."""
+    first_stamp: float = math.nan
+    """The first requested value of the first row, even if that row is bad; NaN if it is unknown."""
 
 
 def check_sample_count(count: int, name: str) -> None:
@@ -122,7 +124,7 @@ def keep_rows(values: Float, rows: Rows) -> Float:
 def table_of(values: Float, required: int, path: Path) -> Table:
     """Return the table of a file without lines, whose records (n, k) are numbered from 1. The first `required` values
     of each must be finite; other records are removed in place. Raises LogError where most records are bad."""
-    valid = rows_within(values[:, :required], math.nextafter(_VALUE_MAX, 0))
+    valid = rows_within(values[:, :required], math.nextafter(VALUE_MAX, 0))
     if valid.sum() < max(len(valid) / 2, 1):
         raise LogError(f"{path.name}: {np.sum(~valid)} of its {len(valid)} records lack a time or a value")
     line = np.arange(1, len(values) + 1, dtype=np.int32)
@@ -144,8 +146,13 @@ def read_table(
     values, line = np.empty((len(columns), 0)), np.empty(0, np.int32)
     bad: list[BadLine] = []
     good = unmarked = 0
+    first_stamp = math.nan
     for first, text, progress in _chunks(path, form):
         chunk, numbers, broken = _parse_chunk(path, text, first, form, columns, required)
+        if not good and not bad:
+            first_line = int(min([*numbers[:1], *(one.line for one in broken[:1])], default=first))
+            first_text = text.split("\n", first_line - first + 1)[first_line - first]
+            first_stamp = next(iter(parse_lines(first_text, form, columns[:1])[:, 0]), math.nan)
         bad.extend(b if len(bad) + i < REASONS_MAX else BadLine(b.line, "") for i, b in enumerate(broken))
         start, good = good, good + len(chunk)
         unmarked += sum(bool(row.strip()) for row in text.split("\n")) - len(chunk) - len(broken) if form.marks else 0
@@ -166,8 +173,9 @@ def read_table(
         raise _mostly_bad(path, bad)
     line, table = line[:good], values[:, :good].T
     if columns[0] in form.clocks:
-        table[:, 0] = np.unwrap(table[:, 0], period=DAY_S)  # past midnight
-    return Table(table, line, tuple(bad), unmarked)
+        has_time = np.isfinite(table[:, 0])
+        table[has_time, 0] = np.unwrap(table[has_time, 0], period=DAY_S)  # past midnight
+    return Table(table, line, tuple(bad), unmarked, first_stamp)
 
 
 def parse_lines(text: str, form: TextForm, columns: tuple[int, ...], required: int | None = None) -> Float:
@@ -250,7 +258,7 @@ def _parse_rows(
                     elif parsed:
                         bad.append(BadLine(int(line[i]), parsed))
         values, line = values[is_parsed], line[is_parsed]
-    valid = np.all(np.abs(values[:, :required]) < _VALUE_MAX, axis=1)
+    valid = np.all(np.abs(values[:, :required]) < VALUE_MAX, axis=1)
     bad += [BadLine(int(n), "a value is not a finite number") for n in line[~valid]]
     return values[valid], line[valid], sorted(bad, key=lambda b: b.line)
 
@@ -272,7 +280,7 @@ def _parse_numbers(text: str, form: TextForm, columns: tuple[int, ...]) -> Float
     except msgspec.DecodeError:
         return None
     values = np.frombuffer(struct.Struct(f"{len(numbers)}d").pack(*numbers))  # three times as fast as numpy.array
-    if len(values) != len(separators) or not np.abs(values).max() < _VALUE_MAX:
+    if len(values) != len(separators) or not np.abs(values).max() < VALUE_MAX:
         return None
     return values.reshape(-1, width)[:, columns]
 

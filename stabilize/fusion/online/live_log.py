@@ -59,10 +59,11 @@ class LiveLog:
         self._first_stamp: FrameStamps | None = None
         self._said: set[str] = set()
         self._is_given_up = False
+        self._lead_s = 0.0  # from the log's first row to its first usable sample
 
     def describe(self, log: GyroLog) -> None:
         """Combine what the log says of itself with the profile and the settings. Raises GyroError if one is missing."""
-        geometry, config = self.geometry, self._config
+        geometry, config, self._lead_s = self.geometry, self._config, log.lead_s
         width, no_points = round(geometry.width * geometry.pixel_aspect), np.zeros((0, 2))
         times_s = self._interval_s * np.arange(2.0)
         frames = Tracks(times_s, width, geometry.height, np.zeros(0, np.int64), no_points, no_points)
@@ -99,7 +100,8 @@ class LiveLog:
     @property
     def start_s(self) -> float | None:
         """The `gyro.start_s` that fits the latest frame; None while the log is not in use, and after a restart."""
-        start_s = self.log_time_s(self._first_stamp) - self.rates.first_s - self._config.nudge_ms / 1000
+        first_row_s = self.rates.first_s - self._lead_s
+        start_s = self.log_time_s(self._first_stamp) - first_row_s - self._config.nudge_ms / 1000
         return start_s if self.used_frames and self.unused_s < LOST_S and abs(start_s) < RESTART_GAP_S / 2 else None
 
     def weigh(self, stamp: FrameStamps | None, frame: FrameMotion) -> float:

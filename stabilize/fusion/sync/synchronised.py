@@ -61,10 +61,10 @@ def summarize_sync(comparison: Comparison, nudge_ms: float) -> GyroSync:
     unlogged_ois: OisUse = "none" if comparison.estimated_shift is None else "estimated"
     return GyroSync(
         offset_s=offset_s,
-        video_start_s=offset_s - float(match.log.time_s[0]),
+        video_start_s=offset_s - match.log.start_s,
         readout_s=float(match.sync.readout_s),
         focal_px=float(match.sync.focal_px),
         ois=unlogged_ois if match.log.ois is None else "logged",
-        start_s=offset_s - float(match.log.time_s[0]) - skipped_log_s(match.tracks, match.log, match.settings.drift),
+        start_s=offset_s - match.log.start_s - skipped_log_s(match.tracks, match.log, match.settings.drift),
         is_assumed=match.is_assumed,
     )

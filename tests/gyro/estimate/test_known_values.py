@@ -9,7 +9,7 @@ from scipy.spatial.transform import Rotation
 from stabilize.cli.gyro_logs import profile_notes
 from stabilize.gyro.errors import SyncError
 from stabilize.gyro.estimate import StatedValues, Tracks, assume_log, camera_orientation, match_logs
-from stabilize.gyro.estimate.diagnostics import lens_shift
+from stabilize.gyro.estimate.diagnostics import lens_shift, video_start_s
 from stabilize.gyro.lens import CameraProfile, save_camera_profile
 from stabilize.gyro.lens.camera_profile import without_values
 from stabilize.gyro.lens.profiles import load_profile
@@ -70,6 +70,14 @@ def test_a_profile_gives_the_lens_shift_of_a_black_clip(tmp_path, is_logged, err
     true_px = second.focal_px * simulate.World(second).lens_shift(TIME_S)
     error, true = (np.diff(shift, axis=0) for shift in (lens_shift(match).at(TIME_S) - true_px, true_px))
     assert np.linalg.norm(error) < error_max * np.linalg.norm(true)
+
+
+def test_a_stated_start_counts_from_a_first_row_that_was_dropped():
+    whole = simulate.log(FIRST)
+    lead_s = whole.time_s[4] - whole.time_s[0]
+    log = replace(whole, time_s=whole.time_s[4:], gyro_rad_s=whole.gyro_rad_s[4:], accel_m_s2=None, lead_s=lead_s)
+    match = assume_log(log, BLACK, FIRST.focal_px, stated=TRUE)
+    assert (match.sync.offset_s, video_start_s(match)) == pytest.approx((FIRST.offset_s, START_S), abs=1e-4)
 
 
 def test_a_further_clip_refines_a_profile(tmp_path):

@@ -40,8 +40,8 @@ def test_frame_times_arrive_on_the_clock_of_the_log(tmp_path, layout):
     ("rows", "problem"),
     [
         ([ns + 10**11 for ns in FRAME_NS], r"5100.250 to .* do not overlap the gyro log \(5000.000"),
-        ([*FRAME_NS[:5], "lost", *FRAME_NS[6:]], "line 6: .*not a number"),
-        ([*FRAME_NS[:5], *FRAME_NS[4:]], "line 6: the timestamp does not increase"),
+        ([*FRAME_NS[:5], *["lost"] * 15], "15 of its 20 rows have no usable timestamp"),
+        ([*FRAME_NS, *FRAME_NS], "its clock goes back after 20 frames"),
         (range(20), "no column increases"),
         (FRAME_NS[:1], "no column increases"),
         (["timestamp"], "no line with numbers"),

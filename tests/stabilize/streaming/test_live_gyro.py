@@ -102,6 +102,27 @@ def test_frame_times_give_the_start(stabilised, tmp_path):
     assert np.abs(by_table - by_start).mean() < 0.05
 
 
+@pytest.mark.parametrize("word", ["nan", "inf"])
+def test_a_bad_first_frame_time_does_not_move_the_others(word, stabilised, tmp_path):
+    rows = [f"{frame / 30 - READOUT_S / 2:.6f}" for frame in range(90)]
+    (clean := tmp_path / "clean.csv").write_text("\n".join(["timestamp_s", *rows, ""]))
+    (damaged := tmp_path / "damaged.csv").write_text("\n".join(["timestamp_s", word, *rows[1:], ""]))
+    (result, luma), (_, expected) = (
+        stabilised("--gyro", LOG, "--flow", "none", "--frame-times", table) for table in (damaged, clean)
+    )
+    assert result["gyro_fraction"] == 1 and np.abs(luma - expected).mean() < 0.02
+
+
+def test_a_lost_first_sample_does_not_move_the_start(stabilised, tmp_path):
+    header, first, *rows = LOG.read_text().splitlines(keepends=True)
+    (log := tmp_path / "imu.csv").write_text("".join([header, "#DIV/0!," + first.partition(",")[2], *rows]))
+    os.utime(log, (0, 0))
+    (result, luma), (_, expected) = (
+        stabilised("--gyro", one, "--flow", "none", "--gyro-start", START_S) for one in (log, LOG)
+    )
+    assert result["gyro_start_s"] == pytest.approx(START_S, abs=1e-4) and np.abs(luma - expected).mean() < 0.02
+
+
 @pytest.mark.parametrize("text", [(CLIPS / "walk.csv").read_text(), "", "t,gx,gy,gz\n"], ids=["other", "empty", "head"])
 def test_a_useless_log_gives_one_warning_and_the_video_of_no_log(text, stabilised, live, clip, tmp_path):
     (log := tmp_path / "imu.csv").write_text(text)
