@@ -1,8 +1,9 @@
 """Synchronise one log with a video, allowing for wrong timestamps, frame rates and units.
 
 Hypotheses are tried from the most to the least likely, until one is accepted: the logged frame times, the offset that
-the file states, any offset, another frame rate, and a log of only a part of the video. If the video is too poor to
-confirm or contradict a camera's own log, the timing in its metadata is assumed.
+the file states, any offset, another frame rate, and a log of only a part of the video. A stated offset must also fit
+about as well as the best of all. If the video is too poor to confirm or contradict a camera's own log, the timing in
+its metadata is assumed.
 """
 
 from __future__ import annotations
@@ -21,8 +22,9 @@ from stabilize.gyro.log import Float, GyroLog
 
 from .capture import Alignment, capture_times
 from .duplicates import without_duplicates
+from .evidence import Evidence
 from .frame_rate import fitting_time_scale
-from .known.assumed import NOTE, TRUSTED_NOTE, can_assume, stated_sync
+from .known.assumed import TRUSTED_NOTE, assumption_note, can_assume, stated_sync
 from .known.clock import at_logged_times, stated_offset_s
 from .ois.calibration import synchronize_with_raw_ois
 from .ois.from_video import with_lens_motion
@@ -48,6 +50,11 @@ SHORT_LOG_FRACTION = 0.6
 SHORT_LOG_MIN_S = 2.0  # a shorter log fits some part of a video by chance
 # A video can overrule its camera's metadata if it has this many matches per pair for this many seconds.
 CLEAR_MATCHES_MIN, CLEAR_S_MIN = 40, 1.0
+# Another offset replaces a stated one if it leaves so many times less noise, or unexplained shake and no more noise.
+# On the generated walk, a start that is wrong by a stride has 3.2 times the noise and 20 times the unexplained shake.
+BETTER_NOISE_RATIO, BETTER_SHAKE_RATIO = 1.3, 2.0
+BETTER_PAIRS_FRACTION = 0.8  # of the stated offset's frame pairs that it must cover; a calm part alone has less noise
+SAME_PEAK_S = 0.1  # a correlation peak this near to a fitted offset is that offset's own
 MOVING_FRACTION = 0.5  # of the log's RMS rate
 
 
@@ -116,7 +123,7 @@ def compare(frames: Tracks, log: GyroLog, settings: SyncSettings, trusted_log: G
         timed = timed or tracks
         if sync := stated_sync(timed, trusted_log or log, settings, is_trusted=trusted_log is not None):
             sync = sync if log.ois is None else with_gyro_delay(sync, timed, log)
-            notes = (TRUSTED_NOTE if trusted_log else NOTE,)
+            notes = (TRUSTED_NOTE if trusted_log else assumption_note(log, sync),)
             return Match(trusted_log or log, timed, settings, sync, image, notes, frames.time_s, is_assumed=True)
     reason = _stabilized_reason(log, settings)
     if not refused:
@@ -163,12 +170,13 @@ def _attempts(
 ) -> Iterator[Callable[[], Match | None]]:
     """Yield one function per hypothesis, most likely first. `timed` are the tracks at the logged frame times."""
     if offset_s is not None and settings.offset_range_s is None:
-        near = replace(settings, offset_range_s=(offset_s - STATED_REACH_S, offset_s + STATED_REACH_S))
+        is_certain = log.embedded and settings.offset_s is None  # a camera knows when its own video starts
+        synchronize_at = _synchronize_near if is_certain else _synchronize_at_best_peak
         if timed is not None:
             logger.debug("trying the frame times that the log states")
-            yield partial(_synchronize_in_best_unit, timed, log, near)
+            yield partial(synchronize_at, timed, log, settings, offset_s, is_timed=True)
         logger.debug("trying offsets near the stated %.3f s", offset_s)
-        yield partial(_synchronize_in_best_unit, _restrict_to_span(tracks, log.time_s[[0, -1]] - offset_s), log, near)
+        yield partial(synchronize_at, tracks, log, settings, offset_s)
         if log.camera_stabilization:  # that explains the refusal: a further search could only find a chance fit
             return
     logger.debug("trying all offsets")
@@ -178,6 +186,43 @@ def _attempts(
     if settings.offset_range_s is None and _is_short(log, tracks):
         logger.debug("trying the log on parts of the video")
         yield partial(_match_short_log, tracks, log, settings)
+
+
+def _synchronize_near(
+    tracks: Tracks, log: GyroLog, settings: SyncSettings, offset_s: float, *, is_timed: bool = False
+) -> Match:
+    """Synchronise near an offset. Unless the log has timed the frames, it may cover only some of them."""
+    near = replace(settings, offset_range_s=(offset_s - STATED_REACH_S, offset_s + STATED_REACH_S))
+    covered = tracks if is_timed else _restrict_to_span(tracks, log.time_s[[0, -1]] - offset_s)
+    return _synchronize_in_best_unit(covered, log, near)
+
+
+def _synchronize_at_best_peak(
+    tracks: Tracks, log: GyroLog, settings: SyncSettings, offset_s: float, *, is_timed: bool = False
+) -> Match:
+    """Synchronise near a stated offset, or at the highest peak of the correlation if that fits clearly better.
+
+    Steps repeat, so a start that is wrong by a stride passes every test of a single fit, with a wrong calibration.
+    """
+    stated = _synchronize_near(tracks, log, settings, offset_s, is_timed=is_timed)
+    if not stated.sync.accepted:
+        return stated
+    with suppress(SyncError):  # The log may be too long to search.
+        peak = search_offsets(visual_rates(normalize_points(tracks, settings)), tracks.interval_s, log, settings)[0]
+        distance_s = abs(peak.mid_s + peak.offset_s - float(stated.sync.log_time(np.array(peak.mid_s))))
+        if distance_s > SAME_PEAK_S:
+            other = _synchronize_near(tracks, log, settings, peak.offset_s - peak.drift * peak.mid_s, is_timed=is_timed)
+            if other.sync.accepted and _fits_clearly_better(other.sync.evidence, stated.sync.evidence):
+                logger.info("the offset %.3f s fits clearly better than the stated one", other.sync.offset_s)
+                return other
+    return stated
+
+
+def _fits_clearly_better(other: Evidence, stated: Evidence) -> bool:
+    if other.pairs < BETTER_PAIRS_FRACTION * stated.pairs or other.explained_shake < stated.explained_shake:
+        return False
+    leaves_less_shake = BETTER_SHAKE_RATIO * (1 - other.explained_shake) < 1 - stated.explained_shake
+    return (1.0 if leaves_less_shake else BETTER_NOISE_RATIO) * other.noise_px < stated.noise_px
 
 
 def _is_short(log: GyroLog, tracks: Tracks) -> bool:
@@ -196,9 +241,8 @@ def _match_short_log(tracks: Tracks, log: GyroLog, settings: SyncSettings) -> Ma
     seeds = search_offsets(visual_rates(normalize_points(tracks, settings)), tracks.interval_s, log, anywhere)
     matches = []
     for offset_s in {seed.offset_s for seed in seeds if seed.score > SEED_SCORE_RATIO_MIN * seeds[0].score}:
-        near = replace(settings, offset_range_s=(offset_s - STATED_REACH_S, offset_s + STATED_REACH_S))
         with suppress(SyncError):
-            matches.append(_synchronize_in_best_unit(_restrict_to_span(tracks, log_span_s - offset_s), log, near))
+            matches.append(_synchronize_near(tracks, log, settings, offset_s))
     fitting = [match for match in matches if match.sync.accepted and not may_fit_by_chance(match, tracks.interval_s)]
     if len(fitting) != 1:
         return None

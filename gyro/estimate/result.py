@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import re
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 
 import numpy as np
 from scipy.spatial.transform import Rotation
@@ -28,6 +28,8 @@ HIDDEN_TRANSLATION_SIGMAS = 0.5  # translation, in noise standard deviations, th
 # parallax of other translation is many times stronger than the noise.
 LEVER_FOCAL_REL_STD = 0.03
 LEVER_PARALLAX = 10.0  # strength of the parallax at which that bias is halved
+# A focal length with a smaller relative error is a measurement, even if a profile's prior is narrower still.
+MEASURED_FOCAL_REL_STD = 0.15
 REPORTED = PARAMETERS[: INDEX["log_scale"]]  # the others are fixed for most cameras
 PUBLIC_NAMES = {"log_focal": "focal_px", "readout_rows_s": "readout_s", "readout_columns_s": "readout_s"}
 
@@ -160,6 +162,27 @@ def make_result(problem: Problem, fit: Fit, evidence: Evidence, parallax: float)
         ois_model=camera.ois if fit.has_ois else None,
         has_parallax=fit.kind == MotionModel.TRANSLATION,
     )
+
+
+def measures_focal(result: SyncResult, problem: Problem) -> bool:
+    """Whether the fitted focal length is better known than its prior, and so should replace it.
+
+    If the camera hardly rotates, the gyroscope's noise pulls the fit towards a short focal length, whatever the prior.
+    With OIS, an uncertain focal length still predicts the image's motion, together with the gain that was fitted to it.
+    """
+    rel_std_max = max(float(problem.prior.std[INDEX["log_focal"]]), MEASURED_FOCAL_REL_STD)
+    return result.ois_model is not None or result.std["focal_px"] <= rel_std_max * result.focal_px
+
+
+def with_prior_lens(problem: Problem) -> Problem:
+    """Return the problem with the focal length and the distortion held at their priors."""
+    return replace(problem, prior=problem.prior.fixed("log_focal", "k1"))
+
+
+def with_prior_lens_errors(result: SyncResult, problem: Problem) -> SyncResult:
+    """Give the result of `with_prior_lens` the standard errors of the priors in the original `problem`."""
+    focal_rel_std, k1_std = (float(problem.prior.std[INDEX[name]]) for name in ("log_focal", "k1"))
+    return replace(result, std=result.std | {"focal_px": focal_rel_std * result.focal_px, "k1": k1_std})
 
 
 def self_calibrated_lens(result: SyncResult, width: int, height: int) -> Lens:

@@ -43,7 +43,7 @@ from .problem import (
     visual_rates,
 )
 from .residuals import MotionModel
-from .result import SyncResult, make_result
+from .result import SyncResult, make_result, measures_focal, with_prior_lens, with_prior_lens_errors
 from .seed import Seed, find_seeds
 from .slow_logs import sample_rate_notes
 from .solve import ROUGH, Fit, solve
@@ -126,8 +126,19 @@ def synchronize(tracks: Tracks, log: GyroLog, settings: SyncSettings | None = No
     if result.accepted:  # rivals cost time, so they are fitted only if nothing else refuses the log
         evidence = replace(evidence, rival=_rival_correlation(problems, coarse, best, fit))
         result = make_result(chosen, fit, evidence, parallax)
+    if result.accepted and not measures_focal(result, chosen):
+        result = _refit_with_prior_lens(chosen, fit, result, parallax)
     logger.debug("offset %.4f s: %s", result.offset_s, result.refusal or "accepted")
     return replace(result, notes=(*result.notes, *sample_rate_notes(log)))
+
+
+def _refit_with_prior_lens(problem: Problem, fit: Fit, free: SyncResult, parallax: float) -> SyncResult:
+    """Repeat a fit with the lens of the prior. Whether the log matches the video remains as the `free` fit found."""
+    held = with_prior_lens(problem)
+    start = replace(fit.camera, log_focal=held.prior.mean.log_focal, k1=held.prior.mean.k1)
+    refit = solve(held.obs, held.log, start, held.prior, kind=fit.kind)
+    result = with_prior_lens_errors(make_result(held, refit, free.evidence, parallax), problem)
+    return replace(result, refusal=free.refusal)
 
 
 def _refit_stabilized_video(

@@ -2,6 +2,7 @@
 
 The log is trusted while subtracting its prediction makes the image's motion smoother. Each pair adds the logarithm of
 that ratio to the log odds. When they reach their lower bound, the offset is given up and searched again.
+Steps repeat, so a stated start that is wrong by a stride is trusted too. It is therefore compared with a search.
 """
 
 from __future__ import annotations
@@ -17,7 +18,7 @@ from .camera import StreamCamera
 from .image_motion import BAND_POSITIONS, RotationBasis
 from .offset import REFERENCE_INTERVAL_S, Comparison, OffsetFilter
 from .samples import RateSeries, Series
-from .search import HISTORY_S, STEP_S, MotionHistory
+from .search import HISTORY_S, RIVAL_DISTANCE_S, STEP_S, Found, MotionHistory
 from .sensors import Sensors
 
 NOISE_SIGMAS, TOLERANCE_PX = 3.0, 0.1  # A residual is noise within so many standard errors, plus this tolerance.
@@ -27,6 +28,7 @@ ENERGY_MEMORY_S = 0.25
 FADE_IN_S = 0.2
 SEARCH_INTERVAL_S, SEARCH_SAMPLES_PER_S = 0.25, 20_000  # of video between two searches; longer in a long log
 SAME_OFFSET_S = 0.015
+CHECK_INTERVAL_S = 1.0  # between two searches that check a stated start, until one of them has a clear result
 GAIN_RANGE = 0.4, 2.0  # of the image's motion over the log's; OIS lowers it
 BIAS_PRIOR_RAD_S, BIAS_MAX_RAD_S = 0.02, 0.1  # standard deviation, and limit
 BIAS_WALK_RAD_S, BIAS_NOISE_RAD_S = 3e-4, 0.003  # its change in a second, and the error of a second's measurement
@@ -62,6 +64,7 @@ class Synchroniser:
         self._basis = None if points_px is None else RotationBasis(camera.lens, points_px, by_columns=camera.by_columns)
         self._filter = None if camera.offset_s is None else OffsetFilter(camera.offset_s, camera.drift)
         self._is_from_first_sample = camera.is_from_first_sample
+        self._is_unchecked, self._next_check_s = camera.is_from_first_sample, -np.inf
         self._history, self._next_search_s = MotionHistory(), -np.inf
         self._last_s = -np.inf
         self._log_odds, self._mean_energy = 0.0, 0.0
@@ -93,8 +96,11 @@ class Synchroniser:
         if self._basis is not None:
             shown = self._split(image, interval_s)
             self._history.add(time_s, shown)
-            if self.state in ("unsynchronised", "late") and time_s >= self._next_search_s:
+            is_lost = self.state in ("unsynchronised", "late")
+            if is_lost and time_s >= self._next_search_s:
                 self._search(time_s)
+            elif not is_lost and self._is_unchecked and time_s >= self._next_check_s:
+                self._check_stated_start(time_s)
 
         is_covered = self.sensors.covers(time_s + self.offset_s - np.array([interval_s, 0]))
         if self._filter is None or not is_covered[1]:
@@ -186,11 +192,23 @@ class Synchroniser:
             sample_s = sample_s[np.searchsorted(sample_s, time_s + self.offset_s - self._history.duration_s) :]
         self._next_search_s = time_s + max(SEARCH_INTERVAL_S, len(sample_s) / SEARCH_SAMPLES_PER_S)
         found = self._history.search(sample_s, self._grid_position)
-        if found is None or abs(found.offset_s - self.offset_s) < SAME_OFFSET_S:
+        if found is not None and not abs(found.offset_s - self.offset_s) < SAME_OFFSET_S:
+            self._adopt(found)
+
+    def _check_stated_start(self, time_s: float) -> None:
+        sample_s = self.sensors.rates.time_s
+        self._next_check_s = time_s + max(CHECK_INTERVAL_S, len(sample_s) / SEARCH_SAMPLES_PER_S)
+        if (found := self._history.search(sample_s, self._grid_position)) is None:
             return
+        self._is_unchecked = False
+        if abs(found.offset_s - self.offset_s) > RIVAL_DISTANCE_S:  # nearer, the filter is more exact than the search
+            self._adopt(found)
+
+    def _adopt(self, found: Found) -> None:
+        """Continue with an offset from a search, unless its gain fits none of the possible units."""
         factors = [factor / self.sensors.unit_factor for factor in self._camera.unit_factors or (1.0,)]
         factor = min(factors, key=lambda one: abs(np.log(found.gain / one)))
         if GAIN_RANGE[0] < found.gain / factor < GAIN_RANGE[1]:
             self.sensors.unit_factor *= factor
             self._filter, self._is_from_first_sample = OffsetFilter(found.offset_s, self._camera.drift), False
-            self._log_odds = TRUSTED_LOG_ODDS
+            self._log_odds, self._is_unchecked = TRUSTED_LOG_ODDS, False

@@ -17,11 +17,18 @@ from stabilize.gyro.estimate.evidence import Evidence, measure_evidence
 from stabilize.gyro.estimate.model import INDEX
 from stabilize.gyro.estimate.problem import Problem, SyncSettings, make_problems, normalize_points
 from stabilize.gyro.estimate.residuals import MotionModel
-from stabilize.gyro.estimate.result import SyncResult, make_result
+from stabilize.gyro.estimate.result import (
+    SyncResult,
+    make_result,
+    measures_focal,
+    with_prior_lens,
+    with_prior_lens_errors,
+)
 from stabilize.gyro.estimate.seed import Seed
 from stabilize.gyro.estimate.solve import ITERATIONS_MAX, Fit, solve
 from stabilize.gyro.estimate.tracks import Tracks
 from stabilize.gyro.log import GyroLog
+from stabilize.notes.messages import Message, Option
 
 from .clock import has_all_frames, stated_offset_s
 
@@ -59,8 +66,8 @@ def stated_seed(tracks: Tracks, log: GyroLog, settings: SyncSettings) -> Seed:
 def stated_sync(tracks: Tracks, log: GyroLog, settings: SyncSettings, *, is_trusted: bool = False) -> SyncResult | None:
     """Return an accepted synchronisation of a log that the user vouches for, or for which `can_assume` holds.
 
-    The few matches must confirm the latter, or else the result is None, unless the camera says that its stabilisation
-    was off and the conventions of its format are certain.
+    The few matches must confirm the latter, or else the result is None. They need not if the conventions of its format
+    are certain, and either the camera says that its stabilisation was off, or nothing at all can be tracked.
     """
     seed = stated_seed(tracks, log, settings)
     readout_std_s = min(settings.readout_std_s, READOUT_STD_S)
@@ -72,8 +79,18 @@ def stated_sync(tracks: Tracks, log: GyroLog, settings: SyncSettings, *, is_trus
     is_shown = min(result.evidence.explained, result.evidence.explained_shake) >= EXPLAINED_MIN
     if is_trusted and not is_shown:  # Matches that show nothing must not move what the user knows.
         return assumed
-    is_certain = log.camera_stabilization is False and not log.needs_confirmation
+    has_lens = log.format == "gpmf" or log.camera_lens is not None  # `with_wide_lens` describes a GoPro
+    is_only_source = has_lens and not result.evidence.pairs
+    is_certain = (log.camera_stabilization is False or is_only_source) and not log.needs_confirmation
     return replace(result, refusal=None, notes=()) if is_certain or is_shown else None
+
+
+def assumption_note(log: GyroLog, sync: SyncResult) -> str:
+    """Say what `stated_sync` has assumed of a camera's own log."""
+    if log.camera_stabilization is False or sync.evidence.pairs:
+        return NOTE
+    doubt = "; the file does not say whether the camera stabilised the video, and if it did, give "
+    return Message(NOTE, doubt, Option("--set", "gyro.use=off"))
 
 
 def unchecked_sync(
@@ -102,7 +119,11 @@ def _refined(tracks: Tracks, log: GyroLog, seed: Seed, settings: SyncSettings) -
     unused_readout = "readout_rows_s" if log.column_readout_s else "readout_columns_s"
     problem = replace(problem, prior=problem.prior.fixed("drift", unused_readout, "blur"))
     problem.prior.std[INDEX["offset_s"]] = OFFSET_STD_S  # in the copy that `fixed` has made
-    return make_result(problem, *fit_from_prior(problem), 0.0)
+    result = make_result(problem, *fit_from_prior(problem), 0.0)
+    if measures_focal(result, problem):
+        return result
+    held = with_prior_lens(problem)
+    return with_prior_lens_errors(make_result(held, *fit_from_prior(held), 0.0), problem)
 
 
 def fit_from_prior(problem: Problem, iterations: int = ITERATIONS_MAX) -> tuple[Fit, Evidence]:

@@ -13,7 +13,8 @@ from stabilize import analyse
 from stabilize.config import Config, with_settings
 from stabilize.fusion.sync.match import motion_tracks
 from stabilize.gyro.axis_letters import letters_to_matrix
-from stabilize.gyro.estimate import match_logs
+from stabilize.gyro.estimate import Tracks, camera_orientation, match_logs
+from stabilize.gyro.estimate.known.assumed import FOCAL_LONG_SIDES
 from stabilize.gyro.estimate.problem import SyncSettings
 from stabilize.gyro.estimate.sync import synchronize
 from stabilize.gyro.readers import Candidate, read_log
@@ -166,6 +167,27 @@ def test_karma_is_accepted() -> None:
     assert found.evidence.correlation > 0.9
     assert found.evidence.axis_correlation[1] > 0.99
     assert abs(found.offset_s) < 0.05  # one container
+
+
+def test_the_calm_start_of_karma_does_not_measure_its_focal_length() -> None:
+    """A free fit gives 248 +- 167 px, and the whole clip 552 px."""
+    video = "gyro/karma.mp4"
+    log = replace(read_log(TEST_DATA / video), embedded=True)
+    match, _ = match_logs([Candidate(log)], lambda: tracks_of(video, 6))
+    assert match.sync.accepted and match.profile is None and "focal_px" in match.sync.unobservable
+    assert match.sync.focal_px == pytest.approx(FOCAL_LONG_SIDES * match.tracks.width)
+
+
+def test_an_untrackable_gopro_clip_gets_the_rotation_of_the_clear_one() -> None:
+    """A copy that FFmpeg has written no longer says whether the camera stabilised it."""
+    video = "real_gyro/gopro/hero5.mp4"
+    log, clear = replace(read_log(TEST_DATA / video), embedded=True, camera_stabilization=None), tracks_of(video, 5)
+    black = Tracks(clear.time_s, clear.width, clear.height, clear.pair[:0], clear.prev_px[:0], clear.next_px[:0])
+    assumed, measured = (match_logs([Candidate(log)], lambda tracks=one: tracks)[0] for one in (black, clear))
+    assert assumed.sync.accepted and assumed.is_assumed and not measured.is_assumed
+    poses = (camera_orientation(one.log, one.sync).evaluate(clear.time_s[1:-1]) for one in (assumed, measured))
+    found, true = ((pose[:-1].inv() * pose[1:]).as_rotvec() for pose in poses)
+    assert np.linalg.norm(found - true) < 0.2 * np.linalg.norm(true)
 
 
 @pytest.mark.exhaustive  # test_frames_get_their_capture_times has a wrong frame rate

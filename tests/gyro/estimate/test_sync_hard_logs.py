@@ -95,3 +95,14 @@ def test_the_logged_flow_is_known_with_the_lens_shift_model():
     step_rad = simulate.World(scene).rate(tracks.time_s)[:, :2] / scene.fps
     assert result.kind == "shifts"
     assert result.evidence.flow_px == pytest.approx(result.focal_px * np.sqrt(np.mean(step_rad**2)), rel=0.15)
+
+
+@pytest.mark.parametrize(("focal_px", "is_measured"), [(520, False), (1500, True)])
+def test_a_focal_length_that_a_calm_clip_cannot_measure_stays_at_its_prior(focal_px, is_measured, monkeypatch):
+    """The gyroscope's noise pulls a free fit of the normal lens to 385 px. A long lens shows enough motion."""
+    monkeypatch.setitem(simulate.RMS_DEG, "hand", 0.02)
+    noise = {"noise_deg_s_rthz": 0.05, "noise_px": 0.05}
+    scene = simulate.Scene("hand", 3, focal_px=focal_px, features=40, translate=False, seed=2, **noise)
+    sync = synchronize(simulate.tracks(scene), simulate.log(scene))
+    assert sync.accepted and ("focal_px" in sync.unobservable) != is_measured
+    assert sync.focal_px == pytest.approx(focal_px, rel=0.3 if is_measured else 0.15)

@@ -105,6 +105,16 @@ def test_a_dark_clip_is_stabilised_by_the_stated_timing_if_the_camera_did_not(st
         assert with_log < 0.3 * without
 
 
+def test_a_gopros_log_stabilises_a_dark_clip_that_does_not_say_whether_the_camera_did(tmp_path):
+    spec = replace(CLIP, duration_s=2, lens=samples.Lens(300), gyro=replace(GYRO, axes="XYZ"))
+    truth, log = true_motion(spec), logged(spec, tmp_path)
+    stated = {"first_frame_s": GYRO.offset_s - log.origin_s + 0.01, "R_cam_gyro": np.eye(3), "embedded": True}
+    motion = darkened(truth, slice(None))
+    rotation, _ = rotation_from_comparison(motion, compared(motion, replace(log, format="gpmf", **stated)), 0)
+    with_log, without = (acceleration_error_px(truth, motion, one).mean() for one in (rotation, None))
+    assert with_log < 0.3 * without
+
+
 @pytest.mark.parametrize(("start_s", "embedded"), [(0.0, True), (0.5, True), (0.0, False)])
 def test_the_stated_timing_is_used_for_the_videos_own_log_only(start_s, embedded, tmp_path):
     """The container's clock, which is the log's too, need not start at 0."""
