@@ -35,7 +35,9 @@ class _TraceableMethods(torch.overrides.TorchFunctionMode):
             return (args[0].exp() - (-args[0]).exp()) / 2
         if func in (Tensor.asinh, torch.asinh):
             magnitude = args[0].abs()  # the formula loses precision for negative values
-            return args[0].sign() * (magnitude + (magnitude * magnitude + 1).sqrt()).log()
+            scale = magnitude.clamp(min=1)  # the square of a value above 255 would overflow in float16
+            x, one = magnitude / scale, 1 / scale
+            return args[0].sign() * (scale.log() + (x + (x * x + one * one).sqrt()).log())
         if getattr(func, "__self__", None) is Tensor.mT:
             return args[0].transpose(-2, -1)
         return func(*args, **(kwargs or {}))

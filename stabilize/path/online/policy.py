@@ -40,6 +40,8 @@ MEMORY = 12  # learned values of each parity in the state
 PROPOSALS = 2 + 2 * len(AVERAGING_S) + 2 * len(HORIZONS_S) + len(ROOM_FRACTIONS)
 STATE_SIZE = 3 * len(AVERAGING_S) + 2 * MEMORY
 LOG_RATE_MAX = 8.0
+COASTING_MAX = 250.0  # in rooms; its square fits into float16, and its feature has long been saturated
+NORM_FLOOR = 1e-2  # one more value in a soft maximum, which keeps its gradient finite at 0
 
 
 class Observation(NamedTuple):
@@ -102,9 +104,8 @@ def advise(xp: ModuleType, weights: Weights, seen: Observation, state: Array) ->
 
     speeds = xp.concat([changes, averages[..., : 2 * count] / seen.scale], -1)
     up, down = xp.asinh(push_up) / 3, xp.asinh(push_down) / 3
-    odd = xp.concat(
-        [coasting / xp.sqrt(1 + coasting * coasting / 4), xp.asinh(20 * speeds) / 3, up - down, odd_memory], -1
-    )
+    near = coasting.clip(-COASTING_MAX, COASTING_MAX)
+    odd = xp.concat([near / xp.sqrt(1 + near * near / 4), xp.asinh(20 * speeds) / 3, up - down, odd_memory], -1)
     activity = xp.asinh(20 * averages[..., 2 * count :] / seen.scale) / 3
     even = xp.concat([activity, up + down, xp.log(seen.scale / TYPICAL_ROOM).clip(-4, 2) / 2, even_memory], -1)
     is_first = xp.exp(-1e4 * seen.age_s)
@@ -118,7 +119,8 @@ def advise(xp: ModuleType, weights: Weights, seen: Observation, state: Array) ->
     gain = interval_s * xp.exp(even[..., : PROPOSALS + 2 * MEMORY].clip(max=LOG_RATE_MAX))
     pull, memory_gain = gain[..., :PROPOSALS], gain[..., PROPOSALS:]
     learned_change = odd[..., :1] * (averages[..., -2:-1] / seen.scale + abs(velocity))
-    change = (pull * xp.concat([changes, learned_change], -1)).sum(-1) / (1 + pull.sum(-1))
+    fractions = pull / (1 + pull.sum(-1)[..., None])  # divided first, or the products could overflow in float16
+    change = (fractions * xp.concat([changes, learned_change], -1)).sum(-1)
     first_shift = (mean_coasting * even[..., -len(HORIZONS_S) :]).sum(-1)
     offset = seen.offset[..., :1] - seen.scale * (
         (velocity + change[..., None]) * interval_s + is_first * first_shift[..., None]
@@ -153,8 +155,11 @@ def _limit_accelerations(xp: ModuleType, weights: Weights, seen: Observation, co
 def _soft_maximum(xp: ModuleType, values: Array) -> Array:
     """Return the 4-norm of the positive values along the last axis. Unlike their maximum, it changes smoothly."""
     positive = (values + abs(values)) / 2
-    squared = positive * positive
-    return xp.sqrt(xp.sqrt((squared * squared).sum(-1) + 1e-8)) - 1e-2
+    # The fourth power of a value above 16 overflows in float16, so the values are first divided by about their maximum.
+    scale = xp.amax(positive, -1) + NORM_FLOOR
+    relative, relative_floor = positive / scale[..., None], NORM_FLOOR / scale
+    squared, squared_floor = relative * relative, relative_floor * relative_floor
+    return scale * xp.sqrt(xp.sqrt((squared * squared).sum(-1) + squared_floor * squared_floor)) - NORM_FLOOR
 
 
 def _proposed_changes(  # noqa: PLR0917

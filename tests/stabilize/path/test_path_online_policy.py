@@ -105,3 +105,58 @@ def test_the_exported_policy_carries_its_state_like_the_solvers(tmp_path):
         exported, exported_state = session.run(None, {"state": exported_state, **seen._asdict()})
         expected, state = advise(np, bundled_weights(), seen, state)
         np.testing.assert_allclose(exported, expected, atol=1e-4)
+
+
+def driven_offsets(step, pan, frames_ahead, shake, room):
+    """Return the offsets of a crop that `step(state, observation)` advises, driven as the manual describes."""
+    position = shake * gaussian_filter1d(np.random.default_rng(0).normal(size=(110, 3)), 1.5, axis=0)
+    position = position * (0.02, 0.02, 0.006) + along_x(pan * (np.arange(110) - 10).clip(0) / FPS)
+    time_s = np.minimum(SAMPLE_TIMES_S, frames_ahead / FPS)
+    rooms = np.maximum(room * np.array([[1], [0.55], [0.25]]), 0.002)
+    state, offsets, velocity = np.zeros((3, STATE_SIZE)), [np.zeros((3, 1))], np.zeros((3, 1))
+    for frame in range(30):
+        last = position[max(frame - 1, 0), :, None]
+        ahead = np.array([np.interp(frame + time_s * FPS, np.arange(110), axis) for axis in position.T])
+        still, scalars = offsets[-1] + ahead - last, np.array([1 / FPS, frame / FPS, 0, 0])[:, None, None]
+        seen = still, rooms + 0 * still, time_s[None], rooms, (ahead[:, :1] - last) * FPS, velocity, *scalars
+        advised, state = step(state, Observation(*seen))
+        assert np.isfinite(advised).all() and np.isfinite(state).all()
+        offsets.append(advised.clip(-rooms, rooms))
+        velocity = (still[:, :1] - offsets[-1]) * FPS * (frame > 0)
+    return offsets
+
+
+@pytest.fixture(scope="module")
+def half_precision_step():
+    """The exported policy with every operation in float16, which is the default of Core ML and QNN."""
+    pytest.importorskip("torch")
+    pytest.importorskip("onnxruntime")
+    onnx = pytest.importorskip("onnx")
+    from onnx.reference import ReferenceEvaluator  # ONNX Runtime would compute in float32 on a CPU
+    from onnxruntime.transformers.float16 import convert_float_to_float16
+    from onnxruntime.transformers.onnx_model import OnnxModel
+
+    from stabilize.training.export_policy import policy_to_onnx
+
+    model = onnx.load_from_string(policy_to_onnx()[0])
+    half = OnnxModel(convert_float_to_float16(model, keep_io_types=True, op_block_list=[], max_finite_val=65504.0))
+    half.topological_sort()
+    evaluator = ReferenceEvaluator(half.model)
+
+    def step(state, seen):
+        inputs = {name: one.astype(np.float32) for name, one in {"state": state, **seen._asdict()}.items()}
+        with np.errstate(over="ignore"):  # in a negative exponent, whose power is 0 either way
+            return evaluator.run(None, inputs)
+
+    return step
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    "case",  # the pan in units per second, the look-ahead in frames, the amount of shake, and the room
+    [(0, 9, 4, 0.2), (0.5, 0, 1, 0.2), (1, 29, 1, 0.2), (2, 60, 1, 0.2), (2, 0, 1, 0.01), (2, 60, 1, 0.002)],
+    ids=str,
+)
+def test_the_exported_policy_gives_the_same_crop_in_float16(case, half_precision_step):
+    expected = driven_offsets(lambda state, seen: advise(np, bundled_weights(), seen, state), *case)
+    np.testing.assert_allclose(driven_offsets(half_precision_step, *case), expected, atol=1 / PX)
