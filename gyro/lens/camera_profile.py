@@ -66,6 +66,7 @@ QUANTITIES = {
     "exposure_ms": Quantity("of the calibration, and of clips that state none", 0, 1000),
     "drift_percent": Quantity("by which the log's clock runs faster than the video's", -10, 10),
     "time_scale": Quantity("real seconds per second of video, as in slow motion", 0.001, 1000),
+    "timestamp_error_ms": Quantity("RMS by which frames are captured off the video's timestamps", 0, 1000),
     "ois_gain": Quantity("fraction of a fast rotation that the lens cancels; 0 without OIS", 0, 5),
     "ois_centring_x_s": Quantity("time constant of its horizontal return to the centre", 0.01, 10),
     "ois_centring_y_s": Quantity("time constant of its vertical return", 0.01, 10),

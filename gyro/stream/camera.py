@@ -44,6 +44,8 @@ class StreamCamera:
     """By which the log's clock runs faster than the frames'."""
     time_scale: float = 1.0
     """Real seconds per second of the frames' timestamps."""
+    timing_error_s: float = 0.0
+    """RMS error of the frames' times, if neither the image nor recorded frame times correct it."""
     exposure_s: float = 0.0
     """Of frames whose timestamps come without one."""
     unit_factors: tuple[float, ...] = ()
@@ -104,6 +106,7 @@ def stream_camera(
         bool(known.column_readout_s),
         drift=settings.drift if stamps is None else 0.0,
         time_scale=profile.value("time_scale", 1.0) if stamps is None else 1.0,
+        timing_error_s=profile.value("timestamp_error_ms") / 1000 if stamps is None and not has_image else 0.0,
         exposure_s=recording.exposure_s or 0.0,
         unit_factors=tuple(factor for _, factor in known.possible_units),
         ois_scale=_ois_scale(recording) if log.may_have_ois else None,

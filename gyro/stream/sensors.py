@@ -13,6 +13,8 @@ from .samples import RateSeries, Series
 
 EXTRAPOLATED_S = 0.01  # before the first sample and after the newest one, in which the middle of a frame may lie
 SIMULATED_MAX_S = 600.0  # of the lens at once
+ERROR_SIGMAS = np.linspace(-2.5, 2.5, 21)  # at which a normally distributed error of the time is sampled
+TIMING_ERROR_MAX_S = 0.04  # A larger error comes from frames that one clip has lost, and says little about the next.
 
 
 class Sensors:
@@ -58,6 +60,18 @@ class Sensors:
             if len(self._predicted.time_s) > 1:
                 poses[..., 3:] = camera.lens.K[0, 0] * self._predicted.at(time_s - camera.ois_model.delay_s)
         return poses
+
+    def expected_poses(self, time_s: Float) -> Float:
+        """Return the mean of the `poses` over the error of the times.
+
+        A vibration that is corrected more than a sixth of its period off its time gets stronger. The mean is the
+        estimate with the least squared error: it keeps slow motion, and leaves out what cannot be timed.
+        """
+        error_s = min(self._camera.timing_error_s, TIMING_ERROR_MAX_S)
+        if not error_s:
+            return self.poses(time_s)
+        weights = np.exp(-0.5 * ERROR_SIGMAS**2)
+        return np.asarray(weights / weights.sum() @ self.poses(time_s[..., None] + error_s * ERROR_SIGMAS))
 
     def _angle(self, time_s: Float) -> Float:
         return np.asarray(self.rates.angle(time_s) @ (self.unit_factor * self._camera.mount.T))

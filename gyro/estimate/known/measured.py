@@ -28,6 +28,8 @@ STD_MAX = {"k1": 0.06, "readout_ms": 7.0, "ois_delay_ms": 2.0} | dict.fromkeys(M
 SIGMAS = 3.0  # A value that is this many standard errors from 0 is better than none, whatever its error.
 TIME_SHIFT_MAX_S = 0.25  # a larger difference from the stated time belongs to an edited clip, not to the camera
 INFERRED_EXPOSURE_STD_S = 0.006  # an exposure time that is inferred from a shift includes twice the gyroscope's delay
+TIMESTAMP_ERROR_MIN_MS = 1.0  # many containers round timestamps by as much
+TIMESTAMP_ERROR_REL_STD = 0.5  # the error wanders slowly, so a clip holds only a few independent samples of it
 IDENTIFYING_SAMPLES = 100_000
 # Independent measurements of this many values agree within so many standard errors in under 1 of 1,000 cases.
 REPEATED_VALUES_MIN, REPEATED_SIGMAS = 4, 0.25
@@ -134,6 +136,12 @@ def _timing(match: Match, recording: Recording) -> dict[str, Known]:
         scale = float(np.median(captured_s / stamped_s))
         if captured_s.all() and abs(scale - 1) > match.settings.max_drift:
             values["time_scale"] = Known(scale * (1 + sync.drift), scale * sync.std.get("drift", 0.0))
+        else:
+            scale = 1.0
+        # The error counts from the first frame, because that is the one whose time a user states.
+        error_ms = 1000 * float(np.sqrt(np.mean(np.cumsum(captured_s - scale * stamped_s) ** 2)))
+        if error_ms > TIMESTAMP_ERROR_MIN_MS:
+            values["timestamp_error_ms"] = Known(error_ms, TIMESTAMP_ERROR_REL_STD * error_ms)
     # Where capture times were corrected, the drift is a property of this clip alone.
     is_on_video_clock = match.timestamp_s is not None and np.array_equal(match.capture_s, match.timestamp_s)
     if is_on_video_clock and abs(sync.drift) > SIGMAS * sync.std.get("drift", 0.0):

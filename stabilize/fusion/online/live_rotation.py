@@ -74,7 +74,7 @@ class LiveRotation:
         time_s = np.array([log.log_time_s(stamp) for stamp in islice(self._stamps, start, start + frames)])
         is_covered = log.sync.sensors.covers(time_s)
         time_s = np.where(is_covered, time_s, time_s[is_covered][0] if is_covered.any() else log.rates.first_s)
-        poses = log.sync.sensors.poses(time_s[:, None] + log.camera.readout_s * LINE_POSITIONS)
+        poses = log.sync.sensors.expected_poses(time_s[:, None] + log.camera.readout_s * LINE_POSITIONS)
         # The angles are small, so differences of the integral stand for rotation vectors.
         angle, shift_px = poses[..., :3], poses[..., 3:] - poses[0, MIDDLE_BAND, 3:]
         camera = CameraRotation(
