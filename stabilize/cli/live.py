@@ -81,7 +81,7 @@ Patience = Annotated[
         max=3600,
         metavar="SECONDS",
         help="Reconnect if a camera or stream sends nothing for this long.\n"
-        "Once an output URL is open, stop if its reader takes nothing for this long.",
+        "Stop if the server of an output URL does not answer, or takes nothing, for this long.",
     ),
 ]
 

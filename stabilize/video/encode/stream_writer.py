@@ -11,7 +11,6 @@ from contextlib import ExitStack, contextmanager, suppress
 from dataclasses import replace
 from fractions import Fraction
 from functools import partial
-from io import FileIO
 from types import SimpleNamespace
 from typing import Any
 
@@ -28,6 +27,7 @@ from stabilize.terminal.streams import write_all
 from stabilize.video.decode.open_input import OpenInput
 from stabilize.video.descriptions import log_encoding
 from stabilize.video.encode.codecs import Encoding
+from stabilize.video.encode.connection import HANDSHAKE_SCHEMES, Connection
 from stabilize.video.encode.containers import STREAMS
 from stabilize.video.encode.destinations import FORMATS, Destination, open_pipe, reader_gone
 from stabilize.video.encode.encoder import FrameEncoder, ordinary_scheduling
@@ -60,7 +60,7 @@ class StreamWriter(GeneratorContext):
     """Writes frames of one size, with the other tracks of their `source`, to a destination. A context manager.
 
     Raises UsageError for settings that do not fit. Raises OutputError if the destination cannot be reached, if its
-    reader goes away, or if an open connection takes no data for `patience_s`. An error names only the host of a URL.
+    reader goes away, or if a server does not answer or takes no data for `patience_s`. Errors name only a URL's host.
     """
 
     def __init__(
@@ -77,8 +77,9 @@ class StreamWriter(GeneratorContext):
         self._patience_s, self._is_over = patience_s, is_over
         self.plan = _plan_stream(source, destination, config, size)
         self._track_notes: list[Note] = []
-        self._is_open = self._is_stuck = False  # the latter once a write has not completed
-        self._pipe_error: BaseException | None = None
+        self._is_open = self._is_stuck = False  # the latter while a thread waits for the network
+        self._has_failed = False  # once `_write_bytes` has caught an error
+        self._write_error: BaseException | None = None
 
     @property
     def warnings(self) -> tuple[Note, ...]:
@@ -96,7 +97,7 @@ class StreamWriter(GeneratorContext):
             with self._errors():
                 self._open(stack)
             yield
-            if self._is_stuck:  # A signal has ended a write to a reader that stalls.
+            if self._is_stuck or self._has_failed:  # A signal has ended a write to a reader that stalls.
                 return
             with self._errors():
                 self._send(partial(self._mux, self._encoder.finish() if self._encoder.frames else ()))
@@ -105,16 +106,14 @@ class StreamWriter(GeneratorContext):
 
     def _open(self, stack: ExitStack) -> None:
         destination, plan = self._destination, self.plan
-        place: Any = _with_packet_size(destination)
-        if not destination.scheme:
-            place = SimpleNamespace(
-                write=partial(self._write_to_pipe, stack.enter_context(open_pipe(destination, self._is_over)))
-            )
+        place = self._open_place(stack)
         options = {"flush_packets": "1", "max_interleave_delta": str(INTERLEAVE_MAX_US)}
         muxer = destination.muxer
         options |= MUXER_OPTIONS.get(muxer, {})
+        if muxer == "rtsp":
+            options["timeout"] = str(round(self._patience_s * 1e6))
         self._output = av.open(place, "w", format=muxer, container_options=options, **METADATA_OPTIONS)
-        stack.callback(self._close)
+        stack.callback(self._close, self._output)
         self._encoder = FrameEncoder(self._output, plan)
         self._encoder.stream.codec_context.max_b_frames = 0
         self._copy = TrackCopy(self._source.container, self._output, plan.info, plan.container, recording=True)
@@ -122,22 +121,41 @@ class StreamWriter(GeneratorContext):
         self._encoder.open_device()
         with ordinary_scheduling(), self._encoder.allocation_errors(), _default_stop_signals(destination):
             self._output.start_encoding()
+        self._raise_write_error()
         self._is_open, self._source.tracks.indices = True, self._copy.indices
         self._copy.start(self._source.tracks)
 
-    def _close(self) -> None:
-        if not (self._is_stuck and self._destination.scheme):  # otherwise a thread is still inside the container
-            with suppress(av.FFmpegError, OSError, OutputError):
-                self._send(self._output.close)
+    def _open_place(self, stack: ExitStack) -> Any:
+        """Return what the muxer writes to: a URL that FFmpeg opens, or an object with the method `write`."""
+        destination = self._destination
+        if not destination.scheme:
+            pipe = stack.enter_context(open_pipe(destination, self._is_over))
+            return SimpleNamespace(write=partial(self._write_bytes, partial(write_all, pipe)))
+        if destination.scheme not in HANDSHAKE_SCHEMES:
+            return _with_packet_size(destination)
+        with _default_stop_signals(destination):
+            connection = Connection(destination.place, self._patience_s)
+        stack.callback(self._close, connection)
+        return SimpleNamespace(write=partial(self._write_bytes, connection.write))
 
-    def _write_to_pipe(self, pipe: FileIO, data: bytes) -> int:
+    def _close(self, output: Any) -> None:
+        if not self._is_stuck:  # otherwise a thread is still inside the container
+            with suppress(av.FFmpegError, OSError, OutputError):
+                self._send(output.close)
+
+    def _write_bytes(self, write: Callable[[bytes], None], data: bytes) -> int:
         """Keep an error for `_send`, because PyAV would print it. Then discard what FFmpeg still flushes."""
-        if not self._is_stuck:
+        if not self._has_failed:
             try:
-                write_all(pipe, data)
+                write(data)
             except BaseException as error:  # noqa: BLE001 - also that of a stop signal
-                self._is_stuck, self._pipe_error = True, error
+                self._has_failed, self._write_error = True, error
         return len(data)
+
+    def _raise_write_error(self) -> None:
+        error, self._write_error = self._write_error, None
+        if error is not None:
+            raise error
 
     def _mux(self, packets: Iterable[Any]) -> None:
         info = self.plan.info
@@ -151,9 +169,7 @@ class StreamWriter(GeneratorContext):
         """Call a function that writes. FFmpeg waits for the network without limit, so that runs in another thread."""
         if not self._destination.scheme:
             write()
-            error, self._pipe_error = self._pipe_error, None
-            if error is not None:
-                raise error
+            self._raise_write_error()
             return
         result: Future[None] = Future()
 
@@ -169,10 +185,15 @@ class StreamWriter(GeneratorContext):
         thread.start()
         thread.join(self._patience_s)
         if thread.is_alive():
-            waited = f"{self._destination.name}: the reader has taken no data for {self._patience_s:g} s; check it, "
-            raise OutputError(Message(waited, "or raise ", Option("--timeout")))
+            raise self._timeout_error()
         self._is_stuck = False
         result.result()
+        self._raise_write_error()
+
+    def _timeout_error(self) -> OutputError:
+        what = "the reader has taken no data" if self._is_open else "the server has not answered"
+        waited = f"{self._destination.name}: {what} for {self._patience_s:g} s; check it, or raise "
+        return OutputError(Message(waited, Option("--timeout")))
 
     @contextmanager
     def _errors(self) -> Iterator[None]:
@@ -184,6 +205,8 @@ class StreamWriter(GeneratorContext):
             reason = f"{name}: the installed FFmpeg libraries do not support {scheme}; pipe the output of "
             raise OutputError(Message(reason, Option("--format", "mpegts"), " to a program that does")) from None
         except (av.FFmpegError, OSError) as error:
+            if isinstance(error, av.TimeoutError) and scheme in HANDSHAKE_SCHEMES:
+                raise self._timeout_error() from None
             if memory_shortage(error):
                 raise MemoryError from None
             if getattr(error, "errno", None) in READER_GONE or (self._is_open and isinstance(error, av.EOFError)):

@@ -5,7 +5,6 @@ Every listener is this test's own, on the loopback interface.
 
 from __future__ import annotations
 
-import io
 import json
 import os
 import socket
@@ -15,10 +14,8 @@ import threading
 import time
 from collections.abc import Iterator
 from dataclasses import replace
-from fractions import Fraction
 from pathlib import Path
 
-import av
 import numpy as np
 import pytest
 
@@ -31,46 +28,12 @@ from stabilize.streaming.sources import find_source
 from stabilize.video.encode.destinations import find_destination, without_secrets
 from stabilize.video.encode.stream_writer import StreamWriter
 from stabilize.video.y4m import plain_frame
+from tests.stabilize.streaming.flashes import FPS, assert_whole, flashes_and_beeps, write_flashes
 
 pytestmark = pytest.mark.timeout(240)
 needs_pipes = pytest.mark.skipif(not hasattr(os, "mkfifo"), reason="needs named pipes")
-ROOT, FPS, SAMPLE_RATE = Path(__file__).parents[3], 10, 48000
+ROOT = Path(__file__).parents[3]
 QUICK = ("--look-ahead", "2", "--set", "motion.mesh=false")
-
-
-def write_flashes(path: Path, seconds: int) -> Path:
-    """Write a clip with a white frame and a beep in the middle of every second."""
-    with av.open(str(path), "w") as out:
-        video = out.add_stream("libx264", rate=FPS, width=64, height=48, options={"preset": "veryfast"})
-        audio = out.add_stream("aac", rate=SAMPLE_RATE, layout="mono")
-        beep = np.sin(np.arange(SAMPLE_RATE // FPS, dtype=np.float32) / 8)[None]
-        for number in range(seconds * FPS):
-            is_lit = number % FPS == FPS // 2
-            image = av.VideoFrame.from_ndarray(np.full((48, 64, 3), 255 if is_lit else 60, np.uint8))
-            sound = av.AudioFrame.from_ndarray(0.5 * is_lit * beep, "fltp", "mono")
-            sound.sample_rate, sound.pts, sound.time_base = SAMPLE_RATE, number * beep.size, Fraction(1, SAMPLE_RATE)
-            out.mux([*video.encode(image), *audio.encode(sound)])
-        out.mux([*video.encode(None), *audio.encode(None)])
-    return path
-
-
-def flashes_and_beeps(data: bytes) -> tuple[np.ndarray, np.ndarray, int]:
-    """Return when the flashes and the beeps of a stream begin, and its number of frames."""
-    flashes, loud, frames = [], [], 0
-    with av.open(io.BytesIO(data)) as stream:
-        for frame in stream.decode():
-            if isinstance(frame, av.VideoFrame):
-                frames += 1
-                flashes += [frame.time] * bool(frame.to_ndarray(format="gray").mean() > 200)
-            else:
-                loud += list(frame.time + np.flatnonzero(frame.to_ndarray()[0] > 0.25)[:1] / frame.sample_rate)
-    return np.array(flashes), np.array(loud)[np.diff(loud, prepend=-1) > 0.3], frames
-
-
-def assert_whole(data: bytes, seconds: int = 2) -> None:
-    flashes, beeps, frames = flashes_and_beeps(data)
-    assert frames == seconds * FPS and len(flashes) == seconds
-    np.testing.assert_allclose(beeps, flashes, atol=0.03)  # less than a frame at 30 fps
 
 
 @pytest.fixture(scope="module")
@@ -164,6 +127,37 @@ def test_an_rtmp_server_gets_the_stream(clip, live, server, tmp_path):
             assert result[0] == 4 and "connection refused" in result[2] and "SECRET" not in result[2]
         assert result[0] == 0 and process.wait(60) == 0
     assert_whole((tmp_path / "got.mkv").read_bytes())
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("scheme", ["rtmp", "rtsp", "rtmps", "https"])
+@pytest.mark.ci_cases("rtmp", "rtsp")
+def test_a_server_that_never_answers_is_given_up(scheme, clip, server):
+    """It runs in a child, because a wait inside FFmpeg would also block this test's own time limit."""
+    url = f"{scheme}://127.0.0.1:{server.getsockname()[1]}/live/SECRET|x"
+    command = [sys.executable, "-m", "stabilize", "live", clip, "-o", url, "--timeout", "0.2", *QUICK]
+    result = subprocess.run(command, cwd=ROOT, capture_output=True, text=True, timeout=200, check=False)
+    assert result.returncode == 4 and "SECRET" not in result.stderr and "Traceback" not in result.stderr
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("leaves", "reason"), [(True, "gone away"), pytest.param(False, "taken no data", marks=pytest.mark.exhaustive)]
+)
+def test_an_rtmp_server_that_leaves_or_stalls_is_an_error(leaves, reason, clip, server):
+    url = f"rtmp://127.0.0.1:{server.getsockname()[1]}/live/key"
+    server.close()
+    program = "import av, sys; stream = av.open(sys.argv[1], options={'listen': '1'})" + "; input()" * (not leaves)
+    with subprocess.Popen([sys.executable, "-c", program, url], stdin=subprocess.PIPE) as process:
+        try:
+            while True:  # until it listens
+                with pytest.raises(OutputError) as caught:
+                    send_noise(clip, url, "flv", patience_s=60 if leaves else 5)
+                if "connection refused" not in str(caught.value) or process.poll() is not None:
+                    break
+        finally:
+            process.kill()
+    assert reason in str(caught.value)
 
 
 def send_noise(clip: Path, target: str, name: str, patience_s: float = 60) -> None:
