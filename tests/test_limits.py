@@ -30,6 +30,8 @@ LIMITS = [  # subject, quantity, unit, and the constant in the package `stabiliz
     ("preview", "duration", "s", "cli.run.PREVIEW_S_MAX"),
     ("page of `inspect`", "embedded video", "MiB", "inspection.page.VIDEO_BYTES_MAX"),
     ("live input", "data before the first frame", "MiB", "streaming.packets.FIRST_BYTES_MAX"),
+    ("live network source", "buffered video", "s", "streaming.jitter_buffer.DURATION_MAX_S"),
+    ("live network source", "buffered packets", "MiB", "streaming.jitter_buffer.BYTES_MAX"),
     ("live gyroscope log", "samples that are kept", "samples", "gyro.stream.samples.SAMPLES_MAX"),
     ("motion or path file", "length", "frames", "storage.archive.FRAMES_MAX"),
     ("motion file", "point matches", "matches", "storage.motion_file.MATCHES_MAX"),

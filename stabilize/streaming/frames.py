@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Iterator
 
+from stabilize.errors import InputError
 from stabilize.runtime.parallel import prefetch
 from stabilize.streaming.route import Arrival, Decision, LiveRoute
 from stabilize.video.frame import Frame
@@ -13,8 +14,12 @@ def routed_frames(route: LiveRoute, frames: Iterable[Frame]) -> Iterator[Frame]:
     """Yield the stabilised frames. Frame k does not wait for any frame after k + `look_ahead`."""
 
     def decisions(arrivals: Iterator[Arrival]) -> Iterator[Decision]:
-        for arrival in arrivals:
-            yield from route.decide(arrival)
+        try:
+            for arrival in arrivals:
+                yield from route.decide(arrival)
+        except InputError:  # The source has broken off, but the frames in the look-ahead have arrived.
+            yield from route.finish()
+            raise
         yield from route.finish()
 
     with (

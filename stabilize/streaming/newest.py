@@ -19,9 +19,9 @@ class SilenceError(Exception):
 class Newest(Generic[T]):
     """Iterates over `items`, which another thread draws as they come; of those that wait the oldest are dropped.
 
-    With `drops` off none is, and the source has to wait. Where `is_over` says so, those that wait are the last. Raises
-    what the source raises, after the items before, and SilenceError where nothing comes for `patience_s`. A source that
-    fell silent is given to `release` as soon as no thread waits in it any more.
+    While `drops` returns False none is, and the source has to wait. Where `is_over` says so, those that wait are the
+    last. Raises what the source raises, after the items before, and SilenceError where nothing comes for `patience_s`.
+    A source that fell silent is given to `release` as soon as no thread waits in it any more.
     """
 
     def __init__(
@@ -29,12 +29,11 @@ class Newest(Generic[T]):
         items: Iterator[T],
         waiting_max: int = 2,
         *,
-        drops: bool = True,
+        drops: Callable[[], bool] = lambda: True,
         patience_s: float = threading.TIMEOUT_MAX,
         is_over: Callable[[], bool] = lambda: False,
         release: Callable[[], None] = lambda: None,
     ) -> None:
-        self.dropped = 0
         self._items, self._most, self._drops = items, waiting_max, drops
         self._patience_s, self._is_over, self._release = patience_s, is_over, release
         self._waiting: deque[T] = deque()
@@ -62,9 +61,8 @@ class Newest(Generic[T]):
         """False where nobody wants it any more."""
         with self._changed:
             while len(self._waiting) == self._most and not (self._left or self._is_over()):
-                if self._drops:
+                if self._drops():
                     self._waiting.popleft()
-                    self.dropped += 1
                 else:
                     self._changed.wait(LOOK_S)
             self._waiting.append(item)

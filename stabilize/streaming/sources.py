@@ -19,6 +19,7 @@ from stabilize.notes import live as live_notes
 from stabilize.notes.messages import Message, Option
 from stabilize.settings import DecodeConfig
 from stabilize.settings.values import HwAccel
+from stabilize.streaming.jitter_buffer import JitterBuffer
 from stabilize.streaming.newest import SilenceError
 from stabilize.streaming.packets import LivePackets, first_frame
 from stabilize.video.decode.container import pick_video
@@ -26,6 +27,7 @@ from stabilize.video.decode.hwaccel import with_hwaccel
 from stabilize.video.decode.interlace_detection import with_flagged_interlacing, with_interlacing
 from stabilize.video.decode.open_input import OpenInput
 from stabilize.video.decode.reader import read_frames
+from stabilize.video.decode.timestamps import nominal_step
 from stabilize.video.encode.destinations import check_url_spelling, without_secrets
 from stabilize.video.frame import Frame
 from stabilize.video.metadata.colour import Colour
@@ -43,10 +45,12 @@ CAMERAS: dict[str, dict[str, str]] = {
     "gdigrab": {},
     "x11grab": {},
 }
-# FFmpeg's options. The first drops what came while the format was looked for: right for a camera, wrong for a pipe.
+# FFmpeg's options. The first drops what came while the format was looked for: right only for a camera.
 NEWEST, AT_ONCE = {"fflags": "nobuffer"}, {"analyzeduration": "500000"}
 # A file that grows has no end yet, where FFmpeg would look for its duration, and wait.
 FOLLOW = AT_ONCE | {"follow": "1", "skip_estimate_duration_from_pts": "1"}
+PLAYLISTS = (".m3u8", ".mpd")  # of HLS and DASH
+SEGMENT_PAUSE_S = 15.0  # A segment lasts up to 10 s, and FFmpeg may notice the next one half a segment late.
 
 
 @dataclass(frozen=True, slots=True)
@@ -61,6 +65,15 @@ class Opened:
     """Of a Y4M source."""
     warnings: Callable[[], tuple[str, ...]] = tuple
     """What was damaged so far."""
+    buffer: JitterBuffer | None = None
+    """Of a network source."""
+
+    def close(self) -> None:
+        """Close a source whose frames are no longer read."""
+        if self.buffer is not None:
+            self.buffer.stop()
+            self.buffer.join()
+        self.input.container.close()
 
 
 @dataclass(frozen=True, slots=True)
@@ -75,6 +88,8 @@ class Source:
     """Whether it waits for whoever reads it; a camera and the network go on without."""
     path: Path | None = None
     """Of a file."""
+    pause_s: float = 0.0
+    """How long it may send nothing while all is well."""
 
 
 def find_source(
@@ -90,10 +105,9 @@ def find_source(
 
     With `follow`, a file is read on while it grows. `fps` is asked of a camera; None: its usual rate. A connection that
     is silent for `patience_s` is given up, even if nobody waits for it any more. With `counts_frames`, FFmpeg
-    discards no frame while it opens the source, so that a table of frame times stays in step. Raises UsageError.
+    discards no frame while it opens a camera, so that a table of frame times stays in step. Raises UsageError.
     """
     check_url_spelling(name)
-    newest = {} if counts_frames else NEWEST
     kind, _, place = name.partition(":")
     is_address = place.startswith("//") and kind != "file"
     shown = without_secrets(name) if is_address else name
@@ -117,10 +131,13 @@ def find_source(
         return Source("standard input", partial(_stdin, hwaccel), waits=True)
     if kind in CAMERAS:
         options = CAMERAS[kind] if fps is None else {"framerate": f"{fps:g}"}
+        newest = {} if counts_frames else NEWEST
         return Source(name, partial(_camera, name, kind, place, newest | options, hwaccel), waits=False)
     if is_address:
-        open_address = partial(_open, shown, name, None, newest, timeout=patience_s)
-        return Source(shown, partial(_stream, open_address, shown, hwaccel, breaks_off=True), waits=False)
+        pause_s = SEGMENT_PAUSE_S if name.partition("?")[0].lower().endswith(PLAYLISTS) else 0.0
+        open_address = partial(_open, shown, name, None, {}, timeout=patience_s + pause_s)
+        open_stream = partial(_stream, open_address, shown, hwaccel, breaks_off=True, protocol=kind.lower())
+        return Source(shown, open_stream, waits=False, pause_s=pause_s)
     if follow:
         growing = file_errors()(partial(open_video, name, FOLLOW))
         return Source(name, partial(_stream, growing, name, hwaccel), waits=True, path=Path(name))
@@ -176,8 +193,13 @@ def _open(name: str, place: Any, camera: str | None, options: dict[str, str], ti
         raise InputError(f"{name}: cannot be read ({str(getattr(error, 'strerror', None) or error).lower()})") from None
 
 
-def _stream(open_container: Callable[[], Any], name: str, hwaccel: HwAccel, breaks_off: bool = False) -> Opened:
-    """Video that can be read only once. Where it `breaks_off`, that is an error; a file or pipe just ends."""
+def _stream(
+    open_container: Callable[[], Any], name: str, hwaccel: HwAccel, *, breaks_off: bool = False, protocol: str = ""
+) -> Opened:
+    """Video that can be read only once. Where it `breaks_off`, that is an error; a file or pipe just ends.
+
+    A network source, which has a `protocol`, is read through a jitter buffer.
+    """
     container = open_container()
     try:
         stream = pick_video(container, name)
@@ -190,8 +212,34 @@ def _stream(open_container: Callable[[], Any], name: str, hwaccel: HwAccel, brea
         container.close()  # or it could not be opened again
         raise
     source = OpenInput(info, container, _tracks_of(info), packets.demux)
-    reading = read_frames(source)
-    return Opened(source, reading, warnings=lambda: reading.report.warnings)
+    buffer = None
+    if protocol:
+        # Only a finished file or playlist has a duration, and a web server sends it as fast as it is read.
+        is_recorded = protocol in ("http", "https") and bool(container.duration)
+        interval_s = nominal_step(stream) * stream.time_base
+        buffer = JitterBuffer(packets.demux(), stream.index, interval_s, is_recorded=is_recorded)
+        source = replace(source, demux=buffer.demux, skips=buffer.skips)
+    return _decoded(source, buffer)
+
+
+def _decoded(source: OpenInput, buffer: JitterBuffer | None) -> Opened:
+    """Decode a stream. If it breaks off or falls silent, that is raised after the frames that the decoder holds."""
+    errors: list[Exception] = []
+
+    def packets_until_error(streams: Any = None) -> Iterator[Any]:
+        assert source.demux is not None
+        try:
+            yield from source.demux(streams)
+        except (InputError, SilenceError) as error:
+            errors.append(error)
+
+    def frames() -> Iterator[Frame]:
+        yield from reading
+        if errors:
+            raise errors[0]
+
+    reading = read_frames(replace(source, demux=packets_until_error))
+    return Opened(source, frames(), warnings=lambda: reading.report.warnings, buffer=buffer)
 
 
 def _tracks_of(info: MediaInfo) -> PassedTracks:

@@ -220,6 +220,8 @@ class FrameReader(Generic[T]):
             except av.FFmpegError:
                 self._record.add_refused(packet)
                 frames = []
+            if packet is None:
+                _flush(decoder)
             for frame in frames:
                 self._record.add_received(frame)
                 self._count(damaged=int(frame.is_corrupt and self._coded.contains(frame.pts)))
@@ -232,14 +234,20 @@ class FrameReader(Generic[T]):
         tracks = self._shared.tracks if self._shared is not None else PassedTracks()
         demux = (self._shared and self._shared.demux) or container.demux
         streams = [s for s in container.streams if s is stream or s.index in tracks.indices]
+        follows_skip = False
         try:
             for packet in demux() if self._record.needs_all_streams else demux(streams):
                 if packet.size:  # an empty packet would flush the decoder
                     self._record.add_demuxed(packet)
-                    if packet.stream is stream:
-                        yield packet
-                    else:
+                    if packet.stream is not stream:
                         tracks.add(packet)
+                    elif self._shared is not None and self._shared.skips(packet):
+                        follows_skip = True
+                    else:
+                        if follows_skip and packet.is_keyframe:  # The decoder has to start anew, as after a seek.
+                            yield None
+                        follows_skip = False
+                        yield packet
         except av.FFmpegError as error:
             self.report = replace(self.report, failure=str(error.strerror).lower())
             tracks.is_cut_short = bool(tracks.indices)

@@ -26,6 +26,8 @@ class OpenInput:
     """Packets of other tracks that wait for the writer."""
     demux: Callable[..., Iterator[Any]] | None = None
     """Yields its packets in place of `container.demux`: live video is more than that can read."""
+    skips: Callable[[Any], bool] = lambda _: False
+    """Says of each video packet whether to leave it undecoded, as live video does to catch up."""
 
 
 @contextmanager

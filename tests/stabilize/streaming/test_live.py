@@ -162,7 +162,7 @@ def test_a_source_that_does_not_wait_loses_its_oldest_frames_only() -> None:
     assert next(newest) == 0
     taken.set()
     sent.wait()
-    assert [next(newest), next(newest)] == [98, 99] and newest.dropped == 97
+    assert [next(newest), next(newest)] == [98, 99]
     with pytest.raises(StopIteration):
         next(newest)
 
