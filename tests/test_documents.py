@@ -12,6 +12,7 @@ import sys
 from pathlib import Path
 from typing import Any
 
+import av
 import cv2
 import numpy as np
 import pytest
@@ -29,6 +30,7 @@ from tests.short_clips import CLIPS, write_small
 
 PAGES = [ROOT / "README.md", *sorted((ROOT / "docs").rglob("*.md"))]
 NUMBER = re.compile(r"\d+(?:\.\d+)?")
+LIVE_PAGE = ROOT / "docs/guide/live.md"
 HOW_TO_PAGES = ["index", *(f"guide/{name}" for name in ("smoothing", "footage", "effects", "long-videos", "editors"))]
 
 
@@ -172,14 +174,31 @@ def test_links_work_without_the_site(page: Path) -> None:
         assert target.exists() and (not anchor or anchor in anchors(target)), f"{name}#{anchor}"
 
 
-@pytest.mark.slow
-def test_the_python_example_of_live_video_runs(tmp_path: Path) -> None:
-    page, sample = ROOT / "docs/guide/live.md", ROOT / "samples/clips/walk"
-    write_small("walk", tmp_path / "walk.mp4", 60, (256, 144))
-    (tmp_path / "walk.csv").write_bytes(sample.with_suffix(".csv").read_bytes())
+@pytest.fixture(scope="module")
+def calibrated(tmp_path_factory: pytest.TempPathFactory) -> Path:
+    """A folder with the clip, the log and the profile of the guide to live video."""
+    folder = tmp_path_factory.mktemp("live")
+    write_small("walk", folder / "walk.mp4", 60, (256, 144))
+    shutil.copy(ROOT / "samples/clips/walk.csv", folder)
     calibration = "-m stabilize gyro sync walk.mp4 --gyro walk.csv --save-profile camera.toml"
-    assert calibration.removeprefix("-m ") in page.read_text()
-    subprocess.run([sys.executable, *calibration.split()], check=True, capture_output=True, cwd=tmp_path)
-    script = "\n".join(text for kind, text in blocks(page) if kind == "python")
-    done = subprocess.run([sys.executable, "-c", script], capture_output=True, text=True, check=True, cwd=tmp_path)
+    assert calibration.removeprefix("-m ") in LIVE_PAGE.read_text()
+    subprocess.run([sys.executable, *calibration.split()], check=True, capture_output=True, cwd=folder)
+    return folder
+
+
+@pytest.mark.slow
+@pytest.mark.skipif(not shutil.which("mkfifo") or sys.platform == "win32", reason="needs named pipes")
+def test_the_named_pipes_of_live_video_run(calibrated: Path) -> None:
+    (example,) = (text for _, text in blocks(LIVE_PAGE) if "mkfifo" in text)
+    script = f'stabilize() {{ "$0" -m stabilize "$@" --json; }}\n{example}\nwait'
+    done = subprocess.run(["sh", "-ec", script, sys.executable], capture_output=True, check=True, cwd=calibrated)
+    assert json.loads(done.stdout)["gyro_fraction"] > 0
+    with av.open(str(calibrated / "received.ts")) as received:
+        assert sum(1 for _ in received.decode(video=0)) == 60
+
+
+@pytest.mark.slow
+def test_the_python_example_of_live_video_runs(calibrated: Path) -> None:
+    script = "\n".join(text for kind, text in blocks(LIVE_PAGE) if kind == "python")
+    done = subprocess.run([sys.executable, "-c", script], capture_output=True, text=True, check=True, cwd=calibrated)
     assert float(done.stdout.split()[-1]) == pytest.approx(1, abs=0.005), "the log begins a second before the clip"

@@ -22,6 +22,11 @@ def log_late(*, has_image: bool) -> Note:
     return Note("gyro_incomplete", "warning", text, Message(checks, timing))
 
 
+def log_unchecked() -> Note:
+    text = "the gyroscope log is not checked against the image, so a wrong start or a drifting clock adds shake"
+    return Note("gyro_unchecked", "note", text, Message("if the output shakes, remove ", Option("--flow", "none")))
+
+
 def log_restarted() -> Note:
     text = "the clock of the gyroscope log has gone back, so the video is no longer stabilised"
     remedy = Message(

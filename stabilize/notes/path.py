@@ -177,6 +177,14 @@ def ignored_by_network(solver: str, options: Sequence[str]) -> Note:
     return Note("ignored_setting", "warning", text)
 
 
+def smoothness_limited(asked_s: float, used_s: float) -> Note:
+    """The online solver was given a smoothing time outside of its range."""
+    limit = "longest" if asked_s > used_s else "shortest"
+    text = Message(Option("--smoothness", f"{asked_s:g}"), f" acts as {used_s:g} s, the online solver's {limit} time")
+    remedy = Message("to hold the view still, use ", Option("--tripod", True)) if asked_s > used_s else None
+    return Note("ignored_setting", "warning", text, remedy)
+
+
 def subject_ignored() -> Note:
     """`--subject` was given to a solver that cannot follow one."""
     text = Message(

@@ -20,6 +20,7 @@ from stabilize.path.crop_solver.hyperlapse import solve_hyperlapse
 from stabilize.path.crop_solver.solve import solve_path
 from stabilize.path.expand import expanded
 from stabilize.path.measure import SolvedPath
+from stabilize.path.online.smoothness import smoothness_notes
 from stabilize.path.parameters import DEFAULT_PARAMETERS, PathParameters
 from stabilize.path.similarity import SimilarityPath
 from stabilize.runtime import spool
@@ -250,7 +251,9 @@ def check_solver(name: SolverName) -> None:
 
 
 def ignored_settings(config: PathConfig) -> tuple[str, ...]:
-    """Return a warning if the solver is a network, which chooses the smoothing itself, and settings ask for another."""
+    """Return warnings about settings that the solver does not follow. A network chooses the smoothing itself."""
+    if config.solver == "online":
+        return smoothness_notes(config)
     options = {"tripod": Option("--tripod"), "smoothness_s": Option("--smoothness")}
     if config.solver in ROTATION_SOLVERS:
         options |= {"strength": Option("--strength"), "horizon_deg": Option("--horizon")}

@@ -12,6 +12,7 @@ from typing import Any
 
 from stabilize.notes import live as live_notes
 from stabilize.notes.note import Note
+from stabilize.path.online.smoothness import smoothness_notes
 from stabilize.pipeline.rules import unsupported_live_settings
 from stabilize.runtime.callers import level_of_caller
 from stabilize.settings.config import Config
@@ -32,7 +33,9 @@ def array_settings(config: Config) -> Config:
 
 
 def without_offline_settings(config: Config) -> Config:
-    """Reset the settings that live video ignores, and warn of each."""
+    """Reset the settings that live video ignores, and warn of each, and of a smoothing time that it limits."""
+    for note in smoothness_notes(config.path):
+        warnings.warn(note, UserWarning, stacklevel=level_of_caller())
     reasons = {entry.name: reason for entry, reason in unsupported_live_settings(config) if entry.name in IGNORED_LIVE}
     return _reset(config, {name: live_notes.not_possible_live(name, reason) for name, reason in reasons.items()})
 

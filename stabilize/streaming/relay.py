@@ -18,6 +18,7 @@ from stabilize.fusion.sync.find import first_log_file
 from stabilize.notes import live as live_notes
 from stabilize.notes.messages import Message, Option
 from stabilize.notes.note import Note
+from stabilize.path.online.smoothness import smoothness_notes
 from stabilize.pipeline.plan import RunPlan, plan_run
 from stabilize.pipeline.request import PIPE, Request
 from stabilize.pipeline.sinks import open_live_sink
@@ -91,6 +92,7 @@ def relay(
     info = plan.info
     notes: list[str] = [*area_notes(info.video.geometry), *filter(None, [info.decoder_note])]
     notes += plan.filters.notes if plan.filters else ()
+    notes += smoothness_notes(config.path)
     notes += _unread_log_notes(feed.source.path, plan) if log is None else ()
     route = LiveRoute(planned_format(plan), gyro=None if log is None else _gyro(log, feed, plan, notes.append))
     captions = CaptionRelay()
@@ -99,7 +101,8 @@ def relay(
     if plan.filters is not None:
         steady = plan.filters.apply(steady)
         source, header = replace(source, info=replace(source.info, video=plan.output.video)), None
-    if isinstance(target, Destination) and target.expects_real_time and _is_recorded(plan):
+    is_recorded = _is_recorded(plan) or (opened.buffer is not None and opened.buffer.is_recorded)
+    if isinstance(target, Destination) and target.expects_real_time and is_recorded:
         steady = _in_real_time(steady, info.video.time_base)
     output = open_live_sink(
         target, source, config.encode, plan.size, header, patience_s=feed.patience_s, is_over=feed.is_over
@@ -160,6 +163,8 @@ def _gyro(log: FollowedLog, feed: Feed, plan: RunPlan, say: Callable[[Note], Non
     """
     video, is_recorded = plan.info.video, _is_recorded(plan)
     interval_s, has_image = float(1 / video.average_rate), not plan.config.motion.is_log_only
+    if not has_image:
+        say(live_notes.log_unchecked())
     log.start(video.geometry, interval_s, has_image=has_image, is_recorded=is_recorded, say=say)
 
     def stamp_of(pts: int) -> FrameStamps | None:

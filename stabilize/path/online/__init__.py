@@ -6,5 +6,6 @@ planner      decides the crop of one shot, and keeps it within the frame, with t
   shake, zoom  choose the scale of the crop
   corridor     limits its position for a reframed or a centred subject
   policy       moves it, by a trained network
+  smoothness   limits the smoothing time to what the policy knows
   room         says how far it can move, and fits the wobble beside it
 """

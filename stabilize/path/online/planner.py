@@ -18,13 +18,14 @@ from stabilize.path.online.corridor import Corridor, CorridorFollower, HorizonFo
 from stabilize.path.online.following import SubjectFollowing
 from stabilize.path.online.policy import SAMPLE_TIMES_S, STATE_SIZE, Observation, advise, bundled_weights
 from stabilize.path.online.room import fitting_wobble, roll_room, scaled_wobble, shift_room, wobble_reach
+from stabilize.path.online.smoothness import LOG_SMOOTHNESS_MAX
 from stabilize.path.online.zoom import DynamicZoom
 from stabilize.path.parameters import DEFAULT_PARAMETERS, PathParameters
 from stabilize.settings import PathConfig
 
 ROLL = 2
 # The policy was trained within these ranges. A slower video is treated as if it played faster.
-INTERVAL_MAX_S, SCALE_MIN, LOG_SMOOTHNESS_MAX = 1 / 12, 0.002, 3.0
+INTERVAL_MAX_S, SCALE_MIN = 1 / 12, 0.002
 BLIND_S = 0.5, 2.0  # without any measurement, over which the crop begins to return to the middle of its room
 RETURN_S = 1.0  # time constant of that
 

@@ -1,12 +1,15 @@
 """The functions that yield arrays ignore, with a warning, the settings that they cannot follow."""
 
+import json
+
 import numpy as np
 import pytest
 
 import stabilize
+from stabilize.cli.boundary import run
 from stabilize.config import Config, with_settings
 from tests.released.saved import SAVED
-from tests.short_clips import small_pictures
+from tests.short_clips import small_pictures, write_small
 
 FOLDER = SAVED / "5eb91fd"
 IGNORED_LIVE = [
@@ -64,3 +67,18 @@ def test_a_list_of_frames_is_unchanged_without_any_crop(is_moving):
     frames = frames if is_moving else frames[:1] * 10
     np.testing.assert_array_equal([image for _, image in stabilize.stabilize_frames(frames, config)], frames)
     assert stabilize.stabilize_array(frames, config=config).report.crop_kept == pytest.approx(1, abs=1e-9)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(("smoothness", "warnings"), [("60", 1), ("8", 0), ("[[0,0.05],[1,20]]", 2)])
+def test_a_smoothing_time_beyond_the_online_solvers_range_is_named(smoothness, warnings, tmp_path, capfd, recwarn):
+    clip = write_small("walk", tmp_path / "clip.mp4", 4, (96, 54))
+    setting = f"path.smoothness_s={smoothness}"
+    for command in (["live"], ["run", "--solver", "online"]):
+        words = [str(clip), "-o", str(tmp_path / "out.mkv"), "-y", "--set", setting, "--json"]
+        assert run([*command, *words]) == 0
+        notes = json.loads(capfd.readouterr().out)["notes"]
+        assert [note["kind"] for note in notes].count("ignored_setting") == warnings
+    recwarn.clear()
+    stabilize.LiveStabilizer(with_settings(Config(), [setting]))
+    assert [warning.message.args[0].kind for warning in recwarn] == ["ignored_setting"] * warnings

@@ -8,6 +8,7 @@ import subprocess
 import sys
 import threading
 import time
+import tomllib
 from contextlib import suppress
 from pathlib import Path
 
@@ -15,7 +16,9 @@ import av
 import numpy as np
 import pytest
 
+from stabilize import metrics
 from stabilize.streaming.tails import open_tail
+from tests.recordings import NO_TEST_DATA, TEST_DATA
 from tests.short_clips import CLIPS, SMALL, write_small
 
 pytestmark = [pytest.mark.timeout(120), pytest.mark.slow]
@@ -179,3 +182,24 @@ def test_a_live_source_does_not_wait_for_a_silent_logger(profile, tmp_path):
     video = b"YUV4MPEG2 W256 H144 F1:100 Cmono\n" + (b"FRAME\n" + bytes(256 * 144)) * 10
     command = [sys.executable, "-m", "stabilize", "live", "-", "--gyro", log, "--lens", profile]
     assert subprocess.run(command, input=video, capture_output=True, check=True).stdout.count(b"FRAME") == 10
+
+
+def test_the_log_alone_is_said_to_be_unchecked(stabilised, profile):
+    result, _ = stabilised("--gyro", LOG, "--flow", "none", "--gyro-start", START_S)
+    assert [note["kind"] for note in result["notes"]] == ["gyro_unchecked"]
+    assert "timestamp_error_ms" not in profile.read_text(), "this camera's log is used in full"
+
+
+@pytest.mark.timeout(600)
+@pytest.mark.skipif(not TEST_DATA.is_dir(), reason=NO_TEST_DATA)
+def test_the_log_alone_adds_no_jerk_to_a_phone_with_wandering_timestamps(live, tmp_path):
+    from stabilize.cli.boundary import run
+
+    phone, profile, output = TEST_DATA / "real_gyro" / "phone", tmp_path / "phone.toml", tmp_path / "out.mkv"
+    video, log = phone / "walk301.mp4", phone / "imu.csv"
+    assert run(["gyro", "sync", str(video), "--gyro", str(log), "--save-profile", str(profile)]) == 0
+    assert 10 < tomllib.loads(profile.read_text())["timestamp_error_ms"]["value"] < 22
+    blind = ("--gyro", log, "--lens", profile, "--gyro-start", 9.953, "--flow", "none")
+    assert live(video, "-o", output, *blind, "--encoder-preset", "ultrafast")[0] == 0
+    jerk = metrics.judge(output, video)["worst_jerk"]
+    assert jerk.value < jerk.input + jerk.input_uncertainty
