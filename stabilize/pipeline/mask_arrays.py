@@ -21,7 +21,7 @@ from stabilize.errors import UsageError, file_errors
 from stabilize.files import write_bytes
 from stabilize.files.frame_arrays import describe_array, to_numpy
 from stabilize.files.leftovers import temporary_folder
-from stabilize.video.decode.mask_frames import SELECTED_LEVEL
+from stabilize.video.decode.mask_labels import SELECTED_LEVEL
 
 P = ParamSpec("P")
 T = TypeVar("T")
@@ -66,9 +66,10 @@ def _write_masks(masks: Any, place: Path) -> Path:
     """Write one mask (h, w) as an image, or n masks as a folder of images, and return the path."""
     name = place.name
     if getattr(masks, "ndim", None) in (1, 2):
-        is_labels = to_numpy(masks).dtype == np.uint8 and masks.max() < SELECTED_LEVEL
-        image = _to_levels(masks > 0 if is_labels else masks, name)
-        return _write_image(np.atleast_3d(image)[..., 0], place.with_suffix(".png"))
+        image = _to_levels(masks, name)
+        if image.ndim == 3:  # a single mask has no soft edge, and its probabilities must not pass for labels
+            image = np.asarray(255 * (image[..., 0] >= SELECTED_LEVEL), np.uint8)
+        return _write_image(image, place.with_suffix(".png"))
     if len(masks) < 2:
         raise UsageError(f"{name} has {len(masks)} masks: give one for every frame, or a single array of shape (h, w)")
     place.mkdir()

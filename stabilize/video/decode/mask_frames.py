@@ -19,18 +19,18 @@ from stabilize.files.image_decoding import decode_image
 from stabilize.files.images import is_image, is_pattern, sequence_at
 from stabilize.video.buffers import to_packed
 from stabilize.video.decode.frame_reader import FrameReader
+from stabilize.video.decode.mask_labels import LOSSY_SUFFIXES, SELECTED_LEVEL, may_hold_labels, read_labels
 from stabilize.video.decode.packet_times import read_timestamps
 from stabilize.video.image_formats import read_packet
 from stabilize.video.probe import MediaInfo, probe
 from stabilize.video.span import WHOLE, Span
 
 NOISE_LEVEL = 32  # of 255; darker pixels select nothing, which allows for compression and for limited-range black
-SELECTED_LEVEL = 128  # from which a pixel is fully selected, as in a single mask image
 SAMPLED_MASKS = 12  # that tell how a sequence is encoded
 LOSSLESS_CODECS = ("ffv1", "png", "rawvideo", "qtrle", "utvideo", "huffyuv", "ffvhuff")  # others cannot hold labels
 Size = tuple[int, int]  # width, height
 Encoding = Literal["brightness", "alpha", "labels"]
-"""What selects a pixel. Masks with labels look dark: they hold the numbers of objects or classes, and 0 for none."""
+"""What selects a pixel. Of labels (`mask_labels.py`), every one but 0 does."""
 
 
 def is_single_image(path: Path) -> bool:
@@ -44,7 +44,7 @@ def open_masks(path: Path) -> MaskImages | MaskVideo:
         sequence = sequence_at(path)
     if sequence is not None:
         samples = (_decode(file) for file in sequence.files[:: _sample_step(len(sequence.files))])
-        first, is_lossless = _decode(sequence.files[0]), sequence.pattern.suffix.lower() not in (".jpg", ".jpeg")
+        first, is_lossless = _decode(sequence.files[0]), sequence.pattern.suffix.lower() not in LOSSY_SUFFIXES
         return MaskImages(sequence.files, (first.width, first.height), _find_encoding(samples, is_lossless=is_lossless))
     info = probe(path)  # first, because it explains why a file cannot be read
     state = info.path.stat()
@@ -70,15 +70,13 @@ def _frame_at(info: MediaInfo, pts: int) -> Any:
 
 def _find_encoding(samples: Iterable[Any], *, is_lossless: bool) -> Encoding:
     """Decide once for all masks, from some of their PyAV frames, because a single one may be all opaque or all dark."""
-    is_dark, has_background = is_lossless, False
+    is_labels, has_background = is_lossless, False
     for frame in filter(None, samples):
         if _has_transparency(to_packed(frame, "rgba")):
             return "alpha"
-        if is_dark:
-            colour = _colour(frame)
-            is_dark = bool(colour.max() < SELECTED_LEVEL << 8)
-            has_background |= bool(colour.min() == 0)
-    return "labels" if is_dark and has_background else "brightness"
+        is_labels = is_labels and may_hold_labels(frame)
+        has_background = has_background or (is_labels and not read_labels(frame).all())
+    return "labels" if is_labels and has_background else "brightness"
 
 
 @dataclass(frozen=True, slots=True)
@@ -141,13 +139,6 @@ def _decode(file: Path) -> Any:
         return decode_image(read_packet(file), file)
 
 
-def _colour(image: Any) -> np.ndarray:
-    """Return the colours (h, w, 3) of a PyAV frame at 16 bits, where the smallest labels of any depth survive."""
-    if image.format.name.startswith("gray16"):  # a conversion to RGB would round them
-        return np.asarray(image.to_ndarray(format="gray16le"))[..., None]
-    return np.asarray(to_packed(image, "rgb24"), np.uint16) << 8
-
-
 def _has_transparency(rgba: UInt8) -> bool:
     return bool(rgba[..., 3].min() < NOISE_LEVEL)
 
@@ -159,7 +150,7 @@ def _selection(frame: Any, size: Size, encoding: Encoding) -> Float32:
     if encoding == "alpha" or _has_transparency(rgba):
         levels = alpha
     elif encoding == "labels":
-        is_object = np.asarray(255 * _colour(frame).any(axis=2), np.uint8)
+        is_object = np.asarray(255 * (read_labels(frame) != 0), np.uint8)
         levels = cv2.resize(is_object, size, interpolation=cv2.INTER_AREA)
     else:
         levels = cv2.max(cv2.max(red, green), blue)
