@@ -34,7 +34,8 @@ class Bars:
     sides: Sides = (0, 0, 0, 0)
     """Thickness of the left, top, right and bottom bar, in stored pixels."""
     rim: Sides = (0, 0, 0, 0)
-    """How many of those px, next to the area, still show the image: a soft edge or part of a chroma sample."""
+    """How many of those px, next to the area, show the image in the output: a soft edge, thin padding or half of a
+    chroma sample."""
     kept: bool = True
     """Whether the bars can be put back around the output. False if the output has another aspect ratio."""
 
@@ -47,6 +48,11 @@ class Bars:
 
     def __bool__(self) -> bool:
         return any(self.sides)
+
+    @property
+    def has_black(self) -> bool:
+        """Whether any bar is more than a rim."""
+        return self.sides != self.rim
 
     def inner_size(self, size: tuple[int, int]) -> tuple[int, int]:
         """Return (width, height) of the active area of a frame of this size."""

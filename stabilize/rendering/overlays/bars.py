@@ -137,10 +137,14 @@ def scaled_bars(geometry: FrameGeometry, size: Size, layout: PixelLayout) -> Bar
     if size == (whole.width, whole.height):
         return bars
     factors = (size[0] / whole.width, size[1] / whole.height) * 2
-    left, top, right, bottom = (
-        int((side - rim) * factor + 0.5) for side, rim, factor in zip(bars.sides, bars.rim, factors, strict=True)
-    )
-    scaled = align_bars(Bars((left, top, right, bottom)), size, layout)
+    if bars.has_black:
+        left, top, right, bottom = (
+            int((side - rim) * factor + 0.5) for side, rim, factor in zip(bars.sides, bars.rim, factors, strict=True)
+        )
+        scaled = align_bars(Bars((left, top, right, bottom)), size, layout)
+    else:  # without its rim, the area would be stretched
+        left, top, right, bottom = (2 * round(rim * factor / 2) for rim, factor in zip(bars.rim, factors, strict=True))
+        scaled = align_bars(Bars((left, top, right, bottom), (left, top, right, bottom)), size, layout)
     return scaled if min(scaled.inner_size(size)) > 0 else NO_BARS
 
 

@@ -27,7 +27,9 @@ from stabilize.video.probe import MediaInfo
 
 logger = logging.getLogger(__name__)
 
-OPENING_FRAMES, OPENING_STEP = 91, 10  # a short clip may have a single key frame, so its first frames are sampled too
+# A short clip may have a single key frame, so these frames are sampled too. Even steps could hide a periodic shake.
+OPENING_FRAMES = (0, 7, 18, 27, 40, 48, 60, 70, 79, 90)
+PADDING_PX_MAX = 4  # black lines up to this width are left by scaling or capture, and nobody wants them back
 KEY_FRAMES_MAX, KEY_FRAME_INTERVAL_S = 24, 1.0
 SEEK_FRAMES_MAX = 30  # decoded after a seek that did not land on a key frame
 
@@ -71,7 +73,10 @@ def _detected_bars(info: MediaInfo) -> Bars:
     if not (info.may_start_with_bars or info.is_part or is_deinterlaced):
         return NO_BARS
     with closing(_sampled_frames(info)) as frames:
-        return align_bars(detect_bars(frames), (video.width, video.height), video.layout)
+        bars = align_bars(detect_bars(frames), (video.width, video.height), video.layout)
+    is_padding = all(side - rim <= PADDING_PX_MAX for side, rim in zip(bars.sides, bars.rim, strict=True))
+    # Padding must not swing into view, so it stays outside the area. As a rim, the output covers it with the image.
+    return replace(bars, rim=bars.sides) if is_padding else bars
 
 
 def within(info: MediaInfo, bars: Bars) -> MediaInfo:
@@ -122,7 +127,7 @@ def area_text(geometry: FrameGeometry) -> str:
 
 def area_notes(geometry: FrameGeometry) -> tuple[Note, ...]:
     """Return a note for the user if only a part of the frame is stabilised."""
-    if not geometry.bars:
+    if not geometry.bars.has_black:
         return ()
     return (input_notes.black_bars(area_text(geometry), are_kept=geometry.bars.kept),)
 
@@ -145,8 +150,9 @@ def _sampled_frames(info: MediaInfo) -> Generator[UInt8]:
     """Yield the 8-bit luma of whole frames, the first frame first. Damage ends it: the run reports that."""
     with suppress(InputError, av.FFmpegError):
         with read_frames(info) as frames:
-            for frame in islice(frames, 0, OPENING_FRAMES, OPENING_STEP):
-                yield to_gray8(frame.planes[0], frame.layout, frame.size)
+            for index, frame in enumerate(islice(frames, OPENING_FRAMES[-1] + 1)):
+                if index in OPENING_FRAMES:
+                    yield to_gray8(frame.planes[0], frame.layout, frame.size)
         size = info.video.width, info.video.height
         yield from (gray_of(frame, size) for frame in _key_frames(info))
 

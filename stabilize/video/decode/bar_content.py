@@ -7,6 +7,7 @@ moves evenly, so none of them shares the scene's acceleration. Pixels are those 
 from __future__ import annotations
 
 from collections.abc import Sequence
+from itertools import pairwise
 
 import cv2
 import numpy as np
@@ -41,6 +42,30 @@ def moves_with_scene(frames: Sequence[UInt8], fraction: float) -> bool:
         scene = _acceleration([frame[edge:] for frame in triple])
         if scene is not None and (shake_px := np.linalg.norm(scene)) >= SHAKE_PX_MIN:
             agrees.append(bool(np.linalg.norm(band - scene) < DIFFERENCE_RATIO_MAX * shake_px))
+    return sum(agrees) >= max(AGREEMENTS_MIN, len(agrees) / 2)
+
+
+def edge_moves_with_scene(frames: Sequence[UInt8], edges: Float) -> bool:
+    """Return whether a horizontal edge mostly moves like the image below it, as that of a shaking photograph does.
+
+    `edges` are its positions in the frames, as fractions of their height; NaN where it is not clear.
+    """
+    edges_px = edges * len(frames[0])
+    # Corners on this edge or on the opposite one would follow it in any case.
+    top = int(np.nanmax(edges_px)) + WINDOW_PX
+    mask = np.zeros(frames[0].shape, np.uint8)
+    mask[top : max(len(mask) - top, top + WINDOW_PX)] = 1
+    agrees = []
+    for (before, after), edge_shift in zip(pairwise(map(np.ascontiguousarray, frames)), np.diff(edges_px), strict=True):
+        found = cv2.goodFeaturesToTrack(before, CORNERS_MAX, CORNER_QUALITY, WINDOW_PX, mask=mask)
+        if found is None or np.isnan(edge_shift):
+            continue
+        shifts = _flow(before, after, np.asarray(found, np.float32).reshape(-1, 2))[:, 1]
+        if np.isnan(shifts).all():
+            continue
+        scene_shift = np.nanmedian(shifts)
+        if (shift_px := max(abs(scene_shift), abs(edge_shift))) >= SHAKE_PX_MIN:
+            agrees.append(bool(abs(scene_shift - edge_shift) < DIFFERENCE_RATIO_MAX * shift_px))
     return sum(agrees) >= max(AGREEMENTS_MIN, len(agrees) / 2)
 
 

@@ -14,15 +14,15 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Sequence
 from dataclasses import dataclass
-from functools import partial
+from functools import cached_property, partial
 from typing import Any
 
 import numpy as np
 from numpy.typing import NDArray
 
-from stabilize.core import UInt8
+from stabilize.core import Float, UInt8
 from stabilize.core.geometry import AREA_PX_MIN, NO_BARS, Bars
-from stabilize.video.decode.bar_content import moves_with_scene, tracking_copy
+from stabilize.video.decode.bar_content import edge_moves_with_scene, moves_with_scene, tracking_copy
 from stabilize.video.frame import Plane
 
 BLACK_MAX = 36  # limited-range black is 16, and analogue captures with a pedestal reach 32
@@ -30,12 +30,12 @@ LEVEL_TOLERANCE = 4  # by which the median of a black line may differ from the b
 NOISE_SIGMAS, NOISE_MAX = 2.5, 10.0  # a pixel is lit above so many standard deviations; noisier black is texture
 POSITIONS = 160  # sampled along each line, at least
 BLACK_FRACTION_MIN = 0.7  # of a bar; the rest may be subtitles or a logo
+THIN_PX, THIN_BLACK_FRACTION_MIN = 2, 0.5  # a thin line consists largely of the ringing of the image beside it
 STRAIGHT_FRACTION_MIN = 0.5  # of the length of an edge, where it must be visible
 OUTSIDE_RATIO_MAX = 0.25  # brightness just outside an edge over that inside it
 INSIDE_RATIO_MIN = 0.6  # brightness just inside an edge over that further in: a shadow keeps getting brighter
 VOTES_MIN = 1 / 3  # fraction of the frames that must show the edge; in the others the image may be dark there
 JITTER_PX = 2  # of the edge of a tape capture between frames
-BLANKING_FRACTION = 0.15  # of the frame: the widest bar that may jitter, which is that of a 4:3 tape in a 16:9 frame
 SHAKE_FRACTION = 0.1  # of the frame, within which an edge in another frame is taken to be the same one
 CLEAR_STEP_MIN = 48  # height of an edge whose position can be measured; compression smears a dimmer one
 IN_PLACE_PX = 0.7  # range of the measured positions of an edge that stands still
@@ -67,8 +67,9 @@ class _Lines:
         self.is_black: NDArray[np.bool_] = np.median(self.above, axis=1) <= LEVEL_TOLERANCE + noise / 2
         self.soft_px = max(SOFT_PX_MIN, round(SOFT_FRACTION * len(samples)))
 
+    @cached_property
     def edges(self) -> list[int]:
-        """Return the lines at which a straight edge leads from black into the image."""
+        """The lines at which a straight edge leads from black into the image."""
         rising = np.flatnonzero(self.is_black[:-1] & ~self.is_black[1:]) + 1
         return [line for line in rising.tolist() if line + self.soft_px < len(self.above) and self._is_straight(line)]
 
@@ -82,7 +83,7 @@ class _Lines:
 
     def allows_bar(self, width: int) -> bool:
         """Return whether so many outer lines can be a bar."""
-        is_flat = (np.abs(self.above[:width]) <= self.tolerance).mean() >= BLACK_FRACTION_MIN
+        is_flat = (np.abs(self.above[:width]) <= self.tolerance).mean() >= _black_fraction_min(width)
         return bool(is_flat and self.is_black[max(width - JITTER_PX, 0) : width].any() and self._is_level(width))
 
     def _is_level(self, width: int) -> bool:
@@ -93,7 +94,7 @@ class _Lines:
         """
         low, high = np.percentile(self.above[:width], (25, 75), axis=0)
         tolerance = LEVEL_TOLERANCE + NOISE_SIGMAS * self.noise / np.sqrt(width)
-        return bool(((low <= tolerance) & (high >= -tolerance)).mean() >= BLACK_FRACTION_MIN)
+        return bool(((low <= tolerance) & (high >= -tolerance)).mean() >= _black_fraction_min(width))
 
     def profile(self, line: int) -> NDArray[np.float64]:
         """Return the brightness (soft_px + 1,) from an edge inwards, relative to that inside."""
@@ -120,6 +121,13 @@ class _Side:
     """Empty if the side cannot have a bar."""
     shows_scene: Callable[[int], bool]
     """Whether the content of so many outer lines moves with the scene."""
+    edge_follows_scene: Callable[[Float], bool]
+    """Whether an edge with these positions in the frames moves with the scene."""
+
+    @property
+    def lit_frames(self) -> list[_Lines]:
+        """The frames that are not black."""
+        return [lines for lines in self.frames if not lines.is_black.all()]
 
 
 def detect_bars(frames: Iterable[UInt8]) -> Bars:
@@ -143,9 +151,14 @@ def detect_bars(frames: Iterable[UInt8]) -> Bars:
         return NO_BARS
     width, height = len(columns[0]), len(rows[0])
 
+    def side_up(side: int) -> list[UInt8]:
+        return [np.rot90(copy, side - 1) for copy in copies]
+
     def shows_scene(side: int, lines: int) -> bool:
-        side_up = [np.rot90(copy, side - 1) for copy in copies]
-        return moves_with_scene(side_up, lines / (height if side % 2 else width))
+        return moves_with_scene(side_up(side), lines / (height if side % 2 else width))
+
+    def edge_follows_scene(side: int, positions: Float) -> bool:
+        return edge_moves_with_scene(side_up(side), positions / (height if side % 2 else width))
 
     def both_ends(stack: Sequence[UInt8], side: int, along: slice, length: int) -> tuple[_Edge, _Edge]:
         used = slice(-(-along.start // _stride(length)), -(-along.stop // _stride(length)))
@@ -153,6 +166,7 @@ def detect_bars(frames: Iterable[UInt8]) -> Bars:
             _Side(
                 [_Lines(lines[::direction, used]) for lines in stack] if is_possible[index] else [],
                 partial(shows_scene, index),
+                partial(edge_follows_scene, index),
             )
             for index, direction in ((side, 1), (side + 2, -1))
         )
@@ -194,11 +208,15 @@ def _black_of(line: UInt8) -> tuple[float, float]:
     return float(np.median(line)), float(np.median(steps)) if len(steps) else 0.0
 
 
+def _black_fraction_min(width: int) -> float:
+    return THIN_BLACK_FRACTION_MIN if width <= THIN_PX else BLACK_FRACTION_MIN
+
+
 def _may_be_bar(border: UInt8) -> bool:
     samples = border[:: _stride(len(border))]
     level, noise = _black_of(samples)
     is_flat = np.abs(samples - level) <= LEVEL_TOLERANCE + NOISE_SIGMAS * noise
-    return bool(level <= BLACK_MAX and noise <= NOISE_MAX and is_flat.mean() >= BLACK_FRACTION_MIN)
+    return bool(level <= BLACK_MAX and noise <= NOISE_MAX and is_flat.mean() >= _black_fraction_min(1))
 
 
 def _content(rows: Sequence[UInt8]) -> slice:
@@ -218,23 +236,33 @@ def _opposite_edges(near: _Side, far: _Side) -> tuple[_Edge, _Edge]:
     return first if first.clean else mirrored(second, near), second if second.clean else mirrored(first, far)
 
 
-def _stands_still(frames: Sequence[_Lines], edges: Sequence[Sequence[int]], width: int) -> bool:
-    """Return whether the edge at about `width` keeps its position in the frames whose `edges` show it clearly.
-
-    The outline of a plain shape must keep it exactly. That of a scene may weave like the gate of a film scan. It has
-    moved only if the opposite edge has moved along; otherwise a dark part of the scene hides it.
-    """
-    line_count, positions = len(frames[0].above), []
-    for frame, lines in zip(frames, edges, strict=True):
-        nearest = min(lines, key=lambda line: abs(line - width), default=None)
-        if nearest is None or abs(nearest - width) > SHAKE_FRACTION * line_count:
+def _edge_positions(frames: Sequence[_Lines], width: int) -> Float:
+    """Return the position of the edge at about `width` in each frame; NaN where a frame does not show it clearly."""
+    positions = np.full(len(frames), np.nan)
+    for index, frame in enumerate(frames):
+        nearest = min(frame.edges, key=lambda line: abs(line - width), default=None)
+        if nearest is None or abs(nearest - width) > SHAKE_FRACTION * len(frame.above):
             continue
         if np.median(frame.above[nearest + frame.soft_px]) >= CLEAR_STEP_MIN:
-            positions.append(frame.position(nearest))
-    if not positions:
+            positions[index] = frame.position(nearest)
+    return positions
+
+
+def _stands_still(side: _Side, width: int) -> bool:
+    """Return whether the edge at about `width` keeps its position in the frames that show it clearly.
+
+    The outline of a plain shape must keep it exactly. That of a scene may jitter like a tape or weave like the gate of
+    a film scan, but not along with the scene. Otherwise it has moved only if the opposite edge has moved too; if not,
+    a dark part of the scene hides it.
+    """
+    all_positions = _edge_positions(side.frames, width)
+    positions, frames = all_positions[np.isfinite(all_positions)], side.lit_frames
+    if not len(positions) or np.ptp(positions) <= IN_PLACE_PX:
         return True
+    if side.edge_follows_scene(all_positions):
+        return False
     if all(frame.is_plain() for frame in frames):
-        tolerance_px = IN_PLACE_PX + JITTER_PX * (width < BLANKING_FRACTION * line_count)
+        tolerance_px = IN_PLACE_PX
     elif np.ptp([np.ptp(np.flatnonzero(~frame.is_black)) for frame in frames]) <= JITTER_PX:
         tolerance_px = IN_PLACE_PX + frames[0].soft_px
     else:
@@ -245,8 +273,8 @@ def _stands_still(frames: Sequence[_Lines], edges: Sequence[Sequence[int]], widt
 
 def _find_edge(side: _Side) -> _Edge:
     """Return the innermost edge that ends a bar; outer ones are those of subtitles."""
-    frames = [lines for lines in side.frames if not lines.is_black.all()]
-    edges = [lines.edges() for lines in frames]
+    frames = side.lit_frames
+    edges = [lines.edges for lines in frames]
     votes_min = max(VOTES_MIN * len(frames), min(len(frames), 2))
     found = _Edge()
     for width in sorted({line for lines in edges for line in lines}):
@@ -255,7 +283,7 @@ def _find_edge(side: _Side) -> _Edge:
         near = ([line for line in lines if width <= line <= width + JITTER_PX] for lines in edges)
         votes = [(frame, lines[-1]) for frame, lines in zip(frames, near, strict=True) if lines]
         if len(votes) >= votes_min and all(frame.allows_bar(width) for frame in frames):
-            if not _stands_still(frames, edges, width):
+            if not _stands_still(side, width):
                 continue
             if side.shows_scene(width):
                 break

@@ -28,6 +28,7 @@ from stabilize.storage.motion_file import load_motion, save_motion
 from stabilize.storage.path_file import load_path, save_path
 from stabilize.video.decode.reader import read_frames
 from stabilize.video.probe import probe
+from tests.recordings import NO_TEST_DATA, TEST_DATA
 from tests.stabilize.note_kinds import kinds
 
 WIDTH, HEIGHT, FRAMES = 160, 120, 12
@@ -194,11 +195,11 @@ def test_info_and_the_report_name_the_area_and_the_mask_covers_the_bars(clips, t
 @pytest.mark.slow
 def test_an_image_in_the_bars_between_the_samples_is_reported(tmp_path):
     frames = [padded(luma) for luma in shaky()]
-    for frame in frames[5:8]:
+    for frame in frames[3:6]:
         frame[:, :40] = 120
     report = pipeline.stabilize_video(write(tmp_path / "in.mp4", frames), tmp_path / "out.mp4", configured())
     (lit,) = (note for note in report.notes if note.kind == "image_in_bars")
-    np.testing.assert_allclose(lit.ranges_s, [(0.2, 0.28)])
+    np.testing.assert_allclose(lit.ranges_s, [(0.12, 0.2)])
 
 
 @pytest.mark.slow
@@ -258,3 +259,28 @@ def test_text_across_the_edge_of_a_bar_gives_a_warning(clips, motions, tmp_path)
     write(tmp_path / "text.mp4", lumas)
     assert "text_split_by_bar" in kinds(as_notes(pipeline.render(tmp_path / "text.mp4", path, tmp_path / "a.mkv")))
     assert "text_split_by_bar" not in kinds(as_notes(pipeline.render(clips[1], path, tmp_path / "b.mkv")))
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("settings", [(), ("render.scale=0.5",)], ids=["same size", "scaled"])
+def test_thin_black_padding_is_not_in_the_output(settings, tmp_path):
+    clip = write(tmp_path / "in.mp4", [padded(luma, (0, 1, 0, 3)) for luma in shaky()])
+    report = stabilize.stabilize_video(clip, tmp_path / "out.mp4", configured(*settings))
+    output = lumas(read_frames(tmp_path / "out.mp4"))
+    assert output.shape[1] == (HEIGHT + 4) // (2 if settings else 1) and output.min() > 60
+    assert "black_bars" not in kinds(report.notes)
+
+
+@pytest.mark.slow
+def test_a_photograph_that_shakes_periodically_on_black_has_no_bars(tmp_path):
+    photo, numbers = padded(shaky()[0], (20, 16, 20, 16)), np.arange(45)
+    shifts = (3 * np.sin([0.9 * numbers + 1, 1.3 * numbers]).T).astype(int)
+    clip = write(tmp_path / "in.mp4", [np.roll(photo, shift, (0, 1)) for shift in shifts])
+    assert not select_video(clip, Config()).video.geometry.bars
+
+
+@pytest.mark.slow
+@pytest.mark.skipif(not TEST_DATA.is_dir(), reason=NO_TEST_DATA)
+def test_the_dark_rows_of_a_real_clip_are_padding():
+    bars = select_video(TEST_DATA / "clips/dusk.mp4", Config()).video.geometry.bars
+    assert bars.sides == bars.rim == (0, 2, 0, 4)

@@ -184,3 +184,18 @@ def test_the_gate_of_a_windowboxed_film_may_weave():
 def test_the_black_around_a_shaking_photograph_is_not_a_bar():
     image = barred((100, 50, 100, 50), count=1)[0]
     assert not detected(np.roll(image, shift, (0, 1)) for shift in (-6, 5, 0, -5, 6, 2))
+
+
+@pytest.mark.slow_after_first
+@pytest.mark.parametrize("is_plain", [False, True], ids=["photograph", "rectangle"])
+def test_a_large_image_that_shakes_by_a_pixel_has_no_bars(is_plain):
+    image = barred((20, 15, 20, 15), count=1)[0]
+    image = np.where(image > 16, 200, 16) if is_plain else image
+    assert not detected(np.roll(image, shift, (0, 1)) for shift in ((1, 1), (-1, 1), (0, -1), (1, 0), (-1, 1)))
+
+
+def test_an_edge_that_jitters_before_a_shaking_scene_ends_a_bar():
+    frames = shaking(scene(0))
+    for number, frame in enumerate(frames):
+        frame[:, : 8 + number % 3] = 16
+    assert detected(frames).sides == (10, 0, 0, 0)
