@@ -46,7 +46,6 @@ def video_file(
     if pictures is None:
         yield Input(source, source)
         return
-    from stabilize.files.images import is_pattern
     from stabilize.terminal.progress import progress
     from stabilize.video.image_sequence import sequence_warnings, write_sequence_video
 
@@ -55,7 +54,7 @@ def video_file(
         file = folder / f"{pictures.stem} {pictures.numbers[0]} to {pictures.numbers[-1]}.mov"
         with progress(not quiet) as step:
             warnings = write_sequence_video(pictures, config.decode.fps, file, step)
-        warnings += sequence_warnings(pictures, writes_images=output is not None and is_pattern(output))
+        warnings += sequence_warnings(pictures, output)
         yield Input(file, name, pictures, source, warnings)
 
 

@@ -165,7 +165,8 @@ def open_source(
 
     assert request.target is not None
     target = Path(request.target)
-    request = request if pictures is None else replace(request, frame_numbers=tuple(pictures.numbers))
+    if pictures is not None:
+        request = replace(request, frame_numbers=tuple(pictures.numbers), images=pictures.files)
     check_rules(config if pictures else with_output_rate(config), request)
     if str(source) != PIPE:
         base_name(source, pictures)  # a missing video is reported before anything about the outputs

@@ -39,6 +39,8 @@ class Request:
     """Whether the output is tagged as a preview, and may replace a file with that tag."""
     frame_numbers: tuple[int, ...] = ()
     """The numbers of the image sequence that the source was made from; empty for a video."""
+    images: tuple[Path, ...] = ()
+    """The files of that sequence, whose metadata output images keep."""
     named: frozenset[str] = frozenset()
     """Dotted names of the settings that the user gave explicitly, even at their default value."""
     local_workers: bool = False

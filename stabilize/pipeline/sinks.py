@@ -144,7 +144,11 @@ def _open_images(pattern: Path, plan: RunPlan, video: VideoInfo, stack: ExitStac
     logger.info("writing the image sequence %s", pattern)
     encode = plan.config.encode
     channels = PIX_FMTS.get(encode.pix_fmt or "")
-    writer = ImageSequenceWriter(pattern, video, plan.request.frame_numbers, encode.overwrite, channels=channels)
+    render, numbers = plan.config.render, plan.request.frame_numbers
+    keeps_colour = render.color in (None, "input") and render.color_primaries is None and render.color_trc is None
+    writer = ImageSequenceWriter(
+        pattern, video, numbers, encode.overwrite, channels=channels, keeps_colour=keeps_colour
+    )
     writer.warnings += unused_encoder_warnings(
         replace(encode, pix_fmt=None) if channels else encode, "an image sequence"
     )
@@ -202,7 +206,17 @@ class _Images:
         return (*self.writer.warnings, *stale_image_warnings(self.pattern, self.writer.written, inputs))
 
     def write(self, frame: Frame) -> None:
-        self.writer.write(frame, self._input_number(frame))
+        self.writer.write(frame, self._input_number(frame), self._input_image(frame))
+
+    def _input_image(self, frame: Frame) -> Path | None:
+        """Return the input image that is nearest in time to a frame; None for a video."""
+        images, source, output = self.plan.request.images, self.plan.source.video, self.plan.output
+        if not images:
+            return None
+        time_s = output.pace.filmed(frame.pts * output.video.time_base)
+        frames_per_image = source.interlacing.ticks if source.interlacing else 1
+        index = round(time_s * source.average_rate) // frames_per_image
+        return images[min(max(index, 0), len(images) - 1)]
 
     def _input_number(self, frame: Frame) -> int | None:
         """Return the number of the input image that a frame shows; None for a video, and for retimed frames."""

@@ -8,7 +8,6 @@ from __future__ import annotations
 
 import io
 import os
-import warnings
 from collections.abc import Callable, Generator, Iterable, Sequence
 from contextlib import closing, suppress
 from fractions import Fraction
@@ -42,7 +41,6 @@ T = TypeVar("T")
 
 DEFAULT_FPS = 25.0
 WORKERS_MAX = 8  # limits memory: each thread holds a decoded image
-EXIF_TAGS = {0x010F, 0x0132, 0x8769, 0x8825}  # the camera's make, the date, and the directories for Exif and GPS
 # Rates that are written as decimals, and are fractions.
 TELEVISION_RATES = [Fraction(rate * 1000, 1001) for rate in (24, 30, 48, 60, 120)]
 
@@ -76,8 +74,11 @@ def _only_sequence(found: list[ImageSequence]) -> ImageSequence:
     return found[0]
 
 
-def sequence_warnings(images: ImageSequence, *, writes_images: bool = False) -> tuple[Note, ...]:
-    """Return the warnings about what the temporary video of an image sequence no longer shows."""
+def sequence_warnings(images: ImageSequence, output: Path | None = None) -> tuple[Note, ...]:
+    """Return the warnings about what the temporary video of an image sequence no longer shows.
+
+    An `output` of images gets another one for the metadata that it cannot carry.
+    """
     notes = []
     if images.incomplete_marker:
         notes.append(incomplete_sequence(images.incomplete_marker.name))
@@ -85,25 +86,12 @@ def sequence_warnings(images: ImageSequence, *, writes_images: bool = False) -> 
         notes.append(sequence_gaps(images.missing))
     if images.others:
         notes.append(unused_images(len(images.others), images.others[0].name))
-    if writes_images and (kinds := _metadata_kinds(images.files[0])):
-        notes.append(image_metadata_lost(kinds))
+    if output is not None and is_pattern(output):
+        from stabilize.video.image_metadata import lost_metadata  # imported late: most runs do not need Pillow
+
+        if kinds := lost_metadata(images.files[0], output.suffix):
+            notes.append(image_metadata_lost(kinds))
     return tuple(notes)
-
-
-def _metadata_kinds(file: Path) -> list[str]:
-    """Return the names of the metadata in an image, none of which reaches the output."""
-    from PIL import Image
-
-    try:
-        with warnings.catch_warnings(action="ignore"), Image.open(file) as image:
-            has_exif = image.info.get("exif") or EXIF_TAGS & image.getexif().keys()  # TIFF has no separate block
-            return [
-                name
-                for name, found in (("Exif data", has_exif), ("ICC profile", image.info.get("icc_profile")))
-                if found
-            ]
-    except (OSError, ValueError, Image.DecompressionBombError):  # such as DPX, which only FFmpeg reads
-        return []
 
 
 def sequence_outputs(pattern: Path, first: int = 1) -> list[Path]:

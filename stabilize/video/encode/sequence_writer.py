@@ -8,7 +8,6 @@ from itertools import chain, count
 from pathlib import Path
 from typing import Any
 
-import cv2
 import numpy as np
 
 from stabilize.errors import OutputError, UsageError, file_errors
@@ -43,7 +42,8 @@ class ImageSequenceWriter:
     """Writes each frame to its own file, upright, with the video's channels and depth where the format holds them.
 
     `numbers` are the frame numbers of an input sequence; by default they start at 1. `channels` replace those of the
-    video. Raises UsageError for an unsupported image format, OutputError if files of the sequence exist.
+    video. `keeps_colour` says that the frames are in the colour space of the input images.
+    Raises UsageError for an unsupported image format, OutputError if files of the sequence exist.
     """
 
     warnings: tuple[str, ...] = ()
@@ -56,11 +56,13 @@ class ImageSequenceWriter:
         overwrite: bool = False,
         *,
         channels: Channels | None = None,
+        keeps_colour: bool = True,
     ) -> None:
         suffix = pattern.suffix.lower()
         if suffix not in (*DEEP_SUFFIXES, *FLAT_SUFFIXES):
             raise UsageError(f"{pattern}: image sequences must be one of {', '.join((*DEEP_SUFFIXES, *FLAT_SUFFIXES))}")
         self._pattern, self._video, self._overwrite = pattern, video, overwrite
+        self._keeps_colour = keeps_colour
         if list(numbers) != sorted(numbers):  # a counter that rolled over cannot be continued
             numbers = [min(numbers)]  # the check for collisions covers no lower number
         self._numbers = chain(numbers, count(numbers[-1] + 1 if numbers else 1))
@@ -83,17 +85,25 @@ class ImageSequenceWriter:
                 )
             )
 
-    def write(self, frame: Frame, number: int | None = None) -> None:
-        """Write the image with this number, by default the next one. Raises OutputError."""
+    def write(self, frame: Frame, number: int | None = None, original: Path | None = None) -> None:
+        """Write the image with this number, by default the next one, and the metadata of `original`.
+
+        Raises OutputError.
+        """
+        from stabilize.video import image_metadata  # imported late: most runs do not need Pillow
+
+        metadata = image_metadata.ImageMetadata()
+        if original is not None:
+            metadata = image_metadata.read_metadata(original, keeps_colour=self._keeps_colour)
         colour = self._video.colour
         picture: Any = frame_to_ndarray(frame, self._pix_fmt, colour.matrix, colour.range)
         upright = np.ascontiguousarray(np.rot90(picture, -self._video.rotation // 90))
-        done, data = cv2.imencode(self._pattern.suffix, upright)
+        data = image_metadata.encode_image(upright, self._pattern.suffix, metadata)
         target = numbered(self._pattern, next(self._numbers) if number is None else number)
-        if not done:
+        if not data:
             raise OutputError(f"{target}: cannot be encoded as an image")
         with file_errors():
-            write_bytes(target, data.tobytes(), overwrite=self._overwrite)
+            write_bytes(target, data, overwrite=self._overwrite)
         self.written.add(target)
 
 

@@ -264,17 +264,18 @@ def test_colour_and_transparency_are_kept_or_their_loss_is_reported(cli, tmp_pat
     assert "transparency_lost" in kinds and ("depth_reduced" in kinds) == (dtype == np.uint16)
 
 
+EXIF_WITH_MAKE = b"Exif\0\0II*\0\x08\0\0\0\1\0\x0f\1\2\0\2\0\0\0A" + bytes(7)
+
+
 @pytest.mark.slow
-@pytest.mark.parametrize(
-    "metadata", [{}, {"icc_profile": bytes(200)}, {"exif": b"Exif\0\0II*\0\x08\0\0\0\0\0\0\0\0\0"}]
-)
-def test_the_loss_of_image_metadata_is_reported(cli, tmp_path, metadata):
+@pytest.mark.parametrize("metadata", [{}, {"icc_profile": bytes(200)}, {"exif": EXIF_WITH_MAKE}])
+def test_the_loss_of_image_metadata_in_jpeg_2000_is_reported(cli, tmp_path, metadata):
     from PIL import Image
 
     (tmp_path / "in").mkdir()
     for number in range(4):
         Image.fromarray(picture(number, "gray", *SIZE).to_ndarray()).save(tmp_path / "in" / f"{number}.jpg", **metadata)
-    report = json.loads(cli("run", tmp_path / "in", "-o", tmp_path / "%d.jpg", "--max-crop", "0", "--json").out)
+    report = json.loads(cli("run", tmp_path / "in", "-o", tmp_path / "%d.jp2", "--max-crop", "0", "--json").out)
     assert ("image_metadata_lost" in {note["kind"] for note in report["notes"]}) == bool(metadata)
 
 

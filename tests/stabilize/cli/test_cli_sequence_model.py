@@ -149,11 +149,11 @@ def test_an_unfinished_output_is_marked_until_a_run_completes_it(run, cli, monke
     write(Path("in"), "%03d.png", range(6))
     marker, write_image = Path("%03d.png.incomplete"), ImageSequenceWriter.write
 
-    def fail_midway(writer, frame, number):
+    def fail_midway(writer, frame, number, original):
         assert marker.exists()  # already, because a killed process cannot write it
         if number == 4:
             raise OutputError("the disk is full")
-        write_image(writer, frame, number)
+        write_image(writer, frame, number, original)
 
     with monkeypatch.context() as patch:
         patch.setattr(ImageSequenceWriter, "write", fail_midway)

@@ -1,0 +1,86 @@
+"""Output images keep the Exif data and the ICC profile of their inputs, less what no longer holds."""
+
+import json
+
+import cv2
+import numpy as np
+import pytest
+from PIL import Image, ImageCms
+from PIL.ExifTags import GPS, IFD, Base
+
+from stabilize.cli.boundary import run
+from stabilize.files.image_decoding import decode_image
+from stabilize.video.image_metadata import ImageMetadata, encode_image, read_metadata
+
+ICC = ImageCms.ImageCmsProfile(ImageCms.createProfile("sRGB")).tobytes()
+SCENE = cv2.GaussianBlur(np.random.default_rng(0).integers(0, 256, (64, 96, 3), np.uint8), (0, 0), 1.5)
+
+
+def write_photo(file, number=0):
+    exif = Image.Exif()
+    exif.update({Base.Make: "Camera", Base.Orientation: 6, IFD.GPSInfo: {GPS.GPSLatitudeRef: "N"}})
+    exif[IFD.Exif] = {
+        Base.DateTimeOriginal: f"2024:05:01 10:00:{number:02d}",
+        Base.ExifImageWidth: 96,
+        Base.FocalLengthIn35mmFilm: 28,
+        Base.MakerNote: b"a private preview",
+        IFD.Interop: {1: "R03"},
+    }
+    Image.fromarray(SCENE).save(file, exif=exif, icc_profile=ICC)
+    return file
+
+
+@pytest.mark.parametrize(
+    ("suffix", "dtype"), [(".jpg", "u1"), (".png", "u1"), (".png", "u2"), (".tif", "u1"), (".tif", "u2")]
+)
+def test_every_format_gets_the_metadata_and_keeps_its_pixels(suffix, dtype, tmp_path):
+    pixels, file = SCENE[:, :80].astype(dtype) * (257 if dtype == "u2" else 1), tmp_path / f"out{suffix}"
+    metadata = read_metadata(write_photo(tmp_path / "in.jpg"))
+    file.write_bytes(encode_image(pixels, suffix, metadata))
+    with Image.open(file) as image:
+        exif = image.getexif()
+        details = exif.get_ifd(IFD.Exif)
+        assert image.info["icc_profile"] == ICC and exif[Base.Make] == "Camera"
+        assert exif.get_ifd(IFD.GPSInfo) == {GPS.GPSLatitudeRef: "N"} and exif.get_ifd(IFD.Interop) == {1: "R03"}
+        assert (details[Base.DateTimeOriginal], details[Base.ExifImageWidth]) == ("2024:05:01 10:00:00", 80)
+        assert Base.Orientation not in exif and Base.FocalLengthIn35mmFilm not in details
+    assert b"private" not in file.read_bytes()
+    assert read_metadata(file).tags[IFD.Exif] == metadata.tags[IFD.Exif]
+    error = np.abs(cv2.imread(str(file), cv2.IMREAD_UNCHANGED) - pixels.astype(int))
+    assert error.mean() <= (3 if suffix == ".jpg" else 0)
+    assert decode_image(file.read_bytes(), file).width == 80
+
+
+def test_a_profile_is_left_out_where_it_would_be_false(tmp_path):
+    grey = tmp_path / "grey.png"
+    grey.write_bytes(encode_image(SCENE[..., 0], ".png", ImageMetadata(icc_profile=ICC)))
+    assert not read_metadata(grey).icc_profile
+    converted = read_metadata(write_photo(tmp_path / "in.jpg"), keeps_colour=False)
+    assert not converted.icc_profile and IFD.Interop not in converted.tags[IFD.Exif]
+
+
+@pytest.mark.slow
+def test_damaged_exif_data_fails_no_image(tmp_path):
+    file, rng = write_photo(tmp_path / "in.jpg"), np.random.default_rng(0)
+    intact = file.read_bytes()
+    start = intact.index(b"Exif") + 6
+    for _ in range(150):
+        data = np.frombuffer(intact, np.uint8).copy()
+        data[start + rng.integers(0, 200, 3)] = rng.integers(0, 13, 3)
+        file.write_bytes(data.tobytes())
+        assert all(encode_image(SCENE[:8, :8], suffix, read_metadata(file)) for suffix in (".jpg", ".png", ".tif"))
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("options", "numbers"), [((), range(6)), (("--start", "0.08"), range(2, 6)), (("--speed", "2"), (0, 2, 4))]
+)
+def test_each_image_of_a_run_has_the_metadata_of_the_one_that_it_shows(options, numbers, tmp_path, capsys):
+    for number in range(6):
+        write_photo(tmp_path / f"{number}.jpg", number)
+    assert run(["run", str(tmp_path / "%d.jpg"), "-o", str(tmp_path / "out%d.jpg"), "--json", *options]) == 0
+    assert "image_metadata_lost" not in {note["kind"] for note in json.loads(capsys.readouterr().out)["notes"]}
+    for number, file in zip(numbers, sorted(tmp_path.glob("out*.jpg")), strict=True):
+        with Image.open(file) as image:
+            assert image.size == (64, 96) and image.info["icc_profile"] == ICC
+            assert image.getexif().get_ifd(IFD.Exif)[Base.DateTimeOriginal].endswith(f"{number:02d}")
