@@ -6,9 +6,10 @@ Coordinates are in the unit frame: the origin is the centre of the frame, and on
 from __future__ import annotations
 
 from collections.abc import Iterable
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, fields
 from enum import IntEnum
-from itertools import pairwise
+from itertools import pairwise, zip_longest
+from typing import Any
 
 import numpy as np
 from numpy.typing import NDArray
@@ -168,6 +169,11 @@ class Motion:
     """(n-1,) from 0 to 1, how clearly two layers shake differently while either may be the scene. None in old files."""
     rattle: Float32 | None = field(default=None, kw_only=True)
     """(n-1,) fraction of the frame that rides with the camera but moves in the frame, such as a mount or a net."""
+    has_key_frames: bool | None = field(default=None, kw_only=True)
+    """Whether frames were tracked against key frames, so that the errors of the pairs do not add up to a drift.
+
+    None if that is unknown, as in old files and imported motion.
+    """
 
     def __post_init__(self) -> None:
         frames = len(self.timeline)
@@ -235,3 +241,13 @@ class Motion:
     def shots(self) -> list[slice]:
         """Frame ranges between cuts."""
         return shots_of(self.status)
+
+
+def _restore_motion(motion: Motion, values: list[Any]) -> None:
+    """Restore a pickled motion. One of 0.8.0 lacks `has_key_frames`."""
+    for member, value in zip_longest(fields(motion), values):
+        object.__setattr__(motion, member.name, value)
+
+
+# Before Python 3.11.4, `dataclass` replaces a `__setstate__` in the body of a frozen class with slots.
+Motion.__setstate__ = _restore_motion  # type: ignore[attr-defined]

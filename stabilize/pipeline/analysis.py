@@ -192,9 +192,10 @@ class Analyser:
     def collect(self, frames: Iterable[FrameMotion], on_frame: FrameCallback | None = None) -> Motion:
         """Return the motion of the estimated frames."""
         causal = motion_look_ahead(self.config) is not None
-        return collect(
+        motion = collect(
             frames, self.geometry, self.info.video.time_base, on_frame, causal=causal, parameters=self.parameters
         )
+        return replace(motion, has_key_frames=self.config.motion.reference)
 
     def warnings(self, motion: Motion) -> tuple[str, ...]:
         """Return the warnings that are not about the input."""

@@ -10,6 +10,7 @@ from dataclasses import dataclass
 from stabilize.core import Motion
 from stabilize.errors import UsageError
 from stabilize.geometry.rotation import CameraRotation, StatedLens
+from stabilize.notes.messages import Message, Option
 from stabilize.path.solvers import ROTATION_SOLVERS
 from stabilize.pipeline.parameters import DEFAULT_PARAMETERS, Parameters
 from stabilize.rendering.warp.size import with_output_aspect
@@ -54,7 +55,14 @@ def plan_solve(  # noqa: PLR0917
     video: MediaInfo | None = None,
     parameters: Parameters = DEFAULT_PARAMETERS,
 ) -> SolveInputs:
-    """Return the inputs of the fusion stage. Raises GyroError if it needs a lens profile that cannot be read."""
+    """Return the inputs of the fusion stage.
+
+    Raises UsageError if the motion cannot hold a locked view, and GyroError if a lens profile cannot be read.
+    """
+    if config.motion.reference and motion.has_key_frames is False:
+        tripod = Option("--tripod", True)
+        reason = "a locked view would drift, because this motion was measured only from frame to frame"
+        raise UsageError(Message(f"{reason}: analyse the video again with ", tripod))
     path_config = with_output_aspect(config.held_path, config.render, motion.geometry)
     corrects_with_profile = config.path.lens_correction > 0 and config.gyro.lens is not None
     needs_lens = corrects_with_profile or config.path.solver in ROTATION_SOLVERS

@@ -134,8 +134,13 @@ def _add_fractions(names: tuple[str, ...], archive: Archive) -> None:
         archive.add(name, NO_FRACTIONS)
 
 
+def _schema_9(archive: Archive) -> None:
+    """Migrate from schema 8, which did not record whether key frames were used."""
+    archive.header["has_key_frames"] = None
+
+
 MOTION = FileKind(
-    8,
+    9,
     "a motion file saved by `stabilize analyse`",
     "analyse the video again",
     "H_next_prev",
@@ -147,6 +152,7 @@ MOTION = FileKind(
         5: partial(_add_fractions, ("texture", "overlay")),
         6: partial(_add_fractions, ("error", "duplicate", "transition")),
         7: partial(_add_fractions, ("ambiguity", "rattle")),
+        8: _schema_9,
     },
 )
 
@@ -160,7 +166,7 @@ def save_motion(motion: Motion, path: PathLike, source: Fingerprint | None = Non
     arrays["match_residual"] = NO_MATCH_RESIDUAL if motion.match_residual is None else motion.match_residual
     for name in PAIR_FRACTIONS:
         arrays[name] = NO_FRACTIONS if getattr(motion, name) is None else getattr(motion, name)
-    header = video_header(motion.timeline, motion.geometry, source)
+    header = video_header(motion.timeline, motion.geometry, source) | {"has_key_frames": motion.has_key_frames}
     write_archive(path, MOTION, header, {"pts": motion.timeline.pts} | arrays, overwrite)
 
 
@@ -174,6 +180,8 @@ def load_motion(path: PathLike) -> tuple[Motion, Fingerprint | None]:
         residual = archive.array("match_residual", np.float16, (None, *MATCH_PARTS, 2), len(timeline))
         fractions = {name: archive.array(name, np.float32, (None,), len(timeline)) for name in PAIR_FRACTIONS}
         optional: dict[str, Any] = {name: values for name, values in fractions.items() if len(values)}
+        has_key_frames = archive.header["has_key_frames"]
+        require(isinstance(has_key_frames, bool | None), "has_key_frames must be true, false or null")
         motion = Motion(
             timeline,
             geometry,
@@ -181,6 +189,7 @@ def load_motion(path: PathLike) -> tuple[Motion, Fingerprint | None]:
             matches=matches,
             subject=subject,
             match_residual=residual if len(residual) == len(timeline) - 1 else None,
+            has_key_frames=has_key_frames,
             **optional,
         )
     return _without_cuts_in_transitions(motion), source

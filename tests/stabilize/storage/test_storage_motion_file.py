@@ -19,7 +19,7 @@ from stabilize import solve
 from stabilize.core import MotionModel, PairStatus
 from stabilize.errors import InputError, MotionError, SolveError
 from stabilize.path.similarity import SimilarityPath
-from stabilize.storage.motion_file import MATCH_ARRAYS, MOTION, SUBJECT_COLUMNS, fingerprint, load_motion, save_motion
+from stabilize.storage.motion_file import MATCH_ARRAYS, SUBJECT_COLUMNS, fingerprint, load_motion, save_motion
 from tests.recordings import TEST_DATA
 from tests.stabilize.storage.random_motion import make_motion
 
@@ -178,7 +178,8 @@ CHANGES = {
     "status length": (_set_array("status", lambda status: status[:-1]), "status"),
     "pts scalar": (_set_array("pts", lambda pts: pts[0]), "pts"),
     "array missing": (lambda _, arrays: arrays.pop("model"), "model"),
-    "schema unknown": (_set_header(schema=MOTION.schema - 1), "schema"),
+    "schema unknown": (_set_header(schema=0), "schema"),
+    "schema older than its arrays": (_set_header(schema=7), "schema"),
     "schema of many digits": (_set_header(schema=10**400), "schema"),
     "width not a number": (_set_geometry(width=float("nan")), "width"),
     "width string": (_set_geometry(width="640"), "width"),
