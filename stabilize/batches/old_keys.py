@@ -43,6 +43,8 @@ def key_in_version_0_4(job: Job) -> str:
     }
     if sections["path"]["solver"] == LEAST_SQUARES:
         sections["path"]["solver"] = FORMER_SOLVER
+    if sections["decode"]["deinterlace"] == "auto":
+        sections["decode"]["deinterlace"] = "frame"  # the default of version 0.4
     networks = *networks_of(config, "motion"), "people", *networks_of(config, "path"), *networks_of(config, "render")
     files = *job.files, *filter(os.path.isfile, (*job.logs(), *setting_files(config))), *installed_weights(networks)
     facts = ["0.4.0", sections, *(fingerprint(file).sha256 for file in files), *folder_state(config.gyro.lens)]

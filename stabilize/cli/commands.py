@@ -98,12 +98,14 @@ def solve(
     from stabilize.motion.display import displayed
     from stabilize.pipeline.networks import solver_weights
     from stabilize.pipeline.route import solve_motion
-    from stabilize.pipeline.source import select_video
+    from stabilize.pipeline.source import inspect_video, select_video, with_frame_count_kept
     from stabilize.pipeline.stages.sync import synchronise_motion
     from stabilize.runtime import spool
     from stabilize.storage.input_files import run_inputs
     from stabilize.storage.motion_file import check_origin, fingerprint, load_motion
     from stabilize.storage.path_file import save_path
+    from stabilize.video.decode.interlace_detection import with_saved_rate
+    from stabilize.video.decode.trim import part_of
 
     if not saved.is_trf(motion):
         loaded, origin = load_motion(motion)
@@ -112,13 +114,15 @@ def solve(
     elif video is None:
         raise UsageError(f"{motion}: a .trf file has no frame size or timestamps: add --video IN")
     else:
+        config = with_frame_count_kept(config)
         loaded, origin = saved.motion_of(motion, select_video(video, config), config), fingerprint(video)
     target = output_file(output, motion.with_name(f"{motion.stem.removesuffix('_motion')}_path.npz"))
     with file_errors():
         check_files([motion, choices.file, *run_inputs(video, config, gyro)], [target], overwrite)
     with spool.use_folder_of(target), progress(not (quiet or as_json)) as step:
-        info = None if video is None else select_video(video, config)
+        info = None if video is None else inspect_video(video, config)
         if info is not None:
+            info = part_of(with_saved_rate(info, config.decode, loaded.timeline), config.part)
             loaded = displayed(loaded, info.video.rotation)  # a motion file of schema 1 has no display rotation
         synchronised = synchronise_motion(loaded, video, gyro, config.gyro, step)
         solution = solve_motion(loaded, config, synchronised, info, step)

@@ -75,12 +75,13 @@ def handover(
     from stabilize.handover.footage import Footage
     from stabilize.handover.formats import ExportRequest, check_export, export_files, whole_frame_targets
     from stabilize.notes.note import notes_json
-    from stabilize.pipeline.source import select_video
+    from stabilize.pipeline.source import select_video, with_frame_count_kept
     from stabilize.storage.input_files import run_inputs
     from stabilize.terminal.progress import progress
 
     if whole_frame_targets(output) and config.decode.active_area == "auto" and motion is None and path is None:
         config = replace(config, decode=replace(config.decode, active_area="off"))
+    config = with_frame_count_kept(config)  # editors number the frames of the file
     info = select_video(source, config)
     inputs = [Path(file) for file in (motion, path, choices.file, *run_inputs(source, config, gyro)) if file]
     request = ExportRequest(output, inputs, overwrite, inverse, trf)

@@ -14,7 +14,7 @@ from stabilize.storage.motion_file import check_origin, fingerprint
 from stabilize.storage.path_file import load_path
 from stabilize.terminal.printing import say, say_json
 from stabilize.terminal.progress import progress
-from stabilize.video.decode.interlace_detection import with_interlacing
+from stabilize.video.decode.interlace_detection import with_interlacing, with_saved_rate
 from stabilize.video.probe import probe
 
 
@@ -27,7 +27,7 @@ def run_inverse(
     if origin == fingerprint(info.path):
         raise UsageError(f"{edited.name}: is the original; give --inverse the stabilised video, and this as --video")
     if video is not None:
-        original = with_interlacing(probe(video), config.decode)
+        original = with_saved_rate(with_interlacing(probe(video), config.decode), config.decode, path.timeline)
         check_origin(video, origin, file)
     with progress(not (quiet or as_json)) as step:
         frames, warnings = render_inverse(info, path, target, config, original=original, progress=step)

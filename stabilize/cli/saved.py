@@ -33,13 +33,18 @@ def plan_saved(  # noqa: PLR0917
     """Load a saved motion or path, and plan a run of the part of the video that it covers."""
     from stabilize.pipeline.other_video import for_other_video, frame_count_notes
     from stabilize.pipeline.plan import plan_run
-    from stabilize.pipeline.source import inspect_video, with_saved_part, with_saved_projection
+    from stabilize.pipeline.source import inspect_video, with_frame_count_kept, with_saved_part, with_saved_projection
     from stabilize.terminal.progress import progress
+    from stabilize.video.decode.interlace_detection import with_saved_rate
 
+    if motion_file is not None and is_trf(motion_file):
+        config = with_frame_count_kept(config)
     info = inspect_video(source, config)
     with progress(not silent) as step:
         motion = None if motion_file is None else motion_of(motion_file, info, config, step)
     solution = None if path_file is None else solution_of(path_file, info.path if check_source else None)
+    if (loaded := motion if solution is None else solution.path) is not None:
+        info = with_saved_rate(info, config.decode, loaded.timeline)
     if solution is not None and not check_source:
         solution = replace(solution, path=for_other_video(solution.path, info, config.render))
         solution = solution.after({}, frame_count_notes(solution.path, info, config))

@@ -36,6 +36,7 @@ from stabilize.storage.input_files import run_inputs
 from stabilize.storage.motion_file import check_origin, load_motion
 from stabilize.storage.path_file import load_path
 from stabilize.video.analysed_video import check_video
+from stabilize.video.decode.interlace_detection import with_saved_rate
 
 IMAGE_FLOW_S = 10.0  # an image keeps only the flow within this time of its frame; longer than any frame interval
 
@@ -124,6 +125,7 @@ def inspect_run(
         check_origin(info.path, origin, Path(path))
         solution = Solution(saved_path, evidence, {})
     if (saved := saved_path or saved_motion) is not None:
+        info = with_saved_rate(info, config.decode, saved.timeline)
         config = with_saved_part(with_saved_projection(config, saved.geometry), info, saved.timeline)
     plan = plan_run(info, config, Request(gyro=gyro), saved_path)
     return write_inspection(plan, request, progress, motion=saved_motion, solution=solution, title=info.path.name)

@@ -99,9 +99,8 @@ def deinterlaced_per_field(rate_hz: float, *, is_flagged: bool) -> Note:
 
 
 def deinterlaced_per_frame(rate_hz: float, *, is_flagged: bool) -> Note:
-    text = f"{_interlaced(is_flagged)}, so it is deinterlaced to {rate_hz:.4g} fps"
-    remedy = Message(Option("--deinterlace", "field"), f" gives {2 * rate_hz:.4g} fps and smoother motion")
-    return Note("deinterlaced", "warning", text, remedy=remedy)
+    text = f"{_interlaced(is_flagged)}: it is deinterlaced to {rate_hz:.4g} fps, one frame per pair of fields"
+    return Note("deinterlaced", "note", text)
 
 
 def _interlaced(is_flagged: bool) -> str:

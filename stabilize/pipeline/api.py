@@ -40,6 +40,7 @@ from stabilize.runtime.progress import StageProgress
 from stabilize.settings.config import Config
 from stabilize.settings.options.calls import takes_options, with_options
 from stabilize.settings.options.keywords import AnalyseOptions, GyroOptions, Options, RenderOptions, SolveOptions
+from stabilize.video.decode.interlace_detection import with_interlacing, with_saved_rate
 from stabilize.video.probe import MediaInfo
 
 
@@ -219,8 +220,8 @@ def solve(
 
     Raises:
         SolveError: No path satisfies the crop limit.
-        UsageError: The solver needs a log that covers more of the video, or lens correction is requested for an unknown
-            lens.
+        UsageError: The solver needs a log that covers more of the video, lens correction is requested for an unknown
+            lens, or `tripod` or `lock_at` is given for a motion that was analysed without `tripod`.
         GyroError: The lens profile in the settings is needed and cannot be read.
 
     Example:
@@ -238,6 +239,8 @@ def solve(
         raise TypeError("motion must be the result of stabilize.analyse, not the path of a file")
     config = with_options(config, **options)
     parameters = parameters_or_default(parameters)
+    if video is not None:
+        video = with_saved_rate(with_interlacing(video, config.decode), config.decode, motion.timeline)
     # Reframing follows a subject. If the motion has none, the frames are searched for one.
     motion = with_focus(motion, config, video, progress, parameters=parameters)
     _, path = fuse_and_smooth(plan_solve(motion, gyro, config, progress, video, parameters))
@@ -335,7 +338,7 @@ def render(
     """
     config = with_options(config, **options)
     if not check_source:
-        source = inspect_video(source, config)
+        source = with_saved_rate(inspect_video(source, config), config.decode, path.timeline)
         path = for_other_video(path, source, config.render)
     plan = plan_run(source, config, Request(target, "render", mask=mask), path)
     check_files_of(plan)  # refuses outputs that cannot be written, before any work is done

@@ -30,6 +30,7 @@ from stabilize.pipeline.context import Run
 from stabilize.pipeline.plan import plan_run
 from stabilize.pipeline.request import Request
 from stabilize.pipeline.sinks import check_components
+from stabilize.pipeline.source import with_frame_count_kept
 from stabilize.runtime.progress import StageProgress
 from stabilize.settings.config import Config
 from stabilize.settings.options.calls import with_options
@@ -73,7 +74,7 @@ def open_run(source: ArrayInput, config: Config, progress: StageProgress | None 
             gyro = _write_table(gyro, folder / "gyro", GYRO_HEADERS)
         if is_in_memory(ois):
             ois = _write_table(ois, folder / "ois", (OIS_HEADER_PX if source.ois_in_pixels else OIS_HEADER,))
-        config = with_options(config, ois=ois)
+        config = with_frame_count_kept(with_options(config, ois=ois))
         plan = plan_run(_write_frames(source, folder / "frames"), config, Request(gyro=gyro))
         check_components(plan)
         read_logs = None

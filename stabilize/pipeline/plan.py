@@ -19,7 +19,7 @@ from stabilize.path.crop_solver.chosen_view import check_lock_time
 from stabilize.pipeline.preview import is_preview
 from stabilize.pipeline.request import Request
 from stabilize.pipeline.rules import check_rules
-from stabilize.pipeline.source import Source, inspect_video, with_saved_projection
+from stabilize.pipeline.source import Source, inspect_video, with_frame_count_kept, with_saved_projection
 from stabilize.pipeline.sphere_rules import check_sphere_rules
 from stabilize.rendering.sphere_output import with_sphere_output
 from stabilize.rendering.warp.size import planned_size, planned_source_region, planned_window
@@ -28,6 +28,7 @@ from stabilize.settings.config import Config
 from stabilize.settings.overrides import with_overwrite
 from stabilize.storage.checkpoints import OUTPUT_STAGE, saved_stages
 from stabilize.video.decode.active_area import check_area
+from stabilize.video.decode.interlace_detection import with_saved_rate
 from stabilize.video.decode.trim import part_of
 from stabilize.video.encode.containers import container_of
 from stabilize.video.encode.limits import check_output_length
@@ -80,9 +81,12 @@ def plan_run(source: Source, config: Config | None, request: Request, saved: Sta
     if request.replaces_preview and request.target is not None and is_preview(request.target):
         config = with_overwrite(config)
     check_rules(config, request)
+    if request.frame_numbers and request.is_sequence:  # each image keeps its number
+        config = with_frame_count_kept(config)
     config = config if saved is None else with_saved_projection(config, saved.geometry)
     # A stream can be read only once, so its caller decides how.
     whole = source if isinstance(source, MediaInfo) and request.purpose == "live" else inspect_video(source, config)
+    whole = whole if saved is None else with_saved_rate(whole, config.decode, saved.timeline)
     info = replace(part_of(whole, config.part), is_previewed=request.replaces_preview)
     video, path, render = info.video, config.path, config.render
     if not config.motion.flat:

@@ -48,6 +48,12 @@ def select_video(source: Source, config: Config) -> MediaInfo:
     return part_of(inspect_video(source, config), config.part)
 
 
+def with_frame_count_kept(config: Config) -> Config:
+    """Return the settings for a result that needs one frame per input frame, unless they ask for one per field."""
+    is_open = config.decode.deinterlace == "auto"
+    return replace(config, decode=replace(config.decode, deinterlace="frame")) if is_open else config
+
+
 def with_saved_projection(config: Config, saved: FrameGeometry) -> Config:
     """Return the settings with the projection of a saved motion or path. Raises UsageError if they name the other."""
     wants_sphere = config.decode.projection == "equirect" or config.render.view is not None

@@ -49,17 +49,18 @@ class DecodeConfig(Settings):
     """
 
     deinterlace: Annotated[
-        Literal["frame", "field", "off"],
+        Literal["auto", "frame", "field", "off"],
         about(
             "How to deinterlace interlaced video.",
             "--deinterlace",
             choices={
+                "auto": "like field, unless frames must match the input's or those of a saved motion or path",
                 "frame": "one progressive frame per frame",
                 "field": "one per field, which doubles the frame rate",
                 "off": "treat the video as progressive",
             },
         ),
-    ] = "frame"
+    ] = "auto"
     fps: Annotated[
         Annotated[float, Meta(ge=0.01, le=1000)] | None,
         about(

@@ -145,8 +145,8 @@ def find_source(
 
 
 def _file(name: str, hwaccel: HwAccel) -> Opened:
-    """A whole file is read as by `run`, and so it has the same frames, tags and tracks."""
-    info = with_hwaccel(with_interlacing(probe(name), DecodeConfig()), hwaccel)
+    """A whole file is read as by `run`, with the same tags and tracks. It keeps its frame rate, like a stream."""
+    info = with_hwaccel(with_interlacing(probe(name), DecodeConfig(deinterlace="frame")), hwaccel)
     with file_errors():
         container = open_video(name)
     source = OpenInput(info, container, _tracks_of(info))

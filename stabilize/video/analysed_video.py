@@ -28,6 +28,10 @@ def check_video(info: MediaInfo, path: StablePath | Motion) -> None:
             f"{info.path}: is rotated by {video.rotation} degrees, but the motion was measured on a video rotated by "
             f"{analysed.rotation}; analyse it again"
         )
+    is_per_frame = video.interlacing is not None and video.interlacing.made_whole and not video.interlacing.per_field
+    if is_per_frame and path.timeline.time_base == video.time_base / 2:
+        reason = "the motion was measured for each field, but is needed for each frame here; analyse it again with "
+        raise MotionError(Message(f"{info.path}: ", reason, Option("--deinterlace", "frame")))
     if path.timeline.time_base != video.time_base:
         raise MotionError(
             Message(

@@ -45,7 +45,7 @@ class _Part(TypedDict, total=False):
 class _Decode(TypedDict, total=False):
     """How the input is decoded."""
 
-    deinterlace: Literal["frame", "field", "off"] | None
+    deinterlace: Literal["auto", "frame", "field", "off"] | None
     projection: Literal["auto", "equirect"] | None
     stereo: Literal["auto", "sbs", "tab", "mkv3d", "off"] | None
     eye_resolution: Literal["auto", "full", "half"] | None

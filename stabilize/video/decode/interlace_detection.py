@@ -14,7 +14,7 @@ from typing import cast
 
 import av
 
-from stabilize.core import UInt8
+from stabilize.core import Timeline, UInt8
 from stabilize.notes import input as input_notes
 from stabilize.settings import DecodeConfig
 from stabilize.video.decode.deinterlace import Interlacing, Order, filter_frames
@@ -28,6 +28,7 @@ WIDTH_MAX = 720  # px, to which frames are narrowed; combs are in the columns
 # Of television, which is all that is interlaced: lines, with those that codecs add or recorders drop, and frames/s.
 HEIGHTS, RATE_MIN, RATE_MAX = (480, 486, 576, 1080, 1088), 24.5, 30.5
 SURE_FRAMES, SURE_SHARE = 8, 0.9  # that must show the contrary of what the flags say
+FIELDS_PER_FRAME_MIN = 1.5  # between the 1 of a timeline of fields and the 2 of one of frames
 
 
 def with_interlacing(info: MediaInfo, config: DecodeConfig) -> MediaInfo:
@@ -36,10 +37,34 @@ def with_interlacing(info: MediaInfo, config: DecodeConfig) -> MediaInfo:
     if video.interlacing is not None or info.is_part:
         return info
     found = _interlacing(info, config)
-    if found.per_field:
-        rate, frames = video.average_rate * 2, video.frames * 2
-        video = replace(video, time_base=video.time_base / 2, average_rate=rate, frames=frames)
-    return replace(info, video=replace(video, interlacing=found), origin=info.origin * found.ticks)
+    return _on_clock(info, found, Fraction(found.ticks))
+
+
+def with_saved_rate(info: MediaInfo, config: DecodeConfig, saved: Timeline) -> MediaInfo:
+    """Return a whole file with one frame per frame, if a saved motion or path has that and the settings allow it.
+
+    The frame rates decide, because the path of a proxy or of a hyperlapse has another time base.
+    """
+    video, found = info.video, info.video.interlacing
+    if config.deinterlace != "auto" or found is None or not found.per_field or info.is_part:
+        return info
+    fields_per_saved_frame = saved.interval_s * video.average_rate
+    if fields_per_saved_frame < FIELDS_PER_FRAME_MIN:
+        return info
+    note = input_notes.deinterlaced_per_frame(float(video.average_rate / 2), is_flagged=video.interlaced)
+    return _on_clock(info, replace(found, per_field=False, note=note), Fraction(1, 2))
+
+
+def _on_clock(info: MediaInfo, interlacing: Interlacing, rate_ratio: Fraction) -> MediaInfo:
+    """Return the file with this deinterlacing, which multiplies its frame rate by `rate_ratio`."""
+    video = replace(
+        info.video,
+        interlacing=interlacing,
+        time_base=info.video.time_base / rate_ratio,
+        average_rate=info.video.average_rate * rate_ratio,
+        frames=int(info.video.frames * rate_ratio),
+    )
+    return replace(info, video=video, origin=int(info.origin * rate_ratio))
 
 
 def with_flagged_interlacing(info: MediaInfo) -> MediaInfo:
@@ -64,9 +89,10 @@ def _interlacing(info: MediaInfo, config: DecodeConfig) -> Interlacing:
         logger.info("not deinterlacing: the video is flagged as progressive, and shows no consistent combing")
         return Interlacing()
     order = cast(Order, "auto" if video.interlaced else shown)
-    per_field = config.deinterlace == "field"
+    per_field = config.deinterlace != "frame"
     reason = "the video is flagged as interlaced" if video.interlaced else "the sampled frames show combing"
-    logger.info("deinterlacing to one frame per %s, with field order %s: %s", config.deinterlace, order, reason)
+    unit = "field" if per_field else "frame"
+    logger.info("deinterlacing to one frame per %s, with field order %s: %s", unit, order, reason)
     describe = input_notes.deinterlaced_per_field if per_field else input_notes.deinterlaced_per_frame
     return Interlacing(True, per_field, order, describe(float(video.average_rate), is_flagged=video.interlaced))
 

@@ -44,7 +44,7 @@ def combs(path: Path) -> float:
 def test_no_combs_are_burnt_into_the_output(tmp_path, cli):
     clip = interlaced.write(tmp_path / "in.mp4")
     assert combs(clip) > 10
-    for choice, frames, limit in (((), 24, 2.0), (("--deinterlace", "field"), 48, 2.0)):
+    for choice, frames, limit in (((), 48, 2.0), (("--deinterlace", "frame"), 24, 2.0)):
         result = cli("run", clip, "-o", tmp_path / "out.mkv", "-y", "--codec", "ffv1", *choice)
         assert result.code == 0 and "interlaced" in result.out, result.err
         assert combs(tmp_path / "out.mkv") < limit

@@ -16,7 +16,7 @@ from stabilize.video.probe import MediaInfo, probe
 from stabilize.video.span import Span
 from tests.stabilize.video import interlaced
 
-FIELD, FRAME = DecodeConfig(deinterlace="field"), DecodeConfig()
+FIELD, FRAME = DecodeConfig(deinterlace="field"), DecodeConfig(deinterlace="frame")
 SD = (96, 480)
 UNEVEN = [number + number // 5 + 3 * (number // 10) for number in range(interlaced.FRAMES)]
 KINDS: dict[str, tuple[str, dict[str, Any]]] = {
