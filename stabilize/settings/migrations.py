@@ -31,7 +31,7 @@ def migrate_value(name: str, value: Any) -> Any:
     return LEAST_SQUARES if name == "path.solver" and value == FORMER_SOLVER else value
 
 
-def restore_section(section: Any, table: str, values: list[Any], *, removed_index: int) -> None:
+def restore_section(section: Any, values: list[Any], *, table: str, removed_index: int) -> None:
     """Set the fields of a section from a pickle. One of 0.8.0 has a further value at `removed_index`."""
     names = [field.name for field in fields(section)]
     if len(values) > len(names):

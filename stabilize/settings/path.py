@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field
-from functools import wraps
+from functools import partialmethod, wraps
 from typing import Annotated, Any, Literal, TypeVar
 
 from msgspec import Meta
@@ -118,9 +118,6 @@ class FuseConfig(Settings):
         if values["wobble_limit"] == WOBBLE_LIMIT:
             return {"auto_wobble_limit": False, **values}
         return {**values, "auto_wobble_limit": False}
-
-    def __setstate__(self, values: list[Any]) -> None:
-        restore_section(self, "fuse", values, removed_index=5)
 
     @property
     def is_wobble_limit_hard(self) -> bool:
@@ -344,9 +341,6 @@ class PathConfig(Settings):
             return {"auto_smoothness": False, **values}
         return values if given is None else {**values, "auto_smoothness": False}
 
-    def __setstate__(self, values: list[Any]) -> None:
-        restore_section(self, "path", values, removed_index=18)
-
     @property
     def output_border(self) -> Border:
         """The border mode in effect: `border`, or else "fill" for an expanded canvas and "crop" for any other.
@@ -401,3 +395,8 @@ class PathConfig(Settings):
             return None
         width, height = map(float, self.aspect.split(":"))
         return width / height
+
+
+# Before Python 3.11.4, `dataclass` replaces a `__setstate__` in the body of a frozen class with slots.
+FuseConfig.__setstate__ = partialmethod(restore_section, table="fuse", removed_index=5)  # type: ignore[attr-defined]
+PathConfig.__setstate__ = partialmethod(restore_section, table="path", removed_index=18)  # type: ignore[attr-defined]
