@@ -88,11 +88,11 @@ def test_a_file_that_appears_meanwhile_is_not_replaced(
     motion, path = tmp_path / "motion.npz", tmp_path / "path.npz"
     analyse, solve = ["analyse", str(clip), "-q", "-o", str(motion)], ["solve", str(motion), "-q", "-o", str(path)]
     with monkeypatch.context() as other:
-        other.setattr(pipeline.analysis, "measure", appears_meanwhile(motion, pipeline.measure))
+        other.setattr(pipeline.analysis, "measure", appears_meanwhile(motion, pipeline.analysis.measure))
         assert run(analyse) == 4 and motion.read_text() == "of another program"
         assert "already exists" in capsys.readouterr().err
         assert run([*analyse, "--overwrite"]) == 0 and len(load_motion(motion)[0].timeline) == 12
-        other.setattr(pipeline, "solve_motion", appears_meanwhile(path, pipeline.solve_motion))
+        other.setattr(pipeline.route, "solve_motion", appears_meanwhile(path, pipeline.route.solve_motion))
         assert run(solve) == 4 and path.read_text() == "of another program"
         assert run([*solve, "--overwrite"]) == 0 and len(load_path(path)[0].timeline) == 12
     assert sorted(file.suffix for file in tmp_path.iterdir()) == [".mp4", ".npz", ".npz"]
