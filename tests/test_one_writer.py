@@ -34,7 +34,7 @@ ALLOWED = {  # (file, what it calls): why that reaches no path of a user
     ("stabilize/motion/tracking/tracks.py", "source.open"): "a motion source on a device",
     ("stabilize/pipeline/refining.py", "source.open"): "the same",
     ("stabilize/video/encode/segments.py", "pending.open"): "a pending file",
-    ("stabilize/nets/weights/download.py", "part.open"): "what came of a download, in our own folder for weights",
+    ("stabilize/nets/weights/http_client.py", "file.open"): "a download, in a temporary folder",
     ("stabilize/pipeline/sinks.py", "VideoWriter"): "ours, which writes into a pending file",
     ("stabilize/rendering/side_by_side.py", "VideoWriter"): "the same",
     ("stabilize/inspection/writers.py", "VideoWriter"): "the same",
