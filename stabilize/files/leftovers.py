@@ -89,7 +89,7 @@ def remove_abandoned(folder: Path) -> None:
 
 def _remove_if_abandoned(lock_file: Path) -> None:
     """Remove a lock file that nobody holds, and what it protects. Raises OSError."""
-    lock = try_lock(lock_file, create=False) if _is_own_file(lock_file) else None
+    lock = try_lock(lock_file) if _is_own_file(lock_file) else None
     if lock is None:
         return
     is_removed = False

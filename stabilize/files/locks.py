@@ -1,8 +1,8 @@
 """Locks between processes, which the system releases however the process ends.
 
 A lock is a file of its own, never the data file: on Windows and on SMB shares locks are mandatory, so that a locked
-file cannot be written through a second descriptor. `filelock` does the locking. Its `FileLock` is not used, because
-that leaves its file in the user's folder on POSIX.
+file cannot be written through a second descriptor. `filelock` does the locking. It leaves its file in the user's folder
+on POSIX, so `Lock` removes that.
 """
 
 from __future__ import annotations
@@ -13,24 +13,27 @@ import sys
 import time
 from collections.abc import Callable
 from contextlib import suppress
+from functools import partial
 from pathlib import Path
-from typing import Self, TypeVar
+from typing import TYPE_CHECKING, Self, TypeVar
+
+if TYPE_CHECKING:
+    from filelock import BaseFileLock
 
 T = TypeVar("T")
 
 IS_WINDOWS = sys.platform == "win32"  # where an open file can be neither renamed nor removed
 BUSY_WAITS_S = (0.01, 0.03, 0.1, 0.3, 0.6)
-LOCK_ATTEMPTS = 1000  # each one is lost only if another holder removes the file at that moment
+NO_LOCK_SUPPORT = (errno.ENOLCK, errno.ENOSYS, errno.ENOTSUP, errno.EOPNOTSUPP, errno.EINVAL)
 
 
 class Lock:
     """A lock file that this process holds. As a context manager, it is released and removed at the end."""
 
-    def __init__(self, path: Path, handle: int, is_enforced: bool) -> None:
-        self.path = path
-        self.is_enforced = is_enforced
+    def __init__(self, lock: BaseFileLock) -> None:
+        self.is_enforced = lock.is_locked
         """False on a file system without locks, where every process gets the lock."""
-        self._handle: int | None = handle
+        self._lock: BaseFileLock | None = lock
 
     def __enter__(self) -> Self:
         return self
@@ -38,62 +41,44 @@ class Lock:
     def __exit__(self, *_: object) -> None:
         self.release()
 
-    def describe(self, text: bytes) -> None:
-        """Write an explanation for the user into the lock file, if it is empty."""
-        with suppress(OSError):  # a full disk
-            if self._handle is not None and not os.fstat(self._handle).st_size:
-                os.write(self._handle, text)
-
     def release(self, keep_file: bool = False) -> None:
         """Release the lock and remove its file. Later calls do nothing."""
-        handle, self._handle = self._handle, None
-        if handle is None:
+        lock, self._lock = self._lock, None
+        if lock is None:
             return
         # POSIX: remove it while it is locked, or it might be the next holder's. Windows refuses to remove that one.
-        if not keep_file and not IS_WINDOWS:
+        steps = [lock.release] if keep_file else [partial(os.unlink, lock.lock_file), lock.release]
+        for step in reversed(steps) if IS_WINDOWS else steps:
             with suppress(OSError):
-                self.path.unlink()
-        with suppress(OSError):
-            os.close(handle)
-        if not keep_file and IS_WINDOWS:
-            with suppress(OSError):
-                self.path.unlink()
+                step()
 
 
-def try_lock(path: Path, create: bool = True) -> Lock | None:
-    """Lock a file, or return None if it is locked already. Raises OSError if it cannot be opened or keeps changing."""
-    from filelock import lock_descriptor  # not needed by commands that write nothing
+def try_lock(path: Path, text: bytes = b"") -> Lock | None:
+    """Lock a file like `acquire_lock`, or return None if it is locked already."""
+    from filelock import Timeout
 
-    flags = os.O_RDWR | (os.O_CREAT if create else 0) | getattr(os, "O_NOFOLLOW", 0)  # NFS locks for writers only
-    for _ in range(LOCK_ATTEMPTS):
-        handle = retry_while_busy(lambda: os.open(path, flags, 0o666))
-        try:
-            is_enforced = lock_descriptor(handle, blocking=False)
-        except OSError:  # no locks on this file system
-            return Lock(path, handle, is_enforced=False)
-        if is_enforced and _has_name(handle, path):
-            return Lock(path, handle, is_enforced=True)
-        os.close(handle)
-        if not is_enforced:
-            return None
-    raise OSError(errno.EBUSY, "its lock file keeps being replaced; choose another folder", os.fspath(path))
-
-
-def wait_for_lock(path: Path, poll_s: float = 0.05) -> Lock:
-    """Lock a file, waiting until its holder releases it. Raises OSError if it cannot be opened."""
-    while (lock := try_lock(path)) is None:
-        time.sleep(poll_s)
-    return lock
-
-
-def _has_name(handle: int, path: Path) -> bool:
-    """Whether an open file is still at its path: its last holder may have removed it before we got the lock."""
-    if IS_WINDOWS:
-        return True
     try:
-        return os.path.samestat(os.fstat(handle), os.stat(path))
-    except OSError:
-        return False
+        return acquire_lock(path, text, blocking=False)
+    except Timeout:
+        return None
+
+
+def acquire_lock(path: Path, text: bytes = b"", blocking: bool = True) -> Lock:
+    """Lock a file once it is free, and write a `text` for the user into it. Raises OSError if it cannot be opened."""
+    from filelock import FileLock  # not needed by commands that write nothing
+
+    def write_text(descriptor: int) -> None:
+        with suppress(OSError):  # a full disk
+            os.write(descriptor, text)
+
+    path.parent.stat()  # a missing folder is an error, but `FileLock` would create it
+    lock = FileLock(path, thread_local=False, preserve_lock_file=True, on_acquired=write_text)
+    try:
+        lock.acquire(blocking=blocking)
+    except OSError as error:
+        if error.errno not in NO_LOCK_SUPPORT:
+            raise
+    return Lock(lock)
 
 
 def retry_while_busy(action: Callable[[], T]) -> T:

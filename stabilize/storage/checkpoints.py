@@ -221,9 +221,8 @@ def _acquire(folder: Path) -> Lock | None:
     """Create the folder if needed and lock it; None if it cannot be used."""
     with suppress(OSError):
         folder.mkdir(exist_ok=True)
-        if not folder.is_symlink() and (lock := try_lock(folder / LOCK_NAME)):
-            lock.describe(LOCK_TEXT)
-            return lock
+        if not folder.is_symlink():
+            return try_lock(folder / LOCK_NAME, LOCK_TEXT)
     return None
 
 

@@ -11,7 +11,7 @@ from pathlib import Path
 
 from stabilize.errors import InputError, OutputError, UsageError, file_errors
 from stabilize.files.leftovers import temporary_folder
-from stabilize.files.locks import Lock, wait_for_lock
+from stabilize.files.locks import Lock, acquire_lock
 from stabilize.nets.weights import MAX_BYTES, has_published_file, make_folder, manual_instructions, store
 from stabilize.nets.weights.entries import Address, Bundled, Checkpoint, Package, Page, Trained
 from stabilize.nets.weights.http_client import ByteProgress, download_file, without_login
@@ -141,6 +141,6 @@ def _fetch_address(entry: Checkpoint, address: Address, progress: ByteProgress, 
 def exclusive_lock(name: Path) -> Lock:
     """Take the lock of a name in the weights folder, waiting for other downloads. Raises OutputError."""
     try:
-        return wait_for_lock(name.with_suffix(".lock"))
+        return acquire_lock(name.with_suffix(".lock"))
     except OSError as error:
         raise OutputError(f"{name}: cannot be written ({error.strerror})") from error

@@ -8,7 +8,6 @@ import subprocess
 import sys
 from pathlib import Path
 
-import filelock
 import pytest
 
 from stabilize.files import leftovers, write_text
@@ -51,17 +50,18 @@ def test_a_lock_that_another_process_removes_before_it_is_locked_is_made_again(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """The other one sees a lock file that nobody holds, like those of killed processes."""
-    real, calls = filelock.lock_descriptor, []
+    fcntl = pytest.importorskip("fcntl")
+    real, calls = fcntl.flock, []
 
-    def late(handle: int, blocking: bool) -> bool:
+    def late(handle: int, operation: int) -> None:
         calls.append(handle)
         if len(calls) == 1:
             remove_abandoned(tmp_path)
             assert os.listdir(tmp_path) == []
-        return real(handle, blocking=blocking)
+        real(handle, operation)
 
     monkeypatch.setattr("tempfile.tempdir", str(tmp_path))
-    monkeypatch.setattr(filelock, "lock_descriptor", late)
+    monkeypatch.setattr(fcntl, "flock", late)
     with temporary_folder(tmp_path) as folder:
         remove_abandoned(tmp_path)
         assert folder.is_dir() and len(os.listdir(tmp_path)) == 2

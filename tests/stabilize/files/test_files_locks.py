@@ -7,7 +7,6 @@ import os
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
-import filelock
 import pytest
 
 from stabilize.batches.jobs import LEDGER
@@ -15,20 +14,20 @@ from stabilize.batches.ledger import open_ledger
 from stabilize.errors import OutputError
 from stabilize.files import WriteError, locks, pending_file, write_text
 from stabilize.files.leftovers import remove_abandoned
-from stabilize.files.locks import retry_while_busy, try_lock, wait_for_lock
+from stabilize.files.locks import acquire_lock, retry_while_busy, try_lock
 from stabilize.files.recording import Recording
 
 
-def drop_lock_support(monkeypatch):
-    def refuse(*_, **__):
-        raise OSError(errno.ENOLCK, "No locks available")
+def refuse_locks(monkeypatch, code=errno.ENOLCK):
+    def refuse(*_):
+        raise OSError(code, os.strerror(code))
 
-    monkeypatch.setattr(filelock, "lock_descriptor", refuse)
+    monkeypatch.setattr(pytest.importorskip("fcntl"), "flock", refuse)
 
 
 def test_holders_take_turns_although_each_removes_the_file(tmp_path):
     def count(_):
-        with wait_for_lock(tmp_path / "lock", poll_s=0.0001):
+        with acquire_lock(tmp_path / "lock"):
             (tmp_path / "count").write_text(str(int((tmp_path / "count").read_text()) + 1))
 
     (tmp_path / "count").write_text("0")
@@ -53,8 +52,9 @@ def test_a_second_batch_is_refused_and_no_lock_file_stays(tmp_path):
     assert os.listdir(tmp_path) == [LEDGER]
 
 
-def test_a_batch_runs_without_lock_support(tmp_path, monkeypatch):
-    drop_lock_support(monkeypatch)
+@pytest.mark.parametrize("code", [errno.ENOLCK, errno.ENOSYS, errno.EOPNOTSUPP])
+def test_a_batch_runs_without_lock_support(code, tmp_path, monkeypatch):
+    refuse_locks(monkeypatch, code)
     with open_ledger(tmp_path):
         write_text(tmp_path / "out", "x")
     assert sorted(os.listdir(tmp_path)) == ["out", LEDGER]
@@ -63,9 +63,9 @@ def test_a_batch_runs_without_lock_support(tmp_path, monkeypatch):
 @pytest.mark.parametrize("without_locks", ["writer", "cleaner"])
 def test_a_live_file_stays_if_one_side_has_no_locks(without_locks, tmp_path, monkeypatch):
     if without_locks == "writer":
-        drop_lock_support(monkeypatch)
+        refuse_locks(monkeypatch)
     with pending_file(tmp_path / "out") as pending:
-        monkeypatch.undo() if without_locks == "writer" else drop_lock_support(monkeypatch)
+        monkeypatch.undo() if without_locks == "writer" else refuse_locks(monkeypatch)
         remove_abandoned(tmp_path)
         assert pending.exists()
     assert os.listdir(tmp_path) == ["out"]
@@ -128,14 +128,20 @@ def test_windows_waits_for_a_file_that_is_briefly_open(monkeypatch):
     assert retry_while_busy(rename) == Path("done")
 
 
-def test_a_lock_file_that_keeps_changing_is_an_error(tmp_path, monkeypatch):
-    monkeypatch.setattr(locks, "_has_name", lambda *_: False)
-    with pytest.raises(WriteError, match="lock file keeps being replaced"):
-        write_text(tmp_path / "out", "x")
+def test_a_lock_creates_no_folder(tmp_path):
+    with pytest.raises(FileNotFoundError):
+        try_lock(tmp_path / "mistyped" / "lock")
+    assert os.listdir(tmp_path) == []
+
+
+def test_a_kept_lock_file_has_its_text_once(tmp_path):
+    for _ in range(2):
+        try_lock(tmp_path / "lock", b"explanation").release(keep_file=True)
+    assert (tmp_path / "lock").read_bytes() == b"explanation"
 
 
 def test_a_folder_in_which_every_lock_is_refused_is_an_error(tmp_path, monkeypatch):
-    monkeypatch.setattr(filelock, "lock_descriptor", lambda *_, **__: False)
+    refuse_locks(monkeypatch, errno.EWOULDBLOCK)
     with pytest.raises(WriteError, match="no new file can be locked"):
         write_text(tmp_path / "out", "x")
     assert os.listdir(tmp_path) == []
