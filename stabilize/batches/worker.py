@@ -2,7 +2,8 @@
 
 A process goes on to another clip only if it has succeeded and has released its memory.
 
-Workers are reused instead of forked, because Windows cannot fork, and on macOS it is unsafe.
+Starting a worker takes as long as stabilising a short clip. Workers are reused instead of forked, because Windows
+cannot fork, and on macOS it is unsafe.
 """
 
 from __future__ import annotations
@@ -12,12 +13,11 @@ import os
 import time
 from collections.abc import Callable
 from concurrent.futures import wait
-from contextlib import ExitStack
+from contextlib import ExitStack, suppress
 from dataclasses import replace
 from functools import partial
 from typing import Literal, NamedTuple
 
-from stabilize.batches.idle_processes import IdleProcesses
 from stabilize.batches.jobs import Job, allow_overwrite
 from stabilize.batches.receipts import matches_receipt, write_receipt
 from stabilize.errors import StabilizeError, file_errors
@@ -38,6 +38,7 @@ from stabilize.runtime.resources import peak_memory_bytes, reset_peak_memory, re
 
 PROGRESS_INTERVAL_S = 0.2
 CLEAN_UP_S = 1.0  # time for a stopped process to remove its temporary files; after that, its parent removes them
+IDLE_S = 2.0  # time that a process waits for its next clip; after that, its memory is worth more than its start-up
 # A process that holds more memory between clips is replaced, because the next clip's estimate does not include it.
 # The modules of a default run take half of this, and PyTorch exceeds it.
 RETAINED_BYTES_MAX = 256 << 20
@@ -70,7 +71,7 @@ def run_job_in_subprocess(
     is_stopped: Callable[[], bool],
     progress: Callable[[Progress], None] | None = None,
     processes: int = 1,
-    idle: IdleProcesses | None = None,
+    idle: list[ChildProcess] | None = None,
 ) -> JobResult:
     """Stabilise a clip in a child process, and wait for the result.
 
@@ -79,18 +80,18 @@ def run_job_in_subprocess(
         is_stopped: Polled while the clip runs. If it returns True, the process is stopped and the clip fails.
         progress: Called in another thread.
         processes: Number of processes that share the cores.
-        idle: Provides a used process if it has one, and receives the process afterwards.
+        idle: Processes that have finished a clip, shared between threads. One is taken, and added again afterwards.
     """
     start_s = time.monotonic()
-    used_child = idle.take() if idle else None
+    used_child = _take_process(idle) if idle else None
     with ExitStack() as ownership:
-        child = ownership.enter_context(used_child or ChildProcess(clean_up_s=CLEAN_UP_S))
+        child = ownership.enter_context(used_child or ChildProcess(clean_up_s=CLEAN_UP_S, idle_s=IDLE_S))
         child.on_event, child.clip = progress, job.source.name
         future = child.submit(_run_until_stopped, job, processes)
         while not future.done() and not is_stopped():
             wait([future], POLL_S)
-        if idle and future.done() and future.exception() is None and future.result().is_process_reusable:
-            idle.add(child)
+        if idle is not None and future.done() and not future.exception() and future.result().is_process_reusable:
+            idle.append(child)
             ownership.pop_all()
     try:
         result = future.result()
@@ -100,6 +101,15 @@ def run_job_in_subprocess(
             return run_job_in_subprocess(job, is_stopped, progress, processes)
         result = JobResult("failed", None, f"{job.source}: {error}")
     return result._replace(seconds=time.monotonic() - start_s)
+
+
+def _take_process(idle: list[ChildProcess]) -> ChildProcess | None:
+    """Remove and return the living process that was added last, so that surplus ones expire; None if there is none."""
+    with suppress(IndexError):
+        while True:
+            if (child := idle.pop()).is_alive:
+                return child
+    return None
 
 
 def _run_until_stopped(job: Job, processes: int) -> JobResult:

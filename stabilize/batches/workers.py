@@ -11,14 +11,13 @@ import os
 import threading
 from collections.abc import Callable, Iterable, Iterator
 from concurrent.futures import CancelledError, Executor, Future, ThreadPoolExecutor
-from contextlib import AbstractContextManager, ExitStack, closing, contextmanager, suppress
+from contextlib import AbstractContextManager, ExitStack, contextmanager, suppress
 from dataclasses import dataclass
 from functools import partial
 from itertools import islice
 from pathlib import Path
 from typing import Any
 
-from stabilize.batches.idle_processes import IdleProcesses
 from stabilize.batches.jobs import Job
 from stabilize.batches.worker import JobResult, Progress, run_job_in_subprocess
 from stabilize.errors import ClusterError, StabilizeError
@@ -35,7 +34,7 @@ LOST_WORKERS_MAX = 3  # a clip fails after this many workers have died with it, 
 CONNECT_S = 30  # timeout for the connection to a scheduler
 LOCAL = "local"  # in place of a scheduler's address
 _hosted = ExitStack()  # holds a local cluster, in the child process that hosts it
-_idle_on_dask_worker = IdleProcesses()  # global, because the tasks of a worker share nothing else
+_idle_on_dask_worker: list[ChildProcess] = []  # global, because the tasks of a worker share nothing else
 
 
 @dataclass(frozen=True, slots=True)
@@ -58,13 +57,16 @@ def local_workers(
     """
     stop, count = threading.Event(), clips_max or default_worker_count()
     processes = len(list(islice(due, count))) or count
-    # Each thread only waits for a process.
-    with closing(IdleProcesses()) as idle, ThreadPoolExecutor(count, "stabilize-clip") as pool:
-        run = partial(run_job_in_subprocess, is_stopped=stop.is_set, processes=processes, idle=idle)
-        try:
-            yield Workers(lambda job: pool.submit(run, job, progress=partial(progress, job)), count)
-        finally:
-            stop.set()
+    idle: list[ChildProcess] = []
+    run = partial(run_job_in_subprocess, is_stopped=stop.is_set, processes=processes, idle=idle)
+    pool = ThreadPoolExecutor(count, "stabilize-clip")  # each thread only waits for a process
+    try:
+        yield Workers(lambda job: pool.submit(run, job, progress=partial(progress, job)), count)
+    finally:
+        stop.set()
+        pool.shutdown()
+        for child in idle:
+            child.close()
 
 
 def default_worker_count() -> int:

@@ -18,7 +18,7 @@ import time
 import traceback
 from collections.abc import Iterator
 from contextlib import suppress
-from queue import SimpleQueue
+from queue import Empty, SimpleQueue
 from typing import IO, NoReturn
 
 from stabilize.runtime.log_records import forward_records
@@ -52,21 +52,24 @@ def send_event(event: object) -> None:
     _reply(pickle.dumps((EVENT, event)))
 
 
-def serve(clean_up_s: float, log_levels: dict[str, int] | None = None) -> NoReturn:
+def serve(clean_up_s: float, idle_s: float | None, log_levels: dict[str, int]) -> NoReturn:
     """Answer requests until standard input ends.
 
-    `clean_up_s` is that of `ChildProcess`, and `log_levels` holds the levels of the parent's loggers by name.
+    `clean_up_s` and `idle_s` are those of `ChildProcess`. `log_levels` has the levels of the parent's loggers by name.
     """
     global _replies  # noqa: PLW0603
     _replies = os.fdopen(os.dup(1), "wb")
     os.dup2(2, 1)  # what a library prints is no reply
     _replies.write(GREETING)
-    forward_records(log_levels or {}, lambda fields: _reply(pickle.dumps((LOG, fields))))
+    forward_records(log_levels, lambda fields: _reply(pickle.dumps((LOG, fields))))
     requests: SimpleQueue[bytes | None] = SimpleQueue()
     arguments = _take_standard_input(), requests, clean_up_s
     threading.Thread(target=_receive, args=arguments, name="parent", daemon=True).start()
-    while (request := requests.get()) is not None:
-        _reply(_execute(request))
+    request = requests.get()
+    with suppress(Empty):
+        while request is not None:
+            _reply(_execute(request))
+            request = requests.get(timeout=idle_s)
     os._exit(0)  # without the interpreter's shutdown, because threads of a library may still run
 
 

@@ -2,8 +2,8 @@
 
 A child searches only the folders that its parent's import path names, and not the current folder. It does not import
 the parent's main script, ignores Ctrl-C (which reaches the parent too), and ends with the parent.
-`child.py` is its program. A `ProcessPoolExecutor` does none of this, fails all tasks when one process dies, and can
-neither report progress nor keep a child's standard error.
+`child.py` is its program. `loky` is not used, because its workers outlive a killed parent, and its resource tracker
+runs modules of the current folder.
 """
 
 from __future__ import annotations
@@ -28,28 +28,22 @@ P = ParamSpec("P")
 T = TypeVar("T")
 POLL_S = 0.2  # on Windows, Ctrl-C does not interrupt a wait, so each one is short
 EXIT_S = 5.0  # time for a child to exit after it has closed its output
-STDERR_BYTES = 8192  # length of the tail of a child's standard error that is kept
-MESSAGE_LINES = 3  # number of its lines that an error message quotes
 SIGKILL = 9  # Linux sends this signal when memory runs out; the `signal` module lacks the name on Windows
 
 
 class ChildExitError(BrokenExecutor):
     """A child process ended before it returned a result."""
 
-    def __init__(self, exit_code: int, stderr: str) -> None:
-        super().__init__(exit_code, stderr)
+    def __init__(self, exit_code: int) -> None:
+        super().__init__(exit_code)
         self.exit_code = exit_code
         """Negative if a signal ended it."""
-        self.stderr = stderr
-        """The end of what it printed."""
 
     def __str__(self) -> str:
         cause = f"signal {-self.exit_code}" if self.exit_code < 0 else f"exit code {self.exit_code}"
         if self.exit_code == -SIGKILL:
             cause += ", possibly for lack of memory"
-        lines = [line.strip() for line in self.stderr.splitlines() if line.strip()]
-        last_output = f"; its last output was: {' | '.join(lines[-MESSAGE_LINES:])}" if lines else ""
-        return f"the worker process ended with {cause}{last_output}"
+        return f"the worker process ended with {cause}"
 
 
 class _RemoteError(Exception):
@@ -65,25 +59,24 @@ class ChildProcess:
     Args:
         on_event: Called in another thread with each value that the child passes to `child.send_event`.
         clean_up_s: If positive, the child is stopped by SIGTERM, and has this many seconds to remove its files.
-        clip: Name of the clip that it works on. It is added to its log records, to tell the clips of a batch apart.
+        idle_s: If given, the child ends when no further call arrives for this many seconds.
 
     Raises:
         OSError: No process can be started.
     """
 
     def __init__(
-        self, on_event: Callable[[Any], None] | None = None, clean_up_s: float = 0.0, *, clip: str = ""
+        self, on_event: Callable[[Any], None] | None = None, clean_up_s: float = 0.0, *, idle_s: float | None = None
     ) -> None:
-        self.clip = clip
+        self.clip = ""
+        """Name of the clip that it works on. It is added to its log records, to tell the clips of a batch apart."""
         self.on_event, self._clean_up_s = on_event, clean_up_s
         self._requests: SimpleQueue[bytes | None] = SimpleQueue()
         self._unanswered: SimpleQueue[Future[Any]] = SimpleQueue()
         self._lock = threading.Lock()  # keeps the two queues in the same order, and guards `_failure`
         self._failure: Exception | None = None
-        self._stderr = b""
-        self._process = _start_python(clean_up_s)
+        self._process = _start_python(clean_up_s, idle_s)
         # With a thread for each pipe, neither process ever waits for a full one.
-        self._stderr_thread = _start_thread(self._forward_stderr, self._process.stderr)
         _start_thread(self._write_requests, self._process.stdin)
         _start_thread(self._read_replies, self._process.stdout)
 
@@ -132,14 +125,6 @@ class ChildProcess:
             while (request := self._requests.get()) is not None:
                 write_message(pipe, request)
 
-    def _forward_stderr(self, pipe: IO[bytes]) -> None:
-        with pipe:
-            while output := os.read(pipe.fileno(), STDERR_BYTES):
-                self._stderr = (self._stderr + output)[-STDERR_BYTES:]
-                if sys.__stderr__ is not None:  # otherwise descriptor 2 may be any file of the caller
-                    with suppress(OSError):
-                        os.write(2, output)
-
     def _read_replies(self, pipe: IO[bytes]) -> None:
         """Deliver the replies. When they end, fail the calls that have none."""
         failure: Exception | None = None
@@ -153,9 +138,8 @@ class ChildProcess:
         except Exception as error:  # noqa: BLE001 - raised by the futures, which would otherwise wait forever
             failure = error
         self.close()
-        self._stderr_thread.join(EXIT_S)  # a process that the child has started may keep the pipe open
         with self._lock:
-            self._failure = failure or ChildExitError(self._process.returncode, self._stderr.decode(errors="replace"))
+            self._failure = failure or ChildExitError(self._process.returncode)
         while not self._unanswered.empty():
             self._unanswered.get().set_exception(self._failure)
 
@@ -181,23 +165,22 @@ def _import_path() -> list[str]:
     return folders
 
 
-def _start_python(clean_up_s: float) -> subprocess.Popen[bytes]:
+def _start_python(clean_up_s: float, idle_s: float | None) -> subprocess.Popen[bytes]:
     program = (
         "import signal, sys; signal.signal(signal.SIGINT, signal.SIG_IGN); "
         # The parent's script may be called `stabilize.py`, so the package is imported before its folder is searched.
         f"sys.path.insert(0, {ROOT!r}); import stabilize; sys.path[:] = {_import_path()!r}; "
-        f"from stabilize.runtime.child import serve; serve({clean_up_s}, {logger_levels()!r})"
+        f"from stabilize.runtime.child import serve; serve({clean_up_s}, {idle_s}, {logger_levels()!r})"
     )
     # Without this variable, Python would import `signal` from the current folder. The child's children inherit it.
     environment = os.environ | {"PYTHONSAFEPATH": "1"}
     pipe = subprocess.PIPE
-    return subprocess.Popen([sys.executable, "-c", program], stdin=pipe, stdout=pipe, stderr=pipe, env=environment)
+    stderr = None if sys.__stderr__ else subprocess.DEVNULL  # without one, descriptor 2 may be any file of the caller
+    return subprocess.Popen([sys.executable, "-c", program], stdin=pipe, stdout=pipe, stderr=stderr, env=environment)
 
 
-def _start_thread(function: Callable[[IO[bytes]], None], pipe: IO[bytes] | None) -> threading.Thread:
-    thread = threading.Thread(target=function, args=(pipe,), name="child-pipe", daemon=True)
-    thread.start()
-    return thread
+def _start_thread(function: Callable[[IO[bytes]], None], pipe: IO[bytes] | None) -> None:
+    threading.Thread(target=function, args=(pipe,), name="child-pipe", daemon=True).start()
 
 
 class _ProcessPool(ThreadPoolExecutor):

@@ -4,13 +4,11 @@ import os
 import signal
 import sys
 import time
-from contextlib import closing
 
 import pytest
 
 from stabilize import Config, batch, find_jobs
 from stabilize.batches import worker
-from stabilize.batches.idle_processes import IdleProcesses
 from stabilize.runtime.processes import ChildProcess
 from tests.stabilize.video import clipmaker
 
@@ -33,13 +31,16 @@ def children(monkeypatch):
         return started[-1]
 
     monkeypatch.setattr(worker, "ChildProcess", start)
+    monkeypatch.setattr(worker, "IDLE_S", 600)
     return started
 
 
 @pytest.fixture
 def run():
-    with closing(IdleProcesses(idle_s=600)) as idle:
-        yield lambda job: worker.run_job_in_subprocess(job, lambda: False, idle=idle)
+    idle = []
+    yield lambda job: worker.run_job_in_subprocess(job, lambda: False, idle=idle)
+    for child in idle:
+        child.close()
 
 
 def test_a_batch_starts_one_process_per_worker_and_ends_it(jobs, children, tmp_path):
@@ -82,10 +83,11 @@ def test_a_used_process_still_obeys_a_stop_signal(jobs, children, run):
     assert not children[0].is_alive
 
 
-def test_an_idle_process_ends():
-    idle, deadline_s = IdleProcesses(idle_s=0.01), time.monotonic() + 30
-    with ChildProcess() as child:
-        idle.add(child)
-        while child.is_alive and time.monotonic() < deadline_s:
-            time.sleep(0.01)
-        assert not child.is_alive and idle.take() is None
+def test_an_idle_process_ends_and_the_next_clip_gets_a_new_one(jobs, children, run, monkeypatch):
+    monkeypatch.setattr(worker, "IDLE_S", 0.01)
+    assert run(jobs[0]).status == "done"
+    deadline_s = time.monotonic() + 30
+    while children[0].is_alive:
+        assert time.monotonic() < deadline_s
+        time.sleep(0.01)
+    assert run(jobs[1]).status == "done" and len(children) == 2

@@ -91,11 +91,11 @@ def test_errors_reach_the_caller_with_their_traceback_and_the_child_goes_on():
 
 
 @pytest.mark.slow
-def test_a_dead_child_fails_every_call_with_its_exit_code_and_stderr(capfd):
+def test_a_dead_child_fails_every_call_with_its_exit_code(capfd):
     with ChildProcess() as child:
         errors = [future.exception() for future in (child.submit(die), child.submit(abs, -1))]
         errors.append(child.submit(abs, -1).exception())
-    assert all(error.exit_code == 3 and str(error).endswith("last words") for error in errors)
+    assert all(error.exit_code == 3 for error in errors)
     assert capfd.readouterr().err.endswith("last words\n")
 
 
@@ -131,14 +131,15 @@ def test_no_other_module_starts_processes():
 def test_output_does_not_reach_a_file_that_has_taken_the_place_of_a_closed_stderr(monkeypatch, capfd):
     monkeypatch.setattr(sys, "__stderr__", None)
     with ChildProcess() as child:
-        assert "last words" in child.submit(die).exception().stderr
+        assert child.submit(die).exception().exit_code == 3
     assert capfd.readouterr().err == ""
 
 
 def test_log_records_of_a_child_reach_the_loggers_of_the_parent(caplog):
     caplog.set_level("INFO", "stabilize")
     caplog.set_level("DEBUG", "stabilize.path")
-    with ChildProcess(clip="a.mp4") as child:
+    with ChildProcess() as child:
+        child.clip = "a.mp4"
         child.call(log_at_both_levels)
     assert [(record.name, record.getMessage(), record.clip) for record in caplog.records] == [
         ("stabilize.motion", "100 % of ", "a.mp4"),
