@@ -5,9 +5,9 @@ from __future__ import annotations
 import os
 import sys
 import threading
-import time
 from collections.abc import Callable, Iterator
-from contextlib import contextmanager, nullcontext
+from contextlib import closing, contextmanager
+from functools import cached_property
 from typing import TYPE_CHECKING
 
 from stabilize.notes.escaping import clean
@@ -15,25 +15,29 @@ from stabilize.runtime.progress import DOWNLOAD, RESUME, StageProgress
 from stabilize.terminal.printing import complain
 
 if TYPE_CHECKING:
-    from rich.progress import Progress, TaskID
+    from rich.progress import Progress, Task
 
 
-LINE_INTERVAL_S = 5.0
+BAR_INTERVAL_S, LINE_INTERVAL_S = 0.2, 5.0
+SPEED_WINDOW_S = 120.0  # the speed is the mean over this time, which has to hold two steps of the slowest work
 
 
 @contextmanager
 def progress(shown: bool, unit: str = "frames", *, bar_delay_s: float = 0.0) -> Iterator[StageProgress | None]:
-    """Yield a callback for the stages, or None if progress is not `shown`. It counts in `unit`."""
+    """Yield a callback for the stages, or None if progress is not `shown`.
+
+    It counts in `unit`. Work shorter than `bar_delay_s` shows no bar.
+    """
     if not shown or sys.stderr is None:
         yield None
         return
-    with bar(unit, bar_delay_s) if on_terminal() else lines(unit) as report:
-
-        def step(stage: str, done: int, total: int) -> None:
-            if not announce(stage, done, total):
-                report(clean(stage), done, total)
-
-        yield step
+    stages = StageDisplay(unit)
+    if on_terminal():
+        showing = _repeated(stages.draw_bars, bar_delay_s, BAR_INTERVAL_S)
+    else:
+        showing = _repeated(stages.print_line, LINE_INTERVAL_S, LINE_INTERVAL_S)
+    with closing(stages), showing:
+        yield stages.report
 
 
 def announce(stage: str, done: int, total: int, prefix: str = "") -> bool:
@@ -74,54 +78,78 @@ def bar_display(label: str, *details: str) -> Progress:
         *(TextColumn(detail, justify="right") for detail in details),
         TimeRemainingColumn(),
         console=Console(stderr=True),
-        refresh_per_second=5,
+        refresh_per_second=1 / BAR_INTERVAL_S,
+        speed_estimate_period=SPEED_WINDOW_S,
         transient=True,
     )
 
 
-@contextmanager
-def bar(unit: str, delay_s: float = 0.0) -> Iterator[StageProgress]:
-    """Show one bar per stage, with the speed and the remaining time. Work shorter than `delay_s` shows none."""
-    tasks: dict[str, TaskID] = {}
-    shown = bar_display("{task.description:<8}", "{task.fields[speed]}")
+class StageDisplay:
+    """The latest progress of each stage. Another thread passes it to rich, which estimates speed and remaining time."""
 
-    def report(stage: str, done: int, total: int) -> None:
-        if stage not in tasks:
-            tasks[stage] = shown.add_task(stage, total=total or None, completed=done, speed="")
-        speed = shown.tasks[tasks[stage]].speed
+    def __init__(self, unit: str = "frames") -> None:
+        self._unit = unit
+        self._counts: dict[str, tuple[int, int]] = {}
+        self._current_stage = ""
+        self._tasks: dict[str, Task] = {}
+        self._has_bars = False
+
+    @cached_property
+    def _display(self) -> Progress:  # created on demand, so that a short run without a terminal does not load rich
+        return bar_display("{task.description:<8}", "{task.fields[speed]}")
+
+    def report(self, stage: str, done: int, total: int) -> None:
+        """Take the arguments of a `StageProgress` call."""
+        if not announce(stage, done, total):
+            self._counts[stage] = done, total
+            self._current_stage = stage
+
+    def draw_bars(self) -> None:
+        """Show or update a bar for each stage."""
+        for stage in list(self._counts):
+            self._update(stage)
+        self._has_bars = True
+        self._display.start()  # only the first start has an effect
+
+    def print_line(self) -> None:
+        """Print the current stage, what is done, and once they are known, its speed and remaining time."""
+        if stage := self._current_stage:
+            task = self._update(stage)
+            count = f"{task.completed} of {task.total}" if task.total else task.completed
+            remaining = task.time_remaining and f"{duration(task.time_remaining)} left"
+            parts = f"{stage}: {count} {task.fields['unit']}", task.fields["speed"], remaining
+            complain(", ".join(filter(None, parts)))
+
+    def close(self) -> None:
+        """Remove the bars, after their last update."""
+        if self._has_bars:
+            self.draw_bars()
+            self._display.stop()
+
+    def _update(self, stage: str) -> Task:
+        done, total = self._counts[stage]
+        unit = "kB" if stage.startswith(DOWNLOAD) else self._unit
+        if stage not in self._tasks:
+            self._display.add_task(clean(stage), total=None, unit=unit, speed="")
+            self._tasks[stage] = self._display.tasks[-1]
+        task = self._tasks[stage]
         # The total is an estimate and must not be exceeded.
-        shown.update(
-            tasks[stage],
-            completed=done,
-            total=max(done, total) if total else None,
-            speed=f"{speed:.0f} {_rate_unit(_unit_of(stage, unit))}" if speed else "",
-        )
-
-    try:
-        if not delay_s:
-            shown.start()
-        with _repeated(shown.start, delay_s) if delay_s else nullcontext():  # only the first start has an effect
-            yield report
-    finally:
-        shown.stop()
+        self._display.update(task.id, completed=done, total=max(done, total) if total else None)
+        rate_unit = "fps" if unit == "frames" else f"{unit}/s"
+        self._display.update(task.id, speed=f"{task.speed:.1f} {rate_unit}" if task.speed else "")
+        return task
 
 
 @contextmanager
-def lines(unit: str) -> Iterator[StageProgress]:
-    """Print `Lines`, also while a stage reports nothing."""
-    report = Lines(unit=unit)
-    with _repeated(report.print_if_due, LINE_INTERVAL_S / 5):
-        yield report
-
-
-@contextmanager
-def _repeated(action: Callable[[], None], interval_s: float) -> Iterator[None]:
-    """Call `action` in another thread after each interval, until the block ends."""
+def _repeated(action: Callable[[], None], delay_s: float, interval_s: float) -> Iterator[None]:
+    """Call `action` in another thread after a delay, and then after each interval, until the block ends."""
     finished = threading.Event()
 
     def repeat() -> None:
-        while not finished.wait(interval_s):
+        finished.wait(delay_s)
+        while not finished.is_set():
             action()
+            finished.wait(interval_s)
 
     thread = threading.Thread(target=repeat, name="stabilize-progress", daemon=True)
     try:
@@ -131,49 +159,6 @@ def _repeated(action: Callable[[], None], interval_s: float) -> Iterator[None]:
         finished.set()
         if thread.is_alive():
             thread.join()
-
-
-def _unit_of(stage: str, unit: str) -> str:
-    return "kB" if stage.startswith(DOWNLOAD) else unit
-
-
-def _rate_unit(unit: str) -> str:
-    return "fps" if unit == "frames" else f"{unit}/s"
-
-
-class Lines:
-    """A plain line on stderr every few seconds: stage, what is done, speed, remaining time."""
-
-    def __init__(self, clock: Callable[[], float] = time.monotonic, unit: str = "frames") -> None:
-        self._unit = unit
-        self._clock = clock
-        self._lock = threading.Lock()
-        self._stage, self._done, self._total, self._start_done = "", 0, 0, 0
-        self._start_s = self._last_line_s = clock()
-
-    def __call__(self, stage: str, done: int, total: int) -> None:
-        with self._lock:
-            if stage != self._stage or (done and not self._done):  # the time before the first step is start-up
-                self._start_s, self._start_done = self._clock(), done
-            self._stage, self._done, self._total = stage, done, total
-        self.print_if_due()
-
-    def print_if_due(self) -> None:
-        """Print the latest progress, unless the last line is recent."""
-        with self._lock:
-            now_s = self._clock()
-            if self._stage and now_s - self._last_line_s >= LINE_INTERVAL_S:
-                self._last_line_s = now_s
-                complain(self._line(self._done, self._total, now_s - self._start_s))
-
-    def _line(self, done: int, total: int, elapsed_s: float) -> str:
-        if not done:
-            return f"{self._stage}: {elapsed_s:.0f} s so far"
-        rate = (done - self._start_done) / elapsed_s if elapsed_s > 0 else 0.0
-        remaining = f", {duration((total - done) / rate)} left" if rate and total > done else ""
-        unit = _unit_of(self._stage, self._unit)
-        speed = f", {rate:.1f} {_rate_unit(unit)}" if rate else ""
-        return f"{self._stage}: {done}{f' of {total}' if total >= done else ''} {unit}{speed}{remaining}"
 
 
 def duration(seconds: float) -> str:

@@ -9,7 +9,6 @@ from stabilize.metrics.inputs import matching
 from stabilize.metrics.inputs.footage import Footage
 from stabilize.metrics.model import Timing
 from stabilize.metrics.video import probe
-from stabilize.terminal.progress import Lines
 from tests.metrics import scenes
 
 pytestmark = pytest.mark.slow
@@ -61,11 +60,3 @@ def test_a_relabelled_output_may_lack_frames_at_its_ends(first, end, quick_timin
 def test_a_frame_dropped_after_the_last_probe_is_not_paired_by_index(quick_timing):
     kept = [*range(22), 23]
     assert quick_timing([FRAMES[index] for index in kept], stamps=kept) == SEARCHED
-
-
-def test_the_estimate_of_the_remaining_time_leaves_out_the_start_up(capsys):
-    now_s = [0]
-    report = Lines(lambda: now_s[0])
-    for now_s[0], done in ((0, 0), (100, 1), (105, 51)):
-        report("x", done, 121)
-    assert "0:07" in capsys.readouterr().err.splitlines()[-1]

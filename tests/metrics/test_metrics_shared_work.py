@@ -6,6 +6,7 @@ import io
 import os
 import sys
 import tempfile
+import time
 import tracemalloc
 from collections import Counter
 from contextlib import closing
@@ -224,5 +225,5 @@ def test_progress_shows_a_total_that_comes_later(monkeypatch):
         tick(7, 50)
         lines.clear()
         while len(lines) < 2:
-            terminal_progress.time.sleep(0.01)
+            time.sleep(0.01)
     assert lines[-1].startswith("scoring: 7 of 50")

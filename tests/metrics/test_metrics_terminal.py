@@ -150,18 +150,6 @@ def test_long_work_shows_progress_before_its_first_step(
     assert "[red]x[/red]" in stderr.getvalue() and "\x1b]52" not in stderr.getvalue()
 
 
-def test_progress_lines_show_steps_and_remaining_time(capsys: pytest.CaptureFixture[str]) -> None:
-    now_s = [0.0]
-    report = reporter.Lines(lambda: now_s[0])
-    for now_s[0], done in ((0, 0), (12.2, 0), (13, 2), (18, 12), (23, 50)):
-        report("scoring x", done, 42)
-    assert capsys.readouterr().err.splitlines() == [
-        "scoring x: 12 s so far",
-        "scoring x: 12 of 42 frames, 2.0 fps, 0:15 left",
-        "scoring x: 50 frames, 4.8 fps",
-    ]
-
-
 @pytest.mark.parametrize("stream", [io.StringIO, Terminal])
 def test_short_work_shows_no_progress(stream: type[io.StringIO], monkeypatch: pytest.MonkeyPatch) -> None:
     stderr = stream()

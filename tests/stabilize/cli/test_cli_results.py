@@ -14,7 +14,7 @@ import av
 import numpy as np
 import pytest
 
-from stabilize.terminal.progress import LINE_INTERVAL_S, Lines, duration
+from stabilize.terminal.progress import duration
 from tests.short_clips import write_small
 from tests.stabilize.video import clipmaker, hostile
 
@@ -282,26 +282,6 @@ def _read_terminal(terminal: int) -> bytes:
             drawn += os.read(terminal, 4096)
         except OSError:  # the other end is closed
             return drawn
-
-
-def test_a_progress_line_every_few_seconds(capsys):
-    now = [0.0]
-    lines = Lines(lambda: now[0])
-    for frame in range(1, 101):
-        now[0] += 0.125
-        lines("analyse", frame, 200)
-    printed = capsys.readouterr().err.splitlines()
-    assert len(printed) == int(12.5 / LINE_INTERVAL_S)
-    assert printed[0] == "analyse: 40 of 200 frames, 8.0 fps, 0:20 left"
-
-
-def test_progress_lines_without_a_total(capsys):
-    now = [0.0]
-    lines = Lines(lambda: now[0])
-    lines("render", 1, 0)
-    now[0] = LINE_INTERVAL_S
-    lines("render", 51, 0)
-    assert capsys.readouterr().err == "render: 51 frames, 10.0 fps\n"
 
 
 def test_durations():

@@ -3,6 +3,7 @@
 import json
 import logging
 import re
+from contextlib import closing
 
 import pytest
 
@@ -11,7 +12,7 @@ from stabilize.cli.app import command
 from stabilize.cli.boundary import run
 from stabilize.cli.pages import COMMANDS
 from stabilize.runtime.log_records import log_to_stderr
-from stabilize.terminal.progress import bar
+from stabilize.terminal.progress import StageDisplay
 
 LOG_LINE = re.compile(r"\[ *\d+\.\d\d s\] \w+: ")
 
@@ -59,8 +60,9 @@ def test_piped_video_is_the_same_with_logging(clip, capfdbinary):
 def test_a_line_erases_the_progress_bar_first_and_escapes_control_characters(capsys, monkeypatch):
     monkeypatch.setenv("FORCE_COLOR", "1")
     monkeypatch.setenv("TERM", "xterm")
-    with log_to_stderr(1), bar("frames") as report:
-        report("analyse", 1, 2)
+    with log_to_stderr(1), closing(StageDisplay()) as stages:
+        stages.report("analyse", 1, 2)
+        stages.draw_bars()
         logging.getLogger("stabilize.video.probe").info("%s", "[/b]\x1b[2J\n.mp4")
     assert re.search(r"\x1b\[2K" + LOG_LINE.pattern + re.escape(r"[/b]\x1b[2J\n.mp4"), capsys.readouterr().err)
 
