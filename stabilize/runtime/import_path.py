@@ -1,4 +1,7 @@
-"""Where this project is imported from. This module runs before the current folder has left the search path."""
+"""Where this project is imported from. This module runs before the current folder has left the search path.
+
+Under `python -m`, a plain import of `lazy_loader` would run an `ast.py` or `lazy_loader.py` of that folder.
+"""
 
 import os
 import sys

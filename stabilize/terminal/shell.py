@@ -39,7 +39,10 @@ def quote(word: object) -> str:
 
 
 def quote_for_windows(word: str) -> str:
-    """Quote a word for both cmd.exe and PowerShell. Where no form suits both, it is for PowerShell, the default."""
+    """Quote a word for both cmd.exe and PowerShell. Where no form suits both, it is for PowerShell, the default.
+
+    `mslex` quotes only for cmd.exe, so in PowerShell a `$` in a file's name would run code or overwrite another file.
+    """
     if _PLAIN_ON_WINDOWS.fullmatch(word):
         return word
     if _ACTIVE_IN_POWERSHELL.search(word):

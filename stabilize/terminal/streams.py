@@ -1,7 +1,8 @@
 """Standard output and error streams that do not raise on write failures.
 
 A closed pipe, a full disk or a closed stream is recorded and reported at exit, whichever code writes (this project,
-Typer, rich).
+Typer, rich). rich cannot take this over, because with a closed stream the next output file would get its descriptor,
+and be overwritten by messages.
 """
 
 from __future__ import annotations

@@ -43,6 +43,8 @@ def test_the_home_folder_is_expanded() -> None:
         ('a="b"', '"a=""b"""'),
         ("Tom's $5.mp4", "'Tom''s $5.mp4'"),
         ("", '""'),
+        ("take$1.mp4", "'take$1.mp4'"),  # otherwise PowerShell reads take.mp4
+        ("a$(calc).mp4", "'a$(calc).mp4'"),  # otherwise it runs calc
     ],
 )
 def test_quoting_for_windows(word: str, expected: str) -> None:
