@@ -95,6 +95,24 @@ def test_a_log_that_arrives_in_pieces_gives_the_video_of_the_finished_one(kind, 
     assert np.abs(luma - expected).mean() < 0.02
 
 
+def test_a_log_gives_the_same_video_in_every_encoding(stabilised, tmp_path):
+    blind, log = ("--flow", "none", "--gyro-start", START_S), tmp_path / "imu.csv"
+    rows = np.loadtxt(LOG, delimiter=",", skiprows=1, usecols=range(4))
+    rows[:, 1:] = np.degrees(rows[:, 1:])
+
+    def video(unit, encoding):
+        header = f"time [s],gyro x [{unit}],gyro y [{unit}],gyro z [{unit}]"
+        lines = [header, *(",".join(f"{value:.5f}" for value in row) for row in rows), ""]
+        log.write_bytes("\r\n".join(lines).encode(encoding))
+        result, luma = stabilised("--gyro", log, *blind)
+        assert result["gyro_fraction"] == 1
+        return luma
+
+    expected = video("deg/s", "ascii")
+    for encoding in ("utf-8", "utf-16", "cp1252"):
+        np.testing.assert_array_equal(video("°/s", encoding), expected, encoding)
+
+
 def test_frame_times_give_the_start(stabilised, tmp_path):
     exposure_s = 0.002 + 0.008 * (np.arange(90) % 3)
     first_line_s = np.arange(90) / 30 - (READOUT_S + exposure_s) / 2
