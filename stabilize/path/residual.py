@@ -25,6 +25,7 @@ from stabilize.runtime.interpolation import interpolate_columns
 
 PROBES = (6, 8)  # rows and columns of the output points that are followed
 PROBE_POSITIONS = node_points(PROBES, (1 - 1 / PROBES[1], 1 - 1 / PROBES[0]))
+CORNER_PROBES = [0, PROBES[1] - 1, -PROBES[1], -1]
 PROBES_MIN = 8  # with a measurement, for a frame to be judged
 COVERAGE_MIN = 0.1  # of the frame, below which a pair's motion is too uncertain to contradict the path
 
@@ -46,6 +47,8 @@ class Residual:
     """(2, n-1, 2) those two steps, also for the pairs that were tracked only roughly."""
     local_shake: Float | None = None
     """(n-1,) RMS shake of the output's parts against `step_after`, in units. It is mostly parallax."""
+    corner_steps: Complex | None = None
+    """(n-1, 4) how far the background moves at the probes nearest to the output's corners, in units."""
 
 
 def residual_motion(motion: Motion, path: StablePath) -> Residual:
@@ -54,7 +57,7 @@ def residual_motion(motion: Motion, path: StablePath) -> Residual:
     jerks, steps = np.full((2, frames), np.nan), np.full((2, frames - 1, 2), np.nan, complex)
     span_frames = rate_factor(motion.timeline.interval_s)
     lag = round(span_frames)  # a jerk needs this many pairs on each side
-    local_shake = np.zeros(frames - 1)
+    local_shake, corners = np.zeros(frames - 1), np.zeros((frames - 1, len(CORNER_PROBES)), complex)
     for chunk in spool.chunks(frames - 1, motion.mesh, motion.match_residual):
         pairs = slice(max(chunk.start - lag, 0), min(chunk.stop + lag - 1, frames - 1))
         output, source = trace_to_source(path, slice(pairs.start, pairs.stop + 1), PROBE_POSITIONS)
@@ -62,12 +65,14 @@ def residual_motion(motion: Motion, path: StablePath) -> Residual:
         jerks[:, between] = np.fmax(jerks[:, between], _jerks(motion, pairs, source, span_frames))
         left = _left(motion, pairs, output, source)
         steps[:, pairs] = _steps(motion, pairs, output, left)
+        corners[pairs] = left[:, CORNER_PROBES]
         local = _local_motion(left, output, steps[1, pairs])
         local_shake[pairs] = _local_shake(local, motion.measured[pairs], motion.timeline.interval_s)
     steps[:, ~motion.measured] = np.nan
     is_reliable = (motion.status == PairStatus.OK) & (motion.coverage >= COVERAGE_MIN)
     before, after = np.where(is_reliable[:, None], steps, np.nan)
-    return Residual(jerks[0], jerks[1], before, after, steps, local_shake)
+    corners[~is_reliable] = np.nan
+    return Residual(jerks[0], jerks[1], before, after, steps, local_shake, corners)
 
 
 def _local_motion(displacement: Complex, output: Float, steps: Complex) -> Complex:

@@ -37,11 +37,11 @@ def test_run_prints_one_table(shaky, cli):
     lines = result.out.splitlines()
     assert lines[0] == str(target)
     labels = [line.strip().split("  ")[0] for line in lines[1:]]
-    assert labels == [
+    # That row depends on whether the corners rest, which test_reported_holds.py checks against known motion.
+    assert [label for label in labels if label != "held still"] == [
         "summary",
         "frames",
         "smoothing",
-        "held still",
         "cropping ratio",
         "predicted vibration",
         "predicted shake",

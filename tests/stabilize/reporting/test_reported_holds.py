@@ -40,6 +40,21 @@ def test_sway_and_vibration_are_not_holds(frequency_hz):
     assert unstabilised_solution(motion_of(np.outer(np.diff(position), (1, 0)))).evidence.held_fraction == 0
 
 
+@pytest.mark.parametrize(("speed_px_s", "held"), [(1.2, 1), (2, 0)])
+@pytest.mark.parametrize("kind", ["shear", "keystone", "top left", "top right", "bottom left", "bottom right"])
+def test_a_still_centre_is_no_hold_while_a_corner_moves(kind, speed_px_s, held):
+    motion, step = motion_of(STILL), speed_px_s * PX / 30
+    corner = np.array([280, 150]) * PX
+    if kind == "shear":  # symmetric, so that its nearest similarity is the identity
+        motion.H_next_prev[:, [0, 1], [1, 0]] = step / np.hypot(*corner)
+    elif kind == "keystone":
+        motion.H_next_prev[:, 2, 0] = step / (corner[0] * np.hypot(*corner))
+    else:
+        rows, cols = (slice(3) if word in ("top", "left") else slice(-3, None) for word in kind.split())
+        motion.mesh[:, rows, cols, 0] = step
+    assert unstabilised_solution(motion).evidence.held_fraction == held
+
+
 @pytest.mark.slow
 @pytest.mark.parametrize("setting", ["path.solver=least-squares", "path.solver=online", "path.tripod=true"])
 def test_untracked_frames_are_not_held(setting):
