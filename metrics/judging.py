@@ -54,8 +54,8 @@ def judge(
 
     Returns:
         All metrics by key. The main keys of `robust` are "stability", "distortion", "visible" (the cropping ratio),
-            "shake" (the residual shake) and "worst_jerk". Spheres have "rotational_shake", "yaw_shake", "pitch_shake",
-            "roll_shake" and "rotational_jerk", in degrees.
+            "shake" (the residual shake), "swim" and "worst_jerk". Spheres have "rotational_shake", "yaw_shake",
+            "pitch_shake", "roll_shake" and "rotational_jerk", in degrees.
 
     Raises:
         VideoReadError: A video or an array cannot be read, or a file changed during the measurement.

@@ -9,8 +9,8 @@ from stabilize.metrics.model import VERSION, Judgement
 from stabilize.metrics.protocols import UNCROPPED_MODES
 from stabilize.notes.note import remark
 
-HEADLINE = ("stability", "distortion", "visible", "shake", "worst_jerk")
-"""Keys of the five main results of the mode `robust`."""
+HEADLINE = ("stability", "distortion", "visible", "shake", "swim", "worst_jerk")
+"""Keys of the main results of the mode `robust`."""
 FLAT_SPHERE_NOTE = remark(
     "flat_sphere",
     "360-degree video: metrics such as stability, distortion and cropping ratio treat its frames as flat, "
@@ -26,6 +26,7 @@ _ROBUST = {
     "visible": ("cropping ratio", "Fraction of the input's area that is retained; 1 means no crop."),
     "shake": ("residual shake", "RMS distance of the camera path from its smoothed version."),
     "shake_without_pans": ("shake without pans", "Residual shake apart from the start and stop of kept pans."),
+    "swim": ("swim", "Slow motion other than shift, roll and zoom, such as swaying corners."),
     "worst_jerk": ("worst jerk", "Largest change in image motion from one frame to the next."),
     "worst_jerk_time": ("time of worst jerk", "Time of the worst jerk, from the output's first frame."),
     "added_jerk": ("added jerk", "Largest jerk that the input does not have; 0 if there is none."),
@@ -114,7 +115,7 @@ _UNITS = {"share": "ratio", "deg": "degrees"}
 def main_keys(mode: str) -> tuple[str, ...]:
     """Return the keys of the scores that are shown by default. A result need not have all of them."""
     if mode == "robust":
-        return "stability", "distortion", "visible", "vibration", "shake", "worst_jerk", "worst_jerk_time"
+        return "stability", "distortion", "visible", "vibration", "shake", "swim", "worst_jerk", "worst_jerk_time"
     if mode == "flow":
         return "accumulated_flow", "accumulated_flow_ratio"
     return "stability", "distortion", "field_of_view", "cropping", "cropping_intended", "visible"

@@ -32,7 +32,7 @@ from stabilize.notes.note import UNTYPED, Note, kind_of
 
 ARROWS = {"higher": "↑", "lower": "↓", "neither": ""}
 NUMERIC_CELL = re.compile(r"-?\d+(\.\d+)?( %| ± [\d.]+| \[-?[\d.]+, -?[\d.]+\])?")  # a number, a share, an interval
-COLUMN_GAP = 3  # characters between two columns on a terminal
+COLUMN_GAP = 2  # characters between two columns on a terminal
 MAX_COLUMN_WIDTH = 40  # characters on a terminal; longer cells wrap
 BEST_MARK = "*"  # on a terminal
 BEST_NOTE = f"{BEST_MARK} marks a value that is significantly the best."
@@ -262,7 +262,7 @@ def _rich(table: Table, columns: tuple[int, ...]) -> Any:
     from rich.table import Table as Rich
     from rich.text import Text
 
-    rich = Rich(box=box.SIMPLE_HEAD, show_edge=False, pad_edge=False)
+    rich = Rich(box=box.SIMPLE_HEAD, show_edge=False, pad_edge=False, padding=(0, COLUMN_GAP - 1, 0, 0))
     for column in columns:
         cells = {row[column] for row in table.rows} - {NO_VALUE, NOT_MEASURABLE}
         numeric = all(map(NUMERIC_CELL.fullmatch, cells))

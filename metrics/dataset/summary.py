@@ -29,7 +29,7 @@ from stabilize.notes.note import notes_of_kind
 
 # New columns go to the end of a CSV, so that scripts find the released ones where they were.
 SPEED_SCORES = ("rest", "travel", "mean_zoom_speed")
-LAST_SCORES = (*SPEED_SCORES, "vibration")  # after "metrics_version"
+LAST_SCORES = (*SPEED_SCORES, "vibration", "swim")  # after "metrics_version"
 ADDED_SCORES = ("worst_jerk", *LAST_SCORES)  # after "failures"
 TABLE_SCORES = {
     "robust": (
@@ -49,6 +49,7 @@ MEANS_NOTES = (
 )
 SUMMARY_NOTE = "Mean over clips, in all and per category. The row (input) is for the unstabilised clips."
 ARROWS_NOTE = "↑ means that higher is better, ↓ that lower is better. A distortion of 1 means none."
+LOWER_NOTE = "Shake and jerk are in % of the long side, swim in px at 640; lower is better."
 SHORT_LABELS = {"visible": "cropping", "cropping": "cropping", "shake": "shake", "worst_jerk": "jerk"}
 FAILURES_NOTE = "Failures are the frames that could not be measured, of all frames, for the metric that has the most."
 WINS_NOTE = "Percentage of clips on which the first method is better than the second. Ties count half."
@@ -240,7 +241,7 @@ def terminal_table(outcomes: Sequence[Outcome], mode: str) -> Table:
     short_labels = SHORT_LABELS if mode == "robust" else SHORT_LABELS | {"visible": "area"}
     header = ("category", "method", *(short_labels.get(name, label(name, mode)) for name in names))
     counts = (f"{method} {sum(1 for o in members if o.judgement)}/{len(members)}" for method, _, members in groups[:-1])
-    lower = ["Residual shake and worst jerk are in % of the long side; lower is better."] if mode == "robust" else []
+    lower = [LOWER_NOTE] if mode == "robust" else []
     higher = f"{'Otherwise, higher' if lower else 'Higher'} is better: a distortion of 1 means no distortion."
     directions = ["Flow is in % of the long side per frame; lower is better."] if mode == "flow" else [*lower, higher]
     notes = (*directions, f"Clips scored: {', '.join(counts)}.", *_summary_notes(outcomes, mode))

@@ -1,4 +1,4 @@
-"""The scores of the camera's motion: stability, shake, vibration and jerk."""
+"""The scores of the camera's motion: stability, shake, vibration, swim and jerk."""
 
 from __future__ import annotations
 
@@ -13,6 +13,7 @@ from stabilize.metrics.robust.departure import Departure, departure, reliable_pa
 from stabilize.metrics.robust.jerk import added_jerks, jerks, worst
 from stabilize.metrics.robust.measure import Measured
 from stabilize.metrics.robust.sweeps import split_at, sweeps
+from stabilize.metrics.robust.swim import rms_swim
 from stabilize.metrics.robust.tracking import Track
 from stabilize.metrics.video import VideoInfo
 
@@ -84,8 +85,8 @@ def camera_motions(measured: Measured, out: VideoInfo, ref: VideoInfo | None) ->
 def camera_scores(
     measured: Measured, motions: tuple[Motion | None, Motion | None], out: VideoInfo, ref: VideoInfo | None
 ) -> list[Score]:
-    """Return the scores of shake, vibration and jerk."""
-    return motion_scores(*motions, measured.out) + _jerk_scores(measured, out, ref)
+    """Return the scores of shake, vibration, swim and jerk."""
+    return [*motion_scores(*motions, measured.out), _swim_score(measured), *_jerk_scores(measured, out, ref)]
 
 
 def _vibration_px(low_hz: float, high_hz: float, derivative: int = 0) -> Callable[[Motion], float]:
@@ -128,6 +129,15 @@ def too_short_note(track: Track) -> str:
     """Return the reason for a missing score if the video is too short for a spectrum, or else nothing."""
     is_short = not track.t_s or track.t_s[-1] - track.t_s[0] < path.MIN_WINDOW_S - 1e-6
     return f"the video is too short: its first and last frames must be {path.MIN_WINDOW_S:g} s apart" * is_short
+
+
+def _swim_score(measured: Measured) -> Score:
+    track = measured.out
+    value, before = rms_swim(track.swim_square), rms_swim(measured.ref.swim_square)
+    if value is None:
+        reason = too_short_note(track) or "too little of the frame could be tracked for one continuous second"
+        return Score("swim", None, "px at 640", "lower", before, track.failures, len(track.step), reason)
+    return Score("swim", value, "px at 640", "lower", before, int(np.isnan(track.swim_square).sum()), len(track.step))
 
 
 def _jerk_scores(measured: Measured, out: VideoInfo, ref: VideoInfo | None) -> list[Score]:

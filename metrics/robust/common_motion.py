@@ -92,12 +92,6 @@ def _fit_chunk(tracks: CellTracks, size: Size, fps: float) -> CommonMotion:
     confidence = tracked * relative_speed**FIXED_STEEPNESS + LOST_WEIGHT
     prior = confidence * rim * _background_prior(y / size[1], speed, confidence)
 
-    def weigh(residual: Field) -> Field:
-        """Return weights from 0 to 1. They are wide under parallax, and narrow where the background is rigid."""
-        error = _error(residual, confidence, fps)
-        relative = np.minimum(error / (OUTLIER_FACTOR * _typical(error, prior)), 10)  # the cap avoids an overflow
-        return np.asarray(1 / (1 + relative**OUTLIER_STEEPNESS))
-
     # `own` is what the common motion leaves of each cell's displacement.
     # The first rounds fit only a shift, because a roll or a zoom could bridge the motions of two objects.
     own = moved - np.average(moved, axis=1, weights=prior, keepdims=True)
@@ -107,13 +101,13 @@ def _fit_chunk(tracks: CellTracks, size: Size, fps: float) -> CommonMotion:
         own -= _fit_similarity(position, own, prior / _error(own, confidence, fps) ** 2)
     # From here on, all places count alike.
     for _ in range(MEAN_ROUNDS):
-        agreement = weigh(own)
+        agreement = agreement_weights(own, confidence, prior, fps)
         weight = confidence * agreement
         own -= _fit_similarity(position, own, weight)
     # Under parallax, each change of the weights has moved that mean. Without the slow velocities, it no longer does.
     for _ in range(FAST_ROUNDS):
-        noise = own - _mean_over_time(own, weight, SLOW_S * fps)
-        weight = confidence * weigh(noise) * (agreement + MOVER_WEIGHT)
+        noise = own - mean_over_time(own, weight, SLOW_S * fps)
+        weight = confidence * agreement_weights(noise, confidence, prior, fps) * (agreement + MOVER_WEIGHT)
         own -= _fit_similarity(position, noise, weight)
 
     shift, gradient = (term[:, 0] / max(size) for term in _fit_line(position, moved - own, np.ones_like(weight)))
@@ -125,9 +119,16 @@ def _fit_chunk(tracks: CellTracks, size: Size, fps: float) -> CommonMotion:
     return CommonMotion(step, np.average(agreement, axis=1, weights=tracked))
 
 
+def agreement_weights(residual: Field, confidence: Field, prior: Field, fps: float) -> Field:
+    """Return weights from 0 to 1. They are wide under parallax, and narrow where the background is rigid."""
+    error = _error(residual, confidence, fps)
+    relative = np.minimum(error / (OUTLIER_FACTOR * _typical(error, prior)), 10)  # the cap avoids an overflow
+    return np.asarray(1 / (1 + relative**OUTLIER_STEEPNESS))
+
+
 def _majority_shake(moved: Field, weight: Field, fps: float) -> Field:
     """Return the level (pairs, 1) of the fast motion that a weighted majority of the tracks has in one direction."""
-    fast = moved - _mean_over_time(moved, weight, SHAKE_S * fps)
+    fast = moved - mean_over_time(moved, weight, SHAKE_S * fps)
     shared = []
     for along_axis in (fast.real, fast.imag):
         order = np.argsort(along_axis, axis=1)
@@ -137,7 +138,7 @@ def _majority_shake(moved: Field, weight: Field, fps: float) -> Field:
         low, high = along_axis[pairs, order[pairs, ranks]]
         shared.append(np.clip(0, low, high))  # 0 unless both quantiles have the same sign
     length = np.hypot(*shared).astype(np.float32)[:, None]
-    return _mean_over_time(length, np.ones_like(length), LEVEL_S * fps)
+    return mean_over_time(length, np.ones_like(length), LEVEL_S * fps)
 
 
 def _rim_weight(across: Field, down: Field) -> Field:
@@ -163,7 +164,7 @@ def _background_prior(down: Field, speed: Field, confidence: Field) -> Field:
 def _error(residual: Field, confidence: Field, fps: float) -> Field:
     """Combine the length of each residual with the cell's noise level, which is its mean length around that time."""
     length = np.abs(residual)
-    return np.asarray((length + _mean_over_time(length, confidence, LEVEL_S * fps)) / 2 + NOISE_FLOOR_PX)
+    return np.asarray((length + mean_over_time(length, confidence, LEVEL_S * fps)) / 2 + NOISE_FLOOR_PX)
 
 
 def _typical(error: Field, weight: Field) -> Field:
@@ -171,7 +172,7 @@ def _typical(error: Field, weight: Field) -> Field:
     return np.asarray(weight.sum(axis=1, keepdims=True) / (weight / error).sum(axis=1, keepdims=True))
 
 
-def _mean_over_time(values: Field, weight: Field, sigma_frames: float) -> Field:
+def mean_over_time(values: Field, weight: Field, sigma_frames: float) -> Field:
     """Return the weighted mean of each cell in a triangular window, whose cost does not grow with its width."""
     box = 1, 2 * max(round(np.sqrt(1.5) * sigma_frames), 1) + 1
 

@@ -17,6 +17,7 @@ from stabilize.metrics.robust.path import CUT
 from stabilize.metrics.robust.repetition import pattern_shifts
 from stabilize.metrics.robust.rest import KeyStep
 from stabilize.metrics.robust.series import Signal
+from stabilize.metrics.robust.swim import swim_squares
 from stabilize.metrics.robust.wobble import COLUMNS, ROWS, residuals
 from stabilize.metrics.spool import Spool
 from stabilize.metrics.video import Gray, Size
@@ -80,8 +81,10 @@ class Track:
     """Of the tracked frames."""
     support: list[float] = field(default_factory=list)
     """As in `CommonMotion`."""
+    swim_square: Signal = field(default_factory=lambda: np.empty(0))
+    """As of `swim_squares`."""
     halves: list[Track] = field(default_factory=list)
-    """The times and steps that each half of the cells gives by itself."""
+    """The times, steps and swim that each half of the cells gives by itself."""
     is_ambiguous: list[bool] = field(default_factory=list)
     cache: Spool | None = field(default=None, repr=False)
     """Equal tracks that share it are fitted once."""
@@ -116,14 +119,17 @@ class Track:
                 del self._moves[:BLOCK_PAIRS]
 
     def fitted(self) -> Track:
-        """Return the track with the camera's motion: `step`, `support` and `halves`."""
+        """Return the track with the camera's motion: `step`, `support`, `swim_square` and `halves`."""
         if not self.is_cut:
             return self
         fits = np.concatenate([*self._fits, self._fit_held_pairs()])
-        support, whole, *steps = np.split(fits, range(1, fits.shape[1], 4), axis=1)
+        support, (whole, *steps), (swim, *swims) = fits[:, 0, 0], fits[..., 1:5].swapaxes(0, 1), fits[..., 5].T
         # With other gaps than the whole, a half would be scored over other times.
-        halves = [Track(self.t_s, np.where(np.isfinite(step + whole), step, whole)) for step in steps]
-        return replace(self, step=whole.copy(), support=support[:, 0].tolist(), halves=halves)
+        halves = [
+            Track(self.t_s, np.where(np.isfinite(step + whole), step, whole), swim_square=of_half.copy())
+            for step, of_half in zip(steps, swims, strict=True)
+        ]
+        return replace(self, step=whole.copy(), support=support.tolist(), swim_square=swim.copy(), halves=halves)
 
     def groups(self) -> Groups:
         """Return the background and the second group of all pairs. The steps must not be `main_only`."""
@@ -158,7 +164,9 @@ class Track:
 
 
 def _fit_whole_and_halves(t_s: Signal, cells: CellTracks, cuts: NDArray[np.bool_], size: Size) -> Signal:
-    """Return a row for each pair: the support, the step (4,) of all cells, and that of each half of them."""
+    """Return (pairs, 7, 6): for all cells and each half of them, the support, the step (4,) and the squared swim."""
     whole = fit_common_motion(t_s, cells, cuts, size)
     halves = (fit_common_motion(t_s, cells[:, is_used], cuts, size) for is_used in halves_of_cells(cells.shape[1]))
-    return np.column_stack([whole.support, whole.step, *(half.step for half in halves)])
+    swims = swim_squares(t_s, cells, whole.step, size).T
+    fits = zip((whole, *halves), swims, strict=True)
+    return np.stack([np.column_stack([one.support, one.step, swim]) for one, swim in fits], axis=1)

@@ -12,7 +12,7 @@ from stabilize.notes.note import remark
 COVERAGE_FACTOR = 2.5  # turns a standard error into an uncertainty of about 95 %, for so few halves
 STABILITY_UNCERTAINTY_MAX = 0.2
 # These scores need an uncertainty below their value, or else below this one, which is 0.5 px at a long side of 640.
-SMALL_UNCERTAINTY = {"vibration": 1.5, "shake": 0.08}
+SMALL_UNCERTAINTY = {"vibration": 1.5, "shake": 0.08, "swim": 0.5}
 INPUT_SWAMPED_NOTE = remark("input_swamped", "the parts of the input's frames have too little motion in common")
 OUTPUT_SWAMPED_NOTE = remark("output_swamped", "the parts of the output's frames have too little motion in common")
 

@@ -75,7 +75,7 @@ def metrics_command(
     overwrite: Annotated[bool, typer.Option("--overwrite", "-y", help="Replace an existing CSV or HTML file.")] = False,
     quiet: Quiet = False,
 ) -> None:
-    """Measure the stability, distortion, cropping ratio, residual shake and worst jerk of a stabilised video.
+    """Measure the stability, distortion, cropping ratio, residual shake, swim and worst jerk of a stabilised video.
 
     The video may come from any stabiliser, also as a folder or a pattern of images. Several outputs are compared side
     by side. A trim, a delay or another frame rate is found automatically. 360-degree video gets its rotational shake

@@ -66,9 +66,9 @@ def score(
 ) -> None:
     """Compare stabilisation methods on a dataset such as NUS, DeepStab or the DVS dataset.
 
-    Reports stability, distortion, cropping ratio, residual shake and worst jerk per method and category, and writes the
-    tables as Markdown, LaTeX and CSV. Results inside the dataset are included: NUS's 0stb.avi is the method "stb". An
-    interrupted run resumes where it stopped.
+    Reports stability, distortion, cropping ratio, residual shake, swim and worst jerk per method and category, and
+    writes the tables as Markdown, LaTeX and CSV. Results inside the dataset are included: NUS's 0stb.avi is the method
+    "stb". An interrupted run resumes where it stopped.
     """
     from stabilize.batches.workers import cluster_executor
     from stabilize.metrics.dataset.headline import reduction_table

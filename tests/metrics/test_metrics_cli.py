@@ -35,7 +35,7 @@ def test_the_table_has_the_main_metrics_and_the_others_on_request(walk_before: P
     main, explained, everything = (RUNNER.invoke(app(), command + more) for more in ([], ["--explain"], ["--all"]))
     assert main.exit_code == everything.exit_code == 0
     names = re.findall(r"^(.+) [↑↓] ", main.stdout, re.MULTILINE)
-    assert names == ["stability", "distortion", "cropping ratio", "vibration", "residual shake", "worst jerk"]
+    assert names == ["stability", "distortion", "cropping ratio", "vibration", "residual shake", "swim", "worst jerk"]
     assert all(f"\n{name}: " in explained.stdout for name in names) and "--mode dvs" in explained.stdout
     assert not any(f"\n{name}: " in main.stdout for name in names)
     for name in (*names, "shake without pans", "border area", "wobble", "sharpness", "ITF", "left crop"):

@@ -29,7 +29,7 @@ FORMULA = "=cmd|' /C calc'!A0"
 
 def outcomes(methods: int = 2, clips: int = 3, error: str = "") -> list[Outcome]:
     def scores(clip: int) -> dict[str, dict[str, object]]:
-        rest = {"input": 12.25, "unit": "share", "better": "higher", "failures": 3, "total": 240}
+        rest = {"input": 1.25, "unit": "share", "better": "higher", "failures": 3, "total": 240}
         return {name: {"value": 0.25 * (clip + 1), **rest} for name in TABLE_SCORES["robust"]}
 
     return [
@@ -58,10 +58,10 @@ def test_the_summary_of_nus_is_one_table_of_80_columns(
     lines = capsys.readouterr().out.splitlines()
     assert max(map(cell_len, lines)) <= 80 and len(lines) <= 33
     rows = [line.split() for line in lines]
-    assert rows[1] == ["category", "method", "stability", "distortion", "cropping", "shake", "jerk"]
+    assert rows[1] == ["category", "method", "stability", "distortion", "cropping", "shake", "swim", "jerk"]
     # The methods are equal on their common clips, so neither is marked.
-    assert rows[3:5] == [["Crowd", "method0", *["0.6250"] * 5], ["method1", *["0.5000"] * 5]]
-    assert rows[5] == ["(input)", *["12.2500"] * 5]
+    assert rows[3:5] == [["Crowd", "method0", *["0.6250"] * 6], ["method1", *["0.5000"] * 6]]
+    assert rows[5] == ["(input)", *["1.2500"] * 6]
     assert [row[0] for row in rows[3:24:3]] == [*categories, "all"]
     assert "Clips scored: method0 17/18, method1 18/18." in lines
 
@@ -72,6 +72,7 @@ def test_released_csv_columns_keep_their_positions() -> None:
     for kind in ("clips", "categories", "methods", "wins"):
         released = Path(__file__).parents[1] / f"released/0b6750e/batch/scores/robust_{kind}.csv"
         assert texts[released.name].startswith(released.read_text().splitlines()[0] + ",worst_jerk,")
+        assert texts[released.name].splitlines()[0].endswith(",vibration,swim")
     assert ",3/240,0.2500," in texts["robust_clips.csv"].splitlines()[1]
     assert "| 0.2500 | 3/240 |\n" in texts["robust.md"]
 
