@@ -7,7 +7,9 @@ from scipy.stats import ttest_1samp
 
 from benchmarks.quality.corpus.clips import RESERVED, TUNING, track_frames
 from benchmarks.quality.corpus.comparing import CORPUS_CLIPS, mean_and_margin, regressions
+from benchmarks.quality.corpus.deformation import swim
 from benchmarks.quality.corpus.scores import Warps, fit_similarities, score
+from tests.metrics import turning_camera as camera
 
 SIZE, FPS, FRAME = (320, 200), 12, np.arange(25)
 NODES = np.linspace(-160, 160, 17) + 1j * np.linspace(-100, 100, 11)[:, None]
@@ -39,6 +41,28 @@ def test_a_bent_field_is_inverted():
     source = 0.9 * np.exp(0.1j) * NODES + 4 * np.sin(NODES.imag / 50) + 3j * np.cos(NODES.real / 70)
     found = warps_of(source[None]).to_output(np.array([0]), source[1:-1, 1:-1].reshape(1, -1))
     assert np.abs(found - NODES[1:-1, 1:-1].ravel()).max() < 0.03
+
+
+def test_a_change_of_perspective_swims_and_only_a_bent_warp_is_curved(tracks):
+    def scores_with(shape):
+        wave = np.sin(2 * np.pi * FRAME / FPS)[:, None, None]
+        return score(tracks, warps_of(0.8 * shape(wave) - CAMERA_X[:, None, None] + 160 + 100j))
+
+    held = cropped(tracks, -CAMERA_X)
+    sheared = scores_with(lambda wave: NODES + 0.01 * wave * NODES.conj())
+    keystoned = scores_with(lambda wave: NODES / (1 + 2e-4 * wave * NODES.real))
+    bent = scores_with(lambda wave: NODES + 1j * np.cos(NODES.real / 20 * np.pi) + 0 * wave)
+    assert held["swim"] < 0.03 and min(sheared["swim"], keystoned["swim"]) > 0.5
+    assert max(one["curvature"] for one in (held, sheared, keystoned)) < 0.001
+    assert bent["curvature"] == pytest.approx(0.8, rel=0.02)
+
+
+def test_scattered_tracks_give_the_true_swim():
+    shot, rng = camera.Shot(camera.LENSES["ultra-wide"], camera.SHORT_PAN, camera.SWAY), np.random.default_rng(0)
+    start = rng.uniform(-1, 1, (len(camera.T_S) - 1, 400, 2)) @ (320, 180j)
+    end = np.where(rng.random(start.shape) < 0.8, start + shot.flow(start), np.nan)
+    assert swim(start, end, camera.SIZE, camera.FPS) == pytest.approx(shot.true_swim_px(), rel=0.1)
+    assert np.isnan(swim(start, np.nan * end, camera.SIZE, camera.FPS))
 
 
 def test_the_fit_ignores_an_object_and_needs_enough_tracks():

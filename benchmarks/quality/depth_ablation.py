@@ -58,7 +58,7 @@ GUARDS = {
     "fading out for a still camera": "test_nothing_is_corrected_before_a_camera_that_stands",
 }
 """For each step whose gain these clips do not show, a test that fails without it."""
-REAL_COLUMNS = {"withheld_acceleration": "acceleration", "withheld_jerk": "worst jerk", "bending": "bending"}
+REAL_COLUMNS = {"withheld_acceleration": "acceleration", "withheld_jerk": "worst jerk", "curvature": "curvature"}
 VISIBLE_RATIO = 1.1
 
 

@@ -90,7 +90,7 @@ def measure_true_clip(name: str, version: Version) -> dict[str, Scores]:
 def true_scores(warps: depth_warps.Warps, spec: ClipSpec, groups: Sequence[depth_truth.Tracks]) -> Scores:
     """Return the metrics of the corpus at true points, and three that only ground truth can give."""
     scores = score(_as_corpus_tracks(groups, spec.fps), Warps.from_fields(warps.source_px, warps.size))
-    del scores["bending"]  # A correct warp bends a frame with rolling shutter; `pinhole` measures what is wrong.
+    del scores["curvature"]  # A correct warp curves a frame with rolling shutter; `line_bend` measures what is wrong.
     true = score_warps(warps, spec, groups)
     return scores | {"acceleration_rms": true.acceleration_rms, "pinhole": true.pinhole, "line_bend": true.bend}
 

@@ -32,7 +32,7 @@ METRICS = {  # the title of each, and the factor from its score to that unit
     "roll": ("roll (degrees)", 1),
     "withheld_acceleration": ("acceleration (px)", 1),
     "withheld_jerk": ("worst jerk (px)", 1),
-    "bending": ("bending (px)", 1),
+    "curvature": ("curvature: the warp's distance from a homography (px)", 1),
 }
 VERSIONS = {"input": INPUT, "vid.stab": PEER, "stabilize": OURS}
 
@@ -65,6 +65,8 @@ def medians_table(results: Results) -> str:
     """Tabulate the median of each metric at equal crop, and on how many clips each program has the lower value."""
     equal, rows = _at_equal_crop(results), list[list[str | float]]()
     for metric, (title, factor) in METRICS.items():
+        if any(metric not in clip[OURS] for clip in equal.values()):  # These clips are measured only for a release.
+            continue
         # A clip counts only if all versions could be measured, so that the medians cover the same clips.
         clips = {name: clip for name, clip in equal.items() if all(np.isfinite(one[metric]) for one in clip.values())}
         medians = [factor * finite_median(clip[one][metric] for clip in clips.values()) for one in VERSIONS.values()]

@@ -63,7 +63,7 @@ def _measure_group(version: Version, crf: int, names: Sequence[str]) -> list[Sco
         with subprocess.Popen(command, stdout=subprocess.PIPE, text=True, env=environment) as process:
             for name, line in zip(names, process.stdout or (), strict=False):
                 with np.load(line.strip()) as saved:
-                    warps = Warps.from_fields(saved["source_px"], tuple(saved["size"]))
+                    warps = Warps.from_fields(saved["source_px"], tuple(saved["size"].tolist()))
                     results.append(score(tracks_of(name), warps) | {"cpu_s": float(saved["cpu_s"])})
                 if version.withholds:
                     results[-1] |= score_withheld(withheld_of(name), warps)

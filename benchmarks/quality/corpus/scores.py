@@ -13,6 +13,7 @@ import numpy as np
 from ... import judge
 from ..intent.scores import RADIUS_PX, REST_PX_S
 from .clips import Tracks
+from .deformation import curvature, swim
 
 Scores = dict[str, float]
 """By metric; NaN where a clip has too few tracks."""
@@ -40,11 +41,18 @@ class Warps:
     def from_fields(cls, source_px: np.ndarray, size: tuple[int, int]) -> Warps:
         """Split backward maps (n, rows, cols, 2) whose nodes span the output from edge to edge."""
         count, rows, cols, _ = source_px.shape
-        nodes = (size[0] * np.linspace(-0.5, 0.5, cols) + 1j * size[1] * np.linspace(-0.5, 0.5, rows)[:, None]).ravel()
+        nodes = _nodes(rows, cols, size).ravel()
         source = source_px.reshape(count, -1, 2) @ (1, 1j)
         factor, centre = source @ nodes.conj()[:, None] / np.vdot(nodes, nodes), source.mean(axis=1, keepdims=True)
         remainder = (source - factor * nodes - centre).astype(np.complex64)
         return cls(factor, centre, remainder.view(np.float32).reshape(source_px.shape), size)
+
+    @property
+    def source_px(self) -> np.ndarray:
+        """The backward maps (n, rows, cols, 2)."""
+        _, rows, cols, _ = self.remainder.shape
+        rigid = self.factor[..., None] * _nodes(rows, cols, self.size) + self.centre[..., None]
+        return np.asarray(np.stack([rigid.real, rigid.imag], axis=-1) + self.remainder)
 
     def to_output(self, frames: np.ndarray, points: np.ndarray) -> np.ndarray:
         """Map input points (m, k) of some frames (m,) to positions from the output's centre; NaN if cropped away."""
@@ -60,6 +68,10 @@ class Warps:
             output = rigid - np.concatenate(remainder) @ (1, 1j) / self.factor[frames]
         is_shown = np.isfinite(points) & (np.abs(output.real) < width / 2) & (np.abs(output.imag) < height / 2)
         return np.where(is_shown, output, np.nan)
+
+
+def _nodes(rows: int, cols: int, size: tuple[int, int]) -> np.ndarray:
+    return size[0] * np.linspace(-0.5, 0.5, cols) + 1j * size[1] * np.linspace(-0.5, 0.5, rows)[:, None]
 
 
 def score(tracks: Tracks, warps: Warps) -> Scores:
@@ -81,7 +93,8 @@ def score(tracks: Tracks, warps: Warps) -> Scores:
         "travel": _mean(np.abs(long_shift)) / span_s,
         "added_zoom": 100 * _mean(np.abs(np.diff(log_zoom))) / span_s,
         "added_tilt": _mean(np.abs(judge.smooth(np.angle(warps.factor, deg=True), TILT_SIGMA_S * tracks.fps))),
-        "bending": _mean(np.linalg.norm(warps.remainder, axis=-1)),
+        "swim": swim(middle, after, warps.size, tracks.fps),
+        "curvature": curvature(warps.source_px),
         "rest": _mean(speed[np.isfinite(speed)] < REST_PX_S),
         "cropping_ratio": _mean(np.abs(warps.factor) ** 2),
     }
