@@ -46,6 +46,7 @@ def test_run_prints_one_table(shaky, cli):
         "predicted vibration",
         "predicted shake",
         "predicted roll",
+        "file size",
         "seconds",
     ]
     assert frame_count(target) == 36
