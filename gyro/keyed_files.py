@@ -71,7 +71,7 @@ class _Loader(yaml.BaseLoader):
     def construct_object(self, node: Any, deep: bool = False) -> Any:
         if node in self.constructed_objects:
             raise ValueError("aliases are not supported")
-        value = super().construct_object(node, deep)  # type: ignore[no-untyped-call]
+        value = super().construct_object(node, deep)
         with suppress(TypeError, ValueError):
             return float(value)
         return value

@@ -47,7 +47,8 @@ class Lock:
         if lock is None:
             return
         # POSIX: remove it while it is locked, or it might be the next holder's. Windows refuses to remove that one.
-        steps = [lock.release] if keep_file else [partial(os.unlink, lock.lock_file), lock.release]
+        steps: list[Callable[[], None]] = [] if keep_file else [partial(os.unlink, lock.lock_file)]
+        steps.append(lock.release)
         for step in reversed(steps) if IS_WINDOWS else steps:
             with suppress(OSError):
                 step()

@@ -1,6 +1,7 @@
 """The CPU cores and the memory that this process may use, within the limits of its container.
 
 Linux states those limits in control groups (cgroups), of version 1 or 2. Those of all parent groups apply as well.
+`loky.cpu_count` is not used, because it reads only the root group, and loading it would delay every run.
 """
 
 from __future__ import annotations

@@ -116,7 +116,7 @@ class StageDisplay:
         if stage := self._current_stage:
             task = self._update(stage)
             count = f"{task.completed} of {task.total}" if task.total else task.completed
-            remaining = task.time_remaining and f"{duration(task.time_remaining)} left"
+            remaining = f"{duration(task.time_remaining)} left" if task.time_remaining else ""
             parts = f"{stage}: {count} {task.fields['unit']}", task.fields["speed"], remaining
             complain(", ".join(filter(None, parts)))
 
