@@ -12,9 +12,9 @@ import os
 from typing import Any
 
 import numpy as np
-from numpy.typing import ArrayLike, NDArray
+from numpy.typing import NDArray
 
-INTERFACE = 19  # raised with that of module.c when a signature changes: a checkout may hold an older build
+INTERFACE = 20  # raised with that of module.c when a signature changes: a checkout may hold an older build
 
 WANTED = os.environ.get("STABILIZE_KERNELS", "").lower() not in {"off", "0", "no", "false"}
 LOAD_ERROR: ImportError | None = None  # status.py explains it
@@ -26,13 +26,7 @@ except ImportError as error:
 else:
     USED = WANTED and getattr(compiled, "INTERFACE", None) == INTERFACE
 
-__all__ = ["USED", "compiled", "packed", "takes"]
-
-
-def packed(values: ArrayLike) -> NDArray[np.float64]:
-    """Return contiguous, aligned float64 for the compiled kernels. A field of a structured array may be unaligned."""
-    array = np.ascontiguousarray(values, np.float64)
-    return array if array.flags.aligned else array.copy()
+__all__ = ["USED", "compiled", "takes"]
 
 
 def takes(*planes: NDArray[Any], deep: bool = False) -> bool:

@@ -1,11 +1,10 @@
-# Arrays have contiguous rows; any other type or shape is a ValueError. One dimension (k,) stands for (1, k), or for
-# (k, 2) if the values are complex.
-from typing import Any, TypeAlias
+# Arrays have contiguous rows; any other type or shape is a ValueError. One dimension (k,) stands for (1, k).
+from typing import TypeAlias
 
 import numpy as np
 from numpy.typing import NDArray
 
-from stabilize.core import Float, Float32, UInt8
+from stabilize.core import Float32, UInt8
 
 INSTRUCTION_SET: str
 LANES: int
@@ -96,42 +95,16 @@ def measure_levels(
     by_level: Float32,
     guesses: Float32,
     out: Float32,
-    search: tuple[int, float, float, float, float],
+    search: tuple[int, float, float, float, float, float, float],
     /,
     *pyramids: _Level,
 ) -> None:
     """Measure `points` (k, 2) into `out` (levels * k, 5), as `tracking.lucas_kanade._measure` on each level.
 
     `pyramids` are the levels of the first image, then those of the second. `by_level` holds the edge and the noise of
-    each. `search` is the number of iterations, the smallest step, the pixel locking, and the two limits of a guess.
+    each. `search` is the number of iterations, the smallest step, `SWING_PX`, `DAMPING`, the pixel locking, and the two
+    limits of a guess.
     """
-
-# In the next five, corners are passed as points, cells and strengths, and matches as points, weights and errors.
-def clean_matches(points: Float32, /, *matches_and_limits: Any) -> None:
-    """Take matches, write matches, and take the largest position and error: `tracking.tracks._clean_matches`."""
-
-def continue_tracks(*arguments: Any) -> int:
-    """Take the earlier corners' cells, their matches and fresh corners; write corners and `origin`, a row per cell.
-
-    The other arguments are the size, the grid, and the limits of `Tracking` in kernels.h. Return the corners' number.
-    """
-
-def weigh_matches(*arguments: Any) -> int:
-    """Take corners and matches, and write `WeightedMatches` and their cells; return their number.
-
-    The other arguments are the frame's size and `error_per_motion`. See `tracking.stored_matches.weighted_matches`.
-    """
-
-def select_matches(points: Float32, strength: Float32, found: Float32, weight: Float32, /, *others: Any) -> int:
-    """Write the arrays of `PairMatches` by a `Selection` of kernels.h, as `kept_matches` does; return their number."""
-
-def median_residuals(
-    prev: Float32, next_: Float32, predicted: Float, medians: Float, half_extent: tuple[float, float], cols: int, /
-) -> None:
-    """Write the upper `medians` (parts, 2) of `next_ - predicted` in the parts of the frame; NaN for an empty one."""
-
-def combine_levels(points: Float32, measured: Float32, by_level: Float32, out: Float32, /, *model: float) -> None:
-    """Fill `out` (k, 4) from `measured` (levels * k, 5), as `motion.tracking.levels`; `model` is an `ErrorModel`."""
 
 def strongest_corners(gray: UInt8, best: Float32, places: NDArray[np.intc], margin_px: int, /) -> None:
     """For each cell of a grid, write the `best` smallest eigenvalue over a `BLOCK`; if above 0, its pixel's index."""
@@ -143,42 +116,6 @@ def area_means(plane: _Samples, out: _Samples, deep: bool, /) -> None:
     """Fill `out`, which is not larger than the plane, with the rounded means of the areas that its samples cover.
 
     Samples have 8 bits, or 16 if `deep`.
-    """
-
-def transfer_points(H: Float, points: Float, out: Float, /) -> None:
-    """Write where `H` (1, 9) maps the `points` (k, 2)."""
-
-def transfer_errors(H: Float, prev: Float, next_: Float, out: Float, /) -> None:
-    """Write the distances (1, k) between `prev` (k, 2), mapped by `H` (1, 9), and `next_`."""
-
-def fit_group(prev: Float, next_: Float, weight: Float, scales: Float, H: Float, /) -> None:
-    """Move `H` (1, 9) from the identity to the median shift of matches (k, 2) with a `weight` (1, k).
-
-    Then fit a similarity to them, with robust weights for each of the `scales` (1, m).
-    """
-
-# The next three are those of `motion.fitting.homography`. `matches` are the four arrays of `WeightedMatches`.
-def test_agreement(residual: NDArray[Any], variance: Float, out: Float, tolerance2: float, sigmas: float, /) -> None:
-    """Write `WeightedMatches.agreement`."""
-
-def best_similarity(*arguments: Any) -> None:
-    """Take `matches` with votes as weights, and random numbers (2, m), and write the residuals of the best hypothesis.
-
-    The other arguments are the model's variance, `inlier_sigmas`, and the damping of the slope.
-    """
-
-def fit_homography(*arguments: Any) -> tuple[float, float] | None:
-    """Take `matches`, a basis (m, k), `_FORMS` and the squared scales; update the residual, and write the solution.
-
-    That (9 + 2 m,) is H, then the complex coefficients of the basis. The members of `FitLimits` in kernels.h follow.
-    Returns the mean squared residual and the variance, or None if the normal matrix is not positive definite.
-    """
-
-def fit_mesh(points: Float, residuals: Float, trust: Float, scales: Float, bending: Float, values: Float, /) -> bool:
-    """Move the `values` (2, n) of a mesh's nodes from zero to the `residuals` (k, 2) at `points` (k, 2), from -1 to 1.
-
-    `trust` (1, k) is weighted robustly for each of the `scales` (1, m). `bending` (n, 2 cols + 1) is the transposed
-    lower band of the regulariser. Returns False if the equations are not positive definite.
     """
 
 def apply_lut(

@@ -65,56 +65,14 @@ static inline int clamp(int value, int low, int high) { return value < low ? low
 #define AREA_TAPS(cols, out_cols) (((cols) / (out_cols) + 5) / 4 * 4) /* input samples under one output sample, in fours */
 #define MEAN_SIDE_MAX 16 /* of a block whose sum has 16 bits */
 #define LEVELS_MAX 8 /* of a pyramid */
-#define TERMS_MAX 17 /* basis functions that are fitted with a homography: the longer side of a mesh */
 #define BLOCK_NODES 2 /* side of the blocks of `compare_images` */
 #define MOMENTS 5 /* that it computes */
 #define PUSH_PULL_SCRATCH(rows, cols, channels) ((size_t)((rows) + 16) * ((cols) + 16) * ((channels) + 1))
 
 typedef struct {
     int iterations, edge;
-    float step_min, scale, locking, noise, correlation_min, ratio2_max;
+    float step_min, swing, damping, scale, locking, noise, correlation_min, ratio2_max;
 } Search;
-
-typedef struct {
-    float correlation_min, ratio_doubtful, ratio_max, copied_noise, still_max, moving_px, spread_min;
-} ErrorModel;
-
-/* `Corners`, `PointMatches` and `WeightedMatches` of the package motion. */
-typedef struct {
-    Array points;
-    ptrdiff_t *cell;
-    float *strength;
-} Corners;
-
-typedef struct {
-    Array points;
-    float *weight, *error;
-} Matches;
-
-typedef struct {
-    Array prev, next;
-    double *variance, *weight;
-} UnitMatches;
-
-typedef struct {
-    int width, height, rows, cols;
-    float margin, error_max, strength_min, snap;
-} Tracking;
-
-typedef struct {
-    int width, height, rows, cols;
-    double half_width, half_height;
-    float cell_weight, weight_min;
-} Selection;
-
-typedef struct {
-    double scale2_min, scale2_max, model_error2, distortion2_min, distortion2_per_flow2;
-    double prior_matches, growth, sigmas, independent_max, ridge, term_ridge;
-} FitLimits;
-
-typedef struct {
-    double residual2, variance;
-} FitQuality;
 
 typedef struct {
     int deep, linear; /* 10 bits instead of 8; bilinear instead of bicubic */
@@ -159,30 +117,9 @@ void compare_images(Array first, Array second, Array both, Array out, Comparison
 void contrast_pyramid(Array gray, const int16_t *logarithm, const int *reach, const Array *out, int levels,
                       void *scratch); /* a padded row of 32 bits, and all levels without their borders */
 void refine_matches(Array prev, Array next, Array points, const float *gain, Array guesses, Array out, Search search);
-void combine_levels(Array points, Array measured, Array by_level, ErrorModel model, Array out);
-void clean_matches(Array points, Matches matches, float position_max, float error_max, Matches out);
-int continue_tracks(const ptrdiff_t *cell_before, Matches matches, Corners fresh, Tracking how, Corners out, ptrdiff_t *origin);
-int weigh_matches(Corners corners, Matches matches, int width, int height, double error_per_motion, UnitMatches out,
-                  ptrdiff_t *cell);
-int select_matches(Array points, const float *strength, Array found, const float *weight, Selection how, Array prev, Array next,
-                   float *kept_weight, int *scratch); /* zeros: 1 per point and per row of `prev`, 2 per part */
-void median_residuals(Array prev, Array next, Array predicted, double half_width, double half_height, int cols, Array medians,
-                      double *scratch); /* 3 per match */
 void strongest_corners(Array gray, int margin, Array best, Array places, void *scratch); /* 3 (BLOCK + 2) rows of zeros */
 void block_means(Array plane, Array out, uint16_t *scratch); /* a row */
 void area_means(Array plane, Array out, int deep, float *scratch); /* zeros: a row, and (AREA_TAPS + 2) (out.cols + 9) */
-void transfer_points(const double *H, Array points, Array out);
-void transfer_errors(const double *H, Array prev, Array next, double *out);
-void fit_group(Array prev, Array next, const double *trust, Array scales, double *H, double *scratch); /* 2 per match */
-void test_agreement(Array residual, const double *variance, double tolerance2, double sigmas, double *out);
-void best_similarity(UnitMatches matches, Array draws, double model_error2, double sigmas, double damping, Array residual,
-                     void *scratch); /* zeros: 8 floats for each match, and for 8 more */
-int fit_homography(UnitMatches matches, Array basis, Array forms, Array scales2, FitLimits limits, Array residual,
-                   double *solution, FitQuality *quality, double *scratch); /* 2 per match */
-int fit_mesh(Array points, Array residuals, const double *trust, Array scales, Array bending, Array values,
-             double *scratch); /* `bending` and `values` again */
-int band_factorise(Array band);
-void band_solve(Array factor, double *x);
 
 /* The tables of `apply_lut`, as _compiled.pyi describes them. */
 typedef struct {

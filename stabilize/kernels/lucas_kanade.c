@@ -2,8 +2,6 @@
 #include "kernels.h"
 
 #define HALF (WINDOW / 2)
-#define RIDGE (WINDOW * WINDOW) /* above the rounding of the gradients: no step along an edge or on a flat window */
-#define SWING_PX 0.01f /* two steps that cancel to within so much swing about the answer */
 
 /* A window of the earlier picture, in lanes 1 to WINDOW; the gradients of all others are 0. */
 typedef struct {
@@ -74,10 +72,11 @@ INLINE void read_patch(Array picture, float x, float y, const float *guess, int 
 }
 
 /* Move `at` (x, y) to where the picture shows the patch, and keep the last `levels`; 0 where that leads out of it. */
-INLINE int descend(const Patch *patch, Array picture, float *at, I16 *levels, int iterations, float step_min) {
-    float xx = patch->xx + RIDGE, yy = patch->yy + RIDGE, xy = patch->xy;
+INLINE int descend(const Patch *patch, Array picture, float *at, I16 *levels, Search search) {
+    float damping = search.damping / 16; /* a patch holds a quarter of the gradient */
+    float xx = patch->xx + damping, yy = patch->yy + damping, xy = patch->xy;
     float inverse = 1 / (xx * yy - xy * xy), last_x = 0, last_y = 0;
-    for (int i = 0; i < iterations && touches(picture, at[0], at[1]); i++) {
+    for (int i = 0; i < search.iterations && touches(picture, at[0], at[1]); i++) {
         I32 along_x = all_i32(0), along_y = along_x;
         read_rows(picture, at[0], at[1], WINDOW, levels);
         for (int row = 0; row < WINDOW; row++) {
@@ -87,14 +86,14 @@ INLINE int descend(const Patch *patch, Array picture, float *at, I16 *levels, in
         float bx = total(along_x), by = total(along_y);
         float x = (xy * by - yy * bx) * inverse, y = (xy * bx - xx * by) * inverse;
         at[0] += x, at[1] += y;
-        if (x * x + y * y <= step_min * step_min) break;
-        if (fabsf(x + last_x) < SWING_PX && fabsf(y + last_y) < SWING_PX) {
+        if (x * x + y * y <= search.step_min * search.step_min) break;
+        if (fabsf(x + last_x) < search.swing && fabsf(y + last_y) < search.swing) {
             at[0] -= x / 2, at[1] -= y / 2;
             break;
         }
         last_x = x, last_y = y;
     }
-    return iterations > 0 && touches(picture, at[0], at[1]);
+    return search.iterations > 0 && touches(picture, at[0], at[1]);
 }
 
 /* Means over the window: the patch squared, its product with the match, the match squared, the weakest gradient squared. */
@@ -126,7 +125,7 @@ KERNEL void refine_matches(Array prev, Array next, Array points, const float *ga
             Patch patch;
             I16 levels[WINDOW] = {0};
             read_patch(prev, here[0], here[1], there, search.edge, &patch);
-            if (descend(&patch, next, there, levels, search.iterations, search.step_min)) compare(&patch, levels, moments);
+            if (descend(&patch, next, there, levels, search)) compare(&patch, levels, moments);
         }
         for (int axis = 0; axis < 2; axis++)
             found[axis] = (there[axis] - search.locking * (sine(there[axis]) - sine(here[axis]))) * search.scale;

@@ -5,7 +5,7 @@
 #include "kernels.h"
 #include "processor.h"
 
-#define INTERFACE 19 /* as in __init__.py */
+#define INTERFACE 20 /* as in __init__.py */
 #define ARRAYS_MAX (5 + 2 * LEVELS_MAX)
 #define SIDE_MAX 32000 /* coordinates have 16 bits */
 
@@ -17,15 +17,14 @@ typedef struct {
     void *scratch;
 } Arguments;
 
-/* Where `long` has 32 bits, as on Windows, numpy may call its int32 that. Its intp is a `long` or a `long long`. */
+/* Where `long` has 32 bits, as on Windows, numpy may call its int32 that. */
 static int has_format(const Py_buffer *view, char letter) {
-    if (letter == 'n') return view->itemsize == sizeof(ptrdiff_t) && strchr("lqn", view->format[0]) && !view->format[1];
     return (view->format[0] == letter || (letter == 'i' && view->format[0] == 'l' && sizeof(long) == sizeof(int))) &&
            !view->format[1];
 }
 
 /* Take the objects as arrays, one for each letter of `formats` (as in `struct`); the last `outputs` are written.
- * An array of one dimension becomes a single row, or if it is complex, a row of x and y for each value.
+ * An array of one dimension becomes a single row.
  */
 static int hold(Arguments *given, const char *formats, int outputs) {
     for (int i = 0, count = (int)strlen(formats); i < count; i++) {
@@ -35,8 +34,7 @@ static int hold(Arguments *given, const char *formats, int outputs) {
         if (view->ndim < 1 || view->ndim > 2) return 0;
         Py_ssize_t rows = view->ndim == 2 ? view->shape[0] : 1, cols = view->shape[view->ndim - 1], stride = view->strides[0];
         if (cols > 1 && view->strides[view->ndim - 1] != view->itemsize) return 0;
-        if (view->ndim == 1 && formats[i] == 'd' && !strcmp(view->format, "Zd")) rows = cols, cols = 2;
-        else if (!has_format(view, formats[i])) return 0;
+        if (!has_format(view, formats[i])) return 0;
         if (rows > INT32_MAX / 2 || cols > INT32_MAX / 2) return 0;
         given->arrays[i] = (Array){view->buf, stride, (int)rows, (int)cols};
     }
@@ -59,10 +57,6 @@ static PyObject *release(Arguments *given, int fit) {
 }
 
 static int has_shape(Array array, int rows, int cols) { return array.rows == rows && array.cols == cols; }
-
-static int are_matches(Array prev, Array next, Array one_each) {
-    return prev.cols == 2 && has_shape(next, prev.rows, 2) && has_shape(one_each, 1, prev.rows);
-}
 
 static int is_plane(Array array) {
     return array.rows > 0 && array.cols >= LANES && array.rows <= SIDE_MAX && array.cols <= SIDE_MAX;
@@ -298,12 +292,13 @@ static PyObject *call_measure_levels(PyObject *module, PyObject *arguments) {
     PyObject **o = given.objects;
     Search s;
     char formats[ARRAYS_MAX + 1] = "fffff";
-    int images = parse_with_levels(arguments, 6, &given, 5, formats, "OOOOO(iffff)", o, o + 1, o + 2, o + 3, o + 4, &s.iterations,
-                                   &s.step_min, &s.locking, &s.correlation_min, &s.ratio2_max);
+    int images = parse_with_levels(arguments, 6, &given, 5, formats, "OOOOO(iffffff)", o, o + 1, o + 2, o + 3, o + 4, &s.iterations,
+                                   &s.step_min, &s.swing, &s.damping, &s.locking, &s.correlation_min, &s.ratio2_max);
     int levels = images / 2, fit = images && images % 2 == 0 && hold(&given, formats, 0);
     Array *a = given.arrays, points = a[0], gain = a[1], by_level = a[2], guesses = a[3], out = a[4];
     Array *prev = a + 5, *next = prev + levels;
-    fit = fit && !given.views[3].readonly && !given.views[4].readonly && are_matches(points, guesses, gain) &&
+    fit = fit && !given.views[3].readonly && !given.views[4].readonly && points.cols == 2 &&
+          has_shape(guesses, points.rows, 2) && has_shape(gain, 1, points.rows) &&
           by_level.rows >= levels && by_level.cols == 2 && out.cols == 5 && out.rows == (int64_t)levels * points.rows;
     for (int level = 0; fit && level < levels; level++)
         fit = is_plane(prev[level]) && is_plane(next[level]) && ROW(float, by_level, level)[0] >= 0 &&
@@ -316,22 +311,6 @@ static PyObject *call_measure_levels(PyObject *module, PyObject *arguments) {
         on_level.scale = (float)(1 << level), on_level.step_min *= 1 + level;
         refine_matches(prev[level], next[level], points, ROW(float, gain, 0), guesses, measured, on_level);
     }
-    Py_END_ALLOW_THREADS
-    return release(&given, fit);
-}
-
-static PyObject *call_combine_levels(PyObject *module, PyObject *arguments) {
-    Arguments given = {0};
-    PyObject **o = given.objects;
-    ErrorModel m;
-    int fit = PyArg_ParseTuple(arguments, "OOOOfffffff", o, o + 1, o + 2, o + 3, &m.correlation_min, &m.ratio_doubtful,
-                               &m.ratio_max, &m.copied_noise, &m.still_max, &m.moving_px, &m.spread_min) &&
-              hold(&given, "ffff", 1);
-    Array *a = given.arrays, points = a[0], measured = a[1], by_level = a[2], out = a[3];
-    fit = fit && points.cols == 2 && by_level.cols == 4 && by_level.rows > 0 && by_level.rows <= LEVELS_MAX &&
-          measured.cols == 5 && measured.rows == (int64_t)by_level.rows * points.rows && has_shape(out, points.rows, 4);
-    Py_BEGIN_ALLOW_THREADS
-    if (fit) combine_levels(points, measured, by_level, m, out);
     Py_END_ALLOW_THREADS
     return release(&given, fit);
 }
@@ -382,198 +361,6 @@ static PyObject *call_area_means(PyObject *module, PyObject *arguments) {
     return release(&given, fit);
 }
 
-/* Each of these takes three or four consecutive arrays, and returns whether their shapes fit. */
-static int as_corners(const Array *a, Corners *corners) {
-    *corners = (Corners){a[0], ROW(ptrdiff_t, a[1], 0), ROW(float, a[2], 0)};
-    return are_matches(a[0], a[0], a[1]) && has_shape(a[2], 1, a[0].rows);
-}
-
-static int as_matches(const Array *a, Matches *matches) {
-    *matches = (Matches){a[0], ROW(float, a[1], 0), ROW(float, a[2], 0)};
-    return are_matches(a[0], a[0], a[1]) && has_shape(a[2], 1, a[0].rows);
-}
-
-static int as_unit_matches(const Array *a, UnitMatches *matches) {
-    *matches = (UnitMatches){a[0], a[1], ROW(double, a[2], 0), ROW(double, a[3], 0)};
-    return are_matches(a[0], a[1], a[2]) && has_shape(a[3], 1, a[0].rows);
-}
-
-static PyObject *release_with_count(Arguments *given, int fit, int count) {
-    Py_XDECREF(release(given, fit));
-    return fit ? PyLong_FromLong(count) : NULL;
-}
-
-/* Up to `fit_homography`, the functions keep the interpreter lock: they take less time than getting it back would. */
-static PyObject *call_clean_matches(PyObject *module, PyObject *arguments) {
-    Arguments given = {0};
-    PyObject **o = given.objects;
-    Array *a = given.arrays;
-    Matches matches, out;
-    float position_max, error_max;
-    int fit = PyArg_ParseTuple(arguments, "OOOOOOOff", o, o + 1, o + 2, o + 3, o + 4, o + 5, o + 6, &position_max, &error_max) &&
-              hold(&given, "fffffff", 3) && as_matches(a + 1, &matches) && as_matches(a + 4, &out) &&
-              has_shape(a[0], a[1].rows, 2) && a[4].rows == a[1].rows;
-    if (fit) clean_matches(a[0], matches, position_max, error_max, out);
-    return release(&given, fit);
-}
-
-static PyObject *call_continue_tracks(PyObject *module, PyObject *arguments) {
-    Arguments given = {0};
-    PyObject **o = given.objects;
-    Array *a = given.arrays;
-    Matches matches;
-    Corners fresh, out;
-    Tracking how;
-    int fit = PyArg_ParseTuple(arguments, "OOOOOOOOOOO(ii)(ii)ffff", o, o + 1, o + 2, o + 3, o + 4, o + 5, o + 6, o + 7, o + 8,
-                               o + 9, o + 10, &how.width, &how.height, &how.rows, &how.cols, &how.margin, &how.error_max,
-                               &how.strength_min, &how.snap) &&
-              hold(&given, "nffffnffnfn", 4) && as_matches(a + 1, &matches) && as_corners(a + 4, &fresh) &&
-              as_corners(a + 7, &out) && has_shape(a[0], 1, a[1].rows) && has_shape(a[10], 1, a[7].rows) && how.rows > 0 &&
-              how.cols > 0 && how.height >= how.rows && how.width >= how.cols && a[7].rows == (int64_t)how.rows * how.cols;
-    int count = fit ? continue_tracks(ROW(ptrdiff_t, a[0], 0), matches, fresh, how, out, ROW(ptrdiff_t, a[10], 0)) : 0;
-    return release_with_count(&given, fit, count);
-}
-
-static PyObject *call_weigh_matches(PyObject *module, PyObject *arguments) {
-    Arguments given = {0};
-    PyObject **o = given.objects;
-    Array *a = given.arrays;
-    Corners corners;
-    Matches matches;
-    UnitMatches out;
-    int width, height;
-    double error_per_motion;
-    int fit = PyArg_ParseTuple(arguments, "OOOOOOOOOOO(ii)d", o, o + 1, o + 2, o + 3, o + 4, o + 5, o + 6, o + 7, o + 8, o + 9,
-                               o + 10, &width, &height, &error_per_motion) &&
-              hold(&given, "fnffffddddn", 5) && as_corners(a, &corners) && as_matches(a + 3, &matches) &&
-              as_unit_matches(a + 6, &out) && a[3].rows == a[0].rows && a[6].rows == a[0].rows && has_shape(a[10], 1, a[0].rows);
-    int count = fit ? weigh_matches(corners, matches, width, height, error_per_motion, out, ROW(ptrdiff_t, a[10], 0)) : 0;
-    return release_with_count(&given, fit, count);
-}
-
-static PyObject *call_select_matches(PyObject *module, PyObject *arguments) {
-    Arguments given = {0};
-    PyObject **o = given.objects;
-    Array *a = given.arrays;
-    Selection how;
-    int fit = PyArg_ParseTuple(arguments, "OOOOOOO(ii)(ii)(dd)ff", o, o + 1, o + 2, o + 3, o + 4, o + 5, o + 6, &how.width,
-                               &how.height, &how.rows, &how.cols, &how.half_width, &how.half_height, &how.cell_weight,
-                               &how.weight_min) &&
-              hold(&given, "fffffff", 3) && are_matches(a[0], a[2], a[1]) && has_shape(a[3], 1, a[0].rows) &&
-              are_matches(a[4], a[5], a[6]) && how.rows > 0 && how.cols > 0 && (int64_t)how.rows * how.cols <= a[4].rows &&
-              reserve(&given, a[0].rows + 3 * (size_t)a[4].rows, sizeof(int));
-    int count = fit ? select_matches(a[0], ROW(float, a[1], 0), a[2], ROW(float, a[3], 0), how, a[4], a[5], ROW(float, a[6], 0),
-                                     given.scratch) : 0;
-    return release_with_count(&given, fit, count);
-}
-
-static PyObject *call_median_residuals(PyObject *module, PyObject *arguments) {
-    Arguments given = {0};
-    PyObject **o = given.objects;
-    Array *a = given.arrays;
-    double half_width, half_height;
-    int cols;
-    int fit = PyArg_ParseTuple(arguments, "OOOO(dd)i", o, o + 1, o + 2, o + 3, &half_width, &half_height, &cols) &&
-              hold(&given, "ffdd", 1) && a[0].cols == 2 && has_shape(a[1], a[0].rows, 2) && has_shape(a[2], a[0].rows, 2) &&
-              a[3].cols == 2 && cols > 0 && reserve(&given, a[0].rows + 1, 3 * sizeof(double));
-    if (fit) median_residuals(a[0], a[1], a[2], half_width, half_height, cols, a[3], given.scratch);
-    return release(&given, fit);
-}
-
-static PyObject *call_test_agreement(PyObject *module, PyObject *arguments) {
-    Arguments given = {0};
-    PyObject **o = given.objects;
-    Array *a = given.arrays;
-    double tolerance2, sigmas;
-    int fit = PyArg_ParseTuple(arguments, "OOOdd", o, o + 1, o + 2, &tolerance2, &sigmas) && hold(&given, "ddd", 1) &&
-              are_matches(a[0], a[0], a[1]) && has_shape(a[2], 1, a[0].rows);
-    if (fit) test_agreement(a[0], ROW(double, a[1], 0), tolerance2, sigmas, ROW(double, a[2], 0));
-    return release(&given, fit);
-}
-
-static PyObject *call_transfer_points(PyObject *module, PyObject *arguments) {
-    Arguments given = {0};
-    PyObject **o = given.objects;
-    int fit = PyArg_ParseTuple(arguments, "OOO", o, o + 1, o + 2) && hold(&given, "ddd", 1);
-    Array *a = given.arrays, H = a[0], points = a[1], out = a[2];
-    fit = fit && has_shape(H, 1, 9) && points.cols == 2 && has_shape(out, points.rows, 2);
-    if (fit) transfer_points(ROW(double, H, 0), points, out);
-    return release(&given, fit);
-}
-
-static PyObject *call_transfer_errors(PyObject *module, PyObject *arguments) {
-    Arguments given = {0};
-    PyObject **o = given.objects;
-    int fit = PyArg_ParseTuple(arguments, "OOOO", o, o + 1, o + 2, o + 3) && hold(&given, "dddd", 1);
-    Array *a = given.arrays, H = a[0], prev = a[1], next = a[2], out = a[3];
-    fit = fit && has_shape(H, 1, 9) && are_matches(prev, next, out);
-    if (fit) transfer_errors(ROW(double, H, 0), prev, next, ROW(double, out, 0));
-    return release(&given, fit);
-}
-
-static PyObject *call_fit_group(PyObject *module, PyObject *arguments) {
-    Arguments given = {0};
-    PyObject **o = given.objects;
-    int fit = PyArg_ParseTuple(arguments, "OOOOO", o, o + 1, o + 2, o + 3, o + 4) && hold(&given, "ddddd", 1);
-    Array *a = given.arrays, prev = a[0], next = a[1], trust = a[2], scales = a[3], H = a[4];
-    fit = fit && are_matches(prev, next, trust) && prev.rows > 0 && scales.rows == 1 && has_shape(H, 1, 9) &&
-          reserve(&given, prev.rows, 2 * sizeof(double));
-    if (fit) fit_group(prev, next, ROW(double, trust, 0), scales, ROW(double, H, 0), given.scratch);
-    return release(&given, fit);
-}
-
-static PyObject *call_best_similarity(PyObject *module, PyObject *arguments) {
-    Arguments given = {0};
-    PyObject **o = given.objects;
-    Array *a = given.arrays;
-    UnitMatches matches;
-    double model_error2, sigmas, damping;
-    int fit = PyArg_ParseTuple(arguments, "OOOOOOddd", o, o + 1, o + 2, o + 3, o + 4, o + 5, &model_error2, &sigmas, &damping) &&
-              hold(&given, "dddddd", 1) && as_unit_matches(a, &matches) && a[0].rows > 0 && a[4].rows == 2 &&
-              has_shape(a[5], a[0].rows, 2) && reserve(&given, a[0].rows + 8, 8 * sizeof(float));
-    if (fit) best_similarity(matches, a[4], model_error2, sigmas, damping, a[5], given.scratch);
-    return release(&given, fit);
-}
-
-static PyObject *call_fit_homography(PyObject *module, PyObject *arguments) {
-    Arguments given = {0};
-    PyObject **o = given.objects;
-    UnitMatches matches;
-    FitLimits l;
-    FitQuality quality = {0, 0};
-    int fit = PyArg_ParseTuple(arguments, "OOOOOOOOO(ddddd)dddddd", o, o + 1, o + 2, o + 3, o + 4, o + 5, o + 6, o + 7, o + 8,
-                               &l.scale2_min, &l.scale2_max, &l.model_error2, &l.distortion2_min, &l.distortion2_per_flow2,
-                               &l.prior_matches, &l.growth, &l.sigmas, &l.independent_max, &l.ridge, &l.term_ridge) &&
-              hold(&given, "ddddddddd", 2) && as_unit_matches(given.arrays, &matches);
-    Array *a = given.arrays, basis = a[4], forms = a[5], scales2 = a[6], residual = a[7], solution = a[8];
-    int count = a[0].rows, is_solved;
-    fit = fit && count > 0 && basis.rows <= TERMS_MAX && (!basis.rows || basis.cols == count) && has_shape(forms, 16, 8) &&
-          scales2.rows == 1 && scales2.cols > 0 && has_shape(residual, count, 2) && has_shape(solution, 1, 9 + 2 * basis.rows) &&
-          reserve(&given, count, 2 * sizeof(double));
-    Py_BEGIN_ALLOW_THREADS
-    is_solved = fit && fit_homography(matches, basis, forms, scales2, l, residual, ROW(double, solution, 0), &quality, given.scratch);
-    Py_END_ALLOW_THREADS
-    PyObject *none = release(&given, fit);
-    if (!is_solved) return none;
-    Py_DECREF(none);
-    return Py_BuildValue("dd", quality.residual2, quality.variance);
-}
-
-static PyObject *call_fit_mesh(PyObject *module, PyObject *arguments) {
-    Arguments given = {0};
-    PyObject **o = given.objects;
-    int fit = PyArg_ParseTuple(arguments, "OOOOOO", o, o + 1, o + 2, o + 3, o + 4, o + 5) && hold(&given, "dddddd", 1);
-    Array *a = given.arrays, points = a[0], residuals = a[1], trust = a[2], scales = a[3], bending = a[4], values = a[5];
-    int cols = bending.cols / 2, definite;
-    fit = fit && are_matches(points, residuals, trust) && scales.rows == 1 && cols >= 2 && bending.rows >= 2 * cols &&
-          has_shape(values, 2, bending.rows) && reserve(&given, bending.rows, (bending.cols + 2) * sizeof(double));
-    Py_BEGIN_ALLOW_THREADS
-    definite = fit && fit_mesh(points, residuals, ROW(double, trust, 0), scales, bending, values, given.scratch);
-    Py_END_ALLOW_THREADS
-    Py_XDECREF(release(&given, fit));
-    return fit ? PyBool_FromLong(definite) : NULL;
-}
-
 static PyMethodDef functions[] = {
     {"warp_bicubic", call_warp_bicubic, METH_VARARGS, NULL},
     {"warp_bilinear", call_warp_bilinear, METH_VARARGS, NULL},
@@ -589,22 +376,9 @@ static PyMethodDef functions[] = {
     {"compare_images", call_compare_images, METH_VARARGS, NULL},
     {"contrast_pyramid", call_contrast_pyramid, METH_VARARGS, NULL},
     {"measure_levels", call_measure_levels, METH_VARARGS, NULL},
-    {"clean_matches", call_clean_matches, METH_VARARGS, NULL},
-    {"continue_tracks", call_continue_tracks, METH_VARARGS, NULL},
-    {"weigh_matches", call_weigh_matches, METH_VARARGS, NULL},
-    {"select_matches", call_select_matches, METH_VARARGS, NULL},
-    {"median_residuals", call_median_residuals, METH_VARARGS, NULL},
-    {"test_agreement", call_test_agreement, METH_VARARGS, NULL},
-    {"combine_levels", call_combine_levels, METH_VARARGS, NULL},
     {"strongest_corners", call_strongest_corners, METH_VARARGS, NULL},
     {"block_means", call_block_means, METH_VARARGS, NULL},
     {"area_means", call_area_means, METH_VARARGS, NULL},
-    {"transfer_points", call_transfer_points, METH_VARARGS, NULL},
-    {"transfer_errors", call_transfer_errors, METH_VARARGS, NULL},
-    {"fit_group", call_fit_group, METH_VARARGS, NULL},
-    {"best_similarity", call_best_similarity, METH_VARARGS, NULL},
-    {"fit_homography", call_fit_homography, METH_VARARGS, NULL},
-    {"fit_mesh", call_fit_mesh, METH_VARARGS, NULL},
     {0},
 };
 static PyModuleDef definition = {PyModuleDef_HEAD_INIT, .m_name = "_compiled", .m_methods = functions};

@@ -19,7 +19,6 @@
 typedef struct { __m256i v; } I16; /* 16 lanes */
 typedef struct { __m256i v; } I32; /* 8 lanes */
 typedef struct { __m256 v; } F32; /* 8 lanes */
-typedef struct { __m256d v; } F64; /* 4 lanes */
 
 #define BINARY(Type, name, intrinsic) INLINE Type name(Type a, Type b) { return (Type){intrinsic(a.v, b.v)}; }
 
@@ -95,12 +94,5 @@ INLINE float total_f32(F32 a) {
     __m128 two = _mm_add_ps(four, _mm_movehl_ps(four, four));
     return _mm_cvtss_f32(_mm_add_ss(two, _mm_movehdup_ps(two)));
 }
-
-INLINE F64 all_f64(double value) { return (F64){_mm256_set1_pd(value)}; }
-INLINE F64 lanes_f64(double a, double b, double c, double d) { return (F64){_mm256_setr_pd(a, b, c, d)}; }
-INLINE F64 load_f64(const double *at) { return (F64){_mm256_loadu_pd(at)}; }
-INLINE void store_f64(double *at, F64 a) { _mm256_storeu_pd(at, a.v); }
-BINARY(F64, mul_f64, _mm256_mul_pd)
-INLINE F64 plus_product_f64(F64 sum, F64 a, F64 b) { return (F64){_mm256_fmadd_pd(a.v, b.v, sum.v)}; }
 
 #undef BINARY

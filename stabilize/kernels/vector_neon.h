@@ -8,7 +8,6 @@
 typedef struct { int16x8_t low, high; } I16;
 typedef struct { int32x4_t low, high; } I32;
 typedef struct { float32x4_t low, high; } F32;
-typedef struct { float64x2_t low, high; } F64;
 
 #define BINARY(Type, name, of_half) \
     INLINE Type name(Type a, Type b) { return (Type){of_half(a.low, b.low), of_half(a.high, b.high)}; }
@@ -101,20 +100,6 @@ INLINE F32 plus_product_f32(F32 sum, F32 a, F32 b) {
 INLINE float total_f32(F32 a) {
     float32x4_t four = vaddq_f32(a.low, a.high);
     return vaddv_f32(vadd_f32(vget_low_f32(four), vget_high_f32(four)));
-}
-
-INLINE F64 all_f64(double value) { return (F64){vdupq_n_f64(value), vdupq_n_f64(value)}; }
-INLINE F64 lanes_f64(double a, double b, double c, double d) {
-    return (F64){vsetq_lane_f64(b, vdupq_n_f64(a), 1), vsetq_lane_f64(d, vdupq_n_f64(c), 1)};
-}
-INLINE F64 load_f64(const double *at) { return (F64){vld1q_f64(at), vld1q_f64(at + 2)}; }
-INLINE void store_f64(double *at, F64 a) {
-    vst1q_f64(at, a.low);
-    vst1q_f64(at + 2, a.high);
-}
-BINARY(F64, mul_f64, vmulq_f64)
-INLINE F64 plus_product_f64(F64 sum, F64 a, F64 b) {
-    return (F64){vfmaq_f64(sum.low, a.low, b.low), vfmaq_f64(sum.high, a.high, b.high)};
 }
 
 #undef BINARY

@@ -20,10 +20,8 @@ from typing import NamedTuple
 
 import numpy as np
 
-from stabilize import kernels
 from stabilize.core import Float
 from stabilize.geometry.similarity import Complex
-from stabilize.kernels import packed
 from stabilize.motion.fitting.models import median
 from stabilize.motion.parameters import PARAMETERS, MotionParameters
 
@@ -62,10 +60,6 @@ class WeightedMatches:
         An exact match gets 0.5 at the distance `tolerance`, in units. A less precise one may be further away.
         """
         sigmas = parameters.homography.inlier_sigmas
-        if kernels.USED:
-            out = np.empty(len(residual))
-            kernels.compiled.test_agreement(_complex(residual), packed(self.variance), out, tolerance**2, sigmas)
-            return out
         squared_tolerance = tolerance**2 + sigmas**2 * self.variance
         return np.asarray(1 / (1 + (squared(residual) / squared_tolerance) ** 2))
 
@@ -91,23 +85,9 @@ def squared(values: Complex) -> Float:
     return np.asarray(values.real**2 + values.imag**2)
 
 
-def _complex(values: Complex) -> Complex:
-    return np.ascontiguousarray(values, np.complex128)
-
-
-def _kernel_arrays(matches: WeightedMatches, weight: Float) -> tuple[Complex, Complex, Float, Float]:
-    return _complex(matches.prev), _complex(matches.next), packed(matches.variance), packed(weight)
-
-
 def best_similarity(matches: WeightedMatches, vote: Float, parameters: MotionParameters) -> Complex:
     """Return the residuals (k,) from the one of the `Hypotheses` whose inliers have the most votes (k,)."""
-    if not kernels.USED:
-        return Hypotheses(matches, vote, parameters).best(vote)
-    thresholds, residual = parameters.homography, np.empty(len(vote), np.complex128)
-    model_variance, damping = ((px * matches.pixel) ** 2 for px in (parameters.model_error_px, parameters.local_px))
-    arrays = *_kernel_arrays(matches, vote), _uniform_draws(thresholds.hypotheses), residual
-    kernels.compiled.best_similarity(*arrays, model_variance, thresholds.inlier_sigmas, damping)
-    return residual
+    return Hypotheses(matches, vote, parameters).best(vote)
 
 
 class Hypotheses:
@@ -205,9 +185,6 @@ def fit_homography(
     )
     squared_scales = np.array([(scale * pixel) ** 2 for scale in scales_px or (0.0,) * thresholds.iterations_max])
     problem = _Problem(matches, basis, squared_scales, limits)
-    if kernels.USED and (fit := _fit_with_kernel(problem, residual, parameters)):
-        return fit
-
     return _fit_with_numpy(problem, residual, parameters)
 
 
@@ -280,33 +257,6 @@ def _fit_with_numpy(problem: _Problem, residual: Complex, parameters: MotionPara
     return RobustFit(H_next_prev, term_x + 1j * term_y, residual, mean_squared_residual**0.5, variance)
 
 
-def _fit_with_kernel(problem: _Problem, residual: Complex, parameters: MotionParameters) -> RobustFit | None:
-    """Run the compiled version of the fit and its variance. Return None if it cannot solve the equations."""
-    matches, thresholds = problem.matches, parameters.homography
-    basis = _NO_BASIS if problem.basis is None else packed(problem.basis)
-    residual, solution = residual.astype(np.complex128), np.empty(9 + 2 * len(basis))  # the kernel writes into both
-    quality = kernels.compiled.fit_homography(
-        *_kernel_arrays(matches, matches.weight),
-        basis,
-        _FORMS,
-        problem.squared_scales,
-        residual,
-        solution,
-        problem.limits,
-        thresholds.prior_matches,
-        thresholds.weight_growth_min,
-        thresholds.inlier_sigmas,
-        thresholds.independent_matches_max,
-        _RIDGE,
-        thresholds.basis_ridge,
-    )
-    if quality is None:
-        return None
-    mean_squared_residual, variance = quality
-    H_next_prev, term = solution[:9].reshape(3, 3), solution[9:].view(np.complex128)
-    return RobustFit(H_next_prev, term, residual, mean_squared_residual**0.5, variance)
-
-
 def _relative_precision(matches: WeightedMatches, parameters: MotionParameters) -> Float:
     """Return the inverse variance (k,) of each match, including the model's error, relative to an exact match."""
     return 1 / (1 + matches.variance / (parameters.model_error_px * matches.pixel) ** 2)
@@ -339,5 +289,3 @@ def _frame_moments() -> Float:
 
 
 _FRAME_MOMENTS = _frame_moments()
-_FORMS = np.vstack([_DISTORTION_PENALTY + _ZOOM_PENALTY, _FRAME_MOMENTS])  # both quadratic forms, for the kernel
-_NO_BASIS = np.zeros((0, 1))

@@ -15,11 +15,9 @@ from functools import lru_cache
 import numpy as np
 from numpy.typing import NDArray
 
-from stabilize import kernels
 from stabilize.core import Float, Float16
 from stabilize.geometry import banded
 from stabilize.geometry.grid import node_positions
-from stabilize.kernels import packed
 from stabilize.motion.fitting.models import robust_weight
 from stabilize.motion.fitting.parameters import MeshParameters
 from stabilize.motion.parameters import PARAMETERS, MotionParameters
@@ -66,17 +64,12 @@ def fit_mesh(  # noqa: PLR0917
     scales = np.array([outlier_distance, outlier_distance / 2])
     regulariser = _regularisation_band(shape, parameters.mesh)
     displacements = np.zeros((2, shape[0] * shape[1]))
-    if kernels.USED:
-        matches = packed(points / half_extent), packed(residual), packed(weight)[None]
-        if not kernels.compiled.fit_mesh(*matches, scales[None], regulariser.T, displacements):
-            raise np.linalg.LinAlgError("the matrix is not positive definite")
-    else:
-        nodes, bilinear = _bilinear_weights(points, half_extent, shape)
-        target = np.ascontiguousarray(residual.T)
-        for scale in scales:
-            fitted = (displacements.take(nodes, axis=1) * bilinear).sum(axis=1)
-            inlier_weight = weight * robust_weight(np.linalg.norm(target - fitted, axis=0), scale)
-            displacements = _solve_displacements(nodes, bilinear, inlier_weight, target, regulariser)
+    nodes, bilinear = _bilinear_weights(points, half_extent, shape)
+    target = np.ascontiguousarray(residual.T)
+    for scale in scales:
+        fitted = (displacements.take(nodes, axis=1) * bilinear).sum(axis=1)
+        inlier_weight = weight * robust_weight(np.linalg.norm(target - fitted, axis=0), scale)
+        displacements = _solve_displacements(nodes, bilinear, inlier_weight, target, regulariser)
     return displacements.T.reshape(*shape, 2)
 
 

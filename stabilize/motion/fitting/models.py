@@ -10,10 +10,8 @@ from __future__ import annotations
 import numpy as np
 from numpy.typing import ArrayLike
 
-from stabilize import kernels
 from stabilize.core import Float
 from stabilize.geometry.similarity import complex_points
-from stabilize.kernels import packed
 
 RIDGE = 1e-9  # added to the diagonal of the normal matrix, so that collinear points do not make it singular
 
@@ -70,10 +68,6 @@ def _homogeneous(points: Float) -> Float:
 
 def transfer(H: Float, points: Float) -> Float:
     """Map points (..., 2) by the homography H (3, 3)."""
-    if kernels.USED:
-        out = np.empty(points.shape)
-        kernels.compiled.transfer_points(packed(H).reshape(1, 9), packed(points).reshape(-1, 2), out.reshape(-1, 2))
-        return out
     return _project(H, points.reshape(-1, 2)).T.reshape(points.shape)
 
 
@@ -87,10 +81,6 @@ def _project(H: Float, points: Float) -> Float:
 
 def errors(H: Float, prev: Float, next_: Float) -> Float:
     """Return the transfer error (k,) of each match: the distance between H(prev) and `next_`."""
-    if kernels.USED:
-        out = np.empty(len(prev))
-        kernels.compiled.transfer_errors(packed(H).reshape(1, 9), packed(prev), packed(next_), out[None])
-        return out
     residual = _project(H, prev)
     residual -= next_.T
     residual *= residual

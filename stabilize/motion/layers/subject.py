@@ -18,7 +18,6 @@ import cv2
 import numpy as np
 from numpy.typing import NDArray
 
-from stabilize import kernels
 from stabilize.core import Float, Float32, PairMotion, PairStatus, Subject, Timeline, UInt8
 from stabilize.geometry.grid import cells_of, sample
 from stabilize.geometry.similarity import real_points
@@ -30,7 +29,6 @@ from stabilize.geometry.smoothing import (
     stretch_maximum,
 )
 from stabilize.geometry.subject import displacement_at
-from stabilize.kernels import packed
 from stabilize.motion.fitting.mesh import mesh_shape
 from stabilize.motion.fitting.models import errors, robust_weight, similarity, weighted_median
 from stabilize.motion.layers.candidate import Candidate, Sighting
@@ -176,10 +174,6 @@ def _group_motion(prev: Float, next_: Float, weight: Float, parameters: MotionPa
     """The similarity (3, 3) of the largest group among weighted matches."""
     thresholds = parameters.subject
     H = np.eye(3)
-    if kernels.USED:
-        matches = packed(prev), packed(next_), packed(weight)[None]
-        kernels.compiled.fit_group(*matches, np.array([thresholds.fit_scales_units]), H.reshape(1, 9))
-        return H
     H[:2, 2] = [weighted_median(axis, weight) for axis in (next_ - prev).T]
     for scale in thresholds.fit_scales_units:
         H = similarity(prev, next_, weight * robust_weight(errors(H, prev, next_), scale) + 1e-12)

@@ -50,11 +50,6 @@ class Corners:
         """Fraction of the visible cells with a corner that is clearly more than noise."""
         return np.count_nonzero(self.strength > CLEAR_EIGENVALUE) / self.visible_cells
 
-    def as_arrays(self) -> tuple[Float32, NDArray[np.intp], Float32]:
-        """Return the points, cells and strengths in the form that the compiled kernels take."""
-        points, strength = (np.ascontiguousarray(values, np.float32) for values in (self.points, self.strength))
-        return points, np.ascontiguousarray(self.cell, np.intp), strength
-
     def to_unit(self, points_px: Float32) -> Float:
         """Return points (k, 2) of the frame in units."""
         return real_points((complex_points(points_px) - complex(*self.size) / 2 + (0.5 + 0.5j)) * (2 / max(self.size)))

@@ -16,7 +16,6 @@ from functools import lru_cache
 
 import numpy as np
 
-from stabilize import kernels
 from stabilize.core import Float, Float32
 from stabilize.motion.parameters import PARAMETERS, MotionParameters
 from stabilize.motion.tracking.parameters import LucasKanadeParameters
@@ -36,18 +35,6 @@ def combine_levels(points: Float32, measured: Float32, parameters: MotionParamet
     constants = _level_constants(len(measured), thresholds)
     matches = np.empty((len(points), 4), np.float32)
     if not len(points):
-        return matches
-    if kernels.USED:
-        model = (
-            thresholds.correlation_min,
-            thresholds.half_weight_ratio_px,
-            thresholds.ratio_max_px,
-            thresholds.copied_noise_ratio,
-            thresholds.still_fraction_max,
-            thresholds.moving_px,
-            thresholds.moving_spread_min,
-        )
-        kernels.compiled.combine_levels(points, measured.reshape(-1, 5), constants, matches, *model)
         return matches
     x, y, squared_ratio, squared_floor, correlation = np.nan_to_num(measured, posinf=0, neginf=0).transpose(2, 0, 1)
     error_scale, mixed_error, full_weight, copied_px = constants.T[..., None]

@@ -35,6 +35,9 @@ EDGE_PX = 3, 3, 3, 3, 0
 # The scale makes the logarithm a 16-bit integer. The offset, in gray levels, limits the gain on noise in dark areas.
 LOG_SCALE, LOG_OFFSET = 8192, 16
 LOGARITHM = np.rint(LOG_SCALE * np.log1p(np.arange(256) / LOG_OFFSET)).astype(np.int16)
+# The damping shortens the steps in a plain window. It equals a gradient of 4 units of contrast at every pixel.
+DAMPING = (4 * WINDOW_PX) ** 2
+SWING_PX = 0.01  # two steps that cancel to within this distance oscillate about the match, which lies halfway
 
 
 def contrast_pyramid(gray: UInt8) -> Pyramid:
@@ -81,6 +84,8 @@ def track_points(
         search = (
             thresholds.iterations_max,
             thresholds.step_min_px,
+            SWING_PX,
+            DAMPING,
             thresholds.pixel_locking_px,
             *_guess_limits(thresholds),
         )
@@ -150,16 +155,17 @@ def _refine(
     masked = (derivative.reshape(padded.shape)[:, 1:-1, 1:-1] * inside for derivative in scharr)
     gradient = np.stack([derivative.reshape(len(template), -1) for derivative in masked], 1)
     structure_tensor = gradient @ gradient.transpose(0, 2, 1)
-    # The damping shortens the steps in a plain window. It equals a gradient of 4 units of contrast at every pixel.
-    damping = (4 * WINDOW_PX) ** 2 * np.eye(2, dtype=np.float32)
-    pseudo_inverse = np.linalg.inv(structure_tensor + damping) @ gradient
+    pseudo_inverse = np.linalg.inv(structure_tensor + DAMPING * np.eye(2, dtype=np.float32)) @ gradient
 
-    warped, active = np.zeros_like(template), np.arange(len(template))
+    warped, active, last_step = np.zeros_like(template), np.arange(len(template)), np.zeros_like(next_xy)
     for _ in range(thresholds.iterations_max):
         warped[active] = _windows(next_, next_xy[active], WINDOW_PX)
         step = (pseudo_inverse[active] @ (template[active] - warped[active]).reshape(len(active), -1, 1))[..., 0]
-        next_xy[active] += step
-        if not len(active := active[np.hypot(*step.T) > thresholds.step_min_px * (1 + level)]):
+        is_long = np.hypot(*step.T) > thresholds.step_min_px * (1 + level)
+        swings = is_long & (np.abs(step + last_step[active]) < SWING_PX).all(axis=1)
+        next_xy[active] += np.where(swings[:, None], step / 2, step)
+        last_step[active] = step
+        if not len(active := active[is_long & ~swings]):
             break
     template, warped = template * inside, warped * inside
     sums = [np.einsum("kij,kij->k", a, b) for a, b in ((template, template), (template, warped), (warped, warped))]

@@ -8,7 +8,6 @@ from __future__ import annotations
 import numpy as np
 from numpy.typing import NDArray
 
-from stabilize import kernels
 from stabilize.core import MATCH_PARTS, Float, Float16, Float32
 from stabilize.geometry.similarity import complex_points
 from stabilize.motion.fitting.homography import WeightedMatches, squared
@@ -22,23 +21,12 @@ KEPT_MAX = 240  # largest number of matches that are stored for a pair
 CELL_WEIGHT = PARAMETERS.tracking.cell_weight  # the default, for code that tracks outside the analysis
 
 
-def match_arrays(matches: PointMatches) -> list[Float32]:
-    """Return the points, weights and errors of matches in the form that the compiled kernels take."""
-    return [np.ascontiguousarray(values, np.float32) for values in (matches.points, matches.weight, matches.error_px)]
-
-
 def weighted_matches(
     corners: Corners, matches: PointMatches, parameters: MotionParameters = PARAMETERS
 ) -> tuple[WeightedMatches, NDArray[np.intp]]:
     """Return the matches that were found, in units and with their variances, and the tracking cell of each."""
     assert matches.error_px is not None
-    pixel, count = 2 / max(corners.size), len(corners.cell)
-    if kernels.USED:
-        prev, next_ = np.empty(count, np.complex128), np.empty(count, np.complex128)
-        variance, weight, cell = np.empty(count), np.empty(count), np.empty(count, np.intp)
-        arrays = *corners.as_arrays(), *match_arrays(matches), prev, next_, variance, weight, cell
-        count = kernels.compiled.weigh_matches(*arrays, corners.size, parameters.tracking.error_per_motion)
-        return WeightedMatches(prev[:count], next_[:count], variance[:count], weight[:count], pixel), cell[:count]
+    pixel = 2 / max(corners.size)
     found = np.flatnonzero(matches.weight > 0)
     prev, next_ = (complex_points(corners.to_unit(points))[found] for points in (corners.points, matches.points))
     tracking_variance = (matches.error_px[found].astype(np.float64) * pixel) ** 2
@@ -51,12 +39,6 @@ def kept_matches(
 ) -> PairMatches:
     """Return the matches of the strongest corners in each part of the frame, in the unit frame with this extent."""
     thresholds = parameters.tracking
-    if kernels.USED:
-        (points, _, strength), (found, found_weight, _) = corners.as_arrays(), match_arrays(matches)
-        out = [np.empty(shape, np.float32) for shape in ((KEPT_MAX, 2), (KEPT_MAX, 2), (KEPT_MAX,))]
-        selection = corners.size, MATCH_PARTS, half_extent, thresholds.cell_weight, thresholds.weight_min
-        count = kernels.compiled.select_matches(points, strength, found, found_weight, *out, *selection)
-        return PairMatches(*(values[:count] for values in out))
     (x, y), (width, height) = matches.points.T, corners.size
     inside = (x >= 0) & (x <= width - 1) & (y >= 0) & (y <= height - 1)
     usable = np.flatnonzero(inside & (matches.weight >= thresholds.cell_weight))
@@ -86,11 +68,6 @@ def _strongest(points: Float32, strength: Float32, size: tuple[int, int]) -> NDA
 def median_residuals(matches: PairMatches, H_next_prev: Float, half_extent: tuple[float, float]) -> Float16:
     """Return the matches' median residual from a homography in each part (rows, cols, 2), in units; NaN if empty."""
     prev = matches.prev_unit.astype(np.float64)
-    if kernels.USED:
-        exact = np.empty((MATCH_PARTS[0] * MATCH_PARTS[1], 2))
-        start, end = (np.ascontiguousarray(points, np.float32) for points in (matches.prev_unit, matches.next_unit))
-        kernels.compiled.median_residuals(start, end, transfer(H_next_prev, prev), exact, half_extent, MATCH_PARTS[1])
-        return exact.astype(np.float16).reshape(*MATCH_PARTS, 2)
     part = _part(*((axis / extent + 1) / 2 for axis, extent in zip(prev.T, half_extent, strict=True)))
     count = np.bincount(part, minlength=MATCH_PARTS[0] * MATCH_PARTS[1])
     middle = (np.cumsum(count) - (count + 1) // 2)[count > 0]

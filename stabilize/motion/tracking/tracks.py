@@ -17,7 +17,6 @@ from itertools import islice, pairwise
 import numpy as np
 from numpy.typing import NDArray
 
-from stabilize import kernels
 from stabilize.geometry.similarity import complex_points, real_points
 from stabilize.motion.observer import FlowCallback, TrackedPoints
 from stabilize.motion.parameters import PARAMETERS, MotionParameters
@@ -31,7 +30,6 @@ from stabilize.motion.sources import (
 )
 from stabilize.motion.tracking.corners import MARGIN_PX, Corners
 from stabilize.motion.tracking.frozen_noise import discount_frozen_noise
-from stabilize.motion.tracking.stored_matches import match_arrays
 from stabilize.motion.tracking.view import View
 from stabilize.settings import Device
 
@@ -149,13 +147,6 @@ def continue_tracks(
         parameters: The thresholds of tracking.
     """
     thresholds, cell_count = parameters.tracking, fresh.grid[0] * fresh.grid[1]
-    if kernels.USED:
-        xy, strength = np.empty((cell_count, 2), np.float32), np.empty(cell_count, np.float32)
-        cell, origin = np.empty(cell_count, np.intp), np.empty(cell_count, np.intp)
-        inputs = before.as_arrays()[1], *match_arrays(matches), *fresh.as_arrays()
-        limits = MARGIN_PX / 2, thresholds.error_max_px, thresholds.corner_strength_min, thresholds.snap_px
-        count = kernels.compiled.continue_tracks(*inputs, xy, cell, strength, origin, fresh.size, fresh.grid, *limits)
-        return Corners(xy[:count], cell[:count], strength[:count], fresh.grid, fresh.size, fresh.hidden, origin)
     points = np.zeros(cell_count, np.complex64)  # x + iy
     points[fresh.cell] = complex_points(fresh.points)
     strength = np.zeros(cell_count, np.float32)
@@ -211,11 +202,6 @@ def _clean_matches(matches: PointMatches, corners: Corners, parameters: MotionPa
         weight = np.where(weight >= thresholds.weight_min, weight, 0) * texture**2
         error_px = thresholds.assumed_error_px / np.sqrt(np.maximum(weight, thresholds.weight_min**2))
     position_max = 2 * max(corners.size)
-    if kernels.USED:
-        given = match_arrays(PointMatches(matches.points, weight, error_px))
-        clean = [np.empty_like(values) for values in given]
-        kernels.compiled.clean_matches(corners.as_arrays()[0], *given, *clean, position_max, thresholds.error_max_px)
-        return PointMatches(*clean, ambiguity_px=matches.ambiguity_px)
     is_valid = np.isfinite(weight + error_px) & (_max_norm(matches.points) < position_max)
     points = real_points(
         np.where(is_valid & (weight > 0), complex_points(matches.points), complex_points(corners.points))

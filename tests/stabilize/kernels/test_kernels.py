@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from dataclasses import astuple, replace
+from dataclasses import replace
 
 import cv2
 import numpy as np
@@ -10,18 +10,10 @@ import pytest
 
 from stabilize import kernels
 from stabilize.core import WarpField
-from stabilize.motion.fitting.homography import WeightedMatches, best_similarity, fit_homography
-from stabilize.motion.fitting.mesh import fit_mesh
-from stabilize.motion.fitting.models import errors, transfer
-from stabilize.motion.layers.subject import _group_motion
-from stabilize.motion.parameters import PARAMETERS
-from stabilize.motion.sources import PicturePair, PointMatches, prepare
+from stabilize.motion.sources import PicturePair, prepare
 from stabilize.motion.sources.klt import common_shift, klt
-from stabilize.motion.tracking.corners import Corners, corners
-from stabilize.motion.tracking.levels import combine_levels
+from stabilize.motion.tracking.corners import corners
 from stabilize.motion.tracking.lucas_kanade import contrast_pyramid, track_points
-from stabilize.motion.tracking.stored_matches import kept_matches, median_residuals, weighted_matches
-from stabilize.motion.tracking.tracks import _clean_matches, continue_tracks
 from stabilize.rendering.filters.colour_transform import ColourTransform
 from stabilize.rendering.filters.cube import Lut, Table
 from stabilize.rendering.warp.cpu_backend import CpuWarp
@@ -169,91 +161,6 @@ def test_the_local_contrast_is_that_of_opencv(shape):
 
 
 @built
-@pytest.mark.parametrize("still", [0, 10, 200], ids="{} still".format)
-def test_levels_are_combined_as_by_numpy(still):
-    rng = np.random.default_rng(5)
-    points = rng.uniform(0, 600, (300, 2)).astype(np.float32)
-    places = points + (np.arange(300) >= still)[:, None] * (4 + rng.normal(0, 0.3, (5, 300, 2)))
-    floor2 = rng.exponential(0.3, (5, 300))
-    quality = floor2 + rng.exponential(3, floor2.shape), floor2, rng.uniform(0.3, 1, floor2.shape)
-    measured = np.dstack([places, *quality]).astype(np.float32)
-    np.testing.assert_allclose(*with_and_without(lambda: combine_levels(points, measured)), atol=1e-3)
-
-
-@built
-@pytest.mark.parametrize(("count", "extent"), [(1, 1.0), (12, 1.0), (500, 1.0), (500, 0.1)])
-@pytest.mark.parametrize("terms", [0, 17])
-def test_the_homography_is_fitted_as_by_numpy(count, extent, terms):
-    rng, pixel = np.random.default_rng(6), 1 / 320
-    prev = rng.uniform(-extent, extent, (count, 2)) @ (1, 1j)
-    next_ = prev * (1.004 + 0.01j) / (1 + 0.003 * prev.real) + 0.02 + rng.normal(0, 0.1 * pixel, (count, 2)) @ (1, 1j)
-    next_[2::3] += 0.03j
-    matches = WeightedMatches(prev, next_, (rng.uniform(0.05, 0.3, count) * pixel) ** 2, rng.random(count), pixel)
-
-    def fit():
-        start = best_similarity(matches, matches.weight, PARAMETERS)
-        hats = np.maximum(1 - np.abs((prev.imag + 1) / 2 * (terms - 1) - np.arange(terms)[:, None]), 0)
-        return fit_homography(matches, start, PARAMETERS, *((hats, (1.0, 0.5, 0.2)) if terms else ()))
-
-    compiled, plain = with_and_without(fit)
-    assert np.abs(compiled.residual[::3]).max() < 0.5 * pixel
-    np.testing.assert_allclose(compiled.H_next_prev, plain.H_next_prev, atol=1e-7)
-    np.testing.assert_allclose(compiled.residual, plain.residual, atol=1e-7)
-    np.testing.assert_allclose(compiled.term, plain.term, atol=1e-7)
-    assert (compiled.variance, compiled.spread) == pytest.approx((plain.variance, plain.spread), rel=1e-4, abs=1e-15)
-    np.testing.assert_allclose(*with_and_without(lambda: matches.agreement(plain.residual, pixel)), rtol=1e-12)
-
-
-@built
-@pytest.mark.parametrize("count", [1, 9, 300])
-def test_the_similarity_with_the_most_votes_is_chosen_as_by_numpy(count):
-    rng, pixel = np.random.default_rng(2), 1 / 320
-    prev, is_object = rng.uniform(-1, 1, (count, 2)) @ (1, 1j), np.arange(count) % 3 > 0
-    next_ = prev * np.where(is_object, 1.02j**0.02, 1) + 0.03 + rng.normal(0, 0.1 * pixel, (count, 2)) @ (1, 1j)
-    matches = WeightedMatches(prev, next_, np.full(count, (0.1 * pixel) ** 2), np.ones(count), pixel)
-    compiled, plain = with_and_without(lambda: best_similarity(matches, np.where(is_object, -0.2, 1), PARAMETERS))
-    np.testing.assert_allclose(compiled, plain, atol=0.3 * pixel)  # Equal votes may round either way.
-    assert np.abs(compiled[~is_object]).max() < pixel
-
-
-def random_tracks(count, weight_max=1.0):
-    """Corners in some cells of a 250x130 frame, and matches of which some are absent, outside or not finite."""
-    rng, found = np.random.default_rng(count), corners(texture(130, 250), strength_min=0)
-    some = np.sort(rng.choice(len(found.cell), count, replace=False))
-    found = replace(found, points=found.points[some], cell=found.cell[some], strength=found.strength[some])
-    points = (found.points + rng.normal(0, 8, (count, 2))).astype(np.float32)
-    weight, error_px = rng.uniform(-0.2, weight_max, count).clip(0), rng.uniform(0, 1.3, count).round(1)
-    points[3::20], error_px[5::20] = np.nan, np.inf
-    return found, PointMatches(points, np.float32(weight), np.float32(error_px))
-
-
-@built
-@pytest.mark.parametrize("count", [0, 1, 30, 72])
-def test_tracks_are_cleaned_continued_and_weighed_as_by_numpy(count):
-    (before, raw), (fresh, _) = random_tracks(count), random_tracks(60)
-    matches, plain = with_and_without(lambda: _clean_matches(raw, before, PARAMETERS))
-    np.testing.assert_equal(astuple(matches), astuple(plain))
-    np.testing.assert_equal(*with_and_without(lambda: astuple(continue_tracks(before, matches, fresh))))
-    (compiled, cell), (plain, plain_cell) = with_and_without(lambda: weighted_matches(before, matches))
-    for ours, expected in zip((*astuple(compiled), cell), (*astuple(plain), plain_cell), strict=True):
-        np.testing.assert_allclose(ours, expected, rtol=1e-12)
-
-
-@built
-@pytest.mark.parametrize(("count", "weight_max"), [(0, 1), (50, 1), (900, 1), (900, 0.31)])
-def test_matches_are_selected_and_summarised_as_by_numpy(count, weight_max):
-    rng, extent, H = np.random.default_rng(1), (1, 0.52), np.array([[1.01, 0, 0.02], [0, 1, 0], [0.01, 0, 1]])
-    points = rng.uniform(0, (249, 129), (count, 2)).astype(np.float32)
-    found = Corners(points, np.arange(count), np.float32(rng.integers(0, 9, count) / 100), (30, 30), (250, 130))
-    weight = np.float32(rng.uniform(0, weight_max, count))
-    matches = PointMatches(np.float32(points + rng.normal(0, 3, points.shape)), weight, weight)
-    kept, plain = with_and_without(lambda: kept_matches(found, matches, extent))
-    for ours, expected in zip(astuple(kept), astuple(plain), strict=True):
-        np.testing.assert_allclose(ours, expected, atol=1e-6)
-    np.testing.assert_allclose(*with_and_without(lambda: median_residuals(kept, H, extent)), rtol=1e-3)
-
-
-@built
 @pytest.mark.parametrize(
     "out", [np.zeros((32, 31), "f"), np.zeros((32, 32), "d"), np.zeros((32, 64), "f")[:, ::2], np.zeros(1024, "f")]
 )
@@ -285,48 +192,6 @@ def test_means_of_areas_are_those_of_opencv(dtype, size):
             for old, new in zip(plane.shape, size[::-1], strict=True)
         )
         assert np.abs(compiled - down @ plane @ across.T).max() < 0.5 + 4 * white * np.finfo(np.float32).eps
-
-
-@built
-@pytest.mark.parametrize("count", [0, 1, 37])
-def test_points_are_transferred_as_by_numpy(count):
-    H = np.array([[1.1, 0.2, -3], [-0.1, 0.9, 2], [0.25, 0, 1]]).T.copy().T
-    prev, next_ = np.random.default_rng(0).normal(size=(2, count, 4)).astype(np.float32)[..., ::2]
-    prev[:1] = -4, 0  # on the horizon
-    np.testing.assert_allclose(*with_and_without(lambda: transfer(H, np.stack([prev, next_]))), rtol=1e-12)
-    np.testing.assert_allclose(*with_and_without(lambda: errors(H, prev, next_)), rtol=1e-12)
-
-
-def test_an_unaligned_homography_is_taken():
-    """Those of a fresh analysis are fields of packed records."""
-    H = np.zeros(1, [("status", np.uint8), ("H", np.float64, (3, 3))])["H"][0]
-    H[:] = np.diag([2, 3, 1])
-    assert not H.flags.aligned
-    np.testing.assert_array_equal(transfer(H, np.ones((1, 2))), [[2, 3]])
-
-
-@built
-@pytest.mark.parametrize("count", [1, 12, 240])
-def test_the_largest_group_is_found_as_by_numpy(count):
-    rng = np.random.default_rng(3)
-    prev, weight = rng.uniform(-1, 1, (count, 2)), rng.uniform(0, 1, count)
-    next_ = prev * 1.01 + rng.choice([0.03, -0.02], (count, 1), p=[0.7, 0.3]) + rng.normal(0, 1e-3, prev.shape)
-    next_[1::3] = prev[1::3]  # equal shifts
-    np.testing.assert_allclose(
-        *with_and_without(lambda: _group_motion(prev, next_, weight, PARAMETERS)), atol=1e-4 / count**3
-    )
-
-
-@built
-@pytest.mark.parametrize("half_extent", [(1.0, 0.5625), (0.75, 1.0)])
-def test_the_mesh_is_fitted_as_by_numpy(half_extent):
-    rng = np.random.default_rng(4)
-    points = rng.uniform(-1.05, 1.05, (400, 2)) * half_extent  # some lie outside
-    residual, trust = 0.005 * np.sin(3 * points[:, ::-1]) + rng.normal(0, 1e-4, points.shape), rng.uniform(0, 1, 400)
-    residual[:20] += 0.03
-    compiled, plain = with_and_without(lambda: fit_mesh(points, residual, trust, half_extent, 0.012))
-    assert np.abs(plain).max() > 0.003
-    np.testing.assert_allclose(compiled, plain, atol=1e-7, rtol=1e-3)
 
 
 @built

@@ -71,7 +71,7 @@ def test_every_call_within_the_package_passes_the_parameters_on():
         return isinstance(node, ast.FunctionDef) and "PARAMETERS" in ast.unparse(node.args)
 
     names = {node.name for node in nodes if has_default(node)} | {"PicturePair"}
-    calls = [node for node in nodes if isinstance(node, ast.Call) and "kernels.compiled" not in ast.unparse(node.func)]
+    calls = [node for node in nodes if isinstance(node, ast.Call)]
     texts = [ast.unparse(call) for call in calls if ast.unparse(call.func).rpartition(".")[2] in names]
     assert texts
     assert [text for text in texts if "parameters" not in text] == []
