@@ -57,16 +57,32 @@ def sample(values: Float | Float32 | Float16, points: Float, half_extent: tuple[
     n, rows, cols, _ = values.shape
     if points.ndim == 2:
         points = np.broadcast_to(points, (n, *points.shape))
-    # Unlike `clip`, `fmax` also clamps NaN.
-    col = np.minimum(np.fmax((points[..., 0] / half_extent[0] + 1) / 2 * (cols - 1), 0), cols - 1)
-    row = np.minimum(np.fmax((points[..., 1] / half_extent[1] + 1) / 2 * (rows - 1), 0), rows - 1)
-    left, top = np.minimum(col.astype(np.intp), cols - 2), np.minimum(row.astype(np.intp), rows - 2)
-    right_weight, lower_weight = col - left, row - top
-    flat = values.astype(np.float64, order="C").view(np.complex128).ravel()  # x + iy: one look-up for both
-    top_left = (np.arange(n)[:, None] * rows + top) * cols + left
-    upper = flat[top_left] * (1 - right_weight) + flat[top_left + 1] * right_weight
-    lower = flat[top_left + cols] * (1 - right_weight) + flat[top_left + cols + 1] * right_weight
-    return np.asarray(upper * (1 - lower_weight) + lower * lower_weight)[..., None].view(np.float64)
+    nodes, weights = bilinear_weights(points.reshape(-1, 2), (rows, cols), half_extent)
+    if n > 1:
+        nodes += np.arange(0, n * rows * cols, rows * cols).repeat(points.shape[1])
+    planes = np.ascontiguousarray(values.reshape(-1, 2).T, np.float64)
+    sampled = np.empty(points.shape)
+    np.einsum("acp,cp->ap", planes.take(nodes, axis=1), weights, out=sampled.reshape(-1, 2).T)
+    return sampled
+
+
+def bilinear_weights(
+    points: Float, shape: tuple[int, int], half_extent: tuple[float, float]
+) -> tuple[NDArray[np.intp], Float]:
+    """Return the four nodes (4, p) around points (p, 2), as ascending flat indices, and their weights (4, p).
+
+    `shape` is the grid's rows and columns. A point outside the frame counts as at the nearest edge.
+    """
+    rows, cols = shape
+    position = np.multiply(points.T, [[(cols - 1) / 2 / half_extent[0]], [(rows - 1) / 2 / half_extent[1]]], order="C")
+    last = np.array([[cols - 1.0], [rows - 1.0]])
+    position = np.minimum(np.fmax(position + last / 2, 0), last)  # unlike `clip`, `fmax` also clamps NaN
+    before = np.minimum(np.floor(position), last - 1)
+    linear = np.empty((2, *position.shape))  # the weights of the node before and after, along x and y
+    linear[0] = 1 - np.subtract(position, before, out=linear[1])
+    top_left = (before[1] * cols + before[0]).astype(np.intp)
+    nodes = top_left + np.array([[0], [1], [cols], [cols + 1]])
+    return nodes, (linear[:, None, 1] * linear[:, 0]).reshape(4, -1)
 
 
 def sample_extrapolated(values: Float, points: Float, half_extent: tuple[float, float]) -> Float:

@@ -16,12 +16,12 @@ from __future__ import annotations
 from collections.abc import Sequence
 from dataclasses import dataclass
 from functools import cache
-from typing import NamedTuple
 
+import cv2
 import numpy as np
 
 from stabilize.core import Float
-from stabilize.geometry.similarity import Complex
+from stabilize.geometry.similarity import Complex, complex_points
 from stabilize.motion.fitting.models import median
 from stabilize.motion.parameters import PARAMETERS, MotionParameters
 
@@ -31,6 +31,7 @@ _ZOOM = np.array([1, 0, 0, 0, 1, 0, 0, 0])  # the combination that changes the s
 # Quadratic forms (8, 8) that penalise those combinations. Zoom has a third of the weight of a distortion.
 _DISTORTION_PENALTY = _DISTORTIONS.T @ _DISTORTIONS
 _ZOOM_PENALTY = np.outer(_ZOOM, _ZOOM) / 3
+_IDENTITY = np.eye(3)
 _RIDGE = 1e-6  # added to the diagonal of the normal matrix, so that it can always be inverted
 
 
@@ -86,75 +87,42 @@ def squared(values: Complex) -> Float:
 
 
 def best_similarity(matches: WeightedMatches, vote: Float, parameters: MotionParameters) -> Complex:
-    """Return the residuals (k,) from the one of the `Hypotheses` whose inliers have the most votes (k,)."""
-    return Hypotheses(matches, vote, parameters).best(vote)
+    """Return the residuals (k,) from the similarity whose inliers have the most votes (k,), which may be negative.
 
-
-class Hypotheses:
-    """The candidate motions of RANSAC: no motion, and similarities that each pass through two random matches.
-
-    A match is drawn in proportion to its precision and its `vote` (k,), the weight that it has in choosing a motion.
-    A similarity is stored as complex (slope, shift): its flow is slope * point + shift, so slope is zoom and rotation.
+    The hypotheses of RANSAC are no motion, and similarities that each pass through two random matches. A match is drawn
+    in proportion to its precision and its vote. The flow of a similarity is slope * point + shift, so its complex slope
+    is zoom and rotation.
     """
+    points, flow = matches.prev, matches.flow
+    cumulative_weight = (np.maximum(vote, 0) * _relative_precision(matches, parameters) + 1e-9).cumsum()
+    drawn = cumulative_weight.searchsorted(_uniform_draws(parameters.homography.hypotheses) * cumulative_weight[-1])
+    (first, second), (first_flow, second_flow) = points[drawn], flow[drawn]
+    baseline = first - second
+    damping = (parameters.local_px * matches.pixel) ** 2  # two nearby points determine only a shift
+    slope = (first_flow - second_flow) * baseline.conj() / (squared(baseline) + damping)
+    # Each row gives the residuals of one hypothesis as a combination of flow, points and 1.
+    hypotheses = np.zeros((1 + len(slope), 3), complex)
+    hypotheses[:, 0], hypotheses[1:, 1], hypotheses[1:, 2] = 1, -slope, slope * first - first_flow
 
-    def __init__(self, matches: WeightedMatches, vote: Float, parameters: MotionParameters) -> None:
-        points = self._points = matches.prev
-        flow = self._flow = matches.flow
-        cumulative_weight = np.cumsum(np.maximum(vote, 0) * _relative_precision(matches, parameters) + 1e-9)
-        draws = _uniform_draws(parameters.homography.hypotheses)
-        first, second = np.searchsorted(cumulative_weight, draws * cumulative_weight[-1])
-        baseline = points[first] - points[second]
-        damping = (parameters.local_px * matches.pixel) ** 2  # two nearby points determine only a shift
-        slope = (flow[first] - flow[second]) * baseline.conj() / (squared(baseline) + damping)
-        self._similarities = np.zeros((1 + len(slope), 2), complex)
-        self._similarities[1:, 0] = slope
-        self._similarities[1:, 1] = flow[first] - slope * points[first]
-
-        model_variance = (parameters.model_error_px * matches.pixel) ** 2
-        # By default this is stricter than `WeightedMatches.agreement`: a match's variance counts only half as much.
-        squared_tolerance = model_variance + parameters.homography.inlier_sigmas**2 / 2 * matches.variance
-        squared_residual = squared(flow - self._similarities[:, :1] * points - self._similarities[:, 1:])
-        # How well each match fits each hypothesis, from 0 to 1.
-        self._scores = np.asarray(squared_tolerance / (squared_tolerance + squared_residual), np.float32)
-
-    def best(self, vote: Float) -> Complex:
-        """Return the residuals (k,) of the hypothesis whose inliers have the most votes (k,), which may be negative."""
-        total_votes = self._scores @ vote.astype(np.float32)
-        slope, shift = self._similarities[total_votes.argmax()]
-        return np.asarray(self._flow - slope * self._points - shift)
+    # Scoring all pairs of a hypothesis and a match is most of the work, so it is one real product in float32.
+    terms = np.ones((6, len(points)), np.float32)
+    terms[0], terms[1], terms[2], terms[3], terms[5] = flow.real, flow.imag, points.real, points.imag, 0
+    real_and_imaginary_part = np.array([hypotheses.conj(), 1j * hypotheses.conj()], np.complex64).view(np.float32)
+    squares = np.square(real_and_imaginary_part @ terms)
+    model_variance = (parameters.model_error_px * matches.pixel) ** 2
+    # By default this is stricter than `WeightedMatches.agreement`: a match's variance counts only half as much.
+    squared_tolerance = model_variance + parameters.homography.inlier_sigmas**2 / 2 * matches.variance
+    # A match fits a hypothesis by squared_tolerance / (squared_tolerance + squared residual), from 0 to 1.
+    denominator = squares[0] + squares[1] + squared_tolerance.astype(np.float32)
+    total_votes = (1 / denominator) @ (vote * squared_tolerance).astype(np.float32)
+    _, point_factor, constant = hypotheses[total_votes.argmax()]
+    return np.asarray(flow + point_factor * points + constant)
 
 
 @cache
 def _uniform_draws(count: int) -> Float:
     """Return random numbers (2, count) from 0 to 1. They are fixed, so that a pair always gives the same result."""
     return np.random.default_rng(0).random((2, count))
-
-
-class _Limits(NamedTuple):
-    """The squared lengths that control IRLS, in units.
-
-    The robust scale is the residual at which the weight of an exact match falls to a quarter.
-    """
-
-    squared_scale_min: float
-    squared_scale_max: float
-    """The limits of the robust scale when it adapts."""
-    model_variance: float
-    """The error that the motion model has even with exact matches."""
-    distortion_variance_min: float
-    distortion_variance_per_flow: float
-    """The prior variance of zoom and distortion grows by this factor with the pair's median squared flow."""
-
-
-class _Problem(NamedTuple):
-    """The input of IRLS."""
-
-    matches: WeightedMatches
-    basis: Float | None
-    """(m, k) values of additional basis functions at the matches."""
-    squared_scales: Float
-    """The squared robust scale of each iteration; 0 lets it adapt to the residuals."""
-    limits: _Limits
 
 
 def fit_homography(
@@ -171,21 +139,85 @@ def fit_homography(
         residual: (k,) their residuals from the initial motion.
         parameters: The thresholds of the fit.
         basis: (m, k) values at the matches of functions whose linear combination is fitted along with the homography.
-        scales_px: The robust scale of each iteration. By default it starts small, which excludes a slowly moving
-            object, and then follows the inliers' residuals, so that it grows in a scene with parallax.
+        scales_px: The robust scale of each iteration: the residual at which the weight of an exact match falls to a
+            quarter. By default it starts small, which excludes a slowly moving object, and then follows the inliers'
+            residuals, so that it grows in a scene with parallax, until their total weight levels off.
     """
     thresholds, pixel = parameters.homography, matches.pixel
     squared_inlier_distance = (parameters.inlier_px * pixel) ** 2
-    limits = _Limits(
-        squared_scale_min=squared_inlier_distance * thresholds.initial_scale_ratio**2,
-        squared_scale_max=(parameters.local_px * pixel) ** 2,
-        model_variance=(parameters.model_error_px * pixel) ** 2,
-        distortion_variance_min=squared_inlier_distance / 2,
-        distortion_variance_per_flow=parameters.distortion**2,
-    )
-    squared_scales = np.array([(scale * pixel) ** 2 for scale in scales_px or (0.0,) * thresholds.iterations_max])
-    problem = _Problem(matches, basis, squared_scales, limits)
-    return _fit_with_numpy(problem, residual, parameters)
+    squared_scale_min = squared_inlier_distance * thresholds.initial_scale_ratio**2
+    squared_scale_max = (parameters.local_px * pixel) ** 2
+    squared_match_tolerance = thresholds.inlier_sigmas**2 * matches.variance
+    precision = _relative_precision(matches, parameters)
+    base_weight = matches.weight * precision
+    equations = _Equations(matches, basis, parameters)
+
+    squared_residual = squared(residual)
+    adaptive_squared_scale = squared_scale_min
+    previous_total_weight = 0.0
+    for iteration, scale_px in enumerate(scales_px or (0.0,) * thresholds.iterations_max):
+        squared_scale = ((scale_px * pixel) ** 2 or adaptive_squared_scale) + squared_match_tolerance
+        weight = base_weight / (1 + squared_residual / squared_scale) ** 2 + 1e-12
+        total_weight = float(weight.sum())
+        unknowns, normal_matrix = equations.solve(weight)
+        residual_x, residual_y = equations.residuals(unknowns)
+        squared_residual = residual_x * residual_x + residual_y * residual_y
+        mean_squared_residual = float(weight.dot(squared_residual)) / total_weight
+        # The next robust scale is sqrt(2 * inlier_sigmas) times the inliers' RMS residual.
+        adaptive_squared_scale = 2 * thresholds.inlier_sigmas * mean_squared_residual
+        adaptive_squared_scale = min(max(adaptive_squared_scale, squared_scale_min), squared_scale_max)
+        has_converged = iteration >= 2 and total_weight < thresholds.weight_growth_min * previous_total_weight
+        if has_converged and not scale_px:
+            break
+        previous_total_weight = total_weight
+
+    # The entries of H - I are followed by the x coefficients and the y coefficients of the basis.
+    H_next_prev = _IDENTITY.copy()
+    H_next_prev.ravel()[:8] += unknowns[:8]
+    term = complex_points(unknowns[8:].reshape(2, -1).T)
+    # Propagate the noise of the inliers to the homography's displacement, and average its variance over the frame.
+    mean_leverage = float(_solve(normal_matrix[:8, :8], _FRAME_MOMENTS).trace())
+    variance = _variance_per_leverage(matches, weight, precision, mean_squared_residual, parameters) * mean_leverage
+    return RobustFit(H_next_prev, term, residual_x + 1j * residual_y, mean_squared_residual**0.5, variance)
+
+
+class _Equations:
+    """The linear equations of k matches and the prior, which IRLS solves with changing weights."""
+
+    def __init__(self, matches: WeightedMatches, basis: Float | None, parameters: MotionParameters) -> None:
+        thresholds, pixel = parameters.homography, matches.pixel
+        self._design = _design_matrix(matches.prev, matches.next, basis)
+        self._flat_design = self._design.reshape(len(self._design), -1)
+        self._noise_variance = matches.variance + (parameters.model_error_px * pixel) ** 2
+        self._ridge, penalty = _regularisation(len(self._design) - 1, thresholds.basis_ridge)
+        # The prior variance of zoom and distortion grows with the pair's median squared flow.
+        distortion_variance = (parameters.inlier_px * pixel) ** 2 / 2
+        distortion_variance += parameters.distortion**2 * median(squared(matches.flow))
+        # The penalty on zoom and distortion, which is multiplied by the total noise of the inliers.
+        self._prior_per_noise = penalty / (distortion_variance * thresholds.prior_matches)
+
+    def solve(self, weight: Float) -> tuple[Float, Float]:
+        """Return the u unknowns that fit best with weights (k,), and their normal matrix (u, u)."""
+        weighted = (self._design[:-1] * weight).reshape(len(self._ridge), -1)
+        products = weighted.dot(self._flat_design.T)  # last column: right-hand side
+        normal_matrix = products[:, :-1] + self._ridge + weight.dot(self._noise_variance) * self._prior_per_noise
+        return _solve(normal_matrix, products[:, -1:])[:, 0], normal_matrix
+
+    def residuals(self, unknowns: Float) -> Float:
+        """Return x and y (2, k) of the measured minus the fitted displacements."""
+        return np.asarray(self._flat_design[-1] - unknowns.dot(self._flat_design[:-1])).reshape(2, -1)
+
+
+@cache
+def _regularisation(unknown_count: int, basis_ridge: float) -> tuple[Float, Float]:
+    """Return the ridge of the normal matrix, and the penalty on zoom and distortion in the same shape."""
+    ridge = np.diag(np.where(np.arange(unknown_count) < 8, _RIDGE, basis_ridge))
+    return ridge, np.pad(_DISTORTION_PENALTY + _ZOOM_PENALTY, (0, unknown_count - 8))
+
+
+def _solve(matrix: Float, right_sides: Float) -> Float:
+    """Solve a small regular system. A call of OpenCV takes a third of the time of `np.linalg.solve`."""
+    return np.asarray(cv2.solve(matrix, right_sides)[1])
 
 
 def _variance_per_leverage(
@@ -197,64 +229,15 @@ def _variance_per_leverage(
 ) -> float:
     """Return the noise of the inliers with these robust weights (k,), raised as far as their errors are correlated."""
     thresholds = parameters.homography
-    total_weight = weight.sum()
+    total_weight = float(weight.sum())
     # The errors of neighbouring matches are correlated, so fewer matches are independent than there are inliers.
-    degrees_of_freedom = total_weight**2 / (weight @ weight) - 6  # the effective sample size less an affine fit's 6
-    separate_windows = 2 * weight @ (1 / precision)  # tracking windows that overlap have shared their weight
+    degrees_of_freedom = total_weight**2 / weight.dot(weight) - 6  # the effective sample size less an affine fit's 6
+    separate_windows = 2 * weight.dot(1 / precision)  # tracking windows that overlap have shared their weight
     independent_matches = min(max(min(degrees_of_freedom, separate_windows), 0.5), thresholds.independent_matches_max)
-    mean_match_variance = weight @ matches.variance / total_weight
+    mean_match_variance = weight.dot(matches.variance) / total_weight
     # The noise is estimated from both the residuals and the errors that the tracker reports, with empirical factors.
     noise_variance = mean_squared_residual / 4 + mean_match_variance / thresholds.inlier_sigmas**2
     return float(noise_variance * total_weight / independent_matches)
-
-
-def _fit_with_numpy(problem: _Problem, residual: Complex, parameters: MotionParameters) -> RobustFit:
-    """Run IRLS from the residuals (k,) of an initial motion, until the total weight of the inliers levels off."""
-    matches, thresholds = problem.matches, parameters.homography
-    design = _design_matrix(matches.prev, matches.next, problem.basis)
-    flat_design = design.reshape(len(design), -1)
-    unknown_count = len(design) - 1
-    ridge = np.diag(np.where(np.arange(unknown_count) < 8, _RIDGE, thresholds.basis_ridge))
-    squared_match_tolerance = thresholds.inlier_sigmas**2 * matches.variance
-    squared_scale_min, squared_scale_max, model_variance, distortion_variance, distortion_per_flow = problem.limits
-    distortion_variance += distortion_per_flow * median(squared(matches.flow))
-    # The penalty on zoom and distortion, which is multiplied by the total noise of the inliers.
-    prior_per_noise = (_DISTORTION_PENALTY + _ZOOM_PENALTY) / (distortion_variance * thresholds.prior_matches)
-    precision = _relative_precision(matches, parameters)
-    base_weight = matches.weight * precision
-
-    squared_residual = squared(residual)
-    adaptive_squared_scale = squared_scale_min
-    previous_total_weight = 0.0
-    for iteration, fixed_squared_scale in enumerate(problem.squared_scales):
-        squared_scale = (fixed_squared_scale or adaptive_squared_scale) + squared_match_tolerance
-        weight = base_weight / (1 + squared_residual / squared_scale) ** 2 + 1e-12
-        total_weight = weight.sum()
-        equations = (design[:-1] * weight).reshape(unknown_count, -1) @ flat_design.T  # last column: right-hand side
-        normal_matrix = equations[:, :-1] + ridge
-        normal_matrix[:8, :8] += weight @ (matches.variance + model_variance) * prior_per_noise
-        unknowns = np.linalg.solve(normal_matrix, equations[:, -1])
-
-        residual_x, residual_y = (flat_design[-1] - unknowns @ flat_design[:-1]).reshape(2, -1)
-        squared_residual = residual_x * residual_x + residual_y * residual_y
-        # The next robust scale is sqrt(2 * inlier_sigmas) times the inliers' RMS residual.
-        adaptive_squared_scale = 2 * thresholds.inlier_sigmas * (weight @ squared_residual) / total_weight
-        adaptive_squared_scale = min(max(adaptive_squared_scale, squared_scale_min), squared_scale_max)
-        has_converged = iteration >= 2 and total_weight < thresholds.weight_growth_min * previous_total_weight
-        if has_converged and not fixed_squared_scale:
-            break
-        previous_total_weight = total_weight
-
-    # The entries of H - I are followed by the x coefficients and the y coefficients of the basis.
-    H_next_prev = np.eye(3)
-    H_next_prev.flat[:8] += unknowns[:8]
-    term_x, term_y = unknowns[8:].reshape(2, -1)
-    mean_squared_residual = float(weight @ squared_residual / total_weight)
-    # Propagate the noise of the inliers to the homography's displacement, and average its variance over the frame.
-    mean_leverage = float(np.vdot(np.linalg.inv(normal_matrix[:8, :8]), _FRAME_MOMENTS))
-    variance = _variance_per_leverage(matches, weight, precision, mean_squared_residual, parameters) * mean_leverage
-    residual = residual_x + 1j * residual_y
-    return RobustFit(H_next_prev, term_x + 1j * term_y, residual, mean_squared_residual**0.5, variance)
 
 
 def _relative_precision(matches: WeightedMatches, parameters: MotionParameters) -> Float:

@@ -17,7 +17,7 @@ from numpy.typing import NDArray
 
 from stabilize.core import Float, Float16
 from stabilize.geometry import banded
-from stabilize.geometry.grid import node_positions
+from stabilize.geometry.grid import bilinear_weights, node_positions
 from stabilize.motion.fitting.models import robust_weight
 from stabilize.motion.fitting.parameters import MeshParameters
 from stabilize.motion.parameters import PARAMETERS, MotionParameters
@@ -61,16 +61,36 @@ def fit_mesh(  # noqa: PLR0917
         parameters: Gives the weights of the regularisation.
     """
     shape = mesh_shape(half_extent)
-    scales = np.array([outlier_distance, outlier_distance / 2])
     regulariser = _regularisation_band(shape, parameters.mesh)
-    displacements = np.zeros((2, shape[0] * shape[1]))
-    nodes, bilinear = _bilinear_weights(points, half_extent, shape)
+    nodes, bilinear = bilinear_weights(points, shape, half_extent)
     target = np.ascontiguousarray(residual.T)
-    for scale in scales:
-        fitted = (displacements.take(nodes, axis=1) * bilinear).sum(axis=1)
-        inlier_weight = weight * robust_weight(np.linalg.norm(target - fitted, axis=0), scale)
-        displacements = _solve_displacements(nodes, bilinear, inlier_weight, target, regulariser)
-    return displacements.T.reshape(*shape, 2)
+    # Each match adds a 4x4 block to the normal matrix, and four values to each right-hand side. Only its weight changes
+    # between the iterations, so these terms are computed once, and `bincount` sums them where they belong.
+    terms = np.concatenate([bilinear[_BLOCK_ROW] * bilinear[_BLOCK_COL], *(target[:, None] * bilinear)])
+    destination = _destinations(shape).take(nodes[0], axis=1).ravel()
+
+    def solve(error: Float, scale: float) -> Float:
+        """Return the node displacements (2, n), with robust weights for the errors (2, k) of the matches."""
+        inlier_weight = weight * robust_weight(np.sqrt(error[0] ** 2 + error[1] ** 2), scale)
+        sums = np.bincount(destination, (terms * inlier_weight).ravel(), regulariser.size + 2 * regulariser.shape[1])
+        band = sums[: regulariser.size].reshape(regulariser.shape, order="F") + regulariser
+        return banded.solve(banded.factorise(band), np.asarray(sums[regulariser.size :], np.float64).reshape(2, -1))
+
+    first_fit = (solve(target, outlier_distance).take(nodes, axis=1) * bilinear).sum(axis=1)
+    return solve(target - first_fit, outlier_distance / 2).T.reshape(*shape, 2)
+
+
+@lru_cache(maxsize=8)
+def _destinations(shape: Shape) -> Index:
+    """Return where the terms of a match are summed (18, n), for each node as the top left one of the match's cell.
+
+    The indices refer to the band of the normal matrix in Fortran order, followed by the right-hand sides of x and y.
+    """
+    rows, cols = shape
+    node_count, band_height = rows * cols, 2 * cols + 1
+    nodes = np.arange(node_count) + np.array([[0], [1], [cols], [cols + 1]])
+    in_band = nodes[_BLOCK_COL] * band_height + nodes[_BLOCK_ROW] - nodes[_BLOCK_COL]
+    return np.concatenate([in_band, band_height * node_count + nodes, (band_height + 1) * node_count + nodes])
 
 
 @lru_cache(maxsize=8)
@@ -92,31 +112,6 @@ def _regularisation_band(shape: Shape, weights: MeshParameters) -> Float:
     for diagonal in range(len(band)):
         band[diagonal, : node_count - diagonal] = np.diagonal(normal_matrix, -diagonal)
     return band
-
-
-def _bilinear_weights(points: Float, half_extent: tuple[float, float], shape: Shape) -> tuple[Index, Float]:
-    """Return the indices (4, k), ascending, of the nodes around each point, and their interpolation weights (4, k)."""
-    rows, cols = shape
-    col = np.clip((points[:, 0] / half_extent[0] + 1) / 2 * (cols - 1), 0, cols - 1 - 1e-9)
-    row = np.clip((points[:, 1] / half_extent[1] + 1) / 2 * (rows - 1), 0, rows - 1 - 1e-9)
-    left, top = col.astype(np.intp), row.astype(np.intp)
-    u, v = col - left, row - top  # position within the cell, from 0 to 1
-    top_left = top * cols + left
-    nodes = np.array([top_left, top_left + 1, top_left + cols, top_left + cols + 1])
-    return nodes, np.array([(1 - u) * (1 - v), u * (1 - v), (1 - u) * v, u * v])
-
-
-def _solve_displacements(nodes: Index, bilinear: Float, weight: Float, target: Float, regulariser: Float) -> Float:
-    """Return the node displacements (2, n) whose interpolation fits `target` (2, k) in weighted least squares."""
-    band_height, node_count = regulariser.shape
-    weighted = weight * bilinear
-    # Each match adds a 4x4 block to the normal matrix. The blocks are summed directly into band storage.
-    diagonal = nodes[_BLOCK_ROW, :1] - nodes[_BLOCK_COL, :1]  # the same in every cell
-    band_index = (nodes * band_height)[_BLOCK_COL] + diagonal
-    products = weighted[_BLOCK_ROW] * bilinear[_BLOCK_COL]
-    band = np.bincount(band_index.ravel(), products.ravel(), regulariser.size).reshape(node_count, band_height).T
-    right_sides = [np.bincount(nodes.ravel(), (weighted * component).ravel(), node_count) for component in target]
-    return banded.solve(banded.factorise(band + regulariser), np.array(right_sides, np.float64))
 
 
 def least_stretch(mesh: Float, half_extent: tuple[float, float]) -> float:

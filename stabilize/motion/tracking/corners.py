@@ -51,8 +51,8 @@ class Corners:
         return np.count_nonzero(self.strength > CLEAR_EIGENVALUE) / self.visible_cells
 
     def to_unit(self, points_px: Float32) -> Float:
-        """Return points (k, 2) of the frame in units."""
-        return real_points((complex_points(points_px) - complex(*self.size) / 2 + (0.5 + 0.5j)) * (2 / max(self.size)))
+        """Return points (..., 2) of the frame in units."""
+        return real_points((complex_points(points_px) - (complex(*self.size) - (1 + 1j)) / 2) * (2 / max(self.size)))
 
     def to_px(self, points: Float) -> Float32:
         """Return points (k, 2) in units as pixels of the frame."""

@@ -13,16 +13,19 @@ stands still. A match has one standard error, since a covariance matrix gains li
 from __future__ import annotations
 
 from functools import lru_cache
+from typing import TypeVar
 
 import numpy as np
 
-from stabilize.core import Float, Float32
+from stabilize.core import Float32
 from stabilize.motion.parameters import PARAMETERS, MotionParameters
 from stabilize.motion.tracking.parameters import LucasKanadeParameters
 
 # The side of a cell divided by that of a tracking window. On a level that is downscaled by more than this, the windows
 # of neighbouring points overlap, so they share their weight.
 FULL_WEIGHT_SCALE = 20 / 13
+MAGNITUDE_MAX = 1e5  # beyond any position or usable ratio; it keeps fourth powers within the range of float32
+_Values = TypeVar("_Values", float, Float32)
 
 
 def combine_levels(points: Float32, measured: Float32, parameters: MotionParameters = PARAMETERS) -> Float32:
@@ -32,72 +35,82 @@ def combine_levels(points: Float32, measured: Float32, parameters: MotionParamet
     to the noise floor, and the normalised correlation of the two windows.
     """
     thresholds = parameters.lucas_kanade
-    constants = _level_constants(len(measured), thresholds)
-    matches = np.empty((len(points), 4), np.float32)
-    if not len(points):
-        return matches
-    x, y, squared_ratio, squared_floor, correlation = np.nan_to_num(measured, posinf=0, neginf=0).transpose(2, 0, 1)
-    error_scale, mixed_error, full_weight, copied_px = constants.T[..., None]
-    position = x + 1j * y
-    shift_px = np.abs(position - points @ (1, 1j))
+    level_count, count, _ = measured.shape
+    if not count:
+        return np.empty((0, 4), np.float32)
+    error_scale, squared_mixed_error, full_weight, squared_copied_px = _level_constants(level_count, thresholds)
+    # This runs twice for most frames, so it uses contiguous float32 arrays, and squared lengths instead of roots.
+    start, planes = _bounded(points.T), _bounded(measured.transpose(2, 0, 1))
+    position, (squared_ratio, squared_floor, correlation) = planes[:2], planes[2:]
+    squared_shift = _squared_length(position - start[:, None])
 
     # An encoder may copy a faint block from the previous frame although the scene moves. So in a moving scene, a match
     # that stands still gets a higher noise floor. A corner is strong if that noise alone gives a ratio below 1 px.
     copy_noise = thresholds.copied_noise_ratio**2 * squared_floor
-    still = _soft_below(shift_px, copied_px)
+    still = _soft_below(squared_shift, squared_copied_px)
     is_strong = copy_noise[0] < 1
-    moving = is_strong * (1 - _soft_below(shift_px[0], thresholds.moving_px))
-    middle_level = len(still) // 2
-    squared_ratio = squared_ratio + _scene_moves(points, still[middle_level], moving, parameters) * still * copy_noise
+    moving = is_strong * (1 - _soft_below(squared_shift[0], thresholds.moving_px**2))
+    squared_ratio += _scene_moves(start, still[level_count // 2], moving, parameters) * still * copy_noise
 
     # The mismatch is 0 for identical, noiseless windows, and 1 where the weight is halved.
     mismatch = np.minimum(squared_ratio, thresholds.ratio_max_px**2) / thresholds.half_weight_ratio_px**2
-    error = np.hypot(error_scale * np.sqrt(mismatch) * (1 + mismatch), mixed_error)
+    variance = mismatch * (error_scale * (1 + mismatch)) ** 2 + squared_mixed_error
     is_found = (correlation > thresholds.correlation_min) & (squared_ratio < thresholds.ratio_max_px**2)
     weight = full_weight / (1 + mismatch**2) * is_found
-    best = (weight / error**2).argmax(axis=0), np.arange(len(points))
+    best_level = (weight / variance).argmax(axis=0)
+    best = best_level * count + np.arange(count)  # as an index into flattened (levels, k)
 
     # Finer levels measure other spatial frequencies, so averaging them with the best level lowers its noise. A
     # Geman-McClure weight, with a scale of two standard errors, suppresses those that disagree with it.
-    offset, is_finer = position - position[best], np.arange(len(measured))[:, None] <= best[0]
-    level_weight = ((weight > 0) & is_finer) / error / (1 + (np.abs(offset) / (2 * error)) ** 2) ** 2
-    found = position[best] + (level_weight * offset).sum(axis=0) / (level_weight.sum(axis=0) + 1e-12)
-    return np.stack([found.real, found.imag, weight[best], error[best]], axis=1, out=matches)
+    best_position, error = position.reshape(2, -1).take(best, axis=1), np.sqrt(variance)
+    offset, is_finer = position - best_position[:, None], np.arange(level_count)[:, None] <= best_level
+    level_weight = (is_found & is_finer) / error * (variance / (variance + _squared_length(offset) / 4)) ** 2
+    x, y = best_position + (level_weight * offset).sum(axis=1) / (level_weight.sum(axis=0) + 1e-12)
+    return np.array([x, y, weight.take(best), error.take(best)], np.float32).T
 
 
-def _scene_moves(points: Float32, still: Float, moving: Float, parameters: MotionParameters) -> float:
+def _bounded(values: Float32) -> Float32:
+    """Return a contiguous copy of the values, with NaN and infinity replaced by MAGNITUDE_MAX of some sign."""
+    return np.asarray(np.fmax(np.fmin(values, MAGNITUDE_MAX, order="C"), -MAGNITUDE_MAX))
+
+
+def _squared_length(vectors: Float32) -> Float32:
+    """Return the squared lengths (...) of vectors (2, ...)."""
+    squares = vectors * vectors
+    return np.asarray(squares[0] + squares[1])
+
+
+def _scene_moves(points: Float32, still: Float32, moving: Float32, parameters: MotionParameters) -> float:
     """Return how clearly the whole scene moves, from 0 to 1: few points are still, and moving ones are widespread.
 
-    For each point (k, 2), `still` (k,) says from 0 to 1 whether it stands still, and `moving` (k,) whether it is a
+    For each point (2, k), `still` (k,) says from 0 to 1 whether it stands still, and `moving` (k,) whether it is a
     strong corner that moves.
     """
-    thresholds = parameters.lucas_kanade
-    position = points @ (1, 1j)
-    centre = moving @ position / (moving.sum() + 1e-9)
+    thresholds, count, moving_count = parameters.lucas_kanade, len(still), float(moving.sum())
+    centred = points - points.sum(axis=1, keepdims=True) / count
+    from_moving_centre = centred - (centred @ moving / (moving_count + 1e-9))[:, None]
     # The variance of the moving points' positions relative to that of all. Adding 10 lowers it if only a few move.
-    spread = moving @ np.abs(position - centre) ** 2 / (moving.sum() + 10) / (position.var() + 1)
-    few_are_still = _soft_below(still.mean() ** 2, thresholds.still_fraction_max**2)
-    is_widespread = 1 - _soft_below(spread, thresholds.moving_spread_min)
-    return float(few_are_still * is_widespread)
+    moving_variance = float(moving @ _squared_length(from_moving_centre)) / (moving_count + 10)
+    spread = moving_variance / (float(np.vdot(centred, centred)) / count + 1)
+    few_are_still = _soft_below((float(still.sum()) / count) ** 4, thresholds.still_fraction_max**4)
+    is_widespread = 1 - _soft_below(spread**2, thresholds.moving_spread_min**2)
+    return few_are_still * is_widespread
 
 
-def _soft_below(values: Float, limit: float | Float32) -> Float:
-    """Return 1 well below a limit and 0 well above it."""
-    return np.asarray(1 / (1 + (values / limit) ** 4))
+def _soft_below(squares: _Values, squared_limit: float | _Values) -> _Values:
+    """Return 1 for values well below a limit and 0 well above it, given the squares of both."""
+    return 1 / (1 + (squares / squared_limit) ** 2)
 
 
 @lru_cache(maxsize=8)
 def _level_constants(count: int, model: LucasKanadeParameters) -> Float32:
-    """Return the constants (count, 4) of each pyramid level.
+    """Return four constants (4, count, 1) of each pyramid level.
 
-    They are the factor of its standard error, the error due to several motions in one window, the weight of a perfect
-    match, and the displacement below which a match may lie on a block that the encoder copied.
+    They are the factor of its standard error, the variance due to several motions in one window, the weight of a
+    perfect match, and the squared displacement below which a match may lie on a block that the encoder copied.
     """
     scale = 2.0 ** np.arange(count)
     error_px = model.error_per_ratio * model.half_weight_ratio_px * model.error_per_level ** np.arange(count)
     weight = np.minimum(FULL_WEIGHT_SCALE / scale, 1) ** 2
-    return np.stack(
-        [error_px, model.mixed_motion_error_px * (scale - 1), weight, model.copied_block_px * scale],
-        axis=1,
-        dtype=np.float32,
-    )
+    mixed_error_px, copied_px = model.mixed_motion_error_px * (scale - 1), model.copied_block_px * scale
+    return np.array([error_px, mixed_error_px**2, weight, copied_px**2], np.float32)[..., None]

@@ -96,7 +96,7 @@ def track_points(
         for level in reversed(range(len(first))):
             measured[level] = _measure(first[level], second[level], level, (points, gain, guesses), thresholds)
     matches = combine_levels(points, measured, parameters)
-    found, (x, y, weight, error) = matches[:, :2], matches.T
+    found, (x, y, weight, error) = np.ascontiguousarray(matches[:, :2]), matches.T
     height, width = (side - 2 * BORDER_PX for side in first[0].shape)
     return found, weight * ((x >= 0) & (x <= width - 1) & (y >= 0) & (y <= height - 1)), error
 

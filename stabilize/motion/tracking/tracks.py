@@ -174,20 +174,26 @@ def _best_match_per_cell(
     assert matches.error_px is not None
     rows, cols = corners.grid
     width, height = corners.size
-    x, y = matches.points.T
+    x, y = np.ascontiguousarray(matches.points.T)
     border_distance = np.minimum(np.minimum(x, width - 1 - x), np.minimum(y, height - 1 - y))
     is_precise = (matches.weight > 0) & (matches.error_px < parameters.tracking.error_max_px)
-    usable = np.flatnonzero(is_precise & (border_distance >= MARGIN_PX / 2))
-    usable = usable[np.argsort(matches.error_px[usable], kind="stable")]
+    (usable,) = (is_precise & (border_distance >= MARGIN_PX / 2)).nonzero()
     col = np.minimum(x[usable].astype(np.intp) // (width // cols), cols - 1)
     row = np.minimum(y[usable].astype(np.intp) // (height // rows), rows - 1)
-    cells, first_in_cell = np.unique(row * cols + col, return_index=True)
-    return cells, usable[first_in_cell]
+    cell, error_px = row * cols + col, matches.error_px[usable]
+    least_error_px = np.full(rows * cols, np.inf, error_px.dtype)
+    np.minimum.at(least_error_px, cell, error_px)
+    is_best = error_px == least_error_px[cell]
+    first_best = np.full(rows * cols, len(x))
+    np.minimum.at(first_best, cell[is_best], usable[is_best])
+    (cells,) = (first_best < len(x)).nonzero()
+    return cells, first_best[cells]
 
 
 def _max_norm(vectors: NDArray[np.floating]) -> NDArray[np.floating]:
     """Return max(|x|, |y|) of vectors (k, 2)."""
-    return np.asarray(np.maximum(*np.abs(vectors).T))
+    magnitudes = np.abs(vectors)
+    return np.asarray(np.maximum(magnitudes[:, 0], magnitudes[:, 1]))
 
 
 def _clean_matches(matches: PointMatches, corners: Corners, parameters: MotionParameters) -> PointMatches:
