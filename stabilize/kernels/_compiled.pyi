@@ -4,7 +4,7 @@ from typing import TypeAlias
 import numpy as np
 from numpy.typing import NDArray
 
-from stabilize.core import Float32, UInt8
+from stabilize.core import Float, Float32, UInt8
 
 INSTRUCTION_SET: str
 LANES: int
@@ -117,6 +117,12 @@ def area_means(plane: _Samples, out: _Samples, deep: bool, /) -> None:
 
     Samples have 8 bits, or 16 if `deep`.
     """
+
+def band_factorise(band: Float, /) -> bool:
+    """Replace a transposed lower band (n, h) by its Cholesky factor. Return False if it is not positive definite."""
+
+def band_solve(factor: Float, x: Float, /) -> None:
+    """Replace the right-hand sides `x` (m, n) by their solutions."""
 
 def apply_lut(
     y: NDArray[np.uint8 | np.uint16],

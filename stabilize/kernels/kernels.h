@@ -120,6 +120,8 @@ void refine_matches(Array prev, Array next, Array points, const float *gain, Arr
 void strongest_corners(Array gray, int margin, Array best, Array places, void *scratch); /* 3 (BLOCK + 2) rows of zeros */
 void block_means(Array plane, Array out, uint16_t *scratch); /* a row */
 void area_means(Array plane, Array out, int deep, float *scratch); /* zeros: a row, and (AREA_TAPS + 2) (out.cols + 9) */
+int band_factorise(Array band);
+void band_solve(Array factor, double *x);
 
 /* The tables of `apply_lut`, as _compiled.pyi describes them. */
 typedef struct {

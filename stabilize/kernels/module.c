@@ -361,6 +361,32 @@ static PyObject *call_area_means(PyObject *module, PyObject *arguments) {
     return release(&given, fit);
 }
 
+static PyObject *call_band_factorise(PyObject *module, PyObject *arguments) {
+    Arguments given = {0};
+    PyObject **o = given.objects;
+    int fit = PyArg_ParseTuple(arguments, "O", o) && hold(&given, "d", 1);
+    Array *a = given.arrays, band = a[0];
+    fit = fit && band.cols > 0;
+    int definite;
+    Py_BEGIN_ALLOW_THREADS
+    definite = fit && band_factorise(band);
+    Py_END_ALLOW_THREADS
+    Py_XDECREF(release(&given, fit));
+    return fit ? PyBool_FromLong(definite) : NULL;
+}
+
+static PyObject *call_band_solve(PyObject *module, PyObject *arguments) {
+    Arguments given = {0};
+    PyObject **o = given.objects;
+    int fit = PyArg_ParseTuple(arguments, "OO", o, o + 1) && hold(&given, "dd", 1);
+    Array *a = given.arrays, factor = a[0], x = a[1];
+    fit = fit && factor.cols > 0 && x.cols == factor.rows;
+    Py_BEGIN_ALLOW_THREADS
+    for (int row = 0; fit && row < x.rows; row++) band_solve(factor, ROW(double, x, row));
+    Py_END_ALLOW_THREADS
+    return release(&given, fit);
+}
+
 static PyMethodDef functions[] = {
     {"warp_bicubic", call_warp_bicubic, METH_VARARGS, NULL},
     {"warp_bilinear", call_warp_bilinear, METH_VARARGS, NULL},
@@ -379,6 +405,8 @@ static PyMethodDef functions[] = {
     {"strongest_corners", call_strongest_corners, METH_VARARGS, NULL},
     {"block_means", call_block_means, METH_VARARGS, NULL},
     {"area_means", call_area_means, METH_VARARGS, NULL},
+    {"band_factorise", call_band_factorise, METH_VARARGS, NULL},
+    {"band_solve", call_band_solve, METH_VARARGS, NULL},
     {0},
 };
 static PyModuleDef definition = {PyModuleDef_HEAD_INIT, .m_name = "_compiled", .m_methods = functions};

@@ -12,6 +12,7 @@ from pathlib import Path
 
 import pytest
 
+from stabilize import kernels
 from stabilize.cli.boundary import run
 from tests.products import every_value_once
 from tests.short_clips import write_small
@@ -56,6 +57,7 @@ def test_a_plain_run_loads_only_what_it_needs(tmp_path):
     shaky = shutil.copy(ROOT / "samples/clips/walk.mp4", tmp_path)  # without its log
     (modules,) = loaded(f"run {shaky} --end 0.4 -q").values()
     assert "cv2" in modules
+    assert ("scipy.linalg" in modules) != kernels.USED
     assert not modules & {
         "torch",
         "kornia",

@@ -10,6 +10,7 @@ import pytest
 
 from stabilize import kernels
 from stabilize.core import WarpField
+from stabilize.geometry import banded
 from stabilize.motion.sources import PicturePair, prepare
 from stabilize.motion.sources.klt import common_shift, klt
 from stabilize.motion.tracking.corners import corners
@@ -192,6 +193,16 @@ def test_means_of_areas_are_those_of_opencv(dtype, size):
             for old, new in zip(plane.shape, size[::-1], strict=True)
         )
         assert np.abs(compiled - down @ plane @ across.T).max() < 0.5 + 4 * white * np.finfo(np.float32).eps
+
+
+@built
+@pytest.mark.parametrize(("height", "size"), [(1, 3), (4, 4), (9, 5), (26, 70)])
+def test_banded_systems_are_solved_as_by_lapack(height, size):
+    rng = np.random.default_rng(0)
+    band, right = rng.normal(size=(height, size)), rng.normal(size=(2, size))
+    band[0] += 4 * height
+    np.testing.assert_allclose(*with_and_without(lambda: banded.solve(banded.factorise(band.copy()), right)))
+    with_and_without(lambda: pytest.raises(np.linalg.LinAlgError, banded.factorise, -band))
 
 
 @built
