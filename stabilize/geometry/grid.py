@@ -60,10 +60,8 @@ def sample(values: Float | Float32 | Float16, points: Float, half_extent: tuple[
     nodes, weights = bilinear_weights(points.reshape(-1, 2), (rows, cols), half_extent)
     if n > 1:
         nodes += np.arange(0, n * rows * cols, rows * cols).repeat(points.shape[1])
-    planes = np.ascontiguousarray(values.reshape(-1, 2).T, np.float64)
-    sampled = np.empty(points.shape)
-    np.einsum("acp,cp->ap", planes.take(nodes, axis=1), weights, out=sampled.reshape(-1, 2).T)
-    return sampled
+    flat = values.astype(np.float64, order="C").view(np.complex128).ravel()  # x + iy: one look-up for both
+    return np.asarray((flat.take(nodes) * weights).sum(axis=0)).view(np.float64).reshape(points.shape)
 
 
 def bilinear_weights(

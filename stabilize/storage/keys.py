@@ -6,12 +6,12 @@ import hashlib
 import os
 from collections.abc import Iterator
 from contextlib import suppress
+from importlib.metadata import PackageNotFoundError, version
 from pathlib import Path
 
 import av
 import cv2
 import numpy as np
-import scipy
 
 from stabilize import __version__, kernels
 from stabilize.files.reading import PathLike
@@ -19,7 +19,7 @@ from stabilize.storage.motion_file import fingerprint
 from stabilize.video.probe import MediaInfo
 
 CODE = Path(__file__).parents[1]
-LIBRARIES = (av, cv2, np, scipy)
+LIBRARIES = (av, cv2, np)
 
 
 def result_key(info: MediaInfo, *facts: object) -> str:
@@ -32,7 +32,8 @@ def result_key(info: MediaInfo, *facts: object) -> str:
     Raises InputError or OSError unless the video is a regular file.
     """
     code = sorted(_code_times(CODE))
-    versions = __version__, [library.__version__ for library in LIBRARIES], kernels.USED
+    scipy_version = version("scipy")  # most runs do not import SciPy
+    versions = __version__, [library.__version__ for library in LIBRARIES], scipy_version, kernels.USED
     frames = file_state(info.path), info.span, info.video
     return hashlib.sha256(repr((frames, facts, code, versions)).encode()).hexdigest()[:32]
 
@@ -54,8 +55,6 @@ def file_state(file: PathLike) -> object:
 
 def network_libraries() -> list[str]:
     """Return the versions of the installed libraries that run networks."""
-    from importlib.metadata import PackageNotFoundError, version  # imported late: most runs do not need it
-
     versions = []
     for package in ("torch", "onnxruntime"):
         with suppress(PackageNotFoundError):

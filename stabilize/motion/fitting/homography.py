@@ -19,6 +19,7 @@ from functools import cache
 
 import cv2
 import numpy as np
+from numpy.typing import NDArray
 
 from stabilize.core import Float
 from stabilize.geometry.similarity import Complex, complex_points
@@ -187,9 +188,10 @@ class _Equations:
     def __init__(self, matches: WeightedMatches, basis: Float | None, parameters: MotionParameters) -> None:
         thresholds, pixel = parameters.homography, matches.pixel
         self._design = _design_matrix(matches.prev, matches.next, basis)
-        self._flat_design = self._design.reshape(len(self._design), -1)
+        basis_count = 0 if basis is None else len(basis)
+        self._unknowns_of_axis = _row_indices(basis_count)[:, None, :-1]
         self._noise_variance = matches.variance + (parameters.model_error_px * pixel) ** 2
-        self._ridge, penalty = _regularisation(len(self._design) - 1, thresholds.basis_ridge)
+        self._ridge, penalty = _regularisation(8 + 2 * basis_count, thresholds.basis_ridge)
         # The prior variance of zoom and distortion grows with the pair's median squared flow.
         distortion_variance = (parameters.inlier_px * pixel) ** 2 / 2
         distortion_variance += parameters.distortion**2 * median(squared(matches.flow))
@@ -198,14 +200,13 @@ class _Equations:
 
     def solve(self, weight: Float) -> tuple[Float, Float]:
         """Return the u unknowns that fit best with weights (k,), and their normal matrix (u, u)."""
-        weighted = (self._design[:-1] * weight).reshape(len(self._ridge), -1)
-        products = weighted.dot(self._flat_design.T)  # last column: right-hand side
+        products = _weighted_products(self._design, weight)[:-1]  # last column: right-hand side
         normal_matrix = products[:, :-1] + self._ridge + weight.dot(self._noise_variance) * self._prior_per_noise
         return _solve(normal_matrix, products[:, -1:])[:, 0], normal_matrix
 
     def residuals(self, unknowns: Float) -> Float:
         """Return x and y (2, k) of the measured minus the fitted displacements."""
-        return np.asarray(self._flat_design[-1] - unknowns.dot(self._flat_design[:-1])).reshape(2, -1)
+        return np.asarray(self._design[:, -1] - (unknowns[self._unknowns_of_axis] @ self._design[:, :-1])[:, 0])
 
 
 @cache
@@ -246,29 +247,51 @@ def _relative_precision(matches: WeightedMatches, parameters: MotionParameters) 
 
 
 def _design_matrix(prev: Complex, next_: Complex, basis: Float | None) -> Float:
-    """Return the linear equations (unknowns + 1, 2, k) for the x and y displacements of k matches.
+    """Return the linear equations (2, 6 + m, k) for the x and y displacements of k matches, with m basis functions.
 
-    Each row holds the coefficients of one unknown, and the last row holds the measured displacements.
+    Each axis has a row of coefficients for each unknown that affects it (`_row_indices`), and a last row with the
+    measured displacements. Leaving out the other unknowns makes the products up to four times as fast.
     """
-    basis_count = 0 if basis is None else len(basis)
     prev_xy = np.array([prev.real, prev.imag])
     next_xy = np.array([next_.real, next_.imag])
-    design = np.zeros((9 + 2 * basis_count, 2, len(prev)))
-    design[:2, 0] = design[3:5, 1] = prev_xy  # linear part
-    design[2, 0] = design[5, 1] = 1  # translation
-    design[6:8] = -prev_xy[:, None] * next_xy  # perspective
+    design = np.empty((2, 6 if basis is None else 6 + len(basis), len(prev)))
+    design[:, :2] = prev_xy  # linear part
+    design[:, 2] = 1  # translation
+    design[:, 3:5] = -prev_xy * next_xy[:, None]  # perspective
     if basis is not None:
-        design[8 : 8 + basis_count, 0] = design[8 + basis_count : -1, 1] = basis
-    design[-1] = next_xy - prev_xy
+        design[:, 5:-1] = basis
+    design[:, -1] = next_xy - prev_xy
     return design
+
+
+@cache
+def _row_indices(basis_count: int) -> NDArray[np.intp]:
+    """Return the unknown (2, 6 + m) of each row of a design matrix. The displacements come after the last unknown."""
+    of_x, of_y = 8 + np.arange(2 * basis_count).reshape(2, -1)
+    displacements = 8 + 2 * basis_count
+    return np.array([[0, 1, 2, 6, 7, *of_x, displacements], [3, 4, 5, 6, 7, *of_y, displacements]])
+
+
+@cache
+def _product_indices(basis_count: int) -> NDArray[np.intp]:
+    """Return where the product of each two rows of an axis belongs in the flattened result of `_weighted_products`."""
+    rows = _row_indices(basis_count)
+    return np.ravel(rows[:, :, None] * (9 + 2 * basis_count) + rows[:, None])
+
+
+def _weighted_products(design: Float, weight: Float | float) -> Float:
+    """Return the normal matrix of u unknowns for weights (k,), bordered by the right-hand side: (u + 1, u + 1)."""
+    basis_count = design.shape[1] - 6
+    of_each_axis = (design * weight) @ design.transpose(0, 2, 1)
+    sums = np.bincount(_product_indices(basis_count), of_each_axis.ravel())
+    return np.asarray(sums, np.float64).reshape(9 + 2 * basis_count, -1)
 
 
 def _frame_moments() -> Float:
     """Return M (8, 8) such that trace(C M) is the mean variance over a frame, for a covariance C of the unknowns."""
     coordinates = np.linspace(-0.7, 0.7, 5)  # a square grid stands for frames of any aspect ratio
     points = np.asarray(coordinates[:, None] * 1j + coordinates, np.complex128).ravel()
-    jacobian = _design_matrix(points, points, None)[:8].reshape(8, -1)
-    return np.asarray(jacobian @ jacobian.T / len(points))
+    return _weighted_products(_design_matrix(points, points, None), 1 / len(points))[:8, :8].copy()
 
 
 _FRAME_MOMENTS = _frame_moments()

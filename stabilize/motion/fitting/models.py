@@ -100,6 +100,6 @@ def median(values: ArrayLike) -> float:
 
 def weighted_median(values: Float, weight: Float) -> float:
     """Return the smallest of the values (k,) at which their weights (k,) add up to half of the total."""
-    order = np.argsort(values)
-    cumulative_weight = np.cumsum(weight[order])
-    return float(values[order[np.searchsorted(cumulative_weight, cumulative_weight[-1] / 2)]])
+    order = values.argsort()
+    cumulative_weight = weight[order].cumsum()
+    return float(values[order[cumulative_weight.searchsorted(cumulative_weight[-1] / 2)]])

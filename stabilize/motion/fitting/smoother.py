@@ -11,6 +11,7 @@ if the other layer stays, it gradually becomes the background.
 
 from __future__ import annotations
 
+import math
 from collections import deque
 from dataclasses import dataclass
 
@@ -86,7 +87,7 @@ class OffsetSmoother:
     @property
     def is_anchored(self) -> bool:
         """Whether there has been a direct fit since the last restart. Accelerations alone give no velocity."""
-        return bool(np.isfinite(self.variance))
+        return math.isfinite(self.variance)
 
     def pop(self) -> Float:
         """Remove the oldest pair, and return its offset after a backward pass over all later pairs."""

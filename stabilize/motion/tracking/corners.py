@@ -79,7 +79,9 @@ def _strongest(gray: UInt8, grid: tuple[int, int]) -> tuple[Float32, Float32]:
     if kernels.takes(gray) and kernels.compiled.BLOCK == BLOCK_PX and margin_px > BLOCK_PX // 2:
         strength, flat_index = np.empty(grid, np.float32), np.zeros(grid, np.intc)
         kernels.compiled.strongest_corners(gray, strength, flat_index, margin_px)
-        return np.stack(np.divmod(flat_index.ravel(), width)[::-1], axis=1, dtype=np.float32), strength.ravel()
+        positions = np.empty((strength.size, 2), np.float32)
+        positions[:, 1], positions[:, 0] = np.divmod(flat_index.ravel(), width)
+        return positions, strength.ravel()
     strength = _strength(gray, margin_px)
     cell_height, cell_width = height // grid[0], width // grid[1]
     tiles = strength[: cell_height * grid[0], : cell_width * grid[1]].reshape(grid[0], cell_height, grid[1], cell_width)

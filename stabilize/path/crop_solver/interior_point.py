@@ -13,7 +13,6 @@ from __future__ import annotations
 
 from contextlib import suppress
 from dataclasses import dataclass, replace
-from itertools import combinations_with_replacement
 
 import numpy as np
 
@@ -51,14 +50,15 @@ def minimise(band: Float, gradient: Float, constraints: list[Constraints]) -> Fl
     Raises:
         SolveError: The iteration did not converge.
     """
-    rows = np.concatenate([group.rows for group in constraints], axis=1)
-    limit = np.ascontiguousarray(np.hstack([group.limit for group in constraints]))
-    compliance = np.hstack([np.broadcast_to(group.compliance, group.limit.shape) for group in constraints])
+    # From here on, frames are the last axis, along which NumPy is fastest.
+    rows = np.concatenate([group.rows for group in constraints], axis=1).T.copy()
+    limit = np.hstack([group.limit for group in constraints]).T.copy()
+    compliance = np.hstack([np.broadcast_to(group.compliance, group.limit.shape) for group in constraints]).T.copy()
     # The state holds the unknowns, then the slack of each constraint, then its multiplier.
     state = np.concatenate([np.zeros_like(gradient), np.abs(limit) + INITIAL_SLACK, np.ones_like(limit)], axis=None)
     has_converged = False
     with np.errstate(all="ignore"), suppress(np.linalg.LinAlgError):
-        has_converged = _iterate(band, gradient, Constraints(rows, limit, compliance), state)
+        has_converged = _iterate(band, gradient, rows, state, limit=limit, compliance=compliance)
     if not has_converged:
         raise SolveError(
             Message("the path solver did not converge: try another ", Option("--smoothness"), ", and report the clip")
@@ -66,45 +66,45 @@ def minimise(band: Float, gradient: Float, constraints: list[Constraints]) -> Fl
     return state[: gradient.size].reshape(gradient.shape)
 
 
-def _iterate(band: Float, gradient: Float, constraints: Constraints, state: Float) -> bool:
-    """Improve the state in place, and return whether it has converged."""
-    rows = constraints.rows
-    positive = state[gradient.size :].reshape(2, *constraints.limit.shape)
+def _iterate(band: Float, gradient: Float, rows: Float, state: Float, *, limit: Float, compliance: Float) -> bool:
+    """Improve the state in place, and return whether it has converged. `rows` is (4, c, n), and the bounds (c, n)."""
+    unknowns, positive = state[: gradient.size], state[gradient.size :].reshape(2, *limit.shape)
     slack, multiplier = positive
-    dual_residual = gradient + np.einsum("nc,nci->ni", multiplier, rows)
-    primal_residual = slack - constraints.compliance * multiplier - constraints.limit
+    dual_residual = gradient.T + np.einsum("cn,icn->in", multiplier, rows)
+    primal_residual = slack - compliance * multiplier - limit
     remaining = 1.0  # Both residuals are linear in the state, so each step reduces them by the same factor.
 
     def newton_step(target: Float | float) -> tuple[Float, Float, float]:
         """Return the steps of the unknowns and of `positive` towards a complementarity, and their usable length."""
         slack_step = target / multiplier - slack
         force = stiffness * (remaining * primal_residual + slack_step)
-        right_side = remaining * dual_residual + np.einsum("nc,nci->ni", force, rows)
-        step = banded.solve(factor, -right_side.ravel())
-        multiplier_step = force + stiffness * np.einsum("nci,ni->nc", rows, step.reshape(gradient.shape))
-        positive_step = np.array([slack_step - slack / multiplier * multiplier_step, multiplier_step])
-        return step, positive_step, STEP_FRACTION / np.max(-positive_step / positive, initial=STEP_FRACTION)
+        right_side = remaining * dual_residual + np.einsum("cn,icn->in", force, rows)
+        step = banded.solve(factor, -right_side.T.ravel())
+        multiplier_step = force + stiffness * np.einsum("icn,in->cn", rows, step.reshape(gradient.shape).T.copy())
+        positive_step = np.array([slack_step - slack_per_multiplier * multiplier_step, multiplier_step])
+        return step, positive_step, STEP_FRACTION / -(positive_step / positive).min(initial=-STEP_FRACTION)
 
     for _ in range(ITERATIONS_MAX):
-        gap = np.mean(slack * multiplier)
+        gap = np.vdot(slack, multiplier) / slack.size
         if gap < TOLERANCE and remaining < TOLERANCE:
             return True
-        stiffness = 1 / (slack / multiplier + constraints.compliance)
+        slack_per_multiplier = slack / multiplier
+        stiffness = 1 / (slack_per_multiplier + compliance)
         factor = _factorise(band, rows, stiffness)
         _, predictor, length = newton_step(0.0)
-        predicted_gap = (positive + length * predictor).prod(axis=0).mean()
+        predicted_gap = np.vdot(*(positive + length * predictor)) / slack.size
         target = max(gap * (predicted_gap / gap) ** 3, TOLERANCE / 2)
-        step, positive_step, length = newton_step(target - predictor.prod(axis=0))
-        state += length * np.append(step, positive_step)
+        step, positive_step, length = newton_step(target - predictor[0] * predictor[1])
+        unknowns += length * step
+        positive += length * positive_step
         remaining *= 1 - length
     return False
 
 
 def _factorise(band: Float, rows: Float, stiffness: Float) -> Float:
-    """Return the banded Cholesky factor of H + rows' diag(stiffness) rows."""
-    band, unknowns = band.copy(order="F"), rows.shape[2]
-    blocks = rows.swapaxes(1, 2) @ (stiffness[..., None] * rows)
-    for column, row in combinations_with_replacement(range(unknowns), 2):
-        band[row - column, column::unknowns] += blocks[:, row, column]
+    """Return the banded Cholesky factor of H + rows' diag(stiffness) rows, for rows (4, c, n)."""
+    band, unknowns = band.copy(order="F"), len(rows)
+    for column, weighted in enumerate(stiffness * rows):
+        band[: unknowns - column, column::unknowns] += np.einsum("cn,icn->in", weighted, rows[column:])
     band[0] *= 1 + REGULARISATION
     return banded.factorise(band)

@@ -202,7 +202,12 @@ def test_banded_systems_are_solved_as_by_lapack(height, size):
     band, right = rng.normal(size=(height, size)), rng.normal(size=(2, size))
     band[0] += 4 * height
     np.testing.assert_allclose(*with_and_without(lambda: banded.solve(banded.factorise(band.copy()), right)))
-    with_and_without(lambda: pytest.raises(np.linalg.LinAlgError, banded.factorise, -band))
+
+    def refuse():
+        with pytest.raises(np.linalg.LinAlgError):
+            banded.factorise(-band)
+
+    with_and_without(refuse)
 
 
 @built
