@@ -168,7 +168,8 @@ def write_archive(
             file_errors(),
             pending_file(target, overwrite=overwrite) as pending,
             pending.open("wb") as file,
-            zipfile.ZipFile(file, "w", zipfile.ZIP_DEFLATED) as archive,
+            # Measured values hardly compress: the default level takes twice as long to save 3 %.
+            zipfile.ZipFile(file, "w", zipfile.ZIP_DEFLATED, compresslevel=1) as archive,
         ):
             for name, array in {"header": np.frombuffer(text, np.uint8), **arrays}.items():
                 with archive.open(f"{name}.npy", "w", force_zip64=True) as member:

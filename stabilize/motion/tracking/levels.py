@@ -13,7 +13,6 @@ stands still. A match has one standard error, since a covariance matrix gains li
 from __future__ import annotations
 
 from functools import lru_cache
-from typing import TypeVar
 
 import numpy as np
 
@@ -25,7 +24,6 @@ from stabilize.motion.tracking.parameters import LucasKanadeParameters
 # of neighbouring points overlap, so they share their weight.
 FULL_WEIGHT_SCALE = 20 / 13
 MAGNITUDE_MAX = 1e5  # beyond any position or usable ratio; it keeps fourth powers within the range of float32
-_Values = TypeVar("_Values", float, Float32)
 
 
 def combine_levels(points: Float32, measured: Float32, parameters: MotionParameters = PARAMETERS) -> Float32:
@@ -94,12 +92,12 @@ def _scene_moves(points: Float32, still: Float32, moving: Float32, parameters: M
     spread = moving_variance / (float(np.vdot(centred, centred)) / count + 1)
     few_are_still = _soft_below((float(still.sum()) / count) ** 4, thresholds.still_fraction_max**4)
     is_widespread = 1 - _soft_below(spread**2, thresholds.moving_spread_min**2)
-    return few_are_still * is_widespread
+    return float(few_are_still * is_widespread)
 
 
-def _soft_below(squares: _Values, squared_limit: float | _Values) -> _Values:
+def _soft_below(squares: float | Float32, squared_limit: float | Float32) -> Float32:
     """Return 1 for values well below a limit and 0 well above it, given the squares of both."""
-    return 1 / (1 + (squares / squared_limit) ** 2)
+    return np.asarray(1 / (1 + (squares / squared_limit) ** 2))
 
 
 @lru_cache(maxsize=8)
