@@ -124,22 +124,27 @@ def _hints(judgement: Judgement, is_explained: bool) -> list[str]:
     return hints
 
 
+def best_outputs(judgements: Sequence[Judgement], keys: Sequence[str]) -> frozenset[Cell]:
+    """Return the index of each key for which one output clearly beats all others, with the index of that output."""
+    contests = []
+    for row, key in enumerate(keys):
+        # Values are compared only under the same note, so outputs with different spans have no winner.
+        samples: dict[Cell, Sample] = {
+            (row, output): {find_span_note(one.notes): (one[key].value, one[key].uncertainty)}
+            for output, one in enumerate(judgements)
+        }
+        contests.append((judgements[0][key].better, judgements[0][key].unit, samples))
+    return winning_cells(contests)
+
+
 def _side_by_side(judgements: list[Judgement], keys: list[str]) -> Table:
     first = judgements[0]
     names = output_names(judgements) if len(judgements) > 1 else ["output"]
     rows = tuple(_row([one[key] for one in judgements], first) for key in keys)
-    # Values are compared only under the same key, so outputs with different spans have no winner.
-    samples = (
-        [{find_span_note(one.notes): (one[key].value, one[key].uncertainty)} for one in judgements] for key in keys
-    )
-    contests = (
-        (first[key].better, first[key].unit, {(row, column): sample for column, sample in enumerate(of_row, 1)})
-        for row, (key, of_row) in enumerate(zip(keys, samples, strict=True))
-    )
     header = ("metric", *names, *(["input"] if first.ref else []), "unit")
     violated = violation(note for one in judgements for note in one.notes)
     caption = definitions(first.mode, violated and UNEXPECTED_KIND, has_input=first.ref is not None)
-    best = winning_cells(() if violated else contests)
+    best = frozenset(() if violated else ((row, 1 + output) for row, output in best_outputs(judgements, keys)))
     return Table(_title(judgements), header, rows, _notes(judgements, keys), caption=caption, best=best)
 
 

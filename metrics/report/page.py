@@ -19,11 +19,12 @@ from stabilize.metrics.report.media import Embedded, embed, mime_data
 from stabilize.metrics.report.moments import Moment, worst_moments
 from stabilize.metrics.report.plots import chart_html, crop_chart, path_chart, spectrum_chart
 from stabilize.metrics.sphere.projection import flat_only
-from stabilize.metrics.tables import ARROWS, score_cells
+from stabilize.metrics.tables import ARROWS, best_outputs, score_cells
 from stabilize.metrics.verdict import verdict
 from stabilize.notes.escaping import clean
 
 OUTLINES_MAX = 3000  # crop outlines per output; longer videos are subsampled
+BEST_HINT = '<p class="hint">A bold value beats all other outputs by more than their uncertainties.</p>'
 OUTPUTS_MAX = 6  # on a page: each has a player and a colour
 
 
@@ -74,6 +75,7 @@ def report_page(*judgements: Judgement, judgement: Judgement | None = None) -> s
         says=_notes(judgements, outs),
         players=_players(judgements, outs, embed(ref, timing=timing) if ref else None),
         header=_header(judgements),
+        best_hint=BEST_HINT * (len(outs) > 1),
         headlines=_score_rows(judgements, [name for name in headlines if name in names]),
         scores=_score_rows(judgements, [name for name in names if name not in headlines]),
         moments="".join(_moments(*one) for one in zip(titles, moments, outs, range(len(outs)), strict=True)),
@@ -187,15 +189,21 @@ def _names(judgements: tuple[Judgement, ...]) -> list[str]:
 
 
 def _score_rows(judgements: tuple[Judgement, ...], names: list[str]) -> str:
-    return "\n".join(_score_row([judgement[name] for judgement in judgements], _names(judgements)) for name in names)
+    best = best_outputs(judgements, names)
+    return "\n".join(
+        _score_row([one[name] for one in judgements], _names(judgements), {out for at, out in best if at == row})
+        for row, name in enumerate(names)
+    )
 
 
-def _score_row(scores: list[Score], names: list[str]) -> str:
-    """A row; on a phone, where columns have no titles, each figure says of what it is."""
+def _score_row(scores: list[Score], names: list[str], best: set[int]) -> str:
+    """A row, with its `best` output marked. On a phone, where columns have no titles, each value names its video."""
     first = scores[0]
     notes = " ".join(dict.fromkeys(score.note for score in scores if score.note))
     figures = score_cells(scores)
     for column, one in enumerate(scores):
+        if column in best:
+            figures[column] = f'<strong class="best">{figures[column]}</strong>'
         figures[column] += f'<span class="failed">{one.failures}/{one.total} failed</span>' * bool(one.failures)
     cells = (
         f'<td class="figure" data-of="{_escaped(of)}">{text}</td>'

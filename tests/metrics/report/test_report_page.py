@@ -71,6 +71,23 @@ def test_text_from_files_is_escaped(judged: Judgement) -> None:
 
 
 @pytest.mark.slow
+@pytest.mark.browser
+@pytest.mark.skipif(EXECUTABLE is None or sys.platform == "win32", reason="needs headless Chromium")
+def test_the_best_output_is_marked_and_each_map_has_the_colour_of_its_key(judged, browser, clips) -> None:
+    halved = (replace(one, value=one.value / 2) if one.name == "vibration" else one for one in judged.scores)
+    page = clips / "two.html"
+    page.write_text(report_page(judged, replace(judged, scores=tuple(halved))), encoding="utf-8")
+    browser.open(page)
+    marked = "[...document.querySelectorAll('.best')].map((one) => one.closest('td'))"
+    ((column, row),) = browser.run(f"{marked}.map((cell) => [cell.cellIndex, cell.parentNode.textContent])")
+    assert column == 2 and row.startswith("vibration")
+    colours = browser.run("""[...document.querySelectorAll('.maps figure')].map((map) => [
+        getComputedStyle(map.querySelector('.key')).backgroundColor,
+        getComputedStyle(map.querySelector('.cell')).fill])""")
+    assert all(key == cell for key, cell in colours) and len({key for key, _ in colours}) == 3
+
+
+@pytest.mark.slow
 def test_only_robust_has_a_report(judged: Judgement) -> None:
     with pytest.raises(MetricsError, match="robust"):
         report_page(replace(judged, mode="dvs"))
