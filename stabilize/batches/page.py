@@ -89,7 +89,14 @@ def _item(record: Mapping[str, Any], folder: Path, tuning: Mapping[str, str]) ->
         return f'<li class="failed">{source}<br>{_shown(record.get("error") or "did not finish")}'
     warnings = "".join(f"<br>{escape(warning)}" for warning in _note_lines(record["report"] or {}))
     link = f'<a href="{address or quote(os.fsencode(name.as_posix()))}">{_picture(folder / name)}{_shown(name)}</a>'
-    return f"<li>{link}<br>{escape(record['verdict'])}{warnings}"
+    return f"<li>{link}<br>{escape(record['verdict'])}{_residual_shake(record['report'])}{warnings}"
+
+
+def _residual_shake(report: Mapping[str, Any] | None) -> str:
+    """Return the line with the value by which the clips are sorted. The summary says why a clip has none."""
+    if report is None or report.get("shake_unknown"):
+        return ""
+    return f"<br>Residual shake: {float(report['shake_after']['shift_percent']):.2f} % of the long side"
 
 
 def _note_lines(report: Mapping[str, Any]) -> list[str]:

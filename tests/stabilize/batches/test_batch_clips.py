@@ -157,6 +157,7 @@ def test_the_page_lists_poorly_tracked_clips_before_the_measured_ones(tmp_path: 
     text = page.page(records, tmp_path)
     order = ["broken", "dark", "shaky", "steady", "brief", "logged"]
     assert sorted(order, key=lambda name: text.index(f">{name}<")) == order
+    assert text.index("2.00 %") < text.index("0.10 %") and "5.00 %" not in text  # the values of that order
 
 
 def test_the_page_links_names_that_are_not_utf_8(tmp_path: Path) -> None:
