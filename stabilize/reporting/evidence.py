@@ -75,7 +75,7 @@ class Evidence:
     crop_breathing: float
     """RMS of the crop's log scale about its own Gaussian smooth (sigma 0.5 s), percent."""
     crop_limit: float
-    """Largest crop limit of any frame, as a fraction of the width."""
+    """The crop limit, as a fraction of the width. With keyframes, its median in the frames that reached it."""
     at_crop_limit: float
     """Fraction of the frames that are at their crop limit."""
     border: Border = "crop"
@@ -182,7 +182,7 @@ def evidence(  # noqa: PLR0917
         shake_before=before,
         shake_after=after,
         crop_breathing=crop_breathing(path),
-        crop_limit=float(max_crop.max()) if cropped else 0.0,
+        crop_limit=_limit_reached(path, max_crop) if cropped else 0.0,
         at_crop_limit=float(at_crop_limit(path, max_crop).mean()),
         border=path.border,
         filled=min(float(filled.mean()), float(filled.max())),
@@ -227,6 +227,12 @@ def interpolated_shake(
         vibration_bound_px=prediction.vibration_bound_px,
         shake_bound_percent=prediction.shake_bound_percent,
     )
+
+
+def _limit_reached(path: SolvedPath, max_crop: Float) -> float:
+    """Return the median crop limit of the frames that are at theirs, or the largest limit if none is."""
+    reached = max_crop[at_crop_limit(path, max_crop)]
+    return float(np.quantile(reached, 0.5, method="lower") if reached.size else max_crop.max())
 
 
 def zoom_range(path: SolvedPath) -> tuple[float, float]:

@@ -54,7 +54,7 @@ class Report:
     crop_breathing: float = 0.0
     """Variation of the zoom, in %: the RMS deviation of its log scale from a smoothed copy (Gaussian, sigma 0.5 s)."""
     crop_limit: float = 0.0
-    """Largest crop that was allowed in any frame, as a fraction of the width."""
+    """The crop limit, as a fraction of the width. With keyframes, its median in the frames that reached it."""
     at_crop_limit: float = 0.0
     """Fraction of the frames that reached the crop limit."""
     border: Border = "crop"
