@@ -85,7 +85,7 @@ def check_libraries() -> None:
 def _show(app: Callable[[End], App], port: int, browser: bool) -> None:
     import webbrowser
 
-    from stabilize.tuning.server import serve
+    from stabilize.tuning.server import redirect_file, serve
 
     with ExitStack() as stack:
 
@@ -94,7 +94,7 @@ def _show(app: Callable[[End], App], port: int, browser: bool) -> None:
             say(address)
             complain("Open this address in a browser on this machine. Press Ctrl+C to quit.")
             if browser and _has_screen():
-                webbrowser.open_new_tab(address)
+                webbrowser.open_new_tab(stack.enter_context(redirect_file(address)).as_uri())
 
         serve(app, port, opened)
 

@@ -5,12 +5,15 @@ from __future__ import annotations
 import asyncio
 import secrets
 import socket
+import tempfile
 from collections.abc import Callable, Iterator
 from contextlib import closing, contextmanager
+from pathlib import Path
 
 import uvicorn
 
-from stabilize.errors import UsageError
+from stabilize.errors import UsageError, file_errors
+from stabilize.files import write_text
 from stabilize.notes.messages import Message, Option
 from stabilize.tuning.guard import App, Guard
 
@@ -25,6 +28,19 @@ class _Server(uvicorn.Server):
     @contextmanager
     def capture_signals(self) -> Iterator[None]:
         yield
+
+
+@contextmanager
+def redirect_file(address: str) -> Iterator[Path]:
+    """Yield a page that leads to the address, in a folder that only this user can read.
+
+    The browser is started with this file, because other users can read its command line, and the address has the token.
+    """
+    with tempfile.TemporaryDirectory(prefix="stabilize-tune-") as folder:
+        file = Path(folder, "open.html")
+        with file_errors():
+            write_text(file, f'<!doctype html><meta http-equiv="refresh" content="0; url={address}">\n')
+        yield file
 
 
 def serve(app: Callable[[End], App], port: int, opened: Callable[[str, End], None]) -> None:
