@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import threading
 from collections.abc import Callable, Mapping, Sequence
 from pathlib import Path
 from typing import Any
@@ -13,23 +14,24 @@ from stabilize.settings.config import Config
 from stabilize.settings.config_file import to_toml
 from stabilize.settings.overrides import with_overwrite
 from stabilize.settings.schema import brief
-from stabilize.storage.input_files import run_inputs
+from stabilize.storage.input_files import run_inputs, with_absolute_files
 from stabilize.tuning import form, shown
 from stabilize.tuning.advice import advice_text
+from stabilize.tuning.analysis import Analysis, Stage
 from stabilize.tuning.clip import Clip
 from stabilize.tuning.excerpt import SHOWN_S
 from stabilize.tuning.inactive import inactive_controls
 from stabilize.tuning.labels import FULL_FRAME, OPEN_SECTION
 from stabilize.tuning.pictures import Pictures
 from stabilize.tuning.rendering import Rendering
-from stabilize.tuning.text import page_text
+from stabilize.tuning.text import page_text, shell_command
 from stabilize.tuning.tracks import TrackOverlay, layer_legend
 from stabilize.tuning.trim import parse_trim
 from stabilize.video.metadata.stereo import one_eye
 from stabilize.video.span import WHOLE, Span
 
-PutBack = Callable[[Mapping[str, Any]], None]
-"""Gives changed settings, by their full names, to the batch that a clip is of."""
+PutBack = Callable[[Config, Mapping[str, Any]], None]
+"""Gives a clip's settings to its batch, with the changed ones by their full names. Raises if the clip would fail."""
 
 
 class Session:
@@ -51,6 +53,7 @@ class Session:
         self.pictures = Pictures(clip.info, config.render)
         self.tracks = TrackOverlay()
         self.rendering: Rendering | None = None
+        self.render_lock = threading.Lock()
 
     @property
     def inputs(self) -> list[PathLike]:
@@ -66,7 +69,7 @@ class Session:
         """End all that runs in the background."""
         if self.rendering is not None:
             self.rendering.stop()
-        self.clip.analysis.stop()
+        self.clip.schedule.close()
         self.pictures.close()
         self.tracks.close()
 
@@ -80,6 +83,10 @@ class Session:
     def trim_of(self, asked: Mapping[str, Any]) -> Span:
         """The in and out points of a request."""
         return parse_trim(asked.get("trim"), self.clip.info)
+
+    def analysis_of(self, asked: Mapping[str, Any]) -> Analysis:
+        """The analysis of the whole clip by the settings of the tab that asks."""
+        return self.clip.schedule.of_tab(_tab_of(asked))
 
     def file_of(self, asked: Mapping[str, Any], usual: Path) -> Path:
         """The file that a request names, in the folder of the output. Raises UsageError for any other place."""
@@ -119,13 +126,13 @@ def clip_facts(session: Session, asked: Mapping[str, Any]) -> dict[str, Any]:
 
 def state(session: Session, asked: Mapping[str, Any]) -> dict[str, Any]:
     """What goes on in the background."""
-    analysis, rendering = session.clip.analysis, session.rendering
-    known = analysis.known
+    status, rendering = session.clip.schedule.poll(_tab_of(asked)), session.rendering
+    analysis = status.current
     found: dict[str, Any] = {
-        "stage": analysis.stage,
-        "known": 0 if known is None else len(known.motion.timeline),
-        "whole": known is not None and known.is_whole,
-        "error": advice_text(analysis.error),
+        "stage": Stage("wait") if status.is_waiting or analysis is None else analysis.stage,
+        "version": status.version,
+        "final": status.is_final,
+        "error": advice_text(analysis.error if analysis else ""),
     }
     if rendering is not None:
         found["rendering"] = {
@@ -140,31 +147,34 @@ def state(session: Session, asked: Mapping[str, Any]) -> dict[str, Any]:
 def solve(session: Session, asked: Mapping[str, Any]) -> dict[str, Any]:
     """The path by some settings; only what says the same elsewhere while no motion is known."""
     clip, config, trim = session.clip, session.config_of(asked), session.trim_of(asked)
-    target = session.file_of(asked, session.target)
-    analysis = clip.analysis_by(config)
-    solved = clip.solve(config, analysis, trim)
-    command = form.command(clip.info.path, clip.run_config(config, trim), clip.gyro, target)
-    said = {"command": command, "inactive": inactive_controls(analysis, config)}
-    if solved is None:
+    status = clip.request(_tab_of(asked), config, trim)
+    analysis = status.whole
+    said: dict[str, Any] = {"version": status.version, "final": status.is_final}  # before the analyses go further
+    target, said["nameError"] = _output_of(session, asked)
+    source, gyro = clip.info.path.absolute(), clip.gyro and clip.gyro.absolute()
+    said["command"] = form.command(source, with_absolute_files(clip.run_config(config, trim)), gyro, target)
+    said["inactive"] = {} if analysis is None else inactive_controls(analysis, config)
+    if analysis is None or (solved := clip.solve(config, analysis, trim, status.part)) is None:
         return said
-    facts = shown.facts(solved.solution.as_rendered(config.render), solved.known.motion, solved.first)
-    return said | facts | {"number": solved.number, "whole": solved.known.is_whole, "analysis": analysis.number}
+    identity = {"number": solved.number, "whole": solved.known.is_whole, "analysis": analysis.number}
+    return said | shown.facts(solved, config.render) | identity
 
 
 def draft(session: Session, asked: Mapping[str, Any]) -> dict[str, Any]:
     """The path of some seconds around a frame, which is quick; nothing while their motion is not known."""
-    found = session.clip.draft(session.config_of(asked), _parse_frame(asked), session.trim_of(asked))
+    config, analysis = session.config_of(asked), session.analysis_of(asked)
+    found = session.clip.draft(config, analysis, _parse_frame(asked), session.trim_of(asked))
     return {} if found is None else shown.outline(found.path, found.first) | {"number": found.number}
 
 
 def tracks(session: Session, asked: Mapping[str, Any]) -> dict[str, Any]:
     """The tracks of a few frames from one on, or the progress towards them."""
-    return session.tracks.facts(session.clip.analysis, _parse_frame(asked))
+    return session.tracks.facts(session.analysis_of(asked), _parse_frame(asked))
 
 
 def log(session: Session, asked: Mapping[str, Any]) -> dict[str, Any]:
     """How the gyroscope log fits the picture; nothing where there is none, or not yet."""
-    known = session.clip.analysis.known
+    known = session.analysis_of(asked).known
     return {} if known is None or known.log is None else known.log.facts(session.config_of(asked).gyro.nudge_ms)
 
 
@@ -172,12 +182,13 @@ def render(session: Session, asked: Mapping[str, Any]) -> dict[str, Any]:
     """Begin to write the steady video."""
     config, target = session.config_of(asked), session.file_of(asked, session.target)
     trim, overwrite = session.trim_of(asked), asked.get("replace") is True
-    with file_errors():
-        check_target(target, session.inputs, overwrite)
-    if session.rendering is not None and session.is_writing:
-        raise UsageError(f"{session.rendering.target.name} is still being rendered: wait, or cancel it")
     config = with_overwrite(config) if overwrite else config
-    session.rendering = Rendering(session.clip, config, target, trim)
+    with session.render_lock:
+        with file_errors():
+            check_target(target, session.inputs, overwrite)
+        if session.rendering is not None and session.is_writing:
+            raise UsageError(f"{session.rendering.target.name} is still being rendered: wait, or cancel it")
+        session.rendering = Rendering(session.clip, config, target, trim)
     return state(session, asked)
 
 
@@ -189,15 +200,18 @@ def stop(session: Session, asked: Mapping[str, Any]) -> dict[str, Any]:
 
 
 def save(session: Session, asked: Mapping[str, Any]) -> dict[str, Any]:
-    """Write the settings for `--config`."""
+    """Write the settings for `--config`, and return the command that uses them: they name neither video nor log."""
     file = session.file_of(asked, _settings_file(session))
     if file.suffix != ".toml":
         raise UsageError(f"{file.name}: the name of a settings file must end in .toml")
     config = session.clip.run_config(session.config_of(asked), session.trim_of(asked))
-    text, replace = to_toml(config), asked.get("replace") is True
+    text, replace = to_toml(with_absolute_files(config)), asked.get("replace") is True
     with file_errors():
         write_text(file, text, session.inputs, overwrite=replace)
-    return {"file": page_text(file)}
+    clip, target = session.clip, _output_of(session, {"name": asked.get("output")})[0]
+    gyro = [] if clip.gyro is None else ["--gyro", clip.gyro.absolute()]
+    words = ["stabilize", "run", clip.info.path.absolute(), *gyro, "--config", file, "-o", target]
+    return {"file": page_text(file), "command": shell_command(map(str, words))}
 
 
 def put_back(session: Session, asked: Mapping[str, Any]) -> dict[str, Any]:
@@ -207,9 +221,22 @@ def put_back(session: Session, asked: Mapping[str, Any]) -> dict[str, Any]:
     if session.trim_of(asked) != WHOLE:
         raise UsageError("a batch processes whole clips: clear the in and out points, or use Render")
     config = session.config_of(asked)
-    session.put_back(asked.get("settings", {}))
+    session.put_back(config, asked.get("settings", {}))
     session.config = config
     return {}
+
+
+def _tab_of(asked: Mapping[str, Any]) -> str:
+    """Return the random name of the browser tab that asks."""
+    return str(asked.get("tab", ""))
+
+
+def _output_of(session: Session, asked: Mapping[str, Any]) -> tuple[Path, str]:
+    """Return the output that a request names and no error, or else the usual output and why the name is refused."""
+    try:
+        return session.file_of(asked, session.target), ""
+    except UsageError as error:
+        return session.target, advice_text(error)
 
 
 def _parse_frame(asked: Mapping[str, Any]) -> int:

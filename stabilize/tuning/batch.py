@@ -3,10 +3,11 @@
 from __future__ import annotations
 
 import threading
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from dataclasses import replace
 from functools import partial
 from pathlib import Path
+from typing import Any
 
 from starlette.applications import Starlette
 from starlette.requests import Request
@@ -19,10 +20,16 @@ from stabilize.batches.page import STYLE, page
 from stabilize.batches.tuned import output_name, put_back
 from stabilize.errors import UsageError
 from stabilize.files.reading import PathLike
+from stabilize.pipeline.plan import plan_run
+from stabilize.pipeline.request import Request as RunRequest
+from stabilize.pipeline.sinks import check_sinks
 from stabilize.pipeline.source import select_video
+from stabilize.settings.config import Config
+from stabilize.settings.overrides import with_overwrite
 from stabilize.tuning.answers import Session
 from stabilize.tuning.app import application, asset, clip_routes
 from stabilize.tuning.clip import Clip
+from stabilize.video.decode.open_input import reopen
 
 OPEN_MAX = 2  # clips, besides those that are being written: each has an analysis, and pictures in memory
 
@@ -85,4 +92,11 @@ class Batch:
         clip = Clip(select_video(job.source, config), config, job.gyro)
         # Not the batch's own output: a batch replaces no file that it has not written.
         target = job.target.absolute().with_stem(f"{job.target.stem}_tuned")
-        return Session(clip, config, target, partial(put_back, self._folder, job.target), self._inputs)
+        return Session(clip, config, target, partial(self._apply, job), self._inputs)
+
+    def _apply(self, job: Job, config: Config, changed: Mapping[str, Any]) -> None:
+        """Store the changed settings of a clip, if they pass the checks with which its run begins."""
+        plan = plan_run(job.source, with_overwrite(config), RunRequest(job.target, gyro=job.gyro))
+        with reopen(plan.info) as source:
+            check_sinks(plan, source)
+        put_back(self._folder, job.target, changed)

@@ -2,18 +2,18 @@
 
 from __future__ import annotations
 
-import threading
 from collections import deque
-from collections.abc import Hashable
 from dataclasses import dataclass, replace
 from itertools import count
 from pathlib import Path
 
-from stabilize.core import Motion
+import numpy as np
+from numpy.typing import NDArray
+
+from stabilize.core import Motion, PairStatus, Timeline
 from stabilize.errors import MotionError, UsageError
 from stabilize.motion.layers.focus import find_focus
 from stabilize.path.measure import SolvedPath
-from stabilize.pipeline.analysis import motion_look_ahead
 from stabilize.pipeline.focus import with_focus
 from stabilize.pipeline.plan import plan_run
 from stabilize.pipeline.request import Request
@@ -23,6 +23,7 @@ from stabilize.reporting.solution import Solution
 from stabilize.settings.config import Config
 from stabilize.tuning.analysis import Analysis, Known
 from stabilize.tuning.excerpt import frames_around, slice_motion, solve_excerpt
+from stabilize.tuning.schedule import Need, Schedule, Status
 from stabilize.tuning.trim import trim_config, trim_frames, trim_video
 from stabilize.video.probe import MediaInfo
 from stabilize.video.span import WHOLE, Span
@@ -40,8 +41,14 @@ class Solved:
     """As `Clip.run_config` returns them."""
     solution: Solution
     known: Known
-    first: int = 0
+    first: int
     """The frame of the clip at which the path begins."""
+    clip_timeline: Timeline
+    """The frames of the whole clip, as far as they were analysed."""
+    is_unmeasured: NDArray[np.bool_]
+    """For each frame pair of the path, whether tracking failed."""
+    log_fraction: float
+    """Fraction of the path's frames in which a gyro log is used."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -59,20 +66,27 @@ class Clip:
 
     def __init__(self, info: MediaInfo, config: Config, gyro: Path | None) -> None:
         self.info, self.gyro = info, gyro
-        self._lock = threading.Lock()
         self._solved: deque[Solved] = deque(maxlen=SOLVED_MAX)
         self._drafts: deque[Draft] = deque(maxlen=DRAFTS_MAX)
         self._numbers = count(1)
         self._searched: tuple[Known, Motion] | None = None
-        self.analysis = Analysis(info, config, gyro)
+        self.schedule = Schedule(Need(info, config), gyro)
 
-    def analysis_by(self, config: Config) -> Analysis:
-        """The analysis; other settings of it end it, and begin it anew."""
-        with self._lock:
-            if _facts_of(config) != _facts_of(self.analysis.config):
-                self.analysis.stop()
-                self.analysis = Analysis(self.info, config, self.gyro)
-            return self.analysis
+    @property
+    def analysis(self) -> Analysis:
+        """The analysis of the whole clip that was asked for last."""
+        return self.schedule.latest
+
+    def plan(self, config: Config, trim: Span) -> Need:
+        """Return the part and the settings that `stabilize run` gets. Raises UsageError for what it would refuse."""
+        info, config = trim_video(self.info, trim), self.run_config(config, trim)
+        plan_run(info, config, Request(purpose="tune"))
+        return Need(info, config)
+
+    def request(self, tab: str, config: Config, trim: Span) -> Status:
+        """Ask for the analyses of a tab's settings. Raises like `plan`."""
+        planned = self.plan(config, trim)
+        return self.schedule.request(tab, Need(self.info, config), None if trim == WHOLE else planned)
 
     def run_config(self, config: Config, trim: Span) -> Config:
         """Return the page's settings and its in and out points as settings of `stabilize run`. Raises UsageError."""
@@ -80,39 +94,54 @@ class Clip:
         first_pts = self.info.origin if known is None else int(known.motion.timeline.pts[0])
         return trim_config(config, self.info, trim, first_pts)
 
-    def solve(self, config: Config, analysis: Analysis, trim: Span = WHOLE) -> Solved | None:
+    def solve(
+        self, config: Config, analysis: Analysis, trim: Span = WHOLE, part: Analysis | None = None
+    ) -> Solved | None:
         """Solve the analysed frames between the in and out points; None if there are none yet.
 
-        Raises like `pipeline.solve`, and MotionError where the analysis failed.
+        Until the analysis of that `part` has ended, its frames are taken from the `analysis` of the whole clip.
+        Raises like `pipeline.solve`, and MotionError where an analysis failed.
         """
-        known, info, config = analysis.known, trim_video(self.info, trim), self.run_config(config, trim)
-        plan_run(info, config, Request(purpose="tune"))  # the page shows at once what `run` would refuse
-        if analysis.error:
-            raise MotionError(analysis.error)
-        if known is None:
+        of_clip, of_part = analysis.known, part.known if part else None
+        info, config = trim_video(self.info, trim), self.run_config(config, trim)
+        if error := analysis.error or (part and part.error):
+            raise MotionError(error)
+        if of_clip is None:
             return None
-        frames = trim_frames(known.motion.timeline, trim)
+        frames = trim_frames(of_clip.motion.timeline, trim)
         if frames.start == frames.stop:
-            if known.is_whole:
+            if of_clip.is_whole:
                 raise UsageError("there is no frame between the in and out points")
             return None
+        known = of_part if of_part is not None and of_part.is_whole else of_clip
         solved = next((one for one in tuple(self._solved) if one.known is known and one.config == config), None)
         if solved is None:
-            with analysis.paused():
+            with (part or analysis).paused():
                 rotation, notes = known.rotation(config)
                 # High quality would read all frames again after every edit, so only Render applies it.
                 previewed = replace(config, fuse=replace(config.fuse, quality="standard"))
-                motion = self._motion(known, config, may_search=True)
-                motion, rotation = slice_motion(motion, rotation, frames)
+                if known is of_clip:
+                    motion, rotation = slice_motion(self._motion(known, config, self.info), rotation, frames)
+                else:
+                    motion = self._motion(known, config, info)
                 solution = solve_motion(motion, previewed, GyroResult(rotation, has_log=bool(analysis.has_logs)), info)
             solution = solution.after({}, (*known.notes, *notes))
-            solved = Solved(next(self._numbers), config, solution, known, frames.start)
+            solved = Solved(
+                next(self._numbers),
+                config,
+                solution,
+                known,
+                first=frames.start,
+                clip_timeline=of_clip.motion.timeline,
+                is_unmeasured=~motion.measured & (motion.status != PairStatus.CUT),
+                log_fraction=0.0 if rotation is None else float(rotation.in_use.mean()),
+            )
         self._solved.append(solved)
         return solved
 
-    def draft(self, config: Config, frame: int, trim: Span = WHOLE) -> Draft | None:
+    def draft(self, config: Config, analysis: Analysis, frame: int, trim: Span = WHOLE) -> Draft | None:
         """Solve the seconds around a frame; None if it is trimmed off or not analysed yet. Raises like `solve`."""
-        known = self.analysis.known
+        known = analysis.known
         if known is None:
             return None
         used = trim_frames(known.motion.timeline, trim)
@@ -120,19 +149,20 @@ class Clip:
             return None
         around = frames_around(known.motion.timeline, frame)
         frames = slice(max(around.start, used.start), min(around.stop, used.stop))
-        with self.analysis.paused():
-            path = solve_excerpt(self._motion(known, config), known.rotation(config)[0], config, frames)
+        in_point_s = known.motion.timeline.time_at(used.start)
+        with analysis.paused():
+            path = solve_excerpt(self._motion(known, config), known.rotation(config)[0], config, frames, in_point_s)
         draft = Draft(next(self._numbers), frames.start, path)
         self._drafts.append(draft)
         return draft
 
-    def _motion(self, known: Known, config: Config, *, may_search: bool = False) -> Motion:
-        """Return the motion with what a narrow window follows. That reads the video, so it is done once, at the end."""
+    def _motion(self, known: Known, config: Config, video: MediaInfo | None = None) -> Motion:
+        """Return the motion with what a narrow window follows. That reads `video`, so it is done once, at the end."""
         if not known.is_whole:
             return replace(known.motion, focus=find_focus(known.motion, ()))
         searched = self._searched
         motion = searched[1] if searched is not None and searched[0] is known else known.motion
-        motion = with_focus(motion, config, self.info if may_search else None)
+        motion = with_focus(motion, config, video)
         if motion.focus is not None:
             self._searched = known, motion
         return motion
@@ -148,8 +178,3 @@ class Clip:
         """Return the path of an earlier draft or solution. Raises UsageError if it is no longer cached."""
         draft = next((one for one in tuple(self._drafts) if one.number == number), None)
         return self.solved(number).solution.path if draft is None else draft.path
-
-
-def _facts_of(config: Config) -> Hashable:
-    """What the analysis depends on."""
-    return config.motion, replace(config.gyro, nudge_ms=0.0), motion_look_ahead(config)

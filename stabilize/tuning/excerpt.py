@@ -27,10 +27,21 @@ def frames_around(timeline: Timeline, frame: int) -> slice:
     return slice(timeline.locate(at_s - AROUND_S)[0], timeline.locate(at_s + SHOWN_S + AROUND_S)[0] + 1)
 
 
-def solve_excerpt(motion: Motion, rotation: CameraRotation | None, config: Config, frames: slice) -> SolvedPath:
-    """The path of these frames alone. Raises like `pipeline.solve`."""
+def solve_excerpt(
+    motion: Motion, rotation: CameraRotation | None, config: Config, frames: slice, in_point_s: float = 0.0
+) -> SolvedPath:
+    """Return the path of these frames alone. The time of a lock counts from `in_point_s`.
+
+    Raises like `pipeline.solve`.
+    """
     part, rotation = slice_motion(motion, rotation, frames)
-    config = shift_keyframes(config, motion.timeline.time_at(frames.start))
+    # The tripod preset is previewed without an analysis of its own, because a few seconds hardly drift.
+    part = replace(part, has_key_frames=None)
+    start_s = motion.timeline.time_at(frames.start)
+    config = shift_keyframes(config, start_s)
+    if config.path.lock_at_s is not None:
+        lock_at_s = float(np.clip(config.path.lock_at_s + in_point_s - start_s, 0, part.timeline.time_s[-1]))
+        config = replace(config, path=replace(config.path, lock_at_s=lock_at_s))
     _, path = fuse_and_smooth(plan_solve(part, rotation, config))
     return path
 

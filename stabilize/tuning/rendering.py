@@ -1,25 +1,27 @@
-"""The steady video, written in the background."""
+"""Render in the background, by the same route as the `stabilize run` command that the page offers."""
 
 from __future__ import annotations
 
 import threading
 from pathlib import Path
 
-from stabilize.errors import MotionError, StabilizeError
+from stabilize.errors import StabilizeError
 from stabilize.files import LocalFileError
 from stabilize.notes.messages import Message
-from stabilize.pipeline import stabilize_path
+from stabilize.pipeline.context import Run
+from stabilize.pipeline.plan import plan_run
+from stabilize.pipeline.request import Request
+from stabilize.pipeline.writing import write_run
 from stabilize.reporting.summary import summary_message
 from stabilize.runtime.memory import memory_shortage
 from stabilize.settings.config import Config
 from stabilize.tuning.analysis import INTERNAL_ERROR, Stage, Stopped
 from stabilize.tuning.clip import Clip
-from stabilize.tuning.trim import trim_video
 from stabilize.video.span import WHOLE, Span
 
 
 class Rendering:
-    """One output, in a thread of its own: it waits for the analysis, solves once more, and writes."""
+    """One output, in a thread of its own. Raises UsageError for settings that `run` would refuse."""
 
     def __init__(self, clip: Clip, config: Config, target: Path, trim: Span = WHOLE) -> None:
         self.target = target
@@ -28,7 +30,7 @@ class Rendering:
         """What became of it: the verdict, or why it failed."""
         self.status = "running"
         """Or "done", "failed", "stopped"."""
-        self._clip, self._config, self._trim = clip, config, trim
+        self._clip, self._planned = clip, clip.plan(config, trim)
         self._stopped = threading.Event()
         self._thread = threading.Thread(target=self._run, name="stabilize-rendering", daemon=True)
         self._thread.start()
@@ -52,16 +54,14 @@ class Rendering:
             self.status, self.said = "done", report
 
     def _write(self) -> str:
-        analysis = self._clip.analysis_by(self._config)
-        while not analysis.ended.wait(0.1):
+        # The preview's analysis of the same frames leaves its result in the cache.
+        analysis = self._clip.schedule.find(self._planned)
+        while analysis is not None and not analysis.ended.wait(0.1):
             self._report(analysis.stage.name, analysis.stage.done, analysis.stage.total)
-        self._report("solve", 0, 0)
-        solved = self._clip.solve(self._config, analysis, self._trim)
-        if solved is None or not solved.known.is_whole:
-            raise MotionError("a changed setting restarted the motion analysis: press Render again")
-        info = trim_video(self._clip.info, self._trim)
-        report = stabilize_path(info, solved.solution, self.target, solved.config, self._report)
-        return summary_message(report)
+        self._report("analyse", 0, 0)
+        request = Request(self.target, gyro=self._clip.gyro, cached=True)
+        plan = plan_run(self._clip.info.path, self._planned.config, request)
+        return summary_message(write_run(Run(plan, self._report)))
 
     def _report(self, stage: str, done: int, total: int) -> None:
         if self._stopped.is_set():

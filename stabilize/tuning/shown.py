@@ -6,7 +6,7 @@ from typing import Any
 
 import numpy as np
 
-from stabilize.core import Float, Float32, FrameGeometry, Motion, PairStatus, StablePath
+from stabilize.core import Float, Float32, FrameGeometry, StablePath
 from stabilize.geometry.smoothing import true_runs
 from stabilize.notes.gain import STEADY_SHAKE_PERCENT, Change, reduction_text
 from stabilize.path.measure import SolvedPath, cropping_ratio, shake_along, steadied_parts
@@ -14,31 +14,30 @@ from stabilize.path.whole_frame import active_area_field
 from stabilize.reporting.displayed import displayed_edge_crop, scene_motion
 from stabilize.reporting.evidence import Evidence
 from stabilize.reporting.headline import RESOLVED_PERCENT
-from stabilize.reporting.solution import Solution
 from stabilize.reporting.summary import smoothing_text, summary_message
+from stabilize.settings import RenderConfig
 from stabilize.tuning.advice import advice_text
+from stabilize.tuning.clip import Solved
 
 FIELDS_MAX = 128  # that are asked for at once
 DIGITS = 4  # after the point
 
 
-def facts(solution: Solution, motion: Motion, first: int = 0) -> dict[str, Any]:
-    """Return the timeline's data for a path that begins at frame `first` of the motion.
-
-    `pts` covers the whole motion; curves and frame numbers count from the start of the path.
-    """
-    path, frames = solution.path, len(solution.path.timeline)
+def facts(solved: Solved, render: RenderConfig) -> dict[str, Any]:
+    """Return the timeline's data. `pts` covers the clip; curves and frame numbers count from the start of the path."""
+    solution = solved.solution.as_rendered(render)
+    path = solution.path
     shake = shake_along(path)
     across, down, roll = np.array([scene_motion(path, which) for which in (0, 1)]).transpose(2, 0, 1)
     curves = {"across": across, "down": down, "roll": roll, "edges": 100 * displayed_edge_crop(path).T}
     curves |= {"shake": 100 / 2 * np.array(shake), "zoom": 1 / path.width_share[None]}
-    unmeasured = (~motion.measured & (motion.status != PairStatus.CUT))[first : first + frames - 1]
     chosen_s = solution.evidence.smoothness_range_s
-    return outline(path, first) | {
-        "pts": motion.timeline.pts.tolist(),
+    return outline(path, solved.first) | {
+        "pts": solved.clip_timeline.pts.tolist(),
         "cuts": [shot.start for shot in path.shots[1:]],
         "unsteadied": [[part.start, part.stop] for part in true_runs(_as_filmed(path, shake[0]))],
-        "unmeasured": [[part.start, part.stop + 1] for part in true_runs(unmeasured)],
+        "unmeasured": [[part.start, part.stop + 1] for part in true_runs(solved.is_unmeasured)],
+        "logFraction": solved.log_fraction,
         "curves": {name: lines.round(DIGITS).tolist() for name, lines in curves.items()},
         "verdict": advice_text(summary_message(solution.evidence)) + _subject_text(solution.evidence),
         "smoothing": chosen_s and smoothing_text(chosen_s),

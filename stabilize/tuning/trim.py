@@ -1,7 +1,7 @@
 """The page's in and out points, as a `Span` of timestamps, and their translation into `--start` and `--end`.
 
-The page counts time from the first frame of its clip, wherever the in point is, so that keyframes stay at their frames.
-`stabilize run` counts from `--start`.
+The page shows all times from the in point, as `stabilize run` counts them from `--start`. It stores those of keyframes
+and of the subject from the first frame of its clip, so that they stay at their frames when the in point moves.
 """
 
 from __future__ import annotations
@@ -82,8 +82,7 @@ def trim_config(config: Config, info: MediaInfo, trim: Span, first_pts: int) -> 
     if (point := config.motion.subject_point) is not None:
         if not start_s - 1e-3 <= point.time_s < end_s - 1e-3:  # the page rounds a frame's time down to milliseconds
             raise UsageError(
-                f"the subject was selected at {point.time_s:g} s, outside the in and out points: select it again "
-                "between them, or clear it"
+                "the subject was selected outside the in and out points: select it again between them, or clear it"
             )
         place, time_s = str(config.motion.subject).partition("@")[0], max(point.time_s - start_s, 0.0)
         config = replace(config, motion=replace(config.motion, subject=f"{place}@{time_s:.3f}"))

@@ -2,6 +2,7 @@
 
 export class Clock {
   total; // frames of the clip
+  zero = 0; // the seconds of the in point, from which all shown times count, as they do in the output and its warnings
   #clip; #pts = [];
 
   constructor(clip) {
@@ -21,6 +22,11 @@ export class Clock {
 
   seconds(frame) {
     return (this.pts(frame) - this.pts(0)) * this.#clip.timeBase;
+  }
+
+  // Seconds since the first frame, as the page shows them.
+  text(seconds, digits = 2) {
+    return timeText(seconds - this.zero, digits);
   }
 
   // The frame that is on screen at a time. Times of keyframes are rounded to milliseconds.
@@ -53,6 +59,6 @@ export class Clock {
 
 // 83.5 with two digits is "1:23.50", as --start takes it.
 export function timeText(seconds, digits = 2) {
-  const rounded = Number(seconds.toFixed(digits)), minutes = Math.floor(rounded / 60);
-  return `${minutes}:${(rounded - 60 * minutes).toFixed(digits).padStart(digits ? digits + 3 : 2, "0")}`;
+  const rounded = Number(Math.abs(seconds).toFixed(digits)), minutes = Math.floor(rounded / 60);
+  return `${seconds < 0 && rounded ? "−" : ""}${minutes}:${(rounded - 60 * minutes).toFixed(digits).padStart(digits ? digits + 3 : 2, "0")}`;
 }

@@ -1,8 +1,8 @@
 // The settings panel: a control for each setting, as the JSON schema describes it. The values are those of the store.
 
-import { timeText } from "./clock.js";
 import { button, byId, make, setText } from "./dom.js";
 import { same } from "./state.js";
+import { shiftSubject } from "./subject.js";
 
 const HIGHEST = 100; // of a setting without a maximum
 const FIELD_CHARACTERS = 17, NUMBER_CHARACTERS = 9; // that fit into a text field or a menu, and into a number field
@@ -10,11 +10,13 @@ const TIME = "path.smoothness_s", AUTO = "path.auto_smoothness";
 // Setting a value turns its automatic mode off, and turning the mode on restores the value's default.
 const AUTOMATIC = [[TIME, AUTO], ["fuse.wobble_limit", "fuse.auto_wobble_limit"]];
 const REPLACES = { "encode.crf": "encode.bitrate", "encode.bitrate": "encode.crf" }; // setting one unsets the other
+const ALSO_SETS = { "path.tripod": "motion.reference" }; // as its option does
 
 export class Controls {
   #controls; #shown = []; #inactive = {}; #store; #playhead; #notice;
 
   // `playhead.now()` is the time in seconds at which keyframes are set; `playhead.seek(seconds)` pauses and moves it.
+  // `playhead.clock` says how times are shown.
   // An element in `place` with data-above="NAME" is moved above the control of that setting.
   // `notice(text)` tells the user that a typed number was not accepted as it is.
   constructor(place, { controls, switches, openSection }, store, playhead, notice) {
@@ -75,6 +77,7 @@ export class Controls {
     const [fixed, automatic] = AUTOMATIC.find((names) => names.includes(name)) ?? [];
     const implied = name === fixed ? { [automatic]: false } : name === automatic && value ? { [fixed]: this.#controls.get(fixed).default } : {};
     if (name in REPLACES && value !== null) implied[REPLACES[name]] = null;
+    if (name in ALSO_SETS) implied[ALSO_SETS[name]] = value;
     this.set({ ...implied, [name]: value }, dragging);
   }
 
@@ -142,14 +145,15 @@ export class Controls {
   #text({ name, none, examples }, kinds) {
     const main = Object.assign(make("input"), { placeholder: unsetText(none), spellcheck: false, autocomplete: "off" });
     main.title = (examples || kinds.flatMap((kind) => kind.examples || [])).join(", ");
-    main.addEventListener("change", () => this.#put(name, main.value.trim() || null));
-    return { main, show: (value) => { main.value = value ?? ""; } };
+    const shifted = (value, sign) => (name === "motion.subject" ? shiftSubject(value, sign * this.#playhead.clock.zero) : value);
+    main.addEventListener("change", () => this.#put(name, shifted(main.value.trim() || null, 1)));
+    return { main, show: (value) => { main.value = shifted(value, -1) ?? ""; } };
   }
 
   #number({ name, label, none, inPercent, ends, value: usual }, kind, kinds) {
     const factor = inPercent ? 100 : 1, valueText = (value) => `${times(value, factor)}${inPercent ? " %" : ""}`;
     const scale = scaleOf(kind, usual), main = Object.assign(make("input"), { type: "number", step: "any", placeholder: unsetText(none) });
-    const slider = Object.assign(make("input"), { type: "range", min: 0, max: 1, step: 0.005 }), { now, seek } = this.#playhead;
+    const slider = Object.assign(make("input"), { type: "range", min: 0, max: 1, step: 0.005 }), { now, seek, clock } = this.#playhead;
     slider.setAttribute("aria-label", label);
     main.classList.toggle("wide", main.placeholder.length > NUMBER_CHARACTERS);
     const row = make("div", "row"), keys = make("div", "keys");
@@ -184,12 +188,12 @@ export class Controls {
     const chip = ([time, at], _, all) => {
       const made = make("span", "chip"), others = all.filter(([other]) => other !== time);
       made.append(
-        button(`${valueText(at)} at ${timeText(time)}`, `${label}: go to the keyframe at ${timeText(time)}`, () => seek(time)),
-        button("✕", `${label}: remove the keyframe at ${timeText(time)}`, () => { this.#put(name, others.length ? others : at); slider.focus(); }),
+        button(`${valueText(at)} at ${clock.text(time)}`, `${label}: go to the keyframe at ${clock.text(time)}`, () => seek(time)),
+        button("✕", `${label}: remove the keyframe at ${clock.text(time)}`, () => { this.#put(name, others.length ? others : at); slider.focus(); }),
       );
       return made;
     };
-    let listed;
+    let listed, listedZero;
     const show = (value) => {
       const current = valueAt(value, now());
       if (document.activeElement !== main || value !== listed || !Array.isArray(value)) main.value = current === null ? "" : times(current, factor);
@@ -197,8 +201,8 @@ export class Controls {
       if (scale.value(Number(slider.value)) !== current) slider.value = current === null ? (ends ? 1 : 0) : scale.share(current);
       slider.classList.toggle("unset", current === null);
       slider.setAttribute("aria-valuetext", current === null ? none : valueText(current));
-      if (value !== listed) keys.replaceChildren(...(Array.isArray(value) ? value : []).map(chip));
-      listed = value;
+      if (value !== listed || clock.zero !== listedZero) keys.replaceChildren(...(Array.isArray(value) ? value : []).map(chip));
+      [listed, listedZero] = [value, clock.zero];
     };
     return { main, more: [row, keys], show };
   }

@@ -7,7 +7,7 @@ const AXES = ["Pitch", "Yaw", "Roll"], SHOWN_S = 3, AXIS_PX = 20, PADDING_PX = 7
 const LINES = [{ name: "Video", rates: "picture", colour: "--in" }, { name: "Gyro log", rates: "log", colour: "--gyro" }];
 
 export class Log {
-  #text; #canvas; #clock; #pairs; #facts = {}; #frame = 0;
+  #text; #canvas; #clock; #pairs; #facts = {}; #fraction = null; #frame = 0;
 
   // The plot is shown while the section of the settings that contains `text` is open.
   constructor(text, canvas, clock, rate) {
@@ -17,13 +17,23 @@ export class Log {
     matchMedia("(prefers-color-scheme: dark)").addEventListener("change", () => this.cursor(this.#frame));
   }
 
+  // The fraction of the output's frames in which the log is used; null until that is known.
+  setUse(fraction) {
+    this.#fraction = fraction;
+    this.show(this.#facts);
+  }
+
   show(facts) {
     const { name, refusal, videoStartS, offsetMs, errorMs, residual } = this.#facts = facts;
     this.#text.hidden = !name;
     if (name) {
       const figures = `Offset ${offsetMs.toFixed(1)} ± ${errorMs?.toFixed(1) ?? "?"} ms; residual ${residual?.toFixed(2) ?? "?"}\u00a0°/s.`;
       const start = `the video starts ${Math.abs(videoStartS).toFixed(3)}\u00a0s ${videoStartS < 0 ? "before" : "into"} the log`;
-      this.#text.textContent = `${name}${refusal ? ` is not used: ${refusal}` : `: ${start}`}. ${figures}`;
+      const fraction = this.#fraction ?? (refusal ? 0 : null), percent = Math.min(Math.max(Math.round(100 * fraction), 1), 99);
+      const use = fraction === null ? `: ${start}`
+        : fraction === 0 ? ` is not used: ${refusal || "it does not fit the video with these settings"}`
+        : ` is used in ${fraction === 1 ? "all" : `${percent}\u00a0% of the`} frames: ${start}`;
+      this.#text.textContent = `${name}${use}. ${figures}`;
     }
     this.cursor(this.#frame);
   }
@@ -53,11 +63,11 @@ export class Log {
   }
 
   #drawTimeAxis(context, { first, stop, x, width, height }) {
-    const [start, end] = [first, stop].map((frame) => this.#clock.seconds(frame)), [step] = timeStep(end - start, width - NAMES_PX);
+    const { zero } = this.#clock, [start, end] = [first, stop].map((frame) => this.#clock.seconds(frame) - zero), [step] = timeStep(end - start, width - NAMES_PX);
     this.#pen("--ground").fillRect(0, 0, width, AXIS_PX);
     this.#pen("--soft").fillText("Gyro sync (min:s)", 12, AXIS_PX / 2);
     for (let tick = Math.ceil(start / step); tick * step < end; tick += 1) {
-      const left = Math.round(x(this.#clock.position(tick * step))), label = timeText(tick * step, 1);
+      const left = Math.round(x(this.#clock.position(zero + tick * step))), label = timeText(tick * step, 1);
       this.#pen("--grid").fillRect(left, AXIS_PX, 1, height);
       this.#pen("--dim").fillRect(left, 4, 1, AXIS_PX - 4);
       if (left + 4 + context.measureText(label).width < width) this.#pen("--soft").fillText(label, left + 4, AXIS_PX / 2);

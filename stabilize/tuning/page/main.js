@@ -15,7 +15,7 @@ import { Regions } from "./regions.js";
 import { ask, oneAtATime } from "./server.js";
 import { Store, same } from "./state.js";
 import { Steady } from "./steady.js";
-import { Subject } from "./subject.js";
+import { Subject, parseSubject } from "./subject.js";
 import { Timeline } from "./timeline.js";
 import { Tracks } from "./tracks.js";
 
@@ -27,7 +27,7 @@ const INPUT_VIEWS = ["beside", "wipe", "filmed"]; // those that show the input, 
 const clip = await ask("clip").catch((error) => { problem(error); throw error; });
 const clock = new Clock(clip), store = new Store(changed);
 const controls = new Controls(byId("controls"), clip, store, {
-  now: () => clock.seconds(frame), seek: (seconds) => seek(clock.frameAt(seconds)),
+  now: () => clock.seconds(frame), seek: (seconds) => seek(clock.frameAt(seconds)), clock,
 }, notice);
 let path = null, draft = null, frame = 0, playing = null;
 const marked = () => clock.range(store.state.trim);
@@ -37,11 +37,19 @@ function problem(error) {
   byId("problem").textContent = error ? error.message : "";
 }
 
-let noticeTimer = 0;
-function notice(text) {
+// Why Render, Save or Apply was refused. It stays until the next edit, although solving succeeds meanwhile.
+let refusal = null;
+function refuse(error) {
+  refusal = error;
+  problem(error);
+}
+
+let noticeTimer = 0, isNoticeKept = false;
+function notice(text, staysUntilEdit = false) {
   Object.assign(byId("notice"), { hidden: !text, textContent: text });
   clearTimeout(noticeTimer);
-  if (text) noticeTimer = setTimeout(notice, NOTICE_MS, "");
+  isNoticeKept = staysUntilEdit;
+  if (text && !staysUntilEdit) noticeTimer = setTimeout(notice, NOTICE_MS, "");
 }
 
 // ---- views ----------------------------------------------------------------------------------------------------------
@@ -89,7 +97,7 @@ let markedAt = 0;
 function showPlayhead() {
   markedAt = performance.now();
   byId("seek").value = frame;
-  byId("time").textContent = timeText(clock.seconds(frame));
+  byId("time").textContent = clock.text(clock.seconds(frame));
   byId("frame").textContent = `frame ${frame}`;
   timeline.cursor(frame);
   log.cursor(frame);
@@ -99,9 +107,13 @@ function showPlayhead() {
 function showTimeline() {
   const { trim } = store.state, [first, last] = marked(), isTrimmed = trim.some((pts) => pts !== null);
   const [start, stop] = [first, last + 1].map((index) => clock.seconds(index));
-  setText(byId("range"), isTrimmed ? `${timeText(start)} to ${timeText(stop)} (${last + 1 - first} frames)` : "");
+  setText(byId("range"), isTrimmed ? `${timeText(start)} to ${timeText(stop)} (${last + 1 - first} frames) of the input` : "");
   byId("unmark").disabled = !isTrimmed;
   byId("seek").max = clock.total - 1;
+  clock.zero = start;
+  controls.refresh();
+  showTools();
+  showPlayhead();
   timeline.show(path?.facts, controls.keys, trim);
 }
 
@@ -205,9 +217,9 @@ function showPresets() {
 let shownTrim = store.state.trim, shownTools = null;
 function changed() {
   [byId("undo").disabled, byId("redo").disabled, byId("reset").disabled] = [!store.canUndo, !store.canRedo, store.isInitial];
-  controls.refresh();
+  if (isNoticeKept) notice("");
+  refusal = null;
   showPresets();
-  showTools();
   showTimeline();
   if (previews.frames && !same(shownTrim, store.state.trim)) previewFromHere();
   shownTrim = store.state.trim;
@@ -220,10 +232,10 @@ function changed() {
 
 function showTools() {
   const tools = ["motion.subject", "motion.ignore", "motion.track_region"].map((name) => controls.get(name)), [held] = tools;
+  setText(byId("subject-text"), held ? `Tracking the subject at ${held.split("@")[0]} (time ${clock.text(parseSubject(held).seconds)}) through its shot.`
+    : "Click a subject in the input frame to stabilise on it. With the keyboard, focus the frame, aim with Shift and the arrow keys, and press Enter.");
   if (same(tools, shownTools)) return;
   byId("let-go").hidden = !held;
-  byId("subject-text").textContent = held ? `Tracking the subject at ${held.split("@")[0]} (time ${held.split("@")[1] ?? 0}) through its shot.`
-    : "Click a subject in the input frame to stabilise on it. With the keyboard, focus the frame, aim with Shift and the arrow keys, and press Enter.";
   regions.list();
   if (shownTools) { // a click or a drag on the input frame is answered by the controls that belong to it
     byId("tools").closest("details").open = true;
@@ -238,15 +250,15 @@ const solve = oneAtATime(async () => {
   const asked = changes;
   try {
     const facts = await ask("solve", { ...store.state, name: byId("target").value });
-    problem(null);
+    problem(facts.nameError ? new Error(facts.nameError) : refusal);
     byId("command").textContent = facts.command;
     byId("copy").textContent = "Copy";
     controls.setInactive(facts.inactive);
-    solvedFrom = `${facts.pts?.length ?? 0} ${facts.whole ?? false}`;
+    solvedFrom = facts.version;
     if (asked === changes) draft = null;
     if (facts.number) show(facts);
     compareLog();
-    if (!facts.whole) watch();
+    if (!facts.final) watch();
   } catch (error) { if (asked === changes) problem(error); }
 });
 
@@ -265,7 +277,8 @@ function show(facts) {
   path = new Path(facts, draw);
   tracks.follow(facts);
   clock.learn(facts.pts, facts.whole);
-  byId("verdict").textContent = byId("verdict").title = facts.whole ? facts.verdict : `So far: ${facts.verdict}`;
+  byId("verdict").textContent = byId("verdict").title = facts.final ? facts.verdict : `So far: ${facts.verdict}`;
+  log.setUse(facts.final ? facts.logFraction : null);
   byId("smoothing").textContent = facts.smoothing ? `Smoothing time: ${facts.smoothing}` : "";
   byId("notes").replaceChildren(...(facts.whole ? facts.notes : []).map((note) => make("li", "", note)));
   showTimeline();
@@ -277,12 +290,12 @@ function show(facts) {
 const watch = oneAtATime(async () => {
   for (let busy = true, seen = ""; busy;) {
     try {
-      const state = await ask("state"), known = `${state.known} ${state.whole}`;
-      busy = !(state.whole || state.error) || state.rendering?.status === "running";
-      if (known !== seen && known !== solvedFrom) solve();
-      seen = known;
+      const state = await ask("state");
+      busy = !(state.final || state.error) || state.rendering?.status === "running";
+      if (state.version !== seen && state.version !== solvedFrom) solve();
+      seen = state.version;
       if (state.error) problem(new Error(state.error));
-      progress("work", state.whole || state.error ? null : state.stage);
+      progress("work", state.final || state.error ? null : state.stage);
       if (state.rendering) showRendering(state.rendering);
     } catch (error) { problem(error); busy = false; }
     if (busy) await new Promise((done) => setTimeout(done, POLL_MS));
@@ -291,25 +304,27 @@ const watch = oneAtATime(async () => {
 
 // ---- output ---------------------------------------------------------------------------------------------------------
 async function write(question, name) {
-  const about = { ...store.state, name };
+  const about = { ...store.state, name, output: byId("target").value };
   try {
-    problem(null);
+    refuse(null);
     return await ask(question, about);
   } catch (error) {
-    if (error.exists && confirm(`${name} already exists. Replace it?`)) return ask(question, { ...about, replace: true }).catch(problem);
-    if (!error.exists) problem(error);
+    if (error.exists && confirm(`${name} already exists. Replace it?`)) return ask(question, { ...about, replace: true }).catch(refuse);
+    if (!error.exists) refuse(error);
     return null;
   }
 }
 
 byId("render").addEventListener("submit", async (event) => {
   event.preventDefault();
-  if (await write("render", byId("target").value)) watch();
+  const submit = document.querySelector("#render button");
+  submit.disabled = true; // until the rendering ends, so that a double click starts only one
+  if (await write("render", byId("target").value)) watch(); else submit.disabled = false;
 });
 byId("save").addEventListener("submit", async (event) => {
   event.preventDefault();
   const saved = await write("save", byId("settings-file").value);
-  if (saved) notice(`Saved ${saved.file}. Load it with --config.`);
+  if (saved) notice(`Saved. This command renders the same video: ${saved.command}`, true);
 });
 
 // ---- buttons and keys -----------------------------------------------------------------------------------------------
@@ -326,7 +341,7 @@ const clicks = {
   "stop": () => ask("stop").catch(problem),
   "copy": () => navigator.clipboard.writeText(byId("command").textContent).then(() => { byId("copy").textContent = "Copied"; }, problem),
   "let-go": () => { controls.set({ "motion.subject": null }); byId("filmed").focus(); },
-  "put-back": () => ask("put-back", store.state).then(() => { store.forget(); location.assign("../"); }, problem),
+  "put-back": () => ask("put-back", store.state).then(() => { store.forget(); location.assign("../"); }, refuse),
 };
 for (const [id, action] of Object.entries(clicks)) byId(id).addEventListener("click", action);
 listenForKeys({
@@ -346,7 +361,8 @@ for (const box of document.querySelectorAll(".overlays input")) {
   box.checked = store.view[box.id] ?? box.defaultChecked;
   box.addEventListener("change", () => { store.view[box.id] = box.checked; draw(); });
 }
-byId("target").addEventListener("change", solve);
+byId("target").addEventListener("change", () => { refusal = null; solve(); });
+byId("notice").addEventListener("click", () => { if (getSelection().isCollapsed) notice(""); });
 byId("seek").addEventListener("input", (event) => seek(Number(event.target.value)));
 byId("share").addEventListener("input", (event) => byId("screens").style.setProperty("--share", event.target.value));
 for (const radio of document.querySelectorAll("input[name=look]")) radio.addEventListener("change", () => look(radio.value));

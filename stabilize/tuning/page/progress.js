@@ -2,7 +2,10 @@
 
 import { byId } from "./dom.js";
 
-const STAGES = { analyse: "Analysing motion", gyro: "Synchronising the gyro log", solve: "Solving the camera path", render: "Rendering" };
+const STAGES = {
+  wait: "Waiting for another tab, which analyses this clip with other settings",
+  analyse: "Analysing motion", gyro: "Synchronising the gyro log", solve: "Solving the camera path", render: "Rendering",
+};
 const begun = {}; // when each bar was first seen in its stage
 
 // Show a stage in the element `id`, or hide that if there is none.
@@ -19,6 +22,7 @@ export function showRendering({ stage, status, said, target }) {
   const runs = status === "running";
   progress("rendering", stage);
   byId("stop").hidden = byId("rendering-bar").hidden = !runs;
+  document.querySelector("#render button").disabled = runs;
   if (runs) return;
   delete begun.rendering;
   byId("rendering-text").textContent = { done: `Rendered ${target}: ${said}`, failed: `Rendering failed: ${said}` }[status] ?? said;

@@ -1,7 +1,9 @@
 // Questions to the server. Addresses are relative: that of the page has the key to it.
 
+const tab = crypto.randomUUID(); // The server keeps the analyses of several tabs apart.
+
 export async function ask(question, about = {}) {
-  return (await load(`ask/${question}`, { method: "POST", body: JSON.stringify(about) })).json();
+  return (await load(`ask/${question}`, { method: "POST", body: JSON.stringify({ ...about, tab }) })).json();
 }
 
 // Like `fetch`, but any failure is an Error with a message for the user.

@@ -4,9 +4,15 @@ const STEP = 0.02, WAYS = { ArrowLeft: [-1, 0], ArrowRight: [1, 0], ArrowUp: [0,
 const MARKED_S = 0.1; // before and after the moment at which the subject was chosen
 
 // The setting "x,y[,w,h][@time]" as its numbers: `place` has two or four, and the time may be a clock's.
-function parseSubject(setting) {
+export function parseSubject(setting) {
   const [place, clock = "0"] = setting.split("@");
   return { place: place.split(",").map(Number), seconds: clock.split(":").reduce((sum, part) => 60 * sum + Number(part), 0) };
+}
+
+// The same setting with some seconds added to its time. Text that has no such time stays, and the server says what is wrong.
+export function shiftSubject(setting, seconds) {
+  const shifted = setting && seconds ? parseSubject(setting).seconds + seconds : NaN;
+  return Number.isNaN(shifted) ? setting : `${setting.split("@")[0]}@${Math.round(shifted * 1000) / 1000}`;
 }
 
 export class Subject {

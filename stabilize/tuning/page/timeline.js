@@ -1,7 +1,5 @@
 // The timeline: a time axis with the in and out points and the keyframes, and below it one row for each kind of curve.
 
-import { timeText } from "./clock.js";
-
 // `least` is the smallest range of a row, so that a negligible change does not fill it.
 // The server sends the motion of the image. `camera` rows negate it, to show the camera's path as `inspect` does.
 const ROWS = [
@@ -112,13 +110,14 @@ export class Timeline {
     const length = this.#clock.seconds(this.#clock.total), [step, parts] = timeStep(length, width - NAMES_PX);
     Object.assign(context, { font: FONT, fillStyle: this.#colour("--ground") }).fillRect(0, 0, width, AXIS_PX);
     context.fillStyle = this.#colour("--soft");
-    context.fillText("Time (min:s)", 12, 18);
-    for (let tick = 0; (tick * step) / parts < length; tick += 1) {
-      const seconds = (tick * step) / parts, x = Math.round(this.#xAt(seconds)), isLabelled = tick % parts === 0;
+    context.fillText(this.#trim[0] === null ? "Time (min:s)" : "From the in point (min:s)", 12, 18);
+    const { zero } = this.#clock;
+    for (let tick = Math.ceil((-zero * parts) / step); zero + (tick * step) / parts < length; tick += 1) {
+      const seconds = zero + (tick * step) / parts, x = Math.round(this.#xAt(seconds)), isLabelled = tick % parts === 0;
       context.fillStyle = this.#colour("--dim");
       context.fillRect(x, isLabelled ? 4 : AXIS_PX - 5, 1, isLabelled ? AXIS_PX - 4 : 5);
       if (!isLabelled) continue;
-      const label = timeText(seconds, step < 1 ? 1 : 0);
+      const label = this.#clock.text(seconds, step < 1 ? 1 : 0);
       context.fillStyle = this.#colour("--soft");
       if (x + 4 + context.measureText(label).width < width) context.fillText(label, x + 4, 14);
       context.fillStyle = this.#colour("--grid");

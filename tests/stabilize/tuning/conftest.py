@@ -53,7 +53,7 @@ def browser() -> Iterator[Chromium]:
 
 
 @contextmanager
-def serving(clip: Path) -> Iterator[Served]:
+def serving(clip: Path, gyro: Path | None = None) -> Iterator[Served]:
     ready, addresses, ends = threading.Event(), list[str](), list[Callable[[], None]]()
 
     def opened(address: str, end: Callable[[], None]) -> None:
@@ -61,7 +61,7 @@ def serving(clip: Path) -> Iterator[Served]:
         ends.append(end)
         ready.set()
 
-    session = Session(Clip(probe(clip), Config(), None), Config(), clip.with_name("steady.mp4"))
+    session = Session(Clip(probe(clip), Config(), gyro), Config(), clip.with_name("steady.mp4"))
     thread = threading.Thread(target=serve, args=(lambda _: page_app(session), 0, opened))
     thread.start()
     try:

@@ -359,6 +359,13 @@ def test_a_clip_of_a_batch_is_tuned_and_stabilised_again(browser: Chromium, clip
             browser.drag("a[href='1/'] img", MIDDLE)
             says(browser, "#name", "b.mp4")
             assert browser.run(SMOOTHNESS) == "1", "an edit of one clip appears in another"
+            change(browser, "set-encode-codec", "prores", "change")
+            says(browser, "#command", "prores")
+            browser.run("document.getElementById('put-back').click()")
+            says(browser, "#problem", "prores")
+            assert all("400" in text for text in complaints(browser))  # the browser logs the refusal
+            browser.events.clear()
+            press(browser, "z", ctrl=True)
             change(browser, "set-path-max_crop", "1", "change")
             browser.run("document.getElementById('put-back').click()")
             says(browser, "li:has([href='1/'])", "Tuned: path.max_crop=0.01")

@@ -52,7 +52,7 @@ def test_only_the_pages_own_files_are_served(served: Served, path: str) -> None:
 
 @pytest.mark.slow_after_first
 @pytest.mark.parametrize("name", ["../x.mp4", "/tmp/x.mp4", "a/b.mp4", "..", ".hidden.mp4", 3, ["x"]])
-@pytest.mark.parametrize("question", ["render", "save", "solve"])
+@pytest.mark.parametrize("question", ["render", "save"])
 def test_files_are_written_beside_the_output_alone(served: Served, question: str, name: Any) -> None:
     status, answer = told(served, question, name=name)
     assert status == 400 and "file name without a folder" in answer["error"]

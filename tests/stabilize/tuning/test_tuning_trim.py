@@ -43,7 +43,9 @@ def test_render_and_save_use_the_range_of_a_part(clip, tmp_path):
     config, batch = updated(Config(), {"part": {"start_s": 0.5}}), []
     asked = {"trim": [18 * TICKS, 27 * TICKS]}
     tuned = Clip(select_video(clip, config), config, None)
-    with closing(answers.Session(tuned, config, tmp_path / "out.mp4", batch.append)) as session:
+    with closing(
+        answers.Session(tuned, config, tmp_path / "out.mp4", lambda *applied: batch.append(applied))
+    ) as session:
         assert tuned.analysis.ended.wait(60)
         assert "--start 0.6 --end 0.9" in answers.solve(session, asked)["command"]
         part = load_config(answers.save(session, asked)["file"]).part
