@@ -69,8 +69,8 @@ def blackened_pixels(out: Gray, warped_in: Gray, black_level: int = 0) -> tuple[
     border = cv2.morphologyEx(border, cv2.MORPH_OPEN, np.ones((3, 3), np.uint8))  # specks are noise
     if not cv2.countNonZero(border):
         return border, lit
-    levels = (cv2.subtract(gray, black_level) for gray in (out, warped_in))
-    is_faded = (border > 0) & (_nearest_gain(*levels, border) < BORDER_GAIN_MIN)
+    out_levels, in_levels = (cv2.subtract(gray, black_level) for gray in (out, warped_in))
+    is_faded = (border > 0) & (_nearest_gain(out_levels, in_levels, border) < BORDER_GAIN_MIN)
     border[is_faded] = lit[is_faded] = 0
     return border, lit
 
