@@ -17,6 +17,7 @@ from stabilize import Config, stabilize_video
 from stabilize.cli.boundary import run_process
 from stabilize.config import with_settings
 from stabilize.errors import UsageError
+from stabilize.pipeline.analysis import measure
 from stabilize.pipeline.checkpoints.motion_cache import FOLDER_VARIABLE, load_cached_motion
 from stabilize.pipeline.preview import preview_config, proposed_preset
 from stabilize.rendering.side_by_side import write_side_by_side
@@ -195,13 +196,12 @@ def test_a_preview_shows_where_the_camera_shakes_most(tmp_path: Path) -> None:
 def test_an_analysis_is_kept_for_the_next_run(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     info, config, calls = part_of(probe(CLIP), PartConfig(0, 0.5)), Config(), []
     monkeypatch.setenv(FOLDER_VARIABLE, str(tmp_path / "motions"))
-    measure = measure_cached.__globals__["measure"]
 
     def counted(*words: Any) -> Any:
         calls.append(words)
         return measure(*words)
 
-    monkeypatch.setattr("stabilize.pipeline.checkpoints.motion_cache.measure", counted)
+    monkeypatch.setattr("stabilize.pipeline.analysis.measure", counted)
     first, _ = measure_cached(info, config)
     again, _ = measure_cached(info, config)
     assert len(calls) == 1
