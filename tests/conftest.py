@@ -5,6 +5,7 @@ from __future__ import annotations
 import gc
 import os
 import signal
+import socket
 from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
 
@@ -69,3 +70,21 @@ def score_in_process(monkeypatch: pytest.MonkeyPatch) -> None:
 def downloads(monkeypatch: pytest.MonkeyPatch) -> None:
     """Allows downloads, for a test that serves the files itself."""
     monkeypatch.delenv("STABILIZE_DOWNLOADS")
+
+
+@pytest.fixture
+def forbidden_host() -> Iterator[str]:
+    """The `host:port` of a listener of the test's own. The test fails if anything connects to it."""
+    with socket.create_server(("127.0.0.1", 0)) as listener:
+        yield f"127.0.0.1:{listener.getsockname()[1]}"
+        listener.setblocking(False)
+        with pytest.raises(BlockingIOError):
+            listener.accept()
+
+
+@pytest.fixture
+def refusing_host() -> Iterator[str]:
+    """The `host:port` of a port that refuses connections. It stays bound, so that no other program gets it."""
+    with socket.socket() as reserved:
+        reserved.bind(("127.0.0.1", 0))
+        yield f"127.0.0.1:{reserved.getsockname()[1]}"

@@ -170,8 +170,8 @@ def test_a_png_is_not_a_video(tmp_path: Path, log: Path, command: Command) -> No
     assert command("gyro", "sync", tmp_path / "v.png", log)[0] == 3
 
 
-def test_a_name_that_looks_like_a_url_is_a_file(tmp_path: Path, log: Path) -> None:
-    for name in ("http://127.0.0.1:9/v.mp4", "concat:a|b", "rtsp://127.0.0.1/x"):
+def test_a_name_that_looks_like_a_url_is_a_file(forbidden_host: str) -> None:
+    for name in (f"http://{forbidden_host}/v.mp4", "concat:a|b", f"rtsp://{forbidden_host}/x"):
         with pytest.raises(InputError, match="no such file"):
             read_log(name, ReadOptions(format="gpmf"))
 

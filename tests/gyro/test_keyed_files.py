@@ -26,7 +26,7 @@ camera_matrix: !!opencv-matrix
    data: [ 535.9, 0., 342.3, 0., 535.9, 235.6, 0., 0.,
        1. ]
 """
-ENTITY = "<!DOCTYPE o [<!ENTITY x SYSTEM 'file:///etc/passwd'>]><opencv_storage><a>&x;</a></opencv_storage>"
+ENTITY = "<!DOCTYPE o [<!ENTITY x SYSTEM 'entity.txt'>]><opencv_storage><a>&x;</a></opencv_storage>"
 LAUGHS = "<!DOCTYPE o [<!ENTITY a 'ha'><!ENTITY b '&a;&a;&a;&a;'>]><o><k>&b;</k></o>"
 
 

@@ -73,7 +73,7 @@ USAGE, INPUT, OUTPUT = 2, 3, 4
     "arguments, message, code",
     [
         (["nowhere.mp4"], "no such file", INPUT),
-        (["http://example.com/a.mp4"], "only local files are read", INPUT),
+        (["http://{host}/a.mp4"], "only local files are read", INPUT),
         (["{clip}", "--mode", "best"], "choose from", USAGE),
         (["{clip}", "--mode", "dvs", "--csv", "frames.csv"], "--ref", USAGE),
         (["{clip}", "--ref", "{clip}", "--no-ref"], "--no-ref", USAGE),
@@ -85,8 +85,10 @@ USAGE, INPUT, OUTPUT = 2, 3, 4
         (["{clip}", "--csv", "/proc/x.csv", "-q"], "cannot be written", OUTPUT),
     ],
 )
-def test_errors_are_one_line(arguments: list[str], message: str, code: int, walk_before: Path) -> None:
-    done = RUNNER.invoke(app(), ["metrics", *(a.format(clip=walk_before) for a in arguments)])
+def test_errors_are_one_line(
+    arguments: list[str], message: str, code: int, walk_before: Path, forbidden_host: str
+) -> None:
+    done = RUNNER.invoke(app(), ["metrics", *(a.format(clip=walk_before, host=forbidden_host) for a in arguments)])
     assert isinstance(done.exception, MetricsError)
     assert message in str(done.exception)
     assert "\n" not in str(done.exception)
@@ -96,10 +98,10 @@ def test_errors_are_one_line(arguments: list[str], message: str, code: int, walk
 @pytest.mark.slow
 def test_the_program_exits_with_the_code_of_the_error_and_no_traceback() -> None:
     done = subprocess.run(
-        [sys.executable, "-m", "metrics", "metrics", "nowhere.mp4"], capture_output=True, text=True, check=False
+        [sys.executable, "-m", "stabilize", "metrics", "nowhere.mp4"], capture_output=True, text=True, check=False
     )
     assert done.returncode == INPUT
-    assert done.stderr.startswith("error: nowhere.mp4")
+    assert done.stderr.startswith("stabilize: nowhere.mp4")
     assert done.stderr.count("\n") == 1
 
 

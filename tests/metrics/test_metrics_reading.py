@@ -31,11 +31,11 @@ def test_a_file_that_is_not_a_video_is_an_error_of_one_line(content: bytes, tmp_
     assert "\n" not in str(caught.value)
 
 
-def test_a_playlist_does_not_open_another_file(walk_before: Path, tmp_path: Path) -> None:
+def test_a_playlist_does_not_open_another_file(walk_before: Path, tmp_path: Path, forbidden_host: str) -> None:
     for name, text in {
         "list.txt": f"ffconcat version 1.0\nfile '{walk_before}'\n",
         "list.mp4": f"ffconcat version 1.0\nfile '{walk_before}'\n",
-        "list.m3u8": f"#EXTM3U\n#EXT-X-TARGETDURATION:9\n#EXTINF:2,\nhttp://127.0.0.1:9/{walk_before.name}\n#EXT-X-ENDLIST\n",
+        "list.m3u8": f"#EXTM3U\n#EXT-X-TARGETDURATION:9\n#EXTINF:2,\nhttp://{forbidden_host}/{walk_before.name}\n#EXT-X-ENDLIST\n",
         "local.m3u8": f"#EXTM3U\n#EXT-X-TARGETDURATION:9\n#EXTINF:2,\n{walk_before.name}\n#EXT-X-ENDLIST\n",
     }.items():
         (tmp_path / name).write_text(text)

@@ -181,7 +181,7 @@ def test_a_saved_profile_can_be_loaded(tmp_path, lens):
         ('{"a":' * 100_000, "nested too deeply"),
         ("<opencv_storage></opencv_storage>", "does not map keys to values"),
         ("<opencv_storage><a>1</a></opencv_storage>", "has no camera_matrix"),
-        ("<opencv_storage><!ENTITY x SYSTEM 'file:///etc/passwd'>&x;</opencv_storage>", "not valid XML"),
+        ("<opencv_storage><!ENTITY x 'text'>&x;</opencv_storage>", "not valid XML"),
     ],
 )
 def test_the_message_says_why_a_file_is_not_a_profile(tmp_path, text, message):

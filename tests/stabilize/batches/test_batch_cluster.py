@@ -140,8 +140,10 @@ def test_a_scheduler_that_disappears_ends_the_batch_which_can_go_on(
 
 
 @pytest.mark.slow
-def test_an_address_without_a_scheduler_is_said(card: Path, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_an_address_without_a_scheduler_is_said(
+    card: Path, tmp_path: Path, monkeypatch: pytest.MonkeyPatch, refusing_host: str
+) -> None:
     monkeypatch.setattr("stabilize.batches.workers.CONNECT_S", 1)
     jobs = find_jobs([card], tmp_path / "steady", Config())
     with pytest.raises(ClusterError, match="cannot connect to a Dask scheduler"):
-        list(batch(jobs, tmp_path / "steady", scheduler="tcp://127.0.0.1:9"))
+        list(batch(jobs, tmp_path / "steady", scheduler=f"tcp://{refusing_host}"))

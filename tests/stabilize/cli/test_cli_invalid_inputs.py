@@ -57,7 +57,7 @@ def _socket(folder: Path) -> str:
     return "socket"
 
 
-SVG = '<svg xmlns="http://www.w3.org/2000/svg" width="9" height="9"><image href="file:///etc/passwd"/></svg>'
+SVG = '<svg xmlns="http://www.w3.org/2000/svg" width="9" height="9"><image href="clip.mp4"/></svg>'
 INPUTS: dict[str, Callable[[Path], Path | str]] = {
     "folder": _special("folder.mp4", os.mkdir),
     "endless device": lambda _: Path("/dev/zero"),
@@ -78,8 +78,8 @@ INPUTS: dict[str, Callable[[Path], Path | str]] = {
     "name with a line break": _file("a\nb\x1b]52;c;AAAA\x07.mp4", "text\n" * 20),
     "name with invalid bytes": _file("a\udcff\udc80.mp4", "text\n" * 20),
     "link to itself": _special("loop.mp4", lambda p: p.symlink_to("loop.mp4")),
-    "URL": lambda _: "http://127.0.0.1:9/clip.mp4",
-    "file URL": lambda _: "file:///etc/hostname",
+    "URL": lambda _: "http://{host}/clip.mp4",
+    "file URL": lambda f: (f / "clip.mp4").as_uri(),
     "empty argument": lambda _: "",
     "file of the system without a size": lambda _: "/proc/self/maps",
 }
@@ -137,10 +137,12 @@ def valid_files(tmp_path_factory: pytest.TempPathFactory, forked: Callable[..., 
 
 @pytest.mark.slow
 @pytest.mark.parametrize("command, kind", [_case(command, kind) for command in COMMANDS for kind in INPUTS])
-def test_wrong_inputs_are_refused(command, kind, valid_files, tmp_path, forked, content):  # noqa: PLR0917 - fixtures
+def test_wrong_inputs_are_refused(command, kind, valid_files, tmp_path, forked, content, forbidden_host):  # noqa: PLR0917 - fixtures
     for name in ("clip.mp4", "clip.npz", "log.csv"):
         (tmp_path / name).hardlink_to(valid_files / name)
     wrong_input = INPUTS[kind](tmp_path)
+    if kind == "URL":
+        wrong_input = str(wrong_input).format(host=forbidden_host)
     before = content(tmp_path)
     words = [wrong_input if word == "{}" else word for word in COMMANDS[command].split()]
     result = forked(*words, cwd=tmp_path, timeout_s=30)
@@ -158,16 +160,18 @@ def test_wrong_inputs_are_refused(command, kind, valid_files, tmp_path, forked, 
 
 
 @pytest.mark.parametrize("command", ["info {}", "metrics {} -q", "gyro info {}", "calibrate {} -o x.json"])
-def test_a_url_is_printed_unchanged(command, cli):
-    result = cli(*command.format("http://example.org/a//b.mp4").split())
-    assert result.code == 3 and "stabilize: http://example.org/a//b.mp4: only local files are read" in result.err
+def test_a_url_is_printed_unchanged(command, cli, forbidden_host):
+    url = f"http://{forbidden_host}/a//b.mp4"
+    result = cli(*command.format(url).split())
+    assert result.code == 3 and f"stabilize: {url}: only local files are read" in result.err
 
 
-def test_a_file_whose_name_looks_like_a_url_is_read(tmp_path, monkeypatch, cli):
+def test_a_file_whose_name_looks_like_a_url_is_read(tmp_path, monkeypatch, cli, forbidden_host):
     monkeypatch.chdir(tmp_path)
-    (tmp_path / "http:").mkdir()
-    clipmaker.write(tmp_path / "http:" / "clip.mp4")
-    assert cli("info", "http://clip.mp4").code == 0
+    folder = tmp_path / "http:" / forbidden_host
+    folder.mkdir(parents=True)
+    clipmaker.write(folder / "clip.mp4")
+    assert cli("info", f"http://{forbidden_host}/clip.mp4").code == 0
 
 
 @pytest.mark.parametrize("words", [("info", ""), ("run", "x.mp4", "--gyro", ""), ("render", "", "--motion", "m.npz")])

@@ -65,12 +65,14 @@ def test_verify_notices_a_change(cli, home, own):
         (["fetch", "pwc-nvlabs"], 2, "CC BY-NC-SA 4.0"),
         (["fetch", "pwc-sniklaus", "--accept-licence"], 2, "not encrypted"),
         (["import", "raft-small", "missing.pth"], 3, "missing.pth"),
-        (["import", "raft-small", "https://example.org/raft.pth"], 3, "only local files"),
+        (["import", "raft-small", "https://{host}/raft.pth"], 3, "only local files"),
     ],
 )
 @pytest.mark.usefixtures("downloads")
-def test_what_cannot_be_done_says_what_to_do(cli, home, words, code, message):
-    done = cli("weights", *words)
+def test_what_cannot_be_done_says_what_to_do(cli, home, words, code, message, forbidden_host, monkeypatch):  # noqa: PLR0917 - fixtures
+    monkeypatch.setenv("https_proxy", f"http://{forbidden_host}")  # no case may reach a publisher
+    monkeypatch.setenv("http_proxy", f"http://{forbidden_host}")
+    done = cli("weights", *(word.format(host=forbidden_host) for word in words))
     assert done.code == code and message in done.err and done.out == ""
     assert not home.exists() or not any(home.iterdir())
 

@@ -61,18 +61,25 @@ REFUSED = {
     "name that ends in the middle": (lambda _: "a\0b", "null (byte|character)"),
     "no name": (lambda _: "", "^'': "),
     "link to nothing": (link_to(Path("/nowhere")), "no such file"),
-    "address": (lambda _: "http://example.org/a.mp4", r"^http://example.org/a.mp4: .*only local files are read"),
-    "address as a path": (lambda _: Path("https://example.org/a.mp4"), "only local files are read"),
     "a file that has no size": (lambda _: Path("/proc/self/maps"), "empty"),
 }
+READERS = [local_file, lambda p: read_bytes(p, 1000, "log"), lambda p: read_text(p, 9, "log")]
 
 
 @pytest.mark.parametrize("name", REFUSED)
-@pytest.mark.parametrize("read", [local_file, lambda p: read_bytes(p, 1000, "log"), lambda p: read_text(p, 9, "log")])
+@pytest.mark.parametrize("read", READERS)
 def test_files_that_cannot_be_read_are_refused(read, name, tmp_path):
     make, why = REFUSED[name]
     with pytest.raises(ReadError, match=why):
         read(make(tmp_path))
+
+
+@pytest.mark.parametrize("read", READERS)
+def test_an_address_is_refused(read, forbidden_host):
+    with pytest.raises(ReadError, match=f"^http://{forbidden_host}/a.mp4: .*only local files are read"):
+        read(f"http://{forbidden_host}/a.mp4")
+    with pytest.raises(ReadError, match="only local files are read"):
+        read(Path(f"https://{forbidden_host}/a.mp4"))
 
 
 def test_a_file_replaced_by_a_pipe_does_not_block(tmp_path, monkeypatch):

@@ -67,13 +67,12 @@ def test_any_name_opens_only_that_file(name, tmp_path, monkeypatch):
         assert sum(1 for _ in container.decode(pick_video(container, name))) == 3
 
 
-@pytest.mark.parametrize(
-    "address", ["http://127.0.0.1:9/a.mp4", "file:///etc/passwd", "concat:a.mp4|b.mp4", "pipe:0", "-"]
-)
-def test_a_url_is_not_a_file(address, tmp_path, monkeypatch):
+@pytest.mark.parametrize("address", ["http://{host}/a.mp4", "{file}", "concat:a.mp4|b.mp4", "pipe:0", "-"])
+def test_a_url_is_not_a_file(address, tmp_path, monkeypatch, forbidden_host):
     monkeypatch.chdir(tmp_path)
+    (tmp_path / "a.mp4").write_text("text")
     with pytest.raises(ReadError, match="cannot be read"):
-        open_video(address)
+        open_video(address.format(host=forbidden_host, file=(tmp_path / "a.mp4").as_uri()))
 
 
 @pytest.mark.parametrize("size", [(0, 10), (10, 0), (-1, 10), (MAX_SIDE + 1, 2), (MAX_SIDE, MAX_SIDE)])

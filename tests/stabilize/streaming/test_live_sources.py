@@ -185,14 +185,16 @@ def test_the_error_of_a_source_comes_after_its_items() -> None:
 @pytest.mark.parametrize(
     ("name", "words"),
     [
-        ("srt://127.0.0.1:9", "do not support srt; pipe the video from a program"),
+        ("srt://{host}", "do not support srt; pipe the video from a program"),
         ("avfoundation:0", "do not support avfoundation; supported camera inputs: v4l2"),
-        ("http://me:secret@127.0.0.1:1/", "stabilize: http://127.0.0.1:1/: cannot be read (connection refused)"),
+        ("http://me:secret@{host}/", "stabilize: http://{host}/: cannot be read (connection refused)"),
     ],
 )
-def test_what_this_ffmpeg_cannot_open_is_said(name: str, words: str, live: Live, tmp_path: Path) -> None:
-    code, _, said = live(name, "-o", tmp_path / "out.mkv")
-    assert code == 3 and said.count("\n") == 1 and words in said.lower()
+def test_what_this_ffmpeg_cannot_open_is_said(
+    name: str, words: str, live: Live, tmp_path: Path, refusing_host: str
+) -> None:
+    code, _, said = live(name.format(host=refusing_host), "-o", tmp_path / "out.mkv")
+    assert code == 3 and said.count("\n") == 1 and words.format(host=refusing_host) in said.lower()
 
 
 @pytest.mark.parametrize(

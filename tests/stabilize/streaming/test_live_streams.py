@@ -243,9 +243,9 @@ def test_an_impossible_destination_is_refused(target, name):
         find_destination(target, name)
 
 
-@pytest.mark.parametrize("words", [["rtmp://host/SECRET"], ["-o", "rtmp:/host/SECRET"]], ids=["no -o", "one slash"])
-def test_a_slip_of_the_hand_prints_no_key(words, live):
-    code, _, said = live("clip.mp4", *words)
+@pytest.mark.parametrize("words", [["rtmp://{}/SECRET"], ["-o", "rtmp:/{}/SECRET"]], ids=["no -o", "one slash"])
+def test_a_slip_of_the_hand_prints_no_key(words, live, forbidden_host):
+    code, _, said = live("clip.mp4", *(word.format(forbidden_host) for word in words))
     assert code == 2 and "SECRET" not in said
 
 

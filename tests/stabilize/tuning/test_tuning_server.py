@@ -61,7 +61,7 @@ def test_files_are_written_beside_the_output_alone(served: Served, question: str
 @pytest.mark.parametrize(
     "settings",
     [
-        {"gyro.lens": "/etc/passwd"},
+        {"gyro.lens": "lens.json"},
         {"part.end_s": 1},
         {"path.solver": "os.system"},
         {"path.max_crop": 7},

@@ -241,7 +241,9 @@ def test_unreadable_files_raise_an_error_with_their_name(tmp_path: Path, name: s
         assert str(path) in str(caught.value) and "\n" not in str(caught.value)
 
 
-def test_names_that_look_like_protocols_are_file_names(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_names_that_look_like_protocols_are_file_names(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch, forbidden_host: str
+) -> None:
     clip = write(tmp_path / "clip.mp4")
     monkeypatch.chdir(tmp_path)
     for name in ("file:clip.mp4", "-i", "concat:clip.mp4|clip.mp4", "clip_%d.mp4"):
@@ -249,7 +251,7 @@ def test_names_that_look_like_protocols_are_file_names(tmp_path: Path, monkeypat
             next(read_frames(name))
         (tmp_path / name).write_bytes(clip.read_bytes())
         assert len(list(read_frames(name))) == 12
-    for name in ("http://127.0.0.1:9/clip.mp4", "pipe:0", "-", f"file://{clip}"):
+    for name in (f"http://{forbidden_host}/clip.mp4", "pipe:0", "-", f"file://{clip}"):
         with pytest.raises(InputError, match="cannot be read"):
             next(read_frames(name))
 

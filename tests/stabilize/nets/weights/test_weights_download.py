@@ -111,10 +111,14 @@ def test_no_more_is_read_than_the_file_may_have(server: FileServer, home: Path, 
     assert server.sent < 1 << 25  # what fits into the buffers of the connection
 
 
-@pytest.mark.parametrize("target", ["file:///etc/passwd", "ftp://127.0.0.1/x", "data:,x"])
-def test_a_redirect_leads_to_the_web_only(server: FileServer, home: Path, target: str) -> None:
-    server.redirect = target
-    with pytest.raises(InputError, match=re.escape(target)):
+@pytest.mark.parametrize("target", ["{file}", "ftp://{host}/x", "data:,x"])
+def test_a_redirect_leads_to_the_web_only(
+    server: FileServer, home: Path, target: str, tmp_path: Path, forbidden_host: str
+) -> None:
+    local_copy = tmp_path / "local.pth"
+    local_copy.write_bytes(CONTENT)  # it would pass the check of the hash
+    server.redirect = target.format(file=local_copy.as_uri(), host=forbidden_host)
+    with pytest.raises(InputError, match=re.escape(server.redirect)):
         fetch(published(server))
     assert files(home) == set()
 
@@ -207,9 +211,10 @@ def test_the_table_names_each_once_and_what_it_is_known_by(entry: Checkpoint) ->
     assert "/raw/" not in url or re.search("/raw/[0-9a-f]{7,40}/", url)
 
 
-def test_what_only_a_browser_can_save_is_said_how_to_get(tmp_path: Path) -> None:
-    entry = replace(checkpoint(NAME), origin=Page("https://example.org/all", "small.pth"))
-    with pytest.raises(UsageError, match=f"download small.pth from https://example.org/all .* import {NAME} FILE"):
+def test_what_only_a_browser_can_save_is_said_how_to_get(forbidden_host: str) -> None:
+    page = f"https://{forbidden_host}/all"
+    entry = replace(checkpoint(NAME), origin=Page(page, "small.pth"))
+    with pytest.raises(UsageError, match=f"download small.pth from {page} .* import {NAME} FILE"):
         fetch(entry)
     with pytest.raises(UsageError, match=r"whole dataset .* extract models/freeze-mask-first-fintune\.pth, then"):
         fetch(checkpoint("ca-udhn"))
