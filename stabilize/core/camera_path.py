@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, fields
+from itertools import zip_longest
 
 import numpy as np
 from numpy.typing import NDArray
@@ -12,6 +13,7 @@ from stabilize.core.checks import check_array, check_shots, require, require_all
 from stabilize.core.geometry import FrameGeometry
 from stabilize.core.subject import Subject
 from stabilize.core.timeline import Timeline
+from stabilize.core.view_lens import ViewLens
 
 
 @dataclass(frozen=True, slots=True)
@@ -66,6 +68,15 @@ class CameraPath:
     Where it differs by 1 between two frames, one is about as likely as not to fit the other's border. It is None
     unless the border is filled from neighbouring frames, and in a path loaded from a file.
     """
+    lens: ViewLens | None = field(default=None, kw_only=True)
+    """If given, the shift of each step is a turn through this lens, and the wobble lacks the perspective of that turn.
+
+    Only the default solver gets such a path. It is None for plug-ins, and in the path that a solver returns.
+    """
+
+    def __setstate__(self, values: list[object]) -> None:
+        for member, value in zip_longest(fields(self), values):  # A pickle of 0.8.0 ends before `lens`.
+            object.__setattr__(self, member.name, value)
 
     def __post_init__(self) -> None:
         frames = len(self.timeline)

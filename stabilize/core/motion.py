@@ -27,6 +27,7 @@ MATCH_PARTS = (6, 8)  # rows and columns of the cells of a frame over which poin
 PAIR_FRACTIONS = ("texture", "overlay", "error", "duplicate", "transition", "ambiguity", "rattle")
 AREA_RATIO_MIN, AREA_RATIO_MAX = 1e-3, 1e3  # limits of the factor by which a plausible motion scales any small area
 SHIFT_UNITS_MAX = 16.0  # largest distance by which a plausible motion moves a corner of the frame
+_IDENTITY = np.eye(3)
 
 
 def is_plausible_motion(H_next_prev: Float) -> NDArray[np.bool_]:
@@ -34,7 +35,7 @@ def is_plausible_motion(H_next_prev: Float) -> NDArray[np.bool_]:
 
     No corner of the unit frame may move to infinity or far away, and the frame may neither fold nor collapse.
     """
-    if np.abs(H_next_prev - np.eye(3)).max(initial=0) < 0.1:  # motions near the identity need no further test
+    if np.abs(H_next_prev - _IDENTITY).max(initial=0) < 0.1:  # motions near the identity need no further test
         return np.ones(len(H_next_prev), bool)
     corners = np.array([[-1, -1, 1], [1, -1, 1], [-1, 1, 1], [1, 1, 1.0]]).T
     with np.errstate(all="ignore"):  # values that are not finite fail the comparisons

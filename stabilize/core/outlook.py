@@ -7,6 +7,7 @@ from dataclasses import dataclass
 
 from stabilize.core.arrays import Float, Float16
 from stabilize.core.camera_path import CameraPath
+from stabilize.core.view_lens import ViewLens
 
 SUBJECT_REVIEW_S = 0.2  # a subject's weights change slowly, so they are estimated only this often
 
@@ -52,3 +53,5 @@ class Outlook:
     """A subject, if one is seen in any of the frames."""
     blind_s: float = 0.0
     """For how long a video that relies on its gyro log alone has been without it."""
+    lens: ViewLens | None = None
+    """That of the due frame, if the steps are turns, as in `CameraPath`."""

@@ -13,24 +13,28 @@ import numpy as np
 from numpy.typing import NDArray
 
 from stabilize.core import CameraPath, Float, Float16, Float32, Motion, PairStatus
-from stabilize.fusion.anchoring import anchor_shot
 from stabilize.fusion.duplicates import distinct_frames, rotation_without_duplicates, without_duplicates
 from stabilize.fusion.gyro.rotation_fields import RotationFields
+from stabilize.fusion.lens_fit import fit_lens
+from stabilize.fusion.locked_view import turn_to_one_view
 from stabilize.fusion.pair_motion import (
     CHUNK_FRAMES,
     PairMeasurements,
     bridged_steps,
     measure_pairs,
     pairs_of_shot,
+    split_off_turns,
 )
 from stabilize.fusion.parameters import DEFAULT_FUSION, FusionParameters
 from stabilize.fusion.pumping import shot_scale_error
 from stabilize.fusion.rectification import InputMotion, add_fast_wobble, rectified_steps
+from stabilize.fusion.slow_wobble import add_locked_wobble, add_slow_wobble
 from stabilize.fusion.warp_model import restrict_wobble
 from stabilize.geometry.capture_time import intervals_from_shifts
 from stabilize.geometry.crop import place
 from stabilize.geometry.frame_selection import originals, select_frames
 from stabilize.geometry.parameters import CaptureTimeParameters
+from stabilize.geometry.rotation import UnitLens
 from stabilize.geometry.similarity import to_complex
 from stabilize.geometry.smoothing import in_frames
 from stabilize.geometry.subject import protect_subject
@@ -53,6 +57,8 @@ def camera_path(
     hold_duplicates: NDArray[np.bool_] | bool = False,
     max_crop: Float | None = None,
     model: WarpModel = "mesh",
+    turns: bool = False,
+    known_lens: UnitLens | None = None,
     parameters: FusionParameters = DEFAULT_FUSION,
 ) -> CameraPath:
     """Return the camera path of all frames, with one step and one standard error for each pair.
@@ -67,9 +73,19 @@ def camera_path(
             original's wobble and no motion, and is marked in `CameraPath.duplicate`.
         max_crop: (n,) crop limit of each frame, which bounds the removal of breathing; None if nothing is cropped.
         model: The family of warps to which the wobble is restricted.
+        turns: Whether the solver turns the view, and so takes a path with `CameraPath.lens`.
+        known_lens: The lens of these frames, if a log or a profile gives it.
         parameters: The tunable thresholds.
     """
-    fuse = partial(_fuse_frames, config=config, tripod=tripod, model=model, parameters=parameters)
+    fuse = partial(
+        _fuse_frames,
+        config=config,
+        tripod=tripod,
+        model=model,
+        turns=turns,
+        known_lens=known_lens,
+        parameters=parameters,
+    )
     distinct = distinct_frames(motion, hold_duplicates)
     if distinct is None:
         return fuse(motion, rotation, max_crop)
@@ -83,6 +99,11 @@ def camera_path(
     return select_frames(camera, originals(distinct, frame_count), motion.timeline)
 
 
+def has_perspective(config: FuseConfig, model: WarpModel) -> bool:
+    """Return whether the settings let the warp change the perspective."""
+    return bool(config.wobble_s and config.wobble_limit) and model in ("homography", "mesh")
+
+
 def _fuse_frames(
     motion: Motion,
     rotation: RotationFields | None,
@@ -91,24 +112,30 @@ def _fuse_frames(
     config: FuseConfig,
     tripod: bool,
     model: WarpModel,
+    turns: bool,
+    known_lens: UnitLens | None,
     parameters: FusionParameters,
 ) -> CameraPath:
     """Return the camera path of frames of which none is frozen. The arguments are those of `camera_path`."""
     local: Float16 = spool.zeros(motion.mesh.shape, np.float16)
     measurements = measure_pairs(motion, rotation, local, parameters)
+    lens = None
+    if turns:
+        measured = measurements.step, local, measurements.is_known
+        lens = fit_lens(motion, *measured, known_lens, parameters.lens, is_pinhole=model == "homography")
+    if lens is not None:
+        split_off_turns(measurements.step, local, mesh_nodes(motion), lens[1:])
     input_step = measurements.step if tripod else bridged_steps(motion, measurements, parameters)
-    fused = InputMotion(input_step, local, motion.geometry.half_extent)
+    fused = InputMotion(input_step, local, motion.geometry.half_extent, lens and lens[1:])
 
     wobble, kept_fraction = _estimate_wobble(
-        motion, fused, measurements, max_crop, config=config, parameters=parameters
+        motion, fused, measurements, max_crop, config=config, tripod=tripod, parameters=parameters
     )
     step = input_step.copy()
     if config.wobble_s and config.wobble_limit:
         for shot in motion.shots:
             pairs = pairs_of_shot(shot)
             step[pairs] = rectified_steps(fused.part(pairs), wobble[shot])
-        if tripod:
-            _anchor_perspective(motion, fused, config, step=step, wobble=wobble, parameters=parameters)
 
     if rotation is not None:
         for frames in spool.chunks(len(wobble), wobble, size=CHUNK_FRAMES):
@@ -120,7 +147,7 @@ def _fuse_frames(
         for shot in motion.shots:
             protect_subject(wobble, step, motion.subject, shot, interval_s, parameters=parameters.subject)
     _log_decisions(motion, measurements, kept_fraction)
-    return CameraPath(
+    camera = CameraPath(
         motion.timeline,
         motion.geometry,
         step,
@@ -130,7 +157,9 @@ def _fuse_frames(
         subject=motion.subject,
         focus=motion.focus,
         error=measurements.error,
+        lens=lens,
     )
+    return turn_to_one_view(camera) if tripod else camera
 
 
 def vertex_flow(
@@ -164,18 +193,36 @@ def _estimate_wobble(
     max_crop: Float | None,
     *,
     config: FuseConfig,
+    tripod: bool,
     parameters: FusionParameters,
 ) -> tuple[Float16, Float]:
     """Return the wobble (n, rows, cols, 2), and the fraction (n,) of its first estimate that the limit has kept."""
     wobble = _summed_wobble(motion, fused.local, config.wobble_s)
     scale_error = np.zeros(len(wobble))
     if config.wobble_s:
+        for shot in motion.shots:
+            if shot.stop - shot.start > 2 and not tripod:
+                add_slow_wobble(
+                    wobble[shot],
+                    fused.part(pairs_of_shot(shot)),
+                    config.wobble_s,
+                    motion.timeline.interval_s,
+                    parameters.slow_wobble,
+                )
         room = _breathing_room(motion, wobble, config, max_crop)
         scale_error = _estimate_scale_error(motion, fused.step, room, parameters)
     _add_scale_error(wobble, scale_error, fused.nodes)
     kept_fraction = limit_wobble(wobble, config.wobble_limit)
     if config.wobble_s and config.wobble_limit:
         _complete_wobble(wobble, scale_error, motion, fused, measurements, config=config, parameters=parameters)
+        for shot in motion.shots if tripod else ():
+            add_locked_wobble(
+                wobble[shot],
+                fused.part(pairs_of_shot(shot)),
+                config,
+                motion.timeline.interval_s,
+                parameters.slow_wobble,
+            )
     return wobble, kept_fraction
 
 
@@ -251,29 +298,6 @@ def _add_scale_error(wobble: Float16, scale_error: Float, nodes: Float) -> None:
     for frames in spool.chunks(len(wobble), wobble):
         if scale_error[frames].any():
             wobble[frames] += (scale_error[frames, None, None, None] * grid).astype(np.float16)
-
-
-def _anchor_perspective(
-    motion: Motion,
-    fused: InputMotion,
-    config: FuseConfig,
-    *,
-    step: Float,
-    wobble: Float16,
-    parameters: FusionParameters,
-) -> None:
-    """Add each shot's slow drift of perspective to `step` and `wobble` in place."""
-    for shot in motion.shots:
-        pairs = pairs_of_shot(shot)
-        anchor_shot(
-            step[pairs],
-            wobble[shot],
-            (fused.step[pairs], fused.local[pairs]),
-            motion.geometry.half_extent,
-            sigma=in_frames(config.wobble_s, motion.timeline.interval_s),
-            limit=parameters.anchoring.limit_ratio * config.wobble_limit,
-            parameters=parameters.anchoring,
-        )
 
 
 def _log_decisions(motion: Motion, measurements: PairMeasurements, kept_wobble_fraction: Float) -> None:

@@ -16,12 +16,14 @@ import numpy as np
 from numpy.typing import NDArray
 
 from stabilize.core import Float, Float16, Float32, Motion
+from stabilize.core.view_lens import ViewLens
 from stabilize.fusion.gyro.blend import blend_sources, influence_pairs, pair_fields
 from stabilize.fusion.gyro.rotation_fields import RotationFields
 from stabilize.fusion.parameters import FusionParameters
 from stabilize.fusion.uncertainty import image_error
-from stabilize.geometry.crop import IDENTITY
+from stabilize.geometry.crop import IDENTITY, place
 from stabilize.geometry.similarity import nearest_similarity, real_points, to_real
+from stabilize.geometry.turn import apply_turns
 from stabilize.geometry.visual_motion import bridge_gaps, mesh_nodes, nodes_in_next_frame
 from stabilize.geometry.wobble import LOCAL_UNITS_MAX
 from stabilize.runtime import spool
@@ -73,6 +75,15 @@ def split_motion(moved_nodes: Float, nodes: Float) -> tuple[Float, Float]:
     """Split m motions (m, k, 2) of the nodes (k, 2) into the nearest steps (m, 4) and the local motion (m, k, 2)."""
     similarity, remainder = nearest_similarity(moved_nodes, nodes)
     return to_real(similarity), real_points(remainder).clip(-LOCAL_UNITS_MAX, LOCAL_UNITS_MAX)
+
+
+def split_off_turns(step: Float, local: Float16 | Float, nodes: Float, lens: ViewLens) -> None:
+    """Make the steps (m, 4) turns through a lens, in place. Their perspective leaves the local motion of the nodes."""
+    for pairs in spool.chunks(len(step), local, size=CHUNK_FRAMES):
+        perspective = apply_turns(nodes, step[pairs], lens[pairs]) - place(nodes, step[pairs])
+        step_change, remainder = split_motion(local[pairs].reshape(perspective.shape) - perspective, nodes)
+        step[pairs] += step_change
+        local[pairs] = remainder.reshape(local[pairs].shape)
 
 
 def bridged_steps(motion: Motion, measurements: PairMeasurements, parameters: FusionParameters) -> Float:

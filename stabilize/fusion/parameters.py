@@ -4,12 +4,13 @@ from __future__ import annotations
 
 from dataclasses import dataclass, field
 
-from stabilize.fusion.anchoring import AnchoringParameters
 from stabilize.fusion.depth.parameters import DepthParameters
 from stabilize.fusion.gyro.blend import BlendParameters
 from stabilize.fusion.gyro.parameters import LogParameters
+from stabilize.fusion.lens_fit import LensFitParameters
 from stabilize.fusion.pumping import PumpingParameters
 from stabilize.fusion.rectification import FastWobbleParameters
+from stabilize.fusion.slow_wobble import SlowWobbleParameters
 from stabilize.fusion.uncertainty import UncertaintyParameters
 from stabilize.geometry.parameters import (
     PX,
@@ -66,8 +67,10 @@ class FusionParameters:
     """The interpolation across pairs that neither source measures."""
     pumping: PumpingParameters = field(default_factory=PumpingParameters)
     """Which changes of scale count as wobble."""
-    anchoring: AnchoringParameters = field(default_factory=AnchoringParameters)
-    """The removal of the slow drift of perspective in a tripod shot."""
+    lens: LensFitParameters = field(default_factory=LensFitParameters)
+    """The fit of the lens through which the view is turned."""
+    slow_wobble: SlowWobbleParameters = field(default_factory=SlowWobbleParameters)
+    """Where slow wobble is corrected."""
     subject: SubjectProtectionParameters = field(default_factory=SubjectProtectionParameters)
     """How a foreground subject is protected from the correction of the wobble."""
     visual_rotation: VisualRotationParameters = field(default_factory=VisualRotationParameters)

@@ -12,11 +12,12 @@ from dataclasses import dataclass, field
 import numpy as np
 
 from stabilize.core import Float, Float16
-from stabilize.geometry.crop import place
+from stabilize.core.view_lens import ViewLens
 from stabilize.geometry.grid import node_points, sample_extrapolated
 from stabilize.geometry.parameters import PX, StrainParameters
 from stabilize.geometry.similarity import complex_points, nearest_similarity, real_points, to_real
 from stabilize.geometry.smoothing import KERNEL_SIGMAS, gaussian_mean, local_mean
+from stabilize.geometry.turn import apply_turns
 from stabilize.geometry.wobble import compose_wobble, limit_strain, limit_wobble, overlapping_chunks
 from stabilize.runtime import spool
 
@@ -46,7 +47,7 @@ class FastWobbleParameters:
 
 @dataclass(frozen=True, slots=True)
 class InputMotion:
-    """The fused motion of m pairs of input frames. A point p moves to `step(p) + local(p)`."""
+    """The fused motion of m pairs of input frames. A point p moves to `apply_step(p) + local(p)`."""
 
     step: Float
     """(m, 4) similarities."""
@@ -54,6 +55,12 @@ class InputMotion:
     """(m, rows, cols, 2) local motion, in units."""
     extent: tuple[float, float]
     """Half the width and height of the frame, in units."""
+    lens: ViewLens | None = None
+    """The lens of each pair's later frame, if the steps are turns."""
+
+    def apply_step(self, points: Float) -> Float:
+        """Return where the steps alone move points (k, 2) or (m, k, 2)."""
+        return apply_turns(points, self.step, self.lens)
 
     @property
     def nodes(self) -> Float:
@@ -62,7 +69,7 @@ class InputMotion:
 
     def part(self, pairs: slice) -> InputMotion:
         """Return a view of a range of pairs."""
-        return InputMotion(self.step[pairs], self.local[pairs], self.extent)
+        return InputMotion(self.step[pairs], self.local[pairs], self.extent, self.lens and self.lens[pairs])
 
 
 def rectified_steps(motion: InputMotion, wobble: Float16) -> Float:
@@ -118,20 +125,19 @@ def add_fast_wobble(
 
 def rectified_motion(motion: InputMotion, wobble: Float) -> tuple[Float, Float]:
     """Return the steps (m, 4) and the local motion (m, k, 2) between m+1 frames without their wobble."""
-    # Fitting only the deviation keeps the step of a still camera exact.
-    step_change, local = nearest_similarity(_deviation_from_steps(motion, wobble), motion.nodes)
-    return motion.step + to_real(step_change), real_points(local)
-
-
-def _deviation_from_steps(motion: InputMotion, wobble: Float) -> Float:
-    """Follow each node into the next rectified frame. Return how far (m, k, 2) it is from where the step takes it."""
-    nodes, extent, step = motion.nodes, motion.extent, motion.step
+    nodes, extent = motion.nodes, motion.extent
     in_input = nodes + wobble[:-1].reshape(-1, *nodes.shape)
-    in_next_input = place(in_input, step) + sample_extrapolated(motion.local.astype(np.float64), in_input, extent)
-    arrived = by_step = place(nodes, step)
+    in_next_input = motion.apply_step(in_input) + sample_extrapolated(motion.local.astype(np.float64), in_input, extent)
+    arrived = by_step = motion.apply_step(nodes)
     for _ in range(INVERSION_STEPS):
         arrived = in_next_input - sample_extrapolated(wobble[1:], arrived, extent)
-    return arrived - by_step
+    # Fitting only the deviation keeps the step of a still camera exact.
+    step_change, local = nearest_similarity(arrived - by_step, nodes)
+    step = motion.step + to_real(step_change)
+    if motion.lens is not None:  # The change of the step is a turn too.
+        step_change, local = nearest_similarity(arrived - apply_turns(nodes, step, motion.lens), nodes)
+        step += to_real(step_change)
+    return step, real_points(local)
 
 
 def _non_rigid_motion(motion: InputMotion, wobble: Float, kept_zoom: Float) -> Float:

@@ -5,7 +5,7 @@ frame, which is the input frame without its wobble. A *span* is half the width a
 units, except for a `Margin`: the pixels (x, y) by which the output exceeds the frame on each side.
 
 The exact constraint is that the window's outline stays inside the frame after the wobble is added. The solver uses a
-linear substitute: the four corners (`corner_rows`) keep a distance from each side, which `margins` measures.
+substitute: the four corners keep a distance from each side, which `margins` measures.
 """
 
 from __future__ import annotations
@@ -16,6 +16,7 @@ import numpy as np
 
 from stabilize.core import CameraPath, Float, Float16, FrameGeometry
 from stabilize.geometry.grid import sample
+from stabilize.geometry.turn import apply_turns, interpolation_error
 from stabilize.geometry.warp import Margin, nodes_for
 from stabilize.runtime import spool
 
@@ -45,24 +46,6 @@ def half_size(turn: Float, span: Float) -> Float:
     `turn` (n, 2) holds the rotation and scale (a, b) of each pose; it is not a rotation vector.
     """
     return np.asarray(np.abs(turn) @ np.array([span, span[::-1]]))
-
-
-def corner_rows(span: Float) -> tuple[Float, Float]:
-    """Return the matrix g of the linear constraints `g @ pose <= limit` for an output with this span.
-
-    Returns:
-        The matrix (9, 4), and for its first eight rows the index (8,) in `SIDES` of the side that limits them. These
-            rows give the x and y of each corner, positive outwards. The last row is -a, for a lower bound of the scale.
-    """
-    half_width, half_height = span
-    rows, sides = [], []
-    for sign_x in (-1, 1):
-        for sign_y in (-1, 1):
-            rows.append([half_width, -sign_x * sign_y * half_height, sign_x, 0])
-            sides.append(SIDES.index("right" if sign_x > 0 else "left"))
-            rows.append([half_height, sign_x * sign_y * half_width, 0, sign_y])
-            sides.append(SIDES.index("bottom" if sign_y > 0 else "top"))
-    return np.array([*rows, [-1.0, 0, 0, 0]]), np.array(sides)
 
 
 def border_points(span: Float, count: int = BORDER_NODES) -> Float:
@@ -169,9 +152,12 @@ def margins(camera: CameraPath, pose: Float, part: slice, window: Margin = (0, 0
     border, corners = border_points(window_span, max(nodes_for(camera.wobble))), border_points(window_span, 2)
     margin, overshoot = np.empty((len(pose), 4)), np.empty(len(pose))
     for chunk in spool.chunks(len(pose), camera.wobble, size=CHUNK_FRAMES):
-        rectified = place(border, pose[chunk])
-        wobble = camera.wobble[part.start + chunk.start : part.start + chunk.stop]
+        frames = slice(part.start + chunk.start, part.start + chunk.stop)
+        wobble, lens = camera.wobble[frames], None if camera.lens is None else camera.lens[frames]
+        rectified = apply_turns(border, pose[chunk], lens)
         source_extents = extents(rectified + sample(wobble, rectified, camera.geometry.half_extent))
-        margin[chunk] = source_extents - extents(place(corners, pose[chunk]))
+        if lens is not None:
+            source_extents += np.tile(interpolation_error(pose[chunk], lens, wobble.shape[1:3]), 2)
+        margin[chunk] = source_extents - extents(apply_turns(corners, pose[chunk], lens))
         overshoot[chunk] = (source_extents - np.tile(frame_span, 2)).max(axis=1)
     return margin, overshoot

@@ -47,6 +47,7 @@ def select_frames(camera: CameraPath, frames: Index, timeline: Timeline) -> Came
         error=None if camera.error is None else _select_pairs(camera.error, frames, for_repeats=0.0),
         duplicate=is_repeat if is_repeat.any() else None,
         mismatch=None if camera.mismatch is None else take_rows(camera.mismatch, frames),
+        lens=None if camera.lens is None else camera.lens[frames],
     )
 
 

@@ -71,16 +71,23 @@ def bilinear_weights(
 
     `shape` is the grid's rows and columns. A point outside the frame counts as at the nearest edge.
     """
-    rows, cols = shape
-    position = np.multiply(points.T, [[(cols - 1) / 2 / half_extent[0]], [(rows - 1) / 2 / half_extent[1]]], order="C")
-    last = np.array([[cols - 1.0], [rows - 1.0]])
-    position = np.minimum(np.fmax(position + last / 2, 0), last)  # unlike `clip`, `fmax` also clamps NaN
+    scale, last, steps = _grid_constants(*shape, *half_extent)
+    position = np.multiply(points.T, scale, order="C") + last / 2
+    position = np.minimum(np.fmax(position, 0), last)  # unlike `clip`, `fmax` also clamps NaN
     before = np.minimum(np.floor(position), last - 1)
     linear = np.empty((2, *position.shape))  # the weights of the node before and after, along x and y
     linear[0] = 1 - np.subtract(position, before, out=linear[1])
-    top_left = (before[1] * cols + before[0]).astype(np.intp)
-    nodes = top_left + np.array([[0], [1], [cols], [cols + 1]])
-    return nodes, (linear[:, None, 1] * linear[:, 0]).reshape(4, -1)
+    top_left = (before[1] * shape[1] + before[0]).astype(np.intp)
+    return top_left + steps, (linear[:, None, 1] * linear[:, 0]).reshape(4, -1)
+
+
+@lru_cache(maxsize=16)
+def _grid_constants(
+    rows: int, cols: int, half_width: float, half_height: float
+) -> tuple[Float, Float, NDArray[np.intp]]:
+    """Return the cells per unit and the last node (2, 1) along x and y, and the index steps (4, 1) within a cell."""
+    last = np.array([[cols - 1.0], [rows - 1.0]])
+    return last / [[2 * half_width], [2 * half_height]], last, np.array([[0], [1], [cols], [cols + 1]])
 
 
 def sample_extrapolated(values: Float, points: Float, half_extent: tuple[float, float]) -> Float:

@@ -12,6 +12,7 @@ from numpy.typing import NDArray
 from stabilize.core import Float, Float32
 
 Complex = NDArray[np.complex128]
+LOG_ZOOM_MAX = 3.0  # no crop follows more, and a long shot's product could overflow
 
 
 def to_complex(poses: Float | Float32) -> Complex:
@@ -59,3 +60,12 @@ def nearest_similarity(field: Float, nodes: Float) -> tuple[Complex, Complex]:
     w = after.sum(axis=1, keepdims=True) / len(before)
     z = (after @ before.conj())[:, None] / np.vdot(before, before).real
     return np.concatenate([z, w], axis=1), np.asarray(after - z * before - w)
+
+
+def poses_from_frame(steps: Complex, frame: int) -> Complex:
+    """Return the similarities (n, 2) from one frame of a shot into each of its frames, given its steps (n-1, 2)."""
+    log_turn = np.append(0, np.cumsum(np.log(steps[:, 0])))
+    log_turn -= log_turn[frame]
+    turn = np.exp(log_turn.real.clip(-LOG_ZOOM_MAX, LOG_ZOOM_MAX) + 1j * log_turn.imag)
+    shift = np.append(0, np.cumsum(steps[:, 1] / turn[1:]))
+    return np.column_stack([turn, turn * (shift - shift[frame])])

@@ -68,6 +68,23 @@ def mirrored_mean(signal: Float, sigma: float) -> Float:
     return gaussian_mean(signal, sigma, cv2.BORDER_REFLECT)
 
 
+def local_line(signal: Float, sigma: float) -> Float:
+    """Like `gaussian_mean`, but by local linear regression, which keeps a steady slope up to both ends."""
+    kernel = _gaussian_kernel(max(float(sigma), 0.2))  # To fit a line, the neighbours need some weight.
+    if len(signal) < 2:
+        return signal
+    distance = np.arange(len(kernel))[:, None] - len(kernel) // 2
+
+    def moment(values: Float, power: int) -> Float:
+        taps = kernel * distance**power
+        return np.asarray(cv2.sepFilter2D(values, -1, np.ones(1), taps, borderType=cv2.BORDER_CONSTANT), np.float64)
+
+    flat = np.ascontiguousarray(signal, np.float64).reshape(len(signal), -1)
+    weight, first, second = (moment(np.ones((len(flat), 1)), power) for power in range(3))
+    line = (second * moment(flat, 0) - first * moment(flat, 1)) / (weight * second - first**2)
+    return line.reshape(signal.shape)
+
+
 def local_mean(signal: Float, sigma: float, known: NDArray[np.bool_] | None = None) -> Float:
     """Smooth the `known` samples of `signal` (n, k) with a Gaussian of `sigma` samples, ignoring all others.
 

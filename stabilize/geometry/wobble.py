@@ -15,7 +15,7 @@ from numpy.typing import NDArray
 from stabilize.core import Float, Float16
 from stabilize.geometry.grid import node_points, sample_extrapolated
 from stabilize.geometry.parameters import StrainParameters
-from stabilize.geometry.smoothing import KERNEL_SIGMAS, gaussian_mean
+from stabilize.geometry.smoothing import KERNEL_SIGMAS, local_line
 from stabilize.runtime import spool
 
 # Callers clip the local motion to this, so that its sum over the longest filter window still fits in float16.
@@ -53,7 +53,7 @@ def accumulate_wobble(wobble: Float16, sigma: float) -> None:
     wobble[0] = 0
     for chunk, inner, local in overlapping_chunks(wobble, int(KERNEL_SIGMAS * sigma) + 2):
         profile = np.cumsum(local, axis=0, dtype=np.float64)
-        profile -= gaussian_mean(profile, sigma)
+        profile -= local_line(profile, sigma)
         wobble[chunk] = profile[inner]
 
 

@@ -74,6 +74,8 @@ class MotionParameters:
     """Error of the motion model. A match that is more precise than this gets no more weight."""
     distortion: float = 0.05
     """Standard deviation of zoom, shear and perspective, as a fraction of the shift."""
+    turn_keystone: float = field(default=0.5, kw_only=True)
+    """The same for the perspective along the shift from a key frame. A turn gives 0.4 at 67 degrees, and 1.4 at 120."""
     support_min: float = 8.0
     """Number of inliers that determines a motion."""
     precise_support_min: float = field(default=2.0, kw_only=True)

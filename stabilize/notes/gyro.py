@@ -100,13 +100,7 @@ def lens_selected(message: str) -> Note:
 
 def lens_not_used(option: str) -> Note:
     """`option` is --lens or --focal."""
-    text = Message(
-        option,
-        " was not used for the stabilisation, which needs a lens model only with a gyroscope log, ",
-        Option("--lens-correction"),
-        " or ",
-        Option("--solver", "rotation"),
-    )
+    text = Message(option, " was not used: it does not fit this video, or the solver and the model need no lens")
     return Note("lens_unused", "note", text)
 
 

@@ -16,7 +16,6 @@ from dataclasses import dataclass, field
 from stabilize.geometry.parameters import PX, CaptureTimeParameters, StrainParameters, SubjectProtectionParameters
 from stabilize.path.crop_solver.parameters import (
     CoverageParameters,
-    DistortionParameters,
     HyperlapseParameters,
     ObjectiveParameters,
 )
@@ -82,8 +81,6 @@ class PathParameters:
     """Where a reframed or centred output is placed."""
     objective: ObjectiveParameters = field(default_factory=ObjectiveParameters)
     """The weights of the default solver, including those of tripod mode."""
-    distortion: DistortionParameters = field(default_factory=DistortionParameters)
-    """Where slow wobble is left uncorrected."""
     coverage: CoverageParameters = field(default_factory=CoverageParameters)
     """How far an output with a filled border may leave its frame."""
     hyperlapse: HyperlapseParameters = field(default_factory=HyperlapseParameters)

@@ -14,6 +14,7 @@ from stabilize.errors import UsageError
 from stabilize.geometry.frame_selection import frames_without, originals, select_frames
 from stabilize.geometry.lens_correction import LensCorrection
 from stabilize.geometry.rotation import CameraRotation
+from stabilize.geometry.turn import fast_shift, with_turns
 from stabilize.notes.messages import Message, Option
 from stabilize.notes.path import ignored_by_network
 from stabilize.path.crop_solver.hyperlapse import solve_hyperlapse
@@ -78,7 +79,8 @@ class SolverTask:
 
 
 # The task of the plug-in that is running. Its five arguments cannot carry the rest to a solver that it calls.
-_running_task: ContextVar[SolverTask | None] = ContextVar("running_task", default=None)
+# With it is the camera path that has the lens, which the default solver needs and a plug-in does not expect.
+_running_task: ContextVar[tuple[SolverTask, CameraPath] | None] = ContextVar("running_task", default=None)
 
 
 @dataclass(frozen=True, slots=True)
@@ -101,8 +103,8 @@ class TaskSolver:
         progress: SolverProgress | None,
     ) -> SolvedPath:
         task = SolverTask(camera, rotation, correction, config, progress, error=camera.error)
-        outer = _running_task.get()
-        return self.solve(task if outer is None else _complete_task(task, outer))
+        running = _running_task.get()
+        return self.solve(task if running is None else _complete_task(task, running[0]))
 
 
 def _complete_task(task: SolverTask, outer: SolverTask) -> SolverTask:
@@ -123,7 +125,10 @@ def run_solver(task: SolverTask) -> SolvedPath:
             Message(Option("--hyperlapse"), " needs the default solver: remove ", Option("--solver", name))
         )
     solver = SOLVERS[name]
-    token = _running_task.set(task)
+    turning = task.camera
+    if name != LEAST_SQUARES:
+        task = replace(task, camera=with_turns(turning, fast_shift(turning, task.fuse.wobble_s)))
+    token = _running_task.set((task, turning))
     try:
         if isinstance(solver, TaskSolver):
             path = solver.solve(task)
@@ -149,6 +154,8 @@ def finished(path: SimilarityPath, correction: LensCorrection | None, config: Pa
 
 def _least_squares(task: SolverTask) -> SolvedPath:
     """Solve without the frozen duplicates (`CameraPath.duplicate`), and give each the warp of its original."""
+    if (running := _running_task.get()) is not None and task.camera is running[0].camera:
+        task = replace(task, camera=running[1])
     distinct = frames_without(task.camera.duplicate)
     if distinct is None:
         return _solve_distinct_frames(task)
@@ -174,21 +181,7 @@ def _solve_distinct_frames(task: SolverTask, rendered: Timeline | None = None) -
         speed_up, fps = task.hyperlapse
         path = solve_hyperlapse(camera, speed_up, config, task.progress, fps=fps, parameters=parameters)
     else:
-        wobble_s = 0.0 if task.fuse.quality == "high" else task.fuse.wobble_s  # High quality puts steadiness first.
-        log_weight = None
-        if task.rotation is not None:  # The rotation has all frames, whereas `camera` lacks the duplicates.
-            all_frames = camera.timeline if rendered is None else rendered
-            log_weight = task.rotation.weight[np.searchsorted(all_frames.pts, camera.timeline.pts)]
-        path = solve_path(
-            camera,
-            config,
-            task.progress,
-            error=task.error,
-            wobble_s=wobble_s,
-            log_weight=log_weight,
-            rendered=rendered,
-            parameters=parameters,
-        )
+        path = solve_path(camera, config, task.progress, error=task.error, rendered=rendered, parameters=parameters)
     return finished(path, task.correction, config)
 
 

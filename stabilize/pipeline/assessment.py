@@ -47,7 +47,7 @@ def assess_path(path: SolvedPath, fused: FusedMotion | SphereCamera, inputs: Sol
     config, parameters = inputs.config, inputs.parameters
     is_analysed = not config.motion.is_log_only or bool(motion.measured.any())  # a saved motion ignores the setting
     notes: tuple[str, ...] = horizon_notes(config.path, rotation, parameters=parameters.fusion.log)
-    notes += ignored_settings(config.path) + (lens_notes(config, inputs.lens.notes) if rotation is None else ())
+    notes += ignored_settings(config.path) + (lens_notes(config, inputs.lens) if rotation is None else ())
     if config.motion.subject_point is not None:
         unused = config.path.solver in ROTATION_SOLVERS or config.render.hyperlapse is not None
         backwards = motion_look_ahead(config) is None

@@ -5,13 +5,15 @@
 
 from __future__ import annotations
 
+from contextlib import nullcontext, suppress
 from dataclasses import dataclass
 
 from stabilize.core import Motion
-from stabilize.errors import UsageError
+from stabilize.errors import StabilizeError, UsageError
+from stabilize.fusion.camera_path import has_perspective
 from stabilize.geometry.rotation import CameraRotation, StatedLens
 from stabilize.notes.messages import Message, Option
-from stabilize.path.solvers import ROTATION_SOLVERS
+from stabilize.path.solvers import ROTATION_SOLVERS, is_default_or_plugin
 from stabilize.pipeline.parameters import DEFAULT_PARAMETERS, Parameters
 from stabilize.rendering.warp.size import with_output_aspect
 from stabilize.runtime.progress import StageProgress
@@ -67,11 +69,19 @@ def plan_solve(  # noqa: PLR0917
     corrects_with_profile = config.path.lens_correction > 0 and config.gyro.lens is not None
     needs_lens = corrects_with_profile or config.path.solver in ROTATION_SOLVERS
     lens = StatedLens()
-    if needs_lens and gyro is None and not motion.geometry.is_sphere:  # a log brings its own lens
+    is_stated = config.gyro.lens is not None or config.gyro.focal_px is not None
+    is_prior = is_stated and turns_view(config)
+    if (needs_lens or is_prior) and gyro is None and not motion.geometry.is_sphere:  # a log brings its own lens
         from stabilize.pipeline.stated_lens import read_stated_lens  # imported late: most runs do not need it
 
-        lens = read_stated_lens(config.gyro, motion, None if video is None else video.path)
+        with nullcontext() if needs_lens else suppress(StabilizeError):  # The footage shows its lens too.
+            lens = read_stated_lens(config.gyro, motion, None if video is None else video.path)
     return SolveInputs(motion, gyro, config, path_config, lens, progress, video, parameters)
+
+
+def turns_view(config: Config) -> bool:
+    """Return whether the crop of a whole video turns the view through the lens."""
+    return is_default_or_plugin(config.path.solver) and has_perspective(config.fuse, config.path.model)
 
 
 def check_lens_available(config: Config, *, has_log: bool) -> None:

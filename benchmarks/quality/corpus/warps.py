@@ -27,7 +27,7 @@ from stabilize.storage.motion_file import load_motion, save_motion
 
 from .withholding import Withholding
 
-ANALYSIS_SOURCES = ("core", "geometry", "kernels", "motion", "video/decode", "pipeline/analysis.py")
+ANALYSIS_SOURCES = ("core", "geometry", "kernels", "motion", "video/decode", "pipeline/stages/motion.py")
 
 
 def with_value(parameters: Any, dotted_name: str, value: object) -> Any:

@@ -2,6 +2,7 @@
 
 stream          takes frames as they arrive, and returns the `Outlook` of the one that is due
 pairs           measures a pair's step and local motion; with a gyro log, by a Kalman filter
+lens            estimates the lens through which the view is turned
 clock           estimates the true interval between two frames
 wobble          smooths the local motion around the due frame
 protection      keeps that wobble from bending a subject

@@ -13,8 +13,10 @@ from numpy.typing import NDArray
 
 from stabilize.core import CameraPath, Float, FrameGeometry, PairStatus, Timeline
 from stabilize.core.outlook import SUBJECT_REVIEW_S, Outlook, SubjectSighting
-from stabilize.fusion.camera_path import rolling_shutter
+from stabilize.core.view_lens import ViewLens
+from stabilize.fusion.camera_path import has_perspective, rolling_shutter
 from stabilize.fusion.gyro.rotation_fields import RotationFields
+from stabilize.fusion.pair_motion import split_off_turns
 from stabilize.fusion.parameters import FusionParameters
 from stabilize.fusion.rectification import InputMotion, rectified_motion
 from stabilize.fusion.warp_model import restrict_wobble
@@ -22,6 +24,7 @@ from stabilize.geometry.crop import IDENTITY
 from stabilize.geometry.grid import node_positions
 from stabilize.geometry.parameters import CaptureTimeParameters
 from stabilize.geometry.smoothing import frame_count, smoothstep
+from stabilize.geometry.turn import subject_turns
 from stabilize.geometry.visual_motion import bridge_gaps
 from stabilize.geometry.wobble import compose_wobble
 from stabilize.motion.observation import FrameMotion
@@ -31,6 +34,7 @@ from stabilize.settings import FuseConfig
 from stabilize.settings.values import WarpModel
 
 from .clock import FrameClock
+from .lens import RunningLens
 from .pairs import FusedPair, LoggedPair, PairFilter
 from .protection import SubjectProtection
 from .wobble import frame_pumping, frame_wobble
@@ -73,6 +77,8 @@ class _Frame:
     pair: FusedPair
     shutter: Float | None
     """(rows, cols, 2) its displacement by the rolling shutter that a log predicts."""
+    lens: ViewLens | None
+    """Through which the step of its pair turns; None for a similarity."""
 
 
 class FusionStream:
@@ -107,6 +113,9 @@ class _Shot:
         self._nodes = node_positions(*settings.mesh_shape, settings.geometry.half_extent)
         self._filter = PairFilter(settings.geometry, settings.mesh_shape, settings.parameters)
         self._protection = SubjectProtection(settings.parameters.subject)
+        self._turns = has_perspective(settings.config, settings.model)
+        lens_parameters, is_pinhole = settings.parameters.lens, settings.model == "homography"
+        self._lens = RunningLens(settings.mesh_shape, settings.geometry.half_extent, lens_parameters, is_pinhole)
         self._frames: deque[_Frame] = deque()
         self._rows, self._profiles = RowQueue((), ROW), RowQueue(self._nodes.reshape(-1, 2).shape)
         self._position = 0  # of the due frame
@@ -132,13 +141,29 @@ class _Shot:
             logged = None if rotation is None else LoggedPair(rotation, np.array([shutter_before, shutter]))
             ticks = frame.pts - before.observed.pts
             pair = self._filter.add(frame, logged, self._clock.expected_s(ticks))
+            if pair.is_known and not frame.is_duplicate and self._turns:
+                self._lens.add(pair.step, pair.local, self._clock.typical_s)
+            if pair.is_known:
+                self._split_off_turns(pair.step[None], pair.local[None])
             shift = complex(*pair.step[2:]) if pair.is_known else None
             interval_s, profile = self._clock.add(ticks, shift), self._profiles.rows[-1]
-        seen = frame.followed
-        subject = seen.step, seen.centre, seen.weight, seen.confirmed and seen.share > 0 and bool(self._frames)
+        seen, lens = frame.followed, self._current_lens
+        subject_step = seen.step
+        if lens is not None and seen.share > 0:
+            subject_step = subject_turns(seen.step[None], seen.centre[None], pair.step[None], lens)[0]
+        subject = subject_step, seen.centre, seen.weight, seen.confirmed and seen.share > 0 and bool(self._frames)
         self._rows.append((pair.step, interval_s, level, *subject, pair.is_known))
         self._profiles.append(profile + pair.local)
-        self._frames.append(_Frame(frame, pair, shutter))
+        self._frames.append(_Frame(frame, pair, shutter, lens))
+
+    @property
+    def _current_lens(self) -> ViewLens | None:
+        return self._lens.lens if self._lens.lens.curvature[0] else None
+
+    def _split_off_turns(self, step: Float, local: Float) -> None:
+        """Make the steps (m, 4) turns through the current lens, and change their local motion (m, k, 2) in place."""
+        if (lens := self._current_lens) is not None:
+            split_off_turns(step, local, self._nodes.reshape(-1, 2), lens.repeated(len(step)))
 
     def next(self, later_rotation: RotationFields | None = None, later_frames: Sequence[FrameMotion] = ()) -> Outlook:
         self._forget()
@@ -151,6 +176,7 @@ class _Shot:
         profiles = self._profiles.rows
         if later_frames:  # The wobble would jump if its filter saw now more and now fewer frames.
             later_step, later_local = self._filter.visual_motion(later_frames, self._frames[-1].shutter)
+            self._split_off_turns(later_step, later_local)
             step, profiles = np.vstack([step, later_step]), np.vstack([profiles, profiles[-1] + later_local.cumsum(0)])
         wobble, step[position] = self._rectify(step, profiles)
         if self._settings.model == "mesh":
@@ -167,7 +193,9 @@ class _Shot:
         self._blind_s = self._blind_s + typical_s if self._settings.is_log_only and not frame.pair.is_known else 0.0
         known_level = None if np.isnan(level[position]) else level[: len(step)]
         half, is_duplicate = wobble.astype(np.float16), frame.observed.is_duplicate
-        return Outlook(position, step, interval_s, typical_s, half, known_level, is_duplicate, subject, self._blind_s)
+        return Outlook(
+            position, step, interval_s, typical_s, half, known_level, is_duplicate, subject, self._blind_s, frame.lens
+        )
 
     def _fade_out(self, step: Float, is_known: NDArray[np.bool_]) -> None:
         """Slow the guessed steps after the last known one, so that they have stopped when that one is forgotten."""
@@ -190,7 +218,8 @@ class _Shot:
             wobble = frame_wobble(profiles, position, config.wobble_s, interval_s).reshape(wobble.shape)
             wobble += frame_pumping(step, position, interval_s, settings.parameters.pumping) * self._nodes
             wobble *= min(1, config.wobble_limit / max(np.abs(wobble).max(), 1e-9))
-            motion = InputMotion(into, frame.pair.local.reshape(1, *wobble.shape).astype(np.float16), extent)
+            local = frame.pair.local.reshape(1, *wobble.shape).astype(np.float16)
+            motion = InputMotion(into, local, extent, frame.lens)
             into, _ = rectified_motion(motion, np.array([self._last_wobble, wobble]))
         whole = wobble if frame.shutter is None else compose_wobble(frame.shutter[None], wobble[None], extent)[0]
         both = np.array([self._last_whole, whole])

@@ -11,9 +11,9 @@ from dataclasses import dataclass
 import numpy as np
 
 from stabilize.core import Float, is_plausible_motion
-from stabilize.geometry.grid import sample
+from stabilize.geometry.grid import node_positions, sample
 from stabilize.geometry.similarity import Complex, complex_points, real_points
-from stabilize.motion.fitting.homography import RobustFit, WeightedMatches, best_similarity, fit_homography
+from stabilize.motion.fitting.homography import RobustFit, WeightedMatches, best_similarity, fit_homography, squared
 from stabilize.motion.fitting.mesh import fit_mesh, mesh_shape
 from stabilize.motion.fitting.models import transfer
 from stabilize.motion.fitting.rows import RowTerm
@@ -52,6 +52,11 @@ class FieldFitter:
     """The thresholds of the fit."""
     has_mesh: bool = True
     """False fits only the homography."""
+    spans_turn: bool = False
+    """Whether the frames may be a large turn apart, which adds a keystone, and a radial term with a fisheye.
+
+    Between consecutive frames both are small, and that freedom would let the fit follow parallax and subjects.
+    """
 
     def fit(
         self,
@@ -71,7 +76,13 @@ class FieldFitter:
         """
         mesh = np.zeros((*mesh_shape(self.half_extent), 2))
         row_term = None
-        global_fit = fit_homography(matches, best_similarity(matches, vote, self.parameters), self.parameters)
+        radial = squared(matches.prev)[None] if self.has_mesh and self.spans_turn else None
+        keystone = self.parameters.turn_keystone if self.spans_turn else 0.0
+        residual = best_similarity(matches, vote, self.parameters)
+        global_fit = fit_homography(matches, residual, self.parameters, radial, keystone=keystone)
+        if radial is not None:
+            nodes = complex_points(node_positions(*mesh.shape[:2], self.half_extent))
+            mesh += real_points(global_fit.term * squared(nodes))
         if rows is not None:
             global_fit = self._extend_to_plane(matches, vote, global_fit)
         if self.has_mesh and rows is not None and (vibration := rows.fit(matches, global_fit)):

@@ -22,7 +22,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from stabilize.core import Float
-from stabilize.geometry.similarity import Complex, complex_points
+from stabilize.geometry.similarity import Complex, complex_points, real_points
 from stabilize.motion.fitting.models import median
 from stabilize.motion.parameters import PARAMETERS, MotionParameters
 
@@ -132,6 +132,8 @@ def fit_homography(
     parameters: MotionParameters,
     basis: Float | None = None,
     scales_px: Sequence[float] = (),
+    *,
+    keystone: float = 0.0,
 ) -> RobustFit:
     """Refine an initial motion to a homography, by IRLS with Geman-McClure weights.
 
@@ -143,6 +145,7 @@ def fit_homography(
         scales_px: The robust scale of each iteration: the residual at which the weight of an exact match falls to a
             quarter. By default it starts small, which excludes a slowly moving object, and then follows the inliers'
             residuals, so that it grows in a scene with parallax, until their total weight levels off.
+        keystone: Further standard deviation of the perspective along the shift, as a fraction of that shift.
     """
     thresholds, pixel = parameters.homography, matches.pixel
     squared_inlier_distance = (parameters.inlier_px * pixel) ** 2
@@ -151,7 +154,7 @@ def fit_homography(
     squared_match_tolerance = thresholds.inlier_sigmas**2 * matches.variance
     precision = _relative_precision(matches, parameters)
     base_weight = matches.weight * precision
-    equations = _Equations(matches, basis, parameters)
+    equations = _Equations(matches, basis, keystone, parameters)
 
     squared_residual = squared(residual)
     adaptive_squared_scale = squared_scale_min
@@ -185,7 +188,9 @@ def fit_homography(
 class _Equations:
     """The linear equations of k matches and the prior, which IRLS solves with changing weights."""
 
-    def __init__(self, matches: WeightedMatches, basis: Float | None, parameters: MotionParameters) -> None:
+    def __init__(
+        self, matches: WeightedMatches, basis: Float | None, keystone: float, parameters: MotionParameters
+    ) -> None:
         thresholds, pixel = parameters.homography, matches.pixel
         self._design = _design_matrix(matches.prev, matches.next, basis)
         basis_count = 0 if basis is None else len(basis)
@@ -197,6 +202,10 @@ class _Equations:
         distortion_variance += parameters.distortion**2 * median(squared(matches.flow))
         # The penalty on zoom and distortion, which is multiplied by the total noise of the inliers.
         self._prior_per_noise = penalty / (distortion_variance * thresholds.prior_matches)
+        if keystone:  # It adds a covariance of rank one, whose inverse is that of Sherman and Morrison.
+            deviation = keystone * real_points(matches.flow).mean(axis=0)
+            relief = np.outer(deviation, deviation) / (distortion_variance + deviation.dot(deviation))
+            self._prior_per_noise[6:8, 6:8] -= relief / (distortion_variance * thresholds.prior_matches)
 
     def solve(self, weight: Float) -> tuple[Float, Float]:
         """Return the u unknowns that fit best with weights (k,), and their normal matrix (u, u)."""

@@ -29,7 +29,7 @@ class KeyFrames:
     """
 
     def __init__(self, fitter: FieldFitter) -> None:
-        self._fitter = fitter
+        self._fitter = replace(fitter, spans_turn=True)
         self._key: View | None = None
         self._last_pts: int | None = None  # timestamp of the last frame that was matched to the key frame
         self._background = np.zeros(0)  # (cells,) probability that each of the key frame's points is background

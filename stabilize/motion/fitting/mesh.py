@@ -66,7 +66,8 @@ def fit_mesh(  # noqa: PLR0917
     target = np.ascontiguousarray(residual.T)
     # Each match adds a 4x4 block to the normal matrix, and four values to each right-hand side. Only its weight changes
     # between the iterations, so these terms are computed once, and `bincount` sums them where they belong.
-    terms = np.concatenate([bilinear[_BLOCK_ROW] * bilinear[_BLOCK_COL], *(target[:, None] * bilinear)])
+    blocks = bilinear.take(_BLOCK_ROW, axis=0) * bilinear.take(_BLOCK_COL, axis=0)
+    terms = np.concatenate([blocks, *(target[:, None] * bilinear)])
     destination = _destinations(shape).take(nodes[0], axis=1).ravel()
 
     def solve(error: Float, scale: float) -> Float:

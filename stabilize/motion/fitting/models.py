@@ -20,7 +20,7 @@ def similarity(prev: Float, next_: Float, weight: Float) -> Float:
     """Fit a rotation, a uniform scale and a shift (Umeyama 1991, in complex numbers)."""
     p, q = complex_points(prev), complex_points(next_)
     total = weight.sum()
-    p_mean, q_mean = weight @ p / total, weight @ q / total
+    p_mean, q_mean = weight.dot(p) / total, weight.dot(q) / total
     p = p - p_mean
     weighted = weight * p
     linear = np.vdot(weighted, q) / max(np.vdot(weighted, p).real, 1e-12)
@@ -73,7 +73,7 @@ def transfer(H: Float, points: Float) -> Float:
 
 def _project(H: Float, points: Float) -> Float:
     """Map points (k, 2) by the homography H, and return them transposed (2, k)."""
-    projected = H @ _homogeneous(points)
+    projected = H.dot(_homogeneous(points))
     depth = projected[2]
     depth[np.abs(depth) < 1e-9] = 1e-9
     return np.asarray(projected[:2] / depth)

@@ -92,8 +92,8 @@ class OffsetSmoother:
     def pop(self) -> Float:
         """Remove the oldest pair, and return its offset after a backward pass over all later pairs."""
         oldest = self._pairs.popleft()
-        correction = np.zeros_like(self.offset)
-        for pair in reversed(self._pairs):
-            correction += pair.update
-            correction *= pair.smoother_gain
-        return oldest.offset + correction
+        if not self._pairs:
+            return oldest.offset
+        # The update of each later pair is passed back through the gains of all pairs up to it.
+        gains = np.array([pair.smoother_gain for pair in self._pairs]).cumprod()
+        return np.asarray(oldest.offset + gains @ np.array([pair.update for pair in self._pairs]))

@@ -138,7 +138,8 @@ class LayerAssigner:
         view, layers = replace(view, overlay=self._overlay_area), self.latest
         if pair is None or layers is None or view.matches is None:
             return view
-        probability = np.mean(pair.posteriors or [layers.prior], axis=0)
+        first, *others = pair.posteriors or [layers.prior]
+        probability = sum(others, first) / (1 + len(others))
         rider = np.interp(probability[RIDER], self._thresholds.rider_range, (0, 1)).astype(np.float32)
         # The camera fit remembers foreground by cell. Behind a net, that would soon exclude every cell.
         foreground = 1 - probability[BACKGROUND] - pair.separated * rider * probability[RIDER]

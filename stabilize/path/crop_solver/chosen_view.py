@@ -11,12 +11,10 @@ from stabilize.core.motion import shot_containing
 from stabilize.errors import UsageError
 from stabilize.geometry.crop import half_size
 from stabilize.geometry.grid import node_points, sample
-from stabilize.geometry.similarity import Complex, complex_points, real_points, to_complex, to_real
-from stabilize.geometry.smoothing import running_sum
+from stabilize.geometry.similarity import Complex, complex_points, poses_from_frame, real_points, to_complex, to_real
 from stabilize.notes.messages import Message, Option
 from stabilize.runtime import spool
 
-LOG_ZOOM_MAX = 3.0  # no crop follows more, and a long shot's product could overflow
 INVERSION_STEPS = 3  # each leaves an error of the wobble's gradient, a few percent, times the previous one
 
 
@@ -36,15 +34,6 @@ def check_lock_time(lock_at_s: float, duration_s: float) -> None:
 def chosen_frame(timeline: Timeline, lock_at_s: float) -> int:
     """Return the index of the frame whose timestamp is nearest to a time since the first frame."""
     return int(np.abs(timeline.time_s - lock_at_s).argmin())
-
-
-def poses_from_frame(steps: Complex, frame: int) -> Complex:
-    """Return the similarities (n, 2) from one frame of a shot into each of its frames, given its steps (n-1, 2)."""
-    log_turn = running_sum(np.log(steps[:, 0]))
-    log_turn -= log_turn[frame]
-    turn = np.exp(log_turn.real.clip(-LOG_ZOOM_MAX, LOG_ZOOM_MAX) + 1j * log_turn.imag)
-    shift = running_sum(steps[:, 1] / turn[1:])
-    return np.column_stack([turn, turn * (shift - shift[frame])])
 
 
 def with_frame_unbent(camera: CameraPath, frame: int) -> CameraPath:

@@ -15,7 +15,8 @@ import numpy as np
 
 from stabilize.core import Float
 from stabilize.errors import SolveError
-from stabilize.geometry.crop import corner_rows, half_span, output_span
+from stabilize.geometry.crop import border_points, half_span, output_span
+from stabilize.geometry.turn import apply_turns
 from stabilize.notes.messages import Message
 from stabilize.path.crop_solver.inputs import SolverInput
 from stabilize.path.crop_solver.interior_point import Constraints
@@ -27,6 +28,7 @@ from stabilize.settings.keyframes import values_at
 SAFETY_UNITS = 4e-4
 # Smallest usable scale of the crop. If the wobble's margins leave less, the shot has no solution.
 SCALE_MIN = 0.3
+DERIVATIVE_STEP = 1e-7  # of the finite differences of the corners
 
 
 @dataclass(frozen=True, slots=True)
@@ -101,19 +103,26 @@ def smallest_scale(data: SolverInput, frames: slice, room: Float) -> Float:
     return np.asarray(np.minimum(1 - (data.max_crop(frames) if data.is_cropped else 2 * data.config.max_fill), fitting))
 
 
-def frame_constraints(data: SolverInput, placement: Float, room: Float, scale_min: Float) -> Constraints:
+def frame_constraints(data: SolverInput, frames: slice, placement: Float, room: Float, scale_min: Float) -> Constraints:
     """Keep the output's corners within the room, and the scale above its bound (n,).
 
     An output that is not cropped keeps its size. A scale of 1 - s then widens the room by the fraction s instead, so a
     border is paid for and limited just as a crop is.
     """
-    pose_rows, side = corner_rows(output_span(data.camera.geometry, data.output_margin))
-    corners, room, scale = pose_rows[:-1], room[:, side], placement[:, [SCALE]]
-    pose = to_pose(placement, data.is_cropped)
-    rows = np.tile(pose_rows, (len(pose), 1, 1))
-    rows[:, :-1, ROLL] = np.column_stack([-pose[:, 1], pose[:, 0]]) @ corners[:, :2].T
-    if data.is_cropped:
-        rows[:, :-1, SCALE] = pose[:, :2] / scale @ corners[:, :2].T
-    else:
+    span = output_span(data.camera.geometry, data.output_margin)
+    corners = border_points(span, 2)
+    # A filled border is limited in the rectified frame, without any change of perspective.
+    lens = data.camera.lens[frames] if data.is_cropped and data.camera.lens is not None else None
+
+    def reach(trial: Float) -> Float:
+        """Return the x and y (n, 8) of the corners, positive outwards."""
+        return (np.sign(corners) * apply_turns(corners, to_pose(trial, data.is_cropped), lens)).reshape(len(trial), -1)
+
+    reached, room, scale = reach(placement), room[:, (np.arange(2) + 2 * (corners < 0)).ravel()], placement[:, [SCALE]]
+    rows = np.zeros((len(placement), corners.size + 1, len(COMPONENTS)))
+    for component, change in enumerate(DERIVATIVE_STEP * np.eye(len(COMPONENTS))):
+        rows[:, :-1, component] = (reach(placement + change) - reached) / DERIVATIVE_STEP
+    rows[:, -1, SCALE] = -1
+    if not data.is_cropped:
         rows[:, :-1, SCALE], room = room, room * (2 - scale)
-    return Constraints(rows, np.column_stack([room - pose @ corners.T, scale[:, 0] - scale_min]))
+    return Constraints(rows, np.column_stack([room - reached, scale[:, 0] - scale_min]))

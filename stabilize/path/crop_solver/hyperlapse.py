@@ -159,4 +159,5 @@ def _of_frames(camera: CameraPath, chosen: list[Int], interval_s: float) -> Came
     even = Timeline(np.arange(len(frames)) * max(1, round(interval_s / timeline.time_base)), timeline.time_base)
     shots = tuple(slice(*ends) for ends in pairwise(starts))
     level = None if camera.level is None else camera.level[frames]
-    return CameraPath(even, camera.geometry, to_real(step), wobble, shots, level, mismatch=mismatch)
+    lens = None if camera.lens is None else camera.lens[frames]
+    return CameraPath(even, camera.geometry, to_real(step), wobble, shots, level, mismatch=mismatch, lens=lens)

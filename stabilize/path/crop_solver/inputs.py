@@ -6,13 +6,15 @@ rotation and scale, and its shift. Lengths are in units of half the frame's long
 
 from __future__ import annotations
 
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 
 import numpy as np
 
 from stabilize.core import CameraPath, Float, FrameGeometry
 from stabilize.geometry.capture_time import capture_intervals
-from stabilize.geometry.similarity import Complex, to_complex, to_real
+from stabilize.geometry.similarity import Complex, complex_points, to_complex, to_real
+from stabilize.geometry.smoothing import in_frames, mirrored_mean
+from stabilize.geometry.turn import subject_turns
 from stabilize.geometry.warp import Margin, window_margin
 from stabilize.path.coverage import Coverage
 from stabilize.path.parameters import DEFAULT_PARAMETERS, PathParameters
@@ -70,19 +72,37 @@ class SolverInput:
 
 def solver_input(camera: CameraPath, config: PathConfig, *, parameters: PathParameters) -> SolverInput:
     """Prepare a video for the solver: estimate capture times, blend in the subject, and plan the framing."""
-    blended = with_subject(camera, config, parameters=parameters.subject)
+    blended = with_subject(_with_subject_turns(camera), config, parameters=parameters.subject)
     output_margin = window_margin(camera.geometry, config.width_over_height)
+    framing = framing_of(camera, config, output_margin, parameters=parameters.framing)
     return SolverInput(
-        camera=blended,
+        camera=blended if framing is None else _sliding_to_subject(blended, framing, parameters.framing.slide_sigma_s),
         config=config,
         time_s=camera.timeline.time_s,
         intervals=capture_intervals(camera, parameters.capture_time),
         interval_s=camera.timeline.interval_s,
         output_margin=output_margin,
-        framing=framing_of(camera, config, output_margin, parameters=parameters.framing),
+        framing=framing,
         subject_shift=np.append(np.linalg.norm(blended.step - camera.step, axis=1), 0),
         parameters=parameters,
     )
+
+
+def _with_subject_turns(camera: CameraPath) -> CameraPath:
+    """Express the subject's steps like the camera's, so that the difference is the subject's own motion."""
+    if camera.lens is None or camera.subject is None:
+        return camera
+    step = subject_turns(camera.subject.step, camera.subject.centre[:-1], camera.step, camera.lens[1:])
+    return replace(camera, subject=replace(camera.subject, step=step))
+
+
+def _sliding_to_subject(camera: CameraPath, framing: Framing, sigma_s: float) -> CameraPath:
+    """Let a reframed window slide to the middle of its corridor. So large a turn would lose much of its height."""
+    if camera.lens is None:
+        return camera
+    sigma = in_frames(sigma_s, camera.timeline.interval_s)
+    slide = np.concatenate([mirrored_mean(framing.middle[shot], sigma) for shot in camera.shots])
+    return replace(camera, lens=replace(camera.lens, slide=complex_points(slide)))
 
 
 def steps_to_stabilise(data: SolverInput, frames: slice) -> Complex:

@@ -69,7 +69,7 @@ def solve_rounds(data: SolverInput, frames: slice) -> Iterator[Float]:
         camera_motion, scale_min = objective.camera_motion(placement), smallest_scale(data, frames, room)
         band, gradient = objective.quadratic(placement, objective.residuals(placement, camera_motion), weights)
         constraints = [
-            frame_constraints(data, placement, room, scale_min),
+            frame_constraints(data, frames, placement, room, scale_min),
             *(soft_range.linearised(placement, range_price) for soft_range in ranges),
             *(plane.relative_to(placement) for plane in planes),
         ]

@@ -31,6 +31,7 @@ from stabilize.core import Float
 from stabilize.geometry.crop import IDENTITY
 from stabilize.geometry.similarity import to_complex
 from stabilize.geometry.smoothing import in_frames, mirrored_mean
+from stabilize.geometry.turn import steps_between_views
 from stabilize.path.crop_solver.inputs import SolverInput, steps_to_stabilise
 from stabilize.path.crop_solver.shake_level import squared_shake
 from stabilize.settings.keyframes import values_at
@@ -57,6 +58,7 @@ class Objective:
         self._data, self._parameters = data, parameters
         self._interval_s = min(data.interval_s, INTERVAL_MAX_S)
         self._steps = steps_to_stabilise(data, frames)
+        self._lens = data.camera.lens and data.camera.lens[frames]
         self._smoothness_s = values_at(data.config.smoothness_s, data.time_s[frames])
         self._spans_s, self._taps = _finite_differences(data.intervals[frames][: len(self._steps)] * self._interval_s)
         # The crop follows only the slow zoom of a leaning operator. Errors of single steps would become breathing, and
@@ -87,8 +89,9 @@ class Objective:
 
     def camera_motion(self, placement: Float) -> Float:
         """Return the changes (n-1, 4) of a placement that would keep the output still, linearised at that placement."""
-        rotation_scale, shift = self._steps.T
         centre, roll = to_complex(placement)[:, 1], placement[:, ROLL]
+        steps = self._steps if self._lens is None else steps_between_views(self._steps, centre, self._lens)
+        rotation_scale, shift = steps.T
         pan = np.diff(centre) - shift - (rotation_scale - 1) * centre[:-1]
         # The input's axes shake in roll, and so would the direction of a pan that is even along them.
         roll_shake = roll - self._mean(roll, self._parameters.long_sigma_s)

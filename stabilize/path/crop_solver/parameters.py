@@ -85,18 +85,6 @@ class ObjectiveParameters:
 
 
 @dataclass(frozen=True)
-class DistortionParameters:
-    """Where slow wobble is not worth the distortion that corrects it. The values were chosen on real clips."""
-
-    slow_fraction: float = 0.5
-    """Standard deviation of the Gaussian that gives the slow part of the wobble, as a fraction of `fuse.wobble_s`."""
-    masking_ratio: float = 4.0
-    """Half of the slow part is corrected where the output sways by this multiple of it."""
-    window_sigma_s: float = 0.7
-    """Standard deviation of the window in which the two are compared."""
-
-
-@dataclass(frozen=True)
 class CoverageParameters:
     """The corridor of an output whose border is filled from neighbouring frames.
 

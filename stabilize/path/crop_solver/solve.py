@@ -13,13 +13,15 @@ import numpy as np
 from stabilize.core import CameraPath, Float, Float16, Timeline
 from stabilize.errors import SolveError
 from stabilize.geometry.crop import IDENTITY, relax_edge_wobble
+from stabilize.geometry.similarity import to_complex
+from stabilize.geometry.turn import with_turns
 from stabilize.notes import path as path_notes
 from stabilize.notes.messages import Message
 from stabilize.path.crop_solver.chosen_view import check_lock_time, chosen_frame, with_frame_unbent
 from stabilize.path.crop_solver.corridor import add_hold_mosaics, leaves_corridor, with_coverage
-from stabilize.path.crop_solver.distortion import without_masked_wobble
 from stabilize.path.crop_solver.inputs import SolverInput, solver_input
 from stabilize.path.crop_solver.loop import solve_shot
+from stabilize.path.crop_solver.shrink import shrink_into_frame
 from stabilize.path.crop_solver.wobble_room import within_crop_limit
 from stabilize.path.parameters import DEFAULT_PARAMETERS, PathParameters
 from stabilize.path.shot_names import describe_shot
@@ -39,8 +41,6 @@ def solve_path(
     progress: SolverProgress | None = None,
     *,
     error: Float | None = None,
-    wobble_s: float = 0.0,
-    log_weight: Float | None = None,
     rendered: Timeline | None = None,
     parameters: PathParameters = DEFAULT_PARAMETERS,
 ) -> SimilarityPath:
@@ -53,8 +53,6 @@ def solve_path(
         config: The user's settings.
         progress: Called after each shot with the number of frames done and their total.
         error: (n-1,) standard error of each step, in units of half the long side. None means that all are exact.
-        wobble_s: Time scale of the wobble, if its slow part is to be corrected only where that pays; otherwise 0.
-        log_weight: (n,) weight of a gyro log in each frame, from 0 to 1. With a log, all of the wobble is corrected.
         rendered: All frames that the renderer sees, if `camera` leaves out duplicates.
         parameters: The tunable thresholds.
 
@@ -64,7 +62,7 @@ def solve_path(
     chosen = None if config.lock_at_s is None else _chosen_among(camera.timeline, rendered, config.lock_at_s)
     camera = camera if chosen is None else with_frame_unbent(camera, chosen)
     data = replace(solver_input(camera, config, parameters=parameters), error=error, chosen_frame=chosen)
-    camera = _with_croppable_wobble(without_masked_wobble(camera, data, wobble_s, log_weight), config, parameters)
+    camera = _with_croppable_wobble(camera, config, parameters)
     data = replace(data, camera=replace(data.camera, wobble=camera.wobble))
     path = solve_shots(data, camera, progress, rendered)
     is_default_time = config.auto_smoothness and (path.crop_pose != IDENTITY).any()
@@ -106,6 +104,13 @@ def solve_shots(
     if config.model == "translation":  # Each shot has a static zoom, and no roll within the solver's tolerance.
         pose[:, :2] = pose[:, 0].min(), 0
     notes = _failure_notes(camera, failures)
+    if data.camera.lens is not None:
+        camera = with_turns(replace(camera, lens=data.camera.lens.only_in(is_solved)), to_complex(pose)[:, 1])
+        # The constraints allow for the usual error of a mesh that holds a turn. This makes sure of it.
+        for shot in shots if data.is_cropped else ():
+            if is_solved[shot.start]:
+                is_uniform = config.zoom == "static" or config.tripod
+                pose[shot] = shrink_into_frame(camera, shot, pose[shot], is_uniform, data.output_margin)
     return SimilarityPath(
         camera, pose, notes, border=config.output_border, margin=data.output_margin, coverage=coverage
     )

@@ -12,9 +12,9 @@ import numpy as np
 
 from stabilize.core import Float
 from stabilize.geometry.crop import half_size, half_span, margins, output_span
-from stabilize.geometry.similarity import Complex, real_points, to_real
+from stabilize.geometry.similarity import Complex, poses_from_frame, real_points, to_real
 from stabilize.geometry.smoothing import running_sum
-from stabilize.path.crop_solver.chosen_view import largest_upright_view, poses_from_frame
+from stabilize.path.crop_solver.chosen_view import largest_upright_view
 from stabilize.path.crop_solver.constraints import SAFETY_UNITS
 from stabilize.path.crop_solver.corridor import leaves_corridor
 from stabilize.path.crop_solver.full_frame import fill_room

@@ -8,4 +8,5 @@ planner      decides the crop of one shot, and keeps it within the frame, with t
   policy       moves it, by a trained network
   smoothness   limits the smoothing time to what the policy knows
   room         says how far it can move, and fits the wobble beside it
+  turning      makes its shift a turn of the view, as far as the room allows
 """

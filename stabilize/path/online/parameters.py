@@ -98,6 +98,18 @@ class FreezeParameters:
 
 
 @dataclass(frozen=True)
+class TurningParameters:
+    """When the view slides instead of turning (`online.turning`). The values were chosen on the tuning clips."""
+
+    slow_s: float = 1.5
+    """Time constant of the slow part of the crop's shift. The rest always turns the view."""
+    recovery_s: float = 3.0
+    """Time constant with which the slow part turns the view again, after room was short."""
+    kept_s: float = 10.0
+    """The same for a slide that has kept the perspective still while the lens was found. It is too slow to be seen."""
+
+
+@dataclass(frozen=True)
 class OnlineParameters:
     """All parameters of the online solver. They are a group of `PathParameters`."""
 
@@ -113,3 +125,5 @@ class OnlineParameters:
     """Measures the shake for the zoom."""
     freeze: FreezeParameters = field(default_factory=FreezeParameters)
     """Finds the duplicate frames that are not shifted along the path."""
+    turning: TurningParameters = field(default_factory=TurningParameters)
+    """When the view slides instead of turning."""

@@ -11,7 +11,8 @@ import numpy as np
 from stabilize.core import Float, Float16, FrameGeometry
 from stabilize.core.outlook import Outlook
 from stabilize.geometry.crop import half_span, output_span, relax_edges
-from stabilize.geometry.similarity import to_complex
+from stabilize.geometry.similarity import Complex, complex_points, real_points, to_complex, to_real
+from stabilize.geometry.smoothing import running_sum
 from stabilize.geometry.warp import window_margin
 from stabilize.path.crop_solver.inputs import apply_strength, stored_strength
 from stabilize.path.online.corridor import Corridor, CorridorFollower, HorizonFollower, within_room
@@ -19,6 +20,7 @@ from stabilize.path.online.following import SubjectFollowing
 from stabilize.path.online.policy import SAMPLE_TIMES_S, STATE_SIZE, Observation, advise, bundled_weights
 from stabilize.path.online.room import fitting_wobble, roll_room, scaled_wobble, shift_room, wobble_reach
 from stabilize.path.online.smoothness import LOG_SMOOTHNESS_MAX
+from stabilize.path.online.turning import ViewTurning
 from stabilize.path.online.zoom import DynamicZoom
 from stabilize.path.parameters import DEFAULT_PARAMETERS, PathParameters
 from stabilize.settings import PathConfig
@@ -43,6 +45,7 @@ class Planner:
         self._framing = CorridorFollower(margin, parameters)
         self._horizon = HorizonFollower(parameters.online.control)
         self._zoom = DynamicZoom(self._frame, self._output, parameters.online)
+        self._turning = ViewTurning(geometry, self._output, parameters.online.turning)
         self._offset, self._velocity = np.zeros(3), np.zeros(3)  # of the crop, and of the output per second
         self._middle = np.zeros(3)  # of the last frame's room
         self._used = 0.0  # the largest fraction of that room which the last shift used
@@ -50,10 +53,10 @@ class Planner:
         self._age_s = 0.0
         self._reach = np.zeros(2)  # how far the wobble has lately moved the frame's edges outwards
 
-    def decide(self, outlook: Outlook, config: PathConfig) -> tuple[Float, Float16]:
-        """Return the due frame's crop pose (4,), and its wobble (rows, cols, 2). Their warp is inside the frame.
+    def decide(self, outlook: Outlook, config: PathConfig) -> tuple[Float, Float16, Float]:
+        """Return the due frame's crop pose (4,), its wobble (rows, cols, 2), and the camera's step (4,) into it.
 
-        `config` has no keyframes.
+        The wobble and the step include the turn of the view. The warp is inside the frame. `config` has no keyframes.
         """
         is_first, intervals_s = not outlook.position, outlook.interval_s[outlook.position :]
         wobble = relax_edges(outlook.wobble[None].copy())[0] if config.model == "mesh" else outlook.wobble
@@ -64,6 +67,8 @@ class Planner:
             returned = np.interp(outlook.blind_s, BLIND_S, (0, min(intervals_s[0] / RETURN_S, 1)))
             self._offset = self._offset + returned * (self._middle - self._offset)
 
+        last_shift = complex(*self._offset[:ROLL])
+        self._turning.set_lens(outlook.lens, last_shift)
         moves = self._moves(outlook, config)
         framing, horizon, framed_scale = self._corridors(outlook, config)
         reserved = self._reach + self._room_for_tilt(horizon) * self._output[::-1]
@@ -76,15 +81,28 @@ class Planner:
         self._move(outlook, config, still, 1 - crop, usable=usable, corridors=(framing, horizon))
         scale, roll = 1 - crop[0], self._offset[ROLL]
         pose = np.array([scale * np.cos(roll), scale * np.sin(roll), *self._offset[:ROLL]])
+
+        shifts = complex(*pose[2:]) + running_sum(self._coasting(complex_points(moves[:ROLL].T), intervals_s)[1:])
+        room = shift_room(self._frame, self._output, np.full(1, scale), np.full(1, roll))
+        expected = np.hstack([np.tile(pose[:2], (len(shifts), 1)), real_points(shifts).clip(-room, room)])
+        self._turning.advance(expected, complex(*self._middle[:ROLL]), intervals_s[0])
+        wobble = self._turning.turned(wobble, shifts[0])
+        step = self._turning.steps(to_complex(outlook.step[outlook.position, None]), np.array([last_shift, shifts[0]]))
         fit = fitting_wobble if config.model == "mesh" else scaled_wobble
-        return pose, fit(wobble, pose, self._geometry, self._output)
+        return pose, fit(wobble, pose, self._geometry, self._output), to_real(step)[0]
+
+    def _coasting(self, shift: Complex, intervals_s: Float) -> Complex:
+        """Return how the crop moves (n,) with the camera's shifts if the output keeps its velocity."""
+        return np.asarray(shift - complex(*self._velocity[:ROLL]) * intervals_s)
 
     def _moves(self, outlook: Outlook, config: PathConfig) -> Float:
         """Return the motion (3, n) at the crop's centre that is to be stabilised, into the due and the later frames."""
         step = self._following.steps(outlook, config)
         step = apply_strength(step, stored_strength(config.strength, self._geometry), np.zeros(len(step)))
-        factor, shift = to_complex(step).T
-        shift = shift + (factor - 1) * complex(*self._offset[:ROLL])
+        steps, offset = to_complex(step), complex(*self._offset[:ROLL])
+        offsets = offset + running_sum(self._coasting(steps[:, 1], outlook.interval_s[outlook.position :]))
+        factor, shift = self._turning.steps(steps, offsets).T
+        shift = shift + (factor - 1) * offset
         return np.array([shift.real, shift.imag, np.angle(factor)])
 
     def _corridors(self, outlook: Outlook, config: PathConfig) -> tuple[Corridor | None, Corridor | None, float]:

@@ -83,7 +83,7 @@ class OnlineSolver:
             interval_s = outlook.interval_s.copy()
             interval_s[position] += self._frozen_s
             outlook, self._frozen_s = replace(outlook, interval_s=interval_s), 0.0
-        self._last = SteadyFrame(*self._planner.decide(outlook, config), outlook.step[position])
+        self._last = SteadyFrame(*self._planner.decide(outlook, config))
         return self._last
 
     def _is_frozen(self, outlook: Outlook, config: PathConfig) -> bool:

@@ -87,6 +87,8 @@ class FramingParameters:
     followed where there is no subject. Weights are per frame, as multiples of the crop's price.
     """
 
+    slide_sigma_s: float = 1.0
+    """The window slides to the corridor's middle, smoothed by a Gaussian of this time. From there it turns the view."""
     subject_hold_s: float = 2.0
     """Time before and after a subject is detected in which the window stays with it, since it may only have paused."""
     focus_hold_s: float = 0.5

@@ -15,11 +15,12 @@ from stabilize.fusion.gyro.rotation_fields import RotationFields, rotation_field
 from stabilize.fusion.parameters import FusionParameters
 from stabilize.geometry.crop import IDENTITY
 from stabilize.geometry.lens_correction import LensCorrection
-from stabilize.geometry.rotation import CameraRotation, StatedLens
+from stabilize.geometry.rotation import CameraRotation, StatedLens, UnitLens
+from stabilize.geometry.turn import fast_shift, with_turns, without_turns
 from stabilize.path.crop_solver.hyperlapse import scale_wobble_window
 from stabilize.path.solvers import ROTATION_SOLVERS, is_default_or_plugin
 from stabilize.pipeline.rules import check_lock, check_model, check_quality
-from stabilize.pipeline.solve_plan import SolveInputs
+from stabilize.pipeline.solve_plan import SolveInputs, turns_view
 from stabilize.pipeline.sphere_rules import check_sphere_settings
 from stabilize.rendering.warp.size import reframed_geometry
 from stabilize.runtime import spool
@@ -43,6 +44,8 @@ class FusedMotion:
     """The motion that the gyro log predicts in those frames."""
     config: Config
     """The settings, adapted to the aspect ratio and the speed of the output."""
+    lens: UnitLens | None
+    """The lens of the frames of the camera path, if a log or a profile gives it."""
 
 
 def fuse_motion(inputs: SolveInputs) -> FusedMotion | SphereCamera:
@@ -74,6 +77,8 @@ def fuse_standard_quality(inputs: SolveInputs) -> FusedMotion:
         hold_duplicates=_duplicates_to_freeze(motion, config, parameters) & is_default_task,
         max_crop=max_crop,
         model=config.path.model,
+        turns=turns_view(config),
+        known_lens=prepared.lens,
         parameters=parameters,
     )
     return replace(prepared, camera=camera)
@@ -102,7 +107,8 @@ def _prepare_fusion(inputs: SolveInputs) -> FusedMotion:
     step = np.tile(IDENTITY, (len(motion.timeline) - 1, 1))
     wobble = spool.zeros((len(motion.timeline), *motion.mesh_shape, 2), np.float16)
     camera = CameraPath(motion.timeline, motion.geometry, step, wobble, tuple(motion.shots), subject=motion.subject)
-    return FusedMotion(camera, rotation, correction, motion, fields, config)
+    lens = inputs.lens.lens if gyro is None else gyro.lens
+    return FusedMotion(camera, rotation, correction, motion, fields, config, lens if correction is None else None)
 
 
 def _fuse_high_quality(inputs: SolveInputs) -> FusedMotion:
@@ -112,8 +118,10 @@ def _fuse_high_quality(inputs: SolveInputs) -> FusedMotion:
     check_quality(inputs.config, None if inputs.video is None else inputs.is_stereo)
     assert inputs.video is not None
     fused = fuse_standard_quality(inputs)
-    camera = refine_camera(
-        fused.camera,
+    # The dense correction would remove the fast part of the turn a second time.
+    shift = fast_shift(fused.camera, fused.config.fuse.wobble_s)
+    refined = refine_camera(
+        with_turns(fused.camera, shift),
         fused.correction,
         motion=inputs.motion,
         rotation=inputs.gyro,
@@ -122,7 +130,7 @@ def _fuse_high_quality(inputs: SolveInputs) -> FusedMotion:
         progress=inputs.progress,
         parameters=inputs.parameters.fusion.depth,
     )
-    return replace(fused, camera=camera)
+    return replace(fused, camera=without_turns(refined, fused.camera, shift))
 
 
 def _duplicates_to_freeze(motion: Motion, config: Config, parameters: FusionParameters) -> NDArray[np.bool_]:

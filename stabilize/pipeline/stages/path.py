@@ -6,6 +6,7 @@ The solver enforces the crop limit. For the default one, see `frame_constraints`
 from __future__ import annotations
 
 from collections.abc import Iterator
+from dataclasses import replace
 from functools import partial
 
 import numpy as np
@@ -15,6 +16,7 @@ from stabilize.core.outlook import Outlook
 from stabilize.core.sphere_camera import SphereCamera
 from stabilize.fusion.camera_path import vertex_flow
 from stabilize.fusion.parameters import FusionParameters
+from stabilize.geometry.turn import fast_shift, with_turns
 from stabilize.path.measure import SolvedPath
 from stabilize.path.mismatch import with_mismatch
 from stabilize.path.solvers import SolverTask, run_solver
@@ -34,7 +36,8 @@ def smooth_path(fused: FusedMotion | SphereCamera, inputs: SolveInputs) -> Solve
 
     camera, motion, config = fused.camera, fused.motion, fused.config
     if config.path.invented_limit is not None:
-        camera = with_mismatch(camera, motion, parameters.path.coverage)
+        steadied = with_turns(camera, fast_shift(camera, config.fuse.wobble_s))
+        camera = replace(camera, mismatch=with_mismatch(steadied, motion, parameters.path.coverage).mismatch)
     speed_up = config.render.hyperlapse
     task = SolverTask(
         camera,

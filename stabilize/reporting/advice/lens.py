@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from stabilize.geometry.rotation import StatedLens
 from stabilize.notes.gyro import lens_not_used
 from stabilize.notes.messages import Option
 from stabilize.notes.note import Note
@@ -9,11 +10,11 @@ from stabilize.path.solvers import ROTATION_SOLVERS
 from stabilize.settings.config import Config
 
 
-def lens_notes(config: Config, profile_notes: tuple[Note, ...]) -> tuple[Note, ...]:
-    """Return the notes on the profile of the lens correction, or else one for each lens setting that has no effect."""
+def lens_notes(config: Config, stated: StatedLens) -> tuple[Note, ...]:
+    """Return the notes on the profile that was used, or else one for each lens setting that has no effect."""
     if config.path.solver in ROTATION_SOLVERS:
         return ()
-    if config.path.lens_correction != 0:
-        return profile_notes
+    if config.path.lens_correction != 0 or stated.lens is not None:
+        return stated.notes
     values = {Option("--lens"): config.gyro.lens, Option("--focal"): config.gyro.focal_px}
     return tuple(lens_not_used(option) for option, value in values.items() if value is not None)

@@ -102,7 +102,10 @@ def test_the_shutter_goes_into_the_wobble_and_not_into_the_path() -> None:
     turned, last_line = shake(rng, 0.01), rng.normal(0, 0.005, (FRAMES, 2))
     lag = np.linspace(-1, 1, ROWS)[None, :, None, None] * last_line[:, None, None]
     bent = motion(turned)
-    bent.mesh[:] = (lag[1:] - lag[:-1]).astype(np.float16)  # to first order
+    half_height = 9 / 16
+    height = np.linspace(-1, 1, ROWS)[:, None] / (1 + last_line[:-1, 1] / half_height)  # of the nodes, when rectified
+    later_lag = (height + turned[:, 1] / half_height)[..., None] * last_line[1:]
+    bent.mesh[:] = (later_lag - height[..., None] * last_line[:-1]).swapaxes(0, 1)[:, :, None]
     path = fused(bent, rotation_fields(log(turned, last_line), (ROWS, COLS)))
     np.testing.assert_allclose(steps(path), turned, atol=3e-4)
     np.testing.assert_allclose(path.wobble, np.broadcast_to(lag, path.wobble.shape), atol=2e-3)

@@ -69,8 +69,9 @@ def test_a_pan_goes_on_through_a_gap(look_ahead):
 
 def test_with_enough_look_ahead_the_wobble_is_the_offline_one():
     rng, visual = np.random.default_rng(2), motion(np.zeros((FRAMES - 1, 2)))
-    skew = np.linspace(-1, 1, ROWS)[:, None, None] * rng.normal(0, 0.003, (FRAMES, 1, 1, 2))
-    visual.mesh[:] = np.diff(skew, axis=0)
+    # Only a whole video has the homography part smoothed for longer, so this wave has none.
+    wave = np.cos(4 * np.pi * (np.arange(ROWS) + 0.5) / ROWS)[:, None, None]
+    visual.mesh[:] = np.diff(wave * rng.normal(0, 0.003, (FRAMES, 1, 1, 2)), axis=0)
     offline, online = camera_path(visual, Config().fuse).wobble[30:60], streamed(visual, look_ahead=30)[1][30:60]
     assert np.std(online - offline, dtype=float) < 0.1 * np.std(offline, dtype=float)
 

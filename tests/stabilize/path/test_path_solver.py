@@ -176,35 +176,6 @@ def test_the_crop_does_not_breathe_with_the_camera() -> None:
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize(
-    ("sway", "frequency_hz", "is_corrected"), [(0, 0.7, True), (0.05, 0.7, False), (0.05, 6, True)]
-)
-def test_only_slow_wobble_in_a_swaying_output_is_left(sway: float, frequency_hz: float, is_corrected: bool) -> None:
-    time_s, steps = np.arange(120) / 30, np.tile([1.0, 0, 0, 0], (119, 1))
-    steps[:, 2] = sway * np.sin(3 * time_s[1:])
-    camera = camera_of(steps)
-    stretch = np.linspace(-0.005, 0.005, camera.wobble.shape[1])[:, None]
-    camera.wobble[..., 1] = np.sin(2 * np.pi * frequency_hz * time_s)[:, None, None] * stretch
-    path = solve_path(camera, PathConfig(), wobble_s=0.3)
-    before, after = (one.wobble[20:-20, 2, 8, 1].astype(float).std() for one in (camera, path.camera))
-    assert after > 0.98 * before if is_corrected else after < 0.5 * before
-    assert stays_inside(path)
-
-
-@pytest.mark.slow
-def test_a_log_has_the_slow_wobble_corrected_only_where_it_is_used() -> None:
-    time_s, steps = np.arange(360) / 30, np.tile([1.0, 0, 0, 0], (359, 1))
-    steps[:, 2] = 0.05 * np.sin(3 * time_s[1:])
-    camera = camera_of(steps)
-    stretch = np.linspace(-0.005, 0.005, camera.wobble.shape[1])[:, None]
-    camera.wobble[..., 1] = np.sin(2 * np.pi * 0.7 * time_s)[:, None, None] * stretch
-    path = solve_path(camera, PathConfig(), wobble_s=0.3, log_weight=1.0 * (time_s < 6))
-    before, after = (one.wobble[:, 2, 8, 1].astype(float) for one in (camera, path.camera))
-    assert after[20:100].std() > 0.98 * before[20:100].std()
-    assert after[260:340].std() < 0.5 * before[260:340].std()
-
-
-@pytest.mark.slow
 def test_sway_in_x_and_y_does_not_turn_a_step_in_roll_into_a_lasting_tilt() -> None:
     time_s, step = np.arange(300) / 30, shaky_steps(300, 1, 0.003, 0)
     step[:, 2:] += np.diff(0.05 * np.sin(np.outer(time_s, (3, 4))), axis=0)

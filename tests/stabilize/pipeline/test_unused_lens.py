@@ -17,8 +17,10 @@ PROFILE = SAVED / "5eb91fd" / "lens.json"
     [
         ({}, False),
         ({"lens": PROFILE.parent}, True),
-        ({"lens": PROFILE}, True),
-        ({"focal": 500}, True),
+        ({"lens": PROFILE}, False),
+        ({"focal": 500}, False),
+        ({"lens": PROFILE, "model": "similarity"}, True),
+        ({"focal": 500, "solver": "online"}, True),
         ({"lens": PROFILE, "lens_correction": 0.5}, False),
         ({"focal": 500, "solver": "rotation"}, False),
     ],
