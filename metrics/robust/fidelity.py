@@ -86,7 +86,8 @@ def _nearest_gain(out: Gray, warped_in: Gray, border: Gray) -> NDArray[np.float3
     _, nearest = cv2.distanceTransformWithLabels(
         (~is_usable).astype(np.uint8), cv2.DIST_L2, 3, labelType=cv2.DIST_LABEL_PIXEL
     )
-    return np.asarray(after / np.maximum(before, 1e-3))[nearest - 1]
+    gains = after / np.maximum(before, 1e-3)
+    return np.asarray(gains[nearest - 1], np.float32)
 
 
 def sharpness(out: Gray, ref: Gray, B_out_in: Matrix, inside: Gray | None = None) -> float | None:

@@ -124,6 +124,7 @@ class Records:
             sharpness=np.array(self._sharpness, np.float32),
             matches=Matches(**{name: matches[name] for name in MATCH.names or ()}),
             subject=subject,
+            has_key_frames=None,  # the records do not say how the frames were tracked
         )
 
 
