@@ -2,6 +2,7 @@
 
 from dataclasses import dataclass, replace
 
+import cv2
 import numpy as np
 from scipy.interpolate import RegularGridInterpolator
 from scipy.ndimage import gaussian_filter1d
@@ -39,16 +40,31 @@ class SwayingCamera:
 
     def follow(self, frame, points):
         """Return where points (k, 2) of a frame are in the next one."""
-        radius = np.hypot(*points.T)[:, None] + 1e-9
-        angle = radius / self.focal(frame / FPS)
-        angle = angle if self.is_fisheye else np.arctan(angle)
-        world = self._at_rows(frame, points).apply(np.hstack([points / radius * np.sin(angle), np.cos(angle)]))
+        world = self._at_rows(frame, points).apply(self._rays(frame, points))
         for _ in range(3 if self.readout_s else 1):
             ray = self._at_rows(frame + 1, points).inv().apply(world)
             radius = np.hypot(*ray[:, :2].T)[:, None] + 1e-12
             angle = np.arctan2(radius, ray[:, 2:])
             points = self.focal((frame + 1) / FPS) * ray[:, :2] / radius * (angle if self.is_fisheye else np.tan(angle))
         return points
+
+    def film(self):
+        """Return the grey frames of a random texture on a sphere, for a global shutter and a fixed focal length."""
+        noise = np.random.default_rng(0).uniform(0, 255, (200, 300)).astype(np.uint8)
+        texture = cv2.resize(noise, None, fx=8, fy=8, interpolation=cv2.INTER_CUBIC)
+        pixels = np.mgrid[:360, :640][::-1].reshape(2, -1).T + 0.5 - HALF
+        rays = self._rays(0, pixels).reshape(360, 640, 3).astype(np.float32)
+        frames = []
+        for matrix in self.orientation(np.arange(FRAMES) / FPS).as_matrix():
+            x, y, z = cv2.split(cv2.transform(rays, matrix))
+            frames.append(cv2.remap(texture, 1200 + 600 * np.arctan2(x, z), 800 + 600 * np.arcsin(y), cv2.INTER_LINEAR))
+        return np.array(frames)
+
+    def _rays(self, frame, points):
+        radius = np.hypot(*points.T)[:, None] + 1e-9
+        angle = radius / self.focal(frame / FPS)
+        angle = angle if self.is_fisheye else np.arctan(angle)
+        return np.hstack([points / radius * np.sin(angle), np.cos(angle)])
 
     def _at_rows(self, frame, points):
         return self.orientation(frame / FPS + self.readout_s * points[:, 1] / (2 * HALF[1]))

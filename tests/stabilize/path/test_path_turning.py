@@ -3,6 +3,7 @@
 from dataclasses import replace
 from functools import cache
 
+import cv2
 import numpy as np
 import pytest
 
@@ -111,6 +112,16 @@ def test_a_hold_stands_still_at_the_corners(camera, readout_s):
 )
 def test_every_route_holds_a_wide_lens(options):
     assert remaining_px(ULTRAWIDE, **options) < 0.15
+
+
+@slow
+@pytest.mark.parametrize(("options", "limit_px"), [({}, 0.25), ({"tripod": True}, 0.15)], ids=str)
+def test_the_rendered_corners_of_a_filmed_hold_stand_still(options, limit_px):
+    output = stabilize.stabilize_array(ULTRAWIDE.film(), fps=FPS, **options).frames[15:-15].astype(np.float32)
+    for x, y in (CORNERS + HALF - 32).astype(int):
+        patches = output[:, y : y + 64, x : x + 64]
+        shifts = [cv2.findTransformECC(patches[0], patch, None, cv2.MOTION_TRANSLATION)[1][:, 2] for patch in patches]
+        assert np.hypot(*np.std(shifts, axis=0)) < limit_px
 
 
 @slow
