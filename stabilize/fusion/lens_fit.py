@@ -85,7 +85,8 @@ class LensFit:
         rows = self.rows(flow.mean(axis=1), flow)
         values = np.zeros(2)
         for _ in range(2 * LINEARISATIONS):
-            values = self._clip(np.linalg.lstsq(*self._normal_equations(rows.T @ rows, values), rcond=None)[0])
+            solution = np.linalg.lstsq(*self._normal_equations(rows.T @ rows, values), rcond=None)[0]
+            values = self._clip(np.asarray(solution, np.float64))
         return values
 
     def estimate(self, moments: Float, duration_s: float, known: Float | None, start: Float) -> Float:

@@ -67,7 +67,7 @@ class ViewTurning:
         if self._lens is None:
             return wobble
         turned = turned_wobble(wobble[None], np.array([shift]), self._sliding_lens(1), self._geometry.half_extent)
-        return turned[0].astype(np.float16)
+        return np.asarray(turned[0], np.float16)
 
     def _sliding_lens(self, count: int) -> ViewLens:
         assert self._lens is not None

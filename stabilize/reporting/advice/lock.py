@@ -9,13 +9,13 @@ import numpy as np
 from stabilize.core import Motion
 from stabilize.core.motion import shot_containing
 from stabilize.geometry.crop import half_span, output_span
-from stabilize.geometry.similarity import Complex, to_complex
+from stabilize.geometry.similarity import Complex, poses_from_frame, to_complex
 from stabilize.geometry.smoothing import gaussian_mean, in_frames, true_runs
 from stabilize.notes import path as notes
 from stabilize.notes.messages import Option
 from stabilize.notes.note import Note
 from stabilize.notes.path import MAX_CROP_MOST, round_up_limit
-from stabilize.path.crop_solver.chosen_view import chosen_frame, largest_upright_view, poses_from_frame
+from stabilize.path.crop_solver.chosen_view import chosen_frame, largest_upright_view
 from stabilize.path.crop_solver.tripod import largest_still_view
 from stabilize.path.diagnose import shown_steps, without_intended_motion
 from stabilize.path.measure import SolvedPath, path_steps
