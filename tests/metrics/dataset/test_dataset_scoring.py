@@ -226,7 +226,9 @@ def test_the_key_depends_only_on_content_and_mode(dataset: Path, tmp_path: Path)
 
 
 @pytest.mark.slow
-def test_a_crashed_process_loses_only_its_own_clip(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_a_crashed_process_loses_only_its_own_clip(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capfd: pytest.CaptureFixture[str]
+) -> None:
     (tmp_path / "finished").mkdir()
     files = [tmp_path / f"{name}.mkv" for name in ("a", "deadly", "b")]
     for file in files:
@@ -236,7 +238,8 @@ def test_a_crashed_process_loses_only_its_own_clip(tmp_path: Path, monkeypatch: 
     monkeypatch.setattr(state, "fingerprint", lambda job, mode: job.clip)
     outcomes = run.score_dataset(jobs, "robust", tmp_path / "finished", run.processes(2))
     assert [o.judgement is None for o in outcomes] == [False, True, False]
-    assert "exit code 9" in outcomes[1].error and "corrupt macroblock" in outcomes[1].error
+    assert "exit code 9" in outcomes[1].error
+    assert "corrupt macroblock" in capfd.readouterr().err  # workers share our standard error
 
 
 def outcome(method: str, clip: str, value: float | None) -> run.Outcome:
