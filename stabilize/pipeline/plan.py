@@ -103,10 +103,10 @@ def plan_run(source: Source, config: Config | None, request: Request, saved: Sta
             if has_moving_regions(config.motion):
                 MovingRegions(info, eye, config.motion)  # refuses masks of another length or aspect ratio
     else:
-        border, reshaped = saved.border, any(saved.margin)
+        window, border, reshaped = saved.margin, saved.border, any(saved.margin)
         check_area(info, saved.geometry, config.decode, render.remove_bars)
     check_rules(config, request, border=border, stereo=video.stereo is not None, reshaped=reshaped)
-    output = with_sphere_output(retimed(info, render), render)
+    output = replace(with_sphere_output(retimed(info, render), render), hides_content=render.hides_content(window))
     check_output_length(output, video.frames, info.duration_s)
     plan = RunPlan(config, request, whole, info, output, planned_size(video, path, render), border)
     # A saved path decides the size itself, and no analysis delays the renderer's own check.

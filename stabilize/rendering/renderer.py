@@ -72,7 +72,8 @@ class FrameRenderer:
     def __init__(self, info: MediaInfo, path: StablePath, config: RenderConfig, *, masks: bool = False) -> None:
         self.info = _analysed_input(info, path, config)
         """The input as it is read."""
-        self.output = with_sphere_output(retimed(self.info, config), config, path)
+        output = with_sphere_output(retimed(self.info, config), config, path)
+        self.output = replace(output, hides_content=config.hides_content(path.margin))
         """The input on the clock of the output, and with its colours."""
         scaled = plan_scaling(self.info, path, config)
         self.size, self.path, self._form, self._framing = scaled.size, scaled.path, scaled.form, scaled.framing

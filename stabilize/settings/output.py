@@ -268,6 +268,10 @@ class RenderConfig(Settings):
         """Whether the warped frames get a LUT, FFmpeg filters or another colour description."""
         return any(getattr(self, name) for name in FILTER_FIELDS)
 
+    def hides_content(self, margin: tuple[int, int]) -> bool:
+        """Return whether the user may be hiding a part of the scene. A negative `margin` is a reframed window."""
+        return self.vf is not None or self.view is not None or self.remove_bars or min(margin) < 0
+
     def without_filters(self) -> RenderConfig:
         """Return the settings for which `has_filters` is false."""
         unset: dict[str, Any] = dict.fromkeys(FILTER_FIELDS)

@@ -97,7 +97,8 @@ def relay(
     route = LiveRoute(planned_format(plan), gyro=None if log is None else _gyro(log, feed, plan, notes.append))
     captions = CaptionRelay()
     steady = routed_frames(route, captions.collect(feed))
-    source, header = opened.input, opened.header
+    source = replace(opened.input, info=replace(opened.input.info, hides_content=plan.output.hides_content))
+    header = opened.header
     if plan.filters is not None:
         steady = plan.filters.apply(steady)
         source, header = replace(source, info=replace(source.info, video=plan.output.video)), None

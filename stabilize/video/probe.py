@@ -208,6 +208,8 @@ class MediaInfo:
     """Whether the output is tagged as a preview, which the next one may replace."""
     is_recorded_in_output: bool = field(default=True, kw_only=True)
     """Whether the output records this file's fingerprint, by which `metrics` finds its input."""
+    hides_content: bool = field(default=False, kw_only=True)
+    """Whether the user filters or crops the output, so that other images of the scene could reveal what it hides."""
     camera_data: CameraData = field(default=NO_CAMERA_DATA, kw_only=True)
     """What the camera has stored in an MP4 or QuickTime file outside of its tracks and tags."""
     pace: TimeMap = NORMAL_SPEED

@@ -139,7 +139,7 @@ def write_joined(
             track.finish()
     if container.is_quicktime:
         copy_descriptions(first.info.path, target, [one.tag for one in first.tracks if one.kind == "data"])
-        copy_user_data(first.info.path, target, first.info.camera_data, keeps_times=False)
+        copy_user_data(first.info.path, target, first.info.camera_data, keeps_times=False, keeps_images=True)
     if container.is_matroska and first.info.video.sample_aspect_ratio != 1:
         set_pixel_aspect(target, first.info.video.sample_aspect_ratio)
     if container.muxer == "avi" and (date := recording_date(first.info.metadata)):

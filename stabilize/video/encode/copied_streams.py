@@ -42,28 +42,20 @@ def _add_gopro_data(output: Any, time_base: Fraction) -> Any:
 class VideoCut:
     """Selects the packets of a video track that is copied from `start_s` to `stop_s`.
 
-    Decoding must begin at a key frame. If the output `has_edit_list`, that is the last one before the start, and the
-    frames up to the start are hidden. Otherwise it is the first one after the start.
+    It keeps no frame outside of that range, which an edit list would only hide. The copy therefore begins at the first
+    key frame in the range, and ends before the first packet beyond it, on which later ones may depend.
     """
 
-    def __init__(self, start_s: Fraction, stop_s: Fraction | float, *, has_edit_list: bool) -> None:
-        self._start_s, self._stop_s, self._has_edit_list = start_s, stop_s, has_edit_list
-        self._since_key_frame: list[Any] = []
-        self._has_begun = False
+    def __init__(self, start_s: Fraction | float, stop_s: Fraction | float) -> None:
+        self._start_s, self._stop_s = start_s, stop_s
+        self._has_begun = self._has_ended = False
 
-    def feed(self, packet: Any) -> list[Any]:
-        """Take the next packet, and return those that are to be written now."""
+    def keeps(self, packet: Any) -> bool:
+        """Take the next packet, and return whether it is to be written."""
         if packet.pts is None:
-            return []
-        decoded_s = (packet.pts if packet.dts is None else packet.dts) * packet.time_base
-        if decoded_s >= self._stop_s:
-            return []
-        if self._has_begun:
-            return [packet]
-        is_shown = packet.pts * packet.time_base >= self._start_s
-        if packet.is_keyframe and (is_shown or self._has_edit_list):
-            self._since_key_frame = [packet]
-        elif self._since_key_frame:
-            self._since_key_frame.append(packet)
-        self._has_begun = is_shown and bool(self._since_key_frame)
-        return self._since_key_frame if self._has_begun else []
+            return False
+        time_s = packet.pts * packet.time_base
+        is_after_start = bool(time_s >= self._start_s)
+        self._has_begun |= is_after_start and packet.is_keyframe
+        self._has_ended |= time_s >= self._stop_s
+        return is_after_start and self._has_begun and not self._has_ended

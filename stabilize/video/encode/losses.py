@@ -12,7 +12,7 @@ from stabilize.video.audio.ambisonics import FIRST_ORDER_CHANNELS
 from stabilize.video.encode.codecs import Encoding
 from stabilize.video.encode.containers import Container
 from stabilize.video.encode.streams import embedded_date, gps_position, keeps_times, output_time_base
-from stabilize.video.encode.track_plan import check_tracks
+from stabilize.video.encode.track_plan import REVEALING, check_tracks, reveals_in_stills
 from stabilize.video.metadata.colour import UNSPECIFIED
 from stabilize.video.metadata.sei import SEI_CODECS
 from stabilize.video.metadata.stereo import can_store_layout
@@ -127,6 +127,9 @@ def _camera_data(info: MediaInfo, container: Container) -> Iterator[Retention]:
     if data.timed_boxes and container.user_data:
         loss = output_notes.camera_data_lost(data.timed_boxes, "the times of its HiLights would be wrong")
         yield Retention("HiLights", keeps_times(info), loss)
+    if data.image_boxes and container.user_data:
+        loss = output_notes.camera_data_lost(data.image_boxes, f"with its thumbnail, {REVEALING}")
+        yield Retention("thumbnail", not reveals_in_stills(info), loss)
     if data.outside:
         yield Retention("trailer", False, output_notes.camera_data_lost(data.outside, "FFmpeg cannot write it"))
 

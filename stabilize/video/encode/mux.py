@@ -28,6 +28,7 @@ from stabilize.video.encode.encoder import FrameEncoder, ordinary_scheduling, wi
 from stabilize.video.encode.output_plan import OutputPlan
 from stabilize.video.encode.remux import TrackCopy, trim_range_s
 from stabilize.video.encode.streams import copy_tags, embedded_date, gps_position, keeps_times, open_output, source_tags
+from stabilize.video.encode.track_plan import reveals_in_stills
 from stabilize.video.metadata.camera_boxes import NO_CAMERA_DATA, copy_descriptions, copy_user_data
 from stabilize.video.metadata.camera_date import add_avi_date, add_mdpm_date
 from stabilize.video.metadata.matroska import set_pixel_aspect, set_sphere
@@ -178,7 +179,8 @@ class OutputFile(GeneratorContext):
             if not copy_descriptions(info.path, file, self._copy.data_codes):
                 yield "the format of the data tracks"
             camera_data = info.camera_data if container.user_data else NO_CAMERA_DATA
-            if not copy_user_data(info.path, file, camera_data, keeps_times=keeps_times(info)):
+            kept = {"keeps_times": keeps_times(info), "keeps_images": not reveals_in_stills(info)}
+            if not copy_user_data(info.path, file, camera_data, **kept):
                 yield "the camera's user data"
             position = gps_position(info.metadata)
             if position and not add_position(file, position):

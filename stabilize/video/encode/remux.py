@@ -104,8 +104,10 @@ class TrackCopy:
             self.data_codes.append(track.tag)
         elif track.kind == "video" and not track.is_cover:
             target.disposition &= ~Disposition.default  # players are to choose the stabilised track
-            start_s = max(self._start_s, self._info.origin_s)
-            self._videos[stream.index] = VideoCut(start_s, self._stop_s, has_edit_list=self._container.negative_times)
+            # Frames that the input itself hides before its start can stay hidden.
+            keeps_lead = self._container.negative_times and not self._info.skipped_s
+            start_s = -math.inf if keeps_lead else max(self._start_s, self._info.origin_s)
+            self._videos[stream.index] = VideoCut(start_s, self._stop_s)
 
     def _add_tags(self, target: Any, stream: Any) -> None:
         target.metadata.update(output_tags(stream.metadata, self._info))
@@ -171,9 +173,9 @@ class TrackCopy:
         if not self._info.pace.is_as_filmed:
             stretch_packet(packet, self._info.pace)
         if index in self._videos:
-            for ready in self._videos[index].feed(packet):
-                shift_packet(ready, self._info.origin_s)
-                self._write(ready)
+            if self._videos[index].keeps(packet):
+                shift_packet(packet, self._info.origin_s)
+                self._write(packet)
             return
         if index not in self._covers:
             if self._info.is_part and not self._fit_into_part(packet):

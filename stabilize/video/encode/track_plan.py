@@ -17,6 +17,7 @@ _FILE_RECOVERY = "fdsc"  # GoPro's list of the packets in the input file
 # Tracks that every clip of a camera has and that players do not need, by four-character code. Their loss is a note.
 _AUXILIARY_DATA = {"mebx": "Apple's timed metadata", _FILE_RECOVERY: "GoPro's file recovery data"}
 _SPATIAL_AUDIO = "apac"  # Apple's; FFmpeg has no decoder
+REVEALING = "it could show what was trimmed, cropped or filtered out of the video"
 _COVER_CODECS = frozenset({"mjpeg", "png"})
 
 
@@ -114,7 +115,7 @@ def check_tracks(info: MediaInfo, container: Container) -> list[TrackPlan]:
         if info.scene_rotation is not None and (of_sphere := _sphere_track(track, container)):
             checked.append(of_sphere)
             continue
-        reason, codec, note = refusal(track, container), "", ""
+        reason, codec, note = refusal(track, container) or _disclosure(track, info), "", ""
         if reason and track.kind == "data" and track.tag in _AUXILIARY_DATA:
             note = output_notes.auxiliary_track_left_out(_AUXILIARY_DATA[track.tag])
         elif track.kind == "video" and not (track.is_cover or reason):
@@ -137,6 +138,17 @@ def check_tracks(info: MediaInfo, container: Container) -> list[TrackPlan]:
             codec = container.text
         checked.append(TrackPlan(track, reason, codec, note))
     return checked
+
+
+def _disclosure(track: Track, info: MediaInfo) -> str | None:
+    """Return why another image of the scene must not be copied, or None. A video track can be trimmed too."""
+    is_revealing = reveals_in_stills(info) if track.is_cover else track.kind == "video" and info.hides_content
+    return REVEALING if is_revealing else None
+
+
+def reveals_in_stills(info: MediaInfo) -> bool:
+    """Return whether a cover image or a thumbnail of the input could show something that the user has removed."""
+    return info.hides_content or info.is_part
 
 
 def _sphere_track(track: Track, container: Container) -> TrackPlan | None:

@@ -6,6 +6,7 @@ They are the maker's user data, such as GoPro's settings and HiLights, and the s
 from __future__ import annotations
 
 import os
+import re
 from collections.abc import Collection, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from pathlib import Path
@@ -27,6 +28,7 @@ _WRITTEN_BY_MUXER = _PADDING | {
 }
 _TEXT_TAG = b"\xa9"  # the first byte of the type of QuickTime's text tags
 _TEXT_HEAD_BYTES = 4  # length and language
+_IMAGE_START = re.compile(rb"\xff\xd8\xff[\xc0-\xfe]|\x89PNG|/9j/")  # JPEG, PNG, and JPEG in XMP's Base64
 TRAILER = "trailer"
 
 
@@ -40,6 +42,8 @@ class CameraData:
     """Those of them that hold times of the video: GoPro's HiLights."""
     outside: tuple[str, ...] = ()
     """Further boxes at the top of the file, and `TRAILER` for bytes after the last box. They are never copied."""
+    image_boxes: tuple[str, ...] = ()
+    """The boxes of user data that hold a thumbnail, as those of Canon, Nikon and Panasonic do."""
 
 
 NO_CAMERA_DATA = CameraData()
@@ -53,12 +57,14 @@ def find_camera_data(path: Path, tags: Mapping[str, str]) -> CameraData:
         boxes = [(kind, body) for kind, body in _user_data(file) if not _is_tag(kind, body, tags.values())]
         outside = tuple(dict.fromkeys(_outside_of_movie(file)))
     timed = (_name(kind) for kind, body in boxes if _has_hilights(kind, body))
-    return CameraData(tuple(_name(kind) for kind, _ in boxes), tuple(timed), outside)
+    images = (_name(kind) for kind, body in boxes if _IMAGE_START.search(body))
+    return CameraData(tuple(_name(kind) for kind, _ in boxes), tuple(timed), outside, tuple(images))
 
 
-def copy_user_data(source: Path, target: Path, data: CameraData, *, keeps_times: bool) -> bool:
-    """Copy the boxes of `data`, those with times only if these still hold. Returns False if there is no room."""
+def copy_user_data(source: Path, target: Path, data: CameraData, *, keeps_times: bool, keeps_images: bool) -> bool:
+    """Copy the boxes of `data`, those with times or images only if allowed. Returns False if there is no room."""
     names = set(data.boxes) - set(() if keeps_times else data.timed_boxes)
+    names -= set(() if keeps_images else data.image_boxes)
     if not names:
         return True
     with source.open("rb") as file:

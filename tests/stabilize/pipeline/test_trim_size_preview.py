@@ -79,7 +79,7 @@ def _sound(path: Path) -> list[np.ndarray]:
 
 
 @pytest.mark.slow
-def test_a_part_keeps_texts_on_screen_and_the_cover(tmp_path: Path) -> None:
+def test_a_part_keeps_texts_on_screen(tmp_path: Path) -> None:
     """Texts are shown from 0 to .15 and from .2 to .35 s."""
     clip = clipmaker.write(tmp_path / "clip.mkv", frames=25, subtitle="subrip")
     target = tmp_path / "part.mkv"

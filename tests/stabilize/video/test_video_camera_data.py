@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import io
+import json
 import shutil
 import struct
 from collections import Counter
@@ -30,6 +31,7 @@ from tests.recordings import NO_TEST_DATA, TEST_DATA
 from tests.stabilize.video import clipmaker, interlaced
 from tests.stabilize.video.boxes import SAMPLE_ENTRY, add, box, boxes, found
 from tests.stabilize.video.camera_files import captioned, captions_of, telemetry, two_videos
+from tests.stabilize.video.test_video_tracks_contract import cover_bytes, write_with_cover
 from tests.stabilize.video.transcoding import rewrite, transcode
 
 pytestmark = pytest.mark.slow
@@ -151,11 +153,46 @@ def shown_numbers(path: Path, track: int) -> dict[Fraction, int]:
         return {frame.pts * frame.time_base: clipmaker.number_of(frame.to_ndarray(format="gray")) for frame in frames}
 
 
-@pytest.mark.parametrize("suffix, first", [(".mp4", 3), (".mkv", 6)])
-def test_a_second_video_track_is_cut_where_it_can_be_decoded_and_stays_in_step(tmp_path, suffix, first):
+@pytest.mark.parametrize("suffix", [".mp4", ".mkv"])
+def test_a_second_video_track_is_cut_where_it_can_be_decoded_and_stays_in_step(tmp_path, suffix):
     target = stabilised(two_videos(tmp_path), tmp_path / f"out{suffix}", "--start", 0.12)
-    assert shown_numbers(target, 1) == {Fraction(number - 3, 25): 40 + number for number in range(first, 12)}
+    assert shown_numbers(target, 1) == {Fraction(number - 3, 25): 40 + number for number in range(6, 12)}
     assert probe(target).video.index == 0
+
+
+@pytest.mark.parametrize("end, last_kept", [(9, range(46, 49)), (6, ())], ids=["key frame", "no key frame"])
+def test_a_second_video_track_hides_no_frame_that_was_trimmed_off(tmp_path, end, last_kept):
+    target = stabilised(two_videos(tmp_path), tmp_path / "out.mp4", "--start", 0.12, "--end", end / 25)
+    with av.open(str(target), options={"ignore_editlist": "1"}) as container:
+        frames = container.decode(container.streams.video[1:]) if container.streams.video[1:] else ()
+        numbers = {clipmaker.number_of(frame.to_ndarray(format="gray")) for frame in frames}
+    assert numbers <= set(last_kept) and bool(numbers) == bool(last_kept)
+    assert len(shown_numbers(target, 0)) == end - 3
+
+
+HIDING = [("--vf", "drawbox=t=fill"), ("--aspect", "1:1"), ("--active-area", "0,0,64,48", "--remove-bars")]
+
+
+@pytest.mark.parametrize("command, words", [*(("run", one) for one in HIDING), *(("live", one) for one in HIDING[:2])])
+def test_a_second_video_track_does_not_reveal_what_the_output_hides(tmp_path, capsys, command, words):
+    assert run([command, str(two_videos(tmp_path)), "-o", str(tmp_path / "out.mp4"), "--json", *QUICK, *words]) == 0
+    assert "track_left_out" in {note["kind"] for note in json.loads(capsys.readouterr().out)["notes"]}
+    assert [track.kind for track in probe(tmp_path / "out.mp4").tracks] == ["video"]
+
+
+def test_nor_does_it_when_a_saved_window_is_rendered(tmp_path):
+    source = two_videos(tmp_path)
+    stabilize.render(source, stabilize.solve(stabilize.analyse(source), aspect="1:1"), tmp_path / "out.mp4")
+    assert [track.kind for track in probe(tmp_path / "out.mp4").tracks] == ["video"]
+
+
+@pytest.mark.parametrize("words", [(), HIDING[0], ("--start", 0.08)])
+def test_a_cover_and_a_thumbnail_are_kept_only_if_nothing_is_removed(tmp_path, words):
+    thumbnail = b"\xff\xd8\xff\xe1 the first frame"
+    source = add(write_with_cover(tmp_path / "in.mp4"), USER_DATA, box(b"CNTH", thumbnail) + box(b"LENS", b"wide"))
+    target = stabilised(source, tmp_path / "out.mp4", *words)
+    assert cover_bytes(target) == ([] if words else cover_bytes(source))
+    assert (thumbnail in target.read_bytes()) == (not words) and user_data(target)[b"LENS"] == b"wide"
 
 
 def test_a_second_video_track_is_joined(tmp_path):
