@@ -1,6 +1,6 @@
-"""Carry the Exif data and the ICC profile of an input image over to the output image.
+"""Carry the Exif and XMP data and the ICC profile of an input image over to the output image.
 
-Pillow reads and serialises both. It cannot encode colour with 16 bits, so OpenCV encodes PNG and TIFF, and the metadata
+Pillow reads and serialises them. It cannot encode colour with 16 bits, so OpenCV encodes PNG and TIFF, and the metadata
 is added to those bytes.
 """
 
@@ -19,6 +19,8 @@ import cv2
 from numpy.typing import NDArray
 from PIL import Image, PngImagePlugin
 from PIL.ExifTags import IFD, Base
+
+from stabilize.video.metadata.xmp import valid_xmp
 
 METADATA_SUFFIXES = (".jpg", ".jpeg", ".png", ".tif", ".tiff")  # of the formats in which it is written
 # Other tags of the main directory describe how the input is stored, such as its orientation and its strips.
@@ -40,6 +42,7 @@ ICC_SPACE = slice(16, 20)  # of a profile's header
 EXIF_PREFIX = b"Exif\0\0"  # which only JPEG has before the data
 JPEG_QUALITY = 95
 PNG_HEADER_BYTES = 33  # the signature and the chunk IHDR
+PNG_XMP_HEAD = b"XML:com.adobe.xmp" + bytes(5)  # the keyword; no compression, language or translation
 # Pillow raises all of these for damaged metadata.
 DAMAGE_ERRORS = (OSError, ValueError, TypeError, KeyError, AttributeError, SyntaxError, ArithmeticError, struct.error)
 
@@ -52,6 +55,8 @@ class ImageMetadata:
     """The main Exif directory, with the others as nested dictionaries."""
     icc_profile: bytes = b""
     """Empty if there is none."""
+    xmp: bytes | None = None
+    """None if there is none; empty if it cannot be copied."""
 
 
 def read_metadata(file: Path, *, keeps_colour: bool = True) -> ImageMetadata:
@@ -60,7 +65,7 @@ def read_metadata(file: Path, *, keeps_colour: bool = True) -> ImageMetadata:
     What is damaged is left out, and so is everything in a format that only FFmpeg reads, such as DPX.
     """
     tags: dict[int, Any] = {}
-    icc_profile = b""
+    icc_profile, xmp = b"", None
     with (
         suppress(*DAMAGE_ERRORS, Image.DecompressionBombError),
         warnings.catch_warnings(action="ignore"),
@@ -68,8 +73,10 @@ def read_metadata(file: Path, *, keeps_colour: bool = True) -> ImageMetadata:
     ):
         profile = image.info.get("icc_profile")
         icc_profile = profile if keeps_colour and isinstance(profile, bytes) else b""
+        if (packet := image.info.get("xmp")) and isinstance(packet, bytes):
+            xmp = valid_xmp(packet)
         tags = _valid_tags(image.getexif(), set() if keeps_colour else COLOUR_TAGS)
-    return ImageMetadata(tags, icc_profile)
+    return ImageMetadata(tags, icc_profile, xmp)
 
 
 def _valid_tags(exif: Image.Exif, dropped: set[Any]) -> dict[int, Any]:
@@ -102,18 +109,13 @@ def _exif_bytes(tags: dict[int, Any], exif: Image.Exif | None = None) -> bytes:
 
 def lost_metadata(file: Path, suffix: str) -> list[str]:
     """Return the names of an image's metadata that an output with this suffix will lack."""
-    metadata, has_xmp = read_metadata(file), False
-    with (
-        suppress(*DAMAGE_ERRORS, Image.DecompressionBombError),
-        warnings.catch_warnings(action="ignore"),
-        Image.open(file) as image,
-    ):
-        has_xmp = bool(image.info.get("xmp"))
+    metadata = read_metadata(file)
     is_written = suffix.lower() in METADATA_SUFFIXES
     # Every TIFF states a resolution.
     has_exif = bool(metadata.tags.keys() - {Base.XResolution, Base.YResolution, Base.ResolutionUnit})
     lost = {"Exif data": has_exif and not is_written, "ICC profile": metadata.icc_profile and not is_written}
-    return [name for name, is_lost in (lost | {"XMP data": has_xmp}).items() if is_lost]
+    lost["XMP data"] = metadata.xmp is not None and not (metadata.xmp and is_written)
+    return [name for name, is_lost in lost.items() if is_lost]
 
 
 def encode_image(pixels: NDArray[Any], suffix: str, metadata: ImageMetadata) -> bytes:
@@ -124,16 +126,18 @@ def encode_image(pixels: NDArray[Any], suffix: str, metadata: ImageMetadata) -> 
     icc_profile, tags = metadata.icc_profile if fits_channels else b"", dict(metadata.tags)
     if IFD.Exif in tags:
         tags[IFD.Exif] = tags[IFD.Exif] | {Base.ExifImageWidth: width, Base.ExifImageHeight: height}
-    if suffix not in METADATA_SUFFIXES or not (tags or icc_profile):
+    xmp = metadata.xmp or b""
+    if suffix not in METADATA_SUFFIXES or not (tags or icc_profile or xmp):
         return _encode(pixels, suffix)
     if suffix == ".png":
-        return _png_with(_encode(pixels, suffix), tags, icc_profile)
+        return _png_with(_encode(pixels, suffix), tags, icc_profile, xmp)
     if suffix in (".tif", ".tiff"):
-        return _tiff_with(_encode(pixels, suffix, cv2.IMWRITE_TIFF_ROWSPERSTRIP, height), tags, icc_profile)
+        tags |= {tag: data for tag, data in ((Base.InterColorProfile, icc_profile), (Base.XMLPacket, xmp)) if data}
+        return _tiff_with(_encode(pixels, suffix, cv2.IMWRITE_TIFF_ROWSPERSTRIP, height), tags)
     exif = EXIF_PREFIX + _exif_bytes(tags) if tags else b""
     image, file = Image.fromarray(pixels.reshape(height, width) if is_grey else pixels[..., ::-1]), io.BytesIO()
     with suppress(OSError, ValueError):  # the frame or the Exif data is too large for JPEG
-        image.save(file, "JPEG", quality=JPEG_QUALITY, exif=exif, icc_profile=icc_profile)
+        image.save(file, "JPEG", quality=JPEG_QUALITY, exif=exif, icc_profile=icc_profile, xmp=xmp)
         return file.getvalue()
     return b""
 
@@ -143,8 +147,10 @@ def _encode(pixels: NDArray[Any], suffix: str, *options: int) -> bytes:
     return data.tobytes() if is_done else b""
 
 
-def _png_with(png: bytes, tags: dict[int, Any], icc_profile: bytes) -> bytes:
+def _png_with(png: bytes, tags: dict[int, Any], icc_profile: bytes, xmp: bytes) -> bytes:
     chunks = io.BytesIO()
+    if xmp:
+        PngImagePlugin.putchunk(chunks, b"iTXt", PNG_XMP_HEAD, xmp)
     if icc_profile:
         PngImagePlugin.putchunk(chunks, b"iCCP", b"ICC profile\0\0", zlib.compress(icc_profile))
     if tags:
@@ -152,10 +158,10 @@ def _png_with(png: bytes, tags: dict[int, Any], icc_profile: bytes) -> bytes:
     return png and png[:PNG_HEADER_BYTES] + chunks.getvalue() + png[PNG_HEADER_BYTES:]
 
 
-def _tiff_with(tiff: bytes, tags: dict[int, Any], icc_profile: bytes) -> bytes:
+def _tiff_with(tiff: bytes, tags: dict[int, Any]) -> bytes:
     """Put a new directory in front of a TIFF of one strip. Pillow adds its length to the offset of that strip."""
     if not tiff:
         return b""
     directory = Image.Exif()
     directory.load(tiff)
-    return _exif_bytes(tags | ({Base.InterColorProfile: icc_profile} if icc_profile else {}), directory) + tiff
+    return _exif_bytes(tags, directory) + tiff

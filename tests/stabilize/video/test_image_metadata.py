@@ -10,13 +10,21 @@ from PIL.ExifTags import GPS, IFD, Base
 
 from stabilize.cli.boundary import run
 from stabilize.files.image_decoding import decode_image
-from stabilize.video.image_metadata import ImageMetadata, encode_image, read_metadata
+from stabilize.video.image_metadata import ImageMetadata, encode_image, lost_metadata, read_metadata
 
 ICC = ImageCms.ImageCmsProfile(ImageCms.createProfile("sRGB")).tobytes()
 SCENE = cv2.GaussianBlur(np.random.default_rng(0).integers(0, 256, (64, 96, 3), np.uint8), (0, 0), 1.5)
+XMP = """<?xpacket begin="" id="W5M0MpCehiHzreSzNTczkc9d"?><x:xmpmeta xmlns:x="adobe:ns:meta/">
+<rdf:RDF xmlns:rdf="http://www.w3.org/1999/02/22-rdf-syntax-ns#">
+<rdf:Description rdf:about="" xmlns:dc="http://purl.org/dc/elements/1.1/" xmlns:xmp="http://ns.adobe.com/xap/1.0/"
+ xmlns:tiff="http://ns.adobe.com/tiff/1.0/" xmlns:GImage="http://ns.google.com/photos/1.0/image/"
+ xmp:Rating="4" tiff:Orientation="6" GImage:Data="a private original">
+<dc:title><rdf:Alt><rdf:li xml:lang="x-default">Zürich</rdf:li></rdf:Alt></dc:title>
+<xmp:Thumbnails>a private thumbnail</xmp:Thumbnails>
+</rdf:Description></rdf:RDF></x:xmpmeta><?xpacket end="w"?>""".encode()
 
 
-def write_photo(file, number=0):
+def write_photo(file, number=0, xmp=XMP):
     exif = Image.Exif()
     exif.update({Base.Make: "Camera", Base.Orientation: 6, IFD.GPSInfo: {GPS.GPSLatitudeRef: "N"}})
     exif[IFD.Exif] = {
@@ -26,7 +34,7 @@ def write_photo(file, number=0):
         Base.MakerNote: b"a private preview",
         IFD.Interop: {1: "R03"},
     }
-    Image.fromarray(SCENE).save(file, exif=exif, icc_profile=ICC)
+    Image.fromarray(SCENE).save(file, exif=exif, icc_profile=ICC, xmp=xmp)
     return file
 
 
@@ -44,11 +52,20 @@ def test_every_format_gets_the_metadata_and_keeps_its_pixels(suffix, dtype, tmp_
         assert exif.get_ifd(IFD.GPSInfo) == {GPS.GPSLatitudeRef: "N"} and exif.get_ifd(IFD.Interop) == {1: "R03"}
         assert (details[Base.DateTimeOriginal], details[Base.ExifImageWidth]) == ("2024:05:01 10:00:00", 80)
         assert Base.Orientation not in exif and Base.FocalLengthIn35mmFilm not in details
+        assert b'xmp:Rating="4"' in image.info["xmp"] and ">Zürich<".encode() in image.info["xmp"]
+        assert b"Orientation" not in image.info["xmp"]
+    assert read_metadata(file).xmp == metadata.xmp
     assert b"private" not in file.read_bytes()
     assert read_metadata(file).tags[IFD.Exif] == metadata.tags[IFD.Exif]
     error = np.abs(cv2.imread(str(file), cv2.IMREAD_UNCHANGED) - pixels.astype(int))
     assert error.mean() <= (3 if suffix == ".jpg" else 0)
     assert decode_image(file.read_bytes(), file).width == 80
+
+
+@pytest.mark.parametrize("xmp", [XMP[:200], b'<!DOCTYPE x [<!ENTITY a "b">]><x>&a;</x>'], ids=["cut off", "entities"])
+def test_xmp_data_that_cannot_be_copied_is_named(xmp, tmp_path):
+    photo = write_photo(tmp_path / "in.jpg", xmp=xmp)
+    assert lost_metadata(photo, ".jpg") == ["XMP data"] and read_metadata(photo).icc_profile == ICC
 
 
 def test_a_profile_is_left_out_where_it_would_be_false(tmp_path):
