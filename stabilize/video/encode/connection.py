@@ -1,40 +1,88 @@
 """Send bytes to a URL whose protocol begins with a handshake, and give up on a server that does not answer.
 
-PyAV opens an output URL without options and without releasing the interpreter, so nothing could end that wait. FFmpeg's
-`tee` muxer opens its outputs itself, with options, and its `data` muxer writes each packet as it is.
+PyAV opens an output URL without a timeout and without releasing the interpreter, so nothing in this process could end
+that wait. A child process therefore holds the connection. FFmpeg's `data` muxer writes each packet as it is.
 """
 
 from __future__ import annotations
 
-import re
+import errno
+import faulthandler
+import os
+from concurrent.futures import wait
 from fractions import Fraction
+from functools import cache
+from typing import Any
 
 import av
 
-HANDSHAKE_SCHEMES = ("rtmp", "rtmps", "tls", "https")  # RTSP has its own timeout, and tunnelled RTMP ignores any
+from stabilize.runtime.processes import ChildExitError, ChildProcess
+
+HANDSHAKE_SCHEMES = ("rtmp", "rtmps", "rtmpt", "rtmpts", "tls", "https")  # RTSP has its own timeout
+ORPHAN_S = 10.0  # after the timeout, until a child that still waits ends itself
 TICK_S = Fraction(1, 1000)  # a muxer wants increasing timestamps, although `data` writes none
 
 
 class Connection:
-    """Connects at once. Raises FFmpeg's errors, and its TimeoutError where the server is silent for `timeout_s`."""
+    """Writes to a URL through a `child`, which the caller closes. The methods raise FFmpeg's errors and OSError."""
 
-    def __init__(self, url: str, timeout_s: float) -> None:
-        escaped_url = re.sub(r"([\\'|\s])", r"\\\1", url)
-        output = f"[f=data:flush_packets=1:rw_timeout={round(timeout_s * 1e6)}]{escaped_url}"
-        self._container = av.open(output, "w", format="tee")
-        self._stream = self._container.add_data_stream("bin_data")
-        self._stream.time_base = TICK_S
+    def __init__(self, url: str, child: ChildProcess) -> None:
+        self._url, self._child = url, child
         self._packets = 0
-        self._container.start_encoding()
+
+    def connect(self, timeout_s: float) -> bool:
+        """Return whether the server has answered in time."""
+        self._call(_start)
+        connecting = self._child.submit(_connect, self._url, timeout_s)
+        if not wait([connecting], timeout_s).done:
+            return False
+        connecting.result()
+        return True
 
     def write(self, data: bytes) -> None:
         """Send all of the data."""
-        packet = av.Packet(data)
-        packet.stream, packet.time_base = self._stream, TICK_S
-        packet.pts = packet.dts = self._packets
+        self._call(_write, self._url, data, self._packets)
         self._packets += 1
-        self._container.mux(packet)
 
     def close(self) -> None:
         """End the stream, and disconnect."""
-        self._container.close()
+        self._call(_close, self._url)
+
+    def _call(self, function: Any, *arguments: object) -> None:
+        try:
+            self._child.call(function, *arguments)
+        except ChildExitError as error:
+            raise OSError(errno.EIO, str(error)) from None
+
+
+def _start() -> None:
+    """Let the child import this module, so that its start does not count towards the timeout."""
+
+
+@cache
+def _output(url: str) -> Any:
+    """Return the child's open container."""
+    container = av.open(url, "w", format="data", container_options={"flush_packets": "1"})
+    container.add_data_stream("bin_data").time_base = TICK_S
+    return container
+
+
+def _connect(url: str, timeout_s: float) -> None:
+    """While it waits, the child cannot notice that its parent was killed. This watchdog needs no interpreter."""
+    with open(os.devnull, "w") as discarded:
+        faulthandler.dump_traceback_later(timeout_s + ORPHAN_S, file=discarded, exit=True)
+        try:
+            _output(url).start_encoding()
+        finally:
+            faulthandler.cancel_dump_traceback_later()
+
+
+def _write(url: str, data: bytes, number: int) -> None:
+    packet = av.Packet(data)
+    packet.stream, packet.time_base = _output(url).streams[0], TICK_S
+    packet.pts = packet.dts = number
+    _output(url).mux(packet)
+
+
+def _close(url: str) -> None:
+    _output(url).close()

@@ -22,6 +22,7 @@ from stabilize.files.videos import METADATA_OPTIONS
 from stabilize.notes.messages import Message, Option
 from stabilize.notes.note import Note
 from stabilize.runtime.memory import memory_shortage
+from stabilize.runtime.processes import ChildProcess
 from stabilize.settings import EncodeConfig
 from stabilize.terminal.streams import write_all
 from stabilize.video.decode.open_input import OpenInput
@@ -133,8 +134,9 @@ class StreamWriter(GeneratorContext):
             return SimpleNamespace(write=partial(self._write_bytes, partial(write_all, pipe)))
         if destination.scheme not in HANDSHAKE_SCHEMES:
             return _with_packet_size(destination)
-        with _default_stop_signals(destination):
-            connection = Connection(destination.place, self._patience_s)
+        connection = Connection(destination.place, stack.enter_context(ChildProcess()))
+        if not connection.connect(self._patience_s):
+            raise self._timeout_error()
         stack.callback(self._close, connection)
         return SimpleNamespace(write=partial(self._write_bytes, connection.write))
 
@@ -205,8 +207,6 @@ class StreamWriter(GeneratorContext):
             reason = f"{name}: the installed FFmpeg libraries do not support {scheme}; pipe the output of "
             raise OutputError(Message(reason, Option("--format", "mpegts"), " to a program that does")) from None
         except (av.FFmpegError, OSError) as error:
-            if isinstance(error, av.TimeoutError) and scheme in HANDSHAKE_SCHEMES:
-                raise self._timeout_error() from None
             if memory_shortage(error):
                 raise MemoryError from None
             if getattr(error, "errno", None) in READER_GONE or (self._is_open and isinstance(error, av.EOFError)):

@@ -130,7 +130,7 @@ def test_an_rtmp_server_gets_the_stream(clip, live, server, tmp_path):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("scheme", ["rtmp", "rtsp", "rtmps", "https"])
+@pytest.mark.parametrize("scheme", ["rtmp", "rtsp", "rtmps", "rtmpt", "https"])
 @pytest.mark.ci_cases("rtmp", "rtsp")
 def test_a_server_that_never_answers_is_given_up(scheme, clip, server):
     """It runs in a child, because a wait inside FFmpeg would also block this test's own time limit."""
