@@ -132,7 +132,7 @@ def _summary(passed: Passed) -> str:
 
 
 @with_settings_options(
-    *("decode.active_area", "decode.hwaccel", "motion", "gyro", "path", "render", "encode"),
+    *("decode.active_area", "decode.deinterlace", "decode.hwaccel", "motion", "gyro", "path", "render", "encode"),
     defaults=QUICK,
     hidden=LIVE_SETTINGS,
 )
@@ -167,7 +167,7 @@ def live(
         choices.check_unused("encode", reason="standard output is not encoded; add -o FILE or --format NAME")
     if output == STDOUT and as_json:
         raise UsageError("--json and the video would both go to standard output; add -o FILE")
-    found = find_source(source, follow, patience_s, fps, hwaccel=config.decode.hwaccel, counts_frames=gyro is not None)
+    found = find_source(source, follow, patience_s, fps, decode=config.effective_decode, counts_frames=gyro is not None)
     inputs = [STDIN if source == "-" else None, choices.file, *run_inputs(found.path, config, gyro)]
     _check_output(inputs, output, destination, overwrite=config.encode.overwrite)
     prepare_process()

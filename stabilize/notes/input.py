@@ -89,10 +89,6 @@ def looks_spherical() -> Note:
     return Note("looks_spherical", "warning", text, remedy)
 
 
-def deinterlaced_live() -> Note:
-    return Note("deinterlaced", "note", "the video is interlaced and is deinterlaced at its frame rate")
-
-
 def deinterlaced_per_field(rate_hz: float, *, is_flagged: bool) -> Note:
     text = f"{_interlaced(is_flagged)}: it is deinterlaced to {2 * rate_hz:.4g} fps, one frame per field"
     return Note("deinterlaced", "note", text)

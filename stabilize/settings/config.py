@@ -65,9 +65,14 @@ class Config:
         """The decode settings that a run uses.
 
         A lens profile describes the whole frame, so giving one turns off the automatic detection of black bars.
+        A table of frame times has one row for both fields of an interlaced frame, so they stay one frame.
         """
-        skips_detection = self.gyro.lens is not None and self.decode.active_area == "auto"
-        return replace(self.decode, active_area="off") if skips_detection else self.decode
+        decode = self.decode
+        if self.gyro.lens is not None and decode.active_area == "auto":
+            decode = replace(decode, active_area="off")
+        if self.gyro.frame_times is not None and decode.deinterlace == "auto":
+            decode = replace(decode, deinterlace="frame")
+        return decode
 
     @property
     def held_path(self) -> PathConfig:

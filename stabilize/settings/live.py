@@ -34,7 +34,8 @@ LIVE_SETTINGS: dict[str, tuple[tuple[Any, ...], str]] = {
     "render.view": ((None,), NO_SPHERE),
     "decode.projection": (("auto",), NO_SPHERE),
     "decode.hwaccel": (get_args(HwAccel), ""),
-    "decode": (("frame", "auto", None), "frames are processed as they arrive"),
+    "decode.deinterlace": (("auto", "frame", "field", "off"), ""),
+    "decode": (("auto", None), "frames are processed as they arrive"),
     "part": ((None, 0), "it cannot be trimmed"),
 }
 """A setting, or a section for all of its settings -> the values that work, and why no other does."""

@@ -18,7 +18,6 @@ from stabilize.files.videos import DEMUXERS, MAX_PIXELS, METADATA_OPTIONS, open_
 from stabilize.notes import live as live_notes
 from stabilize.notes.messages import Message, Option
 from stabilize.settings import DecodeConfig
-from stabilize.settings.values import HwAccel
 from stabilize.streaming.jitter_buffer import JitterBuffer
 from stabilize.streaming.newest import SilenceError
 from stabilize.streaming.packets import LivePackets, first_frame
@@ -33,7 +32,7 @@ from stabilize.video.frame import Frame
 from stabilize.video.metadata.colour import Colour
 from stabilize.video.probe import MediaInfo, VideoInfo, describe, probe
 from stabilize.video.tracks import PassedTracks
-from stabilize.video.y4m import MAGIC, Y4mHeader, read_header, read_y4m
+from stabilize.video.y4m import MAGIC, Y4mHeader, is_interlaced, read_header, read_y4m
 
 AUDIO_WAIT_PACKETS = 60  # one or two seconds of video; audio that has not begun by then is late
 STDIN = "-"
@@ -98,7 +97,7 @@ def find_source(
     patience_s: float = 10.0,
     fps: float | None = None,
     *,
-    hwaccel: HwAccel = "off",
+    decode: DecodeConfig | None = None,
     counts_frames: bool = False,
 ) -> Source:
     """What "-", a camera (v4l2:/dev/video0), a file or an address means; nothing is opened yet.
@@ -108,6 +107,7 @@ def find_source(
     discards no frame while it opens a camera, so that a table of frame times stays in step. Raises UsageError.
     """
     check_url_spelling(name)
+    decode = decode or DecodeConfig()
     kind, _, place = name.partition(":")
     is_address = place.startswith("//") and kind != "file"
     shown = without_secrets(name) if is_address else name
@@ -128,25 +128,25 @@ def find_source(
             )
         )
     if name == STDIN:
-        return Source("standard input", partial(_stdin, hwaccel), waits=True)
+        return Source("standard input", partial(_stdin, decode), waits=True)
     if kind in CAMERAS:
         options = CAMERAS[kind] if fps is None else {"framerate": f"{fps:g}"}
         newest = {} if counts_frames else NEWEST
-        return Source(name, partial(_camera, name, kind, place, newest | options, hwaccel), waits=False)
+        return Source(name, partial(_camera, name, kind, place, newest | options, decode), waits=False)
     if is_address:
         pause_s = SEGMENT_PAUSE_S if name.partition("?")[0].lower().endswith(PLAYLISTS) else 0.0
         open_address = partial(_open, shown, name, None, {}, timeout=patience_s + pause_s)
-        open_stream = partial(_stream, open_address, shown, hwaccel, breaks_off=True, protocol=kind.lower())
+        open_stream = partial(_stream, open_address, shown, decode, breaks_off=True, protocol=kind.lower())
         return Source(shown, open_stream, waits=False, pause_s=pause_s)
     if follow:
         growing = file_errors()(partial(open_video, name, FOLLOW))
-        return Source(name, partial(_stream, growing, name, hwaccel), waits=True, path=Path(name))
-    return Source(name, partial(_file, name, hwaccel), waits=True, path=Path(name))
+        return Source(name, partial(_stream, growing, name, decode), waits=True, path=Path(name))
+    return Source(name, partial(_file, name, decode), waits=True, path=Path(name))
 
 
-def _file(name: str, hwaccel: HwAccel) -> Opened:
-    """A whole file is read as by `run`, with the same tags and tracks. It keeps its frame rate, like a stream."""
-    info = with_hwaccel(with_interlacing(probe(name), DecodeConfig(deinterlace="frame")), hwaccel)
+def _file(name: str, decode: DecodeConfig) -> Opened:
+    """A whole file is read as by `run`, with the same tags and tracks."""
+    info = with_hwaccel(with_interlacing(probe(name), decode), decode.hwaccel)
     with file_errors():
         container = open_video(name)
     source = OpenInput(info, container, _tracks_of(info))
@@ -154,27 +154,29 @@ def _file(name: str, hwaccel: HwAccel) -> Opened:
     return Opened(source, reading, warnings=lambda: reading.report.warnings)
 
 
-def _stdin(hwaccel: HwAccel) -> Opened:
+def _stdin(decode: DecodeConfig) -> Opened:
     # Not sys.stdin: Python closes that at its end, and would abort where a thread still waits for a frame there.
     stream: Any = open(os.dup(0), "rb")  # noqa: SIM115
-    if stream.peek(len(MAGIC)).startswith(MAGIC):
+    start = stream.peek(len(MAGIC))
+    if start.startswith(MAGIC) and not is_interlaced(start):  # deinterlacing needs the frames of FFmpeg's reader
         header = read_header(stream)
         warnings: list[str] = []
         frames = read_y4m(stream, header, lambda: warnings.append(live_notes.last_frame_incomplete()))
-        return Opened(OpenInput(with_hwaccel(raw_info(header), hwaccel), None), frames, header, lambda: tuple(warnings))
+        info = with_hwaccel(raw_info(header), decode.hwaccel)
+        return Opened(OpenInput(info, None), frames, header, lambda: tuple(warnings))
     name = "standard input"
     pipe = SimpleNamespace(read=stream.read1)  # FFmpeg gets what is there at once, instead of waiting for more
-    return _stream(partial(_open, name, pipe, None, {"format_whitelist": DEMUXERS}), name, hwaccel)
+    return _stream(partial(_open, name, pipe, None, {"format_whitelist": DEMUXERS}), name, decode)
 
 
-def _camera(name: str, kind: str, place: str, options: dict[str, str], hwaccel: HwAccel) -> Opened:
+def _camera(name: str, kind: str, place: str, options: dict[str, str], decode: DecodeConfig) -> Opened:
     here = [camera for camera in CAMERAS if any(camera in names.split(",") for names in av.formats_available)]
     if kind not in here:
         raise InputError(
             f"{name}: the installed FFmpeg libraries do not support {kind}; supported camera inputs: "
             f"{', '.join(here) or 'none'}"
         )
-    return _stream(partial(_open, name, place, kind, options), name, hwaccel, breaks_off=True)
+    return _stream(partial(_open, name, place, kind, options), name, decode, breaks_off=True)
 
 
 def _open(name: str, place: Any, camera: str | None, options: dict[str, str], timeout: float | None = None) -> Any:
@@ -194,7 +196,7 @@ def _open(name: str, place: Any, camera: str | None, options: dict[str, str], ti
 
 
 def _stream(
-    open_container: Callable[[], Any], name: str, hwaccel: HwAccel, *, breaks_off: bool = False, protocol: str = ""
+    open_container: Callable[[], Any], name: str, decode: DecodeConfig, *, breaks_off: bool = False, protocol: str = ""
 ) -> Opened:
     """Video that can be read only once. Where it `breaks_off`, that is an error; a file or pipe just ends.
 
@@ -204,8 +206,8 @@ def _stream(
     try:
         stream = pick_video(container, name)
         packets = LivePackets(container, name, breaks_off)
-        info = with_flagged_interlacing(describe(container, stream, name, first_frame(packets, stream, name)))
-        info = with_hwaccel(info, hwaccel, (stream, packets.first_packets(stream)))
+        info = with_flagged_interlacing(describe(container, stream, name, first_frame(packets, stream, name)), decode)
+        info = with_hwaccel(info, decode.hwaccel, (stream, packets.first_packets(stream)))
         late = packets.late_tracks({track.index for track in info.tracks if track.kind == "audio"}, AUDIO_WAIT_PACKETS)
         info = replace(info, tracks=tuple(replace(track, is_late=track.index in late) for track in info.tracks))
     except BaseException:

@@ -83,6 +83,11 @@ def resized_header(header: Y4mHeader, size: tuple[int, int]) -> bytes:
     )
 
 
+def is_interlaced(start: bytes) -> bool:
+    """Return whether the header at the start of a stream names a field order."""
+    return not {b"It", b"Ib"}.isdisjoint(start.partition(b"\n")[0].split())
+
+
 def parse_header(line: bytes) -> Y4mHeader:
     """Parse a header line. Raises InputError if it is damaged or names an unsupported format."""
     words = {word[:1]: word[1:] for word in line.decode("latin-1").split(" ")[1:] if word}

@@ -67,10 +67,15 @@ def _on_clock(info: MediaInfo, interlacing: Interlacing, rate_ratio: Fraction) -
     return replace(info, video=video, origin=int(info.origin * rate_ratio))
 
 
-def with_flagged_interlacing(info: MediaInfo) -> MediaInfo:
+def with_flagged_interlacing(info: MediaInfo, config: DecodeConfig) -> MediaInfo:
     """Decide deinterlacing by the first frame's flag alone, for video that can be read only once."""
-    note = input_notes.deinterlaced_live() if info.video.interlaced else ""
-    return replace(info, video=replace(info.video, interlacing=Interlacing(info.video.interlaced, note=note)))
+    if not info.video.interlaced:
+        found = Interlacing()
+    elif config.deinterlace == "off":
+        found = Interlacing(note=input_notes.deinterlacing_off())
+    else:
+        found = _deinterlacing(info.video, config, "auto")
+    return _on_clock(info, found, Fraction(found.ticks))
 
 
 def _interlacing(info: MediaInfo, config: DecodeConfig) -> Interlacing:
@@ -88,7 +93,10 @@ def _interlacing(info: MediaInfo, config: DecodeConfig) -> Interlacing:
     if not video.interlaced and shown not in {"tff", "bff"}:
         logger.info("not deinterlacing: the video is flagged as progressive, and shows no consistent combing")
         return Interlacing()
-    order = cast(Order, "auto" if video.interlaced else shown)
+    return _deinterlacing(video, config, cast(Order, "auto" if video.interlaced else shown))
+
+
+def _deinterlacing(video: VideoInfo, config: DecodeConfig, order: Order) -> Interlacing:
     per_field = config.deinterlace != "frame"
     reason = "the video is flagged as interlaced" if video.interlaced else "the sampled frames show combing"
     unit = "field" if per_field else "frame"

@@ -1,6 +1,7 @@
 """Interlaced video gets a frame for each field, except where frames must match those of something else."""
 
 import json
+import os
 
 import av
 import numpy as np
@@ -9,6 +10,8 @@ from PIL import Image
 
 import stabilize
 from stabilize.cli.boundary import run
+from stabilize.pipeline.source import inspect_video
+from stabilize.settings.overrides import with_settings
 from tests.stabilize.video import interlaced
 from tests.stabilize.video.interlaced import FRAMES
 
@@ -46,6 +49,34 @@ def test_saved_work_is_rendered_at_the_rate_of_its_analysis(options, frames, cli
 def test_a_path_from_python_is_rendered_at_its_rate(options, frames, clip):
     stabilize.render(clip, stabilize.solve(stabilize.analyse(clip, **options)), "out.mp4")
     assert frame_count("out.mp4") == frames
+
+
+@pytest.mark.parametrize(
+    ("source", "options", "fields"),
+    [("in.mp4", (), 2), ("in.ts", (), 2), ("in.y4m", (), 2), ("in.ts", ("--deinterlace", "frame"), 1)],
+)
+def test_live_video_gets_a_frame_for_each_field(source, options, fields, clip):
+    interlaced.write(clip.with_name("in.ts"))
+    woven = (interlaced.woven(number).tobytes() for number in range(FRAMES))
+    clip.with_name("in.y4m").write_bytes(b"FRAME\n".join([b"YUV4MPEG2 W96 H64 F25:1 It A1:1 Cmono\n", *woven]))
+    standard_input = os.dup(0)
+    try:
+        with open(source, "rb") as file:  # all but the MP4 are read as streams
+            os.dup2(file.fileno(), 0)
+        assert run(["live", source if source == "in.mp4" else "-", "-o", "out.mkv", "--crf", "4", *options]) == 0
+    finally:
+        os.dup2(standard_input, 0)
+        os.close(standard_input)
+    with av.open("out.mkv") as container:
+        frames = list(container.decode(video=0))
+    assert [frame.time for frame in frames] == pytest.approx(np.arange(fields * FRAMES) / (25 * fields))
+    combing = np.abs(np.diff(frames[10].to_ndarray(format="gray").astype(int), axis=0))
+    assert combing.mean() < 2
+
+
+def test_a_table_of_frame_times_keeps_one_frame_for_each_row(clip):
+    timed = with_settings(stabilize.Config(), ["gyro.frame_times=times.csv"])
+    assert inspect_video(clip, timed).video.frames == FRAMES
 
 
 def test_an_editor_gets_the_frames_of_the_file(clip):

@@ -6,6 +6,7 @@ import numpy as np
 import pytest
 
 from stabilize.errors import InputError
+from stabilize.settings import DecodeConfig
 from stabilize.streaming.sources import find_source
 from stabilize.video.decode.hwaccel import with_hwaccel
 from stabilize.video.decode.reader import read_frames, read_rgb
@@ -89,7 +90,7 @@ def test_worker_without_the_device_falls_back_only_for_auto(tmp_path):
 def test_trial_consumes_no_frame_of_a_stream(tmp_path, monkeypatch):
     install(monkeypatch, decoded=(decoded := []))
     source = write(tmp_path / "in.mkv")
-    opened = find_source(str(source), follow=True, hwaccel="cuda").open()
+    opened = find_source(str(source), follow=True, decode=DecodeConfig(hwaccel="cuda")).open()
     decoded.clear()
     frames = [next(opened.frames) for _ in range(6)]
     assert contents(frames) == contents(read_frames(source))[:6] and len(decoded) >= 6
