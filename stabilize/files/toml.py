@@ -6,16 +6,15 @@ import tomllib
 from typing import Any
 
 MAX_CHARACTERS = 1 << 16  # `tomllib` needs about 1 kB for each table, and two characters can open one
-# Its time and memory grow with the square of a dotted key's length. Long enough for any path of a file.
-MAX_LINE_CHARACTERS = 1 << 11
+MAX_LINE_DOTS = 1 << 10  # its time and memory grow with the square of the number of parts in a dotted key
 
 
-def parse_toml(text: str) -> dict[str, Any]:
+def parse_toml(text: str, max_characters: int = MAX_CHARACTERS) -> dict[str, Any]:
     """Parse a TOML document. Raises ValueError for any error."""
-    if max(map(len, text.split("\n"))) > MAX_LINE_CHARACTERS:
-        raise ValueError(f"a line has more than {MAX_LINE_CHARACTERS} characters")
-    if len(text) > MAX_CHARACTERS:
-        raise ValueError(f"longer than {MAX_CHARACTERS} characters")
+    if max(line.count(".") for line in text.split("\n")) > MAX_LINE_DOTS:
+        raise ValueError(f"a line has more than {MAX_LINE_DOTS} dots; break a long list into several lines")
+    if len(text) > max_characters:
+        raise ValueError(f"longer than {max_characters} characters")
     try:
         return tomllib.loads(text)
     except RecursionError as error:

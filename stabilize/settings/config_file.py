@@ -15,6 +15,7 @@ from stabilize.settings.overrides import updated
 from stabilize.settings.schema import Settings
 from stabilize.settings.toml import toml_value
 
+LINE_ITEMS_MAX = 20  # A longer list of keyframes gets a line for each, because `parse_toml` limits a line.
 MAX_TOML_BYTES = 1 << 20  # size limit of a settings file
 
 
@@ -37,7 +38,7 @@ def load_config(path: str | Path, base: Config | None = None) -> Config:
         ```
     """
     try:
-        changes = parse_toml(read_text(path, MAX_TOML_BYTES, "settings file"))
+        changes = parse_toml(read_text(path, MAX_TOML_BYTES, "settings file"), MAX_TOML_BYTES)
     except ReadError as error:
         raise UsageError(str(error)) from error
     except ValueError as error:
@@ -76,4 +77,6 @@ def _format_setting(entry: Entry) -> str:
     value = entry.default  # despite its name, this field holds the value in the config that is being formatted
     if value is None:  # TOML has no null, so a comment says what the absence of a value means
         return f"# {key} is not set: {entry.extra['none']}"
+    if isinstance(value, tuple) and len(value) > LINE_ITEMS_MAX:
+        return "\n".join([f"{key} = [", *(f"  {toml_value(item)}," for item in value), "]"])
     return f"{key} = {toml_value(value)}"

@@ -14,7 +14,6 @@ from dataclasses import fields, is_dataclass, replace
 from typing import TYPE_CHECKING, Any, TypeVar
 
 from stabilize.errors import UsageError
-from stabilize.files.toml import MAX_LINE_CHARACTERS
 from stabilize.notes.messages import Message, Option
 from stabilize.settings.config import Config, entries
 from stabilize.settings.schema import Settings, brief, checked, hints
@@ -26,6 +25,7 @@ if TYPE_CHECKING:
 Table = TypeVar("Table", bound="DataclassInstance")
 
 MAX_NAME_CHARACTERS = 40  # a longer unknown name is not a misspelled setting, so no similar one is searched for
+MAX_LINE_CHARACTERS = 1 << 11  # of one `--set`; long enough for any path of a file
 MAX_DEPTH = 8  # limit on the number of components of a dotted name; the real settings have at most three
 _SIMILARITY_MIN = 0.75  # `difflib` ratio from which an unknown name counts as a misspelling of a known one
 

@@ -7,7 +7,12 @@ import pytest
 
 from stabilize.files.toml import MAX_CHARACTERS, parse_toml
 from stabilize.gyro.errors import LensError
-from stabilize.gyro.lens import load_lens
+from stabilize.gyro.lens import CameraProfile, load_lens, save_camera_profile
+from stabilize.gyro.lens.camera_profile import Clip, Known
+from stabilize.gyro.lens.profiles import load_profile
+from stabilize.settings.config import Config
+from stabilize.settings.config_file import load_config, to_toml
+from stabilize.settings.overrides import updated
 
 NESTINGS = {
     "dotted key": lambda depth: ".".join("a" * depth) + " = 1.5",
@@ -27,12 +32,24 @@ def test_a_deep_camera_profile_is_refused_in_little_memory(tmp_path, nested):
     file.write_text("camera_profile = 1\n" + nested(30_000))
     tracemalloc.start()
     try:
-        with pytest.raises(LensError, match="a line has more than"):
+        with pytest.raises(LensError, match=r"a line has more than|nested too deeply"):
             load_lens(file)
         _, peak_bytes = tracemalloc.get_traced_memory()
     finally:
         tracemalloc.stop()
     assert peak_bytes < 20e6
+
+
+def test_a_profile_that_was_measured_on_hundreds_of_clips_opens(tmp_path):
+    clips = tuple(Clip(f"{number:016x}", 0.125, 12.625) for number in range(300))
+    save_camera_profile(CameraProfile(640, 360, {"focal_px": Known(500, 5)}, clips=clips), tmp_path / "camera.toml")
+    assert load_profile(tmp_path / "camera.toml")[1].clips == clips
+
+
+def test_settings_with_thousands_of_keyframes_are_read_back(tmp_path):
+    config = updated(Config(), {"path": {"max_crop": [[number + 0.5, 0.125] for number in range(5000)]}})
+    (tmp_path / "settings.toml").write_text(to_toml(config))
+    assert load_config(tmp_path / "settings.toml") == config
 
 
 def test_many_shallow_keys_are_bounded_by_the_length():
