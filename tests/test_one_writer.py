@@ -29,7 +29,7 @@ ALLOWED = {  # (file, what it calls): why that reaches no path of a user
     ("stabilize/inspection/page.py", "pending.open"): "the same",
     ("stabilize/batches/ledger.py", "path.open"): "a batch's ledger, to which lines are only added",
     ("stabilize/video/encode/destinations.py", "os.open"): "a named pipe, which is neither created nor truncated",
-    ("stabilize/video/encode/stream_writer.py", "av.open"): "that pipe",
+    ("stabilize/video/encode/stream_writer.py", "av.open"): "that pipe, or a URL of a network protocol",
     ("stabilize/video/encode/connection.py", "av.open"): "a URL of a network protocol",
     ("stabilize/streaming/tails.py", "os.open"): "a pipe or device, to be read",
     ("stabilize/motion/tracking/tracks.py", "source.open"): "a motion source on a device",

@@ -17,7 +17,7 @@ import av
 from av.sidedata.sidedata import Type as SideData
 
 from tests.stabilize.video.boxes import SAMPLE_ENTRY, add, box, found
-from tests.stabilize.video.clipmaker import write
+from tests.stabilize.video.clipmaker import picture, write
 from tests.stabilize.video.in_step import late_by_s, write_in_step
 
 POSITION = "+27.5916+086.5640/"
@@ -195,6 +195,26 @@ def _has_telemetry(path: Path) -> bool:
     with av.open(str(path)) as container:
         tracks = [stream for stream in container.streams if stream.type == "data"]
         return any(sum(bytes(p).startswith(b"DEVC") for p in container.demux(track)) == 3 for track in tracks)
+
+
+def write_with_cover(path: Path) -> Path:
+    """Write an MP4 with a cover image."""
+    with av.open(str(path), "w") as out:
+        stream, cover = out.add_stream("libx264", rate=25), out.add_stream("mjpeg", rate=25)
+        stream.width, stream.height = cover.width, cover.height = 96, 64
+        cover.pix_fmt, cover.disposition = "yuvj420p", av.stream.Disposition.attached_pic
+        out.mux(cover.encode(picture(33, "yuvj420p")))
+        out.mux(cover.encode(None))
+        for number in range(5):
+            out.mux(stream.encode(picture(number)))
+        out.mux(stream.encode(None))
+    return path
+
+
+def cover_bytes(path: Path) -> list[bytes]:
+    with av.open(str(path)) as container:
+        covers = [s for s in container.streams.video if s.disposition & av.stream.Disposition.attached_pic]
+        return [next(bytes(p) for p in container.demux(cover) if p.size) for cover in covers]
 
 
 def two_videos(folder: Path) -> Path:

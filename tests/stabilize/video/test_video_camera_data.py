@@ -30,8 +30,14 @@ from tests.gyro.readers import camera_writers, gpmf_writer
 from tests.recordings import NO_TEST_DATA, TEST_DATA
 from tests.stabilize.video import clipmaker, interlaced
 from tests.stabilize.video.boxes import SAMPLE_ENTRY, add, box, boxes, found
-from tests.stabilize.video.camera_files import captioned, captions_of, telemetry, two_videos
-from tests.stabilize.video.test_video_tracks_contract import cover_bytes, write_with_cover
+from tests.stabilize.video.camera_files import (
+    captioned,
+    captions_of,
+    cover_bytes,
+    telemetry,
+    two_videos,
+    write_with_cover,
+)
 from tests.stabilize.video.transcoding import rewrite, transcode
 
 pytestmark = pytest.mark.slow

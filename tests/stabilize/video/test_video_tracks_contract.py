@@ -5,7 +5,6 @@ from __future__ import annotations
 from fractions import Fraction
 from pathlib import Path
 
-import av
 import pytest
 
 from stabilize.settings import Codec, EncodeConfig
@@ -13,7 +12,8 @@ from stabilize.video.decode.reader import read_frames
 from stabilize.video.encode.containers import CONTAINERS
 from stabilize.video.encode.writer import VideoWriter
 from stabilize.video.probe import probe
-from tests.stabilize.video.clipmaker import picture, write
+from tests.stabilize.video.camera_files import cover_bytes, write_with_cover
+from tests.stabilize.video.clipmaker import write
 
 FAST = {"vp9": "8", "h264": "ultrafast"}
 
@@ -38,26 +38,6 @@ def test_unsupported_tracks_are_reported_before_any_work(tmp_path: Path, suffix:
     dropped = [warning for warning in writer.warnings if warning.kind == "track_left_out"]
     assert len(tracks) - 1 + len(dropped) == 3
     assert suffix != ".flv" or any("track 2 (audio" in warning and "1 audio track" in warning for warning in dropped)
-
-
-def write_with_cover(path: Path) -> Path:
-    """Write an MP4 with a cover image."""
-    with av.open(str(path), "w") as out:
-        stream, cover = out.add_stream("libx264", rate=25), out.add_stream("mjpeg", rate=25)
-        stream.width, stream.height = cover.width, cover.height = 96, 64
-        cover.pix_fmt, cover.disposition = "yuvj420p", av.stream.Disposition.attached_pic
-        out.mux(cover.encode(picture(33, "yuvj420p")))
-        out.mux(cover.encode(None))
-        for number in range(5):
-            out.mux(stream.encode(picture(number)))
-        out.mux(stream.encode(None))
-    return path
-
-
-def cover_bytes(path: Path) -> list[bytes]:
-    with av.open(str(path)) as container:
-        covers = [s for s in container.streams.video if s.disposition & av.stream.Disposition.attached_pic]
-        return [next(bytes(p) for p in container.demux(cover) if p.size) for cover in covers]
 
 
 @pytest.mark.slow_after_first
