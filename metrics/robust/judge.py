@@ -57,6 +57,7 @@ def score_robust(measured: Measured, out: VideoInfo, ref: VideoInfo | None, *, m
     scores += details.scores
     if ref is not None:
         scores += (score for score in overlap_scores(measured.overlap) if not main_only or score.name != "sharpness")
+    scores.sort(key=lambda score: score.name == "swim")  # last, so that the released scores keep their positions
     extra = dict(details.extra)
     for name, known in (("out", out_motion), ("in", ref_motion)):
         if known is not None:
