@@ -127,9 +127,11 @@ def clip_facts(session: Session, asked: Mapping[str, Any]) -> dict[str, Any]:
 def state(session: Session, asked: Mapping[str, Any]) -> dict[str, Any]:
     """What goes on in the background."""
     status, rendering = session.clip.schedule.poll(_tab_of(asked)), session.rendering
-    analysis = status.current
+    analysis, known = status.current, status.whole.known if status.whole else None
     found: dict[str, Any] = {
         "stage": Stage("wait") if status.is_waiting or analysis is None else analysis.stage,
+        "known": 0 if known is None else len(known.motion.timeline),
+        "whole": known is not None and known.is_whole,
         "version": status.version,
         "final": status.is_final,
         "error": advice_text(analysis.error if analysis else ""),

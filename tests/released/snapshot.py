@@ -189,7 +189,7 @@ def answer_keys() -> Names:
     from stabilize.video.probe import probe
 
     clip = Clip(probe(CLIPS / "handheld.mp4"), Config(), CLIPS / "handheld.csv")
-    with folder_with_clip(), contextlib.closing(Session(clip, Config(), Path("out.mp4"), lambda _: None)) as session:
+    with folder_with_clip(), contextlib.closing(Session(clip, Config(), Path("out.mp4"), lambda *_: None)) as session:
         while not (state := ANSWERS["state"](session, {}))["whole"]:
             assert not state["error"]
             time.sleep(0.1)
