@@ -139,8 +139,9 @@ def test_a_batch_reports_the_gap_for_the_clips_on_both_sides(cli, tmp_path):
     for text in (printed, (out / "stabilize-batch.jsonl").read_text()):
         records = json.loads("[" + text.replace("}\n{", "},{") + "]")
         done = (record for record in records if record["status"] == "done")
-        kinds = {one["source"]: [note["kind"] for note in one["report"]["notes"]] for one in done}
-        assert [kinds[str(file)].count("chapter_left_out") for file in files] == [1, 1, 0]
+        # The ledger's paths are relative to its folder.
+        kinds = {(out / one["source"]).resolve(): [note["kind"] for note in one["report"]["notes"]] for one in done}
+        assert [kinds[file.resolve()].count("chapter_left_out") for file in files] == [1, 1, 0]
     assert (out / "stabilize-batch.html").read_text().count("GP010077.MP4 is missing") == 2
 
 
