@@ -23,6 +23,7 @@ from stabilize import Config, gyro_rotation, render, solve, stabilize_video
 from stabilize.config import with_settings
 from stabilize.core import Motion, Timeline
 from stabilize.core.matches import no_matches
+from stabilize.core.motion import PAIR_FRACTIONS
 from stabilize.errors import InputError, MotionError, OutputError, UsageError
 from stabilize.gyro.errors import LogError
 from stabilize.path.similarity import SimilarityPath
@@ -111,8 +112,8 @@ def test_frames_that_differ_in_the_second_decode_are_matched_by_time(
     motion = handheld_motion
     pts = np.delete(motion.timeline.pts, 45)
     pts[20] += 700
-    pairs = ("H_next_prev", "mesh", "status", "model", "coverage", "residual")
-    fewer = {name: getattr(motion, name)[:-1] for name in pairs}
+    pairs = ("H_next_prev", "mesh", "status", "model", "coverage", "residual", "match_residual", *PAIR_FRACTIONS)
+    fewer = {name: getattr(motion, name)[:-1] for name in pairs if getattr(motion, name) is not None}
     timeline, none = Timeline(pts, motion.timeline.time_base), np.zeros(0, np.float32)
     motion = replace(motion, timeline=timeline, sharpness=none, matches=no_matches(), **fewer)
     warnings = render(handheld, solve(motion), tmp_path / "out.mp4")
