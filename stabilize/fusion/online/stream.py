@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections import deque
 from collections.abc import Sequence
+from copy import deepcopy
 from dataclasses import dataclass
 from fractions import Fraction
 from functools import cache, partial
@@ -141,10 +142,8 @@ class _Shot:
             logged = None if rotation is None else LoggedPair(rotation, np.array([shutter_before, shutter]))
             ticks = frame.pts - before.observed.pts
             pair = self._filter.add(frame, logged, self._clock.expected_s(ticks))
-            if pair.is_known and not frame.is_duplicate and self._turns:
-                self._lens.add(pair.step, pair.local, self._clock.typical_s)
             if pair.is_known:
-                self._split_off_turns(pair.step[None], pair.local[None])
+                self._split_off_turn(self._lens, frame, pair.step, pair.local)
             shift = complex(*pair.step[2:]) if pair.is_known else None
             interval_s, profile = self._clock.add(ticks, shift), self._profiles.rows[-1]
         seen, lens = frame.followed, self._current_lens
@@ -160,10 +159,12 @@ class _Shot:
     def _current_lens(self) -> ViewLens | None:
         return self._lens.lens if self._lens.lens.curvature[0] else None
 
-    def _split_off_turns(self, step: Float, local: Float) -> None:
-        """Make the steps (m, 4) turns through the current lens, and change their local motion (m, k, 2) in place."""
-        if (lens := self._current_lens) is not None:
-            split_off_turns(step, local, self._nodes.reshape(-1, 2), lens.repeated(len(step)))
+    def _split_off_turn(self, running: RunningLens, frame: FrameMotion, step: Float, local: Float) -> None:
+        """Update a lens with a pair, and make its step (4,) a turn. The step and `local` (k, 2) change in place."""
+        if self._turns and not frame.is_duplicate:
+            running.add(step, local, self._clock.typical_s)
+        if running.lens.curvature[0]:
+            split_off_turns(step[None], local[None], self._nodes.reshape(-1, 2), running.lens)
 
     def next(self, later_rotation: RotationFields | None = None, later_frames: Sequence[FrameMotion] = ()) -> Outlook:
         self._forget()
@@ -176,7 +177,9 @@ class _Shot:
         profiles = self._profiles.rows
         if later_frames:  # The wobble would jump if its filter saw now more and now fewer frames.
             later_step, later_local = self._filter.visual_motion(later_frames, self._frames[-1].shutter)
-            self._split_off_turns(later_step, later_local)
+            later_lens = deepcopy(self._lens)  # The frames update the real one when they are added.
+            for later_pair in zip(later_frames, later_step, later_local, strict=False):
+                self._split_off_turn(later_lens, *later_pair)
             step, profiles = np.vstack([step, later_step]), np.vstack([profiles, profiles[-1] + later_local.cumsum(0)])
         wobble, step[position] = self._rectify(step, profiles)
         if self._settings.model == "mesh":
