@@ -7,6 +7,7 @@ import pytest
 
 import stabilize
 from stabilize import pipeline
+from stabilize.pipeline.analysis import measure
 from tests.short_clips import write_small
 
 pytestmark = pytest.mark.slow
@@ -36,7 +37,7 @@ def test_the_motion_and_its_decoder_are_freed_before_rendering(video, tmp_path):
     seen = {}
 
     def analysis(source, *arguments):
-        motion, warnings = pipeline.measure(source, *arguments)
+        motion, warnings = measure(source, *arguments)
         seen.update(mesh=weakref.ref(motion.mesh), container=source.container)
         return motion, warnings
 
