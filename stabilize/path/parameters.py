@@ -22,6 +22,7 @@ from stabilize.path.crop_solver.parameters import (
 from stabilize.path.online.parameters import OnlineParameters
 from stabilize.path.prepare.parameters import (
     FramingParameters,
+    PanRollParameters,
     SubjectParameters,
 )
 from stabilize.path.rotation.parameters import RotationParameters
@@ -42,6 +43,12 @@ class DiagnosisParameters:
     other_layer_fraction: float = 0.25
     """If the tracked background has less than this fraction of the whole frame's acceleration, the shake belongs to
     another layer of the scene."""
+    helpful_ratio: float = 0.85
+    """Fraction of the shake that a trial with another setting may leave, for that setting to be suggested."""
+    harmless_ratio: float = 1.05
+    """Factor by which a trial may raise a shake without a visible loss."""
+    crop_pays_ratio: float = 0.5
+    """A crop that leaves less than this fraction of the shake is needed, so no smaller one is tried."""
     lock_tolerance: float = PX
     """Distance by which the view may move in tripod mode and still count as locked."""
     drift_tolerance: float = 10 * PX
@@ -77,6 +84,8 @@ class PathParameters:
     """Whether uneven timestamps are believed."""
     subject: SubjectParameters = field(default_factory=SubjectParameters)
     """How a subject's motion is blended with the background's."""
+    pan_roll: PanRollParameters = field(default_factory=PanRollParameters)
+    """The roll that is a part of a pan."""
     framing: FramingParameters = field(default_factory=FramingParameters)
     """Where a reframed or centred output is placed."""
     objective: ObjectiveParameters = field(default_factory=ObjectiveParameters)

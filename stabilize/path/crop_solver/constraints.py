@@ -44,18 +44,23 @@ class SoftRange:
     """Cost of the distance beyond the range, as a multiple of the crop's price."""
     softness: float = SAFETY_UNITS
     """Distance below which that cost is quadratic instead of linear (the pseudo-Huber loss)."""
+    slack_per_scale: float = 0.0
+    """What the crop's scale adds to the slack, if the range is that of a window around a box."""
 
     def excess(self, placement: Float) -> Float:
         """Return how far (n,) a placement lies beyond the range."""
-        return np.asarray(np.maximum(np.abs(placement[:, self.component] - self.middle) - self.slack, 0))
+        return np.asarray(np.maximum(np.abs(placement[:, self.component] - self.middle) - self._slack(placement), 0))
 
     def linearised(self, placement: Float, price: Float) -> Constraints:
         """Return the two bounds, with the compliance that gives the cost's slope at the present distance."""
-        offset = placement[:, self.component] - self.middle
+        offset, slack = placement[:, self.component] - self.middle, self._slack(placement)
         compliance = np.hypot(self.excess(placement), self.softness) / np.maximum(self.weight * price, SAFETY_UNITS)
         rows = np.zeros((len(placement), 2, len(COMPONENTS)))
-        rows[..., self.component] = 1, -1
-        return Constraints(rows, np.column_stack([self.slack - offset, self.slack + offset]), compliance[:, None])
+        rows[..., self.component], rows[..., SCALE] = (1, -1), -self.slack_per_scale
+        return Constraints(rows, np.column_stack([slack - offset, slack + offset]), compliance[:, None])
+
+    def _slack(self, placement: Float) -> Float:
+        return self.slack + self.slack_per_scale * placement[:, SCALE]
 
 
 def soft_ranges(data: SolverInput, frames: slice) -> Iterator[SoftRange]:
@@ -72,13 +77,13 @@ def soft_ranges(data: SolverInput, frames: slice) -> Iterator[SoftRange]:
     if data.framing is None:
         return
     framing, parameters = data.framing, data.parameters.framing
-    is_reframed = any(data.output_margin)
-    if is_reframed and data.is_cropped:  # Only the lower end of this range matters.
-        yield SoftRange(SCALE, framing.scale[frames] + 1, 1, parameters.scale_weight)
+    output = output_span(data.camera.geometry, data.output_margin)
     for axis, component in enumerate((X, Y)):
-        if is_reframed:
-            middle = framing.middle[frames, axis]
-            yield SoftRange(component, middle, framing.slack[frames, axis], parameters.corridor_weight)
+        middle, per_scale = framing.middle[frames, axis], output[axis] * data.is_cropped
+        slack = output[axis] - per_scale - framing.half[frames, axis]
+        yield SoftRange(component, middle, slack, parameters.box_weight, parameters.box_softness, per_scale)
+        if any(data.output_margin):
+            yield SoftRange(component, middle, framing.slack_max[frames, axis], parameters.corridor_weight)
             yield SoftRange(component, middle, 0, parameters.corridor_middle_weight / span[axis], span[axis])
         if framing.centred is not None:
             weight = parameters.center_weight / span.min() * framing.presence[frames]

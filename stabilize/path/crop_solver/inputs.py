@@ -19,6 +19,7 @@ from stabilize.geometry.warp import Margin, window_margin
 from stabilize.path.coverage import Coverage
 from stabilize.path.parameters import DEFAULT_PARAMETERS, PathParameters
 from stabilize.path.prepare.framing import Framing, framing_of
+from stabilize.path.prepare.pan_roll import without_pan_roll
 from stabilize.path.prepare.subject import with_subject
 from stabilize.settings import AxisStrength, PathConfig
 from stabilize.settings.keyframes import values_at
@@ -43,11 +44,11 @@ class SolverInput:
     target: Float | None = None
     """(n, 4) crop poses, usually from a network, whose roll and shift the crop should follow."""
     framing: Framing | None = None
-    """Where the crop has to be to show the subject, with the settings `aspect` or `center`."""
+    """Where the crop has to be to show the subject, or to centre it."""
     error: Float | None = None
     """(n-1,) standard error of each step; infinite where the step is unknown. None means that all are exact."""
-    subject_shift: Float | None = None
-    """(n,) length of what the blend with a subject has added to the step after each frame."""
+    requested_shift: Float | None = None
+    """(n,) length of what `--stabilize-on subject` has added to the step after each frame."""
     parameters: PathParameters = DEFAULT_PARAMETERS
     """The tunable thresholds."""
     coverage: Coverage | None = None
@@ -72,18 +73,22 @@ class SolverInput:
 
 def solver_input(camera: CameraPath, config: PathConfig, *, parameters: PathParameters) -> SolverInput:
     """Prepare a video for the solver: estimate capture times, blend in the subject, and plan the framing."""
-    blended = with_subject(_with_subject_turns(camera), config, parameters=parameters.subject)
+    panning = without_pan_roll(_with_subject_turns(camera), parameters=parameters.pan_roll)
+    blended = with_subject(panning, config, parameters=parameters.subject)
+    added_shift = np.append(np.linalg.norm(blended.step - panning.step, axis=1), 0)
     output_margin = window_margin(camera.geometry, config.width_over_height)
-    framing = framing_of(camera, config, output_margin, parameters=parameters.framing)
+    framing = framing_of(camera, config, output_margin, blended.step, parameters=parameters.framing)
+    if framing is not None and any(output_margin):
+        blended = _sliding_to_subject(blended, framing, parameters.framing.slide_sigma_s)
     return SolverInput(
-        camera=blended if framing is None else _sliding_to_subject(blended, framing, parameters.framing.slide_sigma_s),
+        camera=blended,
         config=config,
         time_s=camera.timeline.time_s,
         intervals=capture_intervals(camera, parameters.capture_time),
         interval_s=camera.timeline.interval_s,
         output_margin=output_margin,
         framing=framing,
-        subject_shift=np.append(np.linalg.norm(blended.step - camera.step, axis=1), 0),
+        requested_shift=added_shift if config.steady == "subject" else None,
         parameters=parameters,
     )
 

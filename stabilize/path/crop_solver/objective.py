@@ -75,8 +75,8 @@ class Objective:
 
         camera_velocity = self.camera_motion(np.tile(IDENTITY, (len(requested), 1)))[:, ROLL:] / self._spans_s[0]
         shake = squared_shake(camera_velocity, self._interval_s, parameters)
-        if data.subject_shift is not None:  # What a followed subject adds is not the operator's move.
-            shake += (data.subject_shift[frames] / self._interval_s) ** 2
+        if data.requested_shift is not None:  # The user wants it removed, even if it is a deliberate move.
+            shake += (data.requested_shift[frames] / self._interval_s) ** 2
         expected_size = self._justified_correction(shake) + self._mean(requested, parameters.long_sigma_s)
         # Shake in x and y justifies no tilt, which viewers see against every vertical line. The shake of a single
         # axis is about half of that of all three.

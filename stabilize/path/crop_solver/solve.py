@@ -141,7 +141,8 @@ def _needs_solving(data: SolverInput, shot: slice) -> bool:
         return False  # Only the identity fits, and the solver's safety margin would resample the frames.
     camera = data.camera
     moves = (np.abs(camera.step[shot.start : shot.stop - 1] - IDENTITY) > ROUNDING_UNITS).any()
-    follows = data.target is not None or (data.framing is not None and data.framing.presence[shot].any())
+    is_placed = data.config.center or any(data.output_margin)  # Any other window shows the subject as it is.
+    follows = data.target is not None or (is_placed and data.framing is not None and data.framing.presence[shot].any())
     return bool(moves or data.levels_horizon or follows or _has_wobble(camera.wobble[shot]))
 
 

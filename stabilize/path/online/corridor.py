@@ -14,7 +14,7 @@ from stabilize.core.outlook import Outlook
 from stabilize.geometry.warp import Margin
 from stabilize.path.online.parameters import ControlParameters
 from stabilize.path.parameters import PathParameters
-from stabilize.path.prepare.framing import ANYWHERE_UNITS, framing_of
+from stabilize.path.prepare.framing import ANYWHERE_UNITS, Framing, framing_of
 from stabilize.settings import PathConfig
 
 SETTLED_UNITS = 1e-4  # a smaller revision of a corridor is invisible; in radians for the roll
@@ -110,37 +110,50 @@ class HorizonFollower:
 
 
 class CorridorFollower:
-    """The corridor of x and y in one shot, for `--aspect` and `--center`. It is estimated again for every frame."""
+    """The corridor of x and y in one shot, which keeps a subject in view."""
 
-    def __init__(self, margin: Margin, parameters: PathParameters) -> None:
-        self._margin, self._framing, self._control = margin, parameters.framing, parameters.online.control
+    def __init__(self, margin: Margin, output: Float, parameters: PathParameters) -> None:
+        self._margin, self._output = margin, output
+        self._framing, self._control = parameters.framing, parameters.online.control
         self._fade = RevisionFade(2, self._control)
+        self._latest: Framing | None = None
+        self._position = 0  # of the due frame among those of the latest framing
 
-    def advance(self, outlook: Outlook, config: PathConfig, room_max: Float) -> tuple[Corridor | None, float]:
-        """Return the corridor from the due frame on, if there is one, and the smallest scale at which a head fits.
+    def advance(
+        self, outlook: Outlook, config: PathConfig, room_max: Float, scale: float
+    ) -> tuple[Corridor | None, float]:
+        """Return the corridor from the due frame on, if there is one, and the smallest scale at which a subject fits.
 
-        `room_max` (2,) is the room at the crop limit. A fade from beyond it would have no effect at first.
+        `room_max` (2,) is the room at the crop limit. A fade from beyond it would have no effect at first. `scale` is
+        that of the last crop.
         """
-        if not (any(self._margin) or config.center):
-            return None, 0.0
-        estimate, scale = self._estimate(outlook, config)
+        subject, is_placed = outlook.subject, any(self._margin) or config.center
+        self._position += 1
+        # An estimate takes time. Only a window that is placed around the subject needs one for every frame.
+        if subject is None or subject.is_review_due or is_placed:
+            camera, margin = None if subject is None else subject.review(), self._margin
+            self._latest = None if camera is None else framing_of(camera, config, margin, parameters=self._framing)
+            self._position = outlook.position
+        framing, count, scale_min = self._latest, len(outlook.step), 0.0
+        if framing is None:
+            usual = self._framing.slack_without_subject if any(self._margin) and not config.tripod else ANYWHERE_UNITS
+            estimate = np.repeat([[0.0], [0.0], [usual], [usual]], count, axis=1)
+        else:
+            frames = (np.arange(count) - outlook.position + self._position).clip(0, len(framing.half) - 1)
+            scale_min = float((framing.half[frames[outlook.position]] / self._output).max())
+            estimate = self._estimate(framing, max(scale, scale_min))[frames].T
         reachable = within_room(Corridor(*np.split(estimate, 2)), room_max[:, None], self._control.tremor_room)
         faded = self._fade.advance(reachable, outlook)
-        return Corridor(faded.middle, np.maximum(faded.slack, self._framing.slack_min)), scale
+        if framing is None and self._fade.is_settled and not is_placed:
+            return None, 0.0
+        return Corridor(faded.middle, np.maximum(faded.slack, self._framing.slack_min)), scale_min
 
-    def _estimate(self, outlook: Outlook, config: PathConfig) -> tuple[Float, float]:
-        """Return the middle and the slack (4, m) in all frames of an outlook, and the due frame's smallest scale."""
-        count, parameters = len(outlook.step), self._framing
-        is_narrow = any(self._margin) and not config.tripod
-        usual = parameters.slack_without_subject if is_narrow else ANYWHERE_UNITS
-        camera = None if outlook.subject is None else outlook.subject.review()
-        framing = None if camera is None else framing_of(camera, config, self._margin, parameters=parameters)
-        if framing is None:
-            return np.repeat([[0.0], [0.0], [usual], [usual]], count, axis=1), 0.0
-        middle, slack = framing.middle, framing.slack
+    def _estimate(self, framing: Framing, scale: float) -> Float:
+        """Return the middle and the slack (m, 4) of a window with this scale."""
+        middle = framing.middle
+        slack = (scale * self._output - framing.half).clip(self._framing.slack_min, framing.slack_max)
         if framing.centred is not None:
             centre_slack = self._control.centre_slack / np.maximum(framing.presence[:, None], 1e-3)
             narrower = np.minimum(slack, centre_slack)
             middle, slack = middle + (framing.centred - middle).clip(narrower - slack, slack - narrower), narrower
-        frames = np.minimum(np.arange(count), len(slack) - 1)  # a gyro log may reach further than the image
-        return np.hstack([middle, slack])[frames].T, float(framing.scale[outlook.position])
+        return np.hstack([middle, slack])

@@ -42,12 +42,14 @@ class Planner:
         self._geometry, self._online = geometry, parameters.online
         self._frame, self._output = half_span(geometry), output_span(geometry, margin)
         self._following = SubjectFollowing(parameters.subject)
-        self._framing = CorridorFollower(margin, parameters)
+        self._framing = CorridorFollower(margin, self._output, parameters)
         self._horizon = HorizonFollower(parameters.online.control)
         self._zoom = DynamicZoom(self._frame, self._output, parameters.online)
         self._turning = ViewTurning(geometry, self._output, parameters.online.turning)
         self._offset, self._velocity = np.zeros(3), np.zeros(3)  # of the crop, and of the output per second
         self._middle = np.zeros(3)  # of the last frame's room
+        self._scale: float | None = None  # of the last crop
+        self._is_reframed = any(margin)
         self._used = 0.0  # the largest fraction of that room which the last shift used
         self._state = np.zeros((3, STATE_SIZE))  # of the policy
         self._age_s = 0.0
@@ -75,11 +77,12 @@ class Planner:
         crop = self._zoom.advance(
             outlook, config, moves, self._velocity, reserved=reserved, framed=1 - framed_scale, used=self._used
         )
-        usable = self._zoom.usable_fraction if framing is None else 1.0
+        usable = 1.0 if self._is_reframed or config.center else self._zoom.usable_fraction
 
         still = self._offset[:, None] + np.cumsum(moves, axis=1)  # the offsets if the output stood still
         self._move(outlook, config, still, 1 - crop, usable=usable, corridors=(framing, horizon))
-        scale, roll = 1 - crop[0], self._offset[ROLL]
+        scale = self._scale = 1 - crop[0]
+        roll = self._offset[ROLL]
         pose = np.array([scale * np.cos(roll), scale * np.sin(roll), *self._offset[:ROLL]])
 
         shifts = complex(*pose[2:]) + running_sum(self._coasting(complex_points(moves[:ROLL].T), intervals_s)[1:])
@@ -111,7 +114,7 @@ class Planner:
         scale_min = np.array([1 - config.max_crop])
         room_max = np.maximum(self._frame - scale_min[:, None] * self._output, 0)
         free_roll = self._online.control.roll_room * roll_room(room_max, self._output, scale_min)[0]
-        framing, framed_scale = self._framing.advance(outlook, config, room_max[0])
+        framing, framed_scale = self._framing.advance(outlook, config, room_max[0], self._scale or scale_min[0])
         return framing, self._horizon.advance(outlook, config, free_roll), framed_scale
 
     def _room_for_tilt(self, horizon: Corridor | None) -> float:
@@ -151,7 +154,7 @@ class Planner:
 
         time_s = np.minimum(SAMPLE_TIMES_S, ahead_s[-1])
         offset, sampled_slack = _at_times(np.array([still - middle, slack]), ahead_s, time_s)
-        shift_scale = usable * upright[0] if framing is None else np.minimum(upright[0], framing.slack[:, 0])
+        shift_scale = np.minimum(usable * upright[0], np.inf if framing is None else framing.slack[:, 0])
         move = still[:, 0] - self._offset - (middle[:, 0] - self._middle)
         seen = Observation(
             offset,

@@ -1,9 +1,10 @@
-"""Place the output window for `--aspect` and `--center`.
+"""Keep a subject inside the output window, and place that window for `--aspect` and `--center`.
 
-A window with another aspect ratio must contain the subject's head, or else the focus (`CameraPath.focus`), or else
-stay near the centre. Each gives a corridor for its pose, within which the solver smooths freely. Leaving the corridor
-has an exact penalty instead of a constraint, so there is a solution even if the head does not fit. The corridor itself
-moves without a new jerk.
+Every window must contain a *box*: the subject's head, and its body on the sides where the input shows all of it. A
+narrow window without a subject contains the focus (`CameraPath.focus`), or else stays near the centre. The box gives a
+corridor for the window's pose, within which the solver smooths freely. Leaving the corridor has an exact penalty
+instead of a constraint, so there is always a solution. The box moves without a new jerk, and leaves the room that the
+removal of vibration needs.
 """
 
 from __future__ import annotations
@@ -20,9 +21,12 @@ from stabilize.geometry.smoothing import (
     gaussian_mean,
     in_frames,
     interpolate_gaps,
+    local_line,
     local_mean,
+    mirrored_mean,
     running_maximum,
     running_sum,
+    smoothstep,
 )
 from stabilize.geometry.subject import displacement_at
 from stabilize.geometry.warp import Margin
@@ -53,14 +57,14 @@ ADVISED_PERCENTILE = 90  # of the frames in which the suggested limit centres th
 
 @dataclass(frozen=True, slots=True)
 class Framing:
-    """The corridor of the window in n frames. Positions are in units of the rectified frame."""
+    """The box that the window must contain in n frames. Positions are in units of the rectified frame."""
 
     middle: Float
-    """(n, 2) of the corridor."""
-    slack: Float
-    """(n, 2) how far the window's centre may be from it."""
-    scale: Float
-    """(n,) smallest scale of the crop at which the head fits."""
+    """(n, 2) of the box."""
+    half: Float
+    """(n, 2) its half size. The window's centre may be as far from the middle as the window is larger than this."""
+    slack_max: Float
+    """(n, 2) a further limit of that distance, which keeps a reframed window near its subject or the centre."""
     presence: Float
     """(n,) from 0 where the window has no subject to 1 where it follows one."""
     centred: Float | None
@@ -82,31 +86,48 @@ class _Target:
 
 
 def framing_of(
-    camera: CameraPath, config: PathConfig, window: Margin, *, parameters: FramingParameters
+    camera: CameraPath,
+    config: PathConfig,
+    window: Margin,
+    blended_step: Float | None = None,
+    *,
+    parameters: FramingParameters,
 ) -> Framing | None:
-    """Return the framing of an output with the margin `window`, or None if the settings ask for none."""
-    subject, frames, interval_s = camera.subject, len(camera.timeline), camera.timeline.interval_s
-    if not (any(window) or (config.center and subject is not None)):
+    """Return the framing of an output with the margin `window`, or None if nothing restricts that window.
+
+    `blended_step` (n-1, 4) are the steps that the solver stabilises, if they are not those of the camera.
+    """
+    frames, interval_s = len(camera.timeline), camera.timeline.interval_s
+    keeps_subject = any(window) or not config.tripod  # A locked view is the one that all frames contain.
+    if not (any(window) or (camera.subject is not None and (keeps_subject or config.center))):
         return None
+    output, room = output_span(camera.geometry, window), _room(camera, config, window)
+    smallest = (1 - values_at(config.max_crop, camera.timeline.time_s))[:, None] * output
     usual = parameters.slack_without_subject if any(window) and not config.tripod else ANYWHERE_UNITS
-    middle, slack, scale = np.zeros((frames, 2)), np.full((frames, 2), usual), np.zeros(frames)
+    middle, half, slack_max = np.zeros((frames, 2)), np.zeros((frames, 2)), np.full((frames, 2), usual)
     presence, centred = np.zeros(frames), np.zeros((frames, 2))
-    room = parameters.center_room_fraction * _room(camera, config, window)
     for shot in camera.shots:
-        target = _target(camera, shot, parameters)
+        target = _target(camera, shot, window, parameters)
         if target is None:
             continue
         presence[shot] = target.presence
         there, step = presence[shot, None], camera.step[shot.start : shot.stop - 1]
         if config.center:
-            centred[shot] = _without_jerks(
-                there * target.body.clip(-room[shot], room[shot]), step, interval_s, parameters
-            )
+            reach = parameters.center_room_fraction * room[shot]
+            centred[shot] = _without_jerks(there * target.body.clip(-reach, reach), step, interval_s, parameters)
+        if keeps_subject:
+            stabilised = step if blended_step is None else blended_step[shot.start : shot.stop - 1]
+            corners = _kept_box(camera, target, stabilised, window, parameters)
+            if any(window):
+                corners = np.array([_without_jerks(corner, step, interval_s, parameters) for corner in corners])
+            low, high = corners
+            middle[shot], half[shot] = (low + high) / 2, np.minimum((high - low) / 2, parameters.scale_max * output)
         if any(window):
-            head, around, needed = _around_head(camera, target, shot, config, window, parameters=parameters)
-            middle[shot] = _without_jerks(there * head, step, interval_s, parameters)
-            slack[shot], scale[shot] = there * around + (1 - there) * usual, presence[shot] * needed
-    return Framing(middle, slack, scale, presence, centred if config.center else None)
+            beside_head = np.maximum(smallest[shot] - half[shot], parameters.slack_min)
+            slack_max[shot] = there * np.where(np.less(window, 0), beside_head, ANYWHERE_UNITS) + (1 - there) * usual
+    if not (any(window) or config.center or (np.abs(middle) + half + room > smallest).any()):
+        return None
+    return Framing(middle, half, slack_max, presence, centred if config.center else None)
 
 
 def is_narrow(geometry: FrameGeometry, window: Margin, *, parameters: PathParameters = DEFAULT_PARAMETERS) -> bool:
@@ -121,7 +142,7 @@ def _seen(camera: CameraPath, frames: slice) -> tuple[NDArray[np.bool_], NDArray
     return has_subject, never if camera.focus is None else np.isfinite(camera.focus[frames, 0])
 
 
-def _target(camera: CameraPath, shot: slice, parameters: FramingParameters) -> _Target | None:
+def _target(camera: CameraPath, shot: slice, window: Margin, parameters: FramingParameters) -> _Target | None:
     """Return what the window follows in a shot, or None."""
     subject, interval_s, pairs = camera.subject, camera.timeline.interval_s, slice(shot.start, shot.stop - 1)
     has_subject, has_focus = _seen(camera, shot)
@@ -130,7 +151,9 @@ def _target(camera: CameraPath, shot: slice, parameters: FramingParameters) -> _
     boxes, moved = np.zeros((3, len(seen), 2)), np.zeros(len(seen) - 1, np.complex128)
     body, head, half = boxes
     if subject is not None and has_subject.any():
-        boxes[:] = subject.centre[shot], *head_boxes(subject, camera.geometry, shot, parameters=parameters.head)
+        with_body = window[0] >= 0, window[1] >= 0  # A narrowed window has no room for it.
+        boxes[0] = subject.centre[shot]
+        boxes[1:] = head_boxes(subject, camera.geometry, shot, with_body, parameters=parameters.head)
         moved = np.where(subject.weight[pairs] > 0, displacement_at(subject.step[pairs], head[:-1]), 0)
     if camera.focus is not None and has_focus.any():
         focus = camera.focus[shot][has_focus]
@@ -165,27 +188,35 @@ def _room(camera: CameraPath, config: PathConfig, window: Margin) -> Float:
     return np.asarray(frame - (1 - values_at(config.max_crop, camera.timeline.time_s))[:, None] * output)
 
 
-def _around_head(
-    camera: CameraPath,
-    target: _Target,
-    shot: slice,
-    config: PathConfig,
-    window: Margin,
-    *,
-    parameters: FramingParameters,
-) -> tuple[Float, Float, Float]:
-    """Return the centre (n, 2), slack (n, 2) and smallest scale (n,) at which the window contains the head."""
+def _staying(position: Float, interval_s: float, parameters: FramingParameters) -> Float:
+    """Return a weight (n, 1) that is 0 where a subject at the positions (n, 2) only passes through the frame."""
+    if len(position) < 2:
+        return np.ones((1, 1))
+    velocity = mirrored_mean(np.gradient(position, axis=0), in_frames(parameters.position_sigma_s, interval_s))
+    return 1 - smoothstep(np.hypot(*velocity.T) / interval_s, *parameters.passing_speeds)[:, None]
+
+
+def _kept_box(
+    camera: CameraPath, target: _Target, step: Float, window: Margin, parameters: FramingParameters
+) -> Float:
+    """Return two opposite corners (2, n, 2) of as much of the target as a window without vibration can show."""
     interval_s, frame = camera.timeline.interval_s, half_span(camera.geometry)
     output = output_span(camera.geometry, window)
-    centre, sigma = target.head, in_frames(parameters.size_sigma_s, interval_s)
-    half = gaussian_mean(target.half, sigma) + parameters.head_padding
-    for_size = np.minimum((half / output).max(axis=1), parameters.scale_max)
-    for_place = np.minimum(((np.abs(centre) + half - frame) / output + 1).max(axis=1), parameters.scale_max)
-    scale = gaussian_mean(running_maximum(np.maximum(for_size, for_place), 4 * round(sigma) + 1), sigma)
-    shown = np.maximum(scale, 1 - values_at(config.max_crop, camera.timeline.time_s[shot]))[:, None] * output
-    slack = np.maximum(shown - half, parameters.slack_min)
-    furthest = frame - shown + slack + parameters.edge_overshoot
-    return centre.clip(-furthest, furthest), slack, scale
+    sigma = in_frames(parameters.size_sigma_s, interval_s)
+    track = running_sum(np.column_stack([step[:, 2:], np.arctan2(step[:, 1], step[:, 0])]))
+    vibration = track - local_line(track, in_frames(parameters.vibration_sigma_s, interval_s))
+    shift, roll = np.hsplit(vibration, [2])
+    for_shift = running_maximum(np.abs(shift), 2 * round(in_frames(parameters.vibration_reach_s, interval_s)) + 1)
+    reach = frame - parameters.wobble_room - mirrored_mean(for_shift + np.abs(roll) * output[::-1], sigma)
+    half = np.minimum(gaussian_mean(target.half, sigma) + parameters.head_padding, parameters.scale_max * output)
+    corners = np.array([target.head - half, target.head + half]).clip(shift - reach, shift + reach)
+    corners *= target.presence[:, None]
+    if any(window):  # Such a window has to keep up with the subject.
+        return np.asarray(corners)
+    # Any other has room for the subject's own bounce, which would be a vibration of the scene.
+    corners *= _staying(target.head, interval_s, parameters)
+    bounce_sigma = in_frames(parameters.bounce_sigma_s, interval_s)
+    return np.array([shift + mirrored_mean(corner - shift, bounce_sigma) for corner in corners])
 
 
 def _without_jerks(position: Float, step: Float, interval_s: float, parameters: FramingParameters) -> Float:

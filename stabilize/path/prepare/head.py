@@ -9,6 +9,7 @@ from __future__ import annotations
 
 import cv2
 import numpy as np
+from numpy.typing import NDArray
 
 from stabilize.core import Float, FrameGeometry, Subject, UInt8
 from stabilize.geometry.smoothing import interpolate_gaps
@@ -19,15 +20,21 @@ HEIGHT_ITERATIONS = 3  # enough to get from a whole body to its head
 
 
 def head_boxes(
-    subject: Subject, geometry: FrameGeometry, shot: slice, *, parameters: HeadParameters
+    subject: Subject,
+    geometry: FrameGeometry,
+    shot: slice,
+    with_body: tuple[bool, bool] = (False, False),
+    *,
+    parameters: HeadParameters,
 ) -> tuple[Float, Float]:
     """Return the centre (n, 2) and half size (n, 2) of the head in each frame of a shot, in units of the stored frame.
 
+    Along the axes x and y that `with_body` marks, the box includes the body, except on a side where the frame cuts it.
     In frames without a silhouette, its offset from the subject's centre is interpolated, or 0 if no frame has one.
     """
     subject_centre = subject.centre[shot]
     quarter_turns = (geometry.rotation or 0) // 90
-    upright_boxes = _upright_boxes(subject, shot, quarter_turns, parameters)
+    upright_boxes = _upright_boxes(subject, shot, quarter_turns, with_body[:: (-1) ** quarter_turns], parameters)
     has_box = np.isfinite(upright_boxes[:, 0])
     if not has_box.any():
         return subject_centre, np.full(subject_centre.shape, parameters.default_half_size)
@@ -42,7 +49,9 @@ def head_boxes(
     return subject_centre + offset, np.abs(signed_half_size)
 
 
-def _upright_boxes(subject: Subject, shot: slice, quarter_turns: int, parameters: HeadParameters) -> Float:
+def _upright_boxes(
+    subject: Subject, shot: slice, quarter_turns: int, with_body: tuple[bool, ...], parameters: HeadParameters
+) -> Float:
     """Return the head's box (n, 4) in each displayed frame, which spans -1 to 1; NaN without a silhouette."""
     boxes = np.full((shot.stop - shot.start, 4), np.nan)
     if subject.cover is None:
@@ -54,7 +63,22 @@ def _upright_boxes(subject: Subject, shot: slice, quarter_turns: int, parameters
         for frame in chunk.start + np.flatnonzero(has_silhouette):
             silhouette = _largest_silhouette(np.rot90(cover[frame], -quarter_turns), silhouette, parameters)
             boxes[frame] = _head_box(silhouette, parameters)
+            for axis in np.flatnonzero(with_body):
+                is_body = silhouette.max(axis=axis) >= parameters.silhouette_level
+                centre, half = boxes[frame, axis::2]
+                boxes[frame, axis::2] = _with_body(centre, half, is_body, float(axis * parameters.crown_cells))
     return boxes
+
+
+def _with_body(centre: float, half: float, is_body: NDArray[np.bool_], cells_before: float) -> tuple[float, float]:
+    """Widen the head's box along one axis to the rows or columns (cells,) of the body, and some cells before them."""
+    first, last = np.flatnonzero(is_body)[[0, -1]]
+    low, high, cell = centre - half, centre + half, 2 / len(is_body)
+    if first > 0:
+        low = min(low, (first - cells_before) * cell - 1)
+    if last < len(is_body) - 1:
+        high = max(high, (last + 1) * cell - 1)
+    return (low + high) / 2, (high - low) / 2
 
 
 def _largest_silhouette(cover: UInt8, previous: Float, parameters: HeadParameters) -> Float:

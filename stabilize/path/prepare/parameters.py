@@ -26,6 +26,18 @@ class AccelerationLimitParameters:
 
 
 @dataclass(frozen=True)
+class PanRollParameters:
+    """The roll that is a part of a pan, and stays in the output."""
+
+    sigmas_s: tuple[float, float] = (0.2, 2.0)
+    """Windows that smooth both speeds, and in which the camera's pitch is taken to be constant."""
+    pan_speeds: tuple[float, float] = (0.3, 0.8)
+    """Speeds, in units per second, between which a move becomes too large for the crop to remove."""
+    ratio_max: float = 0.4
+    """Largest roll per unit of pan, in radians. That is a pitch of 30 degrees with a lens of 67."""
+
+
+@dataclass(frozen=True)
 class SubjectParameters:
     """The blend of the background's motion with a subject's."""
 
@@ -43,6 +55,10 @@ class SubjectParameters:
     """Spread of a viewer's gaze around the centre, as fractions of the displayed width and height."""
     attention_range: tuple[float, float] = (0.16, 0.3)
     """Fractions of the gaze between which a subject goes from no weight to the full one."""
+    filling_attention: tuple[float, float] = (0.3, 0.45)
+    """Fractions of the gaze between which a subject that travels with the camera comes to be followed fully."""
+    travelling_ratios: tuple[float, float] = (0.4, 0.7)
+    """Shake of the subject in the frame, relative to that against the scene, between which it no longer does so."""
     attention_max: float = 0.75
     """Largest fraction of the gaze that counts. The scene still matters behind a face that fills the frame."""
     streaming_speed: float = 0.7
@@ -73,6 +89,8 @@ class HeadParameters:
     """Amount by which a silhouette is wider and higher than the real object."""
     neck_cells: float = 1.75
     """Height added below the head, because a silhouette does not show where the chin is."""
+    crown_cells: float = 0.5
+    """Height added above a whole body, because a head that is narrower than a cell hardly shows in its silhouette."""
     hysteresis: float = 3.0
     """Extra weight of the silhouette chosen in the previous frame, if there are several."""
     default_half_size: float = 0.08
@@ -81,7 +99,7 @@ class HeadParameters:
 
 @dataclass(frozen=True)
 class FramingParameters:
-    """The placement of the output window for `--aspect` and `--center`.
+    """The placement of the output window around a subject.
 
     The corridor is the range of window positions that keep the head in view. The focus is the salient region that is
     followed where there is no subject. Weights are per frame, as multiples of the crop's price.
@@ -111,15 +129,24 @@ class FramingParameters:
     """Smallest half width of the corridor. Within it, noise in the head's position is ignored."""
     slack_without_subject: float = 0.25
     """How far from the frame's centre a window without a subject may move."""
-    edge_overshoot: float = 0.015
-    """How far the corridor may lie beyond the frame's edge, which presses the window against that edge."""
+    vibration_sigma_s: float = 0.14
+    """Motion faster than this Gaussian window is vibration. The room to remove it is kept even beside a head."""
+    vibration_reach_s: float = 2.0
+    """Time before and after a vibration in which that room is kept, because the crop's scale changes slowly."""
+    bounce_sigma_s: float = 0.3
+    """Window that smooths the box, unless the output is reframed. The padding has room for faster motion."""
+    box_weight: float = 30.0
+    """Weight of the distance by which the box leaves the window."""
+    box_softness: float = 0.03
+    """Distance below which that cost is quadratic, so that it sets in without a jerk."""
+    wobble_room: float = 0.01
+    """Further room at the frame's edge, which the correction of wobble needs."""
+    passing_speeds: tuple[float, float] = (0.4, 0.7)
+    """Speeds through the frame, in units per second, between which a subject only passes, and may be cut off."""
     scale_max: float = 0.94
     """Largest crop scale that a large head can demand."""
     corridor_weight: float = 1000.0
     """Weight of the distance by which the window leaves the corridor."""
-    scale_weight: float = 700.0
-    """Weight of the amount by which the crop is too small for the head. It exceeds what a smaller crop gains by
-    shifting along the short side."""
     center_weight: float = 2.0
     """Weight of the subject's distance from the centre, per half height, with `--center`. It is twice the width that
     centring costs, so only the crop limit stops it."""

@@ -154,7 +154,11 @@ def _worth_following(
         weights.append(weight)
     earned = smoothstep(np.sqrt(shake_power(apart) / shake_power(apart - followed)), *parameters.visible_gains)
     # The steady drift is not shake, and a changing weight would turn it into some.
-    return earned * followed, earned * np.array([*weights, np.zeros(len(apart))])
+    followed, band_weights = earned * followed, earned * np.array([*weights, np.zeros(len(apart))])
+    # A face that fills much of the frame and travels with the camera is what the viewer watches, so it is steadied.
+    travels_along = 1 - smoothstep(np.sqrt(subject_shake / shake_power(apart)), *parameters.travelling_ratios)
+    fills = travels_along * smoothstep(attention, *parameters.filling_attention)
+    return followed + fills * (apart - followed), band_weights + fills * (1 - band_weights)
 
 
 def _least_weight(scene: Float, subject: Float, apart: Float, parameters: SubjectParameters) -> Float:
