@@ -31,10 +31,11 @@ def originals(distinct: Index, count: int) -> Index:
 def select_frames(camera: CameraPath, frames: Index, timeline: Timeline) -> CameraPath:
     """Return the camera path of the given frames, with the timestamps of `timeline`.
 
-    The indices must not decrease. A repeated index becomes a duplicate frame, and only duplicates may be left out.
+    The indices must not decrease. A repeated index becomes a duplicate frame, and between the first and the
+    last, only duplicates may be left out.
     """
     is_repeat = np.diff(frames) == 0
-    shot_starts = np.searchsorted(frames, [shot.start for shot in camera.shots]).tolist()
+    shot_starts = sorted(set(np.searchsorted(frames, [shot.start for shot in camera.shots]).tolist()) - {len(frames)})
     return replace(
         camera,
         timeline=timeline,

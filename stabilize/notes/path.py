@@ -13,7 +13,14 @@ INSTALL_SEGMENTATION = "install person segmentation with `stabilize weights fetc
 GIVE_VIDEO = Message("add ", Option("--video"), " IN to search the frames for a small subject")
 FULL_FRAME, TRIPOD = Option("--full-frame", True), Option("--tripod", True)
 # Kinds of notes. The last occurs only in the files of earlier releases.
-SUGGESTIONS = ("crop_limit_binds", "single_object", "sharpness_flickers", "near_objects_bob", "fine_jitter")
+SUGGESTIONS = (
+    "crop_limit_binds",
+    "smaller_crop_suffices",
+    "single_object",
+    "sharpness_flickers",
+    "near_objects_bob",
+    "fine_jitter",
+)
 WITH_SUGGESTION = ("overlay", "duplicates_stutter", "skips_stutter")  # kinds that report a fact, and suggest an option
 MAX_CROP_MOST = 0.6  # the largest crop limit that is suggested
 
@@ -106,6 +113,11 @@ def scene_drifts(ranges_s: TimeRanges, option: Option = TRIPOD) -> Note:
 def crop_limit_binds(option: str = FULL_FRAME) -> Note:
     """Most frames are at the crop limit, and shake remains."""
     return Note("crop_limit_binds", "note", "the crop limit leaves some sway in", Message("try ", option))
+
+
+def smaller_crop_suffices(option: str) -> Note:
+    """A trial with a lower crop limit was as steady."""
+    return Note("smaller_crop_suffices", "note", "less crop would be about as steady", Message("try ", option))
 
 
 def near_objects_bob() -> Note:

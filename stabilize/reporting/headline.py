@@ -21,6 +21,7 @@ if TYPE_CHECKING:
     from stabilize.reporting.report import Report
 
 BOUND_RATIO_MAX = 1.3  # a prediction is stated only if its upper bound exceeds it by less than this factor
+SUBJECT_GAIN_MIN = 1.5  # a subject that gains less was not steadied on purpose
 RESOLVED_PERCENT = 0.08  # without a bound, a smaller residual shake is mostly the tracking errors that it omits
 
 
@@ -39,6 +40,10 @@ def headline(figures: Report | Evidence) -> str:
         text = f"shake {reduction_text(shake, RESOLVED_PERCENT)}"
     else:
         text = headline_text(vibration_change(figures), shake_change(figures), roll, without_pans_change(figures))
+    if text != ALREADY_STEADY and figures.subject_before and figures.subject_after:
+        subject = Change(figures.subject_before.shift_percent, figures.subject_after.shift_percent)
+        if figures.subject_before.shift_percent > SUBJECT_GAIN_MIN * figures.subject_after.shift_percent:
+            text += f", subject's shake {reduction_text(subject, RESOLVED_PERCENT)}"
     return text if text == ALREADY_STEADY else f"{text} (predicted)"
 
 

@@ -28,8 +28,8 @@ def verdict(figures: Report | Evidence) -> str:
         figures: The report of a run, or the evidence of a solved path.
 
     Returns:
-        The reductions of vibration and shake, the cropping ratio, the range of the zoom and, if the crop limit was
-        reached in most frames, a larger limit to try.
+        The reductions of vibration and shake, the cropping ratio, the range of the zoom and, if it was reached in
+        most frames, the crop limit.
     """
     return str(summary_message(figures))
 

@@ -58,8 +58,9 @@ def test_a_wide_bound_claims_neither_a_reduction_nor_an_increase() -> None:
     assert "x" not in of(vibration_bound_px=30.0).split(",")[0]
 
 
-def test_a_subject_has_a_row_but_no_part_in_the_summary() -> None:
-    evidence = replace(EVIDENCE, subject_before=Shake(4, 0), subject_after=Shake(1, 0))
+def test_a_subject_has_a_row_and_is_in_the_summary_if_it_was_steadied() -> None:
+    assert "subject's shake 4.0x lower" in of(subject_before=Shake(4, 0), subject_after=Shake(1, 0))
+    evidence = replace(EVIDENCE, subject_before=Shake(4, 0), subject_after=Shake(3.5, 0))
     assert verdict(evidence) == of() and "subject shake" in dict(evidence_rows(evidence, "", FRAMES, 1))
 
 
@@ -98,22 +99,18 @@ def test_a_steady_input_that_comes_out_shaky_is_not_called_steady() -> None:
 @pytest.mark.parametrize(
     "limit, share, text",
     [
-        (
-            0.2,
-            0.61,
-            "20 % of the width was reached in 61 % of the frames: try --max-crop 0.3 for a steadier result",
-        ),
-        (0.5, 1.0, "50 % of the width was reached in all frames: try --max-crop 0.6 for a steadier result"),
-        (0.004, 1.0, "0.4 % of the width was reached in all frames: try --max-crop 0.1 for a steadier result"),
-        (0.0, 1.0, "0 % of the width was reached in all frames: try --max-crop 0.1 for a steadier result"),
+        (0.2, 0.61, "20 % of the width was reached in 61 % of the frames"),
+        (0.5, 1.0, "50 % of the width was reached in all frames"),
+        (0.004, 1.0, "0.4 % of the width was reached in all frames"),
+        (0.0, 1.0, "0 % of the width was reached in all frames"),
     ],
 )
-def test_the_crop_limit_to_try_next(limit: float, share: float, text: str) -> None:
+def test_the_summary_names_a_crop_limit_that_binds(limit: float, share: float, text: str) -> None:
     assert of(crop_limit=limit, at_crop_limit=share).endswith(f"constant zoom; the crop limit of {text}")
 
 
-def test_no_advice_where_few_frames_are_at_the_limit_or_it_is_the_largest() -> None:
-    assert "--max-crop" not in of(at_crop_limit=0.49) + of(crop_limit=0.6, at_crop_limit=1.0)
+def test_no_remark_where_few_frames_are_at_the_limit_or_it_is_the_largest() -> None:
+    assert "crop limit" not in of(at_crop_limit=0.49) + of(crop_limit=0.6, at_crop_limit=1.0)
 
 
 @pytest.mark.parametrize(

@@ -5,10 +5,12 @@ from dataclasses import replace
 import numpy as np
 import pytest
 
+from stabilize import analyse
 from stabilize.cli.summary import show_path
 from stabilize.config import Config, with_settings
 from stabilize.core import MATCH_PARTS
 from stabilize.pipeline.route import solve_motion
+from tests.recordings import NO_TEST_DATA, TEST_DATA
 from tests.stabilize.path.jittering_camera import FRAMES, PX, SHIFT, motion_of
 
 CELLS = (FRAMES - 1, *MATCH_PARTS, 2)
@@ -72,6 +74,18 @@ def test_a_binding_crop_limit_suggests_the_full_frame_which_is_steadier():
         for settings in ([], ["path.border=fill"])
     )
     assert filled.shake_after.shift_percent < 0.75 * cropped.shake_after.shift_percent and not filled.notes
+
+
+@pytest.mark.slow
+@pytest.mark.skipif(not (TEST_DATA / "clips/slowrot.mp4").exists(), reason=NO_TEST_DATA)
+def test_less_crop_is_offered_where_more_does_not_pay():
+    motion = analyse(TEST_DATA / "clips/slowrot.mp4", end=8)
+    assert "smaller_crop_suffices" in kinds(motion) and "crop_limit_binds" not in kinds(motion)
+    smaller, usual = (
+        solve_motion(motion, with_settings(Config(), [f"path.max_crop={limit}"])).evidence for limit in (0.1, 0.2)
+    )
+    assert smaller.shake_after.shift_percent < 1.05 * usual.shake_after.shift_percent
+    assert smaller.crop_kept > usual.crop_kept + 0.1
 
 
 @pytest.mark.slow

@@ -72,11 +72,11 @@ def test_a_gyro_log_decides_between_ambiguous_layers():
     assert tracking.known.all() and not tracking.ambiguous
 
 
-def test_a_larger_crop_is_suggested_only_for_measured_shake_that_is_left():
+def test_the_crop_limit_is_named_only_for_measured_shake_that_is_left():
     bound = replace(evidence_of(motion_of()), at_crop_limit=1.0, shake_after=Shake(0.5, 0.02))
-    assert "--max-crop" in verdict(bound)
-    assert "--max-crop" not in verdict(replace(bound, shake_after=Shake(0.12, 0.02)))
-    assert "--max-crop" not in verdict(replace(bound, shake_unknown="texture"))
+    assert "crop limit" in verdict(bound)
+    assert "crop limit" not in verdict(replace(bound, shake_after=Shake(0.12, 0.02)))
+    assert "crop limit" not in verdict(replace(bound, shake_unknown="texture"))
 
 
 def test_a_gyro_log_covers_dark_frames_but_cannot_check_its_own_result():
