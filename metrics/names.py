@@ -48,6 +48,8 @@ _ROBUST = {
     "subject_acceleration": ("subject acceleration", "Acceleration of the foreground subject."),
     "itf": ("ITF", "Inter-frame transformation fidelity: mean PSNR of consecutive frames."),
     "itf_aligned": ("aligned ITF", "ITF after alignment; flicker, ghosting and wobble lower it."),
+    "pulse": ("sharpness pulse", "RMS change of the sharpness within half a second, as the blur of shake causes it."),
+    "soft_frames": ("soft frames", "Fraction of the frames that are clearly more blurred than those around them."),
     "visible_min": ("minimum cropping ratio", "Cropping ratio of the most tightly cropped frame."),
     "empty": ("border area", "Mean fraction of the output that is black or filled instead of showing its input frame."),
     "empty_max": ("maximum border area", "Border area of the worst frame."),

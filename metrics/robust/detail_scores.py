@@ -12,6 +12,7 @@ from stabilize.metrics.robust.camera_scores import REPORT_LONG_SIDE_PX, Motion, 
 from stabilize.metrics.robust.front import Subject, Subjects, find_subjects
 from stabilize.metrics.robust.geometry import EDGES
 from stabilize.metrics.robust.measure import Measured
+from stabilize.metrics.robust.pulse import SOFT_DEVIATION, sharpness_deviations
 from stabilize.metrics.robust.rest import Speeds, measure_speeds
 from stabilize.metrics.robust.series import finite_mean, reduce_finite, resample_linearly
 from stabilize.metrics.robust.tracking import Track
@@ -31,6 +32,7 @@ def detail_scores(measured: Measured, out: VideoInfo, ref: VideoInfo | None) -> 
         *(_subject_scores(subjects, measured, out, ref) if subjects else ()),
         _wobble_score(wobble_out, wobble_in, measured.out),
         *_itf_scores(measured),
+        *_pulse_scores(measured),
     )
     columns = _columns(measured, ref, subjects) | {name: values(out_speeds) for name, _, _, values in SPEED_SCORES}
     extra = {"wobble_out": wobble_out * REPORT_LONG_SIDE_PX, "wobble_in": wobble_in * REPORT_LONG_SIDE_PX}
@@ -117,6 +119,19 @@ def _itf_scores(measured: Measured) -> list[Score]:
             total,
             "" if aligned is not None else "no pair of frames could be aligned",
         ),
+    ]
+
+
+def _pulse_scores(measured: Measured) -> list[Score]:
+    out, ref = (
+        sharpness_deviations(np.array(track.t_s[1:]), np.array(track.sharpness_levels), np.array(track.is_cut))
+        for track in (measured.out, measured.ref)
+    )
+    soft_out, soft_in = (finite_mean((one.min(axis=1) < SOFT_DEVIATION).astype(float)) for one in (out, ref))
+    reason = "" if len(out) else "the video has fewer than three frames"
+    return [
+        Score("pulse", _rms(out), "log ratio", "lower", _rms(ref), 0, len(out), reason),
+        Score("soft_frames", soft_out, "share", "lower", soft_in, 0, len(out), reason),
     ]
 
 

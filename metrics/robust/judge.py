@@ -40,7 +40,8 @@ def judge_robust(
 ) -> Judgement:
     """Score the output alone, or against its input if `ref` is given. `pairs` are at analysis size.
 
-    `main_only` leaves out rest, travel, mean zoom speed, the subject, wobble, ITF and sharpness. It changes no value.
+    `main_only` leaves out rest, travel, mean zoom speed, the subject, wobble, ITF, sharpness and its pulse.
+    It changes no value.
     """
     measured = measure(pairs, out, ref, overlays, work, untracked=untracked, main_only=main_only)
     return score_robust(measured, out, ref, main_only=main_only)

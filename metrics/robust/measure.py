@@ -76,7 +76,7 @@ def measure(
     """Measure all frames in one streaming pass. `pairs` are at analysis size; `out` and `ref` have the native sizes.
 
     A mask in `untracked` replaces that in `overlays` for tracking motion, but not for aligning the two videos.
-    `main_only` leaves out key frames, wobble, ITF and sharpness.
+    `main_only` leaves out key frames, wobble, ITF, sharpness and its pulse.
     """
     work = work or Work()
     result = Measured(Track(), Track(cache=work.of_input), Overlap())

@@ -14,6 +14,7 @@ from stabilize.metrics.robust.fidelity import aligned_itf_db, itf_db
 from stabilize.metrics.robust.groups import Groups, cell_moves, grouped
 from stabilize.metrics.robust.motion import PairMotion, fit, is_cut
 from stabilize.metrics.robust.path import CUT
+from stabilize.metrics.robust.pulse import sharpness_levels
 from stabilize.metrics.robust.repetition import pattern_shifts
 from stabilize.metrics.robust.rest import KeyStep
 from stabilize.metrics.robust.series import Signal
@@ -44,17 +45,19 @@ class Step:
     aligned_itf_db: float = np.nan
     is_ambiguous: bool = False
     """Whether the tracks are lost because a repetitive pattern allows several motions."""
+    sharpness_levels: tuple[float, float] = (np.nan, np.nan)
+    """Of the later frame."""
 
 
 def measure_step(prev: Gray, gray: Gray, corners: Corners, main_only: bool = False) -> Step:
-    """Track the corners of `prev` into the next frame. `main_only` leaves out wobble and ITF."""
+    """Track the corners of `prev` into the next frame. `main_only` leaves out wobble, ITF and the pulse."""
     cells = track_cells(prev, gray, corners)
     motion = fit(*confident_tracks(cells))
     step = Step((gray.shape[1], gray.shape[0]), cells, motion, motion is None and is_cut(prev, gray))
     step = replace(step, is_ambiguous=not cells[:, 4].any() and pattern_shifts(prev, gray) is not None)
     if main_only:
         return step
-    step = replace(step, itf_db=itf_db(prev, gray))
+    step = replace(step, itf_db=itf_db(prev, gray), sharpness_levels=sharpness_levels(gray))
     if motion is None:
         return replace(step, grid=np.full((ROWS * COLUMNS, 2), CUT if step.is_cut else np.nan, np.float32))
     aligned_db = aligned_itf_db(prev, gray, motion.H_next_prev)
@@ -74,6 +77,7 @@ class Track:
     grid: list[NDArray[np.float32]] = field(default_factory=list)
     itf_db: list[float] = field(default_factory=list)
     aligned_itf_db: list[float] = field(default_factory=list)
+    sharpness_levels: list[tuple[float, float]] = field(default_factory=list)
     is_cut: list[bool] = field(default_factory=list)
     key_steps: list[KeyStep] = field(default_factory=list)
     """One entry per tracked pair of key frames."""
@@ -108,6 +112,7 @@ class Track:
             self.grid.append(step.grid)
             self.itf_db.append(step.itf_db)
             self.aligned_itf_db.append(step.aligned_itf_db)
+            self.sharpness_levels.append(step.sharpness_levels)
             self._moves.append(cell_moves(*confident_tracks(step.cells), step.size))
         block_end = BLOCK_PAIRS * (len(self._fits) + 1)
         later_pairs = len(self.is_cut) - block_end

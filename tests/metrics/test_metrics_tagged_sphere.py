@@ -24,9 +24,9 @@ COLUMNS = (
 ROTATIONAL_SCORES = "rotational_shake yaw_shake pitch_shake roll_shake rotational_jerk rotational_jerk_time"
 FLAT_SCORES = (
     "stability shake shake_without_pans roll breathing zoom_speed vibration vibration_walk vibration_tremor "
-    "acceleration worst_jerk worst_jerk_time added_jerk rest travel mean_zoom_speed wobble itf itf_aligned visible "
-    "visible_min empty empty_max black_max edge_hits distortion distortion_min sharpness crop_left crop_right "
-    "crop_top crop_bottom"
+    "acceleration worst_jerk worst_jerk_time added_jerk rest travel mean_zoom_speed wobble itf itf_aligned pulse "
+    "soft_frames visible visible_min empty empty_max black_max edge_hits distortion distortion_min sharpness "
+    "crop_left crop_right crop_top crop_bottom"
 )
 
 
