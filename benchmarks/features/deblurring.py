@@ -42,7 +42,7 @@ def compare(sharp: Path, blurred: Path, scored: Collection[int]) -> dict[str, Fi
     """Score some frames of a blurred clip without and with `--deblur`."""
     path, crop = solve_clip(blurred), COMPOSERS["crop"]
     truth = _render(sharp, path, crop, scored)
-    composers = {WITHOUT: crop, WITH: with_deblurring(crop, len(path.timeline))}
+    composers = {WITHOUT: crop, WITH: with_deblurring(crop)}
     return {name: judge_frames(_render(blurred, path, one, scored), truth) for name, one in composers.items()}
 
 

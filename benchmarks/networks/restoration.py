@@ -130,7 +130,7 @@ def measure(name: str, folder: Path) -> dict[str, dict[str, float]]:
     truth, bicubic = clip.ground_truth(), clip.render(crop)
     made = {
         "bicubic (default)": bicubic,
-        "`--deblur`": clip.render(with_deblurring(crop, FRAMES)),
+        "`--deblur`": clip.render(with_deblurring(crop)),
         "unsharp mask, tuned per clip on the ground truth": best_unsharp_mask(bicubic, truth),
         "`sttn`": clip.render(with_restoration(crop, "sttn", "cpu")),
     }

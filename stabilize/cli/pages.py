@@ -58,7 +58,7 @@ COMMANDS = {
             "stabilize run clip.mp4 --aspect 9:16 --speed 0:1,2:0.25,4:1",
         ),
         f"{_PATH} --quality --gyro --ignore --start --end --aspect --output-size --speed --hyperlapse {_ENCODING} "
-        "--stabilize-on --flow --preview --compare --config --quiet --json",
+        "--stabilize-on --deblur --flow --preview --compare --config --quiet --json",
     ),
     "batch": CommandPage(
         "stabilize.cli.batch:batch",

@@ -305,7 +305,7 @@ def _eye_composer(path: StablePath, config: RenderConfig) -> Composer:
     if config.deblur:
         from stabilize.rendering.restore.deblur import with_deblurring
 
-        composer = with_deblurring(composer, len(path.timeline), rate_factor(path.timeline.interval_s))
+        composer = with_deblurring(composer, rate_factor(path.timeline.interval_s))
     if config.restore is not None:
         from stabilize.rendering.restore.networks import with_restoration
 

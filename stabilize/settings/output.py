@@ -171,9 +171,7 @@ class RenderConfig(Settings):
         ),
     ] = False
     remove_bars: Annotated[bool, about("Crop off the input's black bars.", "--remove-bars")] = False
-    deblur: Annotated[bool, about("Reduce motion blur, using detail from sharp neighbouring frames.", "--deblur")] = (
-        False
-    )
+    deblur: Annotated[bool, about("Sharpen frames that shake has blurred, with their neighbours.", "--deblur")] = False
     variable_rate: Annotated[
         bool,
         about(

@@ -2,27 +2,13 @@
 
 from __future__ import annotations
 
-from dataclasses import replace
-
 import cv2
 import numpy as np
 
-from stabilize.core import Float32, WarpField
-from stabilize.rendering.warp.backends import Warp
+from stabilize.core import Float32
 from stabilize.video.frame import Frame, PixelLayout, Plane
 
 LONG_SIDE_PX = 960  # the default limit of the long side of these images
-
-
-def warped_luma(source: Frame, source_px: Float32, out: Frame, warp: Warp, long_side_px: int = LONG_SIDE_PX) -> Float32:
-    """Return the `downscaled_luma` of a frame that is warped to the size of `out`.
-
-    `source_px` (rows, cols, 2) holds the source positions of an edge-to-edge node grid.
-    """
-    layout = replace(out.layout, planes=out.layout.planes[:1])
-    warped = Frame(out.pts, layout, (np.empty_like(out.planes[0]),))
-    warp(Frame(out.pts, layout, source.planes[:1]), WarpField(source_px), warped)
-    return downscaled_luma(warped, long_side_px)
 
 
 def downscaled_luma(frame: Frame, long_side_px: int = LONG_SIDE_PX) -> Float32:

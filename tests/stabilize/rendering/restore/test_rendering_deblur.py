@@ -1,24 +1,29 @@
-"""Detail for blurred frames, against a world given by a formula."""
+"""Detail for blurred frames, against worlds whose sharp view is known."""
 
 from __future__ import annotations
 
 from collections.abc import Callable
+from functools import partial
 
+import cv2
 import numpy as np
 import pytest
 
 from stabilize.rendering.compose import COMPOSERS
 from stabilize.rendering.frames.matching import SourceFrame
 from stabilize.rendering.renderer import output_frames
-from stabilize.rendering.restore.deblur import find_sharp_neighbours, with_deblurring
+from stabilize.rendering.restore.deblur import with_deblurring
 from stabilize.rendering.warp.backends import open_backend
 from stabilize.settings import Border, RenderConfig
 from stabilize.video.frame import Frame, PixelLayout
 from stabilize.video.pixel_formats import LAYOUTS
 from tests.stabilize.rendering.rendering_scene import HEIGHT, WIDTH, YUV, ShiftPath, picture
+from tests.stabilize.rendering.restore.blurred_scene import MARGIN, Scene
 
 BLURRED, FRAMES, BLUR_PX = 4, 9, 6
 WAVES = np.random.default_rng(5).uniform(-0.8, 0.8, (12, 3))
+SHARP = 0, 0
+ONE_BLURRED = SHARP, (8, 0), SHARP
 INNER = slice(8, -8)  # what all frames show
 
 
@@ -61,7 +66,7 @@ def _outputs(
     frames[BLURRED] = _blurred(tuple(camera[BLURRED]), 10 * BLURRED, layout)
     sources = [SourceFrame(i, path.timeline.time_at(i), frame) for i, frame in enumerate(frames)]
     warp, composer = open_backend(RenderConfig(), "left"), COMPOSERS[border]
-    plain, sharp = (list(output_frames(sources, path, warp, c)) for c in (composer, with_deblurring(composer, FRAMES)))
+    plain, sharp = (list(output_frames(sources, path, warp, c)) for c in (composer, with_deblurring(composer)))
     return plain, sharp
 
 
@@ -102,7 +107,148 @@ def test_what_only_one_neighbour_shows_does_not_appear() -> None:
 
 
 @pytest.mark.parametrize("rate_factor", [1, 4])
-def test_the_same_moments_are_chosen_at_any_frame_rate(rate_factor: int) -> None:
-    reach = with_deblurring(COMPOSERS["crop"], FRAMES, rate_factor).before
-    energies = np.where(np.abs(np.arange(-reach, reach + 1)) < 3 * rate_factor, 1.0, 3.0)  # blurred for 0.2 s
-    assert find_sharp_neighbours(energies, reach, rate_factor) == (rate_factor, reach, 7 * rate_factor)
+def test_the_reach_is_the_same_time_at_any_frame_rate(rate_factor: int) -> None:
+    reach = with_deblurring(COMPOSERS["crop"], rate_factor).before
+    assert reach / (30 * rate_factor) == pytest.approx(1 / 6)
+    for distance, is_reached in ((reach, True), (reach + 1, False)):
+        scene = Scene([SHARP, *[(8, 0)] * (2 * distance - 1), SHARP], size=(160, 96))
+        assert (scene.gain_db(distance, rate_factor=rate_factor) > 6) == is_reached
+
+
+@pytest.mark.parametrize("blur", [(4, 0), (0, 8), (6, 6), (20, 0)])
+def test_blur_of_any_length_and_direction_is_removed_despite_noise(blur: tuple[int, int]) -> None:
+    assert Scene([SHARP, blur, SHARP], noise=1).gain_db(1) > 8
+
+
+@pytest.mark.parametrize("index", [0, 1])
+def test_frames_that_are_blurred_in_different_directions_sharpen_each_other(index: int) -> None:
+    assert Scene([(6, 0), (0, 6)]).gain_db(index) > 3
+
+
+@pytest.mark.parametrize("blur", [SHARP, (8, 0)])
+def test_equally_sharp_frames_are_unchanged(blur: tuple[int, int]) -> None:
+    assert Scene([blur] * 3, noise=1).is_unchanged(1)
+
+
+def test_the_strength_fades_in() -> None:
+    """As a frame gets softer in small steps, the restored fraction of its loss grows from none to most of it."""
+
+    def restored_fraction(softness: float) -> float:
+        kernel = np.array([[softness, 1 - 2 * softness, softness]])
+        before, after = Scene([SHARP] * 3, after={1: lambda world: cv2.filter2D(world, -1, kernel)}).errors(1)
+        return float(1 - np.vdot(before[INNER, INNER], after[INNER, INNER]) / np.square(before[INNER, INNER]).sum())
+
+    fractions = np.array([restored_fraction(softness) for softness in np.linspace(0.03, 0.3, 10)])
+    assert fractions[0] == 0
+    assert fractions[-1] > 0.7
+    assert np.abs(np.diff(fractions)).max() < 0.3
+
+
+def test_the_sharp_part_of_a_frame_is_unchanged() -> None:
+    def blur_left(world: np.ndarray) -> np.ndarray:
+        world[:, :200] = cv2.blur(world, (9, 1))[:, :200]
+        return world
+
+    scene = Scene([SHARP] * 3, size=(480, 192), after={1: blur_left}, noise=0.5)
+    assert scene.gain_db(1, region=np.s_[12:-12, 12:160]) > 8
+    for plane, first_sharp in ((0, 320), (1, 160)):
+        before, after = scene.errors(1, plane)
+        np.testing.assert_array_equal(after[:, first_sharp:], before[:, first_sharp:])
+
+
+def _flicker(world: np.ndarray, index: int) -> np.ndarray:
+    return world * np.float32([0.7 if index == 1 else 1, 1, 1])
+
+
+def test_a_change_of_light_is_no_blur() -> None:
+    assert Scene([SHARP] * 3, _flicker).is_unchanged(1)
+
+
+def test_detail_is_given_the_light_of_the_frame() -> None:
+    scene = Scene(ONE_BLURRED, _flicker)
+    assert scene.gain_db(1) > 10
+    assert abs(scene.errors(1)[1][INNER, INNER].mean()) < 0.3
+
+
+@pytest.mark.parametrize("sigmas", [np.linspace(0.3, 3, 7), [0.1] * 3 + [2] * 4], ids=["pull", "step"])
+def test_a_change_of_focus_is_no_blur(sigmas: list[float]) -> None:
+    defocus = {index: partial(cv2.GaussianBlur, ksize=(0, 0), sigmaX=sigma) for index, sigma in enumerate(sigmas)}
+    scene = Scene([SHARP] * len(sigmas), after=defocus)
+    assert all(scene.is_unchanged(index) for index in range(len(sigmas)))
+
+
+def test_the_colour_of_a_neighbours_light_is_not_copied() -> None:
+    scene = Scene(ONE_BLURRED, lambda world, index: world + np.float32([0, 0 if index == 1 else 25, 0]))
+    assert abs(scene.errors(1, plane=1)[1].mean()) < 0.3
+    assert scene.gain_db(1, plane=1) > -0.1
+    assert scene.gain_db(1, plane=2) > 6
+
+
+@pytest.mark.parametrize("level", [60, 110, 200])
+def test_a_thin_pole_that_only_the_neighbours_show_leaves_no_ghost(level: int) -> None:
+    """Blur could erase such a pole, so only the blur of its surroundings tells that this one has not."""
+
+    def pole_before_wall(world: np.ndarray, index: int) -> np.ndarray:
+        world[:, MARGIN + 130 : MARGIN + 190, 0] = 128
+        if index != 1:
+            world[:, MARGIN + 160 : MARGIN + 162, 0] = level
+        return world
+
+    scene = Scene([SHARP, (4, 0), SHARP], pole_before_wall)
+    assert np.abs(scene.errors(1)[1][INNER, 150:172]).max() <= 4
+    assert scene.gain_db(1) > 6
+
+
+def test_a_faint_line_across_a_strong_edge_leaves_no_ghost() -> None:
+    def chin_before_post(world: np.ndarray, index: int) -> np.ndarray:
+        world[:, MARGIN + 120 : MARGIN + 200, 0] = 30
+        world[:, MARGIN + 150 : MARGIN + 162, 0] = 220
+        if index != 1:
+            world[MARGIN + 95 : MARGIN + 98, MARGIN + 150 : MARGIN + 162, 0] = 185
+        return world
+
+    before, after = Scene(ONE_BLURRED, chin_before_post).errors(1)
+    assert (after - before)[95:98, 150:162].min() >= -4  # the line would darken the post by 35
+
+
+def test_a_moving_object_is_sharpened_where_it_is() -> None:
+    def move_object(world: np.ndarray, index: int) -> np.ndarray:
+        left = MARGIN + 110 + (0, 5, 7)[index]  # unevenly
+        world[MARGIN + 40 : MARGIN + 150, left : left + 100] = world[:110, :100].copy()
+        return world
+
+    assert Scene([SHARP, (4, 0), SHARP], move_object).gain_db(1, region=np.s_[65:125, 140:190]) > 8
+
+
+@pytest.mark.parametrize("pixel_format", ["yuv420p10le", "p010le", "yuva420p"])
+def test_samples_stay_valid_and_transparency_is_the_frames_own(pixel_format: str) -> None:
+    scene = Scene(ONE_BLURRED, lambda world, _: 4 * world - 384, pixel_format=pixel_format)
+    frame, layout = scene.render(1), LAYOUTS[pixel_format]
+    assert scene.gain_db(1) > 2
+    for plane in frame.planes:
+        assert plane.max() <= layout.max_value
+        assert not (plane % (1 << layout.lsb_shift)).any()
+    if layout.has_alpha:
+        np.testing.assert_array_equal(frame.planes[-1], scene.render(1, deblur=False).planes[-1])
+
+
+def test_detail_below_one_level_of_8_bits_is_restored() -> None:
+    assert np.std(Scene(ONE_BLURRED, pixel_format="yuv420p10le").render(1).planes[0] % 4) > 1
+
+
+@pytest.mark.slow
+def test_detail_finer_than_the_working_image_is_restored() -> None:
+    def add_stripes(world: np.ndarray, _: int) -> np.ndarray:
+        world[..., 0] += 10 * np.cos(2 * np.pi * np.arange(world.shape[1]) / 3)
+        return world
+
+    before, after = Scene(ONE_BLURRED, add_stripes, size=(1920, 384)).errors(1)
+    stripes = np.cos(2 * np.pi * (np.arange(1920) + MARGIN) / 3)
+    missing_before, missing_after = (-2 * np.mean(error * stripes) for error in (before, after))
+    assert missing_before > 9
+    assert abs(missing_after) < 2.5
+
+
+@pytest.mark.parametrize("size", [(2, 2), (200, 14), (640, 24), (18, 300), (958, 32)])
+def test_tiny_and_narrow_frames_get_no_worse(size: tuple[int, int]) -> None:
+    assert Scene(ONE_BLURRED, size=size).gain_db(1, region=np.s_[:, :]) >= 0
