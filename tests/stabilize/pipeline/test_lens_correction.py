@@ -77,10 +77,10 @@ def clip(tmp_path_factory: pytest.TempPathFactory) -> Path:
 
 
 def _run(
-    clip: Path, target: Path, share: float, solver: SolverName = "least-squares", lens: bool = True
+    clip: Path, target: Path, share: float, solver: SolverName = "least-squares", lens: bool = True, **path
 ) -> list[np.ndarray]:
     gyro = GyroConfig(lens=str(clip.parent / "lens.json") if lens else None)
-    stabilize_video(clip, target, Config(gyro=gyro, path=PathConfig(solver=solver, lens_correction=share)))
+    stabilize_video(clip, target, Config(gyro=gyro, path=PathConfig(solver=solver, lens_correction=share, **path)))
     return read_gray_frames(target)
 
 
@@ -124,7 +124,9 @@ def test_a_profile_of_the_other_orientation_is_rotated_with_a_note(clip: Path, t
 
 @pytest.mark.slow
 def test_a_share_of_0_is_as_without_a_lens(clip: Path, tmp_path: Path) -> None:
-    off, unknown = _run(clip, tmp_path / "off.mkv", 0.0), _run(clip, tmp_path / "unknown.mkv", 0.0, lens=False)
+    # The other models turn the view, for which a known lens is the prior.
+    off = _run(clip, tmp_path / "off.mkv", 0.0, model="affine")
+    unknown = _run(clip, tmp_path / "unknown.mkv", 0.0, lens=False, model="affine")
     np.testing.assert_array_equal(off, unknown)
 
 
