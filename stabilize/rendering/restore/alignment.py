@@ -37,6 +37,7 @@ from stabilize.video.frame import Frame
 
 FLOW_MIN_PX = 32  # OpenCV's flow can crash on a long image with a shorter side than this
 FRAME_SIGMA_PX, NEIGHBOUR_SIGMA_PX = 1.5, 2.0  # blur that makes the two alike enough for the first flow
+VARIATIONAL_STEPS = 2  # fewer than OpenCV's 5, because the flow is smoothed and refined afterwards
 FLOW_CELLS = 5  # side of the box filter on that flow
 PRIOR_CELLS = 31  # side of the surroundings whose mean flow is assumed where the image shows none
 
@@ -112,8 +113,8 @@ def _first_flows(neighbours: Sequence[Neighbour], views: Sequence[View], referen
     lumas = [_where_visible(view.luma(), view.visible(), reference.luma) for view in views]
     if len(neighbours) == 2 and min(one.lead for one in neighbours) > reference.parameters.long_blur_lead:
         # Interpolate by frame count: timestamps are often uneven although the capture times are not.
-        flow_per_frame = _dense_flow(*lumas) / (neighbours[1].steps - neighbours[0].steps)
-        return [flow_per_frame * one.steps for one in neighbours]
+        flow, span = _dense_flow(*lumas), neighbours[1].steps - neighbours[0].steps
+        return [flow * np.float32(one.steps / span) for one in neighbours]
     own = gaussian_mean(reference.luma, FRAME_SIGMA_PX)
     return [_dense_flow(own, gaussian_mean(luma, NEIGHBOUR_SIGMA_PX)) for luma in lumas]
 
@@ -123,6 +124,7 @@ def _dense_flow(first: Float32, second: Float32) -> Float32:
     if min(first.shape) < FLOW_MIN_PX:
         return np.zeros((*cell_grid(first.shape), 2), np.float32)
     search = cv2.DISOpticalFlow.create(cv2.DISOPTICAL_FLOW_PRESET_FAST)
+    search.setVariationalRefinementIterations(VARIATIONAL_STEPS)
     flow = search.calc(cv2.convertScaleAbs(first), cv2.convertScaleAbs(second), None)  # type: ignore[call-overload]
     return box_mean(to_cells(flow), FLOW_CELLS)
 
@@ -133,7 +135,7 @@ def _refinement(reference: Reference, reblurred: Float32, flow: Float32) -> Floa
     Along an edge, and along the blur, the images do not show the flow. There it is drawn to that of its surroundings.
     """
     prior, sigma_px = reference.parameters.flow_prior_energy, reference.parameters.refinement_px
-    dx, dy = gradients((reference.detail + reblurred) / 2)
+    dx, dy = gradients((reference.detail + reblurred) * np.float32(0.5))
     residual = reference.detail - reblurred
     xx, xy, yy = structure_tensor(dx, dy, sigma_px)
     x_residual, y_residual = local_mean(dx * residual, sigma_px), local_mean(dy * residual, sigma_px)

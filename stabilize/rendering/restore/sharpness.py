@@ -86,6 +86,6 @@ def choose_neighbours(
         - parameters.distance_cost * distance
         - parameters.focus_factor * (isotropic_lead - shared_lead).clip(0)
     )
-    strength = ramp(merit, *parameters.frame_ramp)
+    strength = ramp(merit, *parameters.frame_ramp) * ramp(merit / max(merit.max(), 1e-6), *parameters.rival_ramp)
     best = [side[merit[side].argmax()] for side in map(np.flatnonzero, (steps < 0, steps > 0)) if len(side)]
     return [Neighbour(frames[k], int(steps[k]), float(lead[k]), float(strength[k])) for k in best if strength[k] > 0]
