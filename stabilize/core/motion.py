@@ -24,7 +24,7 @@ from stabilize.runtime.spool import chunks
 
 MATCH_PARTS = (6, 8)  # rows and columns of the cells of a frame over which point matches are spread evenly
 # The optional fields of `Motion` that hold one value from 0 to 1 for each pair.
-PAIR_FRACTIONS = ("texture", "overlay", "error", "duplicate", "transition", "ambiguity", "rattle")
+PAIR_FRACTIONS = ("texture", "overlay", "error", "duplicate", "transition", "ambiguity", "rattle", "contrast")
 AREA_RATIO_MIN, AREA_RATIO_MAX = 1e-3, 1e3  # limits of the factor by which a plausible motion scales any small area
 SHIFT_UNITS_MAX = 16.0  # largest distance by which a plausible motion moves a corner of the frame
 _IDENTITY = np.eye(3)
@@ -175,6 +175,8 @@ class Motion:
 
     None if that is unknown, as in old files and imported motion.
     """
+    contrast: Float32 | None = field(default=None, kw_only=True)
+    """(n-1,) standard deviation of the later frame's coarse gray levels, over their range. None in old files."""
 
     def __post_init__(self) -> None:
         frames = len(self.timeline)

@@ -80,6 +80,8 @@ class FrameMotion:
     """This pair's `Motion.ambiguity`."""
     rattle: float = 0.0
     """This pair's `Motion.rattle`."""
+    contrast: float = 0.0
+    """This pair's `Motion.contrast`."""
     H_background: Float | None = None
     """(3, 3) the direct fit, if it lies on the background and is precise (`fitting.pair`); not stored."""
 

@@ -213,6 +213,7 @@ def pair_row(frame: FrameMotion) -> tuple[Any, ...]:
         0,  # only files of earlier releases mark a transition
         frame.ambiguity,
         frame.rattle,
+        frame.contrast,
     )
 
 

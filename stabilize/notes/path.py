@@ -128,7 +128,7 @@ def near_objects_bob() -> Note:
 
 def sharpness_flickers(fraction: float) -> Note:
     """Shake has blurred some frames, which shows once the image is steady."""
-    text = f"{100 * fraction:.0f} % of the frames are more blurred than their neighbours"
+    text = f"the sharpness pulses: {100 * fraction:.0f} % of the frames are more blurred than their neighbours"
     return Note("sharpness_flickers", "note", text, Message(Option("--deblur", True), " sharpens them"))
 
 

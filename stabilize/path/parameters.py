@@ -63,15 +63,17 @@ class DiagnosisParameters:
     """Fraction of the frame with texture below which all of it may belong to a single object."""
     subject_fraction: float = 0.07
     """Mean fraction of the frame above which a subject's own motion may pass for parallax."""
-    blurred_sharpness_ratio: float = 0.89
-    """Mean gradient of a frame relative to its sharp neighbours, below which `--deblur` would change it."""
-    sharp_reach_frames: int = 4
-    """Number of frames on each side in which those neighbours are looked for: as many as `--deblur` uses."""
-    blurred_frames: float = 0.2
-    """Fraction of blurred frames from which the sharpness is seen to flicker."""
-    blur_correlation_max: float = -0.35
-    """Correlation of speed and sharpness below which `--deblur` helps. Real clips that it sharpens have -0.4 to -0.85;
-    those with streaks or flashing lights have -0.26 or more."""
+    soft_losses: tuple[float, float] = (0.07, 0.13)
+    """Logarithmic loss of a frame's mean gradient against the frames around it, above which it is soft."""
+    blur_correlations: tuple[float, float] = (-0.6, -0.3)
+    """The correlations of speed and sharpness at which those hold. Without one, a small loss may be the codec's."""
+    pulse_reach_s: float = 0.24
+    """Time on each side over which the median of those frames is taken; a longer change is no pulse."""
+    soft_frames: float = 0.12
+    """Fraction of soft frames from which the sharpness is seen to pulse."""
+    streak_correlation: float = 0.2
+    """Correlation of speed and sharpness above which lights leave streaks. Real clips that pulse have -0.9 to 0, the
+    latter if the camera has stabilised them."""
     object_span: float = 0.5
     """Largest width and height of a single object, as fractions of the frame's."""
 

@@ -140,7 +140,7 @@ def _schema_9(archive: Archive) -> None:
 
 
 MOTION = FileKind(
-    9,
+    10,
     "a motion file saved by `stabilize analyse`",
     "analyse the video again",
     "H_next_prev",
@@ -153,6 +153,7 @@ MOTION = FileKind(
         6: partial(_add_fractions, ("error", "duplicate", "transition")),
         7: partial(_add_fractions, ("ambiguity", "rattle")),
         8: _schema_9,
+        9: partial(_add_fractions, ("contrast",)),
     },
 )
 

@@ -75,7 +75,14 @@ class CameraEstimator:
         """Add the next view, and return the frames whose motion is now final."""
         previous, self._previous_view = self._previous_view, view
         self._recent_sharpness.append(view.sharpness)
-        frame = FrameMotion(view.pts, view.sharpness, None, texture=view.corners.texture, overlay=view.overlay)
+        frame = FrameMotion(
+            view.pts,
+            view.sharpness,
+            None,
+            texture=view.corners.texture,
+            overlay=view.overlay,
+            contrast=view.picture.deviation / 255,
+        )
         if previous is not None:
             assert view.matches is not None
             stored = kept_matches(previous.corners, view.matches, self._geometry.half_extent, self._parameters)

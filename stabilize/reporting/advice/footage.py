@@ -5,25 +5,25 @@ from __future__ import annotations
 from collections.abc import Collection, Iterator
 
 import numpy as np
-from numpy.typing import NDArray
 
-from stabilize.core import Motion
-from stabilize.geometry.smoothing import KERNEL_SIGMAS, gaussian_mean, in_frames, running_maximum
+from stabilize.core import Float, Motion
+from stabilize.geometry.smoothing import KERNEL_SIGMAS, frame_count, gaussian_mean, in_frames, running_median
 from stabilize.geometry.wobble import overlapping_chunks
 from stabilize.notes import path as notes
 from stabilize.notes.messages import Option
 from stabilize.notes.note import Note
 from stabilize.path.parameters import DiagnosisParameters
 
+SHARPNESS_MIN = 1e-3  # keeps the logarithm of a blank frame's sharpness finite
+NOISE_CONTRAST = 0.02  # added to a frame's contrast, so that a dark frame's noise counts little
+
 
 def footage_suggestions(motion: Motion, available: Collection[str], parameters: DiagnosisParameters) -> Iterator[Note]:
     """Yield a suggestion for each of the `available` options whose fault the motion shows."""
     if Option("--subject") in available and _is_one_object(motion, parameters):
         yield notes.single_object()
-    if Option("--deblur", True) in available:
-        blurred = float(_blurred_frames(motion, parameters).mean())
-        if blurred >= parameters.blurred_frames and _is_motion_blur(motion, parameters):
-            yield notes.sharpness_flickers(blurred)
+    if Option("--deblur", True) in available and (soft := _soft_fraction(motion, parameters)) >= parameters.soft_frames:
+        yield notes.sharpness_flickers(soft)
     if Option("--quality", "high") in available and _has_bob(motion, parameters):
         yield notes.near_objects_bob()
 
@@ -38,28 +38,29 @@ def _is_one_object(motion: Motion, parameters: DiagnosisParameters) -> bool:
     return bool(is_compact.mean() > 0.5 and np.median(motion.texture) < parameters.tracked_fraction)
 
 
-def _blurred_frames(motion: Motion, parameters: DiagnosisParameters) -> NDArray[np.bool_]:
-    """Return which frames (n,) have a much sharper one shortly before and after them."""
-    if not len(motion.sharpness):
-        return np.zeros(len(motion.timeline), bool)
-    sharpness, reach = motion.sharpness.astype(np.float64), parameters.sharp_reach_frames
-    before, after = (running_maximum(sharpness, reach + 1, before=side) for side in (reach, 0))
-    return np.asarray(sharpness < parameters.blurred_sharpness_ratio * np.minimum(before, after))
+def _soft_fraction(motion: Motion, parameters: DiagnosisParameters) -> float:
+    """Return the fraction of the frames that are more blurred than those around them, if `--deblur` can help."""
+    if len(motion.sharpness) < 2:
+        return 0.0
+    level = np.log(motion.sharpness.astype(np.float64) + SHARPNESS_MIN)
+    if motion.contrast is not None:  # a change of light is no blur
+        level -= np.log(np.pad(motion.contrast, (1, 0), "edge") + NOISE_CONTRAST)
+    length = 2 * frame_count(parameters.pulse_reach_s, motion.timeline.interval_s) + 1
+    usual = np.concatenate([running_median(level[shot], length, "symmetric") for shot in motion.shots])
+    correlation = _correlation_with_speed(motion, level - usual, length)
+    # The streaks of clipped lights at night add gradients, so `--deblur` would take the longest for the sharpest.
+    if correlation > parameters.streak_correlation:
+        return 0.0
+    soft_loss = np.interp(correlation, parameters.blur_correlations, parameters.soft_losses)
+    return float(np.mean(usual - level > soft_loss))
 
 
-def _is_motion_blur(motion: Motion, parameters: DiagnosisParameters) -> bool:
-    """Return whether the sharpness falls when the camera speeds up. Under flashing lights, the two are unrelated.
-
-    Clipped lights at night do the opposite: their streaks add gradients, so `--deblur` takes the frames with the
-    longest streaks for the sharp ones and leaves them unchanged.
-    """
+def _correlation_with_speed(motion: Motion, values: Float, length: int) -> float:
+    """Correlate values (n,) with how much faster the camera is than in the `length` frames around each."""
     pair_speed = np.pad(np.linalg.norm(motion.H_next_prev[:, :2, 2], axis=1), 1, mode="edge")
     speed = (pair_speed[:-1] + pair_speed[1:]) / 2
-    faster, sharper = (
-        values - gaussian_mean(values, parameters.sharp_reach_frames / 2)
-        for values in (speed, np.log(motion.sharpness.astype(np.float64) + 1e-3))
-    )
-    return bool(faster @ sharper < parameters.blur_correlation_max * np.linalg.norm(faster) * np.linalg.norm(sharper))
+    faster = speed - running_median(speed, length, "symmetric")
+    return float(faster @ values / max(np.linalg.norm(faster) * np.linalg.norm(values), 1e-12))
 
 
 def _has_bob(motion: Motion, parameters: DiagnosisParameters) -> bool:

@@ -61,6 +61,26 @@ def test_flickering_sharpness_suggests_deblurring_and_a_change_of_focus_does_not
 
 
 @pytest.mark.slow
+def test_a_pulse_is_reported_with_its_fraction_even_if_the_camera_has_removed_the_motion_that_caused_it():
+    sharpness = np.where(np.arange(FRAMES) % 5 == 2, 7, 10).astype(np.float32)
+    (note,) = (
+        one for one in solve_motion(motion_of(sharpness=sharpness), Config()).evidence.notes if "--deblur" in one
+    )
+    assert "20 %" in note
+    assert kinds(motion_of(sharpness=sharpness + 20)) == []  # as little as a codec takes from its predicted frames
+    assert kinds(motion_of(sharpness=np.where(np.arange(FRAMES) % 20 == 2, 7, 10).astype(np.float32))) == []
+
+
+@pytest.mark.slow
+def test_flashing_light_is_no_pulse():
+    sharpness = flicker(SHIFT)
+    assert kinds(motion_of(sharpness=sharpness, contrast=sharpness[1:] / 50)) == []
+    assert kinds(motion_of(sharpness=sharpness, contrast=np.full(FRAMES - 1, 0.2, np.float32))) == [
+        "sharpness_flickers"
+    ]
+
+
+@pytest.mark.slow
 def test_streaks_that_add_gradients_get_no_suggestion():
     assert kinds(motion_of(sharpness=flicker(SHIFT, blurred=16), match_residual=JITTER)) == []
 

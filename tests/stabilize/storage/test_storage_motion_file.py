@@ -51,7 +51,7 @@ def test_a_subject_of_schema_3_has_no_outline(tmp_path: Path) -> None:
     save_motion(make_motion(), file)
     with np.load(file) as saved:
         newer = "subject_cover", "match_residual", "texture", "overlay", "error", "duplicate", "transition"
-        newer += "ambiguity", "rattle"
+        newer += "ambiguity", "rattle", "contrast"
         arrays = {name: saved[name] for name in saved if name not in newer}
     header = json.dumps(json.loads(arrays.pop("header").tobytes()) | {"schema": 3})
     np.savez(file, header=np.frombuffer(header.encode(), np.uint8), **arrays)
