@@ -73,7 +73,9 @@ class SolverInput:
 
 def solver_input(camera: CameraPath, config: PathConfig, *, parameters: PathParameters) -> SolverInput:
     """Prepare a video for the solver: estimate capture times, blend in the subject, and plan the framing."""
-    panning = without_pan_roll(_with_subject_turns(camera), parameters=parameters.pan_roll)
+    panning = _with_subject_turns(camera)
+    if not config.tripod:  # A locked view has to undo every roll.
+        panning = without_pan_roll(panning, parameters=parameters.pan_roll)
     blended = with_subject(panning, config, parameters=parameters.subject)
     added_shift = np.append(np.linalg.norm(blended.step - panning.step, axis=1), 0)
     output_margin = window_margin(camera.geometry, config.width_over_height)
@@ -102,7 +104,7 @@ def _with_subject_turns(camera: CameraPath) -> CameraPath:
 
 
 def _sliding_to_subject(camera: CameraPath, framing: Framing, sigma_s: float) -> CameraPath:
-    """Let a reframed window slide to the middle of its corridor. So large a turn would lose much of its height."""
+    """Let a reframed window slide to the subject's box, because so large a turn would cost much of its height."""
     if camera.lens is None:
         return camera
     sigma = in_frames(sigma_s, camera.timeline.interval_s)

@@ -79,3 +79,12 @@ def test_a_selfie_opens_level_with_the_mouth_and_steadies_the_face():
     assert stabilize.points_to_output(path, 0, np.array([[385.0, 455.0]]))[0, 1] < 480  # model-labelled lower lip
     before, after = subject_shake(path)
     assert after.shift_percent < 0.5 * before.shift_percent
+
+
+@pytest.mark.parametrize("lock_at_s", [None, 1.0])
+def test_a_locked_view_undoes_the_roll_of_a_pitched_swing_too(lock_at_s):
+    swing = 0.18 * np.sin(np.pi * TIME_S)
+    step, roll = steps_of(np.outer(swing, (1, 0))), 0.2 * swing
+    step[:, :2] = np.column_stack([np.cos(np.diff(roll)), np.sin(np.diff(roll))])
+    pose = solve_path(camera_of(step), PathConfig(tripod=True, lock_at_s=lock_at_s, max_crop=0.4)).crop_pose
+    assert np.degrees(np.ptp(np.arctan2(pose[:, 1], pose[:, 0]) - roll)) < 0.01
