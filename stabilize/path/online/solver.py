@@ -66,6 +66,7 @@ class OnlineSolver:
         self._planner = Planner(geometry, config, parameters=parameters)
         self._last: SteadyFrame | None = None
         self._frozen_s = 0.0  # duration of the duplicates that have kept the last warp
+        self._is_review_pending = False  # whether a review of the subject fell on one of those duplicates
 
     def decide(self, outlook: Outlook, time_s: float) -> SteadyFrame:
         """Return the warp of the due frame. `time_s` is its time for the keyframes of settings."""
@@ -78,7 +79,11 @@ class OnlineSolver:
             self._planner = Planner(self._geometry, config, parameters=self._parameters)
         elif self._last is not None and self._is_frozen(outlook, config):
             self._frozen_s += outlook.interval_s[position]
+            self._is_review_pending |= outlook.subject is not None and outlook.subject.is_review_due
             return replace(self._last, step=IDENTITY)
+        if self._is_review_pending and outlook.subject is not None:
+            outlook = replace(outlook, subject=replace(outlook.subject, is_review_due=True))
+        self._is_review_pending = False
         if self._frozen_s:
             interval_s = outlook.interval_s.copy()
             interval_s[position] += self._frozen_s
