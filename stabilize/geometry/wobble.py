@@ -13,11 +13,13 @@ import numpy as np
 from numpy.typing import NDArray
 
 from stabilize.core import Float, Float16
-from stabilize.geometry.grid import node_points, sample_extrapolated
+from stabilize.geometry.grid import node_points, sample, sample_extrapolated
 from stabilize.geometry.parameters import StrainParameters
+from stabilize.geometry.similarity import Complex, complex_points, real_points
 from stabilize.geometry.smoothing import KERNEL_SIGMAS, local_line
 from stabilize.runtime import spool
 
+INVERSION_STEPS = 4  # Each leaves the previous error times the wobble's gradient, which is a few tenths at most.
 # Callers clip the local motion to this, so that its sum over the longest filter window still fits in float16.
 LOCAL_UNITS_MAX = 20.0
 
@@ -55,6 +57,16 @@ def accumulate_wobble(wobble: Float16, sigma: float) -> None:
         profile = np.cumsum(local, axis=0, dtype=np.float64)
         profile -= local_line(profile, sigma)
         wobble[chunk] = profile[inner]
+
+
+def rectified_points(points: Complex, wobble: Float16, extent: tuple[float, float]) -> Complex:
+    """Return where one point (n,) of each input frame lies without that frame's wobble (n, rows, cols, 2)."""
+    rectified = points.copy()
+    for chunk in spool.chunks(len(points), wobble):
+        for _ in range(INVERSION_STEPS):
+            displacement = sample(wobble[chunk], real_points(rectified[chunk, None]), extent)
+            rectified[chunk] = points[chunk] - complex_points(displacement)[:, 0]
+    return rectified
 
 
 def compose_wobble(outer: Float, inner: Float, extent: tuple[float, float]) -> Float:

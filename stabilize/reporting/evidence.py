@@ -16,6 +16,7 @@ from stabilize.core.gyro_sync import GyroSync
 from stabilize.geometry.rotation import CameraRotation
 from stabilize.geometry.similarity import inverse, to_complex
 from stabilize.geometry.smoothing import high_pass, in_frames
+from stabilize.geometry.wobble import rectified_points
 from stabilize.notes.motion import Unmeasurable, tracking_unreliable
 from stabilize.path.cadence import Cadence, without_stutter
 from stabilize.path.measure import (
@@ -266,7 +267,10 @@ def subject_shake(path: SolvedPath, cadence: Cadence | None = None) -> tuple[Sha
     seen[[shot.start - 1 for shot in path.shots[1:]]] = False
     at, shift = subject.centre @ np.array([1, 1j]), displacement(subject, slice(None))
     turn, origin = inverse(to_complex(path.crop_pose)).T  # into the output
-    shown = turn[1:] * (at[:-1] + shift) + origin[1:] - turn[:-1] * at[:-1] - origin[:-1]
+    # The wobble includes the turn of the view, which moves the centre less far than the crop pose says.
+    wobble, extent = path.camera.wobble, path.geometry.half_extent
+    start, end = rectified_points(at[:-1], wobble[:-1], extent), rectified_points(at[:-1] + shift, wobble[1:], extent)
+    shown = turn[1:] * end + origin[1:] - turn[:-1] * start - origin[:-1]
     if not (runs := long_runs(seen, path.timeline.interval_s)):
         return None
     before, after = (np.column_stack([np.ones(len(moved)), moved]) for moved in (shift, shown))

@@ -8,15 +8,17 @@ import numpy as np
 import pytest
 
 import stabilize
-from stabilize.core import FrameGeometry
+from stabilize.core import FrameGeometry, Subject
 from stabilize.fusion.camera_path import camera_path
 from stabilize.fusion.gyro.lens import pinhole
 from stabilize.geometry.grid import node_points
 from stabilize.geometry.similarity import to_real
 from stabilize.geometry.turn import apply_turns, steps_between_views, view_lens
+from stabilize.reporting.evidence import subject_shake
 from stabilize.settings import FuseConfig
 from tests.stabilize.path.shaking_camera import stays_inside
 from tests.stabilize.path.swaying_lens import CORNERS, FPS, HALF, SwayingCamera, corner_motion_px, exact_motion
+from tests.stabilize.path.walking_subject import steps_of
 
 PHONE, ULTRAWIDE, FISHEYE = SwayingCamera(), SwayingCamera(100), SwayingCamera(118, is_fisheye=True)
 NODES = node_points((10, 17), (1, 9 / 16))
@@ -164,3 +166,13 @@ def test_a_simpler_model_keeps_parallel_lines(model):
     for frame in range(0, 120, 17):
         a, b, c, d = stabilize.points_to_input(path, frame, CORNERS + HALF)
         np.testing.assert_allclose(b - a, d - c, atol=0.05)
+
+
+def test_the_reported_shake_of_a_followed_subject_allows_for_the_turn():
+    person = 0.03 * np.sin(np.outer(np.arange(120) / FPS, (5, 6)))
+    subject = Subject(steps_of(person), person, np.full(120, 0.3), np.ones(119))
+    path = stabilize.solve(replace(motion_of(ULTRAWIDE), subject=subject), stabilize_on="subject")
+    shown_px = [stabilize.points_to_output(path, frame, HALF + HALF[0] * person[frame]) for frame in range(15, 105, 5)]
+    assert np.std(shown_px, axis=0).max() < 0.02 * HALF[0] * 0.03
+    before, after = subject_shake(path)
+    assert after.shift_percent < 0.05 * before.shift_percent
