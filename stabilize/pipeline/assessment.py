@@ -58,7 +58,7 @@ def assess_path(path: SolvedPath, fused: FusedMotion | SphereCamera, inputs: Sol
     if residual is not None:
         disputed = disputed_pairs(residual, motion.timeline.interval_s, parameters.path)
         cadence = find_cadence(motion, path)
-        settings = replace(config.held_path, tripod=config.path.tripod and config.path.solver not in NETWORKS)
+        settings = replace(inputs.path_config, tripod=config.path.tripod and config.path.solver not in NETWORKS)
         options = _unused_options(config, stereo)
         notes += diagnose(motion, path, residual, settings, options, cadence=cadence, parameters=parameters.path)
         notes += stutter_notes(motion, cadence, residual, video, parameters.fusion.duplicates)

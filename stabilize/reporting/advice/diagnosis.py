@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Collection, Iterator
+from dataclasses import replace
 from itertools import chain, islice
 
 import numpy as np
@@ -14,14 +15,14 @@ from stabilize.notes.note import Note
 from stabilize.path.cadence import Cadence
 from stabilize.path.diagnose import unsteady_stretches
 from stabilize.path.measure import SolvedPath, at_crop_limit, shake
-from stabilize.path.parameters import DEFAULT_PARAMETERS, DiagnosisParameters, PathParameters
+from stabilize.path.parameters import DEFAULT_PARAMETERS, PathParameters
 from stabilize.path.residual import Residual
 from stabilize.path.shake import PERCENT_PER_UNIT
 from stabilize.path.similarity import SimilarityPath
 from stabilize.reporting.advice.crop_limit import AT_LIMIT_FRAMES, MAX_CROP_LEAST, larger_max_crop
 from stabilize.reporting.advice.footage import footage_suggestions
 from stabilize.reporting.advice.lock import lock_warnings
-from stabilize.reporting.advice.trials import EXCERPT_S, Trials
+from stabilize.reporting.advice.trials import EXCERPT_S, shake_ratios
 from stabilize.settings import AxisStrength, PathConfig
 from stabilize.settings.keyframes import values_at
 from stabilize.settings.values import LEAST_SQUARES
@@ -63,24 +64,26 @@ def _shake_advice(
     at_limit = at_crop_limit(path, values_at(config.max_crop, timeline.time_s))
     is_bound = at_limit.mean() >= AT_LIMIT_FRAMES and not config.tripod
     if limited := [part for part in unsteady if at_limit[part].any()]:
-        larger_crop = _larger_crop(Trials(path, _middle_of_longest(limited), config, parameters), config, thresholds)
+        larger_crop = _larger_crop(path, _middle_of_longest(limited), config, parameters)
         yield notes.still_shakes(timeline.ranges_s(limited), larger_crop or notes.FULL_FRAME)
     elif is_bound and shake(path, residual)[1].shift_percent > PERCENT_PER_UNIT * thresholds.lock_tolerance:
-        trials = Trials(path, int(np.median(np.flatnonzero(at_limit))), config, parameters)
-        if larger_crop := _larger_crop(trials, config, thresholds):
+        middle = int(np.median(np.flatnonzero(at_limit)))
+        if larger_crop := _larger_crop(path, middle, config, parameters):
             yield notes.crop_limit_binds(larger_crop)
     subject = path.camera.subject if config.steady != "background" and not config.tripod else None
     if followed := [part for part in unsteady if part not in limited and subject and subject.share[part].any()]:
-        scene, _ = Trials(path, _middle_of_longest(followed), config, parameters).shake_ratios(steady="background")
+        on_background = replace(config, steady="background")
+        scene, _ = shake_ratios(path, _middle_of_longest(followed), config, on_background, parameters)
         if scene < thresholds.helpful_ratio:
             yield notes.still_shakes(timeline.ranges_s(followed), Option("--stabilize-on", "background"))
 
 
-def _larger_crop(trials: Trials, config: PathConfig, thresholds: DiagnosisParameters) -> str | None:
-    """Return the options that give more room, if that steadies one layer and the other gets no shakier."""
+def _larger_crop(path: SimilarityPath, frame: int, config: PathConfig, parameters: PathParameters) -> str | None:
+    """Return the options that give more room, if that steadies one layer near a frame and the other gets no shakier."""
     if not isinstance(config.max_crop, float) or (limit := larger_max_crop(config.max_crop)) <= config.max_crop:
         return None
-    ratios = trials.shake_ratios(max_crop=limit)
+    thresholds = parameters.diagnosis
+    ratios = shake_ratios(path, frame, config, replace(config, max_crop=limit), parameters)
     if min(ratios) < thresholds.helpful_ratio and max(ratios) < thresholds.harmless_ratio:
         return Message(Option("--max-crop", f"{limit:g}"), " or ", notes.FULL_FRAME)
     return None
@@ -98,7 +101,7 @@ def _smaller_crop(path: SimilarityPath, config: PathConfig, parameters: PathPara
     before, after = shake(path)
     if after.shift_percent < thresholds.crop_pays_ratio * before.shift_percent:
         return
-    if max(Trials(path, 0, config, parameters).shake_ratios(max_crop=limit / 2)) < thresholds.harmless_ratio:
+    if max(shake_ratios(path, 0, config, replace(config, max_crop=limit / 2), parameters)) < thresholds.harmless_ratio:
         yield notes.smaller_crop_suffices(Option("--max-crop", f"{limit / 2:g}"))
 
 

@@ -3,12 +3,11 @@
 from __future__ import annotations
 
 from dataclasses import replace
-from functools import cached_property
-from typing import Any
 
 import numpy as np
 
-from stabilize.core import Timeline
+from stabilize.core import CameraPath, Timeline
+from stabilize.errors import SolveError
 from stabilize.geometry.frame_selection import select_frames
 from stabilize.path.crop_solver.solve import solve_path
 from stabilize.path.measure import shake
@@ -16,34 +15,46 @@ from stabilize.path.parameters import PathParameters
 from stabilize.path.similarity import SimilarityPath
 from stabilize.reporting.evidence import subject_shake
 from stabilize.settings import PathConfig
+from stabilize.settings.keyframes import counted_from
 
 EXCERPT_S = 10.0
+EXCERPT_FRAMES_MIN = 3  # for a time-lapse
 ROUNDS = 6  # of the solver; the size of the shake has settled by then
 SHAKE_FLOOR_PERCENT = 0.05  # It is added to each shake, because a ratio of invisible ones means nothing.
 
 
-class Trials:
-    """Quick solutions for the frames around one frame of a path."""
+def shake_ratios(
+    path: SimilarityPath, frame: int, config: PathConfig, changed: PathConfig, parameters: PathParameters
+) -> tuple[float, float]:
+    """Return the shake of the background and of the subject with the `changed` settings, over that with `config`.
 
-    def __init__(self, path: SimilarityPath, frame: int, config: PathConfig, parameters: PathParameters) -> None:
-        timeline, count = path.timeline, round(EXCERPT_S / path.timeline.interval_s)
-        first = max(min(frame - count // 2, len(timeline) - count), 0)
-        self._path, self._frames = path, np.arange(first, min(first + max(count, 3), len(timeline)))
-        self._config = replace(config, lock_at_s=None, auto_smoothness=False)
-        self._parameters = replace(parameters, objective=replace(parameters.objective, rounds=ROUNDS))
+    Both settings are solved quickly for the frames around `frame`. If either has no solution, the ratios are infinite,
+    so that nothing is suggested and the run goes on.
+    """
+    camera, start_s = _excerpt(path.camera, frame)
+    quick = replace(parameters, objective=replace(parameters.objective, rounds=ROUNDS))
+    try:
+        before, after = (_shakes(camera, counted_from(one, start_s), quick) for one in (config, changed))
+    except SolveError:
+        return np.inf, np.inf
+    return after[0] / before[0], after[1] / before[1]
 
-    def shake_ratios(self, **changes: Any) -> tuple[float, float]:
-        """Return the shake of the background and of the subject with some settings changed, over that without."""
-        scene, subject = self._shakes(replace(self._config, **changes))
-        return scene / self._unchanged[0], subject / self._unchanged[1]
 
-    @cached_property
-    def _unchanged(self) -> tuple[float, float]:
-        return self._shakes(self._config)
+def _excerpt(camera: CameraPath, frame: int) -> tuple[CameraPath, float]:
+    """Return the camera path of the frames around one frame, and the time at which it starts."""
+    timeline = camera.timeline
+    count = max(round(EXCERPT_S / timeline.interval_s), EXCERPT_FRAMES_MIN)
+    first = max(min(frame - count // 2, len(timeline) - count), 0)
+    frames = np.arange(first, min(first + count, len(timeline)))
+    if camera.duplicate is not None:  # The real solve leaves out the frozen duplicates too.
+        frames = frames[np.append(True, ~camera.duplicate[frames[:-1]])]
+    return select_frames(camera, frames, Timeline(timeline.pts[frames], timeline.time_base)), timeline.time_at(first)
 
-    def _shakes(self, config: PathConfig) -> tuple[float, float]:
-        timeline = Timeline(self._path.timeline.pts[self._frames], self._path.timeline.time_base)
-        path = solve_path(select_frames(self._path.camera, self._frames, timeline), config, parameters=self._parameters)
-        of_subject = subject_shake(path)
-        subject_percent = 0.0 if of_subject is None else of_subject[1].shift_percent
-        return shake(path)[1].shift_percent + SHAKE_FLOOR_PERCENT, subject_percent + SHAKE_FLOOR_PERCENT
+
+def _shakes(camera: CameraPath, config: PathConfig, parameters: PathParameters) -> tuple[float, float]:
+    """Return the shake of the background and of the subject that a solve leaves, in percent of the long side."""
+    config = replace(config, lock_at_s=None, auto_smoothness=False)
+    path = solve_path(camera, config, error=camera.error, parameters=parameters)
+    of_subject = subject_shake(path)
+    subject_percent = 0.0 if of_subject is None else of_subject[1].shift_percent
+    return shake(path)[1].shift_percent + SHAKE_FLOOR_PERCENT, subject_percent + SHAKE_FLOOR_PERCENT
