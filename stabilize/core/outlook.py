@@ -54,4 +54,4 @@ class Outlook:
     blind_s: float = 0.0
     """For how long a video that relies on its gyro log alone has been without it."""
     lens: ViewLens | None = None
-    """That of the due frame, if the steps are turns, as in `CameraPath`."""
+    """The lens of the due frame, if the steps are turns, as in `CameraPath`."""

@@ -203,7 +203,7 @@ def _fit_shot(  # noqa: PLR0917
     rows, weight = rows / (30 * interval_s), is_known.astype(np.float64)
     values = np.zeros(2) if known is None else known
     for _ in range(REWEIGHTINGS):
-        of_frames = values * np.minimum(zoom**-2, parameters.curvature_max / max(values[0], 1e-9))[:, None]
+        of_frames = _zoomed(values, zoom, parameters)
         # The effect of a shift on the lens of each frame, as that of another shift on the lens at a zoom of 1.
         gain = 1 + np.mean(fit.nodes**2, axis=0) * (of_frames @ (1, -2))[:, None]
         gain_at_one = 1 + np.mean(fit.nodes**2, axis=0) * (values @ (1, -2))
@@ -214,8 +214,12 @@ def _fit_shot(  # noqa: PLR0917
             values = fit.estimate(moments, is_known.sum() * interval_s, known, values)
         error = np.sum((sway[:, 2:] - sway[:, :2] @ fit.response(values)) ** 2, axis=1) + parameters.noise**2
         weight = is_known / (error + np.median(error))
-    of_frames = values * np.minimum(zoom**-2, parameters.curvature_max / max(values[0], 1e-9))[:, None]
-    return float(np.log(error + np.median(error)).mean()), of_frames
+    return float(np.log(error + np.median(error)).mean()), _zoomed(values, zoom, parameters)
+
+
+def _zoomed(values: Float, zoom: Float, parameters: LensFitParameters) -> Float:
+    """Return the curvatures and distortions (n, 2) of a lens (2,) whose focal length is multiplied by `zoom` (n,)."""
+    return values * np.minimum(zoom**-2, parameters.curvature_max / max(values[0], 1e-9))[:, None]
 
 
 def _significant(value: float, variance: float, half_errors: float) -> float:

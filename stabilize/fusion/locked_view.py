@@ -10,21 +10,21 @@ from stabilize.core import CameraPath
 from stabilize.geometry.similarity import Complex, poses_from_frame, to_complex
 from stabilize.geometry.turn import steps_between_views, turn_frames
 
-TRAVEL_MAX_UNITS = 0.4  # No view is locked further from the middle of the camera's range; the solver turns such a shot.
+TRAVEL_MAX_UNITS = 0.4  # A shot that gets further from the middle of its range keeps its lens, for the solver to turn.
 
 
 def turn_to_one_view(camera: CameraPath) -> CameraPath:
     """Turn each shot that stays in place to the middle of its range. Steps and wobble are changed in place."""
     if camera.lens is None:
         return camera
-    is_left = np.ones(len(camera.timeline), bool)
+    keeps_lens = np.ones(len(camera.timeline), bool)
     for shot in camera.shots:
         step = to_complex(camera.step[shot.start : shot.stop - 1])
         shift = _middle_of_range(step)
         if np.abs(shift).max() <= TRAVEL_MAX_UNITS:
             turn_frames(camera, shot, _middle_of_range(steps_between_views(step, shift, camera.lens[shot])))
-            is_left[shot] = False
-    return replace(camera, lens=camera.lens.only_in(is_left))
+            keeps_lens[shot] = False
+    return replace(camera, lens=camera.lens.only_in(keeps_lens))
 
 
 def _middle_of_range(step: Complex) -> Complex:

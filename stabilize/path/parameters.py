@@ -89,7 +89,7 @@ class PathParameters:
     pan_roll: PanRollParameters = field(default_factory=PanRollParameters)
     """The roll that is a part of a pan."""
     framing: FramingParameters = field(default_factory=FramingParameters)
-    """Where a reframed or centred output is placed."""
+    """How the output keeps a subject in view, and where a reframed or centred one is placed."""
     objective: ObjectiveParameters = field(default_factory=ObjectiveParameters)
     """The weights of the default solver, including those of tripod mode."""
     coverage: CoverageParameters = field(default_factory=CoverageParameters)

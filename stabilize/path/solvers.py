@@ -79,7 +79,8 @@ class SolverTask:
 
 
 # The task of the plug-in that is running. Its five arguments cannot carry the rest to a solver that it calls.
-# With it is the camera path that has the lens, which the default solver needs and a plug-in does not expect.
+# The second item is its camera path before the lens was taken out. A plug-in expects steps that are similarities, but
+# if it passes its camera path on unchanged, the default solver gets the one with the lens.
 _running_task: ContextVar[tuple[SolverTask, CameraPath] | None] = ContextVar("running_task", default=None)
 
 

@@ -106,7 +106,7 @@ class FramingParameters:
     """
 
     slide_sigma_s: float = 1.0
-    """The window slides to the corridor's middle, smoothed by a Gaussian of this time. From there it turns the view."""
+    """A reframed window slides to the box's middle, smoothed by a Gaussian of this time, and turns from there."""
     subject_hold_s: float = 2.0
     """Time before and after a subject is detected in which the window stays with it, since it may only have paused."""
     focus_hold_s: float = 0.5
