@@ -211,7 +211,7 @@ def solve(
         progress: Called as `progress(stage, done, total)`, with counts of frames.
         gyro: Camera rotation from `gyro_rotation`; None to use visual motion alone.
         video: The result of `stabilize.video.probe.probe` for the video. High quality and the solvers "stabnet" and
-            "xu2018" need it, because they read the frames. Reframing uses it to find a small subject.
+            "xu2018" need it, because they read the frames. It is also searched for a small or still subject.
         parameters: The thresholds of the algorithms, for experiments; None for the defaults.
         **options: Options of `stabilize solve`, such as `max_crop=0.1`. They override `config`; see `with_options`.
 
@@ -241,7 +241,7 @@ def solve(
     parameters = parameters_or_default(parameters)
     if video is not None:
         video = with_saved_rate(with_interlacing(video, config.decode), config.decode, motion.timeline)
-    # Reframing follows a subject. If the motion has none, the frames are searched for one.
+    # The window keeps a subject in view. If the motion has none, the frames are searched for one.
     motion = with_focus(motion, config, video, progress, parameters=parameters)
     _, path = fuse_and_smooth(plan_solve(motion, gyro, config, progress, video, parameters))
     return path

@@ -1,4 +1,4 @@
-"""Read the video again to find what a narrow window should follow, if the analysis found no subject for it."""
+"""Read the video again to find what the window should keep in view, where the analysis found no subject."""
 
 from __future__ import annotations
 
@@ -29,8 +29,9 @@ from stabilize.video.stereo_packing import packed_size
 
 
 def needs_focus(motion: Motion, config: Config, *, parameters: Parameters = DEFAULT_PARAMETERS) -> bool:
-    """Return whether the window is narrow, free to move, and without a subject for some time.
+    """Return whether the window is free to move and without a subject for some time, and a search could help.
 
+    A narrow window always needs the search. Any other gets it with person segmentation, for people who stand still.
     The online solver must not use later frames, and an object that the user chose is not replaced by another.
     """
     if motion.geometry.is_sphere:
@@ -40,7 +41,8 @@ def needs_focus(motion: Motion, config: Config, *, parameters: Parameters = DEFA
     if not can_follow or config.motion.subject is not None or config.motion.is_log_only:
         return False
     margin = window_margin(geometry, path.width_over_height)
-    return is_narrow(geometry, margin, parameters=parameters.path) and bool(searched_parts(motion, parameters.focus))
+    could_help = is_narrow(geometry, margin, parameters=parameters.path) or people_net() is not None
+    return could_help and bool(searched_parts(motion, parameters.focus))
 
 
 def with_focus(

@@ -76,7 +76,7 @@ def solve_motion(
     config = config or Config()
     seconds = {"gyro": gyro.duration_s}
     with timed(seconds, "solve"):
-        motion = with_focus(motion, config, video, progress, parameters=parameters)  # what a reframed window follows
+        motion = with_focus(motion, config, video, progress, parameters=parameters)  # what the window keeps in view
         inputs = plan_solve(motion, gyro.rotation, config, progress, video, parameters)
         fused, path = fuse_and_smooth(inputs)
         solution = assess_path(path, fused, inputs, has_log=gyro.has_log)

@@ -1,7 +1,7 @@
 """Keep a subject inside the output window, and place that window for `--aspect` and `--center`.
 
-Every window must contain a *box*: the subject's head, and its body on the sides where the input shows all of it. A
-narrow window without a subject contains the focus (`CameraPath.focus`), or else stays near the centre. The box gives a
+Every window must contain a *box*: the subject's head, and its body on the sides where the input shows all of it.
+Without a subject, it is the focus (`CameraPath.focus`), or else a narrow window stays near the centre. The box gives a
 corridor for the window's pose, within which the solver smooths freely. Leaving the corridor has an exact penalty
 instead of a constraint, so there is always a solution. The box moves without a new jerk, and leaves the room that the
 removal of vibration needs.
@@ -99,7 +99,8 @@ def framing_of(
     """
     frames, interval_s = len(camera.timeline), camera.timeline.interval_s
     keeps_subject = any(window) or not config.tripod  # A locked view is the one that all frames contain.
-    if not (any(window) or (camera.subject is not None and (keeps_subject or config.center))):
+    has_target = camera.subject is not None or camera.focus is not None
+    if not (any(window) or (has_target and (keeps_subject or config.center))):
         return None
     output, room = output_span(camera.geometry, window), _room(camera, config, window)
     smallest = (1 - values_at(config.max_crop, camera.timeline.time_s))[:, None] * output
@@ -158,7 +159,8 @@ def _target(camera: CameraPath, shot: slice, window: Margin, parameters: Framing
     if camera.focus is not None and has_focus.any():
         focus = camera.focus[shot][has_focus]
         body[has_focus] = head[has_focus] = focus[:, :2]
-        half[has_focus] = np.minimum(focus[:, 2:] + parameters.focus_padding, parameters.focus_half_size_max)
+        in_narrow_window = np.minimum(focus[:, 2:] + parameters.focus_padding, parameters.focus_half_size_max)
+        half[has_focus] = in_narrow_window if any(window) else focus[:, 2:]
         for points in boxes:
             points[:] = interpolate_gaps(points[seen], seen)
         # It has no tracked motion. It shakes with the background, and its own motion is taken to be smooth.

@@ -114,7 +114,7 @@ class FramingParameters:
     focus_padding: float = 0.06
     """Extra padding around the focus, which is often only the moving part of a body."""
     focus_half_size_max: float = 0.08
-    """Largest half size of the focus. Its size is too uncertain to give up more room for stabilisation."""
+    """Largest half size of the focus in a reframed window. Its size is too uncertain to give up more room."""
     fade_sigma_s: float = 0.5
     """Window that smooths the move between the subject and the centre of the frame."""
     position_sigma_s: float = 0.7

@@ -12,7 +12,7 @@ import cv2
 import numpy as np
 import pytest
 
-from stabilize import analyse, solve, stabilize_video
+from stabilize import analyse, points_to_output, solve, stabilize_video
 from stabilize.cli.boundary import run
 from stabilize.config import Config, with_settings
 from stabilize.motion.layers.saliency import salient_regions
@@ -223,3 +223,24 @@ def test_a_close_person_is_framed_without_moving(segmentation, tmp_path):
         out.mux(stream.encode(None))
     path = solve(analyse(clip), VERTICAL, video=probe(clip))
     assert shown_fraction(path, dict.fromkeys(range(3 * FPS), 0.46 * WIDTH - 70), 15) == 1
+
+
+@pytest.mark.slow
+def test_the_crop_keeps_the_head_of_a_person_who_stands_still(segmentation, tmp_path):
+    *_, selfie = small_pictures(recording("clips/selfie.mp4"), 61, (WIDTH, HEIGHT))
+    crown = np.array([[0.38 * WIDTH, 0.13 * HEIGHT]])  # model-labelled
+    shifts = np.outer(0.07 * HEIGHT * np.sin(4 * np.arange(4 * FPS) / FPS), (1, 1)) - (0, 0.08 * HEIGHT)
+    with av.open(str(clip := tmp_path / "still.mp4"), "w") as out:
+        stream = out.add_stream("libx264", rate=FPS, width=WIDTH, height=HEIGHT)
+        for shift in shifts:
+            moved = cv2.warpAffine(selfie, np.c_[np.eye(2), shift], (WIDTH, HEIGHT), borderMode=cv2.BORDER_REFLECT)
+            out.mux(stream.encode(av.VideoFrame.from_ndarray(moved)))
+        out.mux(stream.encode(None))
+    motion = analyse(clip)
+    assert motion.subject is None
+
+    def headroom_px(path):
+        shown = [(frame, crown + shift) for frame, shift in enumerate(shifts) if crown[0, 1] + shift[1] > 0.03 * HEIGHT]
+        return min(points_to_output(path, frame, point)[0, 1] for frame, point in shown)
+
+    assert headroom_px(solve(motion, video=probe(clip))) > 0 > headroom_px(solve(motion))
