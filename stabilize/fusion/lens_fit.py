@@ -219,7 +219,8 @@ def _fit_shot(  # noqa: PLR0917
 
 def _zoomed(values: Float, zoom: Float, parameters: LensFitParameters) -> Float:
     """Return the curvatures and distortions (n, 2) of a lens (2,) whose focal length is multiplied by `zoom` (n,)."""
-    return values * np.minimum(zoom**-2, parameters.curvature_max / max(values[0], 1e-9))[:, None]
+    factor = np.minimum(zoom**-2, parameters.curvature_max / max(values[0], 1e-9))
+    return np.outer(factor, values)
 
 
 def _significant(value: float, variance: float, half_errors: float) -> float:
