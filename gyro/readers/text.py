@@ -11,6 +11,7 @@ from stabilize.files.reading import open_regular
 from stabilize.gyro.errors import file_errors
 
 HEAD_BYTES = 1 << 16
+NULL_LINES_FRACTION_MAX = 0.1  # In random bytes, half of the lines hold a null byte.
 # Spreadsheets and web pages put other signs for minus, and blanks that do not break a line.
 _PLAIN = dict.fromkeys(map(ord, "\u2212\u2010\u2011\u2013\ufe63\uff0d"), "-") | dict.fromkeys(
     map(ord, "\u00a0\u2009\u202f"), " "
@@ -32,11 +33,17 @@ def open_text(path: Path) -> TextIO:
 
 
 def head_text(head: bytes) -> str | None:
-    """Return the start of a text with plain signs and \\n as line ends; None for binary data."""
+    """Return the start of a text with plain signs and \\n as line ends; None for binary data.
+
+    Null bytes in a few later lines are damage, as a power cut leaves at the end of a log, and spoil only those lines.
+    """
     text = io.TextIOWrapper(io.BytesIO(head), text_encoding(head, is_head=True), "replace").read()
-    return None if "\0" in text else plain(text)
+    has_null = ["\0" in line for line in text.split("\n")]
+    is_binary = has_null[0] or sum(has_null) > NULL_LINES_FRACTION_MAX * len(has_null)
+    return None if is_binary else plain(text)
 
 
 def plain(text: str) -> str:
-    """Return the text with ASCII's minus and blank in place of their look-alikes."""
+    """Return the text with ASCII's minus and blank in place of their look-alikes, and `?` for a null byte."""
+    text = text.replace("\0", "?")
     return text if text.isascii() else text.translate(_PLAIN)

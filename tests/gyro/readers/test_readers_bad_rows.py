@@ -199,3 +199,9 @@ def test_euroc_stamps_the_middle_of_the_exposure_and_android_its_start(header, r
     np.testing.assert_allclose(mid_exposure_s(whole, 0.02), FRAME_S, rtol=0, atol=1e-6)
     streamed = stream(FrameTable(Path("table.csv")), text, 700, LOG).stamp(7)
     assert mid_exposure_s(streamed, 0.02)[0] == pytest.approx(FRAME_S[7], abs=1e-6)
+
+
+@pytest.mark.parametrize("row", [0, 40, COUNT - 1])
+def test_null_bytes_spoil_only_their_row(row):
+    text = table_text(GYRO_TABLES["reversed axes"], TIME_S, {row: ("whole line", "\0" * 300)}, {})
+    assert_gives_the_clean_log(text, np.delete(np.arange(COUNT), row))
