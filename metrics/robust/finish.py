@@ -31,6 +31,8 @@ ERROR_MAX_PX = 3.0  # A track counts at most with this error, because it may fol
 # A lens must explain this much of the tracks' mean error, in pixels and as a fraction. One that just does changes the
 # cropping ratio by about 0.01. The wobble that a stabiliser removes differs from frame to frame, so it explains less.
 GAIN_MIN_PX, GAIN_FRACTION_MIN = 0.2, 0.35
+# A view that is turned through a fisheye has two radial maps that cancel. That is not reported as a lens correction.
+CORNER_CHANGE_MIN = 0.03
 
 
 @dataclass(frozen=True, eq=False)
@@ -44,6 +46,8 @@ class Finish:
     """Whether the frames have different tone curves, as in a fade. None of them is then used."""
     is_assumed: bool = False
     """Whether it could not be estimated, as under a strong vignette."""
+    corner_change: float = 0.0
+    """The fraction by which the lens moves the corners outwards, beyond the zoom at the centre."""
 
     @property
     def may_change_brightness(self) -> bool:
@@ -139,7 +143,20 @@ def _fit(found: Sequence[_Matched], outliers_px: Sequence[float], strictness: fl
     aligned = _warp_all(samples, fit)
     tone = fit_tone_curve(aligned)
     fades = tone is not None and is_fading(aligned, tone)
-    return Finish(fit.lens if has_lens else None, None if fades else tone, fades)
+    lens, change = (fit.lens, _corner_change(fit)) if has_lens else (None, 0.0)
+    return Finish(lens, None if fades else tone, fades, corner_change=change)
+
+
+def _corner_change(fit: LensFit) -> float:
+    """Return `Finish.corner_change`, from the diagonals of the output and their central tenths, seen in the input."""
+    centre = (np.array(fit.lens.of_output.size) - 1) / 2
+    to_corners = centre * np.array([[1, 1], [1, -1]])
+
+    def length_px(B_out_in: Matrix, fraction: float) -> float:
+        start, end = (fit.lens.to_input(B_out_in, centre + sign * fraction * to_corners) for sign in (-1, 1))
+        return float(np.linalg.norm(end - start, axis=1).mean()) / fraction
+
+    return float(np.median([length_px(B_out_in, 0.1) / length_px(B_out_in, 1) for B_out_in in fit.B_out_in])) - 1
 
 
 def _warp_all(samples: Sequence[Sample], fit: LensFit) -> list[tuple[Gray, Gray, Gray]]:
@@ -166,9 +183,8 @@ def finish_notes(frames_by_finish: Counter[Finish]) -> tuple[str, ...]:
     def extent(frames: int) -> str:
         return f" in {frames} of {total} frames" * (frames < total)
 
-    if lenses := [(finish.lens, frames) for finish, frames in common_first if finish.lens is not None]:
-        lens, corrected = lenses[0][0], sum(frames for _, frames in lenses)
-        change = 1 / (lens.of_input.corner_scale * lens.of_output.corner_scale) - 1
+    if lenses := [(finish, frames) for finish, frames in common_first if abs(finish.corner_change) > CORNER_CHANGE_MIN]:
+        change, corrected = lenses[0][0].corner_change, sum(frames for _, frames in lenses)
         text = (
             f"output: a lens correction was found{extent(corrected)}, which moves the corners "
             f"{'outwards' if change > 0 else 'inwards'} by about {100 * abs(change):.0f} %; it does not count as "

@@ -50,11 +50,6 @@ class RadialMap:
         radius = np.hypot(offsets[..., 0], offsets[..., 1]) / self._half_diagonal
         return np.asarray(self._centre + offsets / np.interp(radius, RADII * scales, scales)[..., None])
 
-    @property
-    def corner_scale(self) -> float:
-        """The factor by which the radius of a corner changes."""
-        return float(self._scale(np.ones(1))[0])
-
     def _scale(self, squared_radius: Vector) -> Vector:
         divided = 2 / (1 + np.sqrt(np.maximum(1 + 4 * self.division * squared_radius, 0)))
         fold = -1 / (3 * self.cubic) if self.cubic < 0 else np.inf  # beyond it, the cubic would turn back

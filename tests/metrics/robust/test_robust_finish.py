@@ -56,6 +56,21 @@ def test_an_ordinary_result_gets_no_note():
     assert not kinds(unfinished())
 
 
+@pytest.mark.slow
+def test_a_view_that_is_turned_through_a_fisheye_is_no_lens_correction():
+    frames, _ = shaky_clip()
+    centre, focal_px = (np.array(SIZE) - 1) / 2, 190
+    angles = (np.stack(np.meshgrid(*map(np.arange, SIZE)), axis=-1) - centre) / (1.15 * focal_px)
+    off_axis = np.linalg.norm(angles, axis=-1, keepdims=True)
+    rays = np.dstack([angles * np.sinc(off_axis / np.pi), np.cos(off_axis)])
+    outputs = []
+    for number, frame in enumerate(frames[:24]):
+        turned = rays @ cv2.Rodrigues(0.06 * np.array([np.sin(number / 2), np.cos(number / 3), 0]))[0]
+        source = centre + focal_px * turned[..., :2] / np.sinc(np.arccos(turned[..., 2:]) / np.pi)
+        outputs.append(cv2.remap(frame, source.astype(np.float32), None, cv2.INTER_CUBIC))
+    assert not kinds(judge(outputs, frames[:24]))
+
+
 @pytest.mark.slow_after_first
 @pytest.mark.parametrize("seed", range(1, 13))
 def test_a_random_finish_keeps_the_scores(seed):
