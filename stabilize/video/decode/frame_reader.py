@@ -298,7 +298,8 @@ class FrameReader(Generic[T]):
                 yield frame
                 continue
             if self._coded.contains(frame.pts):
-                self._count(rescaled=int(is_resized), converted=int(frame.format.name != layout.name))
+                shown = self._interlacing.ticks  # each field counts where it becomes a frame
+                self._count(rescaled=shown * is_resized, converted=shown * (frame.format.name != layout.name))
                 if self.report.conversion is None and frame.format.name != layout.name:
                     bits = max((component.bits for component in frame.format.components), default=8)
                     note = converted_video(frame.format.name, layout.name, bits, layout.bits)

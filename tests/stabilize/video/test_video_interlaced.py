@@ -81,6 +81,12 @@ def test_fields_are_shown_halfway_between_frames(tmp_path):
     assert np.allclose(np.diff(seconds), 1 / 50) and info.video.average_rate == 50
 
 
+def test_the_chroma_format_of_dv_is_no_defect_of_half_of_the_fields(tmp_path):
+    reading = read_frames(opened(interlaced.write(tmp_path / "x.mkv", codec="ffv1", pix_fmt="yuv411p"), FIELD))
+    assert len(list(reading)) == reading.report.converted == 2 * interlaced.FRAMES
+    assert [note.severity for note in reading.report.warnings] == ["note"]
+
+
 @pytest.mark.slow_after_first
 @pytest.mark.parametrize("size", [interlaced.SIZE, SD])
 def test_whole_pictures_that_are_flagged_as_interlaced_stay_as_they_are(size, tmp_path):
