@@ -153,7 +153,9 @@ def probe(path: Path, fps: float | None = None) -> VideoInfo:
         size = (frame.height, frame.width) if rotation % 180 else (frame.width, frame.height)
         rate = stream.average_rate or stream.guessed_rate
         duration = stream.duration * stream.time_base if stream.duration else (container.duration or 0) / 1e6
-        projection, bits = _projection(frame), frame.format.components[0].bits
+        # PyAV frees the name of a PNG's ICC profile twice once the frame's side data has been read.
+        projection = "" if stream.codec_context.name in ("png", "apng") else _projection(frame)
+        bits = frame.format.components[0].bits
         return VideoInfo(path, size, float(rate or 0), stream.frames, float(duration), rotation, projection, bits=bits)
 
 

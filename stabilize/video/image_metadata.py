@@ -59,6 +59,17 @@ class ImageMetadata:
     """None if there is none; empty if it cannot be copied."""
 
 
+class _ExifText(str):
+    """A text tag that is written with the bytes that it was read from.
+
+    Cameras and editors store UTF-8 there. Pillow reads it as Latin-1, and would write `?` for all that is not ASCII.
+    """
+
+    def encode(self, encoding: str = "", errors: str = "") -> bytes:
+        """Return the stored bytes, whichever encoding is requested."""
+        return super().encode("latin-1", "replace")
+
+
 def read_metadata(file: Path, *, keeps_colour: bool = True) -> ImageMetadata:
     """Return the metadata of an image, without what describes its colours unless they are kept.
 
@@ -93,7 +104,8 @@ def _valid_tags(exif: Image.Exif, dropped: set[Any]) -> dict[int, Any]:
 def _writable(directory: dict[int, Any], group: int | None = None) -> dict[int, Any]:
     """Leave out the values that do not have the type of their tag, which would fail the whole image."""
     valid = {}
-    for tag, value in directory.items():
+    for tag, stored in directory.items():
+        value = _ExifText(stored) if isinstance(stored, str) else stored
         with suppress(*DAMAGE_ERRORS):
             _exif_bytes({tag: value} if group is None else {group: {tag: value}})
             valid[tag] = value

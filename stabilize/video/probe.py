@@ -347,7 +347,7 @@ def _decode_first(decoder: Any, packet: Any) -> Any:
 
 def _video_info(stream: Any, sample: Sample, description: StreamDescription) -> VideoInfo:
     tagged, decoded = sample.tagged, sample.decoded
-    side_data = frame_side_data(tagged)
+    side_data = frame_side_data(tagged, stream.codec_context.codec.canonical_name)
     packed = side_data.get(SideData.DISPLAYMATRIX)
     matrix = struct.unpack("=9i", packed) if packed else None
     # Convert to Fraction: arithmetic of PyAV 19's rationals rounds to 32 bits.

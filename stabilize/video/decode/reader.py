@@ -16,14 +16,15 @@ from stabilize.video.decode.frame_reader import FrameFormat, FrameReader, Source
 from stabilize.video.decode.open_input import OpenInput
 from stabilize.video.frame import Frame, PixelLayout, Plane
 from stabilize.video.metadata.captions import frame_captions
+from stabilize.video.metadata.side_data import UNREADABLE_SIDE_DATA_CODECS
 from stabilize.video.probe import MediaInfo
 from stabilize.video.span import WHOLE, Span
 
 USED_PERCENTILES = 0.1, 99.9  # without hot and dead pixels
 
 
-def _to_frame(pts: int, frame: Any, form: FrameFormat | None = None) -> Frame:
-    captions = frame_captions(frame)
+def _to_frame(pts: int, frame: Any, form: FrameFormat | None, reads_captions: bool) -> Frame:
+    captions = frame_captions(frame) if reads_captions else b""
     if form is not None and form != (frame.width, frame.height, frame_layout(frame)):
         duration, frame = frame.duration, convert_decoded(frame, *form)
         frame.duration = duration
@@ -38,9 +39,11 @@ def read_frames(source: Source, span: Span = WHOLE, form: FrameFormat | None = N
     """Read frames in native planes (read-only views), with strictly increasing pts and one size and layout.
 
     `form` is another (width, height, layout) that they are to have. The frames of a span are the same as in a full
-    read. Raises `InputError`.
+    read. Closed captions are read only from a source that has been probed. Raises `InputError`.
     """
-    return FrameReader(source, partial(_to_frame, form=form), {}, span)
+    info = source.info if isinstance(source, OpenInput) else source
+    reads_captions = isinstance(info, MediaInfo) and info.video.codec not in UNREADABLE_SIDE_DATA_CODECS
+    return FrameReader(source, partial(_to_frame, form=form, reads_captions=reads_captions), {}, span)
 
 
 def read_luma(source: Source, size: tuple[int, int], span: Span = WHOLE) -> FrameReader[tuple[int, UInt8]]:

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import re
 import struct
+from contextlib import suppress
 from dataclasses import dataclass
 from fractions import Fraction
 from pathlib import Path
@@ -25,6 +26,8 @@ _FRAME_SIDE_DATA = (
     SideData.A53_CC,
     SideData.STEREO3D,
 )
+# These decoders attach a name to an ICC profile. PyAV frees that name twice once a frame's side data has been read.
+UNREADABLE_SIDE_DATA_CODECS = ("png", "apng")
 _ONE = 1 << 16  # 1 in the first two columns of a display matrix
 _ROTATIONS = {0: (_ONE, 0), 90: (0, _ONE), 180: (-_ONE, 0), 270: (0, -_ONE)}  # (cos, sin) of clockwise degrees
 EQUIRECTANGULAR = "equirectangular"  # FFmpeg's name
@@ -88,14 +91,15 @@ def check_flat(path: Path, marks: SideDataInfo) -> None:
         )
 
 
-def frame_side_data(frame: Any) -> dict[SideData, bytes]:
-    """Return the side data of an av.VideoFrame that is used here."""
-    try:
-        return {kind: bytes(frame.side_data[kind]) for kind in _FRAME_SIDE_DATA if kind in frame.side_data}
-    except ValueError:  # PyAV 18 refuses all of it if one kind is newer than itself, as Exif and the views of MV-HEVC
-        cos, sin = _ROTATIONS[-frame.rotation % 360 // 90 * 90]
-        matrix = struct.pack("=9i", cos, sin, 0, -sin, cos, 0, 0, 0, 1 << 30)
-        return {SideData.DISPLAYMATRIX: matrix} if frame.rotation else {}
+def frame_side_data(frame: Any, codec: str = "") -> dict[SideData, bytes]:
+    """Return the side data of an av.VideoFrame that is used here; only its rotation where PyAV cannot read it."""
+    if codec not in UNREADABLE_SIDE_DATA_CODECS:
+        # PyAV 18 refuses all of it if one kind is newer than itself, as Exif and the views of MV-HEVC.
+        with suppress(ValueError):
+            return {kind: bytes(frame.side_data[kind]) for kind in _FRAME_SIDE_DATA if kind in frame.side_data}
+    cos, sin = _ROTATIONS[-frame.rotation % 360 // 90 * 90]
+    matrix = struct.pack("=9i", cos, sin, 0, -sin, cos, 0, 0, 0, 1 << 30)
+    return {SideData.DISPLAYMATRIX: matrix} if frame.rotation else {}
 
 
 def parse_side_data(side_data: dict[SideData, bytes], stated: dict[str, str], multiview: bool = False) -> SideDataInfo:

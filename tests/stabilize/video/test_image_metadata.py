@@ -1,6 +1,8 @@
 """Output images keep the Exif data and the ICC profile of their inputs, less what no longer holds."""
 
 import json
+import subprocess
+import sys
 
 import cv2
 import numpy as np
@@ -101,3 +103,24 @@ def test_each_image_of_a_run_has_the_metadata_of_the_one_that_it_shows(options, 
         with Image.open(file) as image:
             assert image.size == (64, 96) and image.info["icc_profile"] == ICC
             assert image.getexif().get_ifd(IFD.Exif)[Base.DateTimeOriginal].endswith(f"{number:02d}")
+
+
+def test_png_images_with_a_profile_are_stabilised_and_keep_it(tmp_path):
+    """Reading their side data made PyAV free memory twice, so the run has a process of its own."""
+    for number in range(6):
+        Image.fromarray(SCENE).save(tmp_path / f"{number}.png", icc_profile=ICC)
+    words = ["run", str(tmp_path / "%d.png"), "-o", str(tmp_path / "out%d.png")]
+    subprocess.run([sys.executable, "-m", "stabilize", *words], check=True, capture_output=True)
+    assert [read_metadata(file).icc_profile for file in tmp_path.glob("out*.png")] == [ICC] * 6
+
+
+@pytest.mark.parametrize("suffix", [".jpg", ".png", ".tif"])
+def test_text_that_is_not_ascii_keeps_its_bytes(suffix, tmp_path):
+    exif = Image.Exif()
+    exif.update({Base.Copyright: "cc Muuller", IFD.Exif: {Base.LensModel: "Voigtlaander"}})
+    stored = exif.tobytes().replace(b"cc Muu", "© Mü".encode()).replace(b"laa", "lä".encode())
+    Image.fromarray(SCENE).save(tmp_path / "in.jpg", exif=stored)
+    (file := tmp_path / f"out{suffix}").write_bytes(encode_image(SCENE, suffix, read_metadata(tmp_path / "in.jpg")))
+    with Image.open(file) as image:
+        texts = image.getexif()[Base.Copyright], image.getexif().get_ifd(IFD.Exif)[Base.LensModel]
+    assert [text.encode("latin-1").decode() for text in texts] == ["© Müller", "Voigtländer"]
