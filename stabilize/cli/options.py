@@ -117,7 +117,7 @@ FULL_FRAME = Annotated[
     bool,
     typer.Option(
         "--full-frame",
-        help="Keep the full frame: do not crop, and fill the borders from neighbouring frames.\n"
+        help="Do not crop: fill the borders from nearby frames.\n"
         "The same as --border fill.",
     ),
 ]

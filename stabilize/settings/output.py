@@ -171,7 +171,7 @@ class RenderConfig(Settings):
         ),
     ] = False
     remove_bars: Annotated[bool, about("Crop off the input's black bars.", "--remove-bars")] = False
-    deblur: Annotated[bool, about("Sharpen frames that shake has blurred, with their neighbours.", "--deblur")] = False
+    deblur: Annotated[bool, about("Sharpen blurred frames, using their neighbours.", "--deblur")] = False
     variable_rate: Annotated[
         bool,
         about(
@@ -182,7 +182,7 @@ class RenderConfig(Settings):
     hyperlapse: Annotated[
         Annotated[int, Meta(ge=2, le=100)] | None,
         about(
-            "Speed up by this factor, choosing the frames that give the smoothest path.",
+            "Speed up by this factor, choosing the steadiest frames.",
             "--hyperlapse",
             metavar="FACTOR",
             none="none",

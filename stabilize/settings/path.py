@@ -264,7 +264,7 @@ class PathConfig(Settings):
     steady: Annotated[
         Literal["auto", "background", "subject"],
         about(
-            "What to stabilise when a subject moves against the background.",
+            "Stabilise the subject or background.",
             "--stabilize-on",
             metavar="TARGET",
             choices={
