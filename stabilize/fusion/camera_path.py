@@ -159,7 +159,7 @@ def _fuse_frames(
         error=measurements.error,
         lens=lens,
     )
-    return turn_to_one_view(camera) if tripod else camera
+    return turn_to_one_view(camera, max_crop) if tripod else camera
 
 
 def vertex_flow(

@@ -39,6 +39,19 @@ def shrink_into_frame(
     return shrink_until_inside(pose, lambda trial: margins(camera, trial, frames, window)[1] > 0, uniform, fade_frames)
 
 
+def centre_into_frame(camera: CameraPath, frames: slice, pose: Float, window: Margin) -> Float:
+    """Move crop poses (n, 4) towards the centre until the warp stays inside, or as far as `SHRINK_FACTORS` go.
+
+    Their scale stays, and with it the crop limit.
+    """
+    fade_frames, pose = round(FADE_FRAMES * rate_factor(camera.timeline.interval_s)), pose.copy()
+    for factor in SHRINK_FACTORS:
+        if not (outside := margins(camera, pose, frames, window)[1] > 0).any():
+            break
+        pose[:, 2:] *= 1 - _faded(outside, fade_frames)[:, None] * (1 - factor)
+    return pose
+
+
 def shrink_until_inside(
     pose: Float, leaves_frame: Callable[[Float], NDArray[np.bool_]], uniform: bool, fade_frames: int = FADE_FRAMES
 ) -> Float:

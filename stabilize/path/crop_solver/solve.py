@@ -21,7 +21,7 @@ from stabilize.path.crop_solver.chosen_view import check_lock_time, chosen_frame
 from stabilize.path.crop_solver.corridor import add_hold_mosaics, leaves_corridor, with_coverage
 from stabilize.path.crop_solver.inputs import SolverInput, solver_input
 from stabilize.path.crop_solver.loop import solve_shot
-from stabilize.path.crop_solver.shrink import shrink_into_frame
+from stabilize.path.crop_solver.shrink import centre_into_frame, shrink_into_frame
 from stabilize.path.crop_solver.wobble_room import within_crop_limit
 from stabilize.path.parameters import DEFAULT_PARAMETERS, PathParameters
 from stabilize.path.shot_names import describe_shot
@@ -110,7 +110,8 @@ def solve_shots(
         for shot in shots if data.is_cropped else ():
             if is_solved[shot.start]:
                 is_uniform = config.zoom == "static" or config.tripod
-                pose[shot] = shrink_into_frame(camera, shot, pose[shot], is_uniform, data.output_margin)
+                centred = centre_into_frame(camera, shot, pose[shot], data.output_margin)
+                pose[shot] = shrink_into_frame(camera, shot, centred, is_uniform, data.output_margin)
     return SimilarityPath(
         camera, pose, notes, border=config.output_border, margin=data.output_margin, coverage=coverage
     )

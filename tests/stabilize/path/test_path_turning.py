@@ -176,3 +176,11 @@ def test_the_reported_shake_of_a_followed_subject_allows_for_the_turn():
     assert np.std(shown_px, axis=0).max() < 0.02 * HALF[0] * 0.03
     before, after = subject_shake(path)
     assert after.shift_percent < 0.05 * before.shift_percent
+
+
+@slow
+def test_a_pan_that_cannot_be_locked_gets_no_keystone_from_the_attempt():
+    path = stabilize.solve(motion_of(replace(PHONE, pan_px_s=55)), tripod=True)
+    for frame in 0, 119:
+        top_left, top_right, bottom_left, bottom_right = stabilize.points_to_input(path, frame, CORNERS + HALF)
+        assert np.hypot(*(bottom_left - top_left)) / np.hypot(*(bottom_right - top_right)) == pytest.approx(1, abs=0.13)
