@@ -35,10 +35,15 @@ def unsteady_stretches(
 
 
 def disputed_pairs(residual: Residual, interval_s: float, parameters: PathParameters) -> NDArray[np.bool_]:
-    """Return the pairs (n-1,) in which most of the frame keeps shaking, because the tracked layer is a steady one."""
+    """Return the pairs (n-1,) in which the output speaks against the choice of the background.
+
+    Either most of the frame keeps shaking because the tracked layer is a steady one, or a large part got shakier.
+    """
     disputed = np.zeros(len(residual.step_before), bool)
     for part in _poor_stretches(residual, interval_s, parameters):
         disputed[part] = _shakes_apart(residual, part, interval_s, parameters.diagnosis)
+    if residual.shakier_fraction is not None:
+        disputed |= residual.shakier_fraction >= parameters.diagnosis.shakier_area
     return disputed
 
 

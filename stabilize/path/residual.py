@@ -15,7 +15,7 @@ from stabilize.core import MATCH_PARTS, Float, Motion, PairStatus, StablePath
 from stabilize.geometry.frame_rate import rate_factor
 from stabilize.geometry.grid import cells_of, node_points, sample
 from stabilize.geometry.similarity import Complex, complex_points, nearest_similarity, real_points
-from stabilize.geometry.smoothing import high_pass, in_frames
+from stabilize.geometry.smoothing import gaussian_mean, high_pass, in_frames
 from stabilize.geometry.visual_motion import apply_homographies, mesh_nodes, moved_points
 from stabilize.path.shake import SHAKE_SIGMA_S
 from stabilize.path.similarity import SimilarityPath
@@ -28,6 +28,8 @@ PROBE_POSITIONS = node_points(PROBES, (1 - 1 / PROBES[1], 1 - 1 / PROBES[0]))
 CORNER_PROBES = [0, PROBES[1] - 1, -PROBES[1], -1]
 PROBES_MIN = 8  # with a measurement, for a frame to be judged
 COVERAGE_MIN = 0.1  # of the frame, below which a pair's motion is too uncertain to contradict the path
+# A probe is shakier if its speed, apart from pans, has grown by this factor and then by this many units per second.
+SHAKIER_RATIO, SHAKIER_SPEED = 1.5, 0.03
 
 
 @dataclass(frozen=True, slots=True)
@@ -49,6 +51,9 @@ class Residual:
     """(n-1,) RMS shake of the output's parts against `step_after`, in units. It is mostly parallax."""
     corner_steps: Complex | None = None
     """(n-1, 4) how far the background moves at the probes nearest to the output's corners, in units."""
+    shakier_fraction: Float | None = None
+    """(n-1,) fraction of the output that shows another layer than the background, and shakes more than in the input.
+    Overlays and mounts do not count, because they have no matches."""
 
 
 def residual_motion(motion: Motion, path: StablePath) -> Residual:
@@ -58,6 +63,7 @@ def residual_motion(motion: Motion, path: StablePath) -> Residual:
     span_frames = rate_factor(motion.timeline.interval_s)
     lag = round(span_frames)  # a jerk needs this many pairs on each side
     local_shake, corners = np.zeros(frames - 1), np.zeros((frames - 1, len(CORNER_PROBES)), complex)
+    shakier = np.zeros(frames - 1)
     for chunk in spool.chunks(frames - 1, motion.mesh, motion.match_residual):
         pairs = slice(max(chunk.start - lag, 0), min(chunk.stop + lag - 1, frames - 1))
         output, source = trace_to_source(path, slice(pairs.start, pairs.stop + 1), PROBE_POSITIONS)
@@ -65,6 +71,7 @@ def residual_motion(motion: Motion, path: StablePath) -> Residual:
         jerks[:, between] = np.fmax(jerks[:, between], _jerks(motion, pairs, source, span_frames))
         left = _left(motion, pairs, output, source)
         steps[:, pairs] = _steps(motion, pairs, output, left)
+        shakier[pairs] = _shakier_fraction(motion, pairs, source)
         corners[pairs] = left[:, CORNER_PROBES]
         local = _local_motion(left, output, steps[1, pairs])
         local_shake[pairs] = _local_shake(local, motion.measured[pairs], motion.timeline.interval_s)
@@ -72,7 +79,7 @@ def residual_motion(motion: Motion, path: StablePath) -> Residual:
     is_reliable = (motion.status == PairStatus.OK) & (motion.coverage >= COVERAGE_MIN)
     before, after = np.where(is_reliable[:, None], steps, np.nan)
     corners[~is_reliable] = np.nan
-    return Residual(jerks[0], jerks[1], before, after, steps, local_shake, corners)
+    return Residual(jerks[0], jerks[1], before, after, steps, local_shake, corners, shakier)
 
 
 def _local_motion(displacement: Complex, output: Float, steps: Complex) -> Complex:
@@ -89,6 +96,29 @@ def _local_shake(local: Complex, is_measured: NDArray[np.bool_], interval_s: flo
     paths = (probe_steps.cumsum() for probe_steps in steps)
     shakes = [high_pass(path, in_frames(SHAKE_SIGMA_S, interval_s)) for path in paths]
     return np.asarray(np.sqrt(np.mean(np.abs(shakes) ** 2, axis=0)))
+
+
+def _shakier_fraction(motion: Motion, pairs: slice, source: Float) -> Float:
+    """Return `Residual.shakier_fraction` (m,) of some pairs, given the probes' sources (m+1, k, 2).
+
+    This compares speeds and not accelerations, because following another layer can also make the scene swing slowly.
+    """
+    interval_s = motion.timeline.interval_s
+    tracked, background = tracked_points(motion, pairs, source[:-1]), moved_points(motion, pairs, source[:-1])
+    velocities = np.stack([tracked - source[:-1], tracked - source[1:], background - source[1:]], axis=1) / interval_s
+    is_known = np.isfinite(tracked[:, None, :, :1])
+    sigma = in_frames(SHAKE_SIGMA_S, interval_s)
+    known_fraction = gaussian_mean(is_known.astype(np.float64), sigma)
+
+    def local_mean(values: Float) -> Float:
+        return gaussian_mean(np.where(is_known, values, 0), sigma) / np.maximum(known_fraction, 1e-6)
+
+    # At a high frame rate, the noise of single pairs would hide the speeds.
+    shake = gaussian_mean(np.where(is_known, velocities - local_mean(velocities), 0), (rate_factor(interval_s) - 1) / 2)
+    speeds = local_mean(np.linalg.norm(shake, axis=-1, keepdims=True))
+    before, after, background_after = speeds[..., 0].swapaxes(0, 1)
+    is_shakier = after > SHAKIER_RATIO * np.maximum(before, background_after) + SHAKIER_SPEED
+    return np.asarray(np.mean(is_shakier & (known_fraction[:, 0, :, 0] > 0.5), axis=1))
 
 
 def scene_drift(motion: Motion, path: StablePath, pairs: slice, steps: Complex) -> float:

@@ -89,6 +89,18 @@ def test_advice_where_the_steady_layer_was_tracked():
     assert note.kind == "other_layer_shakes"
 
 
+@pytest.mark.parametrize(
+    ("own_shift", "columns", "claims_gain"),
+    [(0 * SHIFT, 3, False), (0 * SHIFT, 0, True), (SHIFT + 4 * PX, 3, True), (np.nan * SHIFT, 3, True)],
+    ids=["still layer", "no layer", "passing layer", "overlay without matches"],
+)
+def test_no_gain_is_claimed_if_a_large_part_of_the_frame_got_shakier(own_shift, columns, claims_gain):
+    residual = np.zeros((FRAMES - 1, *MATCH_PARTS, 2), np.float16)
+    residual[:, :, :columns] = (own_shift - SHIFT)[:, None, None]
+    evidence = solve_motion(motion_of(match_residual=residual), Config()).evidence
+    assert evidence.shake_unknown == (None if claims_gain else "ambiguous")
+
+
 def test_the_residuals_of_the_matches_are_saved(tmp_path):
     residual = motion_of().match_residual
     residual[3], residual[4] = np.nan, 0.25
