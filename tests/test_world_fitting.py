@@ -31,6 +31,19 @@ def test_trained_weights_apply_a_rule_that_needs_messages():
     assert np.mean(found == classes[300:]) > 0.85
 
 
+def test_resumed_training_starts_from_weights_that_lack_the_last_features():
+    pytest.importorskip("torch")
+    from benchmarks.quality.world.fitting import train_classifier
+
+    start, affinity = bundled_weights(), np.full((4, 8, 8), 1 / 8, np.float32)
+    drawn = np.random.default_rng(0).normal(1, 0.5, (30, 8, len(start[0]) + 1)).astype(np.float32)
+    expected = [classify_cells(CellGraph(one[:, :-2], np.arange(8), affinity), start) for one in drawn]
+    examples = [Example(one, affinity, np.full((8, 3), 1 / 3)) for one in drawn]
+    weights = train_classifier(examples, steps=1, start=start)  # The schedule's last step is tiny.
+    found = [classify_cells(CellGraph(one, np.arange(8), affinity), weights) for one in drawn]
+    assert np.array(found) == pytest.approx(np.array(expected), abs=0.05)
+
+
 @pytest.mark.parametrize(("cover", "expected"), [(1, RIDER), (0, MOVER)])
 def test_only_what_moves_like_the_scene_is_labelled_as_background(cover, expected):
     frames, steps = film(hand, rattle, STRUT, seconds=1.3)

@@ -14,7 +14,7 @@ from multiprocessing import get_context
 import numpy as np
 
 from stabilize.core import Float32
-from stabilize.motion.layers.classifier import WEIGHTS_FILE, classify_cells
+from stabilize.motion.layers.classifier import WEIGHTS_FILE, bundled_weights, classify_cells
 from stabilize.motion.layers.features import CellGraph
 from stabilize.runtime.parallel import prepare_process
 
@@ -23,7 +23,7 @@ from ...study import TEXT, table
 from .examples import LabelledShot, label_shot
 from .shots import RECORDED_SHOTS
 
-SHOTS = 4350
+SHOTS = 5190
 HELD_OUT = ("corridor", "deer", "kitchen")
 
 
@@ -44,6 +44,9 @@ def main(arguments: Sequence[str]) -> None:
     parser = make_parser("quality.world", __doc__)
     parser.add_argument("--shots", type=int, default=SHOTS, help="number of generated shots (default: %(default)s)")
     parser.add_argument("--save", action="store_true", help="train on all scenes, and replace the package's weights")
+    parser.add_argument(
+        "--resume", action="store_true", help="start from the package's weights, which have seen the held-out scenes"
+    )
     args = parser.parse_args(arguments)
     from .fitting import train_classifier  # imported late, so that --help and the workers need no PyTorch
 
@@ -52,9 +55,8 @@ def main(arguments: Sequence[str]) -> None:
         for shot in pool.map(label_shot, numbers):
             shots.append(shot)
             print(f"{len(shots)} of {len(numbers)} shots", end="\r", file=sys.stderr)
-    weights = train_classifier(
-        [one for shot in shots if args.save or shot.clip not in HELD_OUT for one in shot.examples]
-    )
+    examples = [one for shot in shots if args.save or shot.clip not in HELD_OUT for one in shot.examples]
+    weights = train_classifier(examples, start=bundled_weights() if args.resume else None)
     if args.save:
         np.savez(WEIGHTS_FILE, *weights)
     else:

@@ -14,20 +14,27 @@ from .examples import Example
 
 WIDTH, ROUNDS = 40, 3
 STEPS, BATCH, LEARNING_RATE, WEIGHT_DECAY = 18000, 24, 4e-3, 0.1
+RESUMED_STEPS, RESUMED_LEARNING_RATE = 6000, 2e-3
 # Real shots differ from generated ones. An offset of each feature, in standard deviations, keeps any one from deciding.
 FEATURE_NOISE = 0.13
 
 
-def train_classifier(examples: Sequence[Example], steps: int = STEPS) -> list[Float32]:
-    """Return weights for `classify_cells`."""
+def train_classifier(
+    examples: Sequence[Example], steps: int | None = None, start: list[Float32] | None = None
+) -> list[Float32]:
+    """Return weights for `classify_cells`. Those to `start` from may lack the last features."""
+    steps = steps or (STEPS if start is None else RESUMED_STEPS)
+    learning_rate = LEARNING_RATE if start is None else RESUMED_LEARNING_RATE
     torch.manual_seed(0)
     sample = torch.tensor(np.array([one.features[::8] for one in examples]))
     mean, deviation = sample.mean(dim=(0, 1)), sample.std(dim=(0, 1)) + 1e-3
     embedding, readout = nn.Linear(len(mean), WIDTH), nn.Linear(WIDTH, 3)
     rounds = [nn.Linear((1 + len(examples[0].affinity)) * WIDTH, WIDTH) for _ in range(ROUNDS)]
     layers = [embedding, *rounds, readout]
+    if start is not None:
+        _load_weights(layers, start, mean, deviation)
     optimiser = torch.optim.AdamW(nn.ModuleList(layers).parameters(), weight_decay=WEIGHT_DECAY)
-    schedule = torch.optim.lr_scheduler.OneCycleLR(optimiser, LEARNING_RATE, total_steps=steps)
+    schedule = torch.optim.lr_scheduler.OneCycleLR(optimiser, learning_rate, total_steps=steps)
     for batch in torch.randint(len(examples), (steps, BATCH)).tolist():
         columns = zip(*(examples[index] for index in batch), strict=True)
         features, affinity, label = (torch.from_numpy(np.array(column)).float() for column in columns)
@@ -45,3 +52,14 @@ def train_classifier(examples: Sequence[Example], steps: int = STEPS) -> list[Fl
         embedding.weight /= deviation
         embedding.bias.sub_(embedding.weight @ mean)
         return [torch.vstack([layer.weight.T, layer.bias]).numpy() for layer in layers]
+
+
+@torch.no_grad()
+def _load_weights(layers: list[nn.Linear], weights: list[Float32], mean: torch.Tensor, deviation: torch.Tensor) -> None:
+    """Set the layers to weights of `classify_cells`, for features that are standardised with a mean and a deviation."""
+    for layer, stored in zip(layers, map(torch.tensor, weights), strict=True):
+        layer.weight.zero_()
+        layer.weight[:, : len(stored) - 1] = stored[:-1].T
+        layer.bias.copy_(stored[-1])
+    layers[0].bias.add_(layers[0].weight @ mean)
+    layers[0].weight.mul_(deviation)

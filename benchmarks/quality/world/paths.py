@@ -41,6 +41,13 @@ def rattle(count: int, rng: Generator, amplitude_px: float) -> Float:
     return np.asarray(amplitude_px * waves @ (slow_fraction, 1 - slow_fraction) * _axis_gains(rng))
 
 
+def swing(count: int, rng: Generator, amplitude_px: float, rate_hz: float) -> Float:
+    """Return a regular motion to and fro, mostly sideways."""
+    rates_hz = rate_hz * np.array([1, *rng.uniform(0.6, 1.6, 3)])
+    waves = np.sin(2 * np.pi * (rates_hz * np.arange(count)[:, None] / RATE + rng.random(4)))
+    return np.asarray(amplitude_px * waves * np.maximum(rng.uniform((0.7, -0.3, -0.3, -0.2), (1, 0.6, 0.3, 0.2)), 0))
+
+
 def glide(count: int, rng: Generator, speed_px: float, *, straight: bool = False) -> Float:
     """Return a uniform motion: sideways if it is `straight`, and otherwise in any direction, also forwards."""
     direction = np.array([rng.choice([-1.0, 1.0]), 0, 0, 0]) if straight else rng.normal(0, (1, 0.4, 0.03, 0.15))
@@ -56,6 +63,9 @@ def camera_path(count: int, rng: Generator, kind: str | None = None) -> Float:
         return rattle(count, rng, log_uniform(rng, 0.5, 4))
     if kind == "jitter":  # as in a time-lapse, or on a rough road
         return rng.normal(0, log_uniform(rng, 0.7, 7), (count, 4)) * _axis_gains(rng)
+    if kind == "braced":  # held on one view by someone who stands still
+        sway_px = log_uniform(rng, 2, 10)
+        return wander(count, rng, sway_px, sway_px * rng.uniform(0.15, 0.8))
     if kind == "gimbal":
         return glide(count, rng, log_uniform(rng, 0.1, 3)) + wander(count, rng, rng.uniform(0.5, 5), 0.05)
     sway_px = log_uniform(rng, 1.5, 35)

@@ -23,12 +23,14 @@ from ..disturbances import DISTURBANCES, RATE, Footage
 from ..near_layers import smooth_noise
 from ..robustness import decode, encode
 from .paths import RADIUS_PX, affine_maps, camera_path, log_uniform, wander
-from .things import ABSTRACT_SHOTS, CLOSE_SHOTS, HARD_SHOTS, RARE_SHOTS, RIDERS, THINGS
+from .things import ABSTRACT_SHOTS, CLOSE_SHOTS, HARD_SHOTS, OUTLINED_SHOTS, RARE_SHOTS, RIDERS, THINGS
 
 FRAMES = 73
 LARGE_SHOTS = 1400  # Later ones are drawn at about half the size, which is quicker, and half of them are HARD_SHOTS.
 FIRST_CLOSE_SHOT = 3100
 FIRST_ABSTRACT_SHOT = 3450  # From here on, all images are random patterns without compression, as in an animation.
+FIRST_OUTLINED_SHOT = 4350  # From here on, they are OUTLINED_SHOTS of any size, in real scenes that are often dim.
+LARGE_OUTLINED_EVERY = 4  # shots
 ABSTRACT = "abstract"
 RARE_EVERY, WALL_EVERY = 7, 9  # shots
 DEGRADATIONS = ("local_light", "blur", "noise", "noise", "row_vibration", "wiper")
@@ -99,8 +101,12 @@ class Shot:
 def generate_shot(seed: int) -> Shot:
     """Return the shot with this number."""
     rng, clip = np.random.default_rng(seed), SOURCE_CLIPS[seed % len(SOURCE_CLIPS)]
-    is_small = seed >= LARGE_SHOTS
-    if is_abstract := seed >= FIRST_ABSTRACT_SHOT:
+    is_outlined, is_abstract = seed >= FIRST_OUTLINED_SHOT, FIRST_ABSTRACT_SHOT <= seed < FIRST_OUTLINED_SHOT
+    is_small = seed >= LARGE_SHOTS and not (is_outlined and seed % LARGE_OUTLINED_EVERY == 0)
+    if is_outlined:
+        kind, names = OUTLINED_SHOTS[seed % len(OUTLINED_SHOTS)]
+        images, camera, flow = _recorded_scene(clip, rng) if kind == "recorded" else _dim_scene(clip, rng, kind)
+    elif is_abstract:
         clip, (kind, names) = ABSTRACT, ABSTRACT_SHOTS[seed % len(ABSTRACT_SHOTS)]
         images, camera, flow = _film(_stills(clip)[rng.integers(len(_stills(clip)))], camera_path(FRAMES, rng, kind))
     elif (is_small and seed % 2) or seed >= FIRST_CLOSE_SHOT:
@@ -127,7 +133,7 @@ def generate_shot(seed: int) -> Shot:
             behind, images = images, sheet.over(images)
             if name in RIDERS:
                 cover = np.maximum(cover, np.not_equal(behind[::8], images[::8]).mean(axis=0))
-    if not is_small and rng.random() < 0.55:
+    if seed < LARGE_SHOTS and rng.random() < 0.55:
         images, flow = _reduce(images, flow, rng.uniform(0.4, 0.8))
     if rng.random() < (0.15 if names else 0.7):
         images, flow = _degrade(images, flow, rng)
@@ -181,6 +187,14 @@ def _generated_scene(clip: str, rng: Generator, kind: str | None = None) -> tupl
         detail = (3 * smooth_noise(still, rng.uniform(80, 300), rng) + rng.uniform(-4, 1)).clip(rng.uniform(0, 0.2), 1)
         shading = still.mean() + rng.uniform(0.2, 1) * (cv2.GaussianBlur(still, (0, 0), 25) - still.mean())
         still = np.asarray(shading + detail * (still - shading), np.uint8)
+    return _film(still, camera_path(FRAMES, rng, kind))
+
+
+def _dim_scene(clip: str, rng: Generator, kind: str) -> tuple[list[Gray], Float, Complex]:
+    """Film a frame of a clip, half of the time as dark and soft as a stage around a screen."""
+    still = _stills(clip)[rng.integers(len(_stills(clip)))]
+    if rng.integers(2):
+        still = np.asarray(cv2.GaussianBlur(still, (0, 0), log_uniform(rng, 0.7, 4)) * rng.uniform(0.15, 0.8), np.uint8)
     return _film(still, camera_path(FRAMES, rng, kind))
 
 

@@ -8,11 +8,13 @@ from dataclasses import dataclass
 import cv2
 import numpy as np
 from numpy.random import Generator
+from scipy.ndimage import gaussian_filter
 
 from ...judge import Float, Gray
 from .. import near_layers
+from ..disturbances import RATE
 from ..near_layers import MARGIN_PX, Image, NearLayer, smooth_noise
-from .paths import affine_maps, glide, log_uniform, rattle, wander
+from .paths import affine_maps, glide, log_uniform, rattle, swing, wander
 
 
 @dataclass(frozen=True, slots=True)
@@ -26,16 +28,24 @@ class Sheet:
     """The path of the outline, if the texture slides through it."""
     relief: Image | None = None
     """(2, h, w) a fixed distortion of the moving texture, which makes its speed vary as on a surface in depth."""
+    bend: Image | None = None
+    """(n, rows, cols, 2) a displacement of the texture in each frame, on a coarse grid."""
 
     def over(self, frames: list[Gray]) -> list[Gray]:
         """Return the frames with the sheet in front."""
         shape, luma = frames[0].shape, self.luma.clip(0, 255).astype(np.uint8)
         outline_path = self.path if self.outline_path is None else self.outline_path
         result = []
-        for frame, *maps in zip(frames, affine_maps(self.path, shape), affine_maps(outline_path, shape), strict=True):
+        pixels = np.dstack(np.indices(shape, np.float32)[::-1])
+        all_maps = zip(affine_maps(self.path, shape), affine_maps(outline_path, shape), strict=True)
+        for index, (frame, maps) in enumerate(zip(frames, all_maps, strict=True)):
+            bent = luma
+            if self.bend is not None:
+                x, y = cv2.split(pixels + cv2.resize(self.bend[index], shape[::-1]))
+                bent = np.asarray(cv2.remap(luma, x, y, cv2.INTER_LINEAR, borderMode=cv2.BORDER_REFLECT), np.uint8)
             front, opacity = (
                 cv2.warpAffine(np.asarray(image), to_frame, shape[::-1], borderMode=cv2.BORDER_REFLECT)
-                for image, to_frame in zip((luma, self.opacity), maps, strict=True)
+                for image, to_frame in zip((bent, self.opacity), maps, strict=True)
             )
             if self.relief is not None:
                 x, y = self.relief
@@ -192,6 +202,116 @@ def foliage(texture: Gray, camera: Float, rng: Generator) -> list[Sheet]:
     return _flexible(texture, outline, camera + wander(len(camera), rng, sway_px, sway_px * rng.uniform(0, 0.15)), rng)
 
 
+def smooth_display(texture: Gray, camera: Float, rng: Generator) -> list[Sheet]:
+    """A rectangular screen that shows a smooth pan or zoom."""
+    count = len(camera)
+    video = glide(count, rng, log_uniform(rng, 0.3, 4)) * rng.integers(2)
+    if rng.random() < 0.4:
+        video += wander(count, rng, log_uniform(rng, 4, 40), 0)
+    else:
+        video += swing(count, rng, log_uniform(rng, 8, 70), rng.uniform(0.1, 0.5))
+    return [Sheet(_detailed(texture, rng), _rectangle(texture, rng), camera + video, camera)]
+
+
+def shaky_display(texture: Gray, camera: Float, rng: Generator) -> list[Sheet]:
+    """A rectangular screen that shows the video of a hand-held camera."""
+    sway_px = log_uniform(rng, 3, 35)
+    video = wander(len(camera), rng, sway_px, sway_px * log_uniform(rng, 0.08, 0.8))
+    video += glide(len(camera), rng, rng.uniform(0, 3)) + rattle(len(camera), rng, rng.uniform(0, 0.4) * sway_px)
+    relief = _relief(texture, rng) if rng.integers(2) else None
+    return [Sheet(_detailed(texture, rng), _rectangle(texture, rng), camera + video, camera, relief)]
+
+
+def large_object(texture: Gray, camera: Float, rng: Generator) -> list[Sheet]:
+    """Something rigid that hides much of the scene, and swings or is waved in it."""
+    return [Sheet(_detailed(texture, rng), _body(texture, rng), camera + _waving(len(camera), rng))]
+
+
+def held_object(texture: Gray, camera: Float, rng: Generator) -> list[Sheet]:
+    """The same in the hand of whoever films, so that it does not share the scene's shake."""
+    return [Sheet(_detailed(texture, rng), _body(texture, rng), _waving(len(camera), rng))]
+
+
+def crowd(texture: Gray, camera: Float, rng: Generator) -> list[Sheet]:
+    """Up to three groups of people in the foreground, who jump or sway to the same beat."""
+    outline, luma = _foreground(texture, rng), _detailed(texture, rng)
+    beats = rng.uniform(0.8, 2.6) * np.arange(len(camera)) / RATE + rng.random()
+    sheets: list[Sheet] = []
+    for _ in range(rng.integers(1, 4)):
+        phase = np.pi * (beats + rng.normal(0, 0.1))
+        path = wander(len(camera), rng, rng.uniform(0, 2), 0)
+        path[:, 0] += max(rng.uniform(-6, 6), 0) * np.sin(phase)
+        path[:, 1] -= log_uniform(rng, 3, 16) * np.abs(np.sin(phase)) ** rng.uniform(1, 2)
+        part = outline * (smooth_noise(texture, 60, rng) > 0.3) if sheets else outline
+        sheets.append(Sheet(luma, part, camera + path))
+    return sheets
+
+
+def plants(texture: Gray, camera: Float, rng: Generator) -> list[Sheet]:
+    """Grass or a hedge, through which the wind runs in waves and gusts."""
+    count, grid = len(camera), (4, 7)
+    cycles = rng.uniform(0.4, 2) * np.arange(count)[:, None, None] / RATE - np.linspace(0, rng.uniform(-1, 1), grid[1])
+    gusts = gaussian_filter(rng.standard_normal((count, *grid, 2)), (rng.uniform(3, 8), 1, 1, 0), mode="wrap")
+    bend = log_uniform(rng, 0.7, 4) * gusts / gusts.std() * (1, 0.4)
+    bend[..., 0] += log_uniform(rng, 1.5, 8) * np.sin(2 * np.pi * (cycles + rng.random()))
+    outline = _foreground(texture, rng)[:: rng.choice([1, 1, 1, -1])].copy()
+    return [Sheet(_detailed(texture, rng), outline, camera, bend=bend.astype(np.float32))]
+
+
+def caustics(texture: Gray, camera: Float, rng: Generator) -> list[Sheet]:
+    """Two nets of light that drift over the scene with the swell."""
+    count, grain_px, brightness = len(camera), rng.uniform(20, 60), rng.uniform(0.1, 0.45)
+    drift = glide(count, rng, rng.uniform(0, 1.5)) + swing(count, rng, log_uniform(rng, 5, 30), rng.uniform(0.2, 0.9))
+    sheets = []
+    for _ in range(2):
+        lines = np.exp(-((smooth_noise(texture, grain_px, rng) / 0.2) ** 2))
+        path = camera + drift + wander(count, rng, rng.uniform(2, 12), 0)
+        sheets.append(Sheet(np.full_like(texture, 255), np.asarray(brightness * lines, np.float32), path))
+    return sheets
+
+
+def _waving(count: int, rng: Generator) -> Float:
+    """Return the path of something that is moved to and fro, regularly or not."""
+    if rng.random() < 0.4:
+        sway_px = log_uniform(rng, 6, 30)
+        return wander(count, rng, sway_px, sway_px * log_uniform(rng, 0.03, 0.4))
+    return swing(count, rng, log_uniform(rng, 6, 35), log_uniform(rng, 0.3, 4))
+
+
+def _detailed(texture: Gray, rng: Generator) -> Image:
+    """Return a texture with another brightness, and often with a grain that gives every cell a strong corner."""
+    grain = max(rng.uniform(-20, 45), 0) * smooth_noise(texture, rng.uniform(2, 8), rng)
+    return np.asarray(rng.uniform(0.6, 1.3) * texture + grain, np.float32)
+
+
+def _rectangle(like: Gray, rng: Generator) -> Image:
+    """Return the outline of a screen within the frame, which may be seen at a slight angle."""
+    size = np.minimum(rng.uniform(0.42, 0.8) * rng.uniform(0.88, 1.12, 2), 0.88)
+    origin = rng.uniform(0.02, 0.98 - size)
+    corners = origin + size * np.array([[0, 0], [1, 0], [1, 1], [0, 1]]) + rng.normal(0, 0.02, (4, 2)) * rng.integers(2)
+    outline = np.zeros(like.shape, np.float32)
+    cv2.fillConvexPoly(outline, np.rint(corners * like.shape[::-1]).astype(np.int32), 1)
+    return outline
+
+
+def _body(like: Gray, rng: Generator) -> Image:
+    """Return a large outline with the scene on both sides. It often spans the frame's height."""
+    if rng.random() < 0.5:
+        return _blob(like, rng, rng.uniform(0.35, 0.75))
+    y, x = np.indices(like.shape) / np.array(like.shape)[:, None, None]
+    width = rng.uniform(0.35, 0.78)
+    across = x + rng.normal(0, 0.05) * y + rng.uniform(0, 0.02) * smooth_noise(like, 80, rng)
+    is_inside = np.abs(across - 0.5 - rng.uniform(-0.35, 0.35) * (1 - width)) < width / 2
+    return np.asarray(is_inside & (y > rng.uniform(-0.5, 0.25)), np.float32)
+
+
+def _foreground(like: Gray, rng: Generator) -> Image:
+    """Return the lower part of the frame, up to a ragged edge."""
+    y, x = np.indices(like.shape) / np.array(like.shape)[:, None, None]
+    depth = y + rng.normal(0, 0.1) * x + rng.uniform(0, 0.04) * smooth_noise(like, rng.uniform(15, 80), rng)
+    return np.asarray(depth > np.quantile(depth, rng.uniform(0.42, 0.78)), np.float32)
+
+
 def _flexible(texture: Gray, outline: Image, path: Float, rng: Generator) -> list[Sheet]:
     """Return one rigid sheet, or two parts that move a little differently."""
     if rng.random() < 0.6:
@@ -218,6 +338,8 @@ def _band(like: Gray, rng: Generator, cover_min: float, cover_max: float) -> Ima
 
 
 THINGS: dict[str, tuple[Thing, float, float]] = {
+    **{draw.__name__: (draw, 0.0, 0.0) for draw in (caustics, smooth_display, shaky_display, plants, crowd)},
+    **{draw.__name__: (draw, 0.0, 0.0) for draw in (large_object, held_object)},
     "screen": (screen, 0.4, 0.0),
     "train": (train, 1.2, 0.15),
     "vehicle": (vehicle, 0.5, 0.2),
@@ -235,7 +357,10 @@ THINGS: dict[str, tuple[Thing, float, float]] = {
 """From back to front: each thing, its relative frequency, and how often it is put before a recorded camera motion
 instead of a generated one. These are the classifier's priors: mounts mostly travel, and trains mostly pass tripods."""
 
-RIDERS = ("net", "dirty glass", "mount", "cockpit", "graphics", "ticker", "drops", "dashboard", "page", "logo")
+RIDERS = (
+    *("net", "dirty glass", "mount", "cockpit", "graphics", "ticker", "drops", "dashboard", "page", "logo"),
+    "held_object",
+)
 
 RARE_SHOTS: tuple[tuple[str, list[str]], ...] = (
     *((camera, []) for camera in ("tripod", "stand", "gimbal", "hand")),
@@ -284,3 +409,20 @@ ABSTRACT_SHOTS: tuple[tuple[str, list[str]], ...] = (
     *(("stand", [thing]) for thing in ("cockpit", "close_person")),
     ("jitter", ["graphics"]),
 )
+OUTLINED_SHOTS: tuple[tuple[str, list[str]], ...] = (
+    *((camera, ["smooth_display"]) for camera in ("tripod", "tripod", "tripod", "hand", "braced", "stand")),
+    *((camera, ["shaky_display"]) for camera in ("hand", "hand", "braced", "braced", "braced", "recorded")),
+    *((camera, ["large_object"]) for camera in ("tripod", "hand", "braced", "recorded")),
+    *((camera, ["held_object"]) for camera in ("hand", "braced", "recorded")),
+    *((camera, [thing]) for camera in ("tripod", "hand", "braced") for thing in ("crowd", "plants")),
+    *((camera, ["caustics"]) for camera in ("tripod", "braced")),
+    *(("braced", [thing]) for thing in ("dashboard", "net", "dirty glass", "mount")),
+    ("tripod", ["shaky_display"]),
+    ("tripod", ["vehicle"]),
+    ("braced", []),
+    ("recorded", ["cockpit"]),
+    ("hand", ["cockpit"]),
+    ("hand", ["page"]),
+)
+"""Things that often have more corners than the scene, so that their outline and the way they move must tell them from
+it, and the riders that resemble them."""

@@ -124,7 +124,8 @@ class CameraEstimator:
             )
         interval_s = max(view.pts - previous.pts, 0) * self._tick_s
         scene_cells = _scene_cells(previous, view)
-        pair = TrackedPair(matches, cell, self._layers, scene_cells, interval_s, view.matches.ambiguity_px)
+        swaying = None if view.assignment is None else view.assignment.swaying
+        pair = TrackedPair(matches, cell, self._layers, scene_cells, interval_s, view.matches.ambiguity_px, swaying)
         background = self._layers.background[cell]  # a copy: measuring the pair updates the layers
         measurement = self._pair_estimator.measure(pair)
         if self._observed:

@@ -23,7 +23,7 @@ from dataclasses import dataclass, replace
 import numpy as np
 from numpy.typing import NDArray
 
-from stabilize.core import Float, MotionModel, PairMotion, PairStatus
+from stabilize.core import Float, Float32, MotionModel, PairMotion, PairStatus
 from stabilize.geometry.similarity import Complex, complex_points, real_points
 from stabilize.motion.fitting.field import Field, FieldFitter
 from stabilize.motion.fitting.homography import WeightedMatches
@@ -50,6 +50,8 @@ class TrackedPair:
     """Time between the frames."""
     ambiguity_px: float = 0.0
     """The error that all matches share, and that no fit can show (`PointMatches.ambiguity_px`)."""
+    swaying: Float32 | None = None
+    """`Assignment.swaying` of all cells; None if they were not classified."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -159,7 +161,7 @@ class PairEstimator:
             return None
         cell = pair.cell[is_continued]
         # A vehicle, snow or the ground in parallax keeps its velocity, so it shows the camera's acceleration as well.
-        other_weight = self._parameters.steady_weight
+        other_weight = self._parameters.steady_weight * self._steadiness(pair, is_continued)
         vote = weight * (layers.background[cell] ** 2 + other_weight / 2)
 
         # The change is fitted like a motion, as matches from each point to that point plus its change. It is the
@@ -171,6 +173,19 @@ class PairEstimator:
         mesh_weight = 2 * weight * np.maximum(layers.rigidity(cell), other_weight)  # 2 makes up for that variance
         fit = self._fitter.fit(changes, vote, mesh_weight)
         return fit if fit is not None and self._has_consensus(fit, weight) else None
+
+    def _steadiness(self, pair: TrackedPair, is_continued: NDArray[np.bool_]) -> Float | float:
+        """Return from 0 to 1 how far each continued track may be assumed to keep its velocity.
+
+        A screen or a swaying object does not, and may have most of the tracks. So it counts only as far as too little
+        of the background is left.
+        """
+        if pair.swaying is None:
+            return 1.0
+        swaying = pair.swaying[pair.cell]
+        background_weight = pair.matches.weight * pair.layers.rigidity(pair.cell) * (1 - swaying)
+        is_visible = np.interp(background_weight[is_continued].sum(), self._parameters.visible_weight_range, (0, 1))
+        return np.asarray(1 - is_visible * swaying[is_continued], np.float64) ** 2
 
     def _update_smoother(self, pair: TrackedPair, fits: _PairFits) -> None:
         """Give the smoother both measurements of the pair."""

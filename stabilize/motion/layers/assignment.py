@@ -145,4 +145,5 @@ class LayerAssigner:
         foreground = 1 - probability[BACKGROUND] - pair.separated * rider * probability[RIDER]
         other = np.interp(foreground, self._thresholds.other_range, (0, 1)).astype(np.float32)
         matches = replace(view.matches, weight=view.matches.weight * (1 - rider[pair.corners.cell]))
-        return replace(view, matches=matches, assignment=Assignment(other, rider, layers.ambiguity, layers.rattle))
+        assignment = Assignment(other, rider, layers.ambiguity, layers.rattle, swaying=other * layers.sway)
+        return replace(view, matches=matches, assignment=assignment)

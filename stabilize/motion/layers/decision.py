@@ -16,6 +16,7 @@ from stabilize.core import Float, Float32
 from stabilize.motion.fitting.models import robust_weight
 from stabilize.motion.layers.cell_flow import TINY, Cells, Flow, affine_flow, flow_and_weight
 from stabilize.motion.layers.classifier import BACKGROUND, MOVER, RIDER, bundled_weights, classify_cells
+from stabilize.motion.layers.doubt import weigh_doubt
 from stabilize.motion.layers.features import RELATIVE_TOLERANCE, TOLERANCE_PX, describe_cells
 from stabilize.motion.layers.parameters import ClassifierParameters
 from stabilize.motion.layers.riders import Separation, separate_rider
@@ -40,6 +41,8 @@ class WindowLayers:
     """The blocks of `geometry.coherence` that show a rider which is fixed to the frame."""
     separated: Float
     """(m,) from 0 to 1, how far the matches of each step were assigned by `layers.riders` instead of by their cells."""
+    sway: Float32
+    """(c,) from 0 to 1, how clearly each cell moves to and fro against the background, instead of passing it."""
 
 
 def decide_layers(
@@ -60,6 +63,9 @@ def decide_layers(
     logits = classify_cells(graph, bundled_weights())
     prior = _normalise(np.exp(logits - logits.max(axis=0)) + TINY)
     best = np.quantile(prior[:, graph.anchors], 1 - BEST_FRACTION, axis=1)
+    doubt = weigh_doubt(graph, prior[BACKGROUND], float(best[BACKGROUND]), parameters.doubt)
+    if not scene_shakes:
+        prior[BACKGROUND] *= np.exp(doubt.log_odds)
     # The fraction of the time in which each cell accelerates.
     shakes = np.average(np.abs(np.diff(flow, axis=0)) > parameters.noise_px, 0, weight[1:] * weight[:-1])
     # Unless the user says otherwise, a calm layer is preferred: following it by mistake at least adds no shake.
@@ -91,14 +97,26 @@ def decide_layers(
         posterior = _apply_separation(prior, posterior, separation, flow)
     is_fixed = is_rider & (2 * np.average(np.abs(flow) < 2 * parameters.noise_px, 0, weight) > 1)
     fixed_blocks = cv2.resize(is_fixed.reshape(grid).astype(np.uint8), coherence.shape[:0:-1]) > 0
+    rider_doubt = float(np.interp(min(1 - best[BACKGROUND], best[RIDER]), parameters.ambiguity_range, (0, 1)))
     return WindowLayers(
         prior,
         posterior,
-        ambiguity=float(np.interp(min(1 - best[BACKGROUND], best[RIDER]), parameters.ambiguity_range, (0, 1))),
+        ambiguity=max(rider_doubt, doubt.amount),
         rattle=float(np.mean(is_rider & (2 * shakes > 1))),
         overlay=fixed_blocks & (np.median(coherence, axis=0) > parameters.coherence_min),
         separated=np.zeros(len(steps)) if separation is None else separation.confidence,
+        sway=_sway(steps, prior[BACKGROUND], parameters),
     )
+
+
+def _sway(steps: Cells, background: Float32, parameters: ClassifierParameters) -> Float32:
+    """Return `WindowLayers.sway`, given each cell's probability (c,) of background."""
+    if background.min() > 1 - parameters.other_range[0]:  # It matters only for foreground.
+        return np.zeros_like(background)
+    flow, weight = flow_and_weight(steps)
+    relative = weight * (flow - affine_flow(flow, weight * background**3, steps.shape[1:]))
+    straightness = np.abs(relative.sum(axis=0)) / (np.abs(relative).sum(axis=0) + TINY)
+    return np.interp(straightness, parameters.straightness_range, (1, 0)).astype(np.float32)
 
 
 def _apply_separation(prior: Float32, posterior: Float32, separation: Separation, flow: Flow) -> Float32:

@@ -26,11 +26,13 @@ from stabilize.motion.layers.cell_flow import (
     flow_and_weight,
     sample_cells,
 )
+from stabilize.motion.layers.enclosure import describe_enclosure
 from stabilize.motion.tracking.corners import CELL_PX
 
 ANCHORS = 96  # number of cells with which every cell is compared
 NOISE_PX = 0.05  # Shorter lengths count as nearly equal.
 TOLERANCE_PX, RELATIVE_TOLERANCE = 0.3, 0.1  # within which a cell follows a motion
+SWAY_STEPS = 8  # A tremor or a rattle averages out within this time.
 AFFINITY_SHARPNESS = 8  # An affinity falls by the factor e at the inverse of this squared distance.
 
 # The columns of `CellGraph.features`. The classifier's weights depend on this order.
@@ -85,6 +87,20 @@ FEATURE_NAMES = (
     # The amount of evidence, which is the same for all cells.
     "log_step_count",
     "log_cell_count",
+    # How far its layer strays, and how smoothly: see `_describe_sway`.
+    "layer_excursion",
+    "layer_sway_speed",
+    "relative_excursion",
+    "relative_sway_speed",
+    # The part of its layer in the outline between the two main layers: see `layers.enclosure`.
+    "layer_side",
+    "outline_by_matches",
+    "outline_by_shading",
+    "min_enclosure",
+    "max_enclosure",
+    "edge_contact",
+    "rectangularity",
+    "shake_containment",
 )
 Features = dict[str, Float32]
 """Some features (c,), by their names in FEATURE_NAMES."""
@@ -101,6 +117,10 @@ class CellGraph:
     """(ANCHORS,) a sample of the tracked cells. Comparing with all would take a time in the square of their number."""
     affinity: Float32
     """(4, c, ANCHORS) weights of a mean over the anchors that move like a cell, shake like it, are near it, or all."""
+
+    def feature(self, name: str) -> Float32:
+        """Return the column (c,) of the features with this name."""
+        return self.features[:, FEATURE_NAMES.index(name)]
 
 
 def describe_cells(steps: Cells, coherence: Float32) -> CellGraph:
@@ -122,6 +142,7 @@ def describe_cells(steps: Cells, coherence: Float32) -> CellGraph:
     membership = affinity[BY_VELOCITY].T
     layer_weight = weight[:, anchors] @ membership
     layer_flow = (weight * flow)[:, anchors] @ membership / layer_weight
+    layer_residual = (weight * residual)[:, anchors] @ membership / layer_weight
 
     features: Features = {
         **_describe_motion("own", flow, weight),
@@ -141,6 +162,9 @@ def describe_cells(steps: Cells, coherence: Float32) -> CellGraph:
         "max_squared_offset": np.max(positions**2, axis=0),
         "log_step_count": np.full(cell_count, np.log(step_count), np.float32),
         "log_cell_count": np.full(cell_count, np.log(cell_count), np.float32),
+        **_describe_sway("layer", layer_flow),
+        **_describe_sway("relative", layer_residual),
+        **describe_enclosure(steps, dominant),
     }
     columns = [features[name] for name in FEATURE_NAMES]
     return CellGraph(np.stack(columns, axis=1, dtype=np.float32), anchors, affinity)
@@ -176,6 +200,21 @@ def _describe_motion(name: str, flow: Flow, weight: Float32) -> Features:
         f"{name}_lateral_speed": _log_size((flow * to_travel_axes).imag, weight),
         f"{name}_acceleration": _log_size(acceleration, acceleration_weight),
         f"{name}_lateral_acceleration": _log_size((acceleration * to_travel_axes).imag, acceleration_weight),
+    }
+
+
+def _describe_sway(name: str, flow: Flow) -> Features:
+    """Return the logarithms of how far a flow (m, c) strays from a uniform motion, and of its speed without tremor.
+
+    A hand sways, whereas a mount returns to its place within a few steps. Parallax is uniform, and a crowd is not.
+    """
+    position = np.cumsum(flow - flow.mean(axis=0), axis=0)
+    lag = min(SWAY_STEPS, len(flow) - 1)
+    excursion_px = np.abs(position - position.mean(axis=0)).mean(axis=0)
+    sway_speed_px = np.abs(position[lag:] - position[:-lag]).mean(axis=0) / lag
+    return {
+        f"{name}_excursion": np.log(excursion_px + TOLERANCE_PX),
+        f"{name}_sway_speed": np.log(sway_speed_px + NOISE_PX),
     }
 
 

@@ -56,6 +56,27 @@ class RiderParameters:
 
 
 @dataclass(frozen=True)
+class DoubtParameters:
+    """The choice of the calmer of two plausible layers (`layers.doubt`).
+
+    A range gives the ends of a linear ramp. The values were chosen on the classifier's generated shots.
+    """
+
+    area_range: tuple[float, float] = (0.04, 0.08)
+    """Fractions of the frame between which the smaller layer becomes large enough to matter."""
+    shake_ratio_range: tuple[float, float] = (1.3, 1.8)
+    """Ratios of the layers' shakes between which one of them becomes the calmer one."""
+    plausible_range: tuple[float, float] = (0.2, 0.33)
+    """Fractions of both layers' probability of background between which the calmer one becomes plausible."""
+    match_weight_range: tuple[float, float] = (0.3, 0.45)
+    """Mean weights of its matches between which it does so too. Clear corners have about 0.7."""
+    sure_range: tuple[float, float] = (0.86, 0.92)
+    """Probabilities of background of the most probable cells between which the doubt ends."""
+    log_odds: float = 4.0
+    """Log odds of background that the calmer layer gains in full doubt, and that the other one loses."""
+
+
+@dataclass(frozen=True)
 class ClassifierParameters:
     """How the layer classifier is applied (`layers.assignment`, `layers.decision`).
 
@@ -89,10 +110,14 @@ class ClassifierParameters:
     """Prior log odds of a still layer against a shaking one."""
     shaking_log_odds: float = 12.0
     """Those of the shaking layer instead, if the user or a gyro log says that the scene shakes."""
+    straightness_range: tuple[float, float] = field(default=(0.6, 0.85), kw_only=True)
+    """Ratios of a mover's travel to the length of its path between which it ceases to sway. A train has almost 1."""
     coherence_min: float = 0.25
     """Gradient coherence from which a rider is an overlay. Text of 30 % opacity has 0.3 to 0.8."""
     riders: RiderParameters = field(default_factory=RiderParameters, kw_only=True)
     """The separation of a rider that shares its cells with the scene."""
+    doubt: DoubtParameters = field(default_factory=DoubtParameters, kw_only=True)
+    """The choice between two layers that the classifier leaves open."""
 
 
 @dataclass(frozen=True)

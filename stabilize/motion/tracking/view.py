@@ -44,6 +44,8 @@ class Assignment:
     """From 0 to 1, how open it is which of two layers is the background."""
     rattle: float = 0.0
     """Fraction of the frame that riders cover which move in it, unlike an overlay."""
+    swaying: Float32 | None = None
+    """(rows * cols,) how clearly a match shows foreground that moves to and fro, from 0 to 1."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -81,9 +81,37 @@ def test_the_view_from_a_rattling_cockpit_is_the_world():
     assert errors_px(*film(hand, rattle, PAGE)).max() < 0.4
 
 
-def test_two_halves_that_both_only_rattle_are_ambiguous():
-    views = assigned(film(lambda time_s: rattle(1.2 * time_s + 1), rattle, STRUT)[0])
-    assert min(view.assignment.ambiguity for view in views) > 0.5
+def other_rattle(time_s):
+    return rattle(1.2 * time_s + 1)
+
+
+def test_of_two_halves_that_both_only_rattle_the_one_behind_the_outline_is_the_world():
+    assert np.median(errors_px(*film(other_rattle, rattle, STRUT))) < 0.2
+
+
+def sway(time_s):
+    return 6 * np.sin(time_s * (2.3, 1.7)) + 1.5 * np.sin(time_s * (9, 11))
+
+
+def slow_pan(time_s):
+    return 30 * np.sin(time_s * (2, 0.7))
+
+
+@pytest.mark.parametrize(("camera", "video"), [(sway, hand), (still, slow_pan), (still, hand)])
+def test_a_screen_with_most_of_the_corners_is_not_the_world(camera, video):
+    """The stage is the layer in front, and the screen shows the camera's shake together with its own."""
+    frames, _ = film(lambda time_s: camera(time_s) + video(time_s), camera, PAGE)
+    steps = np.diff(camera(np.arange(len(frames))[:, None] / 30), axis=0)
+    assert errors_px(frames, steps).max() < 0.4
+
+
+@pytest.mark.parametrize("rate", [5, 20])
+def test_a_large_object_that_swings_before_a_shaking_scene_is_not_followed(rate):
+    def swing(time_s):
+        return sway(time_s) + np.sin(rate * time_s) * (14, 0)
+
+    frames, steps = film(sway, swing, np.abs(X / WIDTH - 0.5) < 0.3)
+    assert errors_px(frames, steps).mean() < 0.15  # the layers differ by 1.5 or 6 px
 
 
 @pytest.mark.parametrize(("near", "area"), [(rattle, 0.55), (still, 0)])
