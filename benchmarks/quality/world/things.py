@@ -36,7 +36,7 @@ class Sheet:
         shape, luma = frames[0].shape, self.luma.clip(0, 255).astype(np.uint8)
         outline_path = self.path if self.outline_path is None else self.outline_path
         result = []
-        pixels = np.dstack(np.indices(shape, np.float32)[::-1])
+        pixels = np.dstack(list(np.indices(shape, np.float32)[::-1]))
         all_maps = zip(affine_maps(self.path, shape), affine_maps(outline_path, shape), strict=True)
         for index, (frame, maps) in enumerate(zip(frames, all_maps, strict=True)):
             bent = luma

@@ -116,7 +116,7 @@ def _sway(steps: Cells, background: Float32, parameters: ClassifierParameters) -
     flow, weight = flow_and_weight(steps)
     relative = weight * (flow - affine_flow(flow, weight * background**3, steps.shape[1:]))
     straightness = np.abs(relative.sum(axis=0)) / (np.abs(relative).sum(axis=0) + TINY)
-    return np.interp(straightness, parameters.straightness_range, (1, 0)).astype(np.float32)
+    return np.asarray(np.interp(straightness, parameters.straightness_range, (1, 0)), np.float32)
 
 
 def _apply_separation(prior: Float32, posterior: Float32, separation: Separation, flow: Flow) -> Float32:

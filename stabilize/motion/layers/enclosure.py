@@ -36,7 +36,7 @@ def describe_enclosure(steps: Cells, first: Flow) -> dict[str, Float32]:
     match_side = (((flow - midway) * half_difference.conj()).real / (squared_half + TINY)).clip(-1, 1)
     from_layer_px = np.minimum(np.abs(flow - first), np.abs(flow - second))
     distinctness = squared_half / (squared_half + (tolerance_px / 2) ** 2)
-    match_weight = weight * distinctness * robust_weight(from_layer_px, 2 * tolerance_px)
+    match_weight = weight * distinctness * robust_weight(from_layer_px / tolerance_px, 2)
     sums = np.array([(match_weight * match_side).mean(axis=0), match_weight.mean(axis=0)], np.float32)
     side = sums[0] / (sums[1] + WEIGHT_MIN)
     # Blurring gives a side to the plain cells along the outline too.
@@ -80,7 +80,8 @@ def _outline_by_matches(side: Float32, weight: Float32, normal: Flow, midway: Fl
 def _outline_by_shading(steps: Cells, normal: Flow, midway: Flow, half_difference: Flow) -> float:
     """Return the same side from the brightness constancy of the cells on the outline."""
     change = steps["change"].reshape(midway.shape)
-    gradient = _gradient(steps["level"] + steps["change"] / 2).reshape(midway.shape)
+    midway_level = np.asarray(steps["level"] + steps["change"] / 2, np.float32)
+    gradient = _gradient(midway_level).reshape(midway.shape)
     by_midway, by_half = ((gradient.conj() * one).real for one in (midway, half_difference))
     is_outline = (CELL_PX * np.abs(normal)) ** 2
     # A step in which a layer moves far would outweigh all others, and the test is not linear there.
