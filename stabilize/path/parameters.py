@@ -50,7 +50,7 @@ class DiagnosisParameters:
     crop_pays_ratio: float = 0.5
     """A crop that leaves less than this fraction of the shake is needed, so no smaller one is tried."""
     shakier_area: float = field(default=0.1, kw_only=True)
-    """Fraction of the output from which another layer that got shakier rules out a gain. The corpus has under 0.08."""
+    """Fraction of the output from which another layer that got shakier rules out a gain, if that lasts a second."""
     lock_tolerance: float = PX
     """Distance by which the view may move in tripod mode and still count as locked."""
     drift_tolerance: float = 10 * PX
