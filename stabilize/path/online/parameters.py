@@ -105,6 +105,8 @@ class TurningParameters:
     """Time constant of the slow part of the crop's shift. The rest always turns the view."""
     recovery_s: float = 3.0
     """Time constant with which the slow part turns the view again, after room was short."""
+    short_fraction: float = 0.1
+    """Fraction of that part which slides when the zoom begins to make room for the turn."""
     kept_s: float = 10.0
     """The same for a slide that has kept the perspective still while the lens was found. It is too slow to be seen."""
 

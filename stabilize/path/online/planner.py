@@ -75,7 +75,14 @@ class Planner:
         framing, horizon, framed_scale = self._corridors(outlook, config)
         reserved = self._reach + self._room_for_tilt(horizon) * self._output[::-1]
         crop = self._zoom.advance(
-            outlook, config, moves, self._velocity, reserved=reserved, framed=1 - framed_scale, used=self._used
+            outlook,
+            config,
+            moves,
+            self._velocity,
+            reserved=reserved,
+            framed=1 - framed_scale,
+            used=1.0 if self._turning.is_short else self._used,
+            edge_gain=self._turning.edge_gain,
         )
         usable = 1.0 if self._is_reframed or config.center else self._zoom.usable_fraction
 

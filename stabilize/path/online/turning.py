@@ -15,7 +15,7 @@ from stabilize.core import Float, Float16, FrameGeometry
 from stabilize.core.view_lens import ViewLens
 from stabilize.geometry.crop import border_points, half_span, place
 from stabilize.geometry.similarity import Complex
-from stabilize.geometry.turn import apply_turns, steps_between_views, turned_wobble
+from stabilize.geometry.turn import apply_turns, local_gain, steps_between_views, turned_wobble
 from stabilize.path.online.parameters import TurningParameters
 
 
@@ -57,6 +57,16 @@ class ViewTurning:
         fraction = (excess / np.maximum(turned - shifted, 1e-9)).max(axis=(1, 2)).clip(max=1)
         # Each frame's need is spread over the frames until then.
         self._sliding_fraction += (1 - self._sliding_fraction) * (fraction / np.arange(1, len(pose) + 1)).max()
+
+    @property
+    def edge_gain(self) -> float:
+        """How much further than a shift a small turn moves the output's edge."""
+        return 1.0 if self._lens is None else max(float(local_gain(self._outline[:, None], self._lens).max()), 1.0)
+
+    @property
+    def is_short(self) -> bool:
+        """Whether much of the crop's slow shift slides, for lack of room."""
+        return self._sliding_fraction > self._parameters.short_fraction
 
     @property
     def _slide(self) -> complex:

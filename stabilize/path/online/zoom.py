@@ -78,6 +78,7 @@ class DynamicZoom:
         reserved: Float,
         framed: float,
         used: float,
+        edge_gain: float = 1.0,
     ) -> Float:
         """Return the crop (n,) of the due frame and of the later ones.
 
@@ -89,13 +90,15 @@ class DynamicZoom:
             reserved: (2,) room in x and y that the shake cannot use.
             framed: The largest crop at which a subject fits.
             used: The largest fraction of its room that the last frame's crop used in x or y.
+            edge_gain: How much more room than a shift the turn of the view needs.
         """
         assert not isinstance(config.max_crop, tuple)
         limit, intervals_s, zoom = config.max_crop, outlook.interval_s[outlook.position :], self._parameters.zoom
         if config.zoom == "static":
             return np.full(len(intervals_s), limit)
         velocity, jolt = self._measure(outlook, moves / intervals_s)
-        needed = needed_crop(self._shake[:, None], reserved, *self._spans, parameters=zoom)
+        at_edge = self._shake * (edge_gain, edge_gain, 1)
+        needed = needed_crop(at_edge[:, None], reserved, *self._spans, parameters=zoom)
         light_max = zoom.least * limit
         for_jolt = min(crop_for_travel(zoom.jolt_room * jolt, np.zeros(2), *self._spans), light_max)
         least = max(min(zoom.headroom * needed, light_max), for_jolt)

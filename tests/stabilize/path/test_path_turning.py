@@ -139,11 +139,12 @@ def test_a_zoom_leaves_less_than_a_shift_would():
 
 
 @slow
-def test_the_online_solver_halves_what_a_shift_leaves():
+@pytest.mark.parametrize("camera", [PHONE, ULTRAWIDE])
+def test_the_online_solver_halves_what_a_shift_leaves(camera):
     parameters = stabilize.Parameters()
     no_lens = replace(parameters.fusion.lens, curvature_max=0.0)
     shifting = replace(parameters, fusion=replace(parameters.fusion, lens=no_lens))
-    assert remaining_px(PHONE, solver="online") < 0.5 * remaining_px(PHONE, solver="online", parameters=shifting)
+    assert remaining_px(camera, solver="online") < 0.5 * remaining_px(camera, solver="online", parameters=shifting)
 
 
 @slow
