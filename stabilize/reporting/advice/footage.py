@@ -51,6 +51,9 @@ def _soft_fraction(motion: Motion, parameters: DiagnosisParameters) -> float:
     # The streaks of clipped lights at night add gradients, so `--deblur` would take the longest for the sharpest.
     if correlation > parameters.streak_correlation:
         return 0.0
+    # Old files have no contrast, so only the correlation tells their blur from flashing light.
+    if motion.contrast is None and correlation > max(parameters.blur_correlations):
+        return 0.0
     soft_loss = np.interp(correlation, parameters.blur_correlations, parameters.soft_losses)
     return float(np.mean(usual - level > soft_loss))
 

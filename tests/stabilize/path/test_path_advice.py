@@ -16,12 +16,18 @@ from tests.stabilize.path.jittering_camera import FRAMES, PX, SHIFT, motion_of
 CELLS = (FRAMES - 1, *MATCH_PARTS, 2)
 JITTER = np.random.default_rng(1).normal(0, 0.4 * PX, CELLS).astype(np.float16)
 SWAY = SHIFT + np.outer(np.diff(0.2 * np.sin(np.arange(FRAMES) / 8)), (0, 1))
+EVEN_CONTRAST = np.full(FRAMES - 1, 0.2, np.float32)
 
 
 def flicker(shift, blurred=6):
     """The sharpness of each frame: 10, or `blurred` where the camera is faster than just before and after."""
     speed = np.convolve(np.linalg.norm(shift, axis=1), (0.5, 0.5))
     return np.where(speed > np.convolve(speed, np.full(5, 0.2), "same"), blurred, 10).astype(np.float32)
+
+
+def soft_every(frames):
+    """The sharpness of each frame: 10, and 7 once in so many frames, whatever the camera does."""
+    return np.where(np.arange(FRAMES) % frames == 2, 7, 10).astype(np.float32)
 
 
 def kinds(motion, *settings):
@@ -62,22 +68,25 @@ def test_flickering_sharpness_suggests_deblurring_and_a_change_of_focus_does_not
 
 @pytest.mark.slow
 def test_a_pulse_is_reported_with_its_fraction_even_if_the_camera_has_removed_the_motion_that_caused_it():
-    sharpness = np.where(np.arange(FRAMES) % 5 == 2, 7, 10).astype(np.float32)
-    (note,) = (
-        one for one in solve_motion(motion_of(sharpness=sharpness), Config()).evidence.notes if "--deblur" in one
-    )
+    motion = motion_of(sharpness=soft_every(5), contrast=EVEN_CONTRAST)
+    (note,) = (one for one in solve_motion(motion, Config()).evidence.notes if "--deblur" in one)
     assert "20 %" in note
-    assert kinds(motion_of(sharpness=sharpness + 20)) == []  # as little as a codec takes from its predicted frames
-    assert kinds(motion_of(sharpness=np.where(np.arange(FRAMES) % 20 == 2, 7, 10).astype(np.float32))) == []
+    assert kinds(replace(motion, sharpness=soft_every(5) + 20)) == []  # as little as a codec's predicted frames lose
+    assert kinds(replace(motion, sharpness=soft_every(20))) == []
+
+
+@pytest.mark.slow
+def test_an_old_motion_without_contrast_has_a_pulse_only_if_it_follows_the_speed():
+    """Otherwise the light may be flashing."""
+    assert kinds(motion_of(sharpness=soft_every(5), contrast=None)) == []
+    assert kinds(motion_of(sharpness=flicker(SHIFT), contrast=None)) == ["sharpness_flickers"]
 
 
 @pytest.mark.slow
 def test_flashing_light_is_no_pulse():
     sharpness = flicker(SHIFT)
     assert kinds(motion_of(sharpness=sharpness, contrast=sharpness[1:] / 50)) == []
-    assert kinds(motion_of(sharpness=sharpness, contrast=np.full(FRAMES - 1, 0.2, np.float32))) == [
-        "sharpness_flickers"
-    ]
+    assert kinds(motion_of(sharpness=sharpness, contrast=EVEN_CONTRAST)) == ["sharpness_flickers"]
 
 
 @pytest.mark.slow
