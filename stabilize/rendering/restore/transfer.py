@@ -28,6 +28,7 @@ from stabilize.video.frame import Frame, PixelLayout, Plane
 
 WORKING_MIN_PX = 16  # the shortest side of a working image that has room for detail
 COLOUR_CELLS = 5  # side of the area in which a change of colour is looked for
+BESIDE = np.ones((3, 3), np.uint8)  # a cell and those around it
 
 
 def transfer_detail(neighbours: Sequence[Neighbour], composed: Composed, parameters: DeblurParameters) -> None:
@@ -41,10 +42,13 @@ def transfer_detail(neighbours: Sequence[Neighbour], composed: Composed, paramet
     reference = Reference(own.luma(), parameters)
     views, aligned = zip(*align_neighbours(neighbours, own, reference, composed), strict=True)
     change, opacities = reference.accumulate(aligned)
+    # A tile spreads its change over all its pixels, but the border shows something else than the frame.
+    inside = np.asarray(cv2.erode(own.visible(), BESIDE), np.float32)
+    change *= to_pixels(inside, own.shape)
 
     luma, *chroma = out.planes
     luma_before, chroma_before = downscale_plane(luma, (width, height)), [plane.copy() for plane in chroma]
-    _blend(views, opacities, out)
+    _blend(views, [inside * to_cells(opacity) for opacity in opacities], out)
     blended = np.subtract(downscale_plane(luma, (width, height)), luma_before, dtype=np.float32)
     correction = change * (out.layout.max_value / 255) - blended
     add_to_plane(
@@ -62,8 +66,8 @@ def _without_alpha(frame: Frame) -> Frame:
 
 
 def _blend(views: Sequence[View], opacities: Sequence[Float32], out: Frame) -> None:
-    """Blend the neighbours into the output, so that each ends up with its opacity (rows, cols)."""
-    shares = [to_nodes(to_cells(opacity)) for opacity in opacities]
+    """Blend the neighbours into the output, so that each ends up with its opacity (cell rows, cell cols)."""
+    shares = [to_nodes(opacity) for opacity in opacities]
     total = 1 - np.sum(shares, axis=0)  # of the layers so far; each later one covers some of them
     for view, share in zip(views, shares, strict=True):
         total += share

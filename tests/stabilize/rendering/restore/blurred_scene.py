@@ -16,7 +16,7 @@ from stabilize.rendering.frames.window import Window
 from stabilize.rendering.restore.deblur import with_deblurring
 from stabilize.rendering.retiming.schedule import source_schedule
 from stabilize.rendering.warp.backends import open_backend
-from stabilize.settings import RenderConfig
+from stabilize.settings import Border, RenderConfig
 from stabilize.video.frame import Frame
 from stabilize.video.pixel_formats import LAYOUTS
 
@@ -43,6 +43,9 @@ class Scene:
     noise: float = 0.0
     after: Mapping[int, Callable[[np.ndarray], np.ndarray]] = field(default_factory=dict)
     """What happens to some frames after their exposure."""
+    border: Border = "crop"
+    view_px: tuple[int, int] = (0, 0)
+    """The shift (x, y) of the output's view from the camera's mean view."""
 
     @cached_property
     def _world(self) -> np.ndarray:
@@ -55,7 +58,7 @@ class Scene:
 
     def field(self, source: int, time_s: float) -> WarpField:
         corners = np.dstack(np.meshgrid(*((-0.5, side - 0.5) for side in self.size)))
-        return WarpField((corners - self._camera[source]).astype(np.float32))
+        return WarpField((corners + self.view_px - self._camera[source]).astype(np.float32))
 
     def _frame(self, world: np.ndarray, shift: Sequence[int], pts: int) -> Frame:
         layout, (left, top) = LAYOUTS[self.pixel_format], np.add(shift, MARGIN)
@@ -83,11 +86,11 @@ class Scene:
 
     def truth(self, index: int) -> Frame:
         """Return an output frame without blur."""
-        return self._frame(self.edit(self._world.copy(), index), (0, 0), index)
+        return self._frame(self.edit(self._world.copy(), index), self.view_px, index)
 
     def render(self, index: int, *, deblur: bool = True, rate_factor: float = 1.0) -> Frame:
         """Return an output frame."""
-        composer = with_deblurring(COMPOSERS["crop"], rate_factor) if deblur else COMPOSERS["crop"]
+        composer = with_deblurring(COMPOSERS[self.border], rate_factor) if deblur else COMPOSERS[self.border]
         source = self.sources[index]
         out = Frame(index, source.frame.layout, tuple(np.empty_like(plane) for plane in source.frame.planes))
         (slot,) = source_schedule(source, None)

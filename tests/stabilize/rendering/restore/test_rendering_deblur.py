@@ -156,6 +156,17 @@ def test_the_sharp_part_of_a_frame_is_unchanged() -> None:
         np.testing.assert_array_equal(after[:, first_sharp:], before[:, first_sharp:])
 
 
+@pytest.mark.parametrize("size", [(320, 192), (1280, 384)])
+def test_a_black_border_stays_black(size: tuple[int, int]) -> None:
+    scene = Scene(ONE_BLURRED, size=size, border="black", view_px=(-22, -18))
+    plain, deblurred = scene.render(1, deblur=False), scene.render(1)
+    for before, after, step in zip(plain.planes, deblurred.planes, (1, 2, 2), strict=True):
+        for border in (np.s_[: 14 // step], np.s_[:, : 16 // step]):  # the camera's shift narrows it
+            assert np.ptp(before[border]) == 0
+            np.testing.assert_array_equal(after[border], before[border])
+    assert scene.gain_db(1, region=np.s_[40:-12, 40:-12]) > 8
+
+
 def _flicker(world: np.ndarray, index: int) -> np.ndarray:
     return world * np.float32([0.7 if index == 1 else 1, 1, 1])
 
