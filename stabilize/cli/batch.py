@@ -258,9 +258,10 @@ def _remedy(failed: int, refused: int) -> str:
     retry = "fix the cause and run the same command to retry"
     if not refused:
         return f"{retry} them"
+    choices = "choose another output folder, or use --overwrite"
     if refused == failed:
-        return "their outputs already exist, so choose another output folder for them"
-    return f"choose another output folder for the {refused} whose output already exists; {retry} the rest"
+        return f"their outputs already exist: {choices} to replace them"
+    return f"for the {refused} whose output already exists, {choices}; {retry} the rest"
 
 
 @contextmanager

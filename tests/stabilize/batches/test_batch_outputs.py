@@ -85,11 +85,13 @@ def test_a_retry_is_suggested_only_for_clips_that_were_not_refused(capsys, has_l
 
     refusal, last = errors(CLIP)
     assert refusal.index("another output folder") < refusal.index("--overwrite")
-    assert "another output folder" in last and "retry" not in last
+    assert last.index("another output folder") < last.index("--overwrite") and "retry" not in last
     last = errors(CLIP, "missing.mp4")[-1]
-    assert "another output folder for the 1 " in last and "retry the rest" in last
+    assert (
+        "for the 1 " in last and "another output folder" in last and "--overwrite" in last and "retry the rest" in last
+    )
     last = errors("missing.mp4")[-1]
-    assert "another output folder" not in last and "retry them" in last
+    assert "another output folder" not in last and "--overwrite" not in last and "retry them" in last
 
 
 def test_a_refusal_does_not_undo_the_finished_clip():
