@@ -144,11 +144,28 @@ def _rows_of_numbers(lines: list[str], form: TextForm, numbers_min: int) -> Iter
 
 
 def lone_header(text: str) -> str | None:
-    """Return what is wrong with a text that names rates but has no rows; None for any other."""
-    for line in text.split("\n")[:HEADER_SCAN_LINES]:
-        if any(names_rates(split_cells(line[:MAX_LINE_BYTES], delimiter)) for delimiter in DELIMITERS):
+    """Return what is wrong with a text that names rates but has no complete rows; None for any other."""
+    lines = text.split("\n")
+    for i, line in enumerate(lines[:HEADER_SCAN_LINES]):
+        for delimiter in DELIMITERS:
+            if not names_rates(names := split_cells(line[:MAX_LINE_BYTES], delimiter)):
+                continue
+            # Where spaces separate the cells, an empty one leaves no trace of its position.
+            if delimiter and (empty := _empty_columns(names, lines[i + 1 : i + 1 + SAMPLE_ROWS], delimiter)):
+                columns = f"{'column' if len(empty) == 1 else 'columns'} {', '.join(empty)[:60]}"
+                return f"has no numbers in the {columns}; the time and all three rates are needed"
             return f"has a header but no rows of numbers below it ({line.strip()[:60]})"
     return None
+
+
+def _empty_columns(names: list[str], lines: list[str], delimiter: str) -> list[str]:
+    """Return the names of the columns that have no number in these lines, provided that another column has one."""
+    form = TextForm(delimiter, decimal_comma=delimiter != ",")
+    sample = _sample([line[:MAX_LINE_BYTES] for line in lines], min(len(names), MAX_COLUMNS), form)
+    is_filled = np.isfinite(sample)
+    if not is_filled.any():
+        return []
+    return [names[column] for column in np.flatnonzero(~is_filled.any(axis=0)) if names[column]]
 
 
 def _with_gyro_mark(rows: list[list[str]], form: TextForm) -> TextForm:

@@ -168,7 +168,9 @@ def read_table(
         if good >= rows_wanted:
             break
     if not good:
-        raise LogError(f"{path.name}: no line has numbers in columns {[c + 1 for c in columns]}")
+        needed = [column + 1 for column in columns[:required]]
+        example = f"; line {bad[0].line}: {bad[0].reason}" if bad else ""
+        raise LogError(f"{path.name}: no line has numbers in all of the columns {needed}{example}")
     if len(bad) > good:
         raise _mostly_bad(path, bad)
     line, table = line[:good], values[:, :good].T

@@ -245,6 +245,9 @@ def test_sensor_logger_as_folder_zip_and_json(tmp_path: Path) -> None:
     [
         ("a.bbl", b"H Product:Blackbox flight data recorder\nH x:1\n\0\1", "export as CSV"),
         ("a.csv", b"t_s,gx,gy,gz\n", "header but no rows"),
+        ("a.csv", b"t_s,gx,gy,gz\n0.00,0.1,,0.3\n0.01,0.2,,0.1\n", "column gy;"),
+        ("a.csv", b"t_s;gx;gy;gz\n0,00;NaN;0,2;\n0,01;NaN;0,1;\n", "columns gx, gz;"),
+        ("a.csv", b"t_s,gx,gy,gz,ax,ay,az\n0.00,0.1,,0.3,0,0,9.8\n0.01,0.2,,0.1,0,0,9.8\n", "cell 3 is missing"),
         ("a.csv", b"t,lat,lon,alt\n" + b"".join(b"%d,4%d,8,500\n" % (i, i % 9) for i in range(60)), "lat, lon, alt"),
     ],
 )
