@@ -1,7 +1,7 @@
-"""Where either of two layers could be the background, prefer the calmer one.
+"""Where either of two layers could be the background, prefer the calmer one if it surrounds the other.
 
 A screen or an object in the scene has the camera's shake and its own, so the calmer layer has the shake that both
-share, and removing that harms neither. Behind a rigid mount it is none, and the video stays as it was.
+share, and removing that harms neither. Inside a rigid frame it is none, and the video stays as it was.
 """
 
 from __future__ import annotations
@@ -43,6 +43,8 @@ def weigh_doubt(graph: CellGraph, background: Float32, best: float, parameters: 
     # Faint matches that stand still may be blocks that an encoder has left in place.
     calm_weight = weight[calm] @ graph.feature("tracking_weight") ** 2
     is_calm_plausible *= np.interp(calm_weight, parameters.match_weight_range, (0, 1))
+    # A screen or an object has the scene on both sides. A calm layer along one edge is more likely a dashboard.
+    is_calm_plausible *= np.interp(weight[shaky] @ graph.feature("max_enclosure"), parameters.enclosure_range, (0, 1))
     is_unsure = np.interp(best, parameters.sure_range, (1, 0))
     amount = float(are_distinct * is_calm_plausible * is_unsure)
     return Doubt(amount, amount * parameters.log_odds * (membership[calm] - membership[shaky]))

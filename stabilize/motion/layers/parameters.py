@@ -70,6 +70,8 @@ class DoubtParameters:
     """Fractions of both layers' probability of background between which the calmer one becomes plausible."""
     match_weight_range: tuple[float, float] = (0.3, 0.45)
     """Mean weights of its matches between which it does so too. Clear corners have about 0.7."""
+    enclosure_range: tuple[float, float] = (0.03, 0.1)
+    """The same for how clearly it lies on both sides of the other layer, from 0 to 1."""
     sure_range: tuple[float, float] = (0.86, 0.92)
     """Probabilities of background of the most probable cells between which the doubt ends."""
     log_odds: float = 4.0
