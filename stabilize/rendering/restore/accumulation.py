@@ -30,6 +30,7 @@ DARK_LEVELS = 4.0  # added to both sides of a ratio of brightness
 LIGHT_RATIO_MAX = 2.0  # a greater difference in brightness is not matched, and so is not trusted
 TRANSFER_RANGE = -0.3, 1.5  # a line's transfer function has negative lobes, and the neighbour has blur of its own
 CONTRAST_PX, MISMATCH_PX, FEATHER_PX = 5.0, 3.0, 2.0  # sigmas of the local contrast, the mismatch and the trust
+SHAPE_PX = 5.0  # sigma that leaves only what is larger than a usual blur
 TRUST_RAMP = 4 / 3, 2 / 3  # the mismatch over its tolerance at which there is no trust, and full trust
 TRUST_MARGIN = np.ones((5, 5), np.uint8)  # how far the sharp detail of a mismatch may reach beyond it
 TILE_NOISE_ENERGY = 0.3  # added to a tile's squared gradients, in squared levels
@@ -86,17 +87,21 @@ class Reference:
         other *= transfer.clip(*TRANSFER_RANGE, out=transfer)
         return spectra.invert(other, detail.shape)
 
-    def trust(self, reblurred: Float32, usable: Float32) -> Float32:
+    def trust(self, detail: Float32, reblurred: Float32, usable: Float32) -> Float32:
         """Return how far a reblurred neighbour looks like this frame, within the cells that are `usable`.
 
         The tolerance for gradients has the shape of the frame's structure tensor. A strong edge thus excuses a mismatch
         along itself, but not a faint line that crosses it, such as a chin in front of a door post.
+        Where the frame is plain, reblurring erases anything. So the neighbour's own `detail` must agree too, at a scale
+        that blur hardly changes.
         """
         residual = self.detail - reblurred
         of_levels = local_mean(np.square(residual), MISMATCH_PX) / self._level_tolerance
         residual_tensor = structure_tensor(*gradients(residual), MISMATCH_PX)
         of_gradients = (self._inverse_gradient_tolerance * residual_tensor).sum(axis=0) / 2
-        trust = to_pixels(usable * ramp(np.maximum(of_levels, of_gradients), *TRUST_RAMP), residual.shape)
+        of_shapes = local_mean(np.square(gaussian_mean(detail - self.detail, SHAPE_PX)), MISMATCH_PX)
+        mismatch = np.maximum.reduce([of_levels, of_gradients, of_shapes / self._level_tolerance])
+        trust = to_pixels(usable * ramp(mismatch, *TRUST_RAMP), residual.shape)
         return gaussian_mean(np.asarray(cv2.erode(trust, TRUST_MARGIN), np.float32), FEATHER_PX)
 
     def accumulate(self, neighbours: Sequence[Aligned]) -> tuple[Float32, list[Float32]]:

@@ -98,8 +98,9 @@ def align_neighbours(
         relative = cv2.INTER_CUBIC | cv2.WARP_RELATIVE_MAP
         moved = cv2.remap(reblurred, to_pixels(step, own.shape), None, relative, borderMode=cv2.BORDER_REPLICATE)  # type: ignore[call-overload]
         rigid = ramp(_strain(flow + step), *reference.parameters.strain_ramp)
-        trust = reference.trust(moved, rigid * own_visible * first.visible() * final.visible())
-        yield final, Aligned(reference.detail_of(final.luma()), trust, neighbour.strength)
+        detail = reference.detail_of(final.luma())
+        trust = reference.trust(detail, moved, rigid * own_visible * first.visible() * final.visible())
+        yield final, Aligned(detail, trust, neighbour.strength)
 
 
 def _where_visible(image: Float32, visible_cells: Float32, otherwise: Float32) -> Float32:

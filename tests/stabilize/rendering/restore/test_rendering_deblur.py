@@ -210,6 +210,19 @@ def test_a_thin_pole_that_only_the_neighbours_show_leaves_no_ghost(level: int) -
     assert scene.gain_db(1) > 6
 
 
+def test_an_object_that_only_the_neighbours_show_in_a_plain_area_leaves_no_ghost() -> None:
+    """Where the frame is plain, the fitted blur erases anything, so it cannot tell."""
+
+    def branches_before_sky(world: np.ndarray, index: int) -> np.ndarray:
+        world[:, MARGIN + 40 : MARGIN + 280, 0] = 220
+        if index != 1:
+            for left in range(MARGIN + 90, MARGIN + 230, 24):
+                world[MARGIN + 40 : MARGIN + 140, left : left + 10, 0] = 120
+        return world
+
+    assert np.abs(Scene(ONE_BLURRED, branches_before_sky).errors(1)[1][INNER, 80:240]).max() <= 8
+
+
 def test_a_faint_line_across_a_strong_edge_leaves_no_ghost() -> None:
     def chin_before_post(world: np.ndarray, index: int) -> np.ndarray:
         world[:, MARGIN + 120 : MARGIN + 200, 0] = 30
