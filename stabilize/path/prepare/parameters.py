@@ -29,7 +29,7 @@ class AccelerationLimitParameters:
 class PanRollParameters:
     """The roll that is a part of a pan, and stays in the output."""
 
-    sigmas_s: tuple[float, float] = (0.2, 2.0)
+    sigmas_s: tuple[float, float] = (0.15, 2.0)
     """Windows that smooth both speeds, and in which the camera's pitch is taken to be constant."""
     pan_speeds: tuple[float, float] = (0.3, 0.8)
     """Speeds, in units per second, between which a move becomes too large for the crop to remove."""
