@@ -31,6 +31,7 @@ ALLOWED = {  # (file, what it calls): why that reaches no path of a user
     ("stabilize/video/encode/destinations.py", "os.open"): "a named pipe, which is neither created nor truncated",
     ("stabilize/video/encode/stream_writer.py", "av.open"): "that pipe, or a URL of a network protocol",
     ("stabilize/video/encode/connection.py", "av.open"): "a URL of a network protocol",
+    ("stabilize/video/encode/connection.py", "open"): "the null device",
     ("stabilize/streaming/tails.py", "os.open"): "a pipe or device, to be read",
     ("stabilize/motion/tracking/tracks.py", "source.open"): "a motion source on a device",
     ("stabilize/pipeline/refining.py", "source.open"): "the same",

@@ -21,7 +21,7 @@ COUNT, SIZE = 12, (192, 112)
 
 def large_object(image):
     height, width = image.shape
-    cv2.ellipse(image, (width // 2, height // 2 + 15), (285, 200), 0, 0, 360, 255, -1)
+    cv2.ellipse(image, (width // 2, height // 2 + 15), (320, 225), 0, 0, 360, 255, -1)
 
 
 def leaves(image):
@@ -37,7 +37,7 @@ def acceleration_px(scene, file, **options):
 @pytest.mark.slow
 def test_true_masks_keep_the_background_steady_behind_a_large_object(tmp_path):
     scene, file = film(60, (640, 360), outline=large_object, sway_px=25), tmp_path / "clip.mkv"
-    assert scene.masks.mean() / 255 > 0.7
+    assert scene.masks.mean() / 255 > 0.85  # A smaller object needs no mask.
     limit_px = 1.5 * acceleration_px(film(60, (640, 360)), file) + 0.1
     assert acceleration_px(scene, file) > 3 * limit_px
     assert acceleration_px(scene, file, ignore=write_masks(tmp_path / "matte.mp4", scene.masks)) < limit_px

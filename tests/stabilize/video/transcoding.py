@@ -40,7 +40,7 @@ def exact_times(path: Path) -> list[Fraction]:
 def rewrite(source: Path, target: Path, **config: Any) -> VideoWriter:
     """The same with new frames, as after a warp: those of a decoder carry marks of the input to some encoders."""
     info = with_stereo(with_projection(probe(source), DecodeConfig(), flat=False), DecodeConfig())
-    with VideoWriter(info, target, EncodeConfig(**config)) as writer, read_frames(source) as frames:
+    with VideoWriter(info, target, EncodeConfig(**config)) as writer, read_frames(info) as frames:
         for frame in frames:
             writer.write(replace(frame, buffer=None))
     return writer
