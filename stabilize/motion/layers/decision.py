@@ -43,6 +43,8 @@ class WindowLayers:
     """(m,) from 0 to 1, how far the matches of each step were assigned by `layers.riders` instead of by their cells."""
     sway: Float32
     """(c,) from 0 to 1, how clearly each cell moves to and fro against the background, instead of passing it."""
+    sliding: Float32
+    """(c,) from 0 to 1, how clearly each cell's layer slides through an outline that stays with the other layer."""
 
 
 def decide_layers(
@@ -106,12 +108,13 @@ def decide_layers(
         overlay=fixed_blocks & (np.median(coherence, axis=0) > parameters.coherence_min),
         separated=np.zeros(len(steps)) if separation is None else separation.confidence,
         sway=_sway(steps, prior[BACKGROUND], parameters),
+        sliding=np.interp(-graph.feature("outline_by_matches"), parameters.sliding_range, (0, 1)).astype(np.float32),
     )
 
 
 def _sway(steps: Cells, background: Float32, parameters: ClassifierParameters) -> Float32:
     """Return `WindowLayers.sway`, given each cell's probability (c,) of background."""
-    if background.min() > 1 - parameters.other_range[0]:  # It matters only for foreground.
+    if background.min() > 1 - parameters.apart_range[0]:  # It matters only for foreground.
         return np.zeros_like(background)
     flow, weight = flow_and_weight(steps)
     relative = weight * (flow - affine_flow(flow, weight * background**3, steps.shape[1:]))
