@@ -56,7 +56,7 @@ def test_the_pages_agree_with_the_saved_results():
 def test_every_generated_block_has_one_place_in_the_pages():
     marked = [name for page in pages.PAGES for name in pages.BLOCK.findall((ROOT / page).read_text("utf-8"))]
     generated = [block for name in STUDIES for block in load_study(name).blocks]
-    assert sorted(name for name in marked if name != pages.SOURCE) == sorted(generated)
+    assert sorted(marked) == sorted(generated)
 
 
 def test_saved_results_cover_all_cases_of_a_study():
@@ -74,9 +74,10 @@ def test_results_replace_only_their_own_blocks(tmp_path):
         {one[1]: one[0] for one in pages.BLOCK.finditer(text)}
         for text in ((ROOT / page).read_text("utf-8"), files[page])
     )
-    assert {name for name in old if old[name] != new[name]} == {"live", "source"}
+    assert {name for name in old if old[name] != new[name]} == {"live"}
     assert "| 4321 |  |" in new["live"]
-    assert all(fact in new["source"] for fact in (*source.values(), "speed.runs")) and "speed.live" not in new["source"]
+    assert source["commit"] in new["live"] and source["machine"] in new["live"]
+    assert source["date"] not in files[page] and source["version"] not in new["live"]
     assert files[Path("README.md")] == (ROOT / "README.md").read_text("utf-8")
 
 
@@ -158,23 +159,6 @@ def test_the_projection_to_more_cores_sees_every_phase_of_a_run(tmp_path):
     printed = subprocess.check_output(command, cwd=ROOT, stdin=subprocess.DEVNULL, text=True)
     announced, brace, report = printed.partition("{")
     assert announced.split() == list(json.loads(brace + report)["seconds"])
-
-
-def test_the_source_line_names_every_commit_date_and_machine():
-    runs = [("c0ffee1", "2001-02-03", "an abacus"), ("c0ffee1", "2001-02-04", "a slide rule")]
-    runs.append(("decade2", "2001-02-05", "an abacus"))
-    sources = [dict(zip(("commit", "date", "machine"), run, strict=True), version="9.9") for run in runs]
-    line = pages.describe_source({str(index): {"source": source} for index, source in enumerate(sources)})
-    abacus, slide_rule = line.split(". ")
-    assert all(fact in abacus for fact in runs[0] + runs[2]) and abacus.count("9.9") == 1
-    assert all(fact in slide_rule for fact in runs[1]) and "decade2" not in slide_rule
-
-
-def test_the_source_line_keeps_each_commit_beside_its_version():
-    runs = [("0.9", "decade2", "2001-02-03"), ("0.8", "c0ffee1", "2001-02-04")]
-    sources = [dict(zip(("version", "commit", "date"), run, strict=True), machine="an abacus") for run in runs]
-    line = pages.describe_source({str(index): {"source": source} for index, source in enumerate(sources)})
-    assert line.index("0.8") < line.index("c0ffee1") < line.index("0.9") < line.index("decade2")
 
 
 @pytest.mark.slow
