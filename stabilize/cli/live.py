@@ -29,7 +29,12 @@ if TYPE_CHECKING:
     from stabilize.video.encode.destinations import Destination
 
 LINE_INTERVAL_S = 5.0
-UNCHANGED_FACTOR = 1.05  # a smaller change of the acceleration is not named
+EVIDENCE_KEYS = (
+    *("vibration_before_px", "vibration_after_px", "vibration_bound_px", "shake_before", "shake_after"),
+    *("shake_bound_percent", "without_pans_before", "without_pans_after", "shake_unknown", "shake_fraction"),
+    *("zoom_range", "crop_limit", "at_crop_limit"),
+)
+"""The keys that the JSON shares with that of `run`, apart from `verdict` and `cropping_ratio`."""
 STDOUT = "-"
 # So that two cores keep up with 720p at 30 frames a second: `python -m benchmarks speed.live`.
 QUICK = ("motion.long_side=480",)
@@ -111,24 +116,11 @@ class _Report:
 
 
 def _line(passed: Passed) -> str:
-    fps = passed.frames / max(passed.seconds, 1e-3)
+    from stabilize.reporting.summary import speed_text
+
+    speed = speed_text(passed.frames / max(passed.seconds, 1e-3))
     latency = f"latency {passed.latency_s:.2f} s, at most {passed.latency_max_s:.2f} s"
-    return f"{passed.frames} frames, {fps:.1f} fps, {passed.dropped} dropped, {latency}"
-
-
-def _summary(passed: Passed) -> str:
-    """Describe the steadiness, the crop, and the use of a gyro log."""
-    facts, ratio = [], passed.acceleration_ratio
-    if ratio:
-        factor = max(ratio, 1 / ratio)
-        change = "unchanged" if factor < UNCHANGED_FACTOR else f"{factor:.1f}x {'lower' if ratio < 1 else 'higher'}"
-        facts.append(f"acceleration {change} (predicted)")
-    if passed.cropping_ratio is not None:
-        facts.append(f"cropping ratio {passed.cropping_ratio:.2f}")
-    if passed.gyro_fraction is not None:
-        start = "" if passed.gyro_start_s is None else f" (its start was {passed.gyro_start_s:.3f} s by the last frame)"
-        facts.append(f"gyro log used in {100 * passed.gyro_fraction:.0f} % of the frames{start}")
-    return ", ".join(facts)
+    return f"{passed.frames} frames, {speed}, {passed.dropped} dropped, {latency}"
 
 
 @with_settings_options(
@@ -222,12 +214,20 @@ def _prepare_network(config: Config, *, shown: bool) -> None:
 
 
 def _show(passed: Passed, target: str, quiet: bool, as_json: bool) -> None:
+    from stabilize.reporting.summary import gyro_use_text, verdict
+
+    summary = None if passed.evidence is None else verdict(passed.evidence)
     if as_json:
-        say_json({"target": target} | asdict(passed) | notes_json(passed.warnings))
+        facts = asdict(passed)
+        evidence = facts.pop("evidence") or {}
+        facts |= {"cropping_ratio": evidence.get("crop_kept")} | {key: evidence.get(key) for key in EVIDENCE_KEYS}
+        say_json({"verdict": summary, "target": target} | facts | notes_json(passed.warnings))
     elif not quiet:
         complain(f"live: {_line(passed)}")
-        if summary := _summary(passed):
+        if summary:
             complain(f"live: {summary}")
+        if passed.gyro_fraction is not None:
+            complain(f"live: gyro log {gyro_use_text(passed.gyro_fraction, passed.gyro_start_s)}")
 
 
 def _reader_has_gone() -> bool:

@@ -15,7 +15,7 @@ from stabilize.cli.text import say_table
 from stabilize.core import Motion, PairStatus
 from stabilize.notes.note import Note, as_notes, notes_json
 from stabilize.notes.path import SUGGESTIONS, without_suggestions
-from stabilize.reporting.summary import evidence_rows, frames_text, verdict
+from stabilize.reporting.summary import evidence_rows, frames_text, speed_text, verdict
 from stabilize.terminal.printing import print_note, say, say_json
 
 if TYPE_CHECKING:
@@ -186,10 +186,6 @@ def _bytes_text(size_bytes: int) -> str:
 def seconds_line(seconds: dict[str, float], frames: int) -> str:
     """Format the seconds of each stage that took noticeable time, and the overall frames per second."""
     total = sum(seconds.values())
-    speed = f" ({_speed_text(frames / total)} overall)" if total > 0 and frames else ""
+    speed = f" ({speed_text(frames / total)} overall)" if total > 0 and frames else ""
     stages = ", ".join(f"{stage} {value:.1f}" for stage, value in seconds.items() if round(value, 1))
     return (stages or "under 0.1") + speed
-
-
-def _speed_text(frames_per_s: float) -> str:
-    return f"{frames_per_s:.0f} frames/s" if frames_per_s >= 1 else f"{1 / frames_per_s:.1f} s per frame"

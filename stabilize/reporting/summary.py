@@ -138,11 +138,22 @@ def _held(fraction: float, holds: int) -> str:
 
 
 def _gyro_use(source: Report | Evidence) -> str:
-    fraction, sync = source.gyro_fraction, source.gyro_sync
+    if (sync := source.gyro_sync) is None:
+        return gyro_use_text(source.gyro_fraction, None)
+    return gyro_use_text(source.gyro_fraction, sync.start_s, sync.ois)
+
+
+def gyro_use_text(fraction: float | None, start_s: float | None, ois: str = "none") -> str:
+    """Describe the use of a gyro log, for example "used in 98 % of the frames; start 1.0000 s"."""
     used = "used" if fraction is None else f"used in {100 * fraction:.0f} % of the frames"
-    if sync is not None and sync.ois != "none":
-        used += f", with {sync.ois} OIS"
-    return used if sync is None or sync.start_s is None else f"{used}; start {sync.start_s:z.4f} s"
+    if ois != "none":
+        used += f", with {ois} OIS"
+    return used if start_s is None else f"{used}; start {start_s:z.4f} s"
+
+
+def speed_text(frames_per_s: float) -> str:
+    """Describe a processing speed above 0, for example "28 frames/s"."""
+    return f"{frames_per_s:.0f} frames/s" if frames_per_s >= 1 else f"{1 / frames_per_s:.1f} s per frame"
 
 
 def _cropping(source: Report | Evidence) -> str:

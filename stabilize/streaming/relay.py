@@ -22,10 +22,13 @@ from stabilize.path.online.smoothness import smoothness_notes
 from stabilize.pipeline.plan import RunPlan, plan_run
 from stabilize.pipeline.request import PIPE, Request
 from stabilize.pipeline.sinks import open_live_sink
+from stabilize.reporting.evidence import Evidence
+from stabilize.reporting.tracking import UNTRACKED_MAX
 from stabilize.settings.config import Config
 from stabilize.streaming.feed import Feed
 from stabilize.streaming.frames import routed_frames
 from stabilize.streaming.route import PAUSE_S, LiveGyro, LiveRoute, planned_format
+from stabilize.streaming.steadiness import Steadiness
 from stabilize.video.decode.active_area import area_notes, with_bars
 from stabilize.video.descriptions import log_input
 from stabilize.video.encode.destinations import Destination
@@ -58,8 +61,8 @@ class Passed:
     """The longest."""
     warnings: tuple[str, ...] = ()
     """What was damaged, lost or converted, and what happened to the gyro log."""
-    cropping_ratio: float | None = None
-    """The mean retained fraction of the frame's area. This field and the following ones are set at the end."""
+    evidence: Evidence | None = None
+    """The crop, and the predicted vibration and shake. This field and the following ones are set at the end."""
     acceleration_ratio: float | None = None
     """The predicted acceleration of tracked points in the output over the input's; None if that cannot be told."""
     gyro_fraction: float | None = None
@@ -94,7 +97,9 @@ def relay(
     notes += plan.filters.notes if plan.filters else ()
     notes += smoothness_notes(config.path)
     notes += _unread_log_notes(feed.source.path, plan) if log is None else ()
-    route = LiveRoute(planned_format(plan), gyro=None if log is None else _gyro(log, feed, plan, notes.append))
+    form = planned_format(plan)
+    steadiness = Steadiness(form.config, form.time_base)
+    route = LiveRoute(form, gyro=None if log is None else _gyro(log, feed, plan, notes.append), steadiness=steadiness)
     captions = CaptionRelay()
     steady = routed_frames(route, captions.collect(feed))
     source = replace(opened.input, info=replace(opened.input.info, hides_content=plan.output.hides_content))
@@ -128,7 +133,7 @@ def relay(
             if not passed.frames:
                 raise
             stopped = error
-    report(_summarised(replace(passed, warnings=(*notes, *opened.warnings(), *output.warnings)), route, log))
+    report(_summarised(replace(passed, warnings=(*notes, *opened.warnings(), *output.warnings)), steadiness, log))
     if stopped is not None:
         raise stopped
 
@@ -198,12 +203,15 @@ def _in_real_time(frames: Iterator[Frame], time_base: Fraction) -> Iterator[Fram
         yield frame
 
 
-def _summarised(passed: Passed, route: LiveRoute, log: FollowedLog | None) -> Passed:
-    steadiness = route.steadiness
-    passed = replace(passed, cropping_ratio=steadiness.cropping_ratio, acceleration_ratio=steadiness.acceleration_ratio)
+def _summarised(passed: Passed, steadiness: Steadiness, log: FollowedLog | None) -> Passed:
+    evidence = steadiness.finish()
+    passed = replace(passed, evidence=evidence, acceleration_ratio=steadiness.acceleration_ratio)
     if log is None:
         return passed
-    return replace(passed, gyro_fraction=log.log.used_frames / max(log.log.frames, 1), gyro_start_s=log.log.start_s)
+    gyro_fraction = log.log.used_frames / max(log.log.frames, 1)
+    if evidence is not None and evidence.shake_unknown == "untracked" and gyro_fraction > UNTRACKED_MAX:
+        evidence = replace(evidence, shake_unknown="imprecise")  # The log has stood in for the image.
+    return replace(passed, evidence=evidence, gyro_fraction=gyro_fraction, gyro_start_s=log.log.start_s)
 
 
 def _room(target: PathLike | Destination) -> int:

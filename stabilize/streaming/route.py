@@ -43,7 +43,6 @@ from stabilize.rendering.warp.size import (
     with_output_aspect,
 )
 from stabilize.settings.config import Config
-from stabilize.streaming.steadiness import Steadiness
 from stabilize.streaming.turns import Turns, known_lens
 from stabilize.streaming.warps import DecidedWarp, WarpStream
 from stabilize.video.decode.active_area import active_part, given_bars
@@ -55,6 +54,7 @@ if TYPE_CHECKING:
     from stabilize.fusion.online.live_log import LiveLog
     from stabilize.fusion.online.live_rotation import LiveRotation
     from stabilize.gyro.timing import FrameStamps
+    from stabilize.streaming.steadiness import Steadiness
 
 PAUSE_S = 1.0  # between two frames, after which the camera may be anywhere
 Gray = Callable[[Frame, tuple[int, int]], UInt8]
@@ -156,16 +156,23 @@ class LiveRoute:
     """The stages of one live video, whose frames have increasing timestamps.
 
     The camera's rotation comes from a `gyro` log, from `turn_of`, which needs a lens or a focal length, or from
-    neither. Raises UsageError for settings that live video does not have.
+    neither. Each decided frame is added to `steadiness`, if that is given. Raises UsageError for settings that live
+    video does not have.
     """
 
-    def __init__(self, form: LiveFormat, *, gyro: LiveGyro | None = None, turn_of: TurnOf | None = None) -> None:
+    def __init__(
+        self,
+        form: LiveFormat,
+        *,
+        gyro: LiveGyro | None = None,
+        turn_of: TurnOf | None = None,
+        steadiness: Steadiness | None = None,
+    ) -> None:
         flow = form.config.motion.flow
         if not form.config.motion.is_log_only and SOURCES[flow].needs.pixels != "gray" and flow not in NETWORKS:
             reason = " needs colour frames, but live video is tracked in greyscale: choose another "
             raise UsageError(Message(Option("--flow", flow), reason, Option("--flow")))
-        self.steadiness = Steadiness()
-        self._form, self._gyro, self._turn_of = form, gyro, turn_of
+        self._form, self._gyro, self._turn_of, self._steadiness = form, gyro, turn_of, steadiness
         self._warp = open_backend(form.config.render, form.siting)
         self._last: tuple[Take, tuple[int, int], int] | None = None  # the take, size and pts of the prepared frame
         self._first_pts: int | None = None
@@ -271,6 +278,7 @@ class LiveRoute:
         for steady, motion in warps:
             arrival = self._waiting.popleft()
             path = steady.path(arrival.take.geometry, form.time_base, form.config.path.width_over_height)
-            self.steadiness.add(path, motion)
+            if self._steadiness is not None:
+                self._steadiness.add(arrival.take.geometry, motion, steady)
             decisions.append(Decision(arrival, path))
         return decisions

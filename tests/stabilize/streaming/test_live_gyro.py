@@ -92,6 +92,7 @@ def test_a_log_that_arrives_in_pieces_gives_the_video_of_the_finished_one(kind, 
     write_in_pieces(log, LOG.read_bytes(), 37)
     (result, luma), (_, expected) = stabilised("--gyro", log, *blind), stabilised("--gyro", LOG, *blind)
     assert result["gyro_fraction"] == 1 and result["acceleration_ratio"] is None
+    assert result["shake_unknown"] == "unchecked"
     assert np.abs(luma - expected).mean() < 0.02
 
 
