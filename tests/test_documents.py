@@ -188,6 +188,7 @@ def calibrated(tmp_path_factory: pytest.TempPathFactory) -> Path:
 
 @pytest.mark.slow
 @pytest.mark.skipif(not shutil.which("mkfifo") or sys.platform == "win32", reason="needs named pipes")
+@pytest.mark.skipif(not shutil.which("ffmpeg"), reason="ffmpeg is not installed")
 def test_the_named_pipes_of_live_video_run(calibrated: Path) -> None:
     (example,) = (text for _, text in blocks(LIVE_PAGE) if "mkfifo" in text)
     script = f'stabilize() {{ "$0" -m stabilize "$@" --json; }}\n{example}\nwait'

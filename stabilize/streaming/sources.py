@@ -1,4 +1,4 @@
-"""Where live video comes from: standard input, a camera, a file that may still grow, the network."""
+"""Where live video comes from: a pipe, a camera, a file that may still grow, the network."""
 
 from __future__ import annotations
 
@@ -35,7 +35,7 @@ from stabilize.video.tracks import PassedTracks
 from stabilize.video.y4m import MAGIC, Y4mHeader, is_interlaced, read_header, read_y4m
 
 AUDIO_WAIT_PACKETS = 60  # one or two seconds of video; audio that has not begun by then is late
-STDIN = "-"
+STDIN, STDIN_NAME = "-", "standard input"
 # FFmpeg's input devices, as in v4l2:/dev/video0, and what they need. A camera of a Mac refuses the default rate.
 CAMERAS: dict[str, dict[str, str]] = {
     "v4l2": {},
@@ -128,7 +128,7 @@ def find_source(
             )
         )
     if name == STDIN:
-        return Source("standard input", partial(_stdin, decode), waits=True)
+        return Source(STDIN_NAME, partial(_pipe, None, decode), waits=True)
     if kind in CAMERAS:
         options = CAMERAS[kind] if fps is None else {"framerate": f"{fps:g}"}
         newest = {} if counts_frames else NEWEST
@@ -138,10 +138,19 @@ def find_source(
         open_address = partial(_open, shown, name, None, {}, timeout=patience_s + pause_s)
         open_stream = partial(_stream, open_address, shown, decode, breaks_off=True, protocol=kind.lower())
         return Source(shown, open_stream, waits=False, pause_s=pause_s)
+    if _is_named_pipe(name):
+        return Source(name, partial(_pipe, name, decode), waits=True)
     if follow:
         growing = file_errors()(partial(open_video, name, FOLLOW))
         return Source(name, partial(_stream, growing, name, decode), waits=True, path=Path(name))
     return Source(name, partial(_file, name, decode), waits=True, path=Path(name))
+
+
+def _is_named_pipe(name: str) -> bool:
+    try:
+        return Path(name).is_fifo()
+    except OSError:  # Opening it reports the reason.
+        return False
 
 
 def _file(name: str, decode: DecodeConfig) -> Opened:
@@ -154,9 +163,11 @@ def _file(name: str, decode: DecodeConfig) -> Opened:
     return Opened(source, reading, warnings=lambda: reading.report.warnings)
 
 
-def _stdin(decode: DecodeConfig) -> Opened:
+def _pipe(path: str | None, decode: DecodeConfig) -> Opened:
+    """Open a named pipe, or standard input for None."""
     # Not sys.stdin: Python closes that at its end, and would abort where a thread still waits for a frame there.
-    stream: Any = open(os.dup(0), "rb")  # noqa: SIM115
+    with file_errors():
+        stream: Any = open(path or os.dup(0), "rb")  # noqa: SIM115
     start = stream.peek(len(MAGIC))
     if start.startswith(MAGIC) and not is_interlaced(start):  # deinterlacing needs the frames of FFmpeg's reader
         header = read_header(stream)
@@ -164,7 +175,7 @@ def _stdin(decode: DecodeConfig) -> Opened:
         frames = read_y4m(stream, header, lambda: warnings.append(live_notes.last_frame_incomplete()))
         info = with_hwaccel(raw_info(header), decode.hwaccel)
         return Opened(OpenInput(info, None), frames, header, lambda: tuple(warnings))
-    name = "standard input"
+    name = path or STDIN_NAME
     pipe = SimpleNamespace(read=stream.read1)  # FFmpeg gets what is there at once, instead of waiting for more
     return _stream(partial(_open, name, pipe, None, {"format_whitelist": DEMUXERS}), name, decode)
 

@@ -236,3 +236,12 @@ def test_the_size_can_be_chosen(words: list[str], live: Live, tmp_path: Path) ->
     clip = clipmaker.write(tmp_path / "clip.mp4")
     assert live(clip, "-o", tmp_path / "out.mkv", *QUICK, *words)[0] == 0
     assert (probe(tmp_path / "out.mkv").video.width, probe(tmp_path / "out.mkv").video.height) == (48, 32)
+
+
+@pytest.mark.skipif(not hasattr(os, "mkfifo"), reason="needs named pipes")
+def test_a_named_pipe_is_read_like_standard_input(live: Live, tmp_path: Path) -> None:
+    clip = clipmaker.write(tmp_path / "clip.mkv")
+    os.mkfifo(pipe := tmp_path / "video.mkv")
+    threading.Thread(target=pipe.write_bytes, args=(clip.read_bytes(),), daemon=True).start()
+    assert live(pipe, "-o", tmp_path / "out.mkv", *QUICK)[0] == 0
+    assert _frames(tmp_path / "out.mkv") == _frames(clip)
