@@ -98,7 +98,8 @@ class Steadiness:
         timeline, frames = motion.timeline, len(segment.frames)
         path = _path_of(segment, motion, config.path.width_over_height)
         self._first_pts = segment.frames[0].pts if self._first_pts is None else self._first_pts
-        max_crop = values_at(config.path.max_crop, (timeline.pts - self._first_pts) * float(self._time_base))
+        start_s = float((segment.frames[0].pts - self._first_pts) * self._time_base)
+        max_crop = values_at(config.path.max_crop, start_s + timeline.time_s)
 
         residual = residual_motion(motion, path)
         disputed = disputed_pairs(residual, timeline.interval_s, DEFAULT_PARAMETERS)
