@@ -104,7 +104,7 @@ class ClassifierParameters:
     """Probabilities of not being background between which a match ceases to count as such."""
     apart_range: tuple[float, float] = field(default=(0.2, 0.6), kw_only=True)
     """The same for a match that sways or shows a screen. Losing a part of the background by mistake costs little."""
-    outline_sway: float = field(default=0.7, kw_only=True)
+    outline_sway: float = field(default=0.35, kw_only=True)
     """Fraction of that loss which the neighbouring cells share, because their tracking windows may see both layers."""
     best_odds_min: float = 4.0
     """Odds of background to which the most probable cells are raised, and all others by the same factor."""
