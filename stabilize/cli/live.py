@@ -32,7 +32,7 @@ LINE_INTERVAL_S = 5.0
 EVIDENCE_KEYS = (
     *("vibration_before_px", "vibration_after_px", "vibration_bound_px", "shake_before", "shake_after"),
     *("shake_bound_percent", "without_pans_before", "without_pans_after", "shake_unknown", "shake_fraction"),
-    *("zoom_range", "crop_limit", "at_crop_limit"),
+    *("zoom_range", "crop_breathing", "crop_speed", "crop_limit", "at_crop_limit"),
 )
 """The keys that the JSON shares with that of `run`, apart from `verdict` and `cropping_ratio`."""
 STDOUT = "-"
@@ -43,7 +43,7 @@ SourceName = Annotated[
     typer.Argument(
         metavar="SOURCE",
         help="A camera (v4l2:/dev/video0, avfoundation:0 or dshow:video=NAME), a stream URL (rtsp, udp, http, ...), "
-        "a file, or `-` for standard input.",
+        "a file, a named pipe, or `-` for standard input.",
     ),
 ]
 Sink = Annotated[
@@ -160,7 +160,7 @@ def live(
     if output == STDOUT and as_json:
         raise UsageError("--json and the video would both go to standard output; add -o FILE")
     found = find_source(source, follow, patience_s, fps, decode=config.effective_decode, counts_frames=gyro is not None)
-    inputs = [STDIN if source == "-" else None, choices.file, *run_inputs(found.path, config, gyro)]
+    inputs = [STDIN if source == "-" else found.pipe, choices.file, *run_inputs(found.path, config, gyro)]
     _check_output(inputs, output, destination, overwrite=config.encode.overwrite)
     prepare_process()
     suggest_kernels(quiet or as_json)

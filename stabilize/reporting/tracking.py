@@ -7,12 +7,13 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 from dataclasses import dataclass
+from typing import Protocol
 
 import numpy as np
 from numpy.typing import NDArray
 
 from stabilize.core import Float, Motion, PairStatus, Timeline
-from stabilize.geometry.rotation import CameraRotation
+from stabilize.core.gyro_sync import GyroSync
 from stabilize.geometry.smoothing import running_sum, true_runs
 from stabilize.notes.motion import Unmeasurable
 from stabilize.reporting.doubt import is_doubtful
@@ -25,6 +26,18 @@ CLEAR_GAIN = 2.0  # a smaller lower bound was false on a real clip with less sup
 TEXTURE_MIN = 0.5  # fraction of the frame with clear corners: snow and plain walls have up to 0.45, streets over 0.7
 AMBIGUITY_MIN = 0.5  # of a pair whose motion may be that of the wrong layer
 AMBIGUOUS_MAX = 0.1  # fraction of the pairs; fewer are only left out of the shake, so a long video keeps its ratio
+
+
+class LogUse(Protocol):
+    """How a gyro log was used in n frames. A `CameraRotation` is one."""
+
+    @property
+    def in_use(self) -> Mask:
+        """(n,) whether the log gives each frame's rotation."""
+
+    @property
+    def sync(self) -> GyroSync | None:
+        """How it was synchronised, if that is known."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -101,9 +114,7 @@ class Tracking:
         return "interrupted" if gaps > 1 else "short"
 
 
-def tracking_of(
-    motion: Motion, rotation: CameraRotation | None, timeline: Timeline, disputed: Mask | None = None
-) -> Tracking:
+def tracking_of(motion: Motion, rotation: LogUse | None, timeline: Timeline, disputed: Mask | None = None) -> Tracking:
     """Return the measurements behind a path with the given frames; a hyperlapse has only some of the motion's.
 
     `disputed` is passed on to `ambiguous_runs`.
@@ -139,7 +150,7 @@ def tracking_of(
     )
 
 
-def ambiguous_runs(motion: Motion, rotation: CameraRotation | None, disputed: Mask | None) -> list[slice]:
+def ambiguous_runs(motion: Motion, rotation: LogUse | None, disputed: Mask | None) -> list[slice]:
     """Return the lasting ranges of pairs in which another layer could be the scene, and no gyro log decides.
 
     Those are the pairs that the analysis found ambiguous, and those (n-1,) that the check of a path has `disputed`.
@@ -153,12 +164,12 @@ def ambiguous_runs(motion: Motion, rotation: CameraRotation | None, disputed: Ma
     return long_runs(is_ambiguous & ~_logged_pairs(motion, rotation), motion.timeline.interval_s)
 
 
-def known_pairs(motion: Motion, rotation: CameraRotation | None) -> Mask:
+def known_pairs(motion: Motion, rotation: LogUse | None) -> Mask:
     """Return whether the frames or the gyro log give the motion of each pair (n-1,)."""
     return motion.measured | _logged_pairs(motion, rotation)
 
 
-def _logged_pairs(motion: Motion, rotation: CameraRotation | None) -> Mask:
+def _logged_pairs(motion: Motion, rotation: LogUse | None) -> Mask:
     if rotation is None:
         return np.zeros(len(motion.status), bool)
     return np.asarray(rotation.in_use[1:] & rotation.in_use[:-1] & (motion.status != PairStatus.CUT))

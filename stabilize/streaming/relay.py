@@ -23,7 +23,6 @@ from stabilize.pipeline.plan import RunPlan, plan_run
 from stabilize.pipeline.request import PIPE, Request
 from stabilize.pipeline.sinks import open_live_sink
 from stabilize.reporting.evidence import Evidence
-from stabilize.reporting.tracking import UNTRACKED_MAX
 from stabilize.settings.config import Config
 from stabilize.streaming.feed import Feed
 from stabilize.streaming.frames import routed_frames
@@ -209,9 +208,7 @@ def _summarised(passed: Passed, steadiness: Steadiness, log: FollowedLog | None)
     if log is None:
         return passed
     gyro_fraction = log.log.used_frames / max(log.log.frames, 1)
-    if evidence is not None and evidence.shake_unknown == "untracked" and gyro_fraction > UNTRACKED_MAX:
-        evidence = replace(evidence, shake_unknown="imprecise")  # The log has stood in for the image.
-    return replace(passed, evidence=evidence, gyro_fraction=gyro_fraction, gyro_start_s=log.log.start_s)
+    return replace(passed, gyro_fraction=gyro_fraction, gyro_start_s=log.log.start_s)
 
 
 def _room(target: PathLike | Destination) -> int:

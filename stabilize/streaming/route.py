@@ -275,10 +275,10 @@ class LiveRoute:
 
     def _paired(self, warps: list[DecidedWarp]) -> list[Decision]:
         decisions, form = [], self._form
-        for steady, motion in warps:
+        for warp in warps:
             arrival = self._waiting.popleft()
-            path = steady.path(arrival.take.geometry, form.time_base, form.config.path.width_over_height)
+            path = warp.steady.path(arrival.take.geometry, form.time_base, form.config.path.width_over_height)
             if self._steadiness is not None:
-                self._steadiness.add(arrival.take.geometry, motion, steady)
+                self._steadiness.add(arrival.take.geometry, warp)
             decisions.append(Decision(arrival, path))
         return decisions

@@ -89,6 +89,8 @@ class Source:
     """Of a file."""
     pause_s: float = 0.0
     """How long it may send nothing while all is well."""
+    pipe: Path | None = None
+    """Of a named pipe."""
 
 
 def find_source(
@@ -139,7 +141,7 @@ def find_source(
         open_stream = partial(_stream, open_address, shown, decode, breaks_off=True, protocol=kind.lower())
         return Source(shown, open_stream, waits=False, pause_s=pause_s)
     if _is_named_pipe(name):
-        return Source(name, partial(_pipe, name, decode), waits=True)
+        return Source(name, partial(_pipe, name, decode), waits=True, pipe=Path(name))
     if follow:
         growing = file_errors()(partial(open_video, name, FOLLOW))
         return Source(name, partial(_stream, growing, name, decode), waits=True, path=Path(name))

@@ -23,9 +23,10 @@ from stabilize.path.residual import residual_motion
 from stabilize.path.similarity import SimilarityPath
 from stabilize.reporting.evidence import Evidence, evidence
 from stabilize.reporting.running import RunningEvidence
-from stabilize.reporting.tracking import tracking_of
+from stabilize.reporting.tracking import Mask, tracking_of
 from stabilize.settings.config import Config
 from stabilize.settings.keyframes import values_at
+from stabilize.streaming.warps import DecidedWarp
 
 SEGMENT_S = 16.0  # several times the window of the vibration, so that the ends of a segment hardly matter
 SEGMENT_FRAMES_MAX = 2000  # limits the memory, whatever the timestamps are
@@ -39,6 +40,12 @@ class Segment(NamedTuple):
     geometry: FrameGeometry
     frames: list[FrameMotion]
     warps: list[SteadyFrame]
+    is_logged: list[bool]
+
+
+class _LogUse(NamedTuple):
+    in_use: Mask
+    sync: None = None
 
 
 class Steadiness:
@@ -51,21 +58,23 @@ class Steadiness:
         self._lock, self._is_finished = threading.Lock(), False
         self._worker = ThreadPoolExecutor(1, "summary")
         self._assessment: Future[None] | None = None
+        self._error: BaseException | None = None  # It is raised at the end, so that it does not end a recording.
         self._evidence = RunningEvidence()
         self._frames = self._compared = 0
         self._accelerations = np.zeros(2)  # sums for the input and the output
 
-    def add(self, geometry: FrameGeometry, frame: FrameMotion, warp: SteadyFrame) -> None:
+    def add(self, geometry: FrameGeometry, warp: DecidedWarp) -> None:
         """Count the next frame. It has no motion if it begins a take."""
         with self._lock:
             if self._is_finished:
                 return
-            if self._segment is not None and (frame.motion is None or self._is_full(self._segment)):
+            if self._segment is not None and (warp.motion.motion is None or self._is_full(self._segment)):
                 self._await_assessment()
                 self._assessment, self._segment = self._worker.submit(self._assess, self._segment), None
-            self._segment = self._segment or Segment(geometry, [], [])
-            self._segment.frames.append(replace(frame, matches=None, followed=NOTHING, row_term=None))
-            self._segment.warps.append(warp)
+            self._segment = self._segment or Segment(geometry, [], [], [])
+            self._segment.frames.append(replace(warp.motion, matches=None, followed=NOTHING, row_term=None))
+            self._segment.warps.append(warp.steady)
+            self._segment.is_logged.append(warp.is_logged)
 
     def finish(self) -> Evidence | None:
         """Assess the last frames, and return the crop and the predictions of all; None if there were none."""
@@ -73,6 +82,8 @@ class Steadiness:
             self._is_finished = True
             self._worker.shutdown()
             self._await_assessment()
+            if self._error is not None:
+                raise self._error
             segment, self._segment = self._segment, None
             if segment is not None:
                 self._assess(segment)
@@ -91,7 +102,7 @@ class Steadiness:
 
     def _await_assessment(self) -> None:
         if self._assessment is not None:
-            self._assessment.result()
+            self._error = self._assessment.exception() or self._error
 
     def _assess(self, segment: Segment) -> None:
         motion, config = _motion_of(segment, self._time_base), self._config
@@ -103,9 +114,11 @@ class Steadiness:
 
         residual = residual_motion(motion, path)
         disputed = disputed_pairs(residual, timeline.interval_s, DEFAULT_PARAMETERS)
-        tracking = replace(tracking_of(motion, None, timeline, disputed), is_analysed=not config.motion.is_log_only)
-        facts = evidence(path, max_crop, motion.unmeasured, False, (), residual=residual, tracking=tracking)
-        self._evidence.add(facts, frames)
+        tracking = tracking_of(motion, _LogUse(np.array(segment.is_logged)), timeline, disputed)
+        # The limits of the untracked and the ambiguous pairs apply to the whole video, and not to each segment.
+        partial = replace(tracking, untracked=0.0, ambiguous=0.0, is_analysed=not config.motion.is_log_only)
+        facts = evidence(path, max_crop, motion.unmeasured, False, (), residual=residual, tracking=partial)
+        self._evidence.add(facts, tracking, frames)
 
         accelerations = np.array([residual.jerk_before, residual.jerk_after / path.width_share])
         is_known = np.isfinite(accelerations).all(axis=0)

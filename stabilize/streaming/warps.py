@@ -27,6 +27,8 @@ class DecidedWarp(NamedTuple):
 
     steady: SteadyFrame
     motion: FrameMotion
+    is_logged: bool
+    """Whether a gyro log was in use."""
 
 
 class WarpStream:
@@ -100,7 +102,8 @@ class WarpStream:
         self._path.add(frame)
 
     def _next(self, held: Iterable[FrameMotion]) -> DecidedWarp:
-        warp = DecidedWarp(self._path.next(held), self._released.popleft())
+        is_logged = self.logged is not None and self.logged.is_in_use(self._due)
+        warp = DecidedWarp(self._path.next(held), self._released.popleft(), is_logged)
         if self.logged:
             self.logged.forget_before(self._due)
         self._due += 1

@@ -55,6 +55,10 @@ class LiveRotation:
         """Compare the next frame with the log, which decides the log's weight in it."""
         self._weights.append(self._log.weigh(self._stamps[len(self._weights)], frame))
 
+    def is_in_use(self, index: int) -> bool:
+        """Whether the log has most of the weight in a frame that has been added, as in `CameraRotation.in_use`."""
+        return self._weights[index - self._first] > 1 / 2
+
     def forget_before(self, index: int) -> None:
         """Drop earlier frames, which must have been added."""
         for _ in range(index - self._first):

@@ -181,7 +181,7 @@ class PairEstimator:
         """Return the pair with less weight on the matches of foreground that moves to and fro.
 
         A screen or a swaying object shows neither the camera's motion nor its acceleration, and passes for parallax
-        whenever it turns round. So it counts only as far as too little of the background is left.
+        whenever it reverses direction. So it counts only as far as too little of the background is left.
         """
         if pair.swaying is None:
             return pair

@@ -83,9 +83,10 @@ def _outline_by_matches(side: Float32, weight: Float32, normal: Flow, midway: Fl
 
 
 def _shading_changes(level: Float32, change: Float32, midway: Flow, half_difference: Flow) -> tuple[Float32, Float32]:
-    """Return the change (m, c) of gray levels (m, rows, cols) that `midway` leaves, and what the first layer predicts.
+    """Return the residual brightness change (m, c) after compensating `midway`, and the first layer's prediction of it.
 
-    This is brightness constancy (Horn and Schunck 1981). The second layer predicts the opposite.
+    This is brightness constancy (Horn and Schunck 1981) in gray levels (m, rows, cols). The second layer predicts the
+    opposite.
     """
     gradient = _gradient(np.asarray(level + change / 2, np.float32)).reshape(midway.shape)
     by_midway, by_half = ((gradient.conj() * one).real for one in (midway, half_difference))

@@ -75,7 +75,8 @@ class SubjectFollower:
         if not motion.measured or matches is None:
             return replace(frame, followed=self._followed(NOTHING.step, 0.0))
         if frame.screen is not None:
-            on_screen = frame.screen[cells_of(matches.prev_unit, frame.screen.shape, self._half_extent)]
+            points = matches.prev_unit.astype(np.float64)
+            on_screen = frame.screen[cells_of(points, frame.screen.shape, self._half_extent)]
             matches = replace(matches, weight=matches.weight * (1 - on_screen))
         followed = self._advance(motion, frame.row_term, matches, (frame.pts - before) * self._time_base)
         return replace(frame, followed=followed)

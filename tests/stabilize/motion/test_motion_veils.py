@@ -11,7 +11,7 @@ STEPS, ROWS, COLS = 40, 12, 20
 TIME = np.arange(STEPS)[:, None, None]
 SCENE_FLOW, FRONT_FLOW = np.exp(0.3j * TIME), -1.5 * np.exp(0.5j * TIME)
 Y, X = CELL_PX * np.indices((ROWS, COLS))
-IS_FRONT = X < 0.6 * X.max()  # where the matches follow the front layer
+IS_FRONT = 0.6 * X.max() > X  # where the matches follow the front layer
 
 
 def describe(shading_flow):

@@ -4,12 +4,14 @@ from __future__ import annotations
 
 from dataclasses import replace
 
+import numpy as np
 import pytest
 
 from stabilize.path.measure import Shake
 from stabilize.reporting.evidence import Evidence
 from stabilize.reporting.prediction import Prediction
 from stabilize.reporting.running import SHAKES, RunningEvidence
+from stabilize.reporting.tracking import Tracking
 
 
 def segment(level, ratio=0.8, unknown=None):
@@ -22,7 +24,10 @@ def segment(level, ratio=0.8, unknown=None):
 def combine(*segments):
     running = RunningEvidence()
     for one, frames in segments:
-        running.add(one, frames)
+        # Half of such a segment is at fault, which leaves it no run to measure.
+        faults = {name: 0.5 * (one.shake_unknown == name) for name in ("untracked", "ambiguous")}
+        reason = "interrupted" if any(faults.values()) else one.shake_unknown
+        running.add(replace(one, shake_unknown=reason), Tracking(np.ones(frames - 1, bool), **faults), frames)
     return running.total()
 
 
@@ -34,10 +39,13 @@ def test_the_crop_is_a_mean_of_all_frames_and_the_shake_an_rms_of_the_measured_o
     assert combine() is None
 
 
-@pytest.mark.parametrize(("reason", "frames"), [("untracked", 50), ("doubtful", 20), ("ambiguous", 10)])
+@pytest.mark.parametrize(
+    ("reason", "frames"), [("untracked", 100), ("imprecise", 50), ("doubtful", 20), ("ambiguous", 20)]
+)
 def test_too_many_unmeasured_frames_leave_no_gain(reason, frames):
     def with_unknown(count):
-        return combine((segment(1), 100 - count), (segment(1, unknown=reason), count))
+        return combine((segment(1, unknown=reason), count), *[(segment(1), 1)] * (100 - count))
 
     assert with_unknown(frames - 1).shake_unknown is None
     assert with_unknown(frames).shake_unknown == reason and with_unknown(frames).vibration_after_px is None
+    assert with_unknown(frames).shake_before == Shake(1, 0.5)
