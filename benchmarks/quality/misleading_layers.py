@@ -1,9 +1,9 @@
 """Measure what remains of the camera's motion in a scene that has a misleading layer in front of it.
 
 Each case films a frame of a real clip with a generated camera for 4 s, once with a screen, a large object, a crowd,
-plants, caustics, a net or dirty glass, and once without. True points of the visible scene are carried through both
-paths. *Acceleration* is their mean second difference, and *shake* their RMS distance from their Gaussian means over
-0.5 s. Both are source pixels at a long side of 640. A case is
+plants, caustics, a net, dirty glass, a dashboard or a cockpit, and once without. True points of the visible scene are
+carried through both paths. *Acceleration* is their mean second difference, and *shake* their RMS distance from their
+Gaussian means over 0.5 s. Both are source pixels at a long side of 640. A case is
 
 - *steady* if its acceleration is at most twice that of the result without the layer, plus 0.1 px; and
 - *harmed* if its shake exceeds the input's by 0.3 px, or if it is not steady and its acceleration exceeds the input's
@@ -50,6 +50,8 @@ FAMILIES = {
     "caustics": ("caustics",),
     "net": ("net",),
     "dirty glass": ("dirty glass",),
+    "dashboard": ("dashboard", "windscreen"),
+    "cockpit": ("cockpit",),
 }
 """The `THINGS` that each family draws in turn."""
 SCENES = {
@@ -199,7 +201,7 @@ def measure_family(family: str, _: Path) -> list[Result]:
 
 def outcome_table(results: Results) -> str:
     """Tabulate the `Result`s of each family, as dictionaries."""
-    rows = []
+    rows: list[list[str | float]] = []
     for family, stored in results.items():
         cases = [Result(**{name: Unsteadiness(**values) for name, values in one.items()}) for one in stored]
         counts = len(cases), sum(one.is_steady for one in cases), sum(one.is_harmed for one in cases)

@@ -78,6 +78,13 @@ def dashboard(texture: Gray, camera: Float, rng: Generator) -> list[Sheet]:
     return [Sheet(texture, _band(texture, rng, 0.08, 0.5), 0 * camera)]
 
 
+def windscreen(texture: Gray, camera: Float, rng: Generator) -> list[Sheet]:
+    """A large dashboard, often with a pillar, to which the camera is fixed or nearly fixed."""
+    outline = np.maximum(_band(texture, rng, 0.2, 0.5), _band(texture, rng, 0.03, 0.15) * int(rng.integers(2)))
+    luma = _detailed(texture, rng) if rng.integers(2) else texture
+    return [Sheet(luma, outline, max(rng.uniform(-0.2, 0.15), 0) * camera)]
+
+
 def page(texture: Gray, camera: Float, rng: Generator) -> list[Sheet]:
     """A still frame all around the view, with an image or text. It may as well be the scene around a screen."""
     outline = np.ones(texture.shape, np.float32)
@@ -353,13 +360,14 @@ THINGS: dict[str, tuple[Thing, float, float]] = {
     "cockpit": (cockpit, 0.8, 0.7),
     "graphics": (graphics, 0.8, 0.4),
     **{draw.__name__: (draw, 0.0, 0.0) for draw in (ticker, clouds, close_person, drops, dashboard, page, logo)},
+    "windscreen": (windscreen, 0.0, 0.0),
 }
 """From back to front: each thing, its relative frequency, and how often it is put before a recorded camera motion
 instead of a generated one. These are the classifier's priors: mounts mostly travel, and trains mostly pass tripods."""
 
 RIDERS = (
     *("net", "dirty glass", "mount", "cockpit", "graphics", "ticker", "drops", "dashboard", "page", "logo"),
-    "held_object",
+    *("held_object", "windscreen"),
 )
 
 RARE_SHOTS: tuple[tuple[str, list[str]], ...] = (
@@ -434,3 +442,8 @@ VEILED_SHOTS: tuple[tuple[str, list[str]], ...] = (
 )
 """Things that are spread thinly over the whole scene, and are all that can be tracked where it is plain; and things in
 the scene that are scattered like them."""
+VEHICLE_SHOTS: tuple[tuple[str, list[str]], ...] = (
+    *((camera, ["windscreen"]) for camera in ("braced", "braced", "braced", "hand", "stand", "recorded")),
+    ("braced", ["cockpit"]),
+)
+"""Views from a vehicle that does not travel, which resemble a tripod before something large."""
