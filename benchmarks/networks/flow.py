@@ -12,6 +12,7 @@ import cv2
 import numpy as np
 from numpy.typing import NDArray
 
+from stabilize.geometry.flow import dense_flow
 from stabilize.motion.sources import PicturePair, prepare
 from stabilize.motion.sources.klt import klt
 from stabilize.motion.tracking.corners import corners
@@ -59,9 +60,9 @@ def sparse(first: UInt8, second: UInt8) -> Float32:
     return flow
 
 
-def dis(preset: int) -> Flow:
-    """Dense inverse search."""
-    return lambda a, b: cv2.DISOpticalFlow.create(preset).calc(gray(a), gray(b), None)  # type: ignore
+def dis(*, is_quick: bool) -> Flow:
+    """Dense inverse search, as `--flow dis` runs it if `is_quick`, and otherwise with OpenCV's medium preset."""
+    return lambda a, b: dense_flow(gray(a), gray(b), is_quick=is_quick)
 
 
 def network(name: str, *, trained: bool = True) -> Flow:
@@ -120,8 +121,8 @@ def aligned_psnr(flow: Flow, first: UInt8, second: UInt8) -> float:
 
 METHODS: dict[str, Callable[[], Flow]] = {
     "klt": lambda: sparse,
-    "dis-fast": partial(dis, cv2.DISOPTICAL_FLOW_PRESET_FAST),
-    "dis-medium": partial(dis, cv2.DISOPTICAL_FLOW_PRESET_MEDIUM),
+    "dis": partial(dis, is_quick=True),
+    "dis-medium": partial(dis, is_quick=False),
     "raft-small": published_raft_small,
     "raft-small-gray": partial(published_raft_small, colour=False),
     "pwc-small": partial(network, "pwc-small"),
@@ -131,8 +132,7 @@ METHODS: dict[str, Callable[[], Flow]] = {
 }
 TITLES = {
     "klt": "KLT (default)",
-    "dis-fast": "DIS, fast",
-    "dis-medium": "DIS, medium",
+    "dis-medium": "DIS, OpenCV's medium preset",
     "raft-small-gray": "`raft-small`, greyscale",
 }
 

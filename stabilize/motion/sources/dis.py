@@ -23,8 +23,8 @@ def dis(pair: PicturePair) -> DenseField | PointMatches:
     is_tiny = min(pair.prev.gray.shape) < SHORT_SIDE_MIN_PX
     if pair.prev.faint or is_flat or is_tiny or _is_noise(pair.prev.gray, pair.parameters):
         return klt(pair)
-    forward = dense_flow(pair.prev.gray, pair.next.gray)
-    backward = dense_flow(pair.next.gray, pair.prev.gray)
+    forward = dense_flow(pair.prev.gray, pair.next.gray, is_quick=True)
+    backward = dense_flow(pair.next.gray, pair.prev.gray, is_quick=True)
     error = forward_backward_error(forward, backward)
     return DenseField(forward, (error < pair.parameters.tracking.forward_backward_max_px).astype(np.float32))
 

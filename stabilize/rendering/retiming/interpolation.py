@@ -32,7 +32,7 @@ from stabilize.video.frame import Frame
 
 SNAP_FRACTION = 0.02  # within this fraction of the interval from a source frame, that frame is used alone
 PAUSE_INTERVALS = 4.0  # a gap of more frame intervals is not interpolated: the last frame is held
-FLOW_PX = 320  # the limit of the long side of the images in which flow is measured
+FLOW_PX = 480  # the long side of the images in which flow is measured
 OUTSIDE_WEIGHT = 1e-3  # the weight of a frame beyond its edge, which matters only where the other is not valid either
 PAIRS_HELD = 4  # cached pairs of frames: the most that are interpolated at the same time
 
@@ -44,7 +44,7 @@ class PairMotion:
     fields: tuple[ExtrapolatedField, ExtrapolatedField]
     """The warp fields of both frames, for the output at the time midway between them."""
     motion: SceneMotion
-    """The flow in a downscaled image of that output."""
+    """The flow in a resized image of that output."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -119,8 +119,8 @@ def _pair_motion(moment: IntermediateFrame, size: tuple[int, int]) -> PairMotion
 
 
 def _warp_luma(source: SourceFrame, field: WarpField, size: tuple[int, int]) -> UInt8:
-    """Return a frame's luma, warped into a downscaled image of the output, in 8-bit levels."""
-    small, factor = downscaled_luma(source.frame, FLOW_PX), max(1.0, max(size) / FLOW_PX)
+    """Return a frame's luma, warped into a resized image of the output, in 8-bit levels."""
+    small, factor = downscaled_luma(source.frame, FLOW_PX), max(size) / FLOW_PX
     grid = nodes_to_pixels(field.source_px, (max(1, round(size[0] / factor)), max(1, round(size[1] / factor))))
     return np.asarray(sample_scaled(small[..., None], grid, source.frame.size)[..., 0].clip(0, 255), np.uint8)
 

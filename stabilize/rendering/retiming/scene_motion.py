@@ -18,12 +18,12 @@ from stabilize.geometry.flow import dense_flow, forward_backward_error
 from stabilize.rendering.fill.layers import ramp
 from stabilize.rendering.fill.push_pull import push_pull
 
-FLOW_MIN_PX = 12  # the shortest side of an image in which flow is measured; smaller ones get zero flow
+FLOW_MIN_PX = 32  # the shortest side of an image in which flow is measured; smaller ones get zero flow
 HALF_CONFIDENCE_PX = 0.5  # the forward-backward error at which a pixel's confidence is 0.5
 WEIGHT_FLOOR = 1e-3  # the weight of a pixel with wrong flow, which matters only where no other pixel arrives
 DENSITY_RAMP = 0.3, 0.7  # splatted density: below the first value a position is occluded, above the second visible
 OCCLUDED_WEIGHT = 0.1  # the weight of an image in which a position seems occluded
-CELL_PX = 2  # the side of the cells that are splatted: the flow has no finer detail
+CELL_PX = 3  # the side of the cells that are splatted: the flow has no finer detail
 
 
 @dataclass(frozen=True, slots=True)
@@ -44,8 +44,8 @@ def estimate_scene_motion(first: UInt8, second: UInt8) -> SceneMotion:
     if min(first.shape) < FLOW_MIN_PX:
         still = CellFlow(np.zeros((*first.shape, 2), np.float32), np.ones(first.shape, np.float32))
         return still, still
-    flows = dense_flow(first, second, 0), dense_flow(second, first, 0)
-    return _cell_flow(*flows), _cell_flow(*flows[::-1])
+    forward, backward = (dense_flow(*pair, is_quick=True) for pair in ((first, second), (second, first)))
+    return _cell_flow(forward, backward), _cell_flow(backward, forward)
 
 
 def _cell_flow(flow: Float32, back: Float32) -> CellFlow:
