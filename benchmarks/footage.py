@@ -1,4 +1,4 @@
-"""Make the shaky clip of the README's images: a photograph, seen through a simulated phone camera.
+"""Make the shaky clips of the README's images: a photograph, seen through a simulated phone camera.
 
 The virtual camera adds rotation, rolling shutter and OIS, and logs them. docs/images/LICENSE.txt has the credit.
 """
@@ -34,35 +34,41 @@ CAMERA = ClipSpec(
 )
 
 
-def virtual_view(image: np.ndarray, time_s: float) -> np.ndarray:
+def virtual_view(image: np.ndarray, time_s: float, camera: ClipSpec = CAMERA) -> np.ndarray:
     """Return what the virtual camera sees of an image. Each row has its own rotation and lens shift."""
-    row_times_s = line_times(CAMERA, time_s)
-    xy_px = np.dstack(np.meshgrid(np.arange(CAMERA.width), np.arange(CAMERA.height))).astype(float)
-    principal_points_px = centre_px(CAMERA) + lens_shift_px(CAMERA, row_times_s)[:, None]
-    R_cam_world = camera_track(CAMERA).rotation_world_cam(row_times_s).inv().as_matrix()
-    world_rays = rays(CAMERA.lens, xy_px, principal_points_px) @ R_cam_world  # rays are row vectors
+    row_times_s = line_times(camera, time_s)
+    xy_px = np.dstack(np.meshgrid(np.arange(camera.width), np.arange(camera.height))).astype(float)
+    principal_points_px = centre_px(camera) + lens_shift_px(camera, row_times_s)[:, None]
+    R_cam_world = camera_track(camera).rotation_world_cam(row_times_s).inv().as_matrix()
+    world_rays = rays(camera.lens, xy_px, principal_points_px) @ R_cam_world  # rays are row vectors
     last_pixel = np.array(image.shape[1::-1]) - 1
-    source_px = project(CAMERA.lens, world_rays, last_pixel / 2).astype(np.float32)
+    source_px = project(camera.lens, world_rays, last_pixel / 2).astype(np.float32)
     if (source_px < 0).any() or (source_px > last_pixel).any():
         raise ValueError(f"the virtual camera leaves the photograph at {time_s:.2f} s: reduce its shake")
     return cv2.remap(image, source_px[..., 0], source_px[..., 1], cv2.INTER_CUBIC)
 
 
-def write_phone_clip(folder: Path) -> Path:
-    """Write phone.mp4 and its gyro and OIS log, phone.csv. Return the video."""
+def film_photograph(folder: Path, camera: ClipSpec, width_px: int) -> Path:
+    """Write what a camera sees of the photograph at this width, and return the video."""
     if not PHOTOGRAPH.is_file():
         raise SystemExit(f"The images of the README need {PHOTOGRAPH}: install the Debian package {DEBIAN_PACKAGE}.")
     original = np.asarray(cv2.imread(str(PHOTOGRAPH), cv2.IMREAD_COLOR_RGB))
-    scale = PHOTOGRAPH_WIDTH_PX / original.shape[1]
+    scale = width_px / original.shape[1]
     image = cv2.resize(original, None, fx=scale, fy=scale, interpolation=cv2.INTER_AREA)
-    clip = folder / f"{CAMERA.name}.mp4"
+    clip = folder / f"{camera.name}.mp4"
     with av.open(str(clip), "w") as out:
-        stream = out.add_stream("libx264", rate=round(CAMERA.fps), options={"crf": "14", "preset": "veryfast"})
-        stream.width, stream.height, stream.pix_fmt = CAMERA.width, CAMERA.height, "yuv420p"
-        for time_s in frame_times(CAMERA):
-            view = virtual_view(image, time_s)
+        stream = out.add_stream("libx264", rate=round(camera.fps), options={"crf": "14", "preset": "veryfast"})
+        stream.width, stream.height, stream.pix_fmt = camera.width, camera.height, "yuv420p"
+        for time_s in frame_times(camera):
+            view = virtual_view(image, time_s, camera)
             out.mux(stream.encode(av.VideoFrame.from_ndarray(view, format="rgb24")))
         out.mux(stream.encode(None))
+    return clip
+
+
+def write_phone_clip(folder: Path) -> Path:
+    """Write phone.mp4 and its gyro and OIS log, phone.csv. Return the video."""
+    clip = film_photograph(folder, CAMERA, PHOTOGRAPH_WIDTH_PX)
     log = sample_log(CAMERA)
     columns = np.column_stack([log.t_s, log.gyro_rad_s, lens_shift_px(CAMERA, log.video_t_s)])
     header = "t_s,gx,gy,gz,ois_x_px,ois_y_px"

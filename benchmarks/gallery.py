@@ -1,6 +1,6 @@
 """Render the animations and images of the README and the manual.
 
-The README's images, `demo` and `stages`, need a photograph (`footage.py`). The other clips are synthetic (`samples`).
+The README's images, `demo`, `hold` and `stages`, need a photograph (`footage.py`). The others show `samples`.
 """
 
 from __future__ import annotations
@@ -25,6 +25,7 @@ from stabilize.files.writing import write_bytes, write_text
 
 from .arguments import make_parser
 from .footage import write_phone_clip
+from .hold_image import hold_image
 from .stage_image import stage_image
 
 ROOT = Path(__file__).parents[1]
@@ -129,7 +130,8 @@ def path_drawing() -> str:
 
 def main(words: Sequence[str] | None = None) -> int:
     renderers: dict[str, Callable[[Path], bytes]] = {entry.name: partial(entry_animation, entry) for entry in ENTRIES}
-    renderers |= {"demo": demo_animation, "stages": lambda folder: stage_image(write_phone_clip(folder))}
+    renderers |= {"demo": demo_animation, "hold": hold_image}
+    renderers |= {"stages": lambda folder: stage_image(write_phone_clip(folder))}
     parser = make_parser("gallery", __doc__)
     parser.add_argument("--only", nargs="+", choices=list(renderers), help="render only these images")
     names = parser.parse_args(words).only or renderers
