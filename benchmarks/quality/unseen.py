@@ -32,7 +32,8 @@ METRICS = {  # the title of each, and the factor from its score to that unit
     "roll": ("roll (degrees)", 1),
     "withheld_acceleration": ("acceleration (px)", 1),
     "withheld_jerk": ("worst jerk (px)", 1),
-    "curvature": ("curvature: the warp's distance from a homography (px)", 1),
+    "swim": ("swim (px)", 1),
+    "curvature": ("curvature of straight lines (px)", 1),
 }
 VERSIONS = {"input": INPUT, "vid.stab": PEER, "stabilize": OURS}
 
