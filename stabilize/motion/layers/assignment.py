@@ -20,7 +20,7 @@ from stabilize.core import Float32
 from stabilize.geometry.coherence import Gradients, coherence
 from stabilize.geometry.frame_rate import RateMeter
 from stabilize.motion.layers.cell_flow import Cells, join_steps, pair_cells
-from stabilize.motion.layers.classifier import BACKGROUND, RIDER
+from stabilize.motion.layers.classifier import BACKGROUND, MOVER, RIDER
 from stabilize.motion.layers.decision import WindowLayers, decide_layers
 from stabilize.motion.layers.overlays import overlay_regions
 from stabilize.motion.parameters import MotionParameters
@@ -148,7 +148,7 @@ class LayerAssigner:
         foreground = 1 - probability[BACKGROUND] - pair.separated * rider * probability[RIDER]
         other = np.interp(foreground, self._thresholds.other_range, (0, 1)).astype(np.float32)
         matches = replace(view.matches, weight=view.matches.weight * (1 - rider[pair.corners.cell]))
-        is_apart = np.interp(foreground, self._thresholds.apart_range, (0, 1)).astype(np.float32)
+        is_apart = np.interp(probability[MOVER], self._thresholds.apart_range, (0, 1)).astype(np.float32)
         swaying = (is_apart * layers.sway).reshape(pair.corners.grid)
         swaying = np.maximum(swaying, self._thresholds.outline_sway * cv2.dilate(swaying, NEIGHBOURS)).ravel()
         screen = (is_apart * layers.sliding).reshape(pair.corners.grid)

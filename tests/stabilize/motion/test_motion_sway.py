@@ -1,0 +1,25 @@
+"""Which foreground counts as swaying: what goes to and fro by itself, but neither parallax nor what passes."""
+
+import numpy as np
+import pytest
+
+from stabilize.motion.layers.cell_flow import CELL
+from stabilize.motion.layers.decision import _sway
+from stabilize.motion.parameters import PARAMETERS
+
+STEPS, ROWS, COLS = 72, 12, 20
+TIME = np.arange(STEPS)[:, None, None]
+CAMERA_FLOW = 4 * np.exp(0.35j * TIME)
+IS_NEAR = np.indices((ROWS, COLS))[0] >= 8
+
+
+@pytest.mark.parametrize(
+    ("relative_flow", "expected"),
+    [(2 * np.sin(0.8 * TIME), 1), (0.5 * CAMERA_FLOW, 0), (2 + 0 * TIME, 0)],
+    ids=["plants", "parallax", "train"],
+)
+def test_only_what_reverses_out_of_step_with_the_camera_sways(relative_flow, expected):
+    steps = np.zeros((STEPS, ROWS, COLS), CELL)
+    steps["flow"], steps["weight"] = CAMERA_FLOW + IS_NEAR * relative_flow, 1
+    background = np.where(IS_NEAR, 0.1, 0.95).astype(np.float32).ravel()
+    assert _sway(steps, background, PARAMETERS.classifier)[IS_NEAR.ravel()] == pytest.approx(expected, abs=0.05)
