@@ -30,10 +30,11 @@ def dense_flow(first: UInt8, second: UInt8, finest_scale: int = 1, *, is_quick: 
 
 def warp_by_flow(image: NDArray[Any], flow: Float32) -> NDArray[Any]:
     """Warp an image (h, w, ...) backwards by a flow (h, w, 2), bilinearly and with replicated edges."""
-    y, x = np.indices(flow.shape[:2], np.float32, sparse=True)
+    y, x = np.indices(flow.shape[:2], np.float32)
     return cv2.remap(image, x + flow[..., 0], y + flow[..., 1], cv2.INTER_LINEAR, borderMode=cv2.BORDER_REPLICATE)
 
 
 def forward_backward_error(forward: Float32, backward: Float32) -> Float32:
     """Return how far (h, w) each pixel ends from its start after following both flows (h, w, 2), in pixels."""
-    return np.asarray(cv2.magnitude(*cv2.split(forward + warp_by_flow(backward, forward))), np.float32)
+    error = cv2.split(forward + warp_by_flow(backward, forward))
+    return np.asarray(cv2.magnitude(error[0], error[1]), np.float32)
