@@ -9,7 +9,7 @@ Gaussian means over 0.5 s. Both are source pixels at a long side of 640. A case 
 - *harmed* if its shake exceeds the input's by 0.3 px, or if it is not steady and its acceleration exceeds the input's
   by 0.1 px. The encoder alone moves the image by about that much against the true points.
 
-The layers are drawn like those that the classifier was trained on, but `--clips published` has other scenes.
+The layers are drawn like those that the classifier was trained on, but the published cases use other scenes and seeds.
 Choose parameters with `--clips tuning`.
 """
 
@@ -22,6 +22,7 @@ from concurrent.futures import ProcessPoolExecutor
 from dataclasses import asdict, dataclass
 from itertools import islice
 from multiprocessing import get_context
+from pathlib import Path
 
 import cv2
 import numpy as np
@@ -34,7 +35,7 @@ from stabilize.runtime.parallel import prepare_process
 
 from ..arguments import make_parser
 from ..judge import Float, Gray, frames, smooth
-from ..study import TEXT, Results, finite_median, table
+from ..study import TEXT, Results, Study, finite_median, table
 from .corpus.clips import cut_of
 from .disturbances import RATE, Footage
 from .robustness import CLEAN_MARGIN_PX, analyse_encoded, encode
@@ -62,6 +63,7 @@ FRAMES = 120
 POINT_SPACING_PX = 24
 TRAVEL_MAX_PX = 200  # of the camera, so that most points stay in the frame
 CLEAN_RATIO, SHAKE_MARGIN_PX = 2.0, 0.3
+PUBLISHED_CASES, PUBLISHED_SEED = 20, 4711
 
 
 @dataclass(frozen=True, slots=True)
@@ -192,6 +194,11 @@ def _still(clip: str) -> Gray:
     return next(islice(frames(cut_of(clip)), 30, None))
 
 
+def measure_family(family: str, _: Path) -> list[Result]:
+    """Run the published cases of one family."""
+    return [measure_case(Case(family, "published", PUBLISHED_SEED, index)) for index in range(PUBLISHED_CASES)]
+
+
 def outcome_table(results: Results) -> str:
     """Tabulate the `Result`s of each family, as dictionaries."""
     rows: list[list[str | float]] = []
@@ -201,6 +208,9 @@ def outcome_table(results: Results) -> str:
         ratio = finite_median(one.after.acceleration / max(one.clean.acceleration, 0.01) for one in cases)
         rows.append([family, *counts, ratio])
     return table({"layer": TEXT, "cases": 0, "steady": 0, "harmed": 0, "median acceleration over clean": 1}, rows)
+
+
+STUDY = Study(list(FAMILIES), measure_family, {"misleading-layers": outcome_table})
 
 
 def main(arguments: Sequence[str]) -> None:

@@ -84,6 +84,8 @@ class FrameMotion:
     """This pair's `Motion.contrast`."""
     H_background: Float | None = None
     """(3, 3) the direct fit, if it lies on the background and is precise (`fitting.pair`); not stored."""
+    screen: Float32 | None = None
+    """This pair's `Assignment.screen`; not stored."""
 
 
 PairCallback = Callable[[FrameMotion], None]

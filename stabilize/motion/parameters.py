@@ -96,7 +96,7 @@ class MotionParameters:
     steady_weight: float = 0.1
     """Least weight of a track in the mesh of the acceleration fit. Half of it is added to its weight in that fit."""
     visible_weight_range: tuple[float, float] = field(default=(3.0, 10.0), kw_only=True)
-    """Total weights of the background's tracks between which that fit ceases to need a swaying foreground."""
+    """Total weights of the background's tracks between which the fits cease to need a swaying foreground."""
     drift_ratio: float = 4.0
     """Factor on a direct fit's standard error in the smoother, for errors that its residuals do not show."""
     faint_px: float = 0.25

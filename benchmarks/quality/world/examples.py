@@ -26,7 +26,7 @@ from .shots import RECORDED_SHOTS, RIGID_RECORDINGS, Shot, generate_shot, record
 from .things import RIDERS
 
 COHERENCE_STEPS = PARAMETERS.classifier.coherence_steps
-GENERATED_WINDOWS, RECORDED_WINDOWS = 6, 21  # examples of each shot
+GENERATED_WINDOWS, RECORDED_WINDOWS = 6, 63  # examples of each shot; only the recordings have real parallax
 WINDOW_STEPS = (12, 24, 36, 48, 60, 72, 72, 72)
 # The error of a match is measured in the sum of these px, standard errors and fraction of the background's motion.
 TOLERANCE = (0.06, 0.7, 0.06)

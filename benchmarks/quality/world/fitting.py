@@ -14,7 +14,7 @@ from .examples import Example
 
 WIDTH, ROUNDS = 40, 3
 STEPS, BATCH, LEARNING_RATE, WEIGHT_DECAY = 18000, 24, 4e-3, 0.1
-RESUMED_STEPS, RESUMED_LEARNING_RATE = 6000, 2e-3
+RESUMED_STEPS, RESUMED_LEARNING_RATE = 9000, 7e-4
 # Real shots differ from generated ones. An offset of each feature, in standard deviations, keeps any one from deciding.
 FEATURE_NOISE = 0.13
 

@@ -23,13 +23,25 @@ from ..disturbances import DISTURBANCES, RATE, Footage
 from ..near_layers import smooth_noise
 from ..robustness import decode, encode
 from .paths import RADIUS_PX, affine_maps, camera_path, log_uniform, wander
-from .things import ABSTRACT_SHOTS, CLOSE_SHOTS, HARD_SHOTS, OUTLINED_SHOTS, RARE_SHOTS, RIDERS, THINGS
+from .things import (
+    ABSTRACT_SHOTS,
+    CLOSE_SHOTS,
+    HARD_SHOTS,
+    OUTLINED_SHOTS,
+    RARE_SHOTS,
+    RIDERS,
+    THINGS,
+    VEHICLE_SHOTS,
+    VEILED_SHOTS,
+)
 
 FRAMES = 73
 LARGE_SHOTS = 1400  # Later ones are drawn at about half the size, which is quicker, and half of them are HARD_SHOTS.
 FIRST_CLOSE_SHOT = 3100
 FIRST_ABSTRACT_SHOT = 3450  # From here on, all images are random patterns without compression, as in an animation.
 FIRST_OUTLINED_SHOT = 4350  # From here on, they are OUTLINED_SHOTS of any size, in real scenes that are often dim.
+FIRST_VEILED_SHOT = 5190  # From here on, they are VEILED_SHOTS of any size.
+FIRST_VEHICLE_SHOT = 5950  # From here on, they are VEHICLE_SHOTS of any size.
 LARGE_OUTLINED_EVERY = 4  # shots
 ABSTRACT = "abstract"
 RARE_EVERY, WALL_EVERY = 7, 9  # shots
@@ -103,7 +115,11 @@ def generate_shot(seed: int) -> Shot:
     rng, clip = np.random.default_rng(seed), SOURCE_CLIPS[seed % len(SOURCE_CLIPS)]
     is_outlined, is_abstract = seed >= FIRST_OUTLINED_SHOT, FIRST_ABSTRACT_SHOT <= seed < FIRST_OUTLINED_SHOT
     is_small = seed >= LARGE_SHOTS and not (is_outlined and seed % LARGE_OUTLINED_EVERY == 0)
-    if is_outlined:
+    if seed >= FIRST_VEILED_SHOT:
+        situations = VEILED_SHOTS if seed < FIRST_VEHICLE_SHOT else VEHICLE_SHOTS
+        kind, names = situations[seed % len(situations)]
+        images, camera, flow = _recorded_scene(clip, rng) if kind == "recorded" else _generated_scene(clip, rng, kind)
+    elif is_outlined:
         kind, names = OUTLINED_SHOTS[seed % len(OUTLINED_SHOTS)]
         images, camera, flow = _recorded_scene(clip, rng) if kind == "recorded" else _dim_scene(clip, rng, kind)
     elif is_abstract:

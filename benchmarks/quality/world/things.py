@@ -434,3 +434,16 @@ OUTLINED_SHOTS: tuple[tuple[str, list[str]], ...] = (
 )
 """Things that often have more corners than the scene, so that their outline and the way they move must tell them from
 it, and the riders that resemble them."""
+VEILED_SHOTS: tuple[tuple[str, list[str]], ...] = (
+    *((camera, [thing]) for camera in ("braced", "braced", "hand", "tripod") for thing in ("caustics", "net")),
+    *((camera, ["dirty glass"]) for camera in ("braced", "hand", "tripod")),
+    *(("recorded", [thing]) for thing in ("caustics", "net")),
+    *((camera, [thing]) for camera in ("tripod", "braced") for thing in ("foliage", "plants", "crowd")),
+)
+"""Things that are spread thinly over the whole scene, and are all that can be tracked where it is plain; and things in
+the scene that are scattered like them."""
+VEHICLE_SHOTS: tuple[tuple[str, list[str]], ...] = (
+    *((camera, ["windscreen"]) for camera in ("braced", "braced", "braced", "hand", "stand", "recorded")),
+    ("braced", ["cockpit"]),
+)
+"""Views from a vehicle that does not travel, which resemble a tripod before something large."""

@@ -115,7 +115,7 @@ class CameraEstimator:
         if view.assignment is not None:
             self._layers.exclude(view.assignment.foreground)
             ambiguity = 0.0 if self._is_scene_given else view.assignment.ambiguity
-            frame = replace(frame, ambiguity=ambiguity, rattle=view.assignment.rattle)
+            frame = replace(frame, ambiguity=ambiguity, rattle=view.assignment.rattle, screen=view.assignment.screen)
         matches, cell = weighted_matches(previous.corners, view.matches, self._parameters)
         if view.assignment is not None and self._key_frames is not None:
             # A locked view shows every drift, so a mover may not measure the acceleration either.

@@ -33,6 +33,8 @@ from stabilize.motion.fitting.smoother import HOMOGRAPHY_ENTRIES, OffsetSmoother
 from stabilize.motion.layers.model import Index, LayerEvidence, LayerModel
 from stabilize.motion.parameters import MotionParameters
 
+STEADINESS_MIN = 1e-3  # Every match keeps some weight, so that no mean divides by zero.
+
 
 @dataclass(frozen=True, slots=True)
 class TrackedPair:
@@ -99,6 +101,7 @@ class PairEstimator:
             The reference motion, and its row term (rows, cols, 2) if the sensor vibrates.
             None if both fits have failed.
         """
+        pair = self._discount_swaying(pair)
         fits = self._fit_pair(pair)
         self.direct_fit = fits.direct_fit
         self._update_smoother(pair, fits)
@@ -161,7 +164,7 @@ class PairEstimator:
             return None
         cell = pair.cell[is_continued]
         # A vehicle, snow or the ground in parallax keeps its velocity, so it shows the camera's acceleration as well.
-        other_weight = self._parameters.steady_weight * self._steadiness(pair, is_continued)
+        other_weight = self._parameters.steady_weight
         vote = weight * (layers.background[cell] ** 2 + other_weight / 2)
 
         # The change is fitted like a motion, as matches from each point to that point plus its change. It is the
@@ -174,18 +177,19 @@ class PairEstimator:
         fit = self._fitter.fit(changes, vote, mesh_weight)
         return fit if fit is not None and self._has_consensus(fit, weight) else None
 
-    def _steadiness(self, pair: TrackedPair, is_continued: NDArray[np.bool_]) -> Float | float:
-        """Return from 0 to 1 how far each continued track may be assumed to keep its velocity.
+    def _discount_swaying(self, pair: TrackedPair) -> TrackedPair:
+        """Return the pair with less weight on the matches of foreground that moves to and fro.
 
-        A screen or a swaying object does not, and may have most of the tracks. So it counts only as far as too little
-        of the background is left.
+        A screen or a swaying object shows neither the camera's motion nor its acceleration, and passes for parallax
+        whenever it reverses direction. So it counts only as far as too little of the background is left.
         """
         if pair.swaying is None:
-            return 1.0
-        swaying = pair.swaying[pair.cell]
-        background_weight = pair.matches.weight * pair.layers.rigidity(pair.cell) * (1 - swaying)
-        is_visible = np.interp(background_weight[is_continued].sum(), self._parameters.visible_weight_range, (0, 1))
-        return np.asarray(1 - is_visible * swaying[is_continued], np.float64) ** 2
+            return pair
+        matches, swaying = pair.matches, pair.swaying[pair.cell]
+        background_weight = matches.weight * pair.layers.rigidity(pair.cell) * (1 - swaying)
+        is_visible = np.interp(background_weight.sum(), self._parameters.visible_weight_range, (0, 1))
+        steadiness = np.maximum(1 - is_visible * swaying, STEADINESS_MIN)
+        return replace(pair, matches=replace(matches, weight=matches.weight * steadiness**2))
 
     def _update_smoother(self, pair: TrackedPair, fits: _PairFits) -> None:
         """Give the smoother both measurements of the pair."""

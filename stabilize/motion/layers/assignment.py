@@ -13,18 +13,21 @@ from __future__ import annotations
 from collections import deque
 from dataclasses import dataclass, field, replace
 
+import cv2
 import numpy as np
 
 from stabilize.core import Float32
 from stabilize.geometry.coherence import Gradients, coherence
 from stabilize.geometry.frame_rate import RateMeter
 from stabilize.motion.layers.cell_flow import Cells, join_steps, pair_cells
-from stabilize.motion.layers.classifier import BACKGROUND, RIDER
+from stabilize.motion.layers.classifier import BACKGROUND, MOVER, RIDER
 from stabilize.motion.layers.decision import WindowLayers, decide_layers
 from stabilize.motion.layers.overlays import overlay_regions
 from stabilize.motion.parameters import MotionParameters
 from stabilize.motion.tracking.corners import Corners
 from stabilize.motion.tracking.view import Assignment, View, without_pixels
+
+NEIGHBOURS = np.ones((3, 3), np.uint8)
 
 
 @dataclass(slots=True)
@@ -145,5 +148,11 @@ class LayerAssigner:
         foreground = 1 - probability[BACKGROUND] - pair.separated * rider * probability[RIDER]
         other = np.interp(foreground, self._thresholds.other_range, (0, 1)).astype(np.float32)
         matches = replace(view.matches, weight=view.matches.weight * (1 - rider[pair.corners.cell]))
-        assignment = Assignment(other, rider, layers.ambiguity, layers.rattle, swaying=other * layers.sway)
+        is_apart = np.interp(probability[MOVER], self._thresholds.apart_range, (0, 1)).astype(np.float32)
+        # Jello and tracking noise go to and fro too, and the classifier is unsure about them. But they have no inertia.
+        is_body = is_apart * np.maximum(layers.inertia, other)
+        swaying = (is_body * layers.sway).reshape(pair.corners.grid)
+        swaying = np.maximum(swaying, self._thresholds.outline_sway * cv2.dilate(swaying, NEIGHBOURS)).ravel()
+        screen = (is_apart * layers.sliding).reshape(pair.corners.grid)
+        assignment = Assignment(other, rider, layers.ambiguity, layers.rattle, swaying, screen)
         return replace(view, matches=matches, assignment=assignment)

@@ -23,6 +23,7 @@ from stabilize.motion.layers.riders import Separation, separate_rider
 from stabilize.motion.tracking.view import Mask
 
 BEST_FRACTION = 0.05  # The classifier is trained to take at least this fraction of the cells for background.
+SUREST_POWER = 10  # of the probability of background, which leaves out the cells that only might be
 
 
 @dataclass(frozen=True, slots=True)
@@ -42,7 +43,11 @@ class WindowLayers:
     separated: Float
     """(m,) from 0 to 1, how far the matches of each step were assigned by `layers.riders` instead of by their cells."""
     sway: Float32
-    """(c,) from 0 to 1, how clearly each cell moves to and fro against the background, instead of passing it."""
+    """(c,) from 0 to 1, how clearly each cell moves to and fro by itself, instead of passing the background."""
+    inertia: Float32
+    """(c,) from 0 to 1, how clearly that motion continues from one step to the next, unlike noise or jello."""
+    sliding: Float32
+    """(c,) from 0 to 1, how clearly each cell's layer slides through an outline that stays with the other layer."""
 
 
 def decide_layers(
@@ -98,6 +103,9 @@ def decide_layers(
     is_fixed = is_rider & (2 * np.average(np.abs(flow) < 2 * parameters.noise_px, 0, weight) > 1)
     fixed_blocks = cv2.resize(is_fixed.reshape(grid).astype(np.uint8), coherence.shape[:0:-1]) > 0
     rider_doubt = float(np.interp(min(1 - best[BACKGROUND], best[RIDER]), parameters.ambiguity_range, (0, 1)))
+    # Without a certain background, what seems to sway may be the scene.
+    is_sure = float(np.interp(best[BACKGROUND], parameters.doubt.sure_range, (0, 1)))
+    sway, inertia = _sway(steps, prior[BACKGROUND], parameters)
     return WindowLayers(
         prior,
         posterior,
@@ -105,18 +113,31 @@ def decide_layers(
         rattle=float(np.mean(is_rider & (2 * shakes > 1))),
         overlay=fixed_blocks & (np.median(coherence, axis=0) > parameters.coherence_min),
         separated=np.zeros(len(steps)) if separation is None else separation.confidence,
-        sway=_sway(steps, prior[BACKGROUND], parameters),
+        sway=is_sure * sway,
+        inertia=inertia,
+        sliding=np.interp(-graph.feature("outline_by_matches"), parameters.sliding_range, (0, 1)).astype(np.float32),
     )
 
 
-def _sway(steps: Cells, background: Float32, parameters: ClassifierParameters) -> Float32:
-    """Return `WindowLayers.sway`, given each cell's probability (c,) of background."""
-    if background.min() > 1 - parameters.other_range[0]:  # It matters only for foreground.
-        return np.zeros_like(background)
+def _sway(steps: Cells, background: Float32, parameters: ClassifierParameters) -> tuple[Float32, Float32]:
+    """Return `WindowLayers.sway` and `inertia`, given each cell's probability (c,) of background."""
+    if background.min() > 1 - parameters.apart_range[0]:  # It matters only for foreground.
+        return np.zeros_like(background), np.zeros_like(background)
     flow, weight = flow_and_weight(steps)
     relative = weight * (flow - affine_flow(flow, weight * background**3, steps.shape[1:]))
     straightness = np.abs(relative.sum(axis=0)) / (np.abs(relative).sum(axis=0) + TINY)
-    return np.asarray(np.interp(straightness, parameters.straightness_range, (1, 0)), np.float32)
+    # Parallax goes to and fro as well, but in step with the camera, and hardly further than the scene moves.
+    surest = weight * (background / background.max()) ** SUREST_POWER
+    camera_flow = weight * np.average(flow, 1, surest, keepdims=True)
+    # Each step has the same say, so that a few wrong matches do not decide.
+    norms = np.abs(relative) * np.maximum(np.abs(relative), np.abs(camera_flow))
+    correlation = np.abs(np.average(relative * camera_flow.conj() / (norms + TINY**2), 0, weight))
+    reverses = np.interp(straightness, parameters.straightness_range, (1, 0))
+    sway = reverses * np.interp(correlation, parameters.parallax_range, (1, 0))
+    direction = relative / (np.abs(relative) + TINY)
+    mean_cosine = np.average((direction[1:] * direction[:-1].conj()).real, 0, weight[1:] * weight[:-1])
+    inertia = np.interp(mean_cosine, parameters.inertia_range, (0, 1))
+    return sway.astype(np.float32), inertia.astype(np.float32)
 
 
 def _apply_separation(prior: Float32, posterior: Float32, separation: Separation, flow: Flow) -> Float32:

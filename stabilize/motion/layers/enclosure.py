@@ -1,7 +1,8 @@
 """Describe which of a window's two main layers encloses the other, and with which of them their outline moves.
 
 An outline belongs to the layer in front. A screen or a window is enclosed, and its outline stays with the surround,
-whereas an object carries its outline along. These are features for `layers.classifier`, not decisions.
+whereas an object carries its outline along. A *veil*, such as a net or caustics, has no outline: it has the sharp
+detail of its cells, but their shading moves with the scene. These are features for `layers.classifier`, not decisions.
 
 There are m steps (`layers.cell_flow`) and c cells, and lengths are pixels of the analysed frames. A *side* is 1 for the
 first layer, -1 for the second one, and 0 where that is not known.
@@ -21,6 +22,8 @@ RELATIVE_DISTINCT = 0.1  # fraction of the flow that is added to that, because p
 WEIGHT_MIN = 0.01  # mean weight of the matches at which a cell's side is half known
 # Evidence, as a sum of squares, that halves a result. That of the matches is in sides, the other in gray levels.
 MATCH_EVIDENCE, SHADING_EVIDENCE = 2.0, 20.0
+SHADING_NOISE = 0.5  # gray levels by which the blurred image changes without any motion
+VEIL_EVIDENCE = 0.01  # mean fraction of such a change that must be predicted for half of the result
 
 
 def describe_enclosure(steps: Cells, first: Flow) -> dict[str, Float32]:
@@ -45,7 +48,8 @@ def describe_enclosure(steps: Cells, first: Flow) -> dict[str, Float32]:
     normal = _gradient(side_map).ravel()
 
     by_matches = _outline_by_matches(match_side, match_weight, normal, midway, half_difference)
-    by_shading = _outline_by_shading(steps, normal, midway, half_difference)
+    shading = _shading_changes(steps["level"], steps["change"], midway, half_difference)
+    by_shading = _outline_by_shading(shading, normal, half_difference)
     across, down = (_enclosure(side_map, axis) for axis in (1, 0))
     is_first = side > 0
     return {
@@ -57,6 +61,7 @@ def describe_enclosure(steps: Cells, first: Flow) -> dict[str, Float32]:
         "edge_contact": side * _edge_side(side_map),
         "rectangularity": np.abs(side) * np.where(is_first, _rectangularity(side_map), _rectangularity(-side_map)),
         "shake_containment": side * _containment(midway, half_difference, match_weight),
+        **_describe_veil(steps, side, sums[1], midway, half_difference),
     }
 
 
@@ -77,16 +82,53 @@ def _outline_by_matches(side: Float32, weight: Float32, normal: Flow, midway: Fl
     return _regress(observed + by_midway, -by_half, weight, MATCH_EVIDENCE)
 
 
-def _outline_by_shading(steps: Cells, normal: Flow, midway: Flow, half_difference: Flow) -> float:
-    """Return the same side from the brightness constancy of the cells on the outline."""
-    change = steps["change"].reshape(midway.shape)
-    midway_level = np.asarray(steps["level"] + steps["change"] / 2, np.float32)
-    gradient = _gradient(midway_level).reshape(midway.shape)
+def _shading_changes(level: Float32, change: Float32, midway: Flow, half_difference: Flow) -> tuple[Float32, Float32]:
+    """Return the residual brightness change (m, c) after compensating `midway`, and the first layer's prediction of it.
+
+    This is brightness constancy (Horn and Schunck 1981) in gray levels (m, rows, cols). The second layer predicts the
+    opposite.
+    """
+    gradient = _gradient(np.asarray(level + change / 2, np.float32)).reshape(midway.shape)
     by_midway, by_half = ((gradient.conj() * one).real for one in (midway, half_difference))
+    return change.reshape(midway.shape) + by_midway, -by_half
+
+
+def _outline_by_shading(shading: tuple[Float32, Float32], normal: Flow, half_difference: Flow) -> float:
+    """Return the same side from the `_shading_changes` of the cells on the outline."""
     is_outline = (CELL_PX * np.abs(normal)) ** 2
     # A step in which a layer moves far would outweigh all others, and the test is not linear there.
     weight = is_outline / (1 + np.abs(half_difference) ** 2)
-    return _regress(change + by_midway, -by_half, weight, SHADING_EVIDENCE)
+    return _regress(*shading, weight, SHADING_EVIDENCE)
+
+
+def _describe_veil(
+    steps: Cells, side: Float32, side_weight: Float32, midway: Flow, half_difference: Flow
+) -> dict[str, Float32]:
+    """Return how far the blurred image moves with each cell's layer: near the cell, in that layer, and in the other.
+
+    For an opaque layer, these are 1, 1 and -1. For a veil, all are -1, and for the scene behind it, all are 1.
+    """
+    observed, predicted = _shading_changes(
+        blur_cells(steps["level"]), blur_cells(steps["change"]), midway, half_difference
+    )
+    # Every step of a cell has a limited say, because light that changes by itself fits neither layer.
+    weight = 1 / (observed**2 + predicted**2 + SHADING_NOISE**2)
+    sums = np.array([(weight * predicted * one).mean(axis=0) for one in (observed, predicted)], np.float32)
+    nearby, nearby_evidence = blur_cells(sums.reshape(2, *steps.shape[1:])).reshape(2, -1)
+
+    membership = side_weight * np.array([side, -side]).clip(0)
+    membership /= membership.sum(axis=1, keepdims=True) + TINY
+    total, evidence = sums @ membership.T
+    in_layer = total / (evidence + VEIL_EVIDENCE)
+    # A veil shares its cells with the scene, so they change sides.
+    purity = membership @ np.abs(side)
+    own = np.where(side > 0, 0, 1)
+    return {
+        "nearby_shading_agreement": side * (nearby / (nearby_evidence + VEIL_EVIDENCE)).clip(-1, 1),
+        "layer_shading_agreement": side * in_layer.clip(-1, 1)[own],
+        "other_shading_agreement": side * in_layer.clip(-1, 1)[1 - own],
+        "relative_purity": side * (purity[0] - purity[1]),
+    }
 
 
 def _regress(observed: Float32, predicted: Float32, weight: Float32, evidence: float) -> float:

@@ -101,6 +101,11 @@ FEATURE_NAMES = (
     "edge_contact",
     "rectangularity",
     "shake_containment",
+    # Whether its layer is a veil, or the scene behind one: see `layers.enclosure`.
+    "nearby_shading_agreement",
+    "layer_shading_agreement",
+    "other_shading_agreement",
+    "relative_purity",
 )
 Features = dict[str, Float32]
 """Some features (c,), by their names in FEATURE_NAMES."""

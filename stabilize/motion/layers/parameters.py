@@ -102,6 +102,10 @@ class ClassifierParameters:
     """Probabilities of a rider between which a match loses its weight."""
     other_range: tuple[float, float] = (0.7, 1.0)
     """Probabilities of not being background between which a match ceases to count as such."""
+    apart_range: tuple[float, float] = field(default=(0.15, 0.4), kw_only=True)
+    """Probabilities of a mover between which a match that sways or shows a screen loses its weight."""
+    outline_sway: float = field(default=0.5, kw_only=True)
+    """Fraction of that loss which the neighbouring cells share, because their tracking windows may see both layers."""
     best_odds_min: float = 4.0
     """Odds of background to which the most probable cells are raised, and all others by the same factor."""
     background_weight_min: float = field(default=12.0, kw_only=True)
@@ -114,6 +118,14 @@ class ClassifierParameters:
     """Those of the shaking layer instead, if the user or a gyro log says that the scene shakes."""
     straightness_range: tuple[float, float] = field(default=(0.6, 0.85), kw_only=True)
     """Ratios of a mover's travel to the length of its path between which it ceases to sway. A train has almost 1."""
+    parallax_range: tuple[float, float] = field(default=(0.25, 0.5), kw_only=True)
+    """Correlations of its relative motion with the camera's motion, between which it ceases to sway by itself."""
+    inertia_range: tuple[float, float] = field(default=(0.55, 0.75), kw_only=True)
+    """Mean cosines between its directions in consecutive steps, between which it ceases to resemble noise.
+    Noise has 0, the jello of a vibrating sensor about 0.35, and plants in the wind 0.8."""
+    sliding_range: tuple[float, float] = field(default=(0.5, 0.7), kw_only=True)
+    """Certainties that a layer's outline stays with its surround, between which it becomes a screen, and no subject.
+    A screen has 0.7 to 0.9. An animal whose outline changes rarely has more than 0.4."""
     coherence_min: float = 0.25
     """Gradient coherence from which a rider is an overlay. Text of 30 % opacity has 0.3 to 0.8."""
     riders: RiderParameters = field(default_factory=RiderParameters, kw_only=True)

@@ -4,6 +4,7 @@ Two motions are held against each other in every pair: the camera's, and that of
 from frame to frame. Cells of the picture that move with the group gain belief, and take it along as the group moves.
 The believed region is a candidate until `layers.candidate` confirms it; then it counts from where it first appeared.
 Matches that stand still in the frame while the camera moves (text, dirt, the sensor's pattern) belong to neither.
+Nor does the image on a screen: its outline stays in the scene, so following it would only move the scene.
 
 The foreground of the camera fit is no guide to a subject: an empty corridor can have more of it than a shot that
 follows a cat.
@@ -73,6 +74,10 @@ class SubjectFollower:
             self._cells[:], self._region[:] = 0, False
         if not motion.measured or matches is None:
             return replace(frame, followed=self._followed(NOTHING.step, 0.0))
+        if frame.screen is not None:
+            points = matches.prev_unit.astype(np.float64)
+            on_screen = frame.screen[cells_of(points, frame.screen.shape, self._half_extent)]
+            matches = replace(matches, weight=matches.weight * (1 - on_screen))
         followed = self._advance(motion, frame.row_term, matches, (frame.pts - before) * self._time_base)
         return replace(frame, followed=followed)
 

@@ -46,6 +46,8 @@ class Assignment:
     """Fraction of the frame that riders cover which move in it, unlike an overlay."""
     swaying: Float32 | None = None
     """(rows * cols,) how clearly a match shows foreground that moves to and fro, from 0 to 1."""
+    screen: Float32 | None = None
+    """(rows, cols) how clearly a cell shows a screen or a window in the scene, from 0 to 1."""
 
 
 @dataclass(frozen=True, slots=True)

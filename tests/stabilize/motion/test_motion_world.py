@@ -7,6 +7,7 @@ import numpy as np
 import pytest
 
 from stabilize.core import FrameGeometry
+from stabilize.geometry.visual_motion import moved_points
 from stabilize.motion.estimate import estimate_motion
 from stabilize.motion.layers.assignment import LayerAssigner
 from stabilize.motion.parameters import PARAMETERS
@@ -103,6 +104,26 @@ def test_a_screen_with_most_of_the_corners_is_not_the_world(camera, video):
     frames, _ = film(lambda time_s: camera(time_s) + video(time_s), camera, PAGE)
     steps = np.diff(camera(np.arange(len(frames))[:, None] / 30), axis=0)
     assert errors_px(frames, steps).max() < 0.4
+
+
+def test_a_screen_is_no_subject_but_an_object_that_moves_like_its_image_is():
+    def follow(time_s):
+        return sway(time_s) + slow_pan(time_s)
+
+    is_inside = (np.abs(X / WIDTH - 0.5) < 0.2) & (np.abs(Y / HEIGHT - 0.5) < 0.3)
+    videos = film(follow, sway, ~is_inside)[0], film(sway, follow, is_inside)[0]
+    geometry = FrameGeometry(WIDTH, HEIGHT)
+    screen, thing = (estimate_motion(enumerate(one), geometry, Fraction(1, 30), MotionConfig()) for one in videos)
+    assert screen.subject is None
+    assert thing.subject.share.max() > 0.1
+
+
+def test_slowly_swaying_plants_do_not_bend_the_still_scene_above_them():
+    frames, _ = film(still, lambda time_s: np.sin(5 * time_s) * (3, 0), Y > 0.6 * HEIGHT)
+    motion = estimate_motion(enumerate(frames), FrameGeometry(WIDTH, HEIGHT), Fraction(1, 30), MotionConfig())
+    above = np.tile([[-0.5, -0.1], [0, -0.1], [0.5, -0.1]], (len(frames) - 1, 1, 1))
+    displacement_px = np.cumsum(moved_points(motion, slice(None), above) - above, axis=0) * WIDTH / 2
+    assert np.ptp(displacement_px, axis=0).max() < 0.3  # the plants move by 6 px
 
 
 @pytest.mark.parametrize("rate", [5, 20])
