@@ -62,7 +62,7 @@ class RenderConfig(Settings):
             "Resampling kernel of the warp.",
             "--interpolation",
             metavar="KERNEL",
-            choices={"bilinear": "fast and soft", "bicubic": "sharp", "lanczos": "sharpest, but much slower"},
+            choices={"bilinear": "fast and soft", "bicubic": "sharp", "lanczos": "sharpest, but slower"},
         ),
     ] = "bicubic"
     backend: Annotated[

@@ -1,7 +1,7 @@
 """Sub-pixel sampling of one plane; each interpolation method is a function in `SAMPLERS`.
 
 OpenCV 5's remap uses exact coordinates for LINEAR and CUBIC, but rounds those of LANCZOS4 to 1/32 px. The lanczos
-sampler therefore doubles the plane with the Lanczos kernel, at whose fixed quarter-pixel phases nothing is rounded, and
+sampler therefore doubles the plane with the Lanczos kernel, at whose fixed half-pixel phase nothing is rounded, and
 reads the result with the exact cubic one.
 """
 
@@ -19,6 +19,9 @@ from stabilize.video.frame import Plane
 
 HAS_EXACT_REMAP = int(cv2.getVersionMajor()) >= 5  # OpenCV 4 rounds all coordinates to 1/32 of a sample
 BAND_SAMPLES = 1 << 15  # a map of this size stays in a core's cache until it is read, and BLAS starts no threads
+_LANCZOS_4 = np.sinc(np.arange(-3.5, 4)) * np.sinc(np.arange(-3.5, 4) / 4)
+HALF_PIXEL_TAPS = (_LANCZOS_4 / _LANCZOS_4.sum()).astype(np.float32)[:, None]
+"""(8, 1) weights of the samples from -3 to 4 for the position 0.5."""
 
 
 class Band(NamedTuple):
@@ -95,10 +98,20 @@ def bicubic(source: Plane, bands: Iterable[Band], out: Plane) -> None:
 
 
 def lanczos(source: Plane, bands: Iterable[Band], out: Plane) -> None:
-    """Sample with the Lanczos kernel, which is the sharpest and about four times as slow as bicubic."""
-    upsampled = cv2.resize(source, (source.shape[1] * 2, source.shape[0] * 2), interpolation=cv2.INTER_LANCZOS4)
+    """Sample with the Lanczos kernel, the sharpest. It takes 1.5 times as long as bicubic, and 3 times above 8 bits."""
+    doubled = _double(source)
     for rows, x, y in bands:
-        _remap(upsampled, x * 2 + np.float32(0.5), y * 2 + np.float32(0.5), out[rows], cv2.INTER_CUBIC)
+        _remap(doubled, 2 * x, 2 * y, out[rows], cv2.INTER_CUBIC)
+
+
+def _double(source: Plane) -> Plane:
+    """Return the plane with a Lanczos sample after each row and column. `cv2.resize` is slower at 8 bits."""
+    height, width, *channels = source.shape
+    doubled = np.empty((2 * height, 2 * width, *channels), source.dtype)
+    between_columns = cv2.filter2D(source, -1, HALF_PIXEL_TAPS.T, anchor=(3, 0), borderType=cv2.BORDER_REPLICATE)
+    wide = doubled[::2] = cv2.merge([source, between_columns]).reshape(height, 2 * width, *channels)
+    doubled[1::2] = cv2.filter2D(wide, -1, HALF_PIXEL_TAPS, anchor=(0, 3), borderType=cv2.BORDER_REPLICATE)
+    return doubled
 
 
 SAMPLERS: dict[str, Sampler] = {"bilinear": bilinear, "bicubic": bicubic, "lanczos": lanczos}
