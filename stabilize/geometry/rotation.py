@@ -28,6 +28,7 @@ MIDDLE_BAND = BANDS // 2
 SHUTTER_ITERATIONS = 3  # fixed-point iterations that find the scan line on which a ray is imaged
 ROTVEC_RAD_MAX = 4.0  # largest valid component of a rotation vector: pi, with room for rounding
 LENS_SHIFT_UNITS_MAX = 1.0  # largest valid image shift by optical stabilisation (OIS)
+IN_USE_WEIGHT = 0.5  # weight in a frame above which the log counts as used there
 # The fields of `CameraRotation` that have a row for each frame.
 FRAME_ARRAYS = ("orientation", "line_turn", "line_shift", "known", "wobble", "agreement", "capture_s")
 
@@ -135,7 +136,7 @@ class CameraRotation:
     @property
     def in_use(self) -> NDArray[np.bool_]:
         """(n,) whether each frame's weight is above 0.5."""
-        return np.asarray(self.weight > 0.5)
+        return np.asarray(self.weight > IN_USE_WEIGHT)
 
     def project(self, frames: slice, rays: Float) -> Float:
         """Project rays to the input frames, with rolling shutter, optical stabilisation and wobble.

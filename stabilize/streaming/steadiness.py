@@ -127,7 +127,10 @@ class Steadiness:
 
 
 def _motion_of(segment: Segment, time_base: Fraction) -> Motion:
-    """Return the motion between the frames of a segment, without matches and subject."""
+    """Return the motion between the frames of a segment, without matches and subject.
+
+    `motion.records` would put it into temporary files, which live video does without.
+    """
     later = segment.frames[1:]
     pairs = [frame.motion for frame in later if frame.motion is not None]
     mesh_shape = pairs[0].mesh.shape if pairs else segment.warps[0].wobble.shape

@@ -8,7 +8,7 @@ from itertools import islice
 import numpy as np
 
 from stabilize.fusion.gyro.rotation_fields import RotationFields
-from stabilize.geometry.rotation import BANDS, LENS_SHIFT_UNITS_MAX, MIDDLE_BAND, CameraRotation
+from stabilize.geometry.rotation import BANDS, IN_USE_WEIGHT, LENS_SHIFT_UNITS_MAX, MIDDLE_BAND, CameraRotation
 from stabilize.gyro.timing import FrameStamps
 from stabilize.motion.fitting.mesh import mesh_shape
 from stabilize.motion.observation import FrameMotion
@@ -57,7 +57,7 @@ class LiveRotation:
 
     def is_in_use(self, index: int) -> bool:
         """Whether the log has most of the weight in a frame that has been added, as in `CameraRotation.in_use`."""
-        return self._weights[index - self._first] > 1 / 2
+        return self._weights[index - self._first] > IN_USE_WEIGHT
 
     def forget_before(self, index: int) -> None:
         """Drop earlier frames, which must have been added."""
