@@ -34,7 +34,7 @@ CAMERA = ClipSpec(
 )
 
 
-def virtual_view(image: np.ndarray, time_s: float, camera: ClipSpec = CAMERA) -> np.ndarray:
+def virtual_view(image: np.ndarray, time_s: float, camera: ClipSpec) -> np.ndarray:
     """Return what the virtual camera sees of an image. Each row has its own rotation and lens shift."""
     row_times_s = line_times(camera, time_s)
     xy_px = np.dstack(np.meshgrid(np.arange(camera.width), np.arange(camera.height))).astype(float)

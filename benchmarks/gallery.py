@@ -26,6 +26,7 @@ from stabilize.files.writing import write_bytes, write_text
 from .arguments import make_parser
 from .footage import write_phone_clip
 from .hold_image import hold_image
+from .labels import draw_label
 from .stage_image import stage_image
 
 ROOT = Path(__file__).parents[1]
@@ -81,9 +82,7 @@ def labelled_frames(file: Path, label: str, rate_hz: int, width: int) -> Iterato
                 image = np.full((height, width, 3), 255, np.uint8)
                 shown = image[(height - h) // 2 :, (width - w) // 2 :][:h, :w]
                 shown[:] = cv2.resize(frame.to_ndarray(format="rgb24"), (w, h), interpolation=cv2.INTER_AREA)
-                (text_width, _), _ = cv2.getTextSize(label, cv2.FONT_HERSHEY_SIMPLEX, 0.6, 1)
-                image[6:32, 6 : text_width + 22] = 24
-                cv2.putText(image, label, (14, 25), cv2.FONT_HERSHEY_SIMPLEX, 0.6, (255, 255, 255), 1, cv2.LINE_AA)
+                draw_label(image, label)
                 yield image
                 due_s += 1 / rate_hz
 

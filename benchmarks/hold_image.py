@@ -12,6 +12,7 @@ from samples import CameraMotion, ClipSpec, Lens
 
 from . import peers
 from .footage import film_photograph
+from .labels import draw_label
 from .peers import FFMPEG, Encoder
 
 WIDE_CAMERA = ClipSpec(
@@ -39,9 +40,7 @@ def column(video: Path, label: str) -> np.ndarray:
     corner_height, corner_width = (round(CORNER_FRACTION * side) for side in mean.shape[:2])
     whole = cv2.resize(mean, PANEL_PX, interpolation=cv2.INTER_AREA)
     corner = cv2.resize(mean[-corner_height:, :corner_width], PANEL_PX, interpolation=cv2.INTER_CUBIC)
-    (text_width, _), _ = cv2.getTextSize(label, cv2.FONT_HERSHEY_SIMPLEX, 0.6, 1)
-    whole[6:32, 6 : text_width + 22] = 24
-    cv2.putText(whole, label, (14, 25), cv2.FONT_HERSHEY_SIMPLEX, 0.6, (255, 255, 255), 1, cv2.LINE_AA)
+    draw_label(whole, label)
     return np.vstack([whole, np.full_like(whole[:GAP_PX], 255), corner])
 
 
