@@ -124,7 +124,12 @@ class LayerAssigner:
         steps = join_steps([pair.cells for pair in self._pairs], self._stride)
         # The separation concerns the matches of this window, which live video has already passed on.
         layers = self.latest = decide_layers(
-            steps, np.array(self._coherence), self._scene_shakes, self._thresholds, separates_riders=not self._live
+            steps,
+            np.array(self._coherence),
+            self._scene_shakes,
+            self._thresholds,
+            separates_riders=not self._live,
+            previous=self.latest,
         )
         self._decided_count = self._pair_count
         for index, pair in enumerate(self._pairs):
@@ -153,6 +158,7 @@ class LayerAssigner:
         is_body = is_apart * np.maximum(layers.inertia, other)
         swaying = (is_body * layers.sway).reshape(pair.corners.grid)
         swaying = np.maximum(swaying, self._thresholds.outline_sway * cv2.dilate(swaying, NEIGHBOURS)).ravel()
-        screen = (is_apart * layers.sliding).reshape(pair.corners.grid)
+        # The cells on a screen's outline belong to neither layer clearly, but would be enough for a subject.
+        screen = cv2.dilate((is_apart * layers.sliding).reshape(pair.corners.grid), NEIGHBOURS)
         assignment = Assignment(other, rider, layers.ambiguity, layers.rattle, swaying, screen)
         return replace(view, matches=matches, assignment=assignment)

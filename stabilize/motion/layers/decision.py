@@ -57,10 +57,12 @@ def decide_layers(
     parameters: ClassifierParameters,
     *,
     separates_riders: bool = True,
+    previous: WindowLayers | None = None,
 ) -> WindowLayers:
     """Classify steps (m, rows, cols) as `describe_cells` takes them. With `scene_shakes`, calm cells are riders.
 
     With `separates_riders`, `layers.riders` may assign single matches where a rider and the scene share their cells.
+    `previous` is the result of the shot's previous window.
     """
     grid = steps.shape[1:]
     flow, weight = flow_and_weight(steps)
@@ -115,8 +117,23 @@ def decide_layers(
         separated=np.zeros(len(steps)) if separation is None else separation.confidence,
         sway=is_sure * sway,
         inertia=inertia,
-        sliding=np.interp(-graph.feature("outline_by_matches"), parameters.sliding_range, (0, 1)).astype(np.float32),
+        sliding=_sliding(graph, previous, parameters),
     )
+
+
+def _sliding(graph: CellGraph, previous: WindowLayers | None, parameters: ClassifierParameters) -> Float32:
+    """Return `WindowLayers.sliding`.
+
+    While a screen's image hardly moves, a window has little evidence. So it remains a screen until that is reversed.
+    """
+    outline_stays = -graph.feature("outline_by_matches")
+    # The outline of a runner changes as if it stayed behind, but a screen also has the scene on both sides.
+    is_enclosed = np.interp(graph.feature("max_enclosure"), parameters.screen_enclosure_range, (0, 1))
+    sliding = is_enclosed * np.interp(outline_stays, parameters.sliding_range, (0, 1))
+    if previous is not None:
+        is_consistent = np.interp(outline_stays, parameters.still_sliding_range, (0, 1))
+        sliding = np.maximum(sliding, is_consistent * previous.sliding)
+    return np.asarray(sliding, np.float32)
 
 
 def _sway(steps: Cells, background: Float32, parameters: ClassifierParameters) -> tuple[Float32, Float32]:

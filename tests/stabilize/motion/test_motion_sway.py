@@ -23,7 +23,7 @@ def sway_and_inertia(relative_flow):
 @pytest.mark.parametrize(
     ("relative_flow", "expected"),
     [(2 * np.sin(0.8 * TIME), 1), (0.5 * CAMERA_FLOW, 0), (2 + 0 * TIME, 0)],
-    ids=["plants", "parallax", "train"],
+    ids=["flutter", "parallax", "train"],
 )
 def test_only_what_reverses_out_of_step_with_the_camera_sways(relative_flow, expected):
     assert sway_and_inertia(relative_flow)[0] == pytest.approx(expected, abs=0.05)

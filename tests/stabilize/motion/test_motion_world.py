@@ -111,7 +111,7 @@ def test_a_screen_is_no_subject_but_an_object_that_moves_like_its_image_is():
         return sway(time_s) + slow_pan(time_s)
 
     is_inside = (np.abs(X / WIDTH - 0.5) < 0.2) & (np.abs(Y / HEIGHT - 0.5) < 0.3)
-    videos = film(follow, sway, ~is_inside)[0], film(sway, follow, is_inside)[0]
+    videos = film(follow, sway, ~is_inside, seconds=5)[0], film(sway, follow, is_inside)[0]
     geometry = FrameGeometry(WIDTH, HEIGHT)
     screen, thing = (estimate_motion(enumerate(one), geometry, Fraction(1, 30), MotionConfig()) for one in videos)
     assert screen.subject is None
