@@ -23,7 +23,7 @@ from ...study import TEXT, table
 from .examples import LabelledShot, label_shot
 from .shots import RECORDED_SHOTS
 
-SHOTS = 6250
+SHOTS = 6600
 HELD_OUT = ("corridor", "deer", "kitchen")
 
 

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Callable
 from dataclasses import dataclass, replace
 from functools import cache
 from itertools import product
@@ -33,6 +34,7 @@ from .things import (
     THINGS,
     VEHICLE_SHOTS,
     VEILED_SHOTS,
+    VIBRATING_SHOTS,
 )
 
 FRAMES = 73
@@ -42,6 +44,7 @@ FIRST_ABSTRACT_SHOT = 3450  # From here on, all images are random patterns witho
 FIRST_OUTLINED_SHOT = 4350  # From here on, they are OUTLINED_SHOTS of any size, in real scenes that are often dim.
 FIRST_VEILED_SHOT = 5190  # From here on, they are VEILED_SHOTS of any size.
 FIRST_VEHICLE_SHOT = 5950  # From here on, they are VEHICLE_SHOTS of any size.
+FIRST_VIBRATING_SHOT = 6250  # From here on, they are VIBRATING_SHOTS of any size.
 LARGE_OUTLINED_EVERY = 4  # shots
 ABSTRACT = "abstract"
 RARE_EVERY, WALL_EVERY = 7, 9  # shots
@@ -116,7 +119,8 @@ def generate_shot(seed: int) -> Shot:
     is_outlined, is_abstract = seed >= FIRST_OUTLINED_SHOT, FIRST_ABSTRACT_SHOT <= seed < FIRST_OUTLINED_SHOT
     is_small = seed >= LARGE_SHOTS and not (is_outlined and seed % LARGE_OUTLINED_EVERY == 0)
     if seed >= FIRST_VEILED_SHOT:
-        situations = VEILED_SHOTS if seed < FIRST_VEHICLE_SHOT else VEHICLE_SHOTS
+        later = VEHICLE_SHOTS if seed < FIRST_VIBRATING_SHOT else VIBRATING_SHOTS
+        situations = VEILED_SHOTS if seed < FIRST_VEHICLE_SHOT else later
         kind, names = situations[seed % len(situations)]
         images, camera, flow = _recorded_scene(clip, rng) if kind == "recorded" else _generated_scene(clip, rng, kind)
     elif is_outlined:
@@ -151,8 +155,9 @@ def generate_shot(seed: int) -> Shot:
                 cover = np.maximum(cover, np.not_equal(behind[::8], images[::8]).mean(axis=0))
     if seed < LARGE_SHOTS and rng.random() < 0.55:
         images, flow = _reduce(images, flow, rng.uniform(0.4, 0.8))
-    if rng.random() < (0.15 if names else 0.7):
-        images, flow = _degrade(images, flow, rng)
+    if seed >= FIRST_VIBRATING_SHOT or rng.random() < (0.15 if names else 0.7):
+        disturb = _jello if seed >= FIRST_VIBRATING_SHOT else DISTURBANCES[rng.choice(DEGRADATIONS)]
+        images, flow = _degrade(images, flow, disturb, rng)
     cover = np.asarray(cv2.resize(cover, cell_grid(*images[0].shape)[::-1], interpolation=cv2.INTER_AREA), float)
     images = images if is_abstract else _compress(images, int(rng.triangular(8, 20, 37)))
     return Shot(clip, tuple(names), images, flow, cover)
@@ -171,9 +176,23 @@ def _compress(images: list[Gray], crf: int) -> list[Gray]:
     return decode(encode(replace(Footage.of(images, [], np.zeros(0)), crf=crf), RATE))
 
 
-def _degrade(images: list[Gray], flow: Complex, rng: Generator) -> tuple[list[Gray], Complex]:
-    """Return the frames and their flow with one of the DEGRADATIONS."""
-    footage = DISTURBANCES[rng.choice(DEGRADATIONS)](Footage.of(images, images, np.zeros(0)), rng)
+def _jello(footage: Footage, rng: Generator) -> Footage:
+    """Add the vibration of a motor under a rolling shutter. With about one wave per frame, it resembles two layers."""
+    axis = int(rng.random() < 0.8)  # along which the sensor is read
+    waves, phase_per_frame = log_uniform(rng, 0.4, 3), rng.uniform(0.6, np.pi) * rng.choice([-1, 1])
+    phase_per_px = 2 * np.pi * waves / footage.images[0].shape[1 - axis]
+    peak_px = log_uniform(rng, 0.5, 3) * rng.permutation([1, rng.uniform(0, 1)])
+    phase = rng.uniform(0, 2 * np.pi, 2)
+    return footage.warped(
+        lambda points, index: peak_px * np.sin(phase_per_px * points[..., axis, None] + phase_per_frame * index + phase)
+    )
+
+
+def _degrade(
+    images: list[Gray], flow: Complex, disturb: Callable[[Footage, Generator], Footage], rng: Generator
+) -> tuple[list[Gray], Complex]:
+    """Return the frames and their flow with a disturbance."""
+    footage = disturb(Footage.of(images, images, np.zeros(0)), rng)
     centres = _cell_centres(images[0])[:, None].view(float)
     for warp in footage.warps:
         flow = flow + np.diff([warp(centres, index) @ (1, 1j) for index in range(len(images))], axis=0)

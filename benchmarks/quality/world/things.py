@@ -447,3 +447,9 @@ VEHICLE_SHOTS: tuple[tuple[str, list[str]], ...] = (
     ("braced", ["cockpit"]),
 )
 """Views from a vehicle that does not travel, which resemble a tripod before something large."""
+VIBRATING_SHOTS: tuple[tuple[str, list[str]], ...] = (
+    *((camera, []) for camera in ("tripod", "tripod", "braced", "braced", "hand", "gimbal", "recorded")),
+    *(("tripod", ["plants"]), ("braced", ["plants"]), ("hand", ["mount"])),
+    ("recorded", ["mount"]),
+)
+"""Views through a vibrating rolling shutter, whose bands of rows resemble a rattling mount, and real mounts."""

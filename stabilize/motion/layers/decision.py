@@ -17,7 +17,7 @@ from stabilize.motion.fitting.models import robust_weight
 from stabilize.motion.layers.cell_flow import TINY, Cells, Flow, affine_flow, flow_and_weight
 from stabilize.motion.layers.classifier import BACKGROUND, MOVER, RIDER, bundled_weights, classify_cells
 from stabilize.motion.layers.doubt import weigh_doubt
-from stabilize.motion.layers.features import RELATIVE_TOLERANCE, TOLERANCE_PX, describe_cells
+from stabilize.motion.layers.features import RELATIVE_TOLERANCE, TOLERANCE_PX, CellGraph, describe_cells
 from stabilize.motion.layers.parameters import ClassifierParameters
 from stabilize.motion.layers.riders import Separation, separate_rider
 from stabilize.motion.tracking.view import Mask

@@ -102,7 +102,7 @@ class ClassifierParameters:
     """Probabilities of a rider between which a match loses its weight."""
     other_range: tuple[float, float] = (0.7, 1.0)
     """Probabilities of not being background between which a match ceases to count as such."""
-    apart_range: tuple[float, float] = field(default=(0.15, 0.4), kw_only=True)
+    apart_range: tuple[float, float] = field(default=(0.18, 0.3), kw_only=True)
     """Probabilities of a mover between which a match that sways or shows a screen loses its weight."""
     outline_sway: float = field(default=0.5, kw_only=True)
     """Fraction of that loss which the neighbouring cells share, because their tracking windows may see both layers."""
