@@ -20,7 +20,7 @@ STUDIES = (
     *(f"quality.{name}" for name in ("comparison", "dvs_definitions", "published", "robustness", "online", "depth")),
     *(f"quality.{name}" for name in ("unseen", "headline", "local_warps", "ablation", "depth_ablation", "metrics")),
     *("quality.misleading_layers", "features.fill_ablation"),
-    *(f"speed.{name}" for name in ("runs", "footage", "scaling", "scoring", "stages", "long_recordings", "live")),
+    *(f"speed.{name}" for name in ("features", "runs", "scaling", "stages", "long_recordings", "live")),
     *("speed.streaming", "speed.log_only", "gyro.live"),
     *(f"gyro.{name}" for name in ("recordings", "unlogged_ois", "reading", "excerpts", "log_alone", "log_check")),
     *(f"features.{name}" for name in ("fill", "deblurring", "interpolation", "stereo", "sphere", "trajectory")),

@@ -11,6 +11,7 @@ WALK, SELFIE = ROOT / "samples/clips/walk.mp4", CLIPS / "selfie.mp4"
 DRONE = CLIPS.with_name("sphere") / "drone.mp4"
 ROADRUN, PUPPY, LAWN = (CLIPS.with_name("viewing") / f"{name}.mp4" for name in ("roadrun", "puppy", "lawn"))
 ROVER, SNOWBOARD = CLIPS / "rover.mp4", CLIPS / "snowboard.mp4"
+FOCAL_PER_WIDTH = 1500 / 1920  # that of a phone
 
 
 def scaled(clip: Path, height: int, frames: int) -> Path:
@@ -44,15 +45,22 @@ def repeated(clip: Path, minutes: float) -> Path:
     return _looped(clip, "-t", str(60 * minutes), "-c", "copy")
 
 
-def log_only_options(clip: Path) -> tuple[str, ...]:
-    """Return the options that stabilise a 1080p clip from a gyro log alone.
+def exported_log(clip: Path) -> tuple[Path, int]:
+    """Return a gyro log of a clip's visual motion, and its focal length in pixels.
 
-    The log is exported from the clip's visual motion. Any other one would add shake, which slows the encoder.
+    Any other log would add shake, which slows the encoder.
     """
-    log, focal = WORK / f"log-of-{clip.stem}.gcsv", ("--focal", "1500")
+    width = call(["ffprobe", "-v", "error", "-show_entries", "stream=width", "-of", "csv=p=0", str(clip)])
+    log, focal_px = WORK / f"log-of-{clip.stem}.gcsv", round(FOCAL_PER_WIDTH * int(width))
     if not log.exists():
-        call([sys.executable, "-m", "stabilize", "handover", str(clip), *focal, "-o", str(log)])
-    return "--flow", "none", "--gyro", str(log), "--gyro-start", "0", "--readout", "10", *focal
+        call([sys.executable, "-m", "stabilize", "handover", str(clip), "--focal", str(focal_px), "-o", str(log)])
+    return log, focal_px
+
+
+def log_only_options(clip: Path) -> tuple[str, ...]:
+    """Return the options that stabilise a clip from its `exported_log` alone."""
+    log, focal_px = exported_log(clip)
+    return "--flow", "none", "--gyro", str(log), "--gyro-start", "0", "--readout", "10", "--focal", str(focal_px)
 
 
 def _looped(clip: Path, *options: str) -> Path:

@@ -18,9 +18,8 @@ from statistics import median
 from .. import peers
 from ..arguments import make_parser
 from ..peers import CLIPS, FFMPEG, ROOT, WORK, Cost
-from ..study import TEXT, Results, Study, table
 from .inputs import SELFIE, WALK, scaled
-from .runs import ROUNDS, alternate, as_columns, describe_ratios, median_ratio, verdict
+from .runs import ROUNDS, alternate, describe_ratios, verdict
 
 STABILIZE = (sys.executable, "-m", "stabilize")
 METRICS_RATIO_MAX, SCORE_RATIO_MAX = 0.7, 0.5
@@ -94,24 +93,6 @@ def report(costs: dict[str, list[Cost]], reference: str, ratio_max: float) -> bo
         print("  not judged: the target needs --before", flush=True)
         return True
     return verdict(ratio["ours"] <= ratio_max)
-
-
-def measure_published(case: str, folder: Path) -> dict[str, dict[str, list[float]]]:
-    """Time one of `METRICS_CASES`."""
-    return as_columns(measure_metrics(METRICS_CASES[case](), folder, None, ROUNDS))
-
-
-def metrics_table(results: Results) -> str:
-    """Write the time of `metrics` relative to that of the run."""
-    rows: list[list[str | float]] = [
-        [case.removeprefix("metrics-"), median_ratio(one, "ours", "run")] for case, one in results.items()
-    ]
-    return table(
-        {"clip": TEXT, "wall time of `metrics --ref` over that of the default run that wrote its video": 2}, rows
-    )
-
-
-STUDY = Study(list(METRICS_CASES), measure_published, {"scoring": metrics_table}, timed=True)
 
 
 def main(arguments: Sequence[str]) -> int:
