@@ -159,6 +159,7 @@ class LayerAssigner:
         swaying = (is_body * layers.sway).reshape(pair.corners.grid)
         swaying = np.maximum(swaying, self._thresholds.outline_sway * cv2.dilate(swaying, NEIGHBOURS)).ravel()
         # The cells on a screen's outline belong to neither layer clearly, but would be enough for a subject.
-        screen = cv2.dilate((is_apart * layers.sliding).reshape(pair.corners.grid), NEIGHBOURS)
+        sliding = (is_apart * layers.sliding).reshape(pair.corners.grid)
+        screen = np.asarray(cv2.dilate(sliding, NEIGHBOURS), np.float32)
         assignment = Assignment(other, rider, layers.ambiguity, layers.rattle, swaying, screen)
         return replace(view, matches=matches, assignment=assignment)
