@@ -29,7 +29,7 @@ CLIPS: dict[str, Callable[[], Path]] = {
 INTERFACES = ("command", "Python", "peer")
 
 # In all arguments, {source} is the clip, {log} its gyro log, {focal} its focal length, and {folder} an empty folder.
-OUTPUT, STABILISED = "{folder}/out.mp4", "{folder}/stabilised.mp4"
+OUTPUT, STABILISED = "{folder}/out.mp4", "{folder}/{source.stem}-stabilised.mp4"
 ENCODING = {"codec": "h264", "crf": ENCODER.crf, "encoder_preset": ENCODER.preset}
 DETECT, TRANSFORM = "vidstabdetect=result={folder}/motions.trf", peers.vidstab_filter(Path("{folder}/motions.trf"))
 SIDE_BY_SIDE = f"split[input][copy];[copy]{TRANSFORM}[output];[input][output]hstack"
