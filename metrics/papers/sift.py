@@ -16,7 +16,8 @@ Matrix = NDArray[np.float64]
 RATIO_MAX = 0.7
 MATCHES_MIN = 10  # a homography needs more than this
 RANSAC_PX = 5.0
-DISTANCES_MAX = 1 << 19  # held at a time
+# Descriptors in one matrix product. For a larger one, OpenBLAS would start threads, which compete with ours.
+SOURCE_BLOCK, TARGET_BLOCK = 64, 32
 BYTES_PER_PIXEL = 240  # of the pyramids: 11 float images in each octave, from twice the size
 
 
@@ -55,11 +56,15 @@ def ratio_matches(
     about 512, so all sums are exact in float32.
     """
     nearest, distance = np.empty(len(source), np.intp), np.empty((2, len(source)), np.float32)
-    doubled, target_norms = -2 * target.T, np.square(target).sum(axis=1)
-    step = max(1, DISTANCES_MAX // len(target))
-    for start in range(0, len(source), step):
-        part = slice(start, start + step)
-        squares = source[part] @ doubled
+    padding = -len(target) % TARGET_BLOCK
+    doubled = np.pad(-2 * target, ((0, padding), (0, 0)))
+    blocks = np.ascontiguousarray(doubled.reshape(-1, TARGET_BLOCK, target.shape[1]).transpose(0, 2, 1))
+    target_norms = np.pad(np.square(target).sum(axis=1), (0, padding), constant_values=np.inf)
+    for start in range(0, len(source), SOURCE_BLOCK):
+        part = slice(start, start + SOURCE_BLOCK)
+        products = np.empty((len(source[part]), len(blocks), TARGET_BLOCK), np.float32)
+        np.matmul(source[part], blocks, out=products.transpose(1, 0, 2))
+        squares = products.reshape(len(products), -1)
         squares += target_norms
         nearest[part] = squares.argmin(axis=1)
         best = np.arange(len(squares)), nearest[part]
