@@ -66,6 +66,9 @@ COLUMN_NOISE_RATIO_MAX = 0.93  # it is selected if its noise is below this fract
 RIVAL_NOISE_RATIO_MIN = 2.0  # an offset whose noise exceeds the best fit's by this factor is not a rival
 MIRRORED_NOISE_RATIO = 1.03  # factor by which mirrored ("improper") axes must fit better than right-handed ones
 
+# OIS with a gain of 1 cancels the rotation, so with it any focal length fits a camera that travels. A fit whose focal
+# length is off its prior by more than this factor has found that false solution, and is repeated without OIS.
+FOCAL_RATIO_MAX = 30.0
 # The parameters whose estimates in-camera stabilisation would bias. They stay at their priors for such a video.
 LENS_PARAMETERS = ("log_focal", "readout_rows_s", "readout_columns_s", "k1", "blur")
 READOUTS = ("readout_rows_s", "readout_columns_s")
@@ -115,6 +118,9 @@ def synchronize(tracks: Tracks, log: GyroLog, settings: SyncSettings | None = No
         parallax = 0.0
     else:
         chosen, fit, parallax = _fit_full(chosen, coarse[best])
+        has_diverged = abs(fit.camera.log_focal - chosen.prior.mean.log_focal) > np.log(FOCAL_RATIO_MAX)
+        if fit.has_ois and chosen.may_have_ois and has_diverged:
+            chosen, fit, parallax = _fit_full(replace(problems[best], may_have_ois=False), coarse[best])
     evidence = measure_evidence(chosen.obs, chosen.log, fit, tracks.interval_s, chosen.seed.score)
     # `steadied` means unlogged stabilisation, of which a log that does not correlate with the video says nothing.
     if log.ois is not None or uncorrelated:

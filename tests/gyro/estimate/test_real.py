@@ -169,6 +169,14 @@ def test_karma_is_accepted() -> None:
     assert abs(found.offset_s) < 0.05  # one container
 
 
+@pytest.mark.exhaustive
+@pytest.mark.parametrize("seed", range(1, 4))
+def test_the_travel_of_karma_is_not_taken_for_ois_with_any_sample_of_matches(seed) -> None:
+    match = matched("gyro/karma.mp4", end_s=13)[0]
+    found = synchronize(match.tracks, match.log, SyncSettings(seed=seed))
+    assert found.accepted and found.ois_model is None
+
+
 def test_the_calm_start_of_karma_does_not_measure_its_focal_length() -> None:
     """A free fit gives 248 +- 167 px, and the whole clip 552 px."""
     video = "gyro/karma.mp4"
