@@ -232,7 +232,10 @@ def test_decoded_frames_are_released_while_a_video_is_measured(tmp_path: Path, m
 
 @pytest.mark.exhaustive
 def test_memory_grows_by_far_less_than_the_frames(clips: Path) -> None:
-    """Peak memory of a fresh process over 300 and over 1200 frames. It varies by 1 MB between runs."""
+    """Peak memory of a fresh process over 900 and over 1800 frames. It varies by 1 MB between runs.
+
+    A shorter clip would not fill one of the chunks in which the swim is fitted, whose memory is constant.
+    """
     if not Path("/proc/self/status").exists():
         pytest.skip("needs /proc")
     # VmHWM, for ru_maxrss of a child starts at its parent's
@@ -243,7 +246,7 @@ def test_memory_grows_by_far_less_than_the_frames(clips: Path) -> None:
     views = [scenes.view(scenes.similarity(i), (320, 192)) for i in range(7)]
     for view in views:
         view[:, 100:] = 128  # tracking takes its time by the corner
-    for count in (300, 1200):
+    for count in (900, 1800):
         path = scenes.write(clips / f"long{count}.mkv", (views[i % 7] for i in range(count)))
         done = subprocess.run([sys.executable, "-c", code, str(path)], capture_output=True, text=True, check=True)
         peaks.append(int(done.stdout) / 1024)
