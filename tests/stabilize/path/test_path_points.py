@@ -10,6 +10,7 @@ import pytest
 import stabilize
 from stabilize.cli.boundary import run
 from stabilize.errors import MotionError, UsageError
+from stabilize.handover.maps import output_size
 from tests.short_clips import copy_start, write_small
 
 pytestmark = [pytest.mark.slow, pytest.mark.skipif(shutil.which("ffmpeg") is None, reason="ffmpeg is not installed")]
@@ -67,7 +68,7 @@ def test_points_count_from_the_edge_of_black_bars(clips, tmp_path, options):
     path = stabilize.solve(stabilize.analyse(shaky), **options)
     assert path.geometry.bars
     stabilize.render(spot, path, tmp_path / "out.mp4", check_source=False, crf=1)
-    after = centroid(tmp_path / "out.mp4", (path.geometry.height,) * 2 if options else (192, 144))
+    after = centroid(tmp_path / "out.mp4", output_size(path) if options else (192, 144))
     assert stabilize.points_to_output(path, FRAME, centroid(spot, (192, 144))) == pytest.approx(after, abs=0.05)
 
 
