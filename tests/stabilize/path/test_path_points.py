@@ -68,7 +68,10 @@ def test_points_count_from_the_edge_of_black_bars(clips, tmp_path, options):
     path = stabilize.solve(stabilize.analyse(shaky), **options)
     assert path.geometry.bars
     stabilize.render(spot, path, tmp_path / "out.mp4", check_source=False, crf=1)
-    after = centroid(tmp_path / "out.mp4", output_size(path) if options else (192, 144))
+    size = output_size(path) if options else (192, 144)
+    if options:  # The width of a window changes in steps of 4 px.
+        assert size[1] == path.geometry.height and abs(size[0] - size[1]) <= 2
+    after = centroid(tmp_path / "out.mp4", size)
     assert stabilize.points_to_output(path, FRAME, centroid(spot, (192, 144))) == pytest.approx(after, abs=0.05)
 
 
