@@ -125,7 +125,7 @@ class ClassifierParameters:
     Noise has 0, the jello of a vibrating sensor about 0.35, and plants in the wind 0.8."""
     sliding_range: tuple[float, float] = field(default=(0.5, 0.7), kw_only=True)
     """Certainties that a layer's outline stays with its surround, between which it becomes a screen, and no subject.
-    A screen has 0.3 to 1, by how far its image moves. An animal whose outline changes rarely has more than 0.4."""
+    A screen has 0.3 to 1, by how far its image moves. A runner can have as much, but is seldom enclosed."""
     screen_enclosure_range: tuple[float, float] = field(default=(0.35, 0.6), kw_only=True)
     """The same for its enclosure by the other layer, which is above 0.65 for screens."""
     still_sliding_range: tuple[float, float] = field(default=(0.0, 0.2), kw_only=True)
