@@ -293,6 +293,8 @@ def _overfit_noise_ratio(obs: Observations) -> float:
     """Return the factor by which the translation model reduces the noise through overfitting alone.
 
     In simulations without translation, the best direction for k matches removes the fraction 1.65 / sqrt(k) of it.
+    The noise is taken over all matches, so each pair counts as often as it has matches.
     """
-    per_pair = max(float(obs.pairs.matches.mean()), MATCHES_PER_PAIR_MIN)
-    return float(1 / (1 - 1.65 / np.sqrt(per_pair)))
+    matches = np.maximum(obs.pairs.matches, MATCHES_PER_PAIR_MIN)
+    removed_fraction = np.average(1.65 / np.sqrt(matches), weights=matches)
+    return float(1 / (1 - removed_fraction))
