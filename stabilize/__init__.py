@@ -15,7 +15,7 @@ import os
 
 from stabilize.runtime.import_path import ROOT, import_lazy_loader
 
-__version__ = "0.8.0"
+__version__ = "0.9.0"
 
 # A clone keeps `gyro/` and `metrics/` beside this folder. An installation has them inside it.
 if not os.path.isdir(os.path.join(__path__[0], "gyro")):
