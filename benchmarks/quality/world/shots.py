@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from dataclasses import dataclass, replace
 from functools import cache
 from itertools import product
@@ -39,12 +39,7 @@ from .things import (
 
 FRAMES = 73
 LARGE_SHOTS = 1400  # Later ones are drawn at about half the size, which is quicker, and half of them are HARD_SHOTS.
-FIRST_CLOSE_SHOT = 3100
-FIRST_ABSTRACT_SHOT = 3450  # From here on, all images are random patterns without compression, as in an animation.
-FIRST_OUTLINED_SHOT = 4350  # From here on, they are OUTLINED_SHOTS of any size, in real scenes that are often dim.
-FIRST_VEILED_SHOT = 5190  # From here on, they are VEILED_SHOTS of any size.
-FIRST_VEHICLE_SHOT = 5950  # From here on, they are VEHICLE_SHOTS of any size.
-FIRST_VIBRATING_SHOT = 6250  # From here on, they are VIBRATING_SHOTS of any size.
+FIRST_OUTLINED_SHOT = 4350  # From here on, shots have any size again.
 LARGE_OUTLINED_EVERY = 4  # shots
 ABSTRACT = "abstract"
 RARE_EVERY, WALL_EVERY = 7, 9  # shots
@@ -113,26 +108,52 @@ class Shot:
     """(rows, cols) fraction of each cell that was drawn over by things that ride with the camera."""
 
 
+@dataclass(frozen=True, slots=True)
+class Series:
+    """Shots that cycle through a list of situations."""
+
+    situations: Sequence[tuple[str, list[str]]]
+    """The kind of camera and the things in front of it."""
+    is_abstract: bool = False
+    """Whether all images are random patterns without compression, as in an animation."""
+    is_dim: bool = False
+    """Whether the scene is often dark."""
+    has_jello: bool = False
+
+
+# The series by their first shot. Earlier shots are mostly random.
+SERIES = {
+    3100: Series(CLOSE_SHOTS),
+    3450: Series(ABSTRACT_SHOTS, is_abstract=True),
+    FIRST_OUTLINED_SHOT: Series(OUTLINED_SHOTS, is_dim=True),
+    5190: Series(VEILED_SHOTS),
+    5950: Series(VEHICLE_SHOTS),
+    6250: Series(VIBRATING_SHOTS, has_jello=True),
+}
+
+
+def _series_of(seed: int) -> Series:
+    """Return the series of a shot. That of a random shot has no situations."""
+    if begun := [first for first in SERIES if first <= seed]:
+        return SERIES[max(begun)]
+    return Series(HARD_SHOTS if seed >= LARGE_SHOTS and seed % 2 else ())
+
+
 def generate_shot(seed: int) -> Shot:
     """Return the shot with this number."""
     rng, clip = np.random.default_rng(seed), SOURCE_CLIPS[seed % len(SOURCE_CLIPS)]
-    is_outlined, is_abstract = seed >= FIRST_OUTLINED_SHOT, FIRST_ABSTRACT_SHOT <= seed < FIRST_OUTLINED_SHOT
-    is_small = seed >= LARGE_SHOTS and not (is_outlined and seed % LARGE_OUTLINED_EVERY == 0)
-    if seed >= FIRST_VEILED_SHOT:
-        later = VEHICLE_SHOTS if seed < FIRST_VIBRATING_SHOT else VIBRATING_SHOTS
-        situations = VEILED_SHOTS if seed < FIRST_VEHICLE_SHOT else later
-        kind, names = situations[seed % len(situations)]
-        images, camera, flow = _recorded_scene(clip, rng) if kind == "recorded" else _generated_scene(clip, rng, kind)
-    elif is_outlined:
-        kind, names = OUTLINED_SHOTS[seed % len(OUTLINED_SHOTS)]
-        images, camera, flow = _recorded_scene(clip, rng) if kind == "recorded" else _dim_scene(clip, rng, kind)
-    elif is_abstract:
-        clip, (kind, names) = ABSTRACT, ABSTRACT_SHOTS[seed % len(ABSTRACT_SHOTS)]
-        images, camera, flow = _film(_stills(clip)[rng.integers(len(_stills(clip)))], camera_path(FRAMES, rng, kind))
-    elif (is_small and seed % 2) or seed >= FIRST_CLOSE_SHOT:
-        situations = HARD_SHOTS if seed < FIRST_CLOSE_SHOT else CLOSE_SHOTS
-        kind, names = situations[seed % len(situations)]
-        images, camera, flow = _recorded_scene(clip, rng) if kind == "recorded" else _generated_scene(clip, rng, kind)
+    series = _series_of(seed)
+    is_abstract = series.is_abstract
+    is_small = seed >= LARGE_SHOTS and not (seed >= FIRST_OUTLINED_SHOT and seed % LARGE_OUTLINED_EVERY == 0)
+    if series.situations:
+        kind, names = series.situations[seed % len(series.situations)]
+        if is_abstract:
+            clip, patterns = ABSTRACT, _stills(ABSTRACT)
+            images, camera, flow = _film(patterns[rng.integers(len(patterns))], camera_path(FRAMES, rng, kind))
+        elif kind == "recorded":
+            images, camera, flow = _recorded_scene(clip, rng)
+        else:
+            images, camera, flow = (_dim_scene if series.is_dim else _generated_scene)(clip, rng, kind)
     elif seed % RARE_EVERY:
         frequency = np.array([entry[1] for entry in THINGS.values()])
         count = 1 + (rng.random() < 0.2)
@@ -155,8 +176,8 @@ def generate_shot(seed: int) -> Shot:
                 cover = np.maximum(cover, np.not_equal(behind[::8], images[::8]).mean(axis=0))
     if seed < LARGE_SHOTS and rng.random() < 0.55:
         images, flow = _reduce(images, flow, rng.uniform(0.4, 0.8))
-    if seed >= FIRST_VIBRATING_SHOT or rng.random() < (0.15 if names else 0.7):
-        disturb = _jello if seed >= FIRST_VIBRATING_SHOT else DISTURBANCES[rng.choice(DEGRADATIONS)]
+    if series.has_jello or rng.random() < (0.15 if names else 0.7):
+        disturb = _jello if series.has_jello else DISTURBANCES[rng.choice(DEGRADATIONS)]
         images, flow = _degrade(images, flow, disturb, rng)
     cover = np.asarray(cv2.resize(cover, cell_grid(*images[0].shape)[::-1], interpolation=cv2.INTER_AREA), float)
     images = images if is_abstract else _compress(images, int(rng.triangular(8, 20, 37)))
