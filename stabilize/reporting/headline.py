@@ -43,7 +43,7 @@ def headline(figures: Report | Evidence) -> str:
     if text != ALREADY_STEADY and figures.subject_before and figures.subject_after:
         subject = Change(figures.subject_before.shift_percent, figures.subject_after.shift_percent)
         if figures.subject_before.shift_percent > SUBJECT_GAIN_MIN * figures.subject_after.shift_percent:
-            text += f", subject's shake {reduction_text(subject, RESOLVED_PERCENT)}"
+            text = f"subject's shake {reduction_text(subject, RESOLVED_PERCENT)}, background's {text}"
     return text if text == ALREADY_STEADY else f"{text} (predicted)"
 
 
