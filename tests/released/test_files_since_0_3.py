@@ -23,13 +23,14 @@ from tests.short_clips import SMALL, TWO_SECONDS, write_small
 
 RELEASES = ("5eb91fd", "ec619e2", "50b9f34", "0eb8903", "e3f5380", "329e90d", "ee8d662", "a7096bb")
 PUBLISHED = ("0eb8903", "329e90d")  # these two have another set of files
+PARTIAL = ("28773f6",)  # with only the formats that changed
 TUNED = [release for release in RELEASES if release not in PUBLISHED]  # with tuned settings, and a path of walk.mp4
 VIDEOS = {"bars_path": "bars.mp4", "sphere_path": "sphere.mp4", "ois_path": "phone.mp4", "dark_path": "dark.mp4"}
 PATHS = [file for release in RELEASES for file in saved(f"{release}/*_path.npz")]
 FIRST = SAVED / RELEASES[0]  # only this one has trained weights
 
 
-@pytest.fixture(params=RELEASES)
+@pytest.fixture(params=RELEASES + PARTIAL)
 def folder(request):
     return SAVED / request.param
 
@@ -97,7 +98,8 @@ def test_a_path_renders_its_video(file, tmp_path):
 @pytest.mark.slow
 def test_a_motion_with_bars_is_solved_and_rendered_inside_them(folder, tmp_path):
     motion, _ = load_motion(folder / "bars_analysis.npz")
-    assert motion.geometry.bars.sides == (0, 20, 0, 24) and motion.geometry.bars.rim == (0, 0, 0, 4)
+    rim_px = 2 if folder.name in PARTIAL else 4  # of the image beside the lower bar
+    assert motion.geometry.bars.sides == (0, 20, 0, 20 + rim_px) and motion.geometry.bars.rim == (0, 0, 0, rim_px)
     path = stabilize.solve(motion)
     before, after = stabilize.shake(path)
     assert after.shift_percent < 0.1 * before.shift_percent
@@ -114,6 +116,7 @@ def test_the_motion_of_a_sphere_is_solved_as_a_sphere(file):
 
 
 @pytest.mark.slow
+@pytest.mark.parametrize("folder", RELEASES, indirect=True)
 def test_a_lens_profile_gives_the_lens_of_its_path(folder, tmp_path):
     target = tmp_path / "path.npz"
     facts = header_of(folder / "lens_path.npz")["similarity"]["correction"]
@@ -163,8 +166,8 @@ def test_a_batch_continues_with_its_tuned_settings_without_overwrite():
 
 @pytest.mark.slow
 @pytest.mark.usefixtures("batch", "cached_sift", "score_in_process")
-@pytest.mark.parametrize("folder", [SAVED / release for release in (*RELEASES, "7e37de3")], ids=lambda path: path.name)
-@pytest.mark.ci_cases("5eb91fd", "329e90d", "a7096bb")
+@pytest.mark.parametrize("folder", [*RELEASES, *PARTIAL, "7e37de3"], indirect=True)
+@pytest.mark.ci_cases("5eb91fd", "329e90d", "28773f6")
 def test_scoring_continues_and_its_tables_keep_their_columns_and_keys():
     modes = sorted(file.stem for file in Path("scores").glob("*.json"))
 
@@ -199,6 +202,7 @@ def test_the_json_for_editors_keeps_its_keys_and_conventions(folder, tmp_path):
 
 
 @pytest.mark.slow
+@pytest.mark.parametrize("folder", RELEASES, indirect=True)
 def test_a_trajectory_keeps_its_columns_and_conventions(folder, tmp_path):
     assert run(["handover", str(folder / "small.mp4"), "-o", str(tmp_path / "camera.tum"), "-q"]) == 0
     stored, today = np.loadtxt(folder / "camera.tum"), np.loadtxt(tmp_path / "camera.tum")

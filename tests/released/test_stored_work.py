@@ -132,6 +132,7 @@ def test_a_motion_keeps_every_stored_array(file):
                 found = getattr(owners[owner], field) if owner in owners else getattr(motion, name)
                 np.testing.assert_array_equal(found, stored[name], name)
     assert source.sha256 == header["source"]["sha256"]
+    assert motion.has_key_frames == header.get("has_key_frames")
 
 
 def test_a_motion_of_schema_3_is_solved_with_its_subject():
