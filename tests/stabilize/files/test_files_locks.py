@@ -22,7 +22,8 @@ def refuse_locks(monkeypatch, code=errno.ENOLCK):
     def refuse(*_):
         raise OSError(code, os.strerror(code))
 
-    monkeypatch.setattr(pytest.importorskip("fcntl"), "flock", refuse)
+    fcntl = pytest.importorskip("fcntl", reason="not applicable: Windows has no flock")
+    monkeypatch.setattr(fcntl, "flock", refuse)
 
 
 def test_holders_take_turns_although_each_removes_the_file(tmp_path):
