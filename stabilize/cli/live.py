@@ -214,7 +214,7 @@ def _prepare_network(config: Config, *, shown: bool) -> None:
 
 
 def _show(passed: Passed, target: str, quiet: bool, as_json: bool) -> None:
-    from stabilize.reporting.summary import gyro_use_text, verdict
+    from stabilize.reporting.summary import gyro_use_text, measured_part_text, verdict
 
     summary = None if passed.evidence is None else verdict(passed.evidence)
     if as_json:
@@ -224,8 +224,8 @@ def _show(passed: Passed, target: str, quiet: bool, as_json: bool) -> None:
         say_json({"verdict": summary, "target": target} | facts | notes_json(passed.warnings))
     elif not quiet:
         complain(f"live: {_line(passed)}")
-        if summary:
-            complain(f"live: {summary}")
+        if passed.evidence is not None:
+            complain(f"live: {summary}{measured_part_text(passed.evidence.shake_fraction)}")
         if passed.gyro_fraction is not None:
             complain(f"live: gyro log {gyro_use_text(passed.gyro_fraction, passed.gyro_start_s)}")
 

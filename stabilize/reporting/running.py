@@ -87,7 +87,9 @@ class RunningEvidence:
         weak_frames = sum(count for reason, count in unknown_frames.items() if reason not in GAPS)
         if weak_frames >= UNTRACKED_MAX * frames or not self._measured.weight:
             return unknown_frames.most_common(1)[0][0]
-        return None
+        measurable_frames = frames - unknown_frames["short"] - unknown_frames["fast"]
+        is_mostly_measured = self._measured.weight >= (1 - UNTRACKED_MAX) * measurable_frames
+        return "interrupted" if unknown_frames["interrupted"] and not is_mostly_measured else None
 
 
 def _with_crop(earlier: Evidence, segment: Evidence, fraction: float) -> Evidence:

@@ -40,12 +40,19 @@ def test_the_crop_is_a_mean_of_all_frames_and_the_shake_an_rms_of_the_measured_o
 
 
 @pytest.mark.parametrize(
-    ("reason", "frames"), [("untracked", 100), ("imprecise", 50), ("doubtful", 20), ("ambiguous", 20)]
+    ("reason", "frames", "with_fewer"),
+    [
+        ("untracked", 100, "interrupted"),
+        ("interrupted", 51, None),
+        ("imprecise", 50, None),
+        ("doubtful", 20, None),
+        ("ambiguous", 20, None),
+    ],
 )
-def test_too_many_unmeasured_frames_leave_no_gain(reason, frames):
+def test_too_many_unmeasured_frames_leave_no_gain(reason, frames, with_fewer):
     def with_unknown(count):
         return combine((segment(1, unknown=reason), count), *[(segment(1), 1)] * (100 - count))
 
-    assert with_unknown(frames - 1).shake_unknown is None
+    assert with_unknown(frames - 1).shake_unknown == with_fewer
     assert with_unknown(frames).shake_unknown == reason and with_unknown(frames).vibration_after_px is None
     assert with_unknown(frames).shake_before == Shake(1, 0.5)
