@@ -113,7 +113,7 @@ def find_source(
     kind, _, place = name.partition(":")
     is_address = place.startswith("//") and kind != "file"
     shown = without_secrets(name) if is_address else name
-    if follow and (name == STDIN or kind in CAMERAS or is_address):
+    if follow and (name == STDIN or kind in CAMERAS or is_address or _is_named_pipe(name)):
         raise UsageError(
             Message(
                 Option("--follow"),

@@ -246,3 +246,4 @@ def test_a_named_pipe_is_read_like_standard_input(live: Live, tmp_path: Path) ->
     assert live(pipe, "-o", tmp_path / "out.mkv", *QUICK)[0] == 0
     assert _frames(tmp_path / "out.mkv") == _frames(clip)
     assert live(pipe, "-o", pipe, "--format", "mpegts")[0] not in (0, 70)  # without opening it, which would block
+    assert live(pipe, "--follow", "-o", tmp_path / "followed.mkv")[0] == 2
