@@ -22,6 +22,7 @@ BAND_SAMPLES = 1 << 15  # a map of this size stays in a core's cache until it is
 _LANCZOS_4 = np.sinc(np.arange(-3.5, 4)) * np.sinc(np.arange(-3.5, 4) / 4)
 HALF_PIXEL_TAPS = (_LANCZOS_4 / _LANCZOS_4.sum()).astype(np.float32)[:, None]
 """(8, 1) weights of the samples from -3 to 4 for the position 0.5."""
+NO_TAPS = np.ones((1, 1), np.float32)  # leaves an axis unfiltered
 
 
 class Band(NamedTuple):
@@ -108,10 +109,18 @@ def _double(source: Plane) -> Plane:
     """Return the plane with a Lanczos sample after each row and column. `cv2.resize` is slower at 8 bits."""
     height, width, *channels = source.shape
     doubled = np.empty((2 * height, 2 * width, *channels), source.dtype)
-    between_columns = cv2.filter2D(source, -1, HALF_PIXEL_TAPS.T, anchor=(3, 0), borderType=cv2.BORDER_REPLICATE)
+    between_columns = _filter(source, HALF_PIXEL_TAPS, NO_TAPS)
     wide = doubled[::2] = cv2.merge([source, between_columns]).reshape(height, 2 * width, *channels)
-    doubled[1::2] = cv2.filter2D(wide, -1, HALF_PIXEL_TAPS, anchor=(0, 3), borderType=cv2.BORDER_REPLICATE)
+    doubled[1::2] = _filter(wide, NO_TAPS, HALF_PIXEL_TAPS)
     return doubled
+
+
+def _filter(source: Plane, taps_x: Float32, taps_y: Float32) -> Plane:
+    """Apply a separable filter, by the function that is faster at the plane's bit depth."""
+    anchor, border = ((len(taps_x) - 1) // 2, (len(taps_y) - 1) // 2), cv2.BORDER_REPLICATE
+    if source.itemsize == 1:
+        return np.asarray(cv2.filter2D(source, -1, taps_y @ taps_x.T, anchor=anchor, borderType=border))
+    return np.asarray(cv2.sepFilter2D(source, -1, taps_x, taps_y, anchor=anchor, borderType=border))
 
 
 SAMPLERS: dict[str, Sampler] = {"bilinear": bilinear, "bicubic": bicubic, "lanczos": lanczos}
