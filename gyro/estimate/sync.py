@@ -67,7 +67,7 @@ RIVAL_NOISE_RATIO_MIN = 2.0  # an offset whose noise exceeds the best fit's by t
 MIRRORED_NOISE_RATIO = 1.03  # factor by which mirrored ("improper") axes must fit better than right-handed ones
 
 # OIS with a gain of 1 cancels the rotation, so with it any focal length fits a camera that travels. A fit whose focal
-# length is off its prior by more than this factor has found that false solution, and is repeated without OIS.
+# length is off its prior by more than this factor has found that false solution, so the one without OIS is used.
 FOCAL_RATIO_MAX = 30.0
 # The parameters whose estimates in-camera stabilisation would bias. They stay at their priors for such a video.
 LENS_PARAMETERS = ("log_focal", "readout_rows_s", "readout_columns_s", "k1", "blur")
@@ -118,9 +118,6 @@ def synchronize(tracks: Tracks, log: GyroLog, settings: SyncSettings | None = No
         parallax = 0.0
     else:
         chosen, fit, parallax = _fit_full(chosen, coarse[best])
-        has_diverged = abs(fit.camera.log_focal - chosen.prior.mean.log_focal) > np.log(FOCAL_RATIO_MAX)
-        if fit.has_ois and chosen.may_have_ois and has_diverged:
-            chosen, fit, parallax = _fit_full(replace(problems[best], may_have_ois=False), coarse[best])
     evidence = measure_evidence(chosen.obs, chosen.log, fit, tracks.interval_s, chosen.seed.score)
     # `steadied` means unlogged stabilisation, of which a log that does not correlate with the video says nothing.
     if log.ois is not None or uncorrelated:
@@ -242,12 +239,14 @@ def _fit_full(problem: Problem, start: Fit) -> tuple[Problem, Fit, float]:
         fit, parallax = _select_model_with_ois(sample, problem, fit)
         return problem, _select_readout_axis(problem, fit), parallax
     found = detect_ois(sample, problem, rotation_fit, fit) if problem.may_have_ois else None
-    fit, parallax = _select_model(sample, rotation_fit, fit)
     if found:
         ois_problem, ois_fit = found
-        ois_fit, ois_parallax = _select_model_with_ois(sample, ois_problem, ois_fit)
+        ois_fit, parallax = _select_model_with_ois(sample, ois_problem, ois_fit)
         if has_gain(ois_fit, 0):  # Translation can imitate a lens, so the gain must survive the choice of the model.
-            problem, fit, parallax = ois_problem, ois_fit, ois_parallax
+            ois_fit = _select_readout_axis(ois_problem, ois_fit)
+            if abs(ois_fit.camera.log_focal - problem.prior.mean.log_focal) <= np.log(FOCAL_RATIO_MAX):
+                return ois_problem, ois_fit, parallax
+    fit, parallax = _select_model(sample, rotation_fit, fit)
     return problem, _select_readout_axis(problem, fit), parallax
 
 

@@ -169,8 +169,8 @@ def test_karma_is_accepted() -> None:
     assert abs(found.offset_s) < 0.05  # one container
 
 
-@pytest.mark.exhaustive
 @pytest.mark.parametrize("seed", range(1, 4))
+@pytest.mark.ci_cases("1")
 def test_the_travel_of_karma_is_not_taken_for_ois_with_any_sample_of_matches(seed) -> None:
     match = matched("gyro/karma.mp4", end_s=13)[0]
     found = synchronize(match.tracks, match.log, SyncSettings(seed=seed))
@@ -204,7 +204,6 @@ def test_pantilt_is_accepted_at_its_true_frame_rate() -> None:
     assert match.sync.accepted and "captured at 10 frames per second, not at the stated 30" in notes[0]
 
 
-@pytest.mark.exhaustive
 def test_a_gopro_in_low_light_stores_every_image_twice() -> None:
     match, _ = matched("real_gyro/gopro/hero7_dark.LRV")
     assert match.sync.accepted and match.sync.evidence.explained_shake > 0.95
