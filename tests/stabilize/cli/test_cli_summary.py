@@ -59,7 +59,8 @@ def test_a_wide_bound_claims_neither_a_reduction_nor_an_increase() -> None:
 
 
 def test_a_subject_has_a_row_and_is_in_the_summary_if_it_was_steadied() -> None:
-    assert "subject's shake 4.0x lower" in of(subject_before=Shake(4, 0), subject_after=Shake(1, 0))
+    subject, _, background = of(subject_before=Shake(4, 0), subject_after=Shake(1, 0)).partition(", background's ")
+    assert "subject's shake 4.0x lower" in subject and background == of()
     evidence = replace(EVIDENCE, subject_before=Shake(4, 0), subject_after=Shake(3.5, 0))
     assert verdict(evidence) == of() and "subject shake" in dict(evidence_rows(evidence, "", FRAMES, 1))
 
