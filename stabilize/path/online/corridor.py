@@ -39,7 +39,7 @@ class Corridor:
         return np.minimum(np.maximum(offset, middle - slack), middle + slack)
 
 
-def within_room(corridor: Corridor | None, room: Float, width_min: float = 0.0) -> Corridor:
+def within_room(corridor: Corridor | None, room: Float, width_min: Float | float = 0.0) -> Corridor:
     """Return the part of a corridor that lies within the largest offsets `room` (k, n); without one, all of the room.
 
     A corridor at the edge of the room is widened inwards to `width_min`, or the camera's tremor would show.

@@ -84,10 +84,9 @@ class Planner:
             used=1.0 if self._turning.is_short else self._used,
             edge_gain=self._turning.edge_gain,
         )
-        usable = 1.0 if self._is_reframed or config.center else self._zoom.usable_fraction
 
         still = self._offset[:, None] + np.cumsum(moves, axis=1)  # the offsets if the output stood still
-        self._move(outlook, config, still, 1 - crop, usable=usable, corridors=(framing, horizon))
+        self._move(outlook, config, still, 1 - crop, corridors=(framing, horizon))
         scale = self._scale = 1 - crop[0]
         roll = self._offset[ROLL]
         pose = np.array([scale * np.cos(roll), scale * np.sin(roll), *self._offset[:ROLL]])
@@ -137,7 +136,6 @@ class Planner:
         still: Float,
         scale: Float,
         *,
-        usable: float,
         corridors: tuple[Corridor | None, Corridor | None],
     ) -> None:
         """Move the crop, given its offsets (3, n) in a still output and its scales (n,) in the known frames."""
@@ -145,6 +143,8 @@ class Planner:
         intervals_s = np.minimum(outlook.interval_s[outlook.position :], INTERVAL_MAX_S)
         interval_s, ahead_s = intervals_s[0], np.cumsum(intervals_s) - intervals_s[0]
         self._age_s += interval_s * bool(outlook.position)
+        is_placed = self._is_reframed or config.center
+        usable = 1.0 if is_placed else self._zoom.usable_fraction
 
         # The room of each axis in each known frame, for a roll that goes on evenly.
         upright = shift_room(self._frame, self._output, scale, np.zeros(len(scale)))
@@ -153,6 +153,10 @@ class Planner:
         coasting_roll = rolls.limit(still[ROLL:] - self._velocity[ROLL] * (interval_s + ahead_s))[0]
         room = shift_room(self._frame, self._output, scale, coasting_roll).T
         room -= np.minimum(self._reach[:, None], self._online.wobble_reserve_max * room)
+        if framing is not None and not is_placed:
+            # Removing shake outranks keeping a subject in view: in a narrower corridor, the crop would jerk.
+            width_min = np.maximum(self._zoom.shake_travel[:ROLL, None], control.tremor_room)
+            framing = within_room(framing, usable * room, width_min)
         shifts = within_room(framing, usable * room, control.tremor_room)
         middle, slack = np.concatenate([shifts.middle, rolls.middle]), np.concatenate([shifts.slack, rolls.slack])
         if not outlook.position:
@@ -177,7 +181,8 @@ class Planner:
 
         roll = rolls.limit(wanted[ROLL:])[:, 0]
         room = shift_room(self._frame, self._output, scale[:1], roll).T
-        shift = within_room(framing and framing.first(), usable * room, control.tremor_room).limit(wanted[:ROLL])
+        enforced = framing.first() if framing is not None and is_placed else None
+        shift = within_room(enforced, usable * room, control.tremor_room).limit(wanted[:ROLL])
         self._offset, self._middle = np.append(shift, roll), middle[:, 0]
         self._used = float((np.abs(shift) / np.maximum(room, SCALE_MIN)).max())
         velocity = (still[:, 0] - self._offset) / interval_s

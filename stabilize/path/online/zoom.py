@@ -68,6 +68,11 @@ class DynamicZoom:
         """The fraction of the room that the shake so far gives a reason to use."""
         return 1.0 if self._zoom is None else self._zoom.usable_fraction
 
+    @property
+    def shake_travel(self) -> Float:
+        """The distances (3,) in x, y and roll for which the latest shake needs room."""
+        return self._shake * self._parameters.zoom.travel_s
+
     def advance(
         self,
         outlook: Outlook,
@@ -94,9 +99,9 @@ class DynamicZoom:
         """
         assert not isinstance(config.max_crop, tuple)
         limit, intervals_s, zoom = config.max_crop, outlook.interval_s[outlook.position :], self._parameters.zoom
+        velocity, jolt = self._measure(outlook, moves / intervals_s)
         if config.zoom == "static":
             return np.full(len(intervals_s), limit)
-        velocity, jolt = self._measure(outlook, moves / intervals_s)
         at_edge = self._shake * (edge_gain, edge_gain, 1)
         needed = needed_crop(at_edge[:, None], reserved, *self._spans, parameters=zoom)
         light_max = zoom.least * limit

@@ -49,6 +49,15 @@ def test_a_subject_at_the_edge_costs_sway_but_no_vibration():
     assert background_jerk_px(camera, path.crop_pose) < 0.1 * background_jerk_px(camera)
 
 
+@pytest.mark.slow
+@needs_data
+def test_keeping_a_face_in_view_adds_no_jerk_with_little_look_ahead():
+    motion = stabilize.analyse(TEST_DATA / "clips/selfie.mp4")
+    options = {"solver": "online", "look_ahead": 3, "stabilize_on": "background"}
+    kept, free = (stabilize.solve(one, **options) for one in (motion, replace(motion, subject=None)))
+    assert background_jerk_px(kept.camera, kept.crop_pose) < 1.5 * background_jerk_px(free.camera, free.crop_pose)
+
+
 def test_the_roll_of_a_pitched_pan_does_not_tilt_the_scene():
     pan = 3 / (1 + np.exp(-5 * (TIME_S - 2.5)))
     step, shake = steps_of(np.outer(pan, (1, 0)) + sway(0.02, 1.3)), 0.01 * np.sin(9 * TIME_S)
