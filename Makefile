@@ -9,13 +9,13 @@ PIP := $(PY) -m pip install $(PIP_OPTIONS)
 # Many containers set this variable. Every process would then compile its imports again.
 unexport PYTHONDONTWRITEBYTECODE
 
-.PHONY: install install-nets test-weights run test test-slow test-release test-exhaustive test-sanitisers test-windows test-arm gate benchmarks lint types check samples settings site gallery clean
+.PHONY: install install-nets install-otio test-weights run test test-slow test-release test-exhaustive test-sanitisers test-windows test-arm gate benchmarks lint types check samples settings site gallery clean
 # With -j, two runs of pip would write into .venv at once.
 .NOTPARALLEL:
 
 # An interrupted `venv` leaves a Python without pip, so the recipe tests for pip.
 $(STAMP): pyproject.toml constraints.txt setup.py $(wildcard stabilize/kernels/*.[ch])
-	@test -x $(PY) || $(PYTHON) -c 'import sys; sys.version_info >= (3, 11) or sys.exit("$(PYTHON) is older than Python 3.11. Name a newer one, as in: make run PYTHON=python3.12")'
+	@test -x $(PY) || $(PYTHON) -c 'import sys; sys.version_info >= (3, 14) or sys.exit("$(PYTHON) is older than Python 3.14. Name a newer one, as in: make run PYTHON=python3.14")'
 	@$(PY) -m pip --version >/dev/null 2>&1 || { echo "Creating the virtual environment .venv" && $(PYTHON) -m venv .venv; }
 	@$(PY) .ci/install.py $(PIP_OPTIONS)
 	@touch $@
@@ -27,10 +27,18 @@ $(STAMP): pyproject.toml constraints.txt setup.py $(wildcard stabilize/kernels/*
 	@$(PIP) --requirement $@.txt
 	@mv $@.txt $@
 
-install: $(call tools,test lint types docs publish)  ## create .venv with the project and all development tools
+.venv/.scipy-stubs: constraints.txt | $(STAMP)  # pyproject.toml says why it is in no extra
+	@$(PIP) --no-deps scipy-stubs
+	@touch $@
+
+install: $(call tools,test lint types docs publish) .venv/.scipy-stubs  ## create .venv with the project and all development tools
 
 install-nets: $(STAMP)  ## add PyTorch, ONNX and TensorBoard, for the tests of the neural networks
 	$(PIP) torch torchao safetensors kornia onnx onnxruntime tensorboard
+
+# Its build would otherwise take the first Python that CMake finds.
+install-otio: $(STAMP)  ## add OpenTimelineIO, for the tests of its export; it has no wheel, and compiles for some minutes
+	CMAKE_ARGS=-DPYTHON_EXECUTABLE=$(abspath $(PY)) $(PIP) opentimelineio
 
 test-weights: $(STAMP)  ## fetch the person segmentation weights into a folder that only their tests read
 	STABILIZE_WEIGHTS=.venv/test-weights $(PY) -m stabilize weights fetch people
@@ -74,7 +82,7 @@ benchmarks: $(call tools,test)  ## measure every published figure on an idle mac
 lint: $(call tools,lint)
 	$(PY) -m ruff check .
 
-types: $(call tools,types test)
+types: $(call tools,types test) .venv/.scipy-stubs
 	$(PY) .ci/check_types.py
 
 check: lint types test

@@ -15,7 +15,7 @@ KERNELS = Extension(
     "stabilize.kernels._compiled",
     sorted(file.as_posix() for file in FOLDER.glob("*.c")),
     depends=sorted(file.as_posix() for file in FOLDER.glob("*.h")),
-    define_macros=[("Py_LIMITED_API", "0x030B0000")],
+    define_macros=[("Py_LIMITED_API", "0x030E0000")],
     py_limited_api=True,
     optional=True,
 )
@@ -66,5 +66,5 @@ if __name__ == "__main__":
         package_dir=PACKAGE_DIR,
         ext_modules=[KERNELS],
         cmdclass={"build_ext": BuildKernels},
-        options={"bdist_wheel": {"py_limited_api": "cp311"}},
+        options={"bdist_wheel": {"py_limited_api": "cp314"}},
     )

@@ -7,15 +7,7 @@ export PYTEST_ADDOPTS=--durations=25
 export MYPY_CACHE_DIR=/dev/null # nothing would read it again
 unset PYTHONDONTWRITEBYTECODE   # every process would compile all its imports
 
-# pyenv builds Python without profile-guided optimisation, so the system's build of the same version is faster.
-fastest_python() {
-    /usr/bin/python3 - "$(python3 -c 'import sys; print(sys.version_info[:2])')" 2>/dev/null <<'END' || echo python3
-import ensurepip, os, sys, sysconfig
-assert str(sys.version_info[:2]) == sys.argv[1] and os.path.exists(sysconfig.get_path("include") + "/Python.h")
-print(sys.executable)
-END
-}
-export PYTHON=${PYTHON:-$(fastest_python)}
+export PYTHON=${PYTHON:-python3}
 
 apt_install() { # PACKAGES...
     (($#)) || return 0

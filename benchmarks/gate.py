@@ -20,7 +20,6 @@ from contextlib import redirect_stderr
 from functools import partial
 from multiprocessing import get_context
 from pathlib import Path
-from typing import TypeVar
 
 import numpy as np
 
@@ -57,7 +56,6 @@ TRUE_RUNS = tuple(run for name in TRUE_CLIPS for run in run_names(name))
 LEGEND = """Changes are relative to the baseline. A ratio above 1 is worse, and so is a signed difference below 0.
 benchmarks/README.md defines the metrics and their units.
 """
-T = TypeVar("T")
 
 
 def _stabilise(source: Path, output: Path, options: Sequence[str]) -> None:
@@ -95,7 +93,7 @@ def measure(name: str, crf: float = 16) -> Scores:
         }
 
 
-def _measure_all(measure_one: Callable[[str], T], names: Sequence[str], jobs: int) -> Iterator[T]:
+def _measure_all[T](measure_one: Callable[[str], T], names: Sequence[str], jobs: int) -> Iterator[T]:
     """Measure some cases in several processes, and print a dot for each."""
     # Not forked: the scenes have started OpenCV's threads, and a forked child may wait for them forever.
     with ProcessPoolExecutor(jobs, get_context("spawn"), prepare_process) as pool:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterable
 from dataclasses import dataclass
-from typing import Any, Generic, TypeVar
+from typing import Any
 
 from stabilize.metrics import scene_scores
 from stabilize.metrics.errors import UsageError
@@ -15,11 +15,9 @@ from stabilize.metrics.papers import nndvs, programs
 from stabilize.metrics.parallel import Work
 from stabilize.metrics.sphere import scores as sphere
 
-Tracks = TypeVar("Tracks")
-
 
 @dataclass(frozen=True)
-class Mode(Generic[Tracks]):
+class Mode[Tracks]:
     """One set of metric definitions."""
 
     track: Callable[[Paired, Work], Tracks]

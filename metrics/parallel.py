@@ -6,15 +6,11 @@ from collections.abc import Callable, Iterable, Iterator
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import contextmanager
 from dataclasses import dataclass, field
-from typing import TypeVar
 
 from stabilize.metrics.opencv import cv2
 from stabilize.metrics.spool import Spool
 from stabilize.runtime import heap
 from stabilize.runtime.parallel import map_on_pool
-
-T = TypeVar("T")
-R = TypeVar("R")
 
 
 def prepare_process() -> None:
@@ -39,7 +35,7 @@ class Work:
     of_output: Spool = field(default_factory=lambda: Spool(enabled=False))
     """The same for the output, which several modes may measure."""
 
-    def map(self, function: Callable[[T], R], items: Iterable[T]) -> Iterator[R]:
+    def map[T, R](self, function: Callable[[T], R], items: Iterable[T]) -> Iterator[R]:
         """Yield the function's results in order. Only a few items are taken ahead, so that memory stays bounded."""
         if self.pool is None:
             yield from map(function, items)
@@ -57,7 +53,7 @@ def working(threads: int, of_input: Spool, of_output: Spool) -> Iterator[Work]:
         pool.shutdown(cancel_futures=True)
 
 
-def with_previous(items: Iterable[T]) -> Iterator[tuple[T | None, T]]:
+def with_previous[T](items: Iterable[T]) -> Iterator[tuple[T | None, T]]:
     """Yield each item after its predecessor, which is None for the first."""
     previous = None
     for item in items:

@@ -5,7 +5,6 @@ from __future__ import annotations
 import math
 from dataclasses import astuple, dataclass, replace
 from itertools import takewhile
-from typing import Generic, TypeVar
 
 import numpy as np
 
@@ -28,14 +27,12 @@ from stabilize.metrics.video import (
 )
 from stabilize.notes.note import kind_of
 
-Tracks = TypeVar("Tracks")
-
 LOWER_RATE_MAX = 0.99  # of the input's frame rate; an output below it skips input frames
 JOINT_SCORES = frozenset({"shake_without_pans"})  # the input's value depends on the output by definition
 
 
 @dataclass(frozen=True)
-class SceneTracks(Generic[Tracks]):
+class SceneTracks[Tracks]:
     """What a mode has tracked in the part of each video that shows the scene."""
 
     tracks: Tracks

@@ -9,11 +9,9 @@ import tempfile
 import threading
 from collections.abc import Callable, Hashable
 from contextlib import suppress
-from typing import IO, Any, TypeVar
+from typing import IO, Any
 
 from stabilize.runtime.resources import MOUNT_TABLE, memory_file_systems
-
-T = TypeVar("T")
 
 BYTES_MAX = 2 << 30  # five minutes of 30 fps at analysis size
 FREE_FRACTION_MAX = 1 / 8  # of the free space: other videos are spooled at the same time
@@ -55,7 +53,7 @@ class Spool:
                     return
             self._limit = 0
 
-    def cached(self, key: Hashable, compute: Callable[..., T], *arguments: object) -> T:
+    def cached[T](self, key: Hashable, compute: Callable[..., T], *arguments: object) -> T:
         """Return the stored value, or else compute and store it."""
         if key in self:
             stored: T = self[key]

@@ -9,7 +9,7 @@ from collections.abc import Generator, Iterable, Iterator, Sequence
 from contextlib import contextmanager, suppress
 from dataclasses import dataclass, field, replace
 from pathlib import Path
-from typing import Any, TypeVar
+from typing import Any
 
 import numpy as np
 from numpy.typing import NDArray
@@ -17,7 +17,6 @@ from numpy.typing import NDArray
 from stabilize.metrics.errors import MetricsError, VideoReadError, file_errors
 from stabilize.runtime.parallel import prefetch
 
-T = TypeVar("T")
 Gray = NDArray[np.uint8]
 Size = tuple[int, int]  # width, height in pixels, upright
 
@@ -302,7 +301,7 @@ def read_gray(
         yield GrayFrame(index, t_s, gray)
 
 
-def ahead(frames: Iterator[T]) -> Generator[T]:
+def ahead[T](frames: Iterator[T]) -> Generator[T]:
     """Yield the same frames, decoding the next ones in another thread while the current one is in use."""
     with prefetch(frames, FRAMES_AHEAD) as decoded:
         yield from decoded

@@ -96,7 +96,7 @@ def sign(rng: Rng, height: int = 384) -> list[Float32]:
     sketch = _Sketch(height, height // 2)
     sketch.limb((0, 0.3), (0, 1.0), 0.035, muted(rng, 80, 120, 0.05))
     board = muted(rng, 150, 240, 0.4)
-    for line in np.linspace(0.06, 0.44, 12):
+    for line in np.linspace(0.06, 0.44, 12).tolist():
         sketch.limb((-0.2, line), (0.2, line), 0.045, board)
     sketch.blob((0, 0.15), (0.08, 0.08), muted(rng, 30, 90, 0.5))
     for line in (0.29, 0.35, 0.41):

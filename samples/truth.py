@@ -137,7 +137,7 @@ def _range_to(surface: Surface, origin_m: Float, direction: Float, t_s: Float, t
         texels = on_plane_m[hit] * surface.texels_per_m + np.array([texture.width, texture.height]) / 2
         x, y = (texels + texture.origin[0]).astype(int).T
         hit[hit] = texture.image[y, x, 3] > 255 / 2
-    return np.where(hit, range_m, np.inf)
+    return np.asarray(np.where(hit, range_m, np.inf))
 
 
 def truth(spec: ClipSpec) -> Truth:

@@ -49,7 +49,7 @@ REQUIRED = (
     Prerequisite("FFmpeg", r"\bff(mpeg|probe)\b|vid\.stab", "apt-get install ffmpeg"),
     Prerequisite("Chromium", r"Chromium", "apt-get install chromium"),
     Prerequisite("MLT", r"^needs melt$", "apt-get install --no-install-recommends melt"),
-    Prerequisite("OpenTimelineIO", r"could not import 'opentimelineio'", "pip install opentimelineio"),
+    Prerequisite("OpenTimelineIO", r"could not import 'opentimelineio'", "make install-otio"),
     Prerequisite("Node.js", r"^needs node$", "apt-get install nodejs"),
     Prerequisite("compiled kernels", r"kernels are not built", "install gcc, then make clean install"),
     Prerequisite("an encoder in PyAV", r"has no encoder", "install PyAV from its wheel"),

@@ -16,7 +16,6 @@ concurrency:
   cancel-in-progress: true
 
 env:
-  PYTHON_VERSION: "3.11" # the version that mypy checks; the stubs for later ones use newer syntax
   STABILIZE_TEST_DATA: "off"
   OMP_WAIT_POLICY: PASSIVE # otherwise PyTorch's threads spin and starve the other tests
 
@@ -34,8 +33,11 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-python@v6
         with:
-          python-version: ${{ env.PYTHON_VERSION }}
-      - name: Install FFmpeg and MLT # the runner's image has Chromium and Node.js
+          python-version-file: .python-version
+      - uses: actions/setup-node@v6
+        with:
+          node-version: 26
+      - name: Install FFmpeg and MLT # the runner's image has Chromium
         run: |
           sudo apt-get update
           sudo apt-get install --yes --no-install-recommends ffmpeg melt
@@ -44,7 +46,7 @@ jobs:
           make install
           .venv/bin/python -m pip install torch --no-deps --constraint constraints.txt \
             --index-url https://download.pytorch.org/whl/cpu
-          make install-nets test-weights
+          make install-nets install-otio test-weights
       - run: make lint
       - run: make types
       - run: make test
@@ -63,8 +65,9 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-python@v6
         with:
-          python-version: ${{ env.PYTHON_VERSION }}
+          python-version-file: .python-version
       - run: python -m pip install --editable '.[dev]' --constraint constraints.txt
+      - run: python -m pip install --no-deps scipy-stubs --constraint constraints.txt
       - run: python -m ruff check .
       # The benchmarks are for Linux, and mypy cannot follow the run-time checks around other POSIX calls.
       - run: python .ci/check_types.py --platform linux

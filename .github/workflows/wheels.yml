@@ -30,7 +30,7 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-python@v6
         with:
-          python-version: "3.13"
+          python-version-file: .python-version
       - run: python -m pip install cibuildwheel --constraint constraints.txt
       - run: python -m cibuildwheel --output-dir dist
       - uses: actions/upload-artifact@v5
@@ -48,7 +48,7 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-python@v6
         with:
-          python-version: "3.13"
+          python-version-file: .python-version
       - run: python -m pip install build twine --constraint constraints.txt
       - run: python -m build --sdist
       - run: python -m twine check --strict dist/*

@@ -52,7 +52,7 @@ def judge_areas(outputs: Sequence[UInt8], masks: Sequence[UInt8], truth: Sequenc
 
     def flicker(areas: list[Bool], level: int) -> float:
         lasting = [area & (mask == level) for area, (_, mask) in zip(areas[1:], previous, strict=True)]
-        total = sum(map(sum_of_squares, outputs[1:], (luma for luma, _ in previous), lasting))
+        total = sum(map(sum_of_squares, outputs[1:], (luma for luma, _ in previous), lasting, strict=True))
         return math.sqrt(total / sum(area.sum() for area in lasting)) if _is_large(lasting) else math.nan
 
     return BorderAreas(

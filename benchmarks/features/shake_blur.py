@@ -57,7 +57,7 @@ def _write(target: Path, sharp: Path, motion: Motion) -> None:
 
 def _blurred(frame: av.VideoFrame, motion: Motion, index: int, length: float) -> av.VideoFrame:
     """The same frame; chroma is blurred at its own size."""
-    samples = frame.to_ndarray()
+    samples = np.asarray(frame.to_ndarray(), np.uint8)
     luma, chroma = samples[: frame.height], samples[frame.height :].reshape(2, frame.height // 2, frame.width // 2)
     motions = motion.H_next_prev[index - 1 : index + 1]
     planes = [blur(plane, motions, length * max(plane.shape)) for plane in (luma, *chroma)]

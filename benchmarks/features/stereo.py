@@ -82,7 +82,7 @@ def _disparity(left: UInt8, right: UInt8, points: Any) -> Float:
     """(k, 2) px at points (k, 1, 2) of the left eye; NaN where the way back ends elsewhere."""
     there = cv2.calcOpticalFlowPyrLK(left, right, points, points.copy())[0]
     back = cv2.calcOpticalFlowPyrLK(right, left, there, points.copy())[0]
-    return np.where(np.linalg.norm(back - points, axis=2) < 0.1, (there - points)[:, 0], np.nan)
+    return np.asarray(np.where(np.linalg.norm(back - points, axis=2) < 0.1, (there - points)[:, 0], np.nan))
 
 
 def errors_px(before: list[list[Any]], after: list[list[Any]]) -> Float:

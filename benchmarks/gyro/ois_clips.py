@@ -92,6 +92,7 @@ def phone_clip(name: str, lens: SimulatedLens, video: Path, first_frame: int = 0
     def shifted(frame: av.VideoFrame) -> Image:
         image = cv2.resize(frame.to_ndarray(format="rgb24"), PHONE_SIZE, interpolation=cv2.INTER_AREA)
         columns, rows = (np.arange(MARGIN_PX, side - MARGIN_PX) for side in PHONE_SIZE)
+        assert frame.time is not None
         row_shift_px = shift_at(frame.time + PHONE_READOUT_S * (rows / PHONE_SIZE[1] - 0.5))
         x, y = (np.array(np.meshgrid(columns, rows)) - row_shift_px.T[..., None]).astype(np.float32)
         return np.asarray(cv2.remap(image, x, y, cv2.INTER_CUBIC, borderMode=cv2.BORDER_REPLICATE), np.uint8)

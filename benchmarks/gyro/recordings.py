@@ -70,7 +70,8 @@ def _stabilise(recording: Recording, source: Path, withheld: np.ndarray) -> tupl
         source_px, (width, height) = warp_fields(solution.path)
         warps = Warps.from_fields((source_px + 0.5) * scale - 0.5, (round(width * scale), round(height * scale)))
         results.append(np.pad(withheld_accelerations(withheld, warps), 1, constant_values=np.nan))
-    return np.where(np.isnan(results).any(axis=0), np.nan, results), solution.evidence.gyro_fraction or 0.0
+    is_missing = np.isnan(np.array(results)).any(axis=0)
+    return np.where(is_missing, np.nan, results), solution.evidence.gyro_fraction or 0.0
 
 
 def measure(name: str, folder: Path) -> dict[str, object]:

@@ -98,7 +98,8 @@ def _degrade(frame: UInt8, H_next_prev: Float, length: float, rng: np.random.Gen
         blurred = blur(plane, H_next_prev, length * max(plane.shape))
         small = cv2.resize(blurred, None, fx=SCALE, fy=SCALE, interpolation=cv2.INTER_AREA)
         planes.append((small + rng.normal(0, NOISE_LEVELS, small.shape)).ravel())
-    return np.rint(np.concatenate(planes)).clip(0, 255).astype(np.uint8).reshape(-1, round(SCALE * frame.shape[1]))
+    samples = np.asarray(np.rint(np.concatenate(planes)).clip(0, 255), np.uint8)
+    return samples.reshape(-1, round(SCALE * frame.shape[1]))
 
 
 def _encode(frames: Sequence[UInt8], target: Path) -> None:

@@ -51,7 +51,7 @@ def stabilise(source: Path, output: Path, *options: str) -> tuple[Warps, tuple[i
 def measure_real(source: Path, output: Path, quality: str) -> dict[str, float]:
     """Measure the crop and the warp of the input's lines, in the first frames of a clip."""
     with av.open(str(source)) as container:
-        times_s = sorted(frame.time for frame in islice(container.decode(video=0), FRAMES + 1))
+        times_s = sorted(frame.time or 0.0 for frame in islice(container.decode(video=0), FRAMES + 1))
     end_s = (times_s[-2] + times_s[-1]) / 2 - times_s[0]
     warps, size = stabilise(source, output, "--quality", quality, "--end", f"{end_s:.4f}")
     inputs = list(islice(judge.frames(source), len(warps.source_px)))

@@ -84,8 +84,8 @@ class Footage:
     @property
     def grid(self) -> tuple[NDArray[np.float32], NDArray[np.float32]]:
         """The coordinates x and y (h, w) of the pixels."""
-        indices = np.indices(self.images[0].shape, np.float32)
-        return indices[1], indices[0]
+        indices: NDArray[np.float32] = np.indices(self.images[0].shape, np.float32)
+        return indices[1, ...], indices[0, ...]
 
 
 def interpolate_frames(images: list[Gray], factor: int) -> list[Gray]:

@@ -136,7 +136,7 @@ def draw_cases(clips: Sequence[str], count: int, seed: int) -> list[Case]:
         chosen = {names[index % len(names)]}
         while index // len(names) % 2 and len(chosen) < 2:
             chosen.add(names[rng.integers(len(names))])
-        clip, other = (clips[i] for i in rng.choice(len(clips), 2, replace=False))
+        clip, other = (clips[i] for i in rng.choice(len(clips), 2, replace=False).tolist())
         tripod = bool(rng.random() < (BUMPED_TRIPODS if "bump" in chosen else TRIPODS))
         cases.append(Case(clip, tripod, tuple(sorted(chosen, key=names.index)), other, int(rng.integers(10**6))))
     return cases

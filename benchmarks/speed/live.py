@@ -71,7 +71,7 @@ def measure(case: str, _: Path) -> dict[str, float]:
 
 def latency_table(results: Results) -> str:
     """Write a row for each case."""
-    rows = ([f"`{CASES[case][0]}`", CASES[case][1], one["median_ms"], one["p99_ms"]] for case, one in results.items())
+    rows = ((f"`{CASES[case][0]}`", CASES[case][1], one["median_ms"], one["p99_ms"]) for case, one in results.items())
     return table({"clip": TEXT, "look-ahead (frames)": 0, "median (ms)": 0, "99th percentile (ms)": 0}, rows)
 
 

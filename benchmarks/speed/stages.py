@@ -10,7 +10,6 @@ from collections import deque
 from collections.abc import Callable
 from functools import partial
 from pathlib import Path
-from typing import TypeVar
 
 import cv2
 import numpy as np
@@ -30,8 +29,6 @@ from ..arguments import make_parser
 from ..peers import WORK
 from ..study import Results, Study, table
 from .runs import NO_ENCODER, ROUNDS, measure_stages, stage_times_ms
-
-T = TypeVar("T")
 
 
 def encode(info: MediaInfo, target: Path, encoder: str) -> None:
@@ -74,7 +71,7 @@ def main() -> None:
     prepare_process()
     info = select_video(args.video, config)
 
-    def stage(name: str, work: Callable[[], T], includes: str = "") -> T:
+    def stage[T](name: str, work: Callable[[], T], includes: str = "") -> T:
         start = time.process_time()
         result = work()
         spent_ms[name] = 1000 * (time.process_time() - start) / info.video.frames - spent_ms[includes]

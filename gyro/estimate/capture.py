@@ -234,7 +234,7 @@ def _pair_costs(shown: Float, angle: Float, noise: Float, source: Int) -> Float:
     residual = shown - np.diff(angle, axis=1)
     costs = np.empty((shown.shape[1], *source.shape))
     costs[:, :3] = _student((residual - _parallax(residual)) / noise)[:, None]
-    for move, jump in enumerate(JUMPS, 3):
+    for move, jump in enumerate(JUMPS.tolist(), 3):
         parallax = _parallax(residual, residual[..., source[move]])
         error = shown - angle[:, 1:] + angle[:, :-1, source[move]] - max(1 + jump, 1) * parallax
         costs[:, move] = _student(error / noise) + 3 * np.log(max(1 + jump, 1)) / 2

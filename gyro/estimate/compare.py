@@ -332,4 +332,5 @@ def is_contradicted(refused: Match) -> bool:
     clear = np.bincount(tracks.pair, minlength=len(tracks.time_s) - 1) >= matches_min
     if tracks.image_motion_px is not None:
         clear &= np.isfinite(tracks.image_motion_px[:, 0])
-    return str(refused.sync.refusal).startswith("contradictory") and clear.sum() * tracks.interval_s >= CLEAR_S_MIN
+    clear_s = float(clear.sum() * tracks.interval_s)
+    return str(refused.sync.refusal).startswith("contradictory") and clear_s >= CLEAR_S_MIN

@@ -71,7 +71,7 @@ def _with_setting(profile: Profile, setting: Profile) -> Profile:
     if setting.get("width") and setting.get("height"):
         old = np.array([profile["calib_dimension"][side] for side in "wh"], float)
         new = np.array([setting["width"] / _digital_stretch(mode), setting["height"]], float)
-        if not (np.isfinite([old, new]).all() and min(*old, *new) >= 1):
+        if not (np.isfinite([*old, *new]).all() and min(*old, *new) >= 1):
             raise ValueError("a frame size in compatible_settings is out of range")
         scale = new / old if abs(new[0] * old[1] / (new[1] * old[0]) - 1) < ASPECT_TOLERANCE else np.ones(2)
         K = np.array(params["camera_matrix"], float)

@@ -143,7 +143,7 @@ def _rate_changes(arrival: Float, block: int) -> list[int]:
     least = max(RATE_CHANGE_MIN, SIGNIFICANT * float(np.median(np.abs(np.diff(np.log(period))))))
     edges = np.flatnonzero(np.diff(np.abs(np.log(after / before)) > least, prepend=False, append=False))
     changes = [0]
-    for first, stop in edges.reshape(-1, 2):
+    for first, stop in edges.reshape(-1, 2).tolist():
         old, new = before[first], after[stop - 1]
         low = (first + RATE_BLOCKS - 1) * block
         near = arrival[low : (stop + RATE_BLOCKS + 1) * block]

@@ -8,10 +8,7 @@ from pathlib import Path
 
 from stabilize.gyro.readers.text import HEAD_BYTES, open_log
 
-BETAFLIGHT = (
-    "this is a binary Betaflight log; export as CSV with the Blackbox Explorer or blackbox_decode, or install the "
-    "extra `telemetry`"
-)
+BETAFLIGHT = "this is a binary Betaflight log; export as CSV with the Blackbox Explorer or blackbox_decode"
 GYROFLOW_PROJECT = (
     "this is a Gyroflow project, not a gyroscope log; give the file from which the project takes its motion data (the "
     "camera's original video, or a log such as a .gcsv file), or export the camera data from Gyroflow as CSV"

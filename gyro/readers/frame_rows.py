@@ -113,5 +113,5 @@ def rows_of_frames(table: Float, frame_count: int | None = None) -> Float:
     known = np.flatnonzero(np.isfinite(frames[:, 0]))
     if frame_count is None or not len(known):
         return frames
-    stop = max(known[-1] + 1, frame_count)
+    stop = max(int(known[-1]) + 1, frame_count)
     return frames[int(np.clip(stop - frame_count, 0, known[0])) : stop]

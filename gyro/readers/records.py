@@ -91,7 +91,7 @@ def _accel(events: Events, clock: str, time: Float, program: Program | None) -> 
         length = float(np.median(np.linalg.norm(values[:, 1:], axis=1))) if len(values) > 1 else 0.0
         for scale in (1.0,) if program else (1.0, G_M_S2):
             if GRAVITY_G[0] < length * scale / G_M_S2 < GRAVITY_G[1]:
-                return interpolate_columns(time, values[:, 0], values[:, 1:]) * scale
+                return np.asarray(interpolate_columns(time, values[:, 0], values[:, 1:]) * scale)
     return None
 
 

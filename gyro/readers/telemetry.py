@@ -16,7 +16,6 @@ from stabilize.gyro.readers.assemble import build_log
 from stabilize.gyro.readers.options import ReadOptions
 from stabilize.gyro.readers.tables.columns import Columns
 from stabilize.gyro.readers.tables.table import Table, check_sample_count
-from stabilize.terminal.installing import install_command
 
 
 def sniff(head: bytes, path: Path) -> bool:
@@ -31,8 +30,7 @@ def read(path: Path, options: ReadOptions) -> GyroLog:
     try:
         import telemetry_parser
     except ImportError:
-        command = install_command("telemetry-parser")
-        raise NoLogError(f"{path.name}: unknown log format; more formats are supported after `{command}`") from None
+        raise NoLogError(f"{path.name}: unknown log format; export the log as a CSV or .gcsv file") from None
     with file_errors():
         file = local_file(path)
     try:

@@ -107,7 +107,7 @@ def _grid(sample_s: Float) -> Float:
     return np.asarray(even_s + (sample_s - without_gaps_s)[nearest])
 
 
-def _acceleration(position: Float, failures: Float, span: int) -> tuple[Float, NDArray[np.bool_]]:
+def _acceleration(position: Float, failures: NDArray[np.int64], span: int) -> tuple[Float, NDArray[np.bool_]]:
     """Return the second differences (n - 2 span, 3), and over which of them a count of failures (n,) is constant."""
     twice = 2 * span
     return position[twice:] - 2 * position[span:-span] + position[:-twice], failures[twice:] == failures[:-twice]

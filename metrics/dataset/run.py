@@ -54,7 +54,7 @@ class Outcome:
     def notes(self) -> Sequence[str]:
         """The remarks of the judgement."""
         texts, kinds = ((self.judgement or {}).get(key, ()) for key in ("says", "note_kinds"))
-        return (*map(remark, kinds, texts), *texts[len(kinds) :])
+        return (*map(remark, kinds, texts, strict=False), *texts[len(kinds) :])
 
     def score(self, name: str) -> dict[str, Any]:
         """Return the fields of a score; empty if the clip failed or has no such score."""

@@ -77,7 +77,6 @@ class Footage:
         self._decoder: Generator[tuple[GrayFrame | None, ReadLog]] | None = None
         self._position = 0  # index of the decoder's next frame
         self._length: int | None = None
-        self._scene: Scene | None = None
         self._small: Footage | None = None
 
     def frames(self, *, keep: bool = True) -> Iterator[GrayFrame]:
@@ -113,13 +112,10 @@ class Footage:
             self._small.close()
         self._small = Footage(replace(self.info, size=size), levels=levels)
 
-    @property
+    @cached_property
     def scene(self) -> Scene:
         """Bars and overlays, from the start of the video."""
-        # Not a cached_property: before Python 3.12, its lock would let only one video be decoded at a time.
-        if self._scene is None:
-            self._scene = self.scene_type(sample_frames(self.frames()))
-        return self._scene
+        return self.scene_type(sample_frames(self.frames()))
 
     def frames_at(self, times: Sequence[GrayFrame], timing: Timing) -> list[tuple[GrayFrame, GrayFrame]]:
         """Pair frames of another video with this video's frames of the same moments."""

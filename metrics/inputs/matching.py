@@ -278,7 +278,7 @@ class _Search:
         t_s, moments = self.moments(timing)
         own, found = ([moment.features[side] for moment in moments] for side in (0, 1))
         similarity = self.video.scene.similarity
-        paired = sum(map(similarity, own, found))
+        paired = sum(map(similarity, own, found, strict=True))
         elsewhere = sum(
             max((similarity(one, found[j]) for j in np.flatnonzero(abs(t_s - t) >= OTHER_MOMENT_S)), default=0.0)
             for one, t in zip(own, t_s, strict=True)

@@ -42,7 +42,7 @@ def field_of_view(B: Matrix, size: tuple[int, int]) -> tuple[float, float]:
 def without_lowest(values: list[float]) -> NDArray[np.float64]:
     """Outlier rule of DVS: keep >= 0.5, sort, drop the five smallest."""
     kept = np.array(values, float)
-    return np.sort(kept[kept >= 0.5])[5:]
+    return np.asarray(np.sort(kept[kept >= 0.5])[5:])
 
 
 def inscribed_area(B: Matrix, size: tuple[int, int]) -> float:

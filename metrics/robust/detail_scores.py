@@ -162,6 +162,6 @@ def _path_columns(name: str, track: Track, sample_s: Series) -> dict[str, Series
     position = np.vstack([np.zeros(4), np.cumsum(steps, axis=0)])
     position[:, :2] *= REPORT_LONG_SIDE_PX
     position[:, 2], position[:, 3] = np.degrees(position[:, 2]), 100 * np.exp(position[:, 3])
-    is_measured = np.pad(np.isfinite(track.step).all(axis=1), 1)
+    is_measured = np.pad(np.isfinite(np.asarray(track.step)).all(axis=1), 1)
     position[~(is_measured[:-1] | is_measured[1:])] = np.nan  # frames that no measured pair includes
     return dict(zip(names, resample_linearly(np.asarray(track.t_s), position, sample_s).T, strict=True))

@@ -35,7 +35,7 @@ class Crop:
 
 def to_native(B: Matrix, in_scale: tuple[float, float], out_scale: tuple[float, float]) -> Matrix:
     """Convert B from analysis size to native size. Scales are analysis px per native px; pixel centres are integers."""
-    return np.linalg.inv(_scaling(out_scale)) @ B @ _scaling(in_scale)
+    return np.asarray(np.linalg.inv(_scaling(out_scale)) @ B @ _scaling(in_scale))
 
 
 def _scaling(scale: tuple[float, float]) -> Matrix:

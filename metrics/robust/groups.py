@@ -35,7 +35,7 @@ def cell_moves(prev: Points, following: Points, size: Size) -> NDArray[np.float1
     cell, moved = row * COLUMNS + column, (following - prev) / max(size)
     count = np.bincount(cell, minlength=ROWS * COLUMNS)
     sums = np.stack([np.bincount(cell, axis, ROWS * COLUMNS) for axis in moved.T], axis=1)
-    return np.where(count[:, None] > 0, sums / np.maximum(count, 1)[:, None], np.nan).astype(np.float16)
+    return np.asarray(np.where(count[:, None] > 0, sums / np.maximum(count, 1)[:, None], np.nan), np.float16)
 
 
 @dataclass(frozen=True)

@@ -41,7 +41,7 @@ class RadialMap:
     def apply(self, points: Positions) -> Positions:
         """Map points (..., 2)."""
         offsets = (points - self._centre) / self._half_diagonal
-        scale = self._scale(offsets[..., 0] ** 2 + offsets[..., 1] ** 2)
+        scale = self._scale(np.asarray(offsets[..., 0] ** 2 + offsets[..., 1] ** 2, np.float64))
         return np.asarray(self._centre + self._half_diagonal * scale[..., None] * offsets)
 
     def invert(self, points: Positions) -> Positions:
@@ -57,7 +57,7 @@ class RadialMap:
 
     @property
     def _centre(self) -> Vector:
-        return (np.array(self.size, float) - 1) / 2
+        return np.asarray((np.array(self.size, float) - 1) / 2)
 
     @property
     def _half_diagonal(self) -> float:

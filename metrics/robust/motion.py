@@ -73,7 +73,7 @@ def forward_backward_px(prev: Gray, following: Gray, start: Points, end: Points)
     options = {"winSize": BACK_PX, "maxLevel": 0, "criteria": LK_CRITERIA}
     flags = cv2.OPTFLOW_USE_INITIAL_FLOW | cv2.OPTFLOW_LK_GET_MIN_EIGENVALS  # the latter skips the windows' difference
     back, status, _ = cv2.calcOpticalFlowPyrLK(following, prev, end, start.copy(), flags=flags, **options)
-    return np.where(status.ravel() == 1, np.linalg.norm(back - start, axis=1), np.inf).astype(float)
+    return np.asarray(np.where(status.ravel() == 1, np.linalg.norm(back - start, axis=1), np.inf), float)
 
 
 def track(prev: Gray, following: Gray, points: Points, near: bool = False) -> tuple[Points, Points]:

@@ -51,7 +51,7 @@ def output_region(out: Footage, ref: Footage, timing: Timing) -> Region:
     An overlay of the input moves with the warp, so every place that it reaches is excluded.
     """
     padding = _padding(out, ref)
-    bars = padding or Bars(*map(min, astuple(out.scene.bars), astuple(ref.scene.bars)))
+    bars = padding or Bars(*map(min, astuple(out.scene.bars), astuple(ref.scene.bars), strict=True))
     is_padded = padding is not None and ref.scene.bars == Bars()
     if not out.scene.samples or all(own_region(video).overlays is None for video in (out, ref)):
         return Region(bars, None, is_padded)

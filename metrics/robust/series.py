@@ -3,14 +3,13 @@
 from __future__ import annotations
 
 from collections.abc import Callable
-from typing import Literal, TypeVar
+from typing import Literal
 
 import numpy as np
 from numpy.typing import NDArray
 from scipy.ndimage import gaussian_filter1d
 
 Signal = NDArray[np.float64]
-Real = TypeVar("Real", np.float32, np.float64)
 
 TRUNCATE = 4.0  # standard deviations at which a Gaussian ends
 
@@ -20,7 +19,9 @@ def usual_interval_s(t_s: Signal) -> float:
     return float(np.median(np.diff(t_s)))
 
 
-def gaussian(x: NDArray[Real], sigma: float, *, mirrored: bool = False) -> NDArray[Real]:
+def gaussian[Real: (np.float32, np.float64)](
+    x: NDArray[Real], sigma: float, *, mirrored: bool = False
+) -> NDArray[Real]:
     """Return values (N, ...) smoothed over `sigma` rows. Beyond the ends they stay as they are, or are `mirrored`."""
     radius = int(TRUNCATE * sigma + 0.5)
     if not radius:  # SciPy would divide by a sigma of 0

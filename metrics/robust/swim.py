@@ -103,7 +103,7 @@ def _flows(tracks: CellTracks, step: Signal, size: Size, fps: float, subsets: li
     is_known &= to_orthonormal[1, 1].real >= EXTENT_MIN * frame_radius(size)
     flows = np.stack([_fit(terms[:, used], moved[:, used], weight[:, used]) for used in subsets], axis=1)
     flows = np.concatenate([flows[..., :1], flows @ to_orthonormal], axis=-1)
-    return np.where(is_known[:, None, None], flows / max(size), np.nan)
+    return np.asarray(np.where(is_known[:, None, None], flows / max(size), np.nan))
 
 
 def _without_other_layers(terms: Field, moved: Field, own: Field, confidence: Field, fps: float) -> tuple[Field, Field]:

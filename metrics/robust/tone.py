@@ -42,7 +42,7 @@ def fit_tone_curve(aligned: Iterable[tuple[Gray, Gray, Gray]]) -> Gray | None:
         curve[beyond] += slope * (LEVELS - LEVELS.clip(before[0], before[-1]))[beyond]
     if np.average(np.abs(curve - LEVELS), weights=of_input) < GRADE_LEVELS_MIN:
         return None
-    return np.rint(curve).clip(0, 255).astype(np.uint8)
+    return np.asarray(np.rint(curve).clip(0, 255), np.uint8)
 
 
 def is_fading(aligned: Iterable[tuple[Gray, Gray, Gray]], curve: Gray) -> bool:

@@ -163,7 +163,7 @@ def simulate(
         offsets.append(offset)
         velocities.append(velocity)
         if len(offsets) % 2 == 0:
-            offset, velocity, memory = _BoundedGradient.apply(offset, velocity, memory)  # type: ignore[no-untyped-call]
+            offset, velocity, memory = _BoundedGradient.apply(offset, velocity, memory)
     output = torch.stack(velocities, 1)[..., 0]
     first = torch.where(state.frame[:, None, None] == 0, output[:, 1:2], output[:, :1])  # a shot may begin in a pan
     magnification = torch.cat([1 / (1 - crop), 1 / (1 - crop), torch.ones_like(crop)], -1)

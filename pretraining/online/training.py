@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
-from typing import TypeVar
 
 import numpy as np
 import torch
@@ -22,7 +21,6 @@ CHUNK_FRAMES = 160  # through which one gradient is taken
 COHORTS = 56, 28, 12  # episodes of a batch in their first, second and third chunk
 POOL = 30_000  # episodes that are drawn once; their settings are drawn for every batch
 MATRIX_RATE, OTHER_RATE = 1e-2, 1.2e-2  # learning rates of Muon and of Adam
-Rows = TypeVar("Rows", Episodes, CropState)
 
 
 def initial_weights() -> dict[str, Tensor]:
@@ -92,7 +90,7 @@ def train(
     return descend(batch_loss, optimisers, steps)
 
 
-def _advanced(batch: Rows, new: Rows) -> Rows:
+def _advanced[Rows: (Episodes, CropState)](batch: Rows, new: Rows) -> Rows:
     """Return the next batch: the new episodes, and some of each cohort but the last."""
     starts = np.cumsum([0, *COHORTS])
     continued = np.concatenate([start + np.arange(size) for start, size in zip(starts, COHORTS[1:], strict=False)])

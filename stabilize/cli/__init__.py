@@ -11,9 +11,8 @@ from stabilize.runtime import signals
 __all__ = ["main"]
 
 
-def main(arguments: "list[str] | None" = None) -> None:
+def main(arguments: list[str] | None = None) -> None:
     """Run the command `stabilize` and exit with a documented code."""
-    gc.set_threshold(2000)  # the default since Python 3.13; the earlier 700 interrupts the imports far more often
     try:
         signals.catch()
         from stabilize.cli.boundary import run_process  # takes 0.1 s, in which Ctrl-C must already be caught

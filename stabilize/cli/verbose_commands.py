@@ -9,7 +9,7 @@ import typer
 from typer.core import TyperCommand, TyperGroup
 
 _VERBOSITY = "stabilize.verbosity"  # key of the number of -v in `Context.meta`, which a group and its commands share
-_PLAIN_HELP = {"rich_markup_mode": None}
+_PLAIN_HELP: dict[str, Any] = {"rich_markup_mode": None}
 
 
 class VerboseCommand(TyperCommand):

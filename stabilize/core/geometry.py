@@ -143,7 +143,7 @@ class FrameGeometry:
             x, y = y, -x
         left, top, right, bottom = self.bars.sides
         from_centre = x + (right - left) / 2 * self.pixel_aspect, y + (bottom - top) / 2
-        return np.stack(from_centre, axis=-1) / self.half_long_px
+        return np.asarray(np.stack(from_centre, axis=-1) / self.half_long_px)
 
     @property
     def lies_on_its_side(self) -> bool:

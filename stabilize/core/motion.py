@@ -9,7 +9,6 @@ from collections.abc import Iterable
 from dataclasses import dataclass, field, fields
 from enum import IntEnum
 from itertools import pairwise, zip_longest
-from typing import Any
 
 import numpy as np
 from numpy.typing import NDArray
@@ -245,12 +244,6 @@ class Motion:
         """Frame ranges between cuts."""
         return shots_of(self.status)
 
-
-def _restore_motion(motion: Motion, values: list[Any]) -> None:
-    """Restore a pickled motion. One of 0.8.0 lacks `has_key_frames`."""
-    for member, value in zip_longest(fields(motion), values):
-        object.__setattr__(motion, member.name, value)
-
-
-# Before Python 3.11.4, `dataclass` replaces a `__setstate__` in the body of a frozen class with slots.
-Motion.__setstate__ = _restore_motion  # type: ignore[attr-defined]
+    def __setstate__(self, values: list[object]) -> None:
+        for member, value in zip_longest(fields(self), values):  # A pickle of 0.8.0 lacks `has_key_frames`.
+            object.__setattr__(self, member.name, value)

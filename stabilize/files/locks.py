@@ -15,12 +15,11 @@ from collections.abc import Callable
 from contextlib import suppress
 from functools import partial
 from pathlib import Path
-from typing import TYPE_CHECKING, Self, TypeVar
+from typing import TYPE_CHECKING, Self
 
 if TYPE_CHECKING:
     from filelock import BaseFileLock
 
-T = TypeVar("T")
 
 IS_WINDOWS = sys.platform == "win32"  # where an open file can be neither renamed nor removed
 BUSY_WAITS_S = (0.01, 0.03, 0.1, 0.3, 0.6)
@@ -82,7 +81,7 @@ def acquire_lock(path: Path, text: bytes = b"", blocking: bool = True) -> Lock:
     return Lock(lock)
 
 
-def retry_while_busy(action: Callable[[], T]) -> T:
+def retry_while_busy[T](action: Callable[[], T]) -> T:
     """Call a file operation; on Windows, repeat it for a second while access is denied.
 
     Virus scanners and the search index briefly open every new file there, and a file that is being removed cannot be

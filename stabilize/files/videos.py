@@ -23,10 +23,6 @@ DEMUXERS = (
     "hevc,vvc,vc1,vc1test,dv,yuv4mpegpipe,mjpeg,mpjpeg,gxf,lxf,wtv,rm,bink,smk,swf,nsv,nuv,dirac,gif,"
     "mp3,wav,w64,flac,aac,ac3,eac3,aiff,caf,au,amr"  # audio only: for a helpful message
 )
-# Metadata is not always UTF-8 and is copied byte for byte to the output. PyAV 19 and later always decode it like this.
-METADATA_OPTIONS: dict[str, Any] = (
-    {"metadata_errors": "surrogateescape"} if int(av.__version__.split(".")[0]) < 19 else {}
-)
 FINGERPRINT_KEY = "stabilize_source_fingerprint"  # the tag with the `source_fingerprint` of an output's input
 SOURCE_KEY = "stabilize_source"  # the tag in which outputs up to 0.8.0 name their input; Matroska has both in capitals
 OWN_ENCODER = "stabilize"  # the first word of the encoder's name in the video track of an output
@@ -43,7 +39,7 @@ def open_video(path: PathLike, more: dict[str, str] | None = None) -> Any:
     file = local_file(path)
     options = {"protocol_whitelist": "file", "format_whitelist": DEMUXERS, "max_pixels": str(MAX_PIXELS)}
     try:
-        return av.open(os.fspath(file), options=options | (more or {}), **METADATA_OPTIONS)
+        return av.open(os.fspath(file), options=options | (more or {}))
     except (av.FFmpegError, ValueError) as error:
         _check_head(file, path)
         cause = getattr(error, "strerror", None) or error

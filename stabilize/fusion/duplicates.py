@@ -14,7 +14,7 @@ from typing import Any
 import numpy as np
 from numpy.typing import NDArray
 
-from stabilize.core import PAIR_FRACTIONS, Float, Motion, Timeline
+from stabilize.core import PAIR_FRACTIONS, Float, Float32, Motion, Timeline
 from stabilize.core.matches import no_matches
 from stabilize.fusion.gyro.rotation_fields import RotationFields
 from stabilize.fusion.pair_motion import pairs_of_shot
@@ -69,7 +69,7 @@ def background_shift(motion: Motion, pairs: slice | Index, points: Float) -> Com
     return np.asarray((apply_homographies(motion.H_next_prev[pairs], points[:, None])[:, 0] - points) @ (1, 1j))
 
 
-def _mean_speed(shift: Complex, weight: Float, sigma_frames: float) -> Float:
+def _mean_speed(shift: Complex, weight: Float | Float32, sigma_frames: float) -> Float:
     """Return the length (m,) of the weighted mean of the shifts (m,) around each pair, in which shake cancels."""
     x, y, total = gaussian_mean(np.column_stack([shift.real * weight, shift.imag * weight, weight]), sigma_frames).T
     return np.asarray(np.hypot(x, y) / np.maximum(total, 1e-6))

@@ -10,7 +10,6 @@ use the estimated camera motion, so a wrong estimate cannot confirm itself.
 from __future__ import annotations
 
 from functools import cached_property
-from typing import TypeVar
 
 import cv2
 import numpy as np
@@ -18,7 +17,6 @@ from numpy.typing import NDArray
 
 from stabilize.core import Float, Float32, UInt8
 
-Value = TypeVar("Value", bound=np.generic)
 BLOCK_PX = 8  # side of a block; its tensor is averaged over the 3 x 3 blocks around it
 STRIDE = BLOCK_PX // 4  # distance between gradient samples; 4 x 4 per block are as informative as all of its pixels
 NOISE_FLOOR = 0.1  # eigenvalue that noise gives on a textureless surface, in (gray levels / px)^2
@@ -60,7 +58,7 @@ def blocks_of_frame(blocks: NDArray[np.bool_] | None, frame: int) -> NDArray[np.
     return blocks if blocks is None or blocks.ndim == 2 else blocks[frame]
 
 
-def block_values(points_px: Float | Float32, blocks: NDArray[Value]) -> NDArray[Value]:
+def block_values[Value: np.generic](points_px: Float | Float32, blocks: NDArray[Value]) -> NDArray[Value]:
     """Return the value (k,) of the block (rows, cols) in which each point (k, 2) lies, or of the nearest one."""
     col, row = (points_px // BLOCK_PX).clip(0, np.array(blocks.shape[::-1]) - 1).astype(np.intp).T
     return np.asarray(blocks[row, col])

@@ -37,7 +37,7 @@ def half_span(geometry: FrameGeometry) -> Float:
 
 def output_span(geometry: FrameGeometry, margin: Margin = (0, 0)) -> Float:
     """Return the span (2,) of an output with a margin, up to the centres of its outermost pixels."""
-    return half_span(geometry) + np.array(margin) * (geometry.pixel_aspect, 1) / geometry.half_long_px
+    return np.asarray(half_span(geometry) + np.array(margin) * (geometry.pixel_aspect, 1) / geometry.half_long_px)
 
 
 def half_size(turn: Float, span: Float) -> Float:
@@ -60,7 +60,7 @@ def border_points(span: Float, count: int = BORDER_NODES) -> Float:
 def edge_middles(geometry: FrameGeometry, margin: Margin = (0, 0)) -> Float:
     """Return the midpoints (4, 2) of the left, right, top and bottom edges of an output with a margin."""
     extent = np.array(geometry.half_extent) + np.array(margin) * (geometry.pixel_aspect, 1) / geometry.half_long_px
-    return np.array([[-1.0, 0], [1, 0], [0, -1], [0, 1]]) * extent
+    return np.asarray(np.array([[-1.0, 0], [1, 0], [0, -1], [0, 1]]) * extent)
 
 
 def edge_crop(middles: Float, geometry: FrameGeometry) -> Float:

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from dataclasses import replace
-from typing import TypeVar
 
 import numpy as np
 from numpy.typing import NDArray
@@ -13,7 +12,6 @@ from stabilize.geometry.crop import IDENTITY
 from stabilize.runtime import spool
 
 Index = NDArray[np.intp]
-T = TypeVar("T", bound=np.generic)
 
 
 def frames_without(duplicate: NDArray[np.bool_] | Float32 | None) -> Index | None:
@@ -41,7 +39,7 @@ def select_frames(camera: CameraPath, frames: Index, timeline: Timeline) -> Came
         timeline=timeline,
         step=_select_pairs(camera.step, frames, for_repeats=IDENTITY),
         wobble=take_rows(camera.wobble, frames),
-        shots=tuple(map(slice, shot_starts, [*shot_starts[1:], len(frames)])),
+        shots=tuple(map(slice, shot_starts, [*shot_starts[1:], len(frames)], strict=True)),
         level=None if camera.level is None else camera.level[frames],
         subject=select_subject(camera.subject, frames),
         focus=None if camera.focus is None else camera.focus[frames],
@@ -62,7 +60,7 @@ def select_subject(subject: Subject | None, frames: Index) -> Subject | None:
     return Subject(step, subject.centre[frames], subject.share[frames], weight, cover)
 
 
-def take_rows(values: NDArray[T], index: Index) -> NDArray[T]:
+def take_rows[T: np.generic](values: NDArray[T], index: Index) -> NDArray[T]:
     """Return `values[index]`, in a temporary file if it is large."""
     rows: NDArray[T] = spool.zeros((len(index), *values.shape[1:]), values.dtype)
     for chunk in spool.chunks(len(index), rows, values):

@@ -88,7 +88,7 @@ class LensCorrection:
         # Cramer's rule gives the solution as `move / det`.
         move = np.stack([J[..., 1, 1] * x - J[..., 0, 1] * y, J[..., 0, 0] * y - J[..., 1, 0] * x], axis=-1)
         with np.errstate(divide="ignore", invalid="ignore"):
-            return np.nan_to_num(move / det[..., None], posinf=0.0, neginf=0.0)
+            return np.asarray(np.nan_to_num(move / det[..., None], posinf=0.0, neginf=0.0))
 
     def _pinhole_rays(self, points: Float) -> Float:
         """Return the rays (..., 3), with z = 1, through points (..., 2) of the pinhole camera's image."""

@@ -7,7 +7,7 @@ would add about 0.3 s to such a run, and would replace only a few lines.
 from __future__ import annotations
 
 from functools import lru_cache
-from typing import Literal, TypeVar
+from typing import Literal
 
 import cv2
 import numpy as np
@@ -19,7 +19,6 @@ from stabilize.geometry.similarity import complex_points
 from stabilize.runtime import spool
 from stabilize.runtime.interpolation import interpolate_columns
 
-Signal = TypeVar("Signal", Float, NDArray[np.complex128])
 Padding = Literal["edge", "symmetric", "reflect"]  # modes of numpy.pad
 NARROW_COLUMNS_MAX = 3  # OpenCV filters so few columns faster when they are transposed
 KERNEL_SIGMAS = 3.0  # radius of a Gaussian kernel, in standard deviations
@@ -104,7 +103,7 @@ def interpolate_gaps(values: Float, known: NDArray[np.bool_]) -> Float:
     return interpolate_columns(rows, rows[known], values)
 
 
-def high_pass(path: Signal, sigma: float) -> Signal:
+def high_pass[Signal: (Float, NDArray[np.complex128])](path: Signal, sigma: float) -> Signal:
     """High-pass filter a path (n,) by subtracting its Gaussian mean over `sigma` samples.
 
     The ends are extended by point reflection, so a straight line gives 0 everywhere.
@@ -122,7 +121,7 @@ def smoothstep(value: Float, start: float, stop: float) -> Float:
     return np.asarray(t * t * (3 - 2 * t))
 
 
-def running_sum(steps: Signal) -> Signal:
+def running_sum[Signal: (Float, NDArray[np.complex128])](steps: Signal) -> Signal:
     """Return the cumulative sum (n, ...) of steps (n-1, ...), starting at 0."""
     return np.concatenate([np.zeros((1, *steps.shape[1:]), steps.dtype), np.cumsum(steps, axis=0)])
 

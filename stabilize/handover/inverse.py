@@ -168,7 +168,7 @@ def _enumerate_frames(frames: Iterable[Frame], total: int, edited: MediaInfo) ->
         yield index, frame
 
 
-def _original_frames(original: MediaInfo, edited: MediaInfo, path: StablePath) -> Generator[Frame, None, None]:
+def _original_frames(original: MediaInfo, edited: MediaInfo, path: StablePath) -> Generator[Frame]:
     """Yield the original frames of the path, in the pixel format and the colours of the edit."""
     source, target = original.video, edited.video
     with read_frames(original, Span(int(path.timeline.pts[0]), None)) as frames:

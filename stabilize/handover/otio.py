@@ -25,8 +25,7 @@ def check_library() -> None:
     """Raise UsageError, with the command that installs it, if OpenTimelineIO is missing."""
     if find_spec("opentimelineio") is None:
         raise UsageError(
-            f"writing .otio needs OpenTimelineIO: {install_command('opentimelineio')} (on Windows and macOS with "
-            "Python 3.14 or later, this may need a C++ compiler; Python 3.13 does not)"
+            f"writing .otio needs OpenTimelineIO: {install_command('opentimelineio')} (this may need a C++ compiler)"
         )
 
 

@@ -14,6 +14,7 @@ from pathlib import Path
 
 import cv2
 import numpy as np
+from numpy.typing import NDArray
 
 from stabilize.core import Float32, UInt8
 from stabilize.errors import file_errors
@@ -126,7 +127,7 @@ class FlowRecorder:
         if not self._keeps(tracked.pts):
             return
         if dense is None:
-            arrays = [vectors, corners.to_unit(corners.points)[is_found]]
+            arrays: list[NDArray[np.floating]] = [vectors, corners.to_unit(corners.points)[is_found]]
         else:
             scale = min(STORED_LONG_SIDE_PX / max(corners.size), 1)
             size = [max(round(side * scale), 1) for side in corners.size]

@@ -111,7 +111,7 @@ class SheetRenderer:
         sheet = self._sheet.draw(self._heading(frame.index), [panel.draw(frame) for panel in self._panels])
         origin_s = self.time_s(0)
         holds_s = tuple((origin_s + start_s, origin_s + end_s) for start_s, end_s in self.run.solution.evidence.holds_s)
-        span_s = self.time_s(self.indices[0]), self.time_s(self.indices[-1])
+        span_s = self.time_s(int(self.indices[0])), self.time_s(int(self.indices[-1]))
         is_sphere = self.run.solution.path.geometry.is_sphere
         draw_hold_strip(self._sheet.strip(sheet), None if is_sphere else holds_s, span_s, self.time_s(frame.index))
         return sheet

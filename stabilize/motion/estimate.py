@@ -9,7 +9,6 @@ from dataclasses import replace
 from fractions import Fraction
 from itertools import tee
 from operator import itemgetter
-from typing import TypeVar
 
 from stabilize.core import Float32, FrameGeometry, Motion
 from stabilize.motion.eyes import combine_views, combine_views_with_subject
@@ -30,7 +29,6 @@ from stabilize.video.stereo_packing import Packing
 
 logger = logging.getLogger(__name__)
 
-T = TypeVar("T")
 AHEAD_FRAMES = 36  # tracked before they are needed; the layer classifier passes as many on at once
 PREPARING_THREADS = 2  # find the corners of the next frames while the tracker works, if there are cores for them
 
@@ -157,7 +155,7 @@ def estimate_frames(
             yield number, join(one, other, parameters)
 
 
-def _apart(pairs: Iterable[Sequence[T]]) -> list[Iterator[T]]:
+def _apart[T](pairs: Iterable[Sequence[T]]) -> list[Iterator[T]]:
     """Split pairs into two iterators, which the same thread must consume."""
     return [map(itemgetter(eye), copy) for eye, copy in enumerate(tee(pairs))]
 

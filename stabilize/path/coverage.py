@@ -114,9 +114,9 @@ def _radii(
     enters, leaves = _cross_rectangle(origin, to_neighbour[..., :1] * complex_points(points), span)
     outline = leaves * (enters <= 1)  # a neighbour does not count beyond a gap
 
-    mismatch = 0 if camera.mismatch is None else np.abs(camera.mismatch[neighbours] - camera.mismatch[frames, None])
+    difference = 0 if camera.mismatch is None else np.abs(camera.mismatch[neighbours] - camera.mismatch[frames, None])
     # Only a mosaic is further away than the reach. A standing camera returns, so its mismatch does not keep growing.
-    mismatch = mismatch / np.maximum(distance / fill_reach(camera.timeline.interval_s).before, 1)
+    mismatch = difference / np.maximum(distance / fill_reach(camera.timeline.interval_s).before, 1)
     levels = [(outline * (mismatch <= limit)).max(axis=1) for limit in parameters.mismatch_levels]
     return np.stack(levels, axis=1).astype(np.float16)
 

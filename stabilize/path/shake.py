@@ -9,10 +9,11 @@ from __future__ import annotations
 from dataclasses import dataclass
 
 import numpy as np
+from numpy.typing import NDArray
 
 from stabilize.core import Float
 from stabilize.geometry.similarity import Complex, compose, inverse, to_complex
-from stabilize.geometry.smoothing import Signal, high_pass, in_frames, running_sum
+from stabilize.geometry.smoothing import high_pass, in_frames, running_sum
 
 SHAKE_SIGMA_S = 0.5  # standard deviation of that Gaussian, as in the package `metrics`
 PERCENT_PER_UNIT = 50  # of the long side
@@ -44,9 +45,9 @@ def frame_shake(steps: Complex, interval_s: float, intervals: Float | None = Non
     time, sigma = running_sum(intervals), in_frames(SHAKE_SIGMA_S, interval_s)
     even = np.linspace(0, time[-1], max(round(time[-1]), 1) + 1)
 
-    def deviation(changes: Signal) -> Signal:
+    def deviation[Signal: (Float, NDArray[np.complex128])](changes: Signal) -> Signal:
         resampled = np.interp(even, time, running_sum(changes)).astype(changes.dtype)
-        return np.interp(time, even, high_pass(resampled, sigma)).astype(changes.dtype)
+        return np.asarray(np.interp(time, even, high_pass(resampled, sigma)), changes.dtype)
 
     return FrameShake(deviation(steps[:, 1]), deviation(np.angle(steps[:, 0])))
 

@@ -11,7 +11,7 @@ from collections.abc import Callable, Iterator
 from contextlib import ExitStack, contextmanager
 from functools import wraps
 from pathlib import Path
-from typing import Any, ParamSpec, TypeVar, cast
+from typing import Any, cast
 
 import cv2
 import numpy as np
@@ -23,12 +23,10 @@ from stabilize.files.frame_arrays import describe_array, to_numpy
 from stabilize.files.leftovers import temporary_folder
 from stabilize.video.decode.mask_labels import SELECTED_LEVEL
 
-P = ParamSpec("P")
-T = TypeVar("T")
 KEYWORDS = ("ignore", "track_region")
 
 
-def takes_mask_arrays(function: Callable[P, T]) -> Callable[P, T]:
+def takes_mask_arrays[**P, T](function: Callable[P, T]) -> Callable[P, T]:
     """Decorate a function or a generator that accepts the options `ignore` and `track_region`."""
 
     @wraps(function)

@@ -5,7 +5,7 @@ from __future__ import annotations
 import math
 from contextlib import suppress
 from dataclasses import replace
-from typing import TypeVar, cast
+from typing import cast
 
 import av
 import numpy as np
@@ -22,13 +22,11 @@ from stabilize.video.decode.reader import read_luma
 from stabilize.video.probe import MediaInfo
 from stabilize.video.span import WHOLE
 
-AnyPath = TypeVar("AnyPath", bound=StablePath)
-
 ASPECT_TOLERANCE = 0.01  # A proxy's sides are rounded to even numbers.
 COUNTING_SIZE = 16, 16  # at which frames are read for their timestamps
 
 
-def for_other_video(path: AnyPath, info: MediaInfo, config: RenderConfig) -> AnyPath:
+def for_other_video[AnyPath: StablePath](path: AnyPath, info: MediaInfo, config: RenderConfig) -> AnyPath:
     """Return the path at the frame size and on the clock of a video. Raises MotionError if it cannot fit."""
     geometry = info.video.geometry.whole
     solved = path.geometry.whole

@@ -7,7 +7,6 @@ from collections import deque
 from collections.abc import Callable, Generator, Iterable, Iterator, Sequence
 from contextlib import closing
 from dataclasses import replace
-from typing import TypeVar
 
 from stabilize import kernels
 from stabilize.core import StablePath, Timeline
@@ -56,7 +55,6 @@ from stabilize.video.span import WHOLE, Span
 
 logger = logging.getLogger(__name__)
 
-T = TypeVar("T")
 MAX_WORKERS = 4  # composing threads, if frames are large or each thread needs much memory of its own
 WORKER_PIXELS_MAX = 16 * 1920 * 1080  # in the frames of all threads, if there are more than MAX_WORKERS
 FRAMES_AHEAD = 1  # frames decoded in advance; the composing threads already run ahead of the encoder
@@ -121,7 +119,7 @@ class FrameRenderer:
         """Like `frames`, each with the decoded input frame to which it belongs."""
         return self._render(part, None, True, lambda centre: centre)
 
-    def _render(
+    def _render[T](
         self, part: slice | None, source: OpenInput | None, seek: bool, keep: Callable[[SourceFrame], T]
     ) -> Generator[tuple[T, Frame]]:
         """Yield each output frame with what `keep` returns for its input frame."""
@@ -227,7 +225,7 @@ class FrameRenderer:
 
             eyes = [with_pinned_overlays(eyes[0], path, self._read_again)]
         eyes = [self.invented.measure(eye) for eye in eyes]
-        eyes = list(map(with_masks, eyes, self._masks)) or eyes
+        eyes = list(map(with_masks, eyes, self._masks, strict=False)) or eyes
         if stereo is None:
             return eyes[0] if self._framing is None else inside_bars(eyes[0], self._framing)
         from stabilize.rendering.stereo import stereo_composer, with_stereo_restoration

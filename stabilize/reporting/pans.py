@@ -12,10 +12,11 @@ perfect.
 from __future__ import annotations
 
 import numpy as np
+from numpy.typing import NDArray
 
 from stabilize.core import Float
 from stabilize.geometry.similarity import Complex
-from stabilize.geometry.smoothing import Signal, high_pass, in_frames, running_maximum, running_sum, smoothstep
+from stabilize.geometry.smoothing import high_pass, in_frames, running_maximum, running_sum, smoothstep
 from stabilize.path.measure import Shake, SolvedPath, in_output, path_intervals, rms_shake
 from stabilize.path.shake import SHAKE_SIGMA_S, FrameShake, frame_shake
 
@@ -49,11 +50,11 @@ def _pan_weight(shift: Complex, interval_s: float) -> Float:
     return smoothstep(running_maximum(travel, 2 * radius + 1), *PAN_TRAVEL_UNITS)
 
 
-def _slow_part(shake: Signal, intervals: Float, interval_s: float) -> Signal:
+def _slow_part[Signal: (Float, NDArray[np.complex128])](shake: Signal, intervals: Float, interval_s: float) -> Signal:
     """Return a shake (m+1,) without its vibration. `intervals` (m,) are relative to `interval_s`."""
     time = running_sum(intervals)
     even = np.linspace(0, time[-1], max(round(time[-1]), 1) + 1)
     resampled = vibration = np.interp(even, time, shake).astype(shake.dtype)
     for _ in range(VIBRATION_PASSES):
         vibration = high_pass(vibration, in_frames(VIBRATION_SIGMA_S, interval_s))
-    return np.interp(time, even, resampled - vibration).astype(shake.dtype)
+    return np.asarray(np.interp(time, even, resampled - vibration), shake.dtype)

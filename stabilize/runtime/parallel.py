@@ -11,13 +11,8 @@ from collections import deque
 from collections.abc import Callable, Generator, Hashable, Iterable, Iterator
 from concurrent.futures import Future, ThreadPoolExecutor
 from contextlib import contextmanager, suppress
-from typing import Generic, TypeVar
 
 from stabilize.runtime.resources import scheduled_cores, usable_cores
-
-K = TypeVar("K", bound=Hashable)
-S = TypeVar("S")
-T = TypeVar("T")
 
 THREADS_MAX = 16  # each needs about 25 MB of memory
 # The longest wait of a thread that returns from a kernel for the interpreter lock. Python's 5 ms exceed most kernels.
@@ -67,7 +62,7 @@ class _End:
 
 
 @contextmanager
-def prefetch(items: Iterator[T], depth: int, wait: bool = True) -> Iterator[Iterator[T]]:
+def prefetch[T](items: Iterator[T], depth: int, wait: bool = True) -> Iterator[Iterator[T]]:
     """Iterate over `items` while another thread produces them, at most `depth` ahead.
 
     Leaving the context stops the thread and closes `items`. Pass `wait=False` to leave without joining the thread, if
@@ -132,7 +127,7 @@ def run_meanwhile(prepare: Callable[[], object]) -> Iterator[None]:
         yield
 
 
-class Shared(Generic[K, T]):
+class Shared[K: Hashable, T]:
     """A thread-safe cache that computes each result once and holds only the last `held` results."""
 
     def __init__(self, held: int) -> None:
@@ -154,13 +149,15 @@ class Shared(Generic[K, T]):
         return result.result()
 
 
-def map_in_order(function: Callable[[S], T], items: Iterable[S], workers: int) -> Generator[T]:
+def map_in_order[S, T](function: Callable[[S], T], items: Iterable[S], workers: int) -> Generator[T]:
     """Yield `function(item)` for all items, in order, computed by `workers` threads."""
     with ThreadPoolExecutor(workers, "stabilize-worker") as pool:
         yield from map_on_pool(pool, function, items, workers)
 
 
-def map_on_pool(pool: ThreadPoolExecutor, function: Callable[[S], T], items: Iterable[S], ahead: int) -> Iterator[T]:
+def map_on_pool[S, T](
+    pool: ThreadPoolExecutor, function: Callable[[S], T], items: Iterable[S], ahead: int
+) -> Iterator[T]:
     """Yield `function(item)` for all items, in order. Unlike `pool.map`, it takes only `ahead` items in advance."""
     running: deque[Future[T]] = deque()
     try:

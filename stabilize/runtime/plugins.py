@@ -10,18 +10,15 @@ by a decorator, or found as an entry point of an installed package, which also w
 from __future__ import annotations
 
 from collections.abc import Callable, Mapping
-from typing import TypeVar
 
 from stabilize.errors import UsageError
-
-T = TypeVar("T")
 
 
 class MissingPluginError(UsageError):
     """A plug-in is neither registered in this process nor installed."""
 
 
-class Registry(dict[str, T]):
+class Registry[T](dict[str, T]):
     """A dictionary of implementations by name. Entry points of other packages are loaded on first use."""
 
     def __init__(self, group: str, own: Mapping[str, T]) -> None:

@@ -18,14 +18,12 @@ from concurrent.futures import BrokenExecutor, Executor, Future, ThreadPoolExecu
 from contextlib import contextmanager, suppress
 from functools import partial
 from queue import SimpleQueue
-from typing import IO, Any, ParamSpec, Self, TypeVar
+from typing import IO, Any, Self
 
 from stabilize.runtime.child import ERROR, EVENT, GREETING, LOG, read_messages, write_message
 from stabilize.runtime.import_path import ROOT
 from stabilize.runtime.log_records import handle_forwarded_record, logger_levels
 
-P = ParamSpec("P")
-T = TypeVar("T")
 POLL_S = 0.2  # on Windows, Ctrl-C does not interrupt a wait, so each one is short
 EXIT_S = 5.0  # time for a child to exit after it has closed its output
 SIGKILL = 9  # Linux sends this signal when memory runs out; the `signal` module lacks the name on Windows
@@ -91,7 +89,7 @@ class ChildProcess:
         """Whether the process is still running."""
         return self._process.poll() is None
 
-    def submit(self, function: Callable[P, T], /, *args: P.args, **kwargs: P.kwargs) -> Future[T]:
+    def submit[**P, T](self, function: Callable[P, T], /, *args: P.args, **kwargs: P.kwargs) -> Future[T]:
         """Start a call, which is pickled at once and cannot be cancelled. The child must be able to import it."""
         request = pickle.dumps(partial(function, *args, **kwargs), pickle.HIGHEST_PROTOCOL)
         future: Future[T] = Future()
@@ -104,7 +102,7 @@ class ChildProcess:
                 future.set_exception(self._failure)
         return future
 
-    def call(self, function: Callable[P, T], /, *args: P.args, **kwargs: P.kwargs) -> T:
+    def call[**P, T](self, function: Callable[P, T], /, *args: P.args, **kwargs: P.kwargs) -> T:
         """Submit a call and wait for its result."""
         future = self.submit(function, *args, **kwargs)
         while not future.done():
@@ -193,7 +191,7 @@ class _ProcessPool(ThreadPoolExecutor):
         self._children_lock = threading.Lock()
         self._is_closed = False
 
-    def submit(self, function: Callable[P, T], /, *args: P.args, **kwargs: P.kwargs) -> Future[T]:
+    def submit[**P, T](self, function: Callable[P, T], /, *args: P.args, **kwargs: P.kwargs) -> Future[T]:
         return super().submit(lambda: self._own_child().call(function, *args, **kwargs))
 
     def close(self) -> None:

@@ -27,9 +27,7 @@ def usable_cores() -> int:
 
 def scheduled_cores() -> int:
     """Return the number of cores that this process may run on. Libraries that ignore quotas start as many threads."""
-    usable = getattr(os, "process_cpu_count", None)  # Python 3.13 and later
-    count = usable() if usable else len(os.sched_getaffinity(0)) if hasattr(os, "sched_getaffinity") else os.cpu_count()
-    return count or 1
+    return os.process_cpu_count() or 1
 
 
 @cache

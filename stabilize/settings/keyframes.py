@@ -4,15 +4,13 @@ from __future__ import annotations
 
 from collections.abc import Callable
 from dataclasses import fields, replace
-from typing import Any, TypeVar
+from typing import Any
 
 import numpy as np
 
 from stabilize.core import Float
 from stabilize.settings import AxisStrength, PathConfig, RenderConfig
 from stabilize.settings.schema import KeyFrames
-
-Keyed = TypeVar("Keyed", PathConfig, RenderConfig, AxisStrength)
 
 
 def values_at(setting: float | KeyFrames, time_s: Float) -> Float:
@@ -28,7 +26,9 @@ def settings_at(config: PathConfig, time_s: float) -> PathConfig:
     return _map_keyframes(config, lambda keys: _value_at(keys, time_s))
 
 
-def counted_from(settings: Keyed, start_s: float, digits: int = 12) -> Keyed:
+def counted_from[Keyed: (PathConfig, RenderConfig, AxisStrength)](
+    settings: Keyed, start_s: float, digits: int = 12
+) -> Keyed:
     """The same settings for a part of the video that begins at this time. New numbers are rounded to `digits`."""
 
     def shift(keys: KeyFrames) -> KeyFrames:
@@ -43,7 +43,9 @@ def _value_at(keys: KeyFrames, time_s: float) -> float:
     return float(values_at(keys, np.array([time_s]))[0])
 
 
-def _map_keyframes(settings: Keyed, change: Callable[[KeyFrames], object]) -> Keyed:
+def _map_keyframes[Keyed: (PathConfig, RenderConfig, AxisStrength)](
+    settings: Keyed, change: Callable[[KeyFrames], object]
+) -> Keyed:
     """Apply a change to each setting that has keyframes. Without any, nothing is copied or validated again."""
     changed: dict[str, Any] = {}
     for field in fields(settings):

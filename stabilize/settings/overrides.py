@@ -11,7 +11,7 @@ import typing
 from collections.abc import Iterable, Mapping
 from contextlib import suppress
 from dataclasses import fields, is_dataclass, replace
-from typing import TYPE_CHECKING, Any, TypeVar
+from typing import TYPE_CHECKING, Any
 
 from stabilize.errors import UsageError
 from stabilize.notes.messages import Message, Option
@@ -22,7 +22,6 @@ from stabilize.settings.toml import parse_value
 if TYPE_CHECKING:
     from _typeshed import DataclassInstance
 
-Table = TypeVar("Table", bound="DataclassInstance")
 
 MAX_NAME_CHARACTERS = 40  # a longer unknown name is not a misspelled setting, so no similar one is searched for
 MAX_LINE_CHARACTERS = 1 << 11  # of one `--set`; long enough for any path of a file
@@ -30,7 +29,7 @@ MAX_DEPTH = 8  # limit on the number of components of a dotted name; the real se
 _SIMILARITY_MIN = 0.75  # `difflib` ratio from which an unknown name counts as a misspelling of a known one
 
 
-def updated(config: Table, changes: Mapping[str, Any], where: str = "") -> Table:
+def updated[Table: "DataclassInstance"](config: Table, changes: Mapping[str, Any], where: str = "") -> Table:
     """Return a copy of a config with changes given as nested dictionaries.
 
     Args:

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field
-from functools import partialmethod, wraps
-from typing import Annotated, Any, Literal, TypeVar
+from functools import wraps
+from typing import Annotated, Any, Literal
 
 from msgspec import Meta
 
@@ -32,10 +32,9 @@ from stabilize.settings.values import (
 SMOOTHNESS_S = 1.0
 MAX_INVENTED = 0.02
 WOBBLE_LIMIT = 0.03
-Section = TypeVar("Section", bound=Settings)
 
 
-def _sets_implied(kind: type[Section]) -> type[Section]:
+def _sets_implied[Section: Settings](kind: type[Section]) -> type[Section]:
     """Decorate a keyword-only settings class, so that its constructor applies `with_implied`."""
     create: Callable[..., None] = kind.__init__
 
@@ -123,6 +122,9 @@ class FuseConfig(Settings):
     def is_wobble_limit_hard(self) -> bool:
         """Whether `wobble_limit` also applies to fast wobble."""
         return not self.auto_wobble_limit
+
+    def __setstate__(self, values: list[object]) -> None:
+        restore_section(self, values, table="fuse", removed_index=5)
 
 
 @_sets_implied
@@ -396,7 +398,5 @@ class PathConfig(Settings):
         width, height = map(float, self.aspect.split(":"))
         return width / height
 
-
-# Before Python 3.11.4, `dataclass` replaces a `__setstate__` in the body of a frozen class with slots.
-FuseConfig.__setstate__ = partialmethod(restore_section, table="fuse", removed_index=5)  # type: ignore[attr-defined]
-PathConfig.__setstate__ = partialmethod(restore_section, table="path", removed_index=18)  # type: ignore[attr-defined]
+    def __setstate__(self, values: list[object]) -> None:
+        restore_section(self, values, table="path", removed_index=18)

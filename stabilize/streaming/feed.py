@@ -7,7 +7,7 @@ from collections.abc import Callable, Iterator
 from dataclasses import replace
 from fractions import Fraction
 from itertools import chain
-from typing import Any, NamedTuple, TypeVar
+from typing import Any, NamedTuple
 
 from stabilize.errors import InputError
 from stabilize.notes import live as live_notes
@@ -16,7 +16,6 @@ from stabilize.streaming.newest import LOOK_S, Newest, SilenceError
 from stabilize.streaming.sources import Opened, Source
 from stabilize.video.frame import Frame
 
-T = TypeVar("T")
 TRIES_MAX = 6  # in a row, without a frame
 DRAIN_S = 0.5  # for the decoder to give up its last frames, after FFmpeg has found a connection silent
 
@@ -134,7 +133,7 @@ class Feed:
         self._set_aside += self._before.input.tracks.take_until(None)
         silent.close()
 
-    def _drawn(self, items: Iterator[T], opened: Opened | None = None) -> Newest[T]:
+    def _drawn[T](self, items: Iterator[T], opened: Opened | None = None) -> Newest[T]:
         """Items that come from another thread: a camera may never answer. They are the frames of `opened`, if any."""
         if self.source.waits:
             return Newest(items, drops=lambda: False, is_over=self.is_over)

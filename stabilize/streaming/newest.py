@@ -6,9 +6,7 @@ import threading
 import time
 from collections import deque
 from collections.abc import Callable, Iterator
-from typing import Generic, TypeVar
 
-T = TypeVar("T")
 LOOK_S = 0.1  # between looks at whether somebody still wants more
 
 
@@ -16,7 +14,7 @@ class SilenceError(Exception):
     """Nothing has come for too long."""
 
 
-class Newest(Generic[T]):
+class Newest[T]:
     """Iterates over `items`, which another thread draws as they come; of those that wait the oldest are dropped.
 
     While `drops` returns False none is, and the source has to wait. Where `is_over` says so, those that wait are the

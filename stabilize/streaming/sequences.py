@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Collection, Generator
 from contextlib import closing
 from dataclasses import dataclass, field, replace
-from typing import Any, Generic, Literal, TypeVar, Unpack
+from typing import Any, Literal, Unpack
 
 import numpy as np
 from numpy.typing import ArrayLike
@@ -32,11 +32,10 @@ from stabilize.video.frame import Frame
 from stabilize.video.rgb_planes import COLOUR, planes_to_rgb
 
 WHITE_10_BIT = 1023
-Frames = TypeVar("Frames", bound=Collection[Any])
 
 
 @dataclass(frozen=True, slots=True, eq=False)
-class StabilizedArray(Generic[Frames]):
+class StabilizedArray[Frames: Collection[Any]]:
     """The output frames of `stabilize_array`, with the results of each stage."""
 
     frames: Frames = field(repr=False)
@@ -55,7 +54,7 @@ class StabilizedArray(Generic[Frames]):
 
 @takes_options(ArrayOptions)
 @takes_mask_arrays
-def stabilize_array(
+def stabilize_array[Frames: Collection[Any]](
     frames: Frames,
     config: Config | None = None,
     *,

@@ -14,7 +14,7 @@ from typing import Any
 import av
 
 from stabilize.errors import InputError, UsageError, file_errors
-from stabilize.files.videos import DEMUXERS, MAX_PIXELS, METADATA_OPTIONS, open_video
+from stabilize.files.videos import DEMUXERS, MAX_PIXELS, open_video
 from stabilize.notes import live as live_notes
 from stabilize.notes.messages import Message, Option
 from stabilize.settings import DecodeConfig
@@ -195,7 +195,7 @@ def _camera(name: str, kind: str, place: str, options: dict[str, str], decode: D
 def _open(name: str, place: Any, camera: str | None, options: dict[str, str], timeout: float | None = None) -> Any:
     limits = {"max_pixels": str(MAX_PIXELS)}
     try:
-        return av.open(place, format=camera, options=AT_ONCE | limits | options, timeout=timeout, **METADATA_OPTIONS)
+        return av.open(place, format=camera, options=AT_ONCE | limits | options, timeout=timeout)
     except av.ProtocolNotFoundError:
         protocol = name.partition(":")[0]
         raise InputError(

@@ -47,7 +47,7 @@ def _blur(frames: Float32, rng: Generator) -> Float32:
     changes = rng.normal(0, unsteadiness, (len(frames), 2))
     velocity = np.cumsum(changes, axis=0)
     velocity += rng.normal(0, 0.5, 2) - velocity.mean(axis=0)
-    kernels = map(_blur_kernel, length_px * velocity, length_px * changes * rng.random())
+    kernels = map(_blur_kernel, length_px * velocity, length_px * changes * rng.random(), strict=True)
     return np.asarray([cv2.filter2D(one, -1, kernel) for one, kernel in zip(frames, kernels, strict=True)], np.float32)
 
 

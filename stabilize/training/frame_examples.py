@@ -129,7 +129,7 @@ def _degraded_example(frames: UInt8, rng: Generator, side_px: int) -> Example:
     downscaling = rng.uniform(*TARGET_DOWNSCALING)
     window = random_window(frames, rng, round(downscaling * recording_px)) @ np.diag([downscaling, downscaling, 1])
     A_recording_patch = np.stack([translation(shift) for shift in rng.uniform(0, 2 * SHAKE_PX, (len(frames), 2))])
-    misalignment = _steady_motion(rng, recording_px, rng.exponential(MISALIGNMENT_PX), OFFSETS)
+    misalignment = _steady_motion(rng, recording_px, rng.exponential(MISALIGNMENT_PX), OFFSETS.astype(float))
     shake = np.linalg.inv(A_recording_patch) @ translation(SHAKE_PX)
     A_frame_recording = estimate_motions(frames) @ window @ misalignment @ shake
 

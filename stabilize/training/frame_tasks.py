@@ -192,7 +192,7 @@ def _select_frames(kind: Kind, given: Tensor) -> Tensor:
 
 def _batch(scenes: Sequence[Scene], rng: np.random.Generator, *, draw: Draw, count: int, side_px: int) -> Batch:
     """Draw the input (b, n, c, h, w), the ground truth (b', 3, h', w') and the loss mask (b', 1, h', w')."""
-    examples = [draw(scenes[index], rng, side_px) for index in rng.integers(len(scenes), size=count)]
+    examples = [draw(scenes[index], rng, side_px) for index in rng.integers(len(scenes), size=count).tolist()]
     everywhere = np.ones((side_px, side_px), np.float32)
     counts = np.stack([everywhere if one.counts is None else one.counts for one in examples for _ in one.true])
     given, true = np.stack([one.given for one in examples]), np.concatenate([one.true for one in examples])

@@ -44,7 +44,7 @@ def random_corner(frames: UInt8, rng: Generator, side_px: int) -> Float:
     """Draw a translation (3, 3) from patch to frame pixels, preferring a position with contrast."""
     tried = rng.integers([max(side - side_px, 0) + 1 for side in frames.shape[1:3]], size=(PLACES_TRIED, 2))
     corner = max(tried, key=lambda at: frames[0, at[0] : at[0] + side_px : 4, at[1] : at[1] + side_px : 4, 1].std())
-    return translation(corner[::-1])
+    return translation(corner[::-1].astype(float))
 
 
 def random_window(frames: UInt8, rng: Generator, side_px: int) -> Float:

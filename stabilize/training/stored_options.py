@@ -51,7 +51,7 @@ def with_stored_options(
     for option, names in ENABLED_LOSSES.items():
         if getattr(job, option) and not getattr(earlier, option):  # their stored weight of 0 would make it useless
             loss = {name: weight for name, weight in loss.items() if name not in names or name in job.loss}
-    merged = replace(job, **restored | {"loss": loss})
+    merged = replace(replace(job, **restored), loss=loss)
     if changes := _changes(earlier, merged):
         warn(f"warning: {job.output}: resuming with other options than before: {'; '.join(changes)}")
     return merged

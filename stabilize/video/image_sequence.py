@@ -12,7 +12,6 @@ from collections.abc import Callable, Generator, Iterable, Sequence
 from contextlib import closing, suppress
 from fractions import Fraction
 from pathlib import Path
-from typing import TypeVar
 
 import av
 
@@ -36,8 +35,6 @@ from stabilize.runtime.parallel import cores, map_in_order
 from stabilize.runtime.progress import StageProgress
 from stabilize.video.encode.mux import output_errors
 from stabilize.video.image_formats import UNDECODABLE_PACKET, conversion_for, convert_to_png, image_format, read_packet
-
-T = TypeVar("T")
 
 DEFAULT_FPS = 25.0
 WORKERS_MAX = 8  # limits memory: each thread holds a decoded image
@@ -132,7 +129,7 @@ def write_sequence_video(
     return (damaged_images(damaged),) if damaged else ()
 
 
-def _map_images(
+def _map_images[T](
     function: Callable[[Path], T], files: Sequence[Path], stage: str, progress: StageProgress | None
 ) -> Generator[T]:
     """Yield `function(file)` for each image in order, computed in threads, and report the progress."""

@@ -67,7 +67,7 @@ class Warps:
             ]
             output = rigid - np.concatenate(remainder) @ (1, 1j) / self.factor[frames]
         is_shown = np.isfinite(points) & (np.abs(output.real) < width / 2) & (np.abs(output.imag) < height / 2)
-        return np.where(is_shown, output, np.nan)
+        return np.asarray(np.where(is_shown, output, np.nan))
 
 
 def _nodes(rows: int, cols: int, size: tuple[int, int]) -> np.ndarray:

@@ -141,4 +141,4 @@ def _minimum_jerk(progress: np.ndarray) -> np.ndarray:
 def _speeding_up(time_s: np.ndarray, middle_s: float) -> np.ndarray:
     """Return the position (n,) of a move whose speed rises smoothly from 0 to 1 in the second around `middle_s`."""
     elapsed_s = (time_s - middle_s + 0.5).clip(min=0)
-    return np.where(elapsed_s < 1, elapsed_s**3 - elapsed_s**4 / 2, elapsed_s - 0.5)
+    return np.asarray(np.where(elapsed_s < 1, elapsed_s**3 - elapsed_s**4 / 2, elapsed_s - 0.5))

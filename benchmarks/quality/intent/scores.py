@@ -48,7 +48,7 @@ def velocity(poses: np.ndarray, fps: int, lag: int = 1) -> np.ndarray:
 def find_holds(shot: Shot) -> list[slice]:
     """Return the ranges of frames in which the intended pose is constant for at least `HOLD_S_MIN`."""
     is_still = (shot.intended[1:] == shot.intended[:-1]).all(axis=1)
-    runs = find_objects(label(is_still)[0])
+    runs = filter(None, find_objects(label(is_still)[0]))
     return [slice(run.start, run.stop + 1) for (run,) in runs if run.stop - run.start >= HOLD_S_MIN * shot.fps]
 
 

@@ -35,7 +35,7 @@ def accuracy_table(shots: Sequence[LabelledShot], weights: list[Float32]) -> str
             logits = classify_cells(CellGraph(features, np.arange(len(features)), affinity), weights)
             for kind in ("all", *shot.things):
                 accuracies[kind].append(np.mean(logits.argmax(axis=0) == label.argmax(axis=1)))
-    rows = [[kind, len(values), np.mean(values)] for kind, values in sorted(accuracies.items())]
+    rows = [(kind, len(values), float(np.mean(values))) for kind, values in sorted(accuracies.items())]
     return table({"shots": TEXT, "windows": 0, "right cells": 2}, rows)
 
 

@@ -111,7 +111,7 @@ def draw_example(shot: TrackedShot, rng: Generator) -> Example:
     time = slice(first * COHERENCE_STEPS, (first + length) * COHERENCE_STEPS)
     grid = shot.rider_cover.shape
     trimmed = (rng.uniform(0, 0.2, (2, 2)) * grid * rng.integers(2) * ("page" not in shot.things)).astype(int)
-    rows, cols = map(slice, trimmed[0], grid - trimmed[1])
+    rows, cols = map(slice, trimmed[0], grid - trimmed[1], strict=True)
     steps = shot.steps[time, rows, cols].copy()
     if rng.random() < MASKED_FRACTION and "page" not in shot.things:  # like a blank sky, or what the user excludes
         weight = np.rot90(steps["weight"], int(rng.integers(4)), axes=(1, 2))

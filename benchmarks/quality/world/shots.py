@@ -173,7 +173,7 @@ def generate_shot(seed: int) -> Shot:
         for sheet in THINGS[name][0](texture, camera, rng):
             behind, images = images, sheet.over(images)
             if name in RIDERS:
-                cover = np.maximum(cover, np.not_equal(behind[::8], images[::8]).mean(axis=0))
+                cover = np.maximum(cover, np.not_equal(np.array(behind[::8]), np.array(images[::8])).mean(axis=0))
     if seed < LARGE_SHOTS and rng.random() < 0.55:
         images, flow = _reduce(images, flow, rng.uniform(0.4, 0.8))
     if series.has_jello or rng.random() < (0.15 if names else 0.7):

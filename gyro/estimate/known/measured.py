@@ -48,7 +48,7 @@ def measured_profile(match: Match, recording: Recording) -> CameraProfile:
     rotation_std_deg = np.degrees([sync.std.get(f"rotation_{axis}", 0.0) for axis in "xyz"]).tolist()
     has_axes = 0 < max(rotation_std_deg) < AXES_STD_MAX_DEG and not match.of_image
     if has_axes:
-        values.update(zip(MISALIGNMENT, map(Known, misalignment_deg, rotation_std_deg), strict=True))
+        values.update(zip(MISALIGNMENT, map(Known, misalignment_deg, rotation_std_deg, strict=True), strict=True))
     held = {"readout_ms" if name == "readout_s" else name for name in sync.unobservable}  # they repeat their priors
     values = {name: known for name, known in values.items() if name not in held and _is_determined(name, known)}
     has_shift = "time_shift_ms" in values

@@ -160,7 +160,7 @@ def ois_values(model: OisModel) -> tuple[float, ...]:
 
 
 def _ois_model(camera: CameraProfile) -> OisModel:
-    gain, across_s, down_s, stroke_deg, delay_ms = map(camera.value, OIS_MODEL, ois_values(TYPICAL_LENS))
+    gain, across_s, down_s, stroke_deg, delay_ms = map(camera.value, OIS_MODEL, ois_values(TYPICAL_LENS), strict=True)
     return OisModel(gain, (across_s, down_s), float(np.radians(stroke_deg)), delay_ms / 1000)
 
 

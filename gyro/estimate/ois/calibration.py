@@ -131,7 +131,8 @@ def synchronize_with_raw_ois(
         ois = replace(ois, time_s=time_s)
         sync = synchronize_with_ois(tracks, replace(log, ois=ois), settings)
     note = remark("ois_calibration", _calibration_note(raw, px_per_unit, with_ois, clock_error_s), file_name)
-    scale = zip(OIS_SCALE, map(Known, px_per_unit.ravel(), with_ois.std[_MATRIX] / position_std), strict=True)
+    scale_std = with_ois.std[_MATRIX] / position_std
+    scale = zip(OIS_SCALE, map(Known, px_per_unit.ravel(), scale_std, strict=True), strict=True)
     delay_ms = Known(1000 * (clock_error_s + unknowns[_DELAY]), 1000 * with_ois.std[_DELAY])
     return replace(log, ois=ois), sync, note, (*scale, ("ois_time_shift_ms", delay_ms))
 

@@ -28,7 +28,7 @@ class PackedBytes:
         """Return `count` consecutive values at each of the byte offsets (n,), as (n, count)."""
         size = np.dtype(dtype).itemsize * count
         windows: NDArray[Any] = np.ndarray(len(self.data) - size + 1, f"V{size}", self.data, strides=(1,))
-        return windows[offsets].view(dtype).reshape(-1, count)
+        return np.asarray(windows[offsets].view(dtype).reshape(-1, count))
 
 
 def packet_batches(

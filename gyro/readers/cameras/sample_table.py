@@ -165,7 +165,7 @@ def container_without_index(path: Path, table: SampleTable) -> Iterator[Any]:
     with open_log(path) as file:
         masked: Any = _MaskedFile(file, table.box)
         try:
-            with av.open(masked, "r", format="mov", options=options, **videos.METADATA_OPTIONS) as container:
+            with av.open(masked, "r", format="mov", options=options) as container:
                 yield container
         except (av.FFmpegError, UnicodeDecodeError) as error:
             raise InputError(f"{path}: cannot be decoded ({error})") from error

@@ -35,7 +35,8 @@ class KeyFrames:
         self._background = np.zeros(0)  # (cells,) probability that each of the key frame's points is background
         self._initial_support = 0.0  # per usable point, in the first frame after the key frame; 0 until it is measured
         # The motion from the key frame to the last matched frame.
-        self._H_last_key, self._mesh_last_key = np.eye(3), np.zeros(1)
+        self._H_last_key: Float = np.eye(3)
+        self._mesh_last_key: Float = np.zeros(1)
 
     def measure(self, before: View, view: View, chained: PairMotion, background: Float) -> PairMotion:
         """Return the motion of a pair as measured against the key frame, or `chained` if that fails.

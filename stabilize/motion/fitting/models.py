@@ -8,7 +8,7 @@ shape (2, k) or (3, k), on which NumPy is faster.
 from __future__ import annotations
 
 import numpy as np
-from numpy.typing import ArrayLike
+from numpy.typing import ArrayLike, NDArray
 
 from stabilize.core import Float
 from stabilize.geometry.similarity import complex_points
@@ -87,7 +87,7 @@ def errors(H: Float, prev: Float, next_: Float) -> Float:
     return np.asarray(np.sqrt(residual[0] + residual[1]))
 
 
-def robust_weight(distance: Float, scale: float) -> Float:
+def robust_weight[Real: np.floating](distance: NDArray[Real], scale: float) -> NDArray[Real]:
     """Return the Geman-McClure weight of each distance: 1 at zero, and a quarter at `scale`."""
     return np.asarray(1 / (1 + (distance / scale) ** 2) ** 2)
 

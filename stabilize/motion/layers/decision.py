@@ -177,17 +177,17 @@ def _least_of_best(probability: Float32, weight: Float32, parameters: Classifier
     """Return the probability (c,) down to which cells are needed for `background_weight_min`, or half of all weight."""
     order = np.argsort(-probability)
     cumulative_weight = np.cumsum(weight[order])
-    needed = min(parameters.background_weight_min, cumulative_weight[-1] / 2)
+    needed = np.minimum(parameters.background_weight_min, cumulative_weight[-1] / 2)
     return float(probability[order[np.searchsorted(cumulative_weight, needed)]])
 
 
-def _outliers(steps: Cells, membership: Float32) -> Float:
+def _outliers(steps: Cells, membership: Float32) -> Float32:
     """Return from 0 to 1 how clearly each match (m, c) deviates from the layer to which some cells (c,) belong."""
     flow, weight = flow_and_weight(steps)
     return _deviation(flow, affine_flow(flow, weight * membership, steps.shape[1:]))
 
 
-def _deviation(flow: Flow, layer_flow: Flow) -> Float:
+def _deviation(flow: Flow, layer_flow: Flow) -> Float32:
     """Return from 0 to 1 how clearly each match (m, c) deviates from the motion (m, c) of a layer."""
     tolerance_px = TOLERANCE_PX + 2 * RELATIVE_TOLERANCE * np.abs(layer_flow)  # parallax and blur grow with the motion
     return 1 - robust_weight(np.abs(flow - layer_flow) / tolerance_px, 1)

@@ -28,7 +28,7 @@ class Layer:
 
     flow: Flow
     """(m, c) their affine motion."""
-    weight: Float
+    weight: Float32
     """(m, c) the weight with which each match belongs to them."""
 
 
@@ -36,7 +36,7 @@ class Layer:
 class Separation:
     """How the matches of a window divide between a rider and the scene."""
 
-    rider: Float
+    rider: Float32
     """(m, c) probability that each match shows the rider."""
     scene_flow: Flow
     """(m, c) the affine motion of the scene."""
@@ -93,7 +93,7 @@ def separate_rider(steps: Cells, prior: Float32, parameters: RiderParameters) ->
     return Separation(odds / (1 + odds), scene_flow, confidence * step_confidence, bool(is_confused))
 
 
-def _mingling(one: Float, other: Float, grid: tuple[int, ...], parameters: RiderParameters) -> float:
+def _mingling(one: Float32, other: Float32, grid: tuple[int, ...], parameters: RiderParameters) -> float:
     """Return from 0 to 1 how far two layers with these weights (m, c) are both measurable, and in the same places."""
     weights = np.array([blur_cells(weight.reshape(-1, *grid).astype(np.float32)) for weight in (one, other)])
     totals = weights.sum(axis=(2, 3), keepdims=True)
@@ -126,7 +126,7 @@ def _speed_px(layer: Layer) -> float:
     return float(np.median(_mean_length_px(layer.flow, layer.weight)))
 
 
-def _mean_length_px(flow: Flow, weight: Float) -> Float:
+def _mean_length_px(flow: Flow, weight: Float32) -> Float:
     """Return the weighted mean length (m,) of a flow (m, c)."""
     return np.asarray(np.average(np.abs(flow), axis=1, weights=weight))
 
@@ -138,7 +138,7 @@ def _travel_px(layer: Layer, parameters: RiderParameters) -> float:
     return float(np.median(np.linalg.norm(smooth_velocity, axis=1)))
 
 
-def _common_acceleration_px(flow: Flow, weight: Float, grid: tuple[int, ...]) -> float:
+def _common_acceleration_px(flow: Flow, weight: Float32, grid: tuple[int, ...]) -> float:
     """Return the median acceleration that most of a weighted flow (m, c) shares. Snow and crowds share none."""
     pair_weight = np.minimum(weight[1:], weight[:-1])
     acceleration = affine_flow(np.diff(flow, axis=0), pair_weight, grid)

@@ -38,7 +38,7 @@ def box_flow(
     origin, offset = np.rint(centre) - half, np.rint(guess)
     first, second = (_crop(gray, np.rint(centre) + shift, half) for gray, shift in ((prev, 0), (next_, offset)))
     inner = np.s_[BORDER_PX:-BORDER_PX, BORDER_PX:-BORDER_PX]
-    second = cv2.add(second, float(first[inner].mean() - second[inner].mean()))  # type: ignore[call-overload]
+    second = np.asarray(cv2.add(second, float(first[inner].mean() - second[inner].mean())), np.uint8)
     weaker, stronger = np.sort(cv2.cornerEigenValsAndVecs(first[inner], BLOCK_PX, 3)[..., :2]).max(axis=(0, 1))
     if weaker <= thresholds.edge_ratio * stronger:
         return None

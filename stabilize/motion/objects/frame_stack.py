@@ -46,7 +46,7 @@ class FrameStack:
             block, end = self._blocks.pop(), self._used.pop()
             while end:
                 end -= SIZES_BYTES
-                image_bytes, number_bytes = np.frombuffer(block[end : end + SIZES_BYTES].tobytes(), np.int64)
+                image_bytes, number_bytes = np.frombuffer(block[end : end + SIZES_BYTES].tobytes(), np.int64).tolist()
                 numbers = np.frombuffer(block[end - number_bytes : end].tobytes(), np.float64)
                 end -= image_bytes + number_bytes
                 yield np.asarray(cv2.imdecode(block[end : end + image_bytes], cv2.IMREAD_GRAYSCALE), np.uint8), numbers

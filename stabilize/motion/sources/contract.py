@@ -113,5 +113,5 @@ def read_field(values: Float32, pair: PicturePair) -> Float32:
     height, width = pair.prev.gray.shape
     scale = np.array([values.shape[1] / width, values.shape[0] / height])
     at = ((pair.points + 0.5) * scale - 0.5).astype(np.float32).reshape(-1, 1, 2)
-    found = cv2.remap(values, at, None, cv2.INTER_LINEAR, borderMode=cv2.BORDER_REPLICATE)  # type: ignore[call-overload]
-    return np.asarray(found).reshape(-1, *values.shape[2:])
+    found = cv2.remap(values, at, None, cv2.INTER_LINEAR, borderMode=cv2.BORDER_REPLICATE)
+    return np.asarray(found, np.float32).reshape(-1, *values.shape[2:])

@@ -11,6 +11,7 @@ Positions are pixels of the analysed frames. See "Tracking" in docs/internals/me
 from __future__ import annotations
 
 from collections.abc import Callable, Sequence
+from typing import Any
 
 import cv2
 import numpy as np
@@ -148,7 +149,7 @@ def _choose_motion(pair: PicturePair, motions: Sequence[Float]) -> tuple[Float, 
     # A rival that is as near to the expected shift is the true motion in half of the cases.
     probability = np.interp(surprise_px[best] / (surprise_px + 1e-9), (thresholds.ambiguous_ratio, 1), (0, 0.5))
     variance = probability * apart_px**2 * (apart_px > thresholds.distinct_px)
-    return motions[fitting[best]], float(np.sqrt(variance.max()))
+    return motions[int(fitting[best])], float(np.sqrt(variance.max()))
 
 
 def _shading_residuals(pair: PicturePair, motions: Sequence[Float]) -> Float:
@@ -162,7 +163,8 @@ def _shading_residuals(pair: PicturePair, motions: Sequence[Float]) -> Float:
         at_half_size, flags = H_next_prev[:2] * (1, 1, 0.5), cv2.INTER_LINEAR | cv2.WARP_INVERSE_MAP
         aligned = cv2.warpAffine(next_, at_half_size, prev.shape[::-1], flags=flags, borderValue=(np.nan,))
         differences.append((aligned - prev)[::2, ::2].ravel())
-    shared = np.array(differences)[:, np.isfinite(differences).all(axis=0)]
+    stacked = np.array(differences)
+    shared = stacked[:, np.isfinite(stacked).all(axis=0)]
     deviation = shared.std(axis=1) if shared.size else np.zeros(len(motions))
     return np.asarray(np.hypot(deviation, pair.parameters.rivals.noise_levels))
 
@@ -185,5 +187,5 @@ def _centre(pair: PicturePair) -> Float:
     return (np.array([pair.prev.gray.shape[::-1]]) - 1) / 2
 
 
-def _length(vectors: NDArray[np.number]) -> Float:
+def _length(vectors: NDArray[Any]) -> Float:
     return np.asarray(np.hypot(vectors[:, 0], vectors[:, 1]))

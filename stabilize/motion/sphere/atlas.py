@@ -61,7 +61,7 @@ class Atlas:
 
     def centres_px(self, is_lower: NDArray[np.bool_]) -> Float:
         """Return the centres (..., 2) of the upper or, where `is_lower` (..., 1), the lower view."""
-        return np.where(is_lower, (1.5, 1.5), (1.5, 0.5)) * self.view_px - 0.5
+        return np.asarray(np.where(is_lower, (1.5, 1.5), (1.5, 0.5)) * self.view_px - 0.5)
 
 
 @lru_cache(maxsize=1)

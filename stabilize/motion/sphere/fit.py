@@ -176,7 +176,7 @@ def _refine_rotation(
 
 def _residuals(matches: RayMatches, R_next_prev: Float) -> Float:
     """Return the flow (k, 3) that a rotation leaves unexplained."""
-    return matches.next - matches.prev @ R_next_prev.T
+    return np.asarray(matches.next - matches.prev @ R_next_prev.T)
 
 
 def _initial_epipole(residuals: Float, weight: Float, variance: Float) -> Float:

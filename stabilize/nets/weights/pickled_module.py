@@ -92,7 +92,7 @@ def _load(data: bytes, unpickler: type[_ModuleUnpickler]) -> Any:
 
 
 def _data_records(data: bytes) -> bytes:
-    """Copy an archive without its TorchScript, for which `torch.load` would call `torch.jit.load` and run it."""
+    """Copy an archive without its TorchScript, which `torch.load` runs or refuses, depending on its version."""
     copy = io.BytesIO()
     with zipfile.ZipFile(io.BytesIO(data)) as source, zipfile.ZipFile(copy, "w") as target:
         records = [record for record in source.infolist() if DATA_RECORD.fullmatch(record.filename)]

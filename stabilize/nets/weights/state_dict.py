@@ -3,14 +3,12 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
-from typing import TypeVar
 
 from torch import Tensor, nn
 
 from stabilize.errors import InputError
 
 State = Mapping[str, Tensor]  # tensors by name
-Network = TypeVar("Network", bound=nn.Module)
 
 
 class UnusableWeightsError(InputError):
@@ -24,7 +22,7 @@ class NonFiniteWeightsError(UnusableWeightsError):
     """A state dict has the shapes of its network, but contains NaN or infinity."""
 
 
-def load_weights(network: Network, state: State) -> Network:
+def load_weights[Network: nn.Module](network: Network, state: State) -> Network:
     """Load a state dict and return the network, frozen for inference.
 
     Extra keys are ignored: they are training-only layers or aliases of shared tensors. Raises InputError as

@@ -111,7 +111,8 @@ class Objective:
 
         The first round has none, and assumes light shake everywhere.
         """
-        parameters, weights = self._parameters, [np.zeros(taps.shape[1]) for taps in self._taps]
+        parameters = self._parameters
+        weights: list[Float] = [np.zeros(taps.shape[1]) for taps in self._taps]
         terms = (
             (CORRECTION, parameters.correction, parameters.long_sigma_s),
             (VELOCITY, parameters.velocity, parameters.short_sigma_s),

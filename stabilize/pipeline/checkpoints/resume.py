@@ -14,7 +14,7 @@ from contextlib import suppress
 from dataclasses import dataclass
 from functools import partial
 from itertools import groupby
-from typing import Protocol, TypeVar
+from typing import Protocol
 
 from stabilize.notes.note import Note
 from stabilize.notes.rendering import worker_lost
@@ -30,7 +30,6 @@ from stabilize.storage.keys import result_key
 
 logger = logging.getLogger(__name__)
 
-T = TypeVar("T")
 POLL_S = 1.0  # at which the progress of workers is looked up
 
 
@@ -121,7 +120,7 @@ def complete_stage(
     return tuple(dict.fromkeys(warnings)) + worker_notes
 
 
-def by_checkpoint(items: Iterable[tuple[int, T]], numbers: range, count: int) -> Iterator[tuple[int, Iterator[T]]]:
+def by_checkpoint[T](items: Iterable[tuple[int, T]], numbers: range, count: int) -> Iterator[tuple[int, Iterator[T]]]:
     """Yield each of the `numbers` with its items, which may be none, and which the caller must consume.
 
     `items` are (number, item) in order. The last of the `count` checkpoints also gets those with higher numbers.

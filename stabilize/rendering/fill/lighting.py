@@ -34,10 +34,10 @@ def estimate_tint(difference: Float32, overlap: Float32) -> Float32 | None:
     The `difference` (2, rows, cols) of the frame from it counts in their `overlap` (rows, cols), where their luma
     matches. It is continued smoothly beyond the frame's edge.
     """
-    mean_levels = np.vdot(np.abs(difference).sum(axis=0), overlap) / max(overlap.sum(), 1)
+    mean_levels = np.vdot(np.abs(difference).sum(axis=0), overlap) / max(float(overlap.sum()), 1)
     if mean_levels <= TINT_RAMP_LEVELS[0]:
         return None
-    strength = ramp(mean_levels, *TINT_RAMP_LEVELS)
+    strength = ramp(np.asarray(mean_levels), *TINT_RAMP_LEVELS)
     continued = push_pull(strength * difference.transpose(1, 2, 0), overlap)
     return np.asarray(cv2.blur(continued, (TINT_WINDOW_NODES,) * 2), np.float32).transpose(2, 0, 1)
 

@@ -59,7 +59,7 @@ def with_masks(composer: Composer, masks: dict[int, Frame]) -> Composer:
 def _mask_from_weights(weights: Float32, size: tuple[int, int]) -> UInt8:
     """Return the mask from the weights (rows, cols, 2) of the frame itself and of all frames."""
     own, real = np.moveaxis(nodes_to_pixels(weights, size) >= WEIGHT_MIN, 2, 0)
-    return np.where(own, OWN, np.where(real, NEIGHBOURS, SYNTHETIC)).astype(np.uint8)
+    return np.asarray(np.where(own, OWN, np.where(real, NEIGHBOURS, SYNTHETIC)), np.uint8)
 
 
 def _mask_from_field(field: WarpField, source_size: tuple[int, int], size: tuple[int, int]) -> UInt8:

@@ -122,7 +122,8 @@ def fill_from_blend(blend: Callable[[Float32], Sequence[Float32]], neighbours: i
     layers = _layers(view, chosen, chained=True)
     image, flows, weights = blend(layers)
     fields = [view.path.field(source.index, view.slot.time_s) for source in chosen]
-    return FillResult(_feather(image, layers, view), list(map(DetailSource, chosen, fields, flows, weights)))
+    details = list(map(DetailSource, chosen, fields, flows, weights, strict=True))
+    return FillResult(_feather(image, layers, view), details)
 
 
 def _layers(view: NetworkView, chosen: Sequence[SourceFrame], chained: bool) -> Float32:

@@ -10,7 +10,6 @@ import math
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 from functools import partial
-from typing import TypeVar
 
 import numpy as np
 
@@ -76,9 +75,6 @@ class Candidate:
     mask: Float32 | None = None
 
 
-Choice = TypeVar("Choice", bound=Neighbour | Candidate)
-
-
 def find_candidates(window: Window, slot: Slot, path: StablePath, own: Placement) -> list[Neighbour]:
     """Return the neighbours that are considered for filling (`geometry.fill_reach`), on the grid of `own`."""
     index, interval_s = window.centre.index, path.timeline.interval_s
@@ -97,7 +93,9 @@ def find_candidates(window: Window, slot: Slot, path: StablePath, own: Placement
     ]
 
 
-def best_candidate(neighbours: Sequence[Choice], missing: Float32, least: float) -> Choice | None:
+def best_candidate[Choice: Neighbour | Candidate](
+    neighbours: Sequence[Choice], missing: Float32, least: float
+) -> Choice | None:
     """Return the neighbour that covers most of `missing` (rows, cols), weighted by its nearness in time.
 
     Neighbours that cover less than the fraction `least` are excluded first, so that a distant one can still be chosen.

@@ -159,7 +159,7 @@ def _nearest_positions(mask: Mask) -> Index:
     outside = (~mask).astype(np.uint8)
     _, labels = cv2.distanceTransformWithLabels(outside, cv2.DIST_L2, 3, labelType=cv2.DIST_LABEL_PIXEL)
     nearest_index = np.asarray(labels, np.intp) - 1  # The labels count the mask's samples row by row, from 1.
-    return np.argwhere(mask)[nearest_index]
+    return np.asarray(np.argwhere(mask)[nearest_index])
 
 
 def _look_up(grid: Index, positions: Index) -> Index:

@@ -60,7 +60,7 @@ def measure_conflict(own_colours: Sequence[Float32], colours: Sequence[Float32],
     for channel, (own, other) in enumerate(zip(own_colours, colours, strict=True)):
         nearest = np.minimum(np.maximum(own, cv2.erode(other, AROUND)), cv2.dilate(other, AROUND))
         total += (CHROMA_WEIGHT if channel else 1) * np.abs(own - nearest)
-    return total * cv2.erode(both, AROUND)  # next to an edge, the blur of the colours sees only one side
+    return np.asarray(total * cv2.erode(both, AROUND))  # next to an edge, the blur of the colours sees only one side
 
 
 def stretch_objects(

@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections.abc import Callable, Hashable, Iterable, Iterator
 from dataclasses import dataclass, field
 from functools import cached_property, partial
-from typing import Any, TypeVar, cast
+from typing import Any, cast
 
 import cv2
 import numpy as np
@@ -23,7 +23,6 @@ from stabilize.video.analysed_video import BEYOND_S
 from stabilize.video.decode.downscale import downscale_plane
 from stabilize.video.frame import Frame
 
-T = TypeVar("T")
 # If more frames than this number plus this fraction have no timestamp on the timeline, the video is another one.
 UNMATCHED_FRAMES, UNMATCHED_FRACTION = 30, 0.1
 OVERVIEW_PX = 241  # smallest long side of the downscaled copy on which frames are compared, unless a frame is smaller
@@ -53,7 +52,7 @@ class SourceFrame:
     )
     """What composers have computed from this frame alone, by its type or function. It is freed with the frame."""
 
-    def cached(self, compute: Callable[[SourceFrame], T]) -> T:
+    def cached[T](self, compute: Callable[[SourceFrame], T]) -> T:
         """Return `compute(self)`, which is kept in `derived`."""
         return cast(T, self.derived.get(compute, partial(compute, self)))
 

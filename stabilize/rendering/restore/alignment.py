@@ -96,10 +96,11 @@ def align_neighbours(
         step = _refinement(reference, reblurred, flow)
         final = view.displaced(flow + step)
         relative = cv2.INTER_CUBIC | cv2.WARP_RELATIVE_MAP
-        moved = cv2.remap(reblurred, to_pixels(step, own.shape), None, relative, borderMode=cv2.BORDER_REPLICATE)  # type: ignore[call-overload]
+        moved = cv2.remap(reblurred, to_pixels(step, own.shape), None, relative, borderMode=cv2.BORDER_REPLICATE)
         rigid = ramp(_strain(flow + step), *reference.parameters.strain_ramp)
+        usable = rigid * own_visible * first.visible() * final.visible()
         detail = reference.detail_of(final.luma())
-        trust = reference.trust(detail, moved, rigid * own_visible * first.visible() * final.visible())
+        trust = reference.trust(detail, np.asarray(moved, np.float32), usable)
         yield final, Aligned(detail, trust, neighbour.strength)
 
 

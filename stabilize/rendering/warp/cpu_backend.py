@@ -78,7 +78,7 @@ def _kernel_grid(
     """Return x and y of the nodes, and the positions of a plane's rows (1, h) and columns (1, w) in the node grid."""
     location = chroma_siting(siting)
     x, y = (np.ascontiguousarray(plane_nodes(field.source_px, shifts, location, axis)) for axis in (0, 1))
-    cols, rows = map(_node_positions, x.shape[::-1], out_size, shifts, location)
+    cols, rows = map(_node_positions, x.shape[::-1], out_size, shifts, location, strict=True)
     return x, y, rows, cols
 
 

@@ -38,7 +38,7 @@ class ExtrapolatedField:
 
     def source_px(self, places_px: Float32) -> Float32:
         """Map output positions (rows, cols, 2) to source positions."""
-        return _homogeneous(places_px) @ self.straight + self._residual(places_px)
+        return np.asarray(_homogeneous(places_px) @ self.straight + self._residual(places_px))
 
     def places_px(self, source_px: Float32, iterations: int = INVERSE_ITERATIONS, tolerance_px: float = 0.0) -> Float32:
         """Map source positions (rows, cols, 2) back to output positions, by fixed-point iteration.

@@ -50,7 +50,8 @@ def sphere_map(
     """Return the map of one plane between frames of these (width, height) in luma pixels."""
     shifts = plane.width_shift, plane.height_shift
     step_px = 1 << np.array(shifts)
-    from_edge_px = np.array(list(map(first_sample, shifts, chroma_siting(siting)))) + 0.5  # of the first sample
+    first_px = np.array(list(map(first_sample, shifts, chroma_siting(siting), strict=True)))
+    from_edge_px = first_px + 0.5
     across, down = (
         (np.arange(0, length, step) + first) / length - 0.5
         for length, step, first in zip(out_size, step_px, from_edge_px, strict=True)

@@ -25,7 +25,7 @@ def view_rotation(view: View | None, pose_deg: Pose) -> Float:
     if view is None:
         return np.eye(3)
     R_display_sphere, R_display_view = _rotation(*pose_deg), _rotation(view.yaw_deg, view.pitch_deg, 0)
-    return R_display_sphere.T @ R_display_view
+    return np.asarray(R_display_sphere.T @ R_display_view)
 
 
 def _rotation(yaw_deg: float, pitch_deg: float, roll_deg: float) -> Float:

@@ -120,7 +120,7 @@ def covering_tiles(share: Float32, size: tuple[int, int]) -> Iterator[Tile]:
 def _visible_cells(opacity: Float32, size: tuple[int, int]) -> NDArray[np.bool_]:
     """Return for each cell (rows, cols) whether the opacity at any node in or around it exceeds OPACITY_MIN."""
     sums = cv2.integral((opacity > OPACITY_MIN).view(np.uint8))
-    (left, right), (top, bottom) = map(_nodes_around, size, CELL_PX, opacity.shape[::-1])
+    (left, right), (top, bottom) = map(_nodes_around, size, CELL_PX, opacity.shape[::-1], strict=True)
     rows = sums[bottom] - sums[top]
     return np.asarray(rows[:, right] > rows[:, left])
 

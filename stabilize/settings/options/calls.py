@@ -8,7 +8,7 @@ from collections.abc import Callable, Collection, Iterator
 from dataclasses import replace
 from difflib import get_close_matches
 from functools import wraps
-from typing import Any, ParamSpec, TypeVar, Unpack, cast
+from typing import Any, Unpack, cast
 
 from stabilize.settings.config import Config
 from stabilize.settings.options.advice import keyword_advice
@@ -17,8 +17,6 @@ from stabilize.settings.options.choices import options as setting_options
 from stabilize.settings.options.keywords import Options
 from stabilize.settings.schema import brief
 
-P = ParamSpec("P")
-T = TypeVar("T")
 # Names that users know from FFmpeg and other libraries, each with the keyword that is suggested in its place.
 _FOREIGN_KEYWORDS = {
     "input": "source",
@@ -65,7 +63,7 @@ def with_options(config: Config | None = None, **options: Unpack[Options]) -> Co
         return Choices.of(options).applied_to(config)
 
 
-def takes_options(keywords: type) -> Callable[[Callable[P, T]], Callable[P, T]]:
+def takes_options[**P, T](keywords: type) -> Callable[[Callable[P, T]], Callable[P, T]]:
     """Return a decorator for a public function that accepts options as `**options`.
 
     The decorated function raises TypeError for an unknown keyword, and its errors name options as keyword arguments

@@ -45,7 +45,7 @@ class AudioRetimer:
         self._taken += samples.shape[1]
         self._held = np.hstack([self._held, samples])
         begin, end = self._place(self._blocks), self._place(self._blocks + 1)
-        while end + self._reach(end - begin) <= self._first + self._held.shape[1]:
+        while end + self._reach(end - begin) <= self._first + np.size(self._held, 1):
             yield self._made(begin, end).astype(np.float32)
             self._blocks += 1
             begin, end = end, self._place(self._blocks + 1)

@@ -10,7 +10,6 @@ from typing import Any
 import av
 from av.stream import Disposition
 
-from stabilize.files.videos import METADATA_OPTIONS
 from stabilize.video.audio.transcode import AudioTranscoder
 from stabilize.video.chapters.compatibility import joined_container
 from stabilize.video.chapters.timeline import Placement, decoding_times, place_audio
@@ -114,7 +113,7 @@ def write_joined(
     first = placements[0].scan.chapter
     _, container = joined_container(first.info)
     options = _muxer_options(container, tick)
-    with av.open(str(target), "w", format=container.muxer, container_options=options, **METADATA_OPTIONS) as output:
+    with av.open(str(target), "w", format=container.muxer, container_options=options) as output:
         with reopen(first.info) as source:
             streams = source.container.streams
             video = _add_video(output, streams[first.info.video.index], container, tick)
@@ -183,7 +182,7 @@ def _video_packets(place: Placement, prefix: bytes, tick: Fraction, tracks: Iter
                 yield copy
 
 
-def _markers(placements: Iterable[Placement]) -> Iterator[dict[str, Any]]:
+def _markers(placements: Iterable[Placement]) -> Iterator[Any]:
     """Yield the chapter markers of all files, such as GoPro's highlights, on the joined timeline."""
     marked = ((place, marker) for place in placements for marker in place.scan.chapter.info.chapters)
     for number, (place, marker) in enumerate(marked, start=1):

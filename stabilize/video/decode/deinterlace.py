@@ -12,6 +12,7 @@ from fractions import Fraction
 from typing import Any, Literal
 
 import av
+import av.filter
 
 Order = Literal["auto", "tff", "bff"]
 

@@ -9,7 +9,7 @@ from contextlib import contextmanager
 from dataclasses import replace
 from fractions import Fraction
 from itertools import chain, islice
-from typing import Any, Generic, Self, TypeVar
+from typing import Any, Self
 
 import av
 
@@ -33,7 +33,6 @@ from stabilize.video.probe import MediaInfo, probe
 from stabilize.video.span import WHOLE, EntryPoint, InexactSeekError, Span, can_seek, seek_times
 from stabilize.video.tracks import PassedTracks
 
-T = TypeVar("T")
 _THREADS_MAX = 8  # each has a frame in memory
 _PIXELS_PER_THREAD = 640 * 540  # that one thread decodes as fast as the analysis takes frames
 _SINGLE_THREAD_PIXELS_MAX = 1920 * 1088  # up to this size, the other stages keep a second core busy
@@ -47,7 +46,7 @@ class _DrainError(Exception):
     """A bad packet near the end has cost the frames in the decoder's other threads: PyAV stops draining at an error."""
 
 
-class FrameReader(Generic[T]):
+class FrameReader[T]:
     """An iterator over the frames of a span. `report` counts them and is updated at every step.
 
     In `report`, `repaired_pts` counts all frames that were decoded, which may begin before the span. The file is closed

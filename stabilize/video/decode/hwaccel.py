@@ -190,5 +190,5 @@ def _are_equal(frame: Any, other: Any) -> bool:
         return False
     layout = frame_layout(frame)
     return layout.name == frame.format.name and all(
-        map(np.array_equal, plane_views(frame, layout), plane_views(other, layout))
+        map(np.array_equal, plane_views(frame, layout), plane_views(other, layout), strict=True)
     )

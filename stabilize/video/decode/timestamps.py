@@ -4,9 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Iterator
 from fractions import Fraction
-from typing import Any, TypeVar
-
-T = TypeVar("T")
+from typing import Any
 
 _LOOK_AHEAD_FRAMES = 16  # frames that wait for a valid time; bounds the memory
 _RESTART_FRAMES_MIN = 100  # a larger step back is a restart of the time, not a single wrong one
@@ -47,7 +45,7 @@ class PresentationClock:
         return pts if pts is not None and (use_pts or dts is None) else dts
 
 
-def repair_times(
+def repair_times[T](
     timed: Iterable[tuple[int | None, T]], step: int, on_repair: Callable[[], None]
 ) -> Iterator[tuple[int, T]]:
     """Yield (pts, item) with strictly increasing pts, for all items in the same order.
@@ -81,7 +79,7 @@ def repair_times(
     yield from _interpolate(last, None, waiting, step)
 
 
-def _interpolate(last: int | None, end: int | None, items: list[T], step: int) -> Iterator[tuple[int, T]]:
+def _interpolate[T](last: int | None, end: int | None, items: list[T], step: int) -> Iterator[tuple[int, T]]:
     """Space `items` evenly between `last` and `end` (exclusive), or by `step` if one of them is unknown."""
     count = len(items)
     if last is None:

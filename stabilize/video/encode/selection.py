@@ -135,7 +135,8 @@ def _trial(plan: OutputPlan) -> Encoding:
             if not container.streams.video:
                 raise DeviceError("it wrote no video")
             stream = container.streams.video[0]
-            frames, aspect = list(container.decode(stream)), Fraction(stream.sample_aspect_ratio or 1)
+            frames, stated = list(container.decode(stream)), stream.sample_aspect_ratio
+            aspect = Fraction(stated.numerator, stated.denominator) if stated else Fraction(1)
     _check_frames(frames, plan.encoding)
     encoder = replace(plan.encoding.encoder, tags=_kept_tags(frames[0], aspect, plan))
     return replace(plan.encoding, encoder=encoder, extradata=extradata)

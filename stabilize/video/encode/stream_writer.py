@@ -18,7 +18,6 @@ import av
 
 from stabilize.errors import OutputError
 from stabilize.files.contexts import GeneratorContext
-from stabilize.files.videos import METADATA_OPTIONS
 from stabilize.notes.messages import Message, Option
 from stabilize.notes.note import Note
 from stabilize.runtime.memory import memory_shortage
@@ -113,7 +112,7 @@ class StreamWriter(GeneratorContext):
         options |= MUXER_OPTIONS.get(muxer, {})
         if muxer == "rtsp":
             options["timeout"] = str(round(self._patience_s * 1e6))
-        self._output = av.open(place, "w", format=muxer, container_options=options, **METADATA_OPTIONS)
+        self._output = av.open(place, "w", format=muxer, container_options=options)
         stack.callback(self._close, self._output)
         self._encoder = FrameEncoder(self._output, plan)
         self._encoder.stream.codec_context.max_b_frames = 0

@@ -15,7 +15,7 @@ import av
 from av.stream import Disposition
 
 from stabilize.files.leftovers import FOLDER_SUFFIX
-from stabilize.files.videos import FINGERPRINT_KEY, METADATA_OPTIONS, OWN_ENCODER, SOURCE_KEY, source_fingerprint
+from stabilize.files.videos import FINGERPRINT_KEY, OWN_ENCODER, SOURCE_KEY, source_fingerprint
 from stabilize.video.encode.codecs import Encoding
 from stabilize.video.encode.containers import Container
 from stabilize.video.metadata.colour import FULL_RANGE, LIMITED_RANGE, Colour
@@ -61,10 +61,7 @@ def clean_metadata(metadata: dict[str, str]) -> dict[str, str]:
         SOURCE_KEY,
         SOURCE_KEY.upper(),
     )
-    cleaned = {key: value for key, value in metadata.items() if not key.startswith(left_out)}
-    if "creation_time" in cleaned:
-        cleaned["creation_time"] = cleaned["creation_time"].split(";")[0]
-    return cleaned
+    return {key: value for key, value in metadata.items() if not key.startswith(left_out)}
 
 
 def output_tags(metadata: dict[str, str], info: MediaInfo) -> dict[str, str]:
@@ -107,7 +104,7 @@ def open_output(
     options = _muxer_options(info, container)
     if recording:
         options |= _recording_options(container, options.get("movflags", ""), late_audio)
-    output = av.open(file, "w", format=container.muxer, container_options=options, **METADATA_OPTIONS)
+    output = av.open(file, "w", format=container.muxer, container_options=options)
     try:
         yield output
     finally:

@@ -1,4 +1,4 @@
-"""Write the pixel aspect ratio and the projection into a finished Matroska or WebM file; PyAV cannot pass them on.
+"""Write the exact display size and the projection into a finished Matroska or WebM file; PyAV cannot set them.
 
 The muxer does not write its Tracks element as short as possible. Encoded shorter, it has room for the display size
 within the same number of bytes, so that nothing else in the file moves. The projection needs more room, which is

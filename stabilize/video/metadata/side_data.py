@@ -94,7 +94,7 @@ def check_flat(path: Path, marks: SideDataInfo) -> None:
 def frame_side_data(frame: Any, codec: str = "") -> dict[SideData, bytes]:
     """Return the side data of an av.VideoFrame that is used here; only its rotation where PyAV cannot read it."""
     if codec not in UNREADABLE_SIDE_DATA_CODECS:
-        # PyAV 18 refuses all of it if one kind is newer than itself, as Exif and the views of MV-HEVC.
+        # PyAV refuses all of it if one kind is newer than itself, which happens with a newer FFmpeg.
         with suppress(ValueError):
             return {kind: bytes(frame.side_data[kind]) for kind in _FRAME_SIDE_DATA if kind in frame.side_data}
     cos, sin = _ROTATIONS[-frame.rotation % 360 // 90 * 90]

@@ -12,7 +12,6 @@ import time
 import av
 import pytest
 
-from stabilize.files.videos import METADATA_OPTIONS
 from tests.stabilize.cli.result import ROOT
 from tests.stabilize.video import clipmaker, hostile
 
@@ -53,7 +52,7 @@ def test_readable_frames_of_damaged_files_are_kept(name, tmp_path, cli, content)
     after = content(tmp_path)
     assert after.pop(target.name)
     assert after == before
-    with av.open(str(path), **METADATA_OPTIONS) as source, av.open(str(target), **METADATA_OPTIONS) as output:
+    with av.open(str(path)) as source, av.open(str(target)) as output:
         decodable = _count_decodable(source)
         assert len(list(output.decode(video=0))) == decodable > 0
 

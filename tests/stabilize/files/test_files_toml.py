@@ -60,6 +60,6 @@ def test_many_shallow_keys_are_bounded_by_the_length():
 @pytest.mark.slow
 @pytest.mark.parametrize("line", ["k{}{} = 1", "[k{}{}]"])
 def test_the_deepest_keys_within_the_limits_are_parsed_quickly(line):
-    text = "\n".join(line.format(number, ".a" * 1000) for number in range(32))
+    text = "\n".join(line.format(number, ".a" * 998) for number in range(32))  # tomllib allows 1,000 parts
     start_s = time.process_time()
     assert len(parse_toml(text)) == 32 and time.process_time() - start_s < 20

@@ -22,7 +22,8 @@ def test_the_shake_comes_back(cases: Cases, tmp_path: Path, kind: str) -> None:
     stabilize("render", case.rendered, "--path", case.path, "--inverse", "-o", tmp_path / "a.mp4", *LOSSLESS)
     made = luma(tmp_path / "a.mp4")
     found_px = distance_px(made[middle], case.filmed[middle])
-    print(f"--inverse, {kind}: {found_px:.3f} px, {cv2.PSNR(made[middle], case.filmed[middle]):.1f} dB")
+    psnr_db = cv2.PSNR(np.vstack(made[middle]), np.vstack(case.filmed[middle]))
+    print(f"--inverse, {kind}: {found_px:.3f} px, {psnr_db:.1f} dB")
     assert made.shape == case.filmed.shape and found_px < 0.05
     assert (np.median(made[:, 0, 0]) == 16) == (kind != "expanded"), "what was cropped is black"
 

@@ -168,7 +168,7 @@ def test_gmflow_runs_from_its_wheel(tmp_path: Path) -> None:
 
 def test_film_runs_from_torchscript_without_running_its_code(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     """As in the releases of dajes/frame-interpolation-pytorch, but narrower."""
-    monkeypatch.setattr(torch.jit, "load", lambda *_, **__: pytest.fail("TorchScript was loaded"))
+    monkeypatch.setattr(torch._C, "import_ir_module_from_buffer", lambda *_: pytest.fail("TorchScript was loaded"))
     original, frames = Film(8, False).half().float().eval(), torch.rand(1, 2, 3, 64, 64)
     theirs = {name.replace(".conv.", ".0."): tensor.half() for name, tensor in original.state_dict().items()}
     saved_as = upstream.Format(upstream.module_of, upstream.save_torchscript)

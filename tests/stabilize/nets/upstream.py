@@ -68,9 +68,11 @@ def save_safetensors(state: State, file: Path) -> None:
 
 
 def save_torchscript(module: Any, file: Path) -> None:
+    from torch.jit._script import script  # it is no longer public, but published files have this format
+
     with warnings.catch_warnings():
-        warnings.simplefilter("ignore")  # TorchScript is deprecated
-        torch.jit.script(module).save(str(file))
+        warnings.simplefilter("ignore")
+        script(module).save(str(file))
 
 
 class AuthorsModule(torch.nn.Module):

@@ -172,7 +172,7 @@ def test_leaving_prefetch_early_closes_the_source() -> None:
 
 def test_prefetch_interrupted_at_thread_start_stops_the_thread(monkeypatch: pytest.MonkeyPatch) -> None:
     """After a signal inside `Thread.start`, the thread must not go on reading the source."""
-    starter = "_start_joinable_thread" if sys.version_info >= (3, 13) else "_start_new_thread"
+    starter = "_start_joinable_thread"
     original_start = getattr(threading, starter)
 
     def interrupted(*args: Any, **keywords: Any) -> None:

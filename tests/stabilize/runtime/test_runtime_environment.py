@@ -51,7 +51,7 @@ def test_container_limits_apply_to_threads_clips_and_memory(name, tmp_path, monk
         (tmp_path / file).parent.mkdir(parents=True, exist_ok=True)
         (tmp_path / file).write_text(str(text))
     monkeypatch.setattr(resources, "PROCESS", tmp_path)
-    monkeypatch.setattr("os.process_cpu_count", lambda: 32, raising=False)
+    monkeypatch.setattr("os.process_cpu_count", lambda: 32)
     resources.cpu_quota.cache_clear()
     request.addfinalizer(resources.cpu_quota.cache_clear)
     assert resources.usable_cores() == expected_cores

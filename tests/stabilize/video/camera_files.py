@@ -6,6 +6,7 @@ Uses PyAV and numpy only and nothing of stabilize.
 from __future__ import annotations
 
 import re
+import shutil
 import struct
 from collections.abc import Callable
 from dataclasses import dataclass
@@ -15,6 +16,7 @@ from typing import Any
 
 import av
 from av.sidedata.sidedata import Type as SideData
+from av.stream import Disposition
 
 from tests.stabilize.video.boxes import SAMPLE_ENTRY, add, box, found
 from tests.stabilize.video.clipmaker import picture, write
@@ -49,14 +51,20 @@ def _is(has: Callable[[Path], bool]) -> Callable[[Path, Path], str]:
 
 def sound(name: str, encoder: str, suffix: str, **more: Any) -> Thing:
     """Sound that must stay in step to a millisecond, whatever becomes of it."""
+    file = f"sound{suffix}"
+    return Thing(name, "audio", lambda folder: write_in_step(folder / file, encoder, **more), _sound_outcome)
 
-    def outcome(source: Path, output: Path) -> str:
-        before, after = (_sound_codec(path) for path in (source, output))
-        assert abs(late_by_s(output) - late_by_s(source)) < LATEST_STEP_S
-        is_same = before == after or (before, after) == ("mp2", "mp3")  # MP4 has one code for both
-        return "kept" if is_same else CODEC_NAMES[after]
 
-    return Thing(name, "audio", lambda folder: write_in_step(folder / f"sound{suffix}", encoder, **more), outcome)
+def _sound_outcome(source: Path, output: Path) -> str:
+    before, after = (_sound_codec(path) for path in (source, output))
+    assert abs(late_by_s(output) - late_by_s(source)) < LATEST_STEP_S
+    is_same = before == after or (before, after) == ("mp2", "mp3")  # MP4 has one code for both
+    return "kept" if is_same else CODEC_NAMES[after]
+
+
+def _amr(folder: Path) -> Path:
+    """PyAV has no AMR encoder. This file is from `write_in_step` with libopencore_amrnb at 8 kHz."""
+    return Path(shutil.copy(Path(__file__).with_name("amr.3gp"), folder))
 
 
 def _sound_codec(path: Path) -> str:
@@ -224,6 +232,7 @@ def two_videos(folder: Path) -> Path:
     path = folder / "two.mp4"
     with av.open(str(first)) as one, av.open(str(second)) as other, av.open(str(path), "w") as out:
         streams = [out.add_stream_from_template(source.streams.video[0]) for source in (one, other)]
+        streams[1].disposition = Disposition(0)  # only the first is the default
         for source, stream in zip((one, other), streams, strict=True):
             for packet in (packet for packet in source.demux() if packet.size):
                 packet.stream = stream
@@ -288,7 +297,7 @@ THINGS = (
     sound("AC-3 (AVCHD)", "ac3", ".ts"),
     sound("Opus", "libopus", ".mkv"),
     sound("FLAC", "flac", ".mkv"),
-    sound("AMR (old phones)", "libopencore_amrnb", ".3gp"),
+    Thing("AMR (old phones)", "audio", _amr, _sound_outcome),
     Thing(
         "MP4 subtitles (DJI flight data)",
         "subtitle",

@@ -95,8 +95,7 @@ def write_in_step(
 
 
 def add_voice(out: Any, codec: str) -> Any:
-    rate_hz = {"libopencore_amrnb": 8000}.get(codec, RATE_HZ)
-    voice = out.add_stream(codec, rate=rate_hz)
+    voice = out.add_stream(codec, rate=RATE_HZ)
     voice.layout = "mono"
     return voice
 

@@ -70,6 +70,8 @@ def tags_of(path: Path) -> set[tuple[str, str]]:
         tracks = (one for one in container.streams if one.type != "data" or "timecode" not in one.metadata)
         of_tracks = (pair for one in tracks for pair in one.metadata.items() if pair[0] != "creation_time")
         pairs = {*container.metadata.items(), *of_tracks}
+    # FFmpeg joins the times of the header and of the tags.
+    pairs = {(key, one) for key, text in pairs for one in (text.split(";") if key == "creation_time" else [text])}
     return {(key.removesuffix("-eng"), text) for key, text in pairs if key not in ENCODING_TAGS}
 
 

@@ -188,7 +188,7 @@ def test_samples_reach_the_device_unchanged(devices, tmp_path, pix_fmt):
     source = write(tmp_path / "in.mkv", pix_fmt=pix_fmt, frames=2)
     rewrite(source, tmp_path / "out.mkv", encoder="nvenc")
     for before, after in zip(read_frames(source), read_frames(tmp_path / "out.mkv"), strict=True):
-        assert all(map(np.array_equal, before.planes, after.planes))
+        assert all(map(np.array_equal, before.planes, after.planes, strict=True))
         assert all((plane == 1 << after.layout.bits - 1).all() for plane in after.planes[len(before.planes) :])
 
 

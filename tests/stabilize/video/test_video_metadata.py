@@ -52,7 +52,7 @@ def test_metadata_that_looks_like_a_mark_is_ignored(tmp_path: Path) -> None:
 
 @pytest.mark.parametrize("suffix", [".avi", ".mov"])
 def test_motion_jpeg_with_exif_data_is_read(tmp_path: Path, suffix: str) -> None:
-    """As photo cameras write it. PyAV 18 does not know this kind of side data, and refuses all of the frame."""
+    """As photo cameras write it. FFmpeg gives the Exif data to each frame as side data."""
     turned = struct.pack("<2sHIHHHIII", b"II", 42, 8, 1, 0x112, 3, 1, 6, 0)
     exif = b"\xff\xe1" + struct.pack(">H", len(turned) + 8) + b"Exif\0\0" + turned
     plain = write(tmp_path / "plain.avi", codec="mjpeg", pix_fmt="yuvj420p", time_base=Fraction(1, 25))

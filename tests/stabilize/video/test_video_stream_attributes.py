@@ -1,6 +1,6 @@
 """PyAV 19.1 deprecates the attributes that a stream forwards to its codec context.
 
-It needs Python 3.12, so the source is searched instead of waiting for the warning.
+The source is searched, because a warning would show only the uses that a test reaches.
 """
 
 import re

@@ -62,7 +62,8 @@ def test_variable_frame_times_are_kept_by_every_encoder(tmp_path: Path, codec: s
     target = tmp_path / {"ffv1": "out.mkv", "prores": "out.mov"}.get(codec, "out.mp4")
     transcode(source, target, codec=codec)
     before, after = exact_times(source), exact_times(target)
-    assert before == after if codec != "ffv1" else max(map(abs, map(sub, before, after))) < Fraction(1, 1000)
+    largest_error = max(map(abs, map(sub, before, after, strict=True)))
+    assert largest_error < Fraction(1, 1000) if codec == "ffv1" else largest_error == 0
     assert [number for _, number in decoded(target)] == list(range(40))
 
 

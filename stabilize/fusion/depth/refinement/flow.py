@@ -155,7 +155,7 @@ def _warp_image(image: UInt8, source_px: Float32) -> UInt8:
         kernels.compiled.warp_bicubic(image, x, y, rows, cols, out, False)
         return out
     at_pixels = _upsample_nodes(source_px, (image.shape[1], image.shape[0]))
-    return np.asarray(cv2.remap(image, at_pixels, None, cv2.INTER_CUBIC, borderMode=cv2.BORDER_REPLICATE))  # type: ignore[call-overload]
+    return np.asarray(cv2.remap(image, at_pixels, None, cv2.INTER_CUBIC, borderMode=cv2.BORDER_REPLICATE))
 
 
 def _upsample_nodes(nodes: Float32, size: tuple[int, int]) -> Float32:

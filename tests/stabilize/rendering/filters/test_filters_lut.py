@@ -89,7 +89,7 @@ def test_the_identity_changes_no_sample_even_of_noisy_chroma(lut, pix_fmt):
     transform = ColourTransform(layout, colour, colour, read_cube(write_cube(lut, lambda rgb: rgb, 5)))
     result = transform(Frame(0, layout, tuple(plane << layout.lsb_shift for plane in planes)))
     channels = [channel for plane in planes for channel in np.moveaxis(np.atleast_3d(plane), 2, 0)]
-    assert all(map(np.array_equal, result.planes, channels))
+    assert all(map(np.array_equal, result.planes[: len(channels)], channels, strict=True))  # gray gains chroma
 
 
 @pytest.mark.parametrize(("siting", "offset_px"), [("topleft", 0), ("left", 0.5), ("center", 1), ("bottom", 1.5)])

@@ -114,4 +114,4 @@ class Scene:
 
     def is_unchanged(self, index: int) -> bool:
         """Return whether deblurring leaves a frame bit-identical."""
-        return all(map(np.array_equal, self.render(index).planes, self.render(index, deblur=False).planes))
+        return all(map(np.array_equal, self.render(index).planes, self.render(index, deblur=False).planes, strict=True))
