@@ -44,7 +44,16 @@ JPEG_QUALITY = 95
 PNG_HEADER_BYTES = 33  # the signature and the chunk IHDR
 PNG_XMP_HEAD = b"XML:com.adobe.xmp" + bytes(5)  # the keyword; no compression, language or translation
 # Pillow raises all of these for damaged metadata.
-DAMAGE_ERRORS = (OSError, ValueError, TypeError, KeyError, AttributeError, SyntaxError, ArithmeticError, struct.error)
+DAMAGE_ERRORS = (
+    OSError,
+    ValueError,
+    TypeError,
+    LookupError,
+    AttributeError,
+    SyntaxError,
+    ArithmeticError,
+    struct.error,
+)
 
 
 @dataclass(frozen=True, slots=True)

@@ -145,7 +145,7 @@ def _excerpt_spans(info: MediaInfo, excerpt_s: float) -> list[Span]:
 def _creation_time_s(info: MediaInfo) -> float | None:
     """Return the recording time in the video's metadata as Unix time, or None if it is missing or invalid."""
     try:
-        return datetime.fromisoformat(info.metadata["creation_time"].split(";")[0]).timestamp()
+        return datetime.fromisoformat(info.metadata["creation_time"]).timestamp()
     except (KeyError, ValueError, OverflowError):
         return None
 

@@ -285,5 +285,5 @@ def _recorded_s(tag: str, stem: str) -> float | None:
     if match := _DATE_IN_NAME.search(stem):
         tag = "{}-{}-{}T{}:{}:{}".format(*match.groups())
     with suppress(ValueError, OverflowError):
-        return datetime.fromisoformat(tag.split(";")[0]).replace(tzinfo=UTC).timestamp()
+        return datetime.fromisoformat(tag).replace(tzinfo=UTC).timestamp()
     return None

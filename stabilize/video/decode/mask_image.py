@@ -59,7 +59,7 @@ def _decode(file: Path, what: str, failure: str) -> Any:
         data = read_bytes(file, PICTURE_BYTES_MAX, what)
     try:
         with av.open(io.BytesIO(data), "r", options=DECODE_OPTIONS) as container:
-            container.streams.video[0].codec_context.options = dict(DECODE_OPTIONS)  # for the limit of the size
+            container.streams.video[0].codec_context.options = {"max_pixels": DECODE_OPTIONS["max_pixels"]}
             return next(container.decode(video=0))
     except (av.FFmpegError, ValueError, IndexError, StopIteration, OSError) as error:
         raise InputError(f"{file}: {failure}") from error

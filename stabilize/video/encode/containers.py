@@ -198,6 +198,7 @@ _AVI = Container(
     sound=("pcm_s16le", "pcm_s24le"),
     sound_times=False,
     lacks=frozenset({"position"}),
+    tags=frozenset({"aspect"}),
 )
 _FLV = Container(
     "flv",
@@ -220,6 +221,7 @@ _NUT = Container(
     "nut",
     frozenset({"h264", "hevc", "av1", "vp9", "ffv1"}),
     _MKV_AUDIO - {"truehd", "alac", "tta"} | {"amr_nb", "amr_wb"},
+    tags=frozenset({"aspect"}),
 )
 
 CONTAINERS: dict[str, Container] = {

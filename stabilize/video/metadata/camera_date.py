@@ -49,6 +49,8 @@ def camera_date_tags(tags: Mapping[str, str], path: Path, demuxer: str, codec: s
         codec: FFmpeg's name of the video codec.
         packet: The first key frame of the video, as stored.
     """
+    if "creation_time" in tags:  # FFmpeg joins the times of an MP4 file's header and of its tags
+        tags = {**tags, "creation_time": tags["creation_time"].partition(";")[0]}
     is_avi = demuxer == "avi"
     if not is_avi and any(key.lower() == "creation_time" for key in tags):
         return dict(tags)

@@ -13,13 +13,13 @@ from typing import Any
 import av
 import pytest
 
-from stabilize.video.encode.streams import clean_metadata
 from stabilize.video.probe import probe
 from tests.recordings import NO_TEST_DATA, TEST_DATA
 from tests.stabilize.note_kinds import kinds
 from tests.stabilize.video import hostile
 from tests.stabilize.video.clipmaker import write
 from tests.stabilize.video.hdr_clip import set_colour_tags, write_hdr10
+from tests.stabilize.video.in_step import write_in_step
 from tests.stabilize.video.transcoding import transcode
 
 
@@ -110,11 +110,14 @@ def test_loss_of_hdr10_is_reported(tmp_path: Path) -> None:
     assert "hdr_metadata_lost" in kinds(writer.warnings)
 
 
-def test_duplicate_creation_time_is_written_once() -> None:
-    cleaned = clean_metadata(
-        {"creation_time": "2017-04-17T19:27:57.000000Z;2017-04-17T19:27:57.000000Z", "title": "a;b"}
+def test_a_creation_time_in_both_header_and_tags_is_read_once(tmp_path: Path) -> None:
+    tags = {"creation_time": "2017-04-17T19:27:57.000000Z", "title": "a;b"}
+    source = write_in_step(
+        tmp_path / "in.mp4", setup=lambda out, _: out.metadata.update(tags), options={"movflags": "use_metadata_tags"}
     )
-    assert cleaned == {"creation_time": "2017-04-17T19:27:57.000000Z", "title": "a;b"}
+    transcode(source, tmp_path / "out.mp4", count=2)
+    for path in (source, tmp_path / "out.mp4"):
+        assert probe(path).metadata.items() >= tags.items()
 
 
 @pytest.mark.parametrize("suffix", [".mp4", ".mov", ".mkv"])
