@@ -66,8 +66,6 @@ def medians_table(results: Results) -> str:
     """Tabulate the median of each metric at equal crop, and on how many clips each program has the lower value."""
     equal, rows = _at_equal_crop(results), list[list[str | float]]()
     for metric, (title, factor) in METRICS.items():
-        if any(metric not in clip[OURS] for clip in equal.values()):  # These clips are measured only for a release.
-            continue
         # A clip counts only if all versions could be measured, so that the medians cover the same clips.
         clips = {name: clip for name, clip in equal.items() if all(np.isfinite(one[metric]) for one in clip.values())}
         medians = [factor * finite_median(clip[one][metric] for clip in clips.values()) for one in VERSIONS.values()]
