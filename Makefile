@@ -27,11 +27,11 @@ $(STAMP): pyproject.toml constraints.txt setup.py $(wildcard stabilize/kernels/*
 	@$(PIP) --requirement $@.txt
 	@mv $@.txt $@
 
-.venv/.scipy-stubs: constraints.txt | $(STAMP)  # pyproject.toml says why it is in no extra
-	@$(PIP) --no-deps scipy-stubs
-	@touch $@
+build/stubs: .ci/stubs.txt | $(STAMP)
+	@rm -rf $@
+	@$(PY) -m pip install --quiet --disable-pip-version-check --no-compile --no-warn-conflicts --target $@ --requirement $<
 
-install: $(call tools,test lint types docs publish) .venv/.scipy-stubs  ## create .venv with the project and all development tools
+install: $(call tools,test lint types docs publish) build/stubs  ## create .venv with the project and all development tools
 
 install-nets: $(STAMP)  ## add PyTorch, ONNX and TensorBoard, for the tests of the neural networks
 	$(PIP) torch torchao safetensors kornia onnx onnxruntime tensorboard
@@ -82,7 +82,7 @@ benchmarks: $(call tools,test)  ## measure every published figure on an idle mac
 lint: $(call tools,lint)
 	$(PY) -m ruff check .
 
-types: $(call tools,types test) .venv/.scipy-stubs
+types: $(call tools,types test) build/stubs
 	$(PY) .ci/check_types.py
 
 check: lint types test

@@ -67,7 +67,7 @@ jobs:
         with:
           python-version-file: .python-version
       - run: python -m pip install --editable '.[dev]' --constraint constraints.txt
-      - run: python -m pip install --no-deps scipy-stubs --constraint constraints.txt
+      - run: python -m pip install --target build/stubs --requirement .ci/stubs.txt
       - run: python -m ruff check .
       # The benchmarks are for Linux, and mypy cannot follow the run-time checks around other POSIX calls.
       - run: python .ci/check_types.py --platform linux

@@ -92,7 +92,7 @@ def _wrong_logs_accepted(tracks: Tracks, log: GyroLog, profile: Path, true_s: np
         starts_s = rng.uniform(log.time_s[0], log.time_s[-1] - WRONG_LOG_S, 100)
         start_s = next(one for one in starts_s if not true_s[first] - WRONG_LOG_S < one < true_s[first + count])
         wrong, stated_s = log_during(log, start_s, start_s + WRONG_LOG_S), 1.0 if trial % 2 else None
-        accepted += accepted_match(excerpt(tracks, first, count), wrong, profile, stated_s) is not None
+        accepted += accepted_match(excerpt(tracks, int(first), int(count)), wrong, profile, stated_s) is not None
     return accepted
 
 

@@ -59,7 +59,7 @@ def latencies_ms(header: bytes, frames: list[bytes], look_ahead: int) -> np.ndar
         threading.Thread(target=send, daemon=True).start()
         for _ in read_y4m(stdout, read_header(stdout)):  # type: ignore[arg-type]
             came.append(time.perf_counter())
-    return 1e3 * (np.array(came) - sent)[round(WARM_UP_S * FPS) : count - look_ahead]
+    return np.asarray(1e3 * (np.array(came) - sent))[round(WARM_UP_S * FPS) : count - look_ahead]
 
 
 def measure(case: str, _: Path) -> dict[str, float]:

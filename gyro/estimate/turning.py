@@ -87,7 +87,7 @@ def matrices(quat: Float) -> Float:
     xx, yy, zz, xy, yz, xz = x * x, y * y, z * z, x * y, y * z, x * z
     wx, wy, wz = w * x, w * y, w * z
     half = ((0.5 - yy - zz, xy - wz, xz + wy), (xy + wz, 0.5 - xx - zz, yz - wx), (xz - wy, yz + wx, 0.5 - xx - yy))
-    return 2 * np.array(half)
+    return np.asarray(2 * np.array(half))
 
 
 def _blur_rotation(time_s: Float, rate_rad_s: Float) -> Float:

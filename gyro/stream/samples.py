@@ -94,7 +94,7 @@ class SampleOrder:
         self._passed.extend(run)
         self._passed.keep_last(SAMPLES_MAX // 8)
         run[:, 0] += self.shift_s
-        return run
+        return np.asarray(run)
 
 
 class Series:

@@ -168,7 +168,7 @@ def fit_lens(
         if not after < (1 - CONVERGED_GAIN) * before:
             break
     B_out_in = to_output @ np.linalg.pinv(to_input @ entries.reshape(-1, 3, 3))
-    errors_px = np.linalg.norm(errors(entries, coefficients), axis=1)
+    errors_px = np.asarray(np.linalg.norm(errors(entries, coefficients), axis=1), np.float64)
     return LensFit(start.lens.with_coefficients(coefficients), list(B_out_in), errors_px)
 
 

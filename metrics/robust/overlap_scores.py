@@ -24,7 +24,7 @@ def overlap_scores(overlap: Overlap) -> list[Score]:
         ("empty", "lower", finite_mean(overlap.empty), 0.0),
         ("empty_max", "lower", reduce_finite(overlap.empty, np.max), 0.0),
         ("black_max", "lower", reduce_finite(overlap.black, np.max), 0.0),
-        ("edge_hits", "lower", finite_mean(hit), 0.0),
+        ("edge_hits", "lower", finite_mean(hit.astype(float)), 0.0),
         ("distortion", "higher", finite_mean(overlap.distortion), 1.0),
         ("distortion_min", "higher", reduce_finite(overlap.distortion, np.min), 1.0),
         ("sharpness", "higher", finite_mean(overlap.sharpness), 1.0),

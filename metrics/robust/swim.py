@@ -68,7 +68,7 @@ def swim_squares(t_s: Signal, tracks: CellTracks, step: Signal, size: Size) -> S
             if t_s[last] - t_s[first] >= MIN_WINDOW_S - 1e-6 and np.isfinite(step[inner]).any():
                 flows = _flows(tracks[first:last], step[first:last], size, fps, subsets)
                 squares[inner] = _squares(t_s[first : last + 1], flows)[inner - first]
-    return SWIM_LONG_SIDE_PX**2 * squares
+    return np.asarray(SWIM_LONG_SIDE_PX**2 * squares)
 
 
 def rms_swim(squares: Signal) -> float | None:

@@ -109,7 +109,7 @@ def _generated_move(count: int, rng: Generator) -> Float:
         if kind == "move":  # the velocity of a hand that minimises its jerk
             part = 30 * (progress * (1 - progress)) ** 2 * new
         else:
-            goal = {"hold": 0 * new, "pan": new, "slower": current * _log_uniform(rng, 0.05, 0.6)}[kind]
+            goal = {"hold": 0 * new, "pan": new, "slower": current * _log_uniform(rng, 0.05, 0.6)}[str(kind)]
             eased = (progress * length / RATE_HZ / rng.uniform(0.4, 1.8)).clip(max=1)
             part = current + (goal - current) * eased**2 * (3 - 2 * eased)
         velocity[start : start + length] = part[: count - start]

@@ -56,7 +56,7 @@ def corrections(footage: Footage) -> str:
                 Option("--frame", "expand"),
             )
         )
-    transforms = np.column_stack([placement.transform[:, 0], placement.shift_px @ (1, 1j)])
+    transforms = np.column_stack([placement.transform[:, 0], placement.shift_px @ (1, 1j)]).astype(np.complex128)
     skipped_identities = np.tile((1, 0j), (footage.skipped_frames(footage.solve().timeline), 1))
     return trf.corrections_text(np.concatenate([skipped_identities, inverse(transforms)]), placement.input_size)
 

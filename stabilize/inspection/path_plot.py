@@ -132,7 +132,7 @@ def acceleration_px(path: SolvedPath) -> tuple[float, float]:
     def rms_px(poses: Complex) -> float:
         steps = path_steps(poses)[:, 1]
         parts = [np.diff(steps[shot.start : shot.stop - 1]) for shot in path.shots]
-        return rms(np.concatenate([*parts, np.zeros(1)])) * path.geometry.half_long_px
+        return rms(np.concatenate([*parts, np.zeros(1, np.complex128)])) * path.geometry.half_long_px
 
     before, after = path.poses()
     return rms_px(before), rms_px(after)

@@ -273,6 +273,6 @@ def subject_shake(path: SolvedPath, cadence: Cadence | None = None) -> tuple[Sha
     shown = turn[1:] * end + origin[1:] - turn[:-1] * start - origin[:-1]
     if not (runs := long_runs(seen, path.timeline.interval_s)):
         return None
-    before, after = (np.column_stack([np.ones(len(moved)), moved]) for moved in (shift, shown))
+    before, after = (np.column_stack([np.ones_like(moved), moved]) for moved in (shift, shown))
     after = without_stutter(after, runs, path_intervals(path), cadence)
     return shake_in_runs(runs, path, before), shake_in_runs(runs, path, after)

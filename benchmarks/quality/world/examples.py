@@ -106,7 +106,7 @@ def track_shot(shot: Shot) -> TrackedShot:
 
 def draw_example(shot: TrackedShot, rng: Generator) -> Example:
     """Label a random window, at a random speed, and often of only a part of the frame."""
-    length = min(rng.choice(WINDOW_STEPS) // COHERENCE_STEPS, len(shot.coherence))
+    length = min(int(rng.choice(WINDOW_STEPS)) // COHERENCE_STEPS, len(shot.coherence))
     first = rng.integers(len(shot.coherence) - length + 1)
     time = slice(first * COHERENCE_STEPS, (first + length) * COHERENCE_STEPS)
     grid = shot.rider_cover.shape

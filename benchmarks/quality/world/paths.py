@@ -56,7 +56,7 @@ def glide(count: int, rng: Generator, speed_px: float, *, straight: bool = False
 
 def camera_path(count: int, rng: Generator, kind: str | None = None) -> Float:
     """Return the path of the scene before a tripod, a vibrating stand, a gimbal or a hand-held camera."""
-    kind = kind or rng.choice(["tripod", "stand", "gimbal", "hand"], p=[0.42, 0.08, 0.15, 0.35])
+    kind = kind or str(rng.choice(["tripod", "stand", "gimbal", "hand"], p=[0.42, 0.08, 0.15, 0.35]))
     if kind == "tripod":
         return wander(count, rng, log_uniform(rng, 0.1, 1.5), log_uniform(rng, 0.02, 0.2)) * rng.integers(2)
     if kind == "stand":

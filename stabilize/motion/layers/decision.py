@@ -68,7 +68,7 @@ def decide_layers(
     flow, weight = flow_and_weight(steps)
     graph = describe_cells(steps, coherence)
     logits = classify_cells(graph, bundled_weights())
-    prior = _normalise(np.exp(logits - logits.max(axis=0)) + TINY)
+    prior = _normalise(np.asarray(np.exp(logits - logits.max(axis=0)) + TINY, np.float32))
     best = np.quantile(prior[:, graph.anchors], 1 - BEST_FRACTION, axis=1)
     doubt = weigh_doubt(graph, prior[BACKGROUND], float(best[BACKGROUND]), parameters.doubt)
     if not scene_shakes:
@@ -190,7 +190,7 @@ def _outliers(steps: Cells, membership: Float32) -> Float32:
 def _deviation(flow: Flow, layer_flow: Flow) -> Float32:
     """Return from 0 to 1 how clearly each match (m, c) deviates from the motion (m, c) of a layer."""
     tolerance_px = TOLERANCE_PX + 2 * RELATIVE_TOLERANCE * np.abs(layer_flow)  # parallax and blur grow with the motion
-    return 1 - robust_weight(np.abs(flow - layer_flow) / tolerance_px, 1)
+    return np.asarray(1 - robust_weight(np.abs(flow - layer_flow) / tolerance_px, 1), np.float32)
 
 
 def _normalise(odds: Float32) -> Float32:

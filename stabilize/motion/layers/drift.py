@@ -189,7 +189,7 @@ def _trends(window: Sequence[CellFlow], corners: Corners, least: float, paramete
     noise_px = thresholds.trend_per_wander * np.median(wander_px)
     return _Trends(
         cell,
-        real_points(place),
+        real_points(np.asarray(place, np.complex128)),
         real_points(place + trend),
         wander_px,
         np.sqrt(strength[:, cell].sum(axis=0) / measured.sum(axis=0)),

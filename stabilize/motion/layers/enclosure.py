@@ -147,7 +147,7 @@ def _containment(midway: Flow, half_difference: Flow, weight: Float32) -> float:
     by_midway, by_half = (np.diff(one @ cell_weight).view(np.float32) for one in (midway, half_difference))
     # Without this limit, one step with a wrong fit would decide.
     step_weight = 1 / (by_midway**2 + by_half**2 + np.median(by_midway**2 + by_half**2) + DISTINCT_PX**2 / 16)
-    return _regress(by_midway, -by_half, step_weight, 1.0)
+    return _regress(by_midway, -by_half, np.asarray(step_weight, np.float32), 1.0)
 
 
 def _enclosure(side_map: Float32, axis: int) -> Float32:

@@ -184,7 +184,7 @@ def _predict(H_next_prev: Float, points: Float32) -> Float32:
 
 def _centre(pair: PicturePair) -> Float:
     """Return the centre (1, 2) of the frame."""
-    return (np.array([pair.prev.gray.shape[::-1]]) - 1) / 2
+    return np.asarray((np.array([pair.prev.gray.shape[::-1]]) - 1) / 2)
 
 
 def _length(vectors: NDArray[Any]) -> Float:

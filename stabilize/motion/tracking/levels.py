@@ -86,7 +86,7 @@ def _scene_moves(points: Float32, still: Float32, moving: Float32, parameters: M
     """
     thresholds, count, moving_count = parameters.lucas_kanade, len(still), float(moving.sum())
     centred = points - points.sum(axis=1, keepdims=True) / count
-    from_moving_centre = centred - (centred @ moving / (moving_count + 1e-9))[:, None]
+    from_moving_centre = np.asarray(centred - (centred @ moving / (moving_count + 1e-9))[:, None], np.float32)
     # The variance of the moving points' positions relative to that of all. Adding 10 lowers it if only a few move.
     moving_variance = float(moving @ _squared_length(from_moving_centre)) / (moving_count + 10)
     spread = moving_variance / (float(np.vdot(centred, centred)) / count + 1)

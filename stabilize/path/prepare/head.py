@@ -63,7 +63,7 @@ def _upright_boxes(
         for frame in chunk.start + np.flatnonzero(has_silhouette):
             silhouette = _largest_silhouette(np.rot90(cover[frame], -quarter_turns), silhouette, parameters)
             boxes[frame] = _head_box(silhouette, parameters)
-            for axis in np.flatnonzero(with_body):
+            for axis in np.flatnonzero(with_body).tolist():
                 is_body = np.asarray(silhouette.max(axis=axis) >= parameters.silhouette_level)
                 centre, half = boxes[frame, axis::2]
                 boxes[frame, axis::2] = _with_body(centre, half, is_body, float(axis * parameters.crown_cells))

@@ -2,8 +2,11 @@
 
 from __future__ import annotations
 
+from typing import Any
+
 import cv2
 import numpy as np
+from numpy.typing import NDArray
 
 from stabilize import kernels
 from stabilize.core import Float, Float32
@@ -23,6 +26,7 @@ def push_pull(values: Float | Float32, weight: Float | Float32) -> Float32:
         kernels.compiled.push_pull(planes, np.ascontiguousarray(weight, np.float32), out, KNOWN)
         return out.reshape(-1, *weight.shape).transpose(1, 2, 0)
     weighted = values * weight[..., None]
+    around: NDArray[Any]
     if min(weight.shape) <= 2:
         total = float(weight.sum())
         around = weighted.sum(axis=(0, 1)) / total if total > KNOWN else np.zeros(values.shape[2], np.float32)

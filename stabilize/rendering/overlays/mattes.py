@@ -107,7 +107,7 @@ class Mattes:
                 recent.append((source.index, Edges(source.frame)))
                 if len(recent) == FRAMES_COMPARED:
                     indices, frames = zip(*recent, strict=True)
-                    moved_px = np.max([self._displacement_px(*pair) for pair in combinations(indices, 2)], axis=0)
+                    moved_px = np.array([self._displacement_px(*pair) for pair in combinations(indices, 2)]).max(axis=0)
                     shapes = found[indices[0]] = find_shapes(
                         frames, cv2.resize(moved_px, self._size) >= DISPLACEMENT_MIN_PX
                     )

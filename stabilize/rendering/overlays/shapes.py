@@ -123,7 +123,7 @@ def find_shapes(frames: Sequence[Edges], moved: Mask) -> list[Shape]:
     total = np.sum([frame.gradient for frame in frames], axis=0)
     direction = total / np.maximum(np.abs(total), np.float32(1e-6))
     fixed = np.all([_matches_direction(frame.gradient, direction, PANEL_EDGE) for frame in frames], axis=0)
-    strength = np.min([np.abs(frame.gradient) for frame in frames], axis=0) * fixed
+    strength = np.array([np.abs(frame.gradient) for frame in frames]).min(axis=0) * fixed
     panels = list(_find_panels(constant, fixed, direction, corners))
     for panel in panels:
         strength[panel.box][_morph(panel.area, cv2.MORPH_DILATE, 5)] = 0

@@ -127,7 +127,8 @@ class Reference:
             change += difference
             total_weight += weight
             strengths.append(strength)
-            tile_weights.append(strength * self._weight(energy.sum(axis=2) / own_energy.sum(axis=2)))
+            energy_ratio = np.asarray(energy.sum(axis=2) / own_energy.sum(axis=2), np.float32)
+            tile_weights.append(strength * self._weight(energy_ratio))
         # The weights are steep, so the strength must also scale the result for it to fade in.
         fade = np.max(strengths, axis=0)
         change *= fade[..., None, None] / total_weight

@@ -184,7 +184,7 @@ def pose_jacobian(window: Window, state: State, inverse_depth: Float32) -> tuple
     J_translation = [-inverse_depth, zero, zero, -inverse_depth, inverse_depth * x, inverse_depth * y]
     J_pose = np.stack([*J_rotation, *J_translation], axis=1).reshape(len(x), 6, 2, -1) * local_focal[:, None]
     tx, ty, tz = (state.R_next_prev @ state.translation[..., None]).astype(np.float32).transpose(1, 0, 2)
-    return J_pose, np.stack([x * tz - tx, y * tz - ty], axis=1) * local_focal
+    return np.asarray(J_pose, np.float32), np.stack([x * tz - tx, y * tz - ty], axis=1) * local_focal
 
 
 def _undistort(points: Float32, intrinsics: Float) -> Float32:
