@@ -17,6 +17,7 @@ unexport PYTHONDONTWRITEBYTECODE
 $(STAMP): pyproject.toml constraints.txt setup.py $(wildcard stabilize/kernels/*.[ch])
 	@test -x $(PY) || $(PYTHON) -c 'import sys; sys.version_info >= (3, 14) or sys.exit("$(PYTHON) is older than Python 3.14. Name a newer one, as in: make run PYTHON=python3.14")'
 	@$(PY) -m pip --version >/dev/null 2>&1 || { echo "Creating the virtual environment .venv" && $(PYTHON) -m venv .venv; }
+	@$(PY) -c 'import sys; sys.version_info >= (3, 14) or sys.exit(".venv has a Python older than 3.14. Remove it with: make clean")'
 	@$(PY) .ci/install.py $(PIP_OPTIONS)
 	@touch $@
 

@@ -35,7 +35,7 @@ OPTIONAL = (
     Prerequisite("a GPU", r"^PyTorch finds no CUDA device$", "use a machine with CUDA"),
     Prerequisite("Blender", r"^BPY_PYTHON names", "set BPY_PYTHON to a Python that has bpy"),
     # It changes what the readers accept, so the suite runs without it.
-    Prerequisite("telemetry-parser", r"could not import 'telemetry_parser'", "pip install telemetry-parser"),
+    Prerequisite("telemetry-parser", r"could not import 'telemetry_parser'", "build a wheel of it, and install that"),
     Prerequisite("AVX2", r"^the processor has no AVX2$", "use an x86-64 machine"),
     Prerequisite("published flow weights", r"^no weights of \S+ are here$", "the test data has none"),
     Prerequisite("an ordinary user", r"^root (reads|writes|may read) every", "do not run the tests as root"),

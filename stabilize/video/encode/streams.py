@@ -47,11 +47,7 @@ _TICK_RATE_MAX = 30_000_000  # ticks/s: muxers and encoders store durations of f
 
 
 def clean_metadata(metadata: dict[str, str]) -> dict[str, str]:
-    """Return metadata without keys that describe the input's encoding.
-
-    A QuickTime file can hold its creation time twice, in its header and as a free-form key. FFmpeg 9 reads it as
-    "time;time", which it cannot parse when writing.
-    """
+    """Return metadata without keys that describe the input's encoding."""
     left_out = (
         *_ENCODING_KEYS,
         *_STEREO_KEYS,
