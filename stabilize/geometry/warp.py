@@ -13,7 +13,7 @@ from stabilize.core import Float, Float16, FrameGeometry, WarpField, field_nodes
 
 NODES = (19, 33)  # default rows and columns of nodes, which divide the frame into 18 x 32 cells
 OFF_FRAME_UNITS = 16.0  # a coordinate far outside the frame, for points at which the lens model is undefined
-ALIGNED_PX = 2  # margins are multiples of this, so that chroma keeps its siting and an even size stays even
+ALIGNED_PX = 2  # an expanded canvas has margins that are multiples of this, so that chroma keeps its siting
 
 Shape = tuple[int, int]  # rows, columns
 Margin = tuple[int, int]  # pixels (x, y) by which the output exceeds the frame on each side; negative if it is smaller
@@ -30,9 +30,7 @@ def window_margin(geometry: FrameGeometry, width_over_height: float | None) -> M
     width, height = geometry.width, geometry.height
     window_width = min(width, height * aspect / geometry.pixel_aspect)
     window_height = min(height, width * geometry.pixel_aspect / aspect)
-    x = -round((width - window_width) / 2 / ALIGNED_PX) * ALIGNED_PX
-    y = -round((height - window_height) / 2 / ALIGNED_PX) * ALIGNED_PX
-    return x, y
+    return -round((width - window_width) / 2), -round((height - window_height) / 2)
 
 
 @lru_cache(maxsize=16)

@@ -92,11 +92,16 @@ def window_size(video: VideoInfo, config: RenderConfig, window: Margin) -> tuple
         return size
     if all(requested := _requested_sides(config)):
         return requested[::-1] if video.geometry.lies_on_its_side else requested
-    width, height = (
-        max(round(scaled * (1 + 2 * margin / side) / EVEN_PX), 1) * EVEN_PX
-        for scaled, side, margin in zip(size, (video.width, video.height), window, strict=True)
-    )
-    return width, height
+    # Both sides get the factor of the one that is not cropped, so that its rounding does not change their ratio.
+    stored = video.width + 2 * window[0], video.height + 2 * window[1]
+    whole_axis = int(window[0] < window[1])
+    even_px = _nearest_even(size[whole_axis] * stored[whole_axis] / (video.width, video.height)[whole_axis])
+    factor = even_px / stored[whole_axis]
+    return _nearest_even(factor * stored[0]), _nearest_even(factor * stored[1])
+
+
+def _nearest_even(side_px: float) -> int:
+    return max(round(side_px / EVEN_PX), 1) * EVEN_PX
 
 
 def scaled_size(video: VideoInfo, config: RenderConfig, window: Margin = (0, 0)) -> tuple[int, int]:

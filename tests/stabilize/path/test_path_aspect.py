@@ -29,13 +29,15 @@ CLIP = Path(__file__).parents[3] / "samples" / "clips" / "handheld.mp4"
         (FrameGeometry(1920, 1080), 2.39, (1920, 804)),
         (FrameGeometry(1920, 1080, rotation=90), 1.0, (1080, 1080)),
         (FrameGeometry(1920, 1080, rotation=90), 16 / 9, (608, 1080)),
-        (FrameGeometry(1440, 1080, pixel_aspect=4 / 3), 1.0, (808, 1080)),
+        (FrameGeometry(1440, 1080, pixel_aspect=4 / 3), 1.0, (810, 1080)),
+        (FrameGeometry(854, 480), 1.0, (480, 480)),
+        (FrameGeometry(1080, 1350), 1.0, (1080, 1080)),
     ],
 )
 def test_the_window_is_the_largest_of_its_shape(geometry: FrameGeometry, aspect: float, size: tuple[int, int]) -> None:
     x, y = window_margin(geometry, aspect)
-    assert (geometry.width + 2 * x, geometry.height + 2 * y) == pytest.approx(size, abs=4)
-    assert x % 2 == y % 2 == 0 and max(x, y) == 0
+    assert (geometry.width + 2 * x, geometry.height + 2 * y) == size
+    assert max(x, y) == 0
 
 
 @pytest.mark.parametrize("zoom", ["dynamic", "static"])
@@ -58,7 +60,7 @@ def test_the_width_to_spare_takes_out_sideways_shake_without_a_crop() -> None:
 @pytest.mark.parametrize(
     "settings, rotation, size",
     [
-        (["path.aspect=9:16"], 0, (204, 360)),
+        (["path.aspect=9:16"], 0, (202, 360)),
         (["render.size=1080x1920"], 0, (1080, 1920)),
         (["render.size=1920x1080"], 90, (1080, 1920)),
         (["path.aspect=1:1", "render.size=x720"], 0, (720, 720)),
@@ -70,6 +72,15 @@ def test_the_output_has_the_size_that_is_asked_for(settings: list[str], rotation
     video, config = replace(probe(CLIP).video, width=640, height=360, rotation=rotation), Config()
     config = with_settings(config, settings)
     assert planned_size(video, config.path, config.render) == size
+
+
+@pytest.mark.parametrize("scale", [1, 0.5, 0.33])
+@pytest.mark.parametrize("size", [(854, 480), (1080, 1350), (188, 106), (255, 143), (255, 144), (144, 255)])
+def test_a_square_output_is_exactly_square(size: tuple[int, int], scale: float) -> None:
+    video = replace(probe(CLIP).video, width=size[0], height=size[1])
+    config = with_settings(Config(), ["path.aspect=1:1", f"render.scale={scale}"])
+    width, height = planned_size(video, config.path, config.render)
+    assert width == height == pytest.approx(scale * min(size), abs=2)
 
 
 def test_the_rounded_window_of_a_small_clip_has_its_shape() -> None:
