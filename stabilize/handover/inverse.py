@@ -11,7 +11,7 @@ from pathlib import Path
 import numpy as np
 
 from stabilize.core import StablePath, WarpField
-from stabilize.core.geometry import NO_BARS, Bars, FrameGeometry, turned_sides
+from stabilize.core.geometry import NO_BARS, Bars, FrameGeometry, Sides, turned_sides
 from stabilize.errors import InputError, MotionError, file_errors
 from stabilize.files import check_distinct
 from stabilize.handover import maps
@@ -76,8 +76,11 @@ def render_inverse(
         check_distinct([edited.path, None if original is None else original.path], [target])
     path = _as_rendered(path, edited)
     bars = _bars_of_edit(edited, path)
-    if not bars:
+    lost_px = np.array(NO_BARS.sides if bars else _lost_sides(edited, path))
+    if not (bars or lost_px.any()):
         _check_aspect_ratio(edited, path)
+    # The corners of the part of the path's output that the edit shows, as fractions of its size.
+    shown_from, shown_to = lost_px[:2] / maps.output_size(path), 1 - lost_px[2:] / maps.output_size(path)
     video, total = edited.video, len(path.timeline)
     size = maps.rotated_size(maps.input_size(path), video.rotation)
     warp = open_backend(config.render, video.colour.chroma_location)
@@ -85,7 +88,7 @@ def render_inverse(
     def restore_motion(item: tuple[int, Frame, Frame | None]) -> Frame:
         index, frame, background = item
         frame = active_part(frame, bars)
-        inverse_map = maps.invert_map(maps.warp_map(path, index))
+        inverse_map = (maps.invert_map(maps.warp_map(path, index)) - shown_from) / (shown_to - shown_from)
         field = maps.map_to_warp_field(inverse_map, frame.size, video.rotation, video.rotation)
         out = new_frame(frame.layout, *size, frame.pts, frame.duration)
         if background is None or original is None:
@@ -124,6 +127,23 @@ def _as_rendered(path: StablePath, edited: MediaInfo) -> StablePath:
     trimmed_size = maps.output_size(trimmed)
     has_shape = Fraction(*size) == Fraction(*trimmed_size) != Fraction(*maps.output_size(path))
     return trimmed if has_shape or size == trimmed_size else path
+
+
+def _lost_sides(edited: MediaInfo, path: StablePath) -> Sides:
+    """Return the pixels at the left, top, right and bottom of the path's displayed output that the edit lacks.
+
+    A codec that needs even sizes loses an odd last column or row of the stored frame. The edit's shape reveals that.
+    """
+    rotation_deg, whole = path.geometry.rotation or 0, maps.output_size(path)
+    size = maps.rotated_size((edited.video.width, edited.video.height), edited.video.rotation)
+    odd_x, odd_y = (side % 2 for side in maps.rotated_size(whole, rotation_deg))
+    for stored_sides in ((0, 0, odd_x, odd_y), (0, 0, odd_x, 0)):  # in 4:2:0, and in 4:2:2
+        left, top, right, bottom = sides = turned_sides(stored_sides, rotation_deg)
+        width, height = whole[0] - left - right, whole[1] - top - bottom
+        is_rescaled = width * size[1] == height * size[0] and Fraction(*size) != Fraction(*whole)
+        if size == (width, height) or is_rescaled:
+            return sides
+    return NO_BARS.sides
 
 
 def _bars_of_edit(edited: MediaInfo, path: StablePath) -> Bars:

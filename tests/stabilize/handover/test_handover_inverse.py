@@ -2,8 +2,10 @@
 
 from __future__ import annotations
 
+from itertools import islice
 from pathlib import Path
 
+import av
 import cv2
 import numpy as np
 import pytest
@@ -26,6 +28,27 @@ def test_the_shake_comes_back(cases: Cases, tmp_path: Path, kind: str) -> None:
     print(f"--inverse, {kind}: {found_px:.3f} px, {psnr_db:.1f} dB")
     assert made.shape == case.filmed.shape and found_px < 0.05
     assert (np.median(made[:, 0, 0]) == 16) == (kind != "expanded"), "what was cropped is black"
+
+
+@slow
+@pytest.mark.parametrize("rotation_deg", [0, 90])
+def test_an_odd_size_comes_back_although_h264_has_cropped_it(cases: Cases, tmp_path: Path, rotation_deg: int) -> None:
+    odd, steady, path = (tmp_path / name for name in ("odd.mkv", "steady.mp4", "path.npz"))
+    with av.open(odd, "w") as output, av.open(cases("mesh").video) as source:
+        stream = output.add_stream("ffv1", 30, width=255, height=143, pix_fmt="yuv420p")
+        stream.set_display_rotation(rotation_deg)
+        for frame in islice(source.decode(video=0), 8):
+            output.mux(stream.encode(frame.reformat(255, 143)))
+        output.mux(stream.encode())
+    stabilize("analyse", odd, "-o", tmp_path / "motion.npz")
+    stabilize("solve", tmp_path / "motion.npz", "-o", path)
+    stabilize("render", odd, "--path", path, "-o", steady, *LOSSLESS)
+    stabilize("render", steady, "--path", path, "--inverse", "--codec", "ffv1", "-o", tmp_path / "back.mkv")
+    middles = []
+    for file in (tmp_path / "back.mkv", odd):
+        with av.open(file) as video:
+            middles.append([frame.to_ndarray(format="gray")[30:-30, 30:-30] for frame in video.decode(video=0)])
+    assert distance_px(*middles) < 0.05
 
 
 @slow
