@@ -14,6 +14,7 @@ from typing import Any
 import numpy as np
 from numpy.typing import NDArray
 
+from stabilize.files.orientation import PixelOrientation, orientation_in_sequence
 from stabilize.metrics.errors import MetricsError, VideoReadError, file_errors
 from stabilize.runtime.parallel import prefetch
 
@@ -110,23 +111,27 @@ def files_of(video: Path) -> tuple[Path, ...]:
         return (video,)
 
 
-def _decode_images(files: Sequence[Path], log: ReadLog) -> Iterator[Any]:
-    """Yield the images as frames, with their indices as timestamps."""
+def _decode_images(files: Sequence[Path], log: ReadLog) -> Iterator[tuple[Any, PixelOrientation]]:
+    """Yield the images as frames, with their indices as timestamps, and how each is shown."""
     from stabilize.files import read_bytes
     from stabilize.files.image_decoding import PICTURE_BYTES_MAX, decode_checked
+    from stabilize.files.image_headers import read_stored_metadata
 
-    sizes = set()
+    first: tuple[PixelOrientation, Size] | None = None
     for index, file in enumerate(files):
         with file_errors():
-            frame, is_intact = decode_checked(read_bytes(file, PICTURE_BYTES_MAX, "image"), file)
+            data = read_bytes(file, PICTURE_BYTES_MAX, "image")
+            frame, is_intact = decode_checked(data, file)
         if not is_intact:
             log.concealed |= {file.name}
         _check_size(frame.width, frame.height, file)
-        sizes.add((frame.width, frame.height))
-        if len(sizes) > 1:
+        stated, size = read_stored_metadata(data).orientation, (frame.width, frame.height)
+        first = first or (stated, size)
+        orientation = orientation_in_sequence(stated, size, *first)
+        if orientation.size(size) != first[0].size(first[1]):
             raise VideoReadError(f"{file}: has another size than {files[0].name}; all images must have the same one")
         frame.pts = index
-        yield frame
+        yield frame, orientation
 
 
 def _check_size(width: int, height: int, path: Path) -> None:
@@ -139,10 +144,10 @@ def _check_size(width: int, height: int, path: Path) -> None:
 def probe(path: Path, fps: float | None = None) -> VideoInfo:
     """Return size, rate and length of `path`. `fps` is the rate of an image sequence. Raises `VideoReadError`."""
     if images := image_files(path):
-        first, fps = next(_decode_images(images, ReadLog())), fps or DEFAULT_FPS
+        (first, orientation), fps = next(_decode_images(images, ReadLog())), fps or DEFAULT_FPS
         rotation = _quarter_turns(first) * 90  # from Exif data
         bits = first.format.components[0].bits
-        size = (first.height, first.width) if rotation % 180 else (first.width, first.height)
+        size = orientation.size((first.width, first.height))
         return VideoInfo(path, size, fps, len(images), len(images) / fps, rotation, images=images, bits=bits)
     with _opened(path) as (container, stream):
         frame = next(_decoded(container, stream, ReadLog()), None)
@@ -273,11 +278,8 @@ def _gray(frame: Any, size: Size) -> Gray:
     return np.asarray(cv2.resize(luma, size, interpolation=cv2.INTER_AREA))  # a copy, also at the same size
 
 
-def _upright(frame: Any, size: Size | None, form: str) -> Gray:
-    turns = _quarter_turns(frame)
-    if size is not None and turns % 2:
-        size = (size[1], size[0])
-    width, height = size or (frame.width, frame.height)
+def _upright(frame: Any, orientation: PixelOrientation, size: Size | None, form: str) -> Gray:
+    width, height = orientation.size(size) if size else (frame.width, frame.height)
     if form == "gray":
         pixels = _gray(frame, (width, height))
     else:
@@ -286,7 +288,7 @@ def _upright(frame: Any, size: Size | None, form: str) -> Gray:
         # Without the last two flags, swscale's RGB is up to 3 levels too dark.
         flags = Interpolation.AREA | Interpolation.ACCURATE_RND | Interpolation.FULL_CHR_H_INT
         pixels = frame.reformat(width, height, format=form, interpolation=flags).to_ndarray()
-    return np.ascontiguousarray(np.rot90(pixels, turns))
+    return np.ascontiguousarray(orientation.upright(pixels))
 
 
 def read_gray(
@@ -314,11 +316,13 @@ def read_rgb(path: Path, size: Size, fps: float = DEFAULT_FPS) -> Iterator[tuple
 
 def _timed(path: Path, size: Size | None, form: str, log: ReadLog, fps: float) -> Iterator[tuple[float, Gray]]:
     if images := image_files(path):
-        yield from ((frame.pts / fps, _upright(frame, size, form)) for frame in _decode_images(images, log))
+        for frame, orientation in _decode_images(images, log):
+            yield frame.pts / fps, _upright(frame, orientation, size, form)
         return
     with _opened(path) as (container, stream):
         first_pts, last_t = None, -1.0
-        for pts, pixels in _in_order(_decoded(container, stream, log), size, form, log):
+        frames = _decoded(container, stream, log)
+        for pts, pixels in _in_order(frames, stream.codec_context.name, size, form, log):
             first_pts = pts if first_pts is None else first_pts
             t_s = float((pts - first_pts) * stream.time_base)
             if last_t - TIE_S < t_s <= last_t:  # two frames with one timestamp are two frames
@@ -330,19 +334,23 @@ def _timed(path: Path, size: Size | None, form: str, log: ReadLog, fps: float) -
             last_t = t_s
 
 
-def _in_order(frames: Iterator[Any], size: Size | None, form: str, log: ReadLog) -> Iterator[tuple[int, Gray]]:
+def _in_order(
+    frames: Iterator[Any], codec: str, size: Size | None, form: str, log: ReadLog
+) -> Iterator[tuple[int, Gray]]:
     """Yield frames in decoder order with their timestamps sorted.
 
     Some files store decoding times as presentation times; the order of the decoder is then the right one.
     """
     times: list[int] = []
     waiting: deque[Gray] = deque()
+    orientation: PixelOrientation | None = None
     for frame in frames:
+        orientation = orientation or PixelOrientation.from_frame(frame, codec)  # a video has that of its first frame
         if frame.pts is None:
             log.untimed += 1
             continue
         heapq.heappush(times, frame.pts)
-        waiting.append(_upright(frame, size, form))
+        waiting.append(_upright(frame, orientation, size, form))
         if len(waiting) > REORDER_WINDOW_FRAMES:
             yield heapq.heappop(times), waiting.popleft()
     while waiting:

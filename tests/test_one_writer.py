@@ -19,7 +19,7 @@ ALLOWED = {  # (file, what it calls): why that reaches no path of a user
     ("stabilize/terminal/streams.py", "open"): "a standard stream",
     ("stabilize/terminal/streams.py", "os.open"): "the null device",
     ("stabilize/charts/panels.py", "figure.savefig"): "memory",
-    ("stabilize/video/image_metadata.py", "image.save"): "memory",
+    ("stabilize/video/image_encoding.py", "image.save"): "memory",
     ("gyro/readers/archive.py", "archive.open"): "a member of a zip, to be read",
     ("gyro/readers/archive.py", "target.open"): "the same in a temporary folder",
     ("metrics/report/media.py", "av.open"): "an MP4 in memory, to be embedded in the page",

@@ -169,10 +169,11 @@ def _stabilize(job: Job, progress: StageProgress) -> Report:
     video, config, notes, parent = job.source, job.config, job.notes, job.target.absolute().parent
     with file_errors(), ExitStack() as stack:
         if images := sequence_at(job.source):
-            from stabilize.video.image_sequence import sequence_warnings, write_sequence_video
+            from stabilize.video.image_sequence import converts_to_srgb, sequence_warnings, write_sequence_video
 
             video = stack.enter_context(temporary_folder(parent)) / f"{images.stem}.mov"
-            notes += write_sequence_video(images, config.decode.fps, video, progress)
+            converts_colour = converts_to_srgb(job.target, config.render)
+            notes += write_sequence_video(images, config.decode.fps, video, progress, converts_colour=converts_colour)
             # The video now has this rate. Left in the settings, it would ask for the video to be retimed.
             config = replace(config, decode=replace(config.decode, fps=None))
             notes += sequence_warnings(images)

@@ -47,14 +47,15 @@ def video_file(
         yield Input(source, source)
         return
     from stabilize.terminal.progress import progress
-    from stabilize.video.image_sequence import sequence_warnings, write_sequence_video
+    from stabilize.video.image_sequence import converts_to_srgb, sequence_warnings, write_sequence_video
 
     name = base_name(source, pictures)
     with file_errors(), temporary_folder(scratch_parent(output or name)) as folder:
         file = folder / f"{pictures.stem} {pictures.numbers[0]} to {pictures.numbers[-1]}.mov"
         with progress(not quiet) as step:
-            warnings = write_sequence_video(pictures, config.decode.fps, file, step)
-        warnings += sequence_warnings(pictures, output)
+            converts_colour = converts_to_srgb(output, config.render)
+            warnings = write_sequence_video(pictures, config.decode.fps, file, step, converts_colour=converts_colour)
+        warnings += sequence_warnings(pictures)
         yield Input(file, name, pictures, source, warnings)
 
 

@@ -179,11 +179,6 @@ def image_transparency_lost(suffix: str) -> Note:
     return Note("transparency_lost", "warning", text, remedy="write .png or .tif to keep it")
 
 
-def image_metadata_lost(kinds: Sequence[str]) -> Note:
-    text = f"the input images' {' and '.join(kinds)} will be missing from the output images"
-    return Note("image_metadata_lost", "warning", text, remedy="ExifTool's -TagsFromFile can copy such metadata")
-
-
 def transparency_lost(output: str, pix_fmt: str) -> Note:
     return Note("transparency_lost", "warning", f"transparency is left out: {output} does not support it ({pix_fmt})")
 

@@ -23,6 +23,7 @@ from stabilize.pipeline.plan import RunPlan, check_outputs
 from stabilize.pipeline.request import PIPE
 from stabilize.rendering.fill.mask import mask_writer
 from stabilize.rendering.renderer import FrameRenderer
+from stabilize.rendering.scaling import size_with_margin
 from stabilize.rendering.side_by_side import check_side_by_side, write_side_by_side
 from stabilize.rendering.warp.backends import open_backend
 from stabilize.rendering.warp.size import planned_window, plans_bars, scaled_size, source_region, sphere_output_size
@@ -40,7 +41,7 @@ from stabilize.video.encode.stream_writer import StreamWriter
 from stabilize.video.encode.writer import VideoWriter
 from stabilize.video.encode.y4m_writer import Y4mOutput
 from stabilize.video.frame import Frame
-from stabilize.video.probe import VideoInfo
+from stabilize.video.image_sequence import keeps_colour_space
 from stabilize.video.stereo_packing import packed_size
 from stabilize.video.y4m import Y4mHeader
 
@@ -100,7 +101,7 @@ def open_sinks(plan: RunPlan, renderer: FrameRenderer, source: OpenInput, stack:
     request, encode, output = plan.request, plan.config.encode, renderer.output
     assert request.target is not None
     if request.is_sequence:
-        return [_open_images(Path(request.target), plan, output.video, stack)]
+        return [_open_images(Path(request.target), plan, renderer, stack)]
     if request.is_pipe:
         if not plan.config.render.has_own_times:
             rate = constant_frame_rate(renderer.path.timeline, output.video.average_rate)
@@ -140,14 +141,18 @@ def open_live_sink(
     return pipe
 
 
-def _open_images(pattern: Path, plan: RunPlan, video: VideoInfo, stack: ExitStack) -> Sink:
+def _open_images(pattern: Path, plan: RunPlan, renderer: FrameRenderer, stack: ExitStack) -> Sink:
     logger.info("writing the image sequence %s", pattern)
     encode = plan.config.encode
     channels = PIX_FMTS.get(encode.pix_fmt or "")
-    render, numbers = plan.config.render, plan.request.frame_numbers
-    keeps_colour = render.color in (None, "input") and render.color_primaries is None and render.color_trc is None
     writer = ImageSequenceWriter(
-        pattern, video, numbers, encode.overwrite, channels=channels, keeps_colour=keeps_colour
+        pattern,
+        renderer.output.video,
+        plan.request.frame_numbers,
+        encode.overwrite,
+        channels=channels,
+        keeps_colour=keeps_colour_space(plan.config.render),
+        magnification=_magnification(plan, renderer) if plan.request.images else None,
     )
     writer.warnings += unused_encoder_warnings(
         replace(encode, pix_fmt=None) if channels else encode, "an image sequence"
@@ -155,6 +160,21 @@ def _open_images(pattern: Path, plan: RunPlan, video: VideoInfo, stack: ExitStac
     with file_errors():
         stack.enter_context(mark_incomplete(pattern, writer.written))
     return _Images(writer, pattern, plan)
+
+
+def _magnification(plan: RunPlan, renderer: FrameRenderer) -> float | None:
+    """Return the length in the output of one input pixel; None if there is no single one."""
+    from stabilize.rendering.filters.catalogue import is_colour_only
+    from stabilize.rendering.magnification import constant_magnification
+
+    video, render, path = renderer.info.video, plan.config.render, renderer.path
+    if render.vf is not None and not is_colour_only(render.vf):
+        return None
+    width, height = renderer.size
+    if video.stereo or plans_bars(video, plan.config.path, render):  # a field spans one eye, or the active area
+        width, height = size_with_margin((path.geometry.width, path.geometry.height), path)
+    source = source_region(video, with_bars=False)
+    return constant_magnification(path, source.width * source.height, width * height)
 
 
 def _open_pipe(
@@ -203,7 +223,8 @@ class _Images:
     @property
     def warnings(self) -> tuple[str, ...]:
         inputs = run_inputs(None, self.plan.config, self.plan.request.gyro)
-        return (*self.writer.warnings, *stale_image_warnings(self.pattern, self.writer.written, inputs))
+        stale = stale_image_warnings(self.pattern, self.writer.written, inputs)
+        return (*self.writer.warnings, *self.writer.metadata_notes, *stale)
 
     def write(self, frame: Frame) -> None:
         self.writer.write(frame, self._input_number(frame), self._input_image(frame))

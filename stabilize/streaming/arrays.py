@@ -41,6 +41,7 @@ from stabilize.streaming.stabilizer import LiveStabilizer
 from stabilize.video.buffers import frame_to_ndarray
 from stabilize.video.frame import Frame
 from stabilize.video.probe import MediaInfo
+from stabilize.video.upright import Orientation
 
 FORMATS = {"rgb": "rgb24", "bgr": "bgr24", "gray": "gray"}
 LOOK_AHEAD_MAX = 300  # frames
@@ -244,5 +245,5 @@ def _converter(info: MediaInfo, pixels: Pixels) -> Callable[[Frame], Any]:
     if pixels not in FORMATS:
         raise UsageError(f"pixels must be {', '.join(FORMATS)} or native, not {pixels!r:.40}")
     name, video = FORMATS[pixels], info.video
-    colour, quarter_turns = video.colour, -video.rotation // 90
-    return lambda frame: np.rot90(frame_to_ndarray(frame, name, colour.matrix, colour.range), quarter_turns)
+    colour, orientation = video.colour, Orientation.of(video)
+    return lambda frame: orientation.upright(frame_to_ndarray(frame, name, colour.matrix, colour.range))

@@ -8,9 +8,11 @@ from __future__ import annotations
 
 import io
 import os
-from collections.abc import Callable, Generator, Iterable, Sequence
+from collections.abc import Callable, Generator, Iterable, Iterator, Sequence
 from contextlib import closing, suppress
+from dataclasses import replace
 from fractions import Fraction
+from functools import partial
 from pathlib import Path
 
 import av
@@ -27,14 +29,25 @@ from stabilize.files.images import (
     sequences_of_pattern,
     several_sequences,
 )
+from stabilize.files.orientation import orientation_in_sequence
 from stabilize.files.writing import stamp_with_checksum
+from stabilize.notes import images as image_notes
 from stabilize.notes.input import damaged_images, incomplete_sequence, sequence_gaps, unused_images
 from stabilize.notes.note import Note
-from stabilize.notes.output import image_metadata_lost
 from stabilize.runtime.parallel import cores, map_in_order
 from stabilize.runtime.progress import StageProgress
+from stabilize.settings import RenderConfig
 from stabilize.video.encode.mux import output_errors
-from stabilize.video.image_formats import UNDECODABLE_PACKET, conversion_for, convert_to_png, image_format, read_packet
+from stabilize.video.image_formats import (
+    METADATA_SUFFIXES,
+    UNDECODABLE_PACKET,
+    ImageFormat,
+    conversion_for,
+    convert_image,
+    image_format,
+    read_packet,
+)
+from stabilize.video.metadata.colour import UNSPECIFIED
 
 DEFAULT_FPS = 25.0
 WORKERS_MAX = 8  # limits memory: each thread holds a decoded image
@@ -71,11 +84,8 @@ def _only_sequence(found: list[ImageSequence]) -> ImageSequence:
     return found[0]
 
 
-def sequence_warnings(images: ImageSequence, output: Path | None = None) -> tuple[Note, ...]:
-    """Return the warnings about what the temporary video of an image sequence no longer shows.
-
-    An `output` of images gets another one for the metadata that it cannot carry.
-    """
+def sequence_warnings(images: ImageSequence) -> tuple[Note, ...]:
+    """Return the warnings about what the temporary video of an image sequence no longer shows."""
     notes = []
     if images.incomplete_marker:
         notes.append(incomplete_sequence(images.incomplete_marker.name))
@@ -83,11 +93,6 @@ def sequence_warnings(images: ImageSequence, output: Path | None = None) -> tupl
         notes.append(sequence_gaps(images.missing))
     if images.others:
         notes.append(unused_images(len(images.others), images.others[0].name))
-    if output is not None and is_pattern(output):
-        from stabilize.video.image_metadata import lost_metadata  # imported late: most runs do not need Pillow
-
-        if kinds := lost_metadata(images.files[0], output.suffix):
-            notes.append(image_metadata_lost(kinds))
     return tuple(notes)
 
 
@@ -102,31 +107,66 @@ def exact_rate(fps: float) -> Fraction:
     return next(near, Fraction(fps).limit_denominator(1000))
 
 
-def write_sequence_video(
-    pictures: ImageSequence, fps: float | None, target: Path, progress: StageProgress | None = None
-) -> tuple[Note, ...]:
-    """Put the images into a video file without loss, and return a warning that names the damaged ones.
+def converts_to_srgb(output: Path | None, config: RenderConfig) -> bool:
+    """Return whether images with an ICC profile are converted for this output.
 
-    Raises InputError and OutputError.
+    They are not if the output images carry the profile, or if the user states what the colours are.
     """
-    files = pictures.files
+    carries_profile = output is not None and is_pattern(output) and output.suffix.lower() in METADATA_SUFFIXES
+    return keeps_colour_space(config) and not carries_profile
+
+
+def keeps_colour_space(config: RenderConfig) -> bool:
+    """Return whether the settings leave the output with the primaries and the transfer function of the input."""
+    return config.color in (None, "input") and config.color_primaries is None and config.color_trc is None
+
+
+def write_sequence_video(
+    pictures: ImageSequence,
+    fps: float | None,
+    target: Path,
+    progress: StageProgress | None = None,
+    *,
+    converts_colour: bool = True,
+) -> tuple[Note, ...]:
+    """Put the images into a video file as a viewer shows them, and return notes on the damaged and converted ones.
+
+    With `converts_colour`, those with an ICC profile become sRGB. Raises InputError and OutputError.
+    """
+    files, read_format = pictures.files, partial(image_format, converts_colour=converts_colour)
     with file_errors():
-        decoded = zip(files, _map_images(image_format, files, "check", progress), strict=True)
-        formats = {file: found for file, found in decoded if found}
-        if not formats:
+        decoded = zip(files, _map_images(read_format, files, "check", progress), strict=True)
+        stated = {file: found for file, found in decoded if found}
+        if not stated:
             raise UndecodableImageError.of(files[0])
-        channels = conversion_for(list(formats.values()))
+        first_file, first = next(iter(stated.items()))
+        following = partial(orientation_in_sequence, first=first.orientation, first_size=first.size)
+        formats = {file: replace(one, orientation=following(one.orientation, one.size)) for file, one in stated.items()}
+        conversion = conversion_for(list(formats.values()))
 
         def packet_of(file: Path) -> bytes:
-            if channels is None:
+            if conversion is None:
                 return read_packet(file)
-            return convert_to_png(file, channels) if file in formats else UNDECODABLE_PACKET
+            return convert_image(file, formats[file], conversion) if file in formats else UNDECODABLE_PACKET
 
         with closing(_map_images(packet_of, files, "copy", progress)) as packets:
-            _mux(packets, packet_of(next(iter(formats))), exact_rate(fps or DEFAULT_FPS), target)
+            code_points = (conversion or first).code_points
+            _mux(packets, packet_of(first_file), exact_rate(fps or DEFAULT_FPS), code_points, target)
     stamp_with_checksum(target)
-    damaged = [file.name for file in files if file not in formats or not formats[file].is_intact]
-    return (damaged_images(damaged),) if damaged else ()
+    return tuple(_format_notes(files, stated, formats))
+
+
+def _format_notes(
+    files: Sequence[Path], stated: dict[Path, ImageFormat], used: dict[Path, ImageFormat]
+) -> Iterator[Note]:
+    if damaged := [file.name for file in files if file not in used or not used[file].is_intact]:
+        yield damaged_images(damaged)
+    if overruled := [file.name for file, one in used.items() if one.orientation != stated[file].orientation]:
+        yield image_notes.orientation_ignored(overruled)
+    if unconverted := [file.name for file, one in used.items() if one.has_unusable_profile]:
+        yield image_notes.profile_not_converted(unconverted)
+    if any(one.profile for one in used.values()):
+        yield image_notes.converted_to_srgb()
 
 
 def _map_images[T](
@@ -140,12 +180,15 @@ def _map_images[T](
             yield result
 
 
-def _mux(images: Iterable[bytes], template: bytes, rate: Fraction, target: Path) -> None:
-    """Write encoded images as the frames of a video that has the format of the image `template`."""
+def _mux(images: Iterable[bytes], template: bytes, rate: Fraction, code_points: tuple[int, int], target: Path) -> None:
+    """Write encoded images as the frames of a video with the format of the image `template` and these colour tags."""
     options = {"video_track_timescale": str(rate.numerator)}
+    if set(code_points) != {UNSPECIFIED}:
+        options["movflags"] = "write_colr"  # by default the tags are written only together with a matrix
     with output_errors(target), av.open(str(target), "w", format="mov", container_options=options) as output:
         with av.open(io.BytesIO(template), options=DECODE_OPTIONS) as container:
             stream = output.add_stream_from_template(container.streams.video[0])
+        stream.codec_context.color_primaries, stream.codec_context.color_trc = code_points
         for number, data in enumerate(images):
             packet = av.Packet(data)
             packet.stream, packet.time_base = stream, 1 / rate

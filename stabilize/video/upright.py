@@ -6,6 +6,7 @@ from dataclasses import dataclass, replace
 
 import numpy as np
 
+from stabilize.files.orientation import PixelOrientation
 from stabilize.video.buffers import new_frame
 from stabilize.video.frame import Frame, PixelLayout, Plane, PlaneLayout
 from stabilize.video.pixel_formats import LAYOUTS
@@ -13,24 +14,15 @@ from stabilize.video.probe import VideoInfo
 
 
 @dataclass(frozen=True, slots=True)
-class Orientation:
-    """A rotation by a multiple of 90 degrees, or its mirror image: a transposition, followed by flips."""
-
-    transposes: bool = False
-    flips_x: bool = False
-    flips_y: bool = False
+class Orientation(PixelOrientation):
+    """What a player does to the frames of a video."""
 
     @staticmethod
     def of(video: VideoInfo) -> Orientation:
-        """Return what a player does to the frames. It shows the point (x, y) at (a x + c y, b x + d y)."""
+        """Return the orientation that a video's display matrix states."""
         if video.display_matrix is None:
-            return AS_STORED
-        a, b, _, c, d, *_ = video.display_matrix
-        return Orientation(True, c < 0, b < 0) if video.rotation % 180 else Orientation(False, a < 0, d < 0)
-
-    def size(self, size: tuple[int, int]) -> tuple[int, int]:
-        """Return the (width, height) of a frame after the rotation, or before it."""
-        return (size[1], size[0]) if self.transposes else size
+            return Orientation.from_rotation(-video.rotation)
+        return Orientation.from_matrix(video.display_matrix)
 
     def apply(self, frame: Frame) -> Frame:
         """Return the frame as it is displayed. Transposed 4:2:2 becomes 4:4:4, which keeps all of its samples."""
@@ -43,8 +35,7 @@ class Orientation:
             frame.planes, frame.layout.planes, layout.planes, out.planes, strict=True
         ):
             plane = stored if before == after else _repeat_samples(stored, before, frame.size)
-            plane = plane.swapaxes(0, 1) if self.transposes else plane
-            np.copyto(target, plane[:: -1 if self.flips_y else 1, :: -1 if self.flips_x else 1])
+            np.copyto(target, self.upright(plane))
         return replace(out, captions=frame.captions)
 
 

@@ -6,7 +6,7 @@ import os
 from collections.abc import Collection, Iterable, Sequence
 from itertools import chain, count
 from pathlib import Path
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 import numpy as np
 
@@ -16,13 +16,20 @@ from stabilize.files.image_names import numbered
 from stabilize.files.images import output_images
 from stabilize.files.writing import write_bytes
 from stabilize.notes import files as notes
+from stabilize.notes import images as image_notes
 from stabilize.notes import output as output_notes
+from stabilize.notes import privacy as privacy_notes
 from stabilize.notes.messages import Message, Option
 from stabilize.notes.note import Note
 from stabilize.video.buffers import frame_to_ndarray
 from stabilize.video.frame import Frame
-from stabilize.video.image_formats import Channels
+from stabilize.video.image_colour import image_code_points
+from stabilize.video.image_formats import METADATA_SUFFIXES, Channels
 from stabilize.video.probe import VideoInfo
+from stabilize.video.upright import Orientation
+
+if TYPE_CHECKING:
+    from stabilize.video.image_metadata import ImageMetadata
 
 DEEP_SUFFIXES = (".png", ".tif", ".tiff", ".jp2")  # formats with up to 16 bits
 ALPHA_SUFFIXES = (".png", ".tif", ".tiff")
@@ -42,7 +49,8 @@ class ImageSequenceWriter:
     """Writes each frame to its own file, upright, with the video's channels and depth where the format holds them.
 
     `numbers` are the frame numbers of an input sequence; by default they start at 1. `channels` replace those of the
-    video. `keeps_colour` says that the frames are in the colour space of the input images.
+    video. `keeps_colour` says that the frames are in the colour space of the input images. `magnification` is the
+    length in px that one of their pixels has in the frames; None if it varies.
     Raises UsageError for an unsupported image format, OutputError if files of the sequence exist.
     """
 
@@ -57,12 +65,16 @@ class ImageSequenceWriter:
         *,
         channels: Channels | None = None,
         keeps_colour: bool = True,
+        magnification: float | None = 1.0,
     ) -> None:
         suffix = pattern.suffix.lower()
         if suffix not in (*DEEP_SUFFIXES, *FLAT_SUFFIXES):
             raise UsageError(f"{pattern}: image sequences must be one of {', '.join((*DEEP_SUFFIXES, *FLAT_SUFFIXES))}")
         self._pattern, self._video, self._overwrite = pattern, video, overwrite
-        self._keeps_colour = keeps_colour
+        self._keeps_colour, self._magnification = keeps_colour and suffix in METADATA_SUFFIXES, magnification
+        self._lost: dict[str, None] = {}
+        self._outdated: dict[str, None] = {}
+        self._metadata_notes: dict[Note, None] = {}
         if list(numbers) != sorted(numbers):  # a counter that rolled over cannot be continued
             numbers = [min(numbers)]  # the check for collisions covers no lower number
         self._numbers = chain(numbers, count(numbers[-1] + 1 if numbers else 1))
@@ -90,21 +102,46 @@ class ImageSequenceWriter:
 
         Raises OutputError.
         """
-        from stabilize.video import image_metadata  # imported late: most runs do not need Pillow
+        from stabilize.video.image_encoding import encode_image  # imported late: most runs do not need Pillow
 
-        metadata = image_metadata.ImageMetadata()
-        if original is not None:
-            metadata = image_metadata.read_metadata(original, keeps_colour=self._keeps_colour)
         colour = self._video.colour
         picture: Any = frame_to_ndarray(frame, self._pix_fmt, colour.matrix, colour.range)
-        upright = np.ascontiguousarray(np.rot90(picture, -self._video.rotation // 90))
-        data = image_metadata.encode_image(upright, self._pattern.suffix, metadata)
+        upright = np.ascontiguousarray(Orientation.of(self._video).upright(picture))
+        data = encode_image(upright, self._pattern.suffix, self._metadata_of(original))
         target = numbered(self._pattern, next(self._numbers) if number is None else number)
         if not data:
             raise OutputError(f"{target}: cannot be encoded as an image")
         with file_errors():
             write_bytes(target, data, overwrite=self._overwrite)
         self.written.add(target)
+
+    @property
+    def metadata_notes(self) -> tuple[Note, ...]:
+        """What the images so far lack of their metadata, and whether they hold a position."""
+        lost = (image_notes.metadata_lost(list(self._lost)),) if self._lost else ()
+        outdated = (image_notes.metadata_outdated(list(self._outdated)),) if self._outdated else ()
+        return (*lost, *outdated, *self._metadata_notes)
+
+    def _metadata_of(self, original: Path | None) -> ImageMetadata:
+        """Return the metadata for the output of an input image or a video frame, and record what it lacks."""
+        from stabilize.video.image_encoding import lost_metadata, with_code_points
+        from stabilize.video.image_metadata import ImageMetadata, read_metadata
+
+        metadata, suffix, colour = ImageMetadata(), self._pattern.suffix.lower(), self._video.colour
+        if original is not None:
+            metadata = read_metadata(original, keeps_colour=self._keeps_colour, magnification=self._magnification)
+        self._lost |= dict.fromkeys(lost_metadata(metadata, suffix))
+        self._outdated |= dict.fromkeys(metadata.outdated)
+        found = [image_notes.scale_lost()] if metadata.lacks_scale else []
+        if metadata.has_position and suffix in METADATA_SUFFIXES:
+            found.append(privacy_notes.position_kept())
+        if code_points := image_code_points(colour):
+            described = with_code_points(metadata, suffix, code_points, self._video.hdr)
+            if described is None:
+                found.append(output_notes.colour_tags_lost(colour.primaries_name, colour.transfer_name, suffix))
+            metadata = described or metadata
+        self._metadata_notes |= dict.fromkeys(found)
+        return metadata
 
 
 def stale_image_warnings(pattern: Path, written: Collection[Path], inputs: Iterable[File] = ()) -> tuple[Note, ...]:

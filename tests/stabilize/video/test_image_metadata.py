@@ -1,18 +1,20 @@
 """Output images keep the Exif data and the ICC profile of their inputs, less what no longer holds."""
 
 import json
+import struct
 import subprocess
 import sys
 
 import cv2
 import numpy as np
 import pytest
-from PIL import Image, ImageCms
+from PIL import Image, ImageCms, IptcImagePlugin, PngImagePlugin
 from PIL.ExifTags import GPS, IFD, Base
 
 from stabilize.cli.boundary import run
 from stabilize.files.image_decoding import decode_image
-from stabilize.video.image_metadata import ImageMetadata, encode_image, lost_metadata, read_metadata
+from stabilize.video.image_encoding import encode_image, lost_metadata
+from stabilize.video.image_metadata import ImageMetadata, read_metadata
 
 ICC = ImageCms.ImageCmsProfile(ImageCms.createProfile("sRGB")).tobytes()
 SCENE = cv2.GaussianBlur(np.random.default_rng(0).integers(0, 256, (64, 96, 3), np.uint8), (0, 0), 1.5)
@@ -58,7 +60,7 @@ def test_every_format_gets_the_metadata_and_keeps_its_pixels(suffix, dtype, tmp_
         assert b"Orientation" not in image.info["xmp"]
     assert read_metadata(file).xmp == metadata.xmp
     assert b"private" not in file.read_bytes()
-    assert read_metadata(file).tags[IFD.Exif] == metadata.tags[IFD.Exif]
+    assert read_metadata(file).directories[IFD.Exif] == metadata.directories[IFD.Exif]
     error = np.abs(cv2.imread(str(file), cv2.IMREAD_UNCHANGED) - pixels.astype(int))
     assert error.mean() <= (3 if suffix == ".jpg" else 0)
     assert decode_image(file.read_bytes(), file).width == 80
@@ -67,7 +69,7 @@ def test_every_format_gets_the_metadata_and_keeps_its_pixels(suffix, dtype, tmp_
 @pytest.mark.parametrize("xmp", [XMP[:200], b'<!DOCTYPE x [<!ENTITY a "b">]><x>&a;</x>'], ids=["cut off", "entities"])
 def test_xmp_data_that_cannot_be_copied_is_named(xmp, tmp_path):
     photo = write_photo(tmp_path / "in.jpg", xmp=xmp)
-    assert lost_metadata(photo, ".jpg") == ["XMP data"] and read_metadata(photo).icc_profile == ICC
+    assert lost_metadata(read_metadata(photo), ".jpg") == ["XMP data"] and read_metadata(photo).icc_profile == ICC
 
 
 def test_a_profile_is_left_out_where_it_would_be_false(tmp_path):
@@ -75,7 +77,7 @@ def test_a_profile_is_left_out_where_it_would_be_false(tmp_path):
     grey.write_bytes(encode_image(SCENE[..., 0], ".png", ImageMetadata(icc_profile=ICC)))
     assert not read_metadata(grey).icc_profile
     converted = read_metadata(write_photo(tmp_path / "in.jpg"), keeps_colour=False)
-    assert not converted.icc_profile and IFD.Interop not in converted.tags[IFD.Exif]
+    assert not converted.icc_profile and IFD.Interop not in converted.directories
 
 
 @pytest.mark.slow
@@ -124,3 +126,75 @@ def test_text_that_is_not_ascii_keeps_its_bytes(suffix, tmp_path):
     with Image.open(file) as image:
         texts = image.getexif()[Base.Copyright], image.getexif().get_ifd(IFD.Exif)[Base.LensModel]
     assert [text.encode("latin-1").decode() for text in texts] == ["© Müller", "Voigtländer"]
+
+
+IPTC = b"\x1c\2\x19\0\5heron" + b"\x1c\2\x74\0\7(c) Ann"  # a keyword and the copyright
+IPTC_PREVIEW = b"\x1c\2\xca\0\7private"
+DRONE_XMP = XMP.replace(
+    b'xmp:Rating="4"',
+    b'xmlns:dji="http://www.dji.com/drone-dji/1.0/" dji:RelativeAltitude="35.2" dji:DewarpData="private" '
+    b'xmlns:new="http://example.com/new/" new:Flight="7" new:Original="' + b"private1" * 40 + b'"',
+)
+
+
+def write_drone_photo(file):
+    resource = b"Photoshop 3.0\x008BIM\4\4\0\0" + struct.pack(">I", len(IPTC + IPTC_PREVIEW)) + IPTC + IPTC_PREVIEW
+    segment = b"\xff\xed" + struct.pack(">H", len(resource) + 2) + resource
+    Image.fromarray(SCENE).save(file, xmp=DRONE_XMP, comment="Grüße".encode(), extra=segment)
+    return file
+
+
+@pytest.mark.parametrize("suffix", [".jpg", ".png", ".tif"])
+def test_iptc_a_makers_xmp_and_the_comment_are_kept(suffix, tmp_path):
+    metadata, file = read_metadata(write_drone_photo(tmp_path / "in.jpg")), tmp_path / f"out{suffix}"
+    file.write_bytes(encode_image(SCENE, suffix, metadata))
+    with Image.open(file) as image:
+        assert b'dji:RelativeAltitude="35.2"' in image.info["xmp"] and b'new:Flight="7"' in image.info["xmp"]
+        if suffix == ".png":
+            assert IPTC.hex() in image.info["Raw profile type iptc"] and image.info["Comment"] == "Grüße"
+        else:
+            assert IptcImagePlugin.getiptcinfo(image) == {(2, 25): b"heron", (2, 116): b"(c) Ann"}
+        if suffix == ".jpg":
+            assert image.info["comment"] == "Grüße".encode()
+        if suffix == ".tif":
+            assert image.getexif().get_ifd(IFD.Exif)[Base.UserComment] == b"UNICODE\0" + "Grüße".encode("utf-16-le")
+    assert read_metadata(file).iptc == IPTC and b"private" not in file.read_bytes()
+    assert {"XMP's DewarpData", "XMP's Original", "XMP's GImage"} <= set(metadata.outdated)
+    assert not lost_metadata(metadata, suffix) and {"IPTC data", "comment"} <= set(lost_metadata(metadata, ".jp2"))
+
+
+@pytest.mark.parametrize("suffix", [".jpg", ".png", ".tif"])
+def test_tags_keep_their_types_and_values(suffix, tmp_path):
+    comment = b"UNICODE\0" + "Hi".encode("utf-16-be")
+    details = struct.pack(">H2H2I2H2I4x", 2, Base.ExposureBiasValue, 10, 1, 56, Base.UserComment, 7, len(comment), 64)
+    big_endian = b"MM\0*" + struct.pack(">IH2H2I4x", 8, 1, IFD.Exif, 4, 1, 26) + details + struct.pack(">2i", 2, 6)
+    Image.fromarray(SCENE).save(tmp_path / "in.jpg", exif=b"Exif\0\0" + big_endian + comment)
+    written = encode_image(SCENE, suffix, read_metadata(tmp_path / "in.jpg"))
+    assert struct.pack("<2HI", Base.UserComment, 7, len(comment)) in written and "Hi".encode("utf-16-le") in written
+    assert struct.pack("<2HI", Base.ExposureBiasValue, 10, 1) in written and struct.pack("<2i", 2, 6) in written
+
+
+def test_the_text_of_a_png_file_is_kept_or_named(tmp_path):
+    texts = PngImagePlugin.PngInfo()
+    texts.add_text("Copyright", "Ann", zip=True)
+    Image.fromarray(SCENE).save(tmp_path / "in.png", pnginfo=texts)
+    metadata = read_metadata(tmp_path / "in.png")
+    (tmp_path / "out.png").write_bytes(encode_image(SCENE, ".png", metadata))
+    with Image.open(tmp_path / "out.png") as image:
+        assert image.info["Copyright"] == "Ann" and lost_metadata(metadata, ".jpg") == ["PNG text"]
+
+
+@pytest.mark.parametrize(
+    ("dpi", "details", "expected"),
+    [(72, {}, 72), (300, {Base.ExposureTime: 0.01}, 300), (300, {}, 375), (50_000, {Base.ExposureTime: 0.01}, 62_500)],
+    ids=["screen", "print of a photograph", "scan", "microscope camera"],
+)
+def test_only_a_resolution_that_measures_the_scene_follows_the_zoom(dpi, details, expected, tmp_path):
+    exif = Image.Exif()
+    exif.update({Base.XResolution: dpi, Base.YResolution: dpi, IFD.Exif: details})
+    Image.fromarray(SCENE).save(tmp_path / "in.jpg", exif=exif)
+    zoomed = read_metadata(tmp_path / "in.jpg", magnification=1.25)
+    (tmp_path / "out.png").write_bytes(encode_image(SCENE, ".png", zoomed))
+    with Image.open(tmp_path / "out.png") as image:
+        assert image.info["dpi"] == pytest.approx((expected, expected), rel=1e-3)
+    assert read_metadata(tmp_path / "in.jpg", magnification=None).lacks_scale == (expected != dpi)
