@@ -22,7 +22,8 @@ from stabilize.video.decode.active_area import area_text
 from stabilize.video.encode.codecs import Encoding
 from stabilize.video.encode.output_plan import OutputPlan
 from stabilize.video.encode.plan import plan_output
-from stabilize.video.encode.track_plan import TrackPlan, check_tracks, is_regenerated
+from stabilize.video.encode.track_plan import TrackPlan, is_regenerated
+from stabilize.video.encode.track_trial import with_tried_tracks
 from stabilize.video.probe import MediaInfo, Track, VideoInfo
 
 
@@ -50,17 +51,16 @@ def plan(
     """Inspect a video and plan its run. Raises UsageError or InputError for what `run` would refuse."""
     run = plan_run(source, config, Request(target, frame_numbers=tuple(frame_numbers)))
     info, config = run.source, run.config
-    output = plan_output(run.output, target, config.encode, run.size)
+    output = with_tried_tracks(plan_output(run.output, target, config.encode, run.size))
     output = replace(output, warnings=(*as_notes(input_notes), *output.warnings))
     if config.path.frame == "expand":
         output = replace(output, warnings=(*output.warnings, output_notes.larger_than_shown()))
     elif config.render.no_enlarge and run.border == "crop":
         output = replace(output, warnings=(*output.warnings, output_notes.smaller_than_shown()))
-    tracks = tuple(check_tracks(output.info, output.container))
     is_flat = info.video.projection is None  # presets and overlays concern the crop of flat video
     overlays = tuple(detected_overlays(info)) if is_flat else ()
     preset = proposed_preset(info, overlays) if is_flat else None
-    return Plan(info, output, tracks, preset, camera_facts(info, config.gyro), overlays)
+    return Plan(info, output, output.tracks, preset, camera_facts(info, config.gyro), overlays)
 
 
 def as_dict(plan: Plan) -> dict[str, Any]:

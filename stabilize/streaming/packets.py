@@ -50,6 +50,10 @@ class LivePackets:
             late.discard(packet.stream_index)
         return late
 
+    def seen_packets(self, except_index: int) -> tuple[Any, ...]:
+        """Return the packets that were looked at so far, except those of one stream."""
+        return tuple(packet for packet in self._again if packet.stream_index != except_index)
+
     def demux(self, streams: Any = None) -> Iterator[Any]:
         """All packets of these streams, or of all."""
         wanted = None if streams is None else {stream.index for stream in streams}

@@ -226,7 +226,8 @@ def _stream(
     except BaseException:
         container.close()  # or it could not be opened again
         raise
-    source = OpenInput(info, container, _tracks_of(info), packets.demux)
+    seen = packets.seen_packets(stream.index)
+    source = OpenInput(info, container, _tracks_of(info), packets.demux, first_packets=seen)
     buffer = None
     if protocol:
         # Only a finished file or playlist has a duration, and a web server sends it as fast as it is read.

@@ -4,7 +4,8 @@ from __future__ import annotations
 
 import sys
 from collections.abc import Iterator
-from contextlib import ExitStack, contextmanager
+from contextlib import contextmanager, nullcontext
+from itertools import takewhile
 from threading import RLock
 
 import av
@@ -32,15 +33,32 @@ def captured_log(level: int) -> Iterator[list[tuple[int, str, str]]]:
 
 
 @contextmanager
-def device_errors() -> Iterator[None]:
-    """Convert FFmpeg's errors to `DeviceError`. Its log names the cause; its error codes do not."""
-    # VideoToolbox logs from its own thread while PyAV waits for that thread with the GIL, which capturing needs.
-    with ExitStack() as stack:
-        messages = [] if sys.platform == "darwin" else stack.enter_context(captured_log(av.logging.WARNING))
+def explained_errors(level: int = av.logging.ERROR) -> Iterator[None]:
+    """Add FFmpeg's log, down to a level, to its errors (see `failure_reason`). Error codes do not name the cause."""
+    with captured_log(level) as messages:
         try:
             yield
         except av.FFmpegError as error:
-            raise DeviceError(_reason(messages) or str(error.strerror).lower()) from error
+            if reason := _reason(messages):
+                error.add_note(reason)
+            raise
+
+
+def failure_reason(error: BaseException) -> str:
+    """Return the cause of an error as a phrase: what `explained_errors` has added, or else the text of its code."""
+    logged: list[str] = getattr(error, "__notes__", [])
+    return logged[0] if logged else str(getattr(error, "strerror", None) or error).lower()
+
+
+@contextmanager
+def device_errors() -> Iterator[None]:
+    """Convert FFmpeg's errors to `DeviceError`, with their cause."""
+    # VideoToolbox logs from its own thread while PyAV waits for that thread with the GIL, which capturing needs.
+    try:
+        with nullcontext() if sys.platform == "darwin" else explained_errors(av.logging.WARNING):
+            yield
+    except av.FFmpegError as error:
+        raise DeviceError(failure_reason(error)) from error
 
 
 def _reason(messages: list[tuple[int, str, str]]) -> str:
@@ -48,4 +66,5 @@ def _reason(messages: list[tuple[int, str, str]]) -> str:
     capable devices found", and the driver that it needs in a second error."""
     source = next((source for level, source, _ in messages if level <= av.logging.ERROR), None)
     texts = (" ".join(text.split()).rstrip(".") for _, one, text in messages if one == source)
-    return ": ".join(list(dict.fromkeys(texts))[:REASON_MESSAGES_MAX])
+    before_lists = takewhile(lambda text: not text.endswith(":"), texts)  # such as all that an encoder supports
+    return ": ".join(list(dict.fromkeys(before_lists))[:REASON_MESSAGES_MAX])

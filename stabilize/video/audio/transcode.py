@@ -12,12 +12,13 @@ import numpy as np
 
 from stabilize.settings import Pitch
 from stabilize.video.audio.ambisonics import SceneRotation
+from stabilize.video.audio.layouts import equivalent_layouts
 from stabilize.video.audio.tempo import AudioRetimer
 from stabilize.video.speed import NORMAL_SPEED, TimeMap
 
 _ENCODERS = {"opus": "libopus", "mp3": "libmp3lame"}  # FFmpeg's, where not named as the codec
 _BITS_PER_S = 96_000  # per channel: no difference is heard from the usual sound of cameras
-_LAYOUTS = {3: ("3.0",), 4: ("4.0", "quad"), 5: ("5.0",), 6: ("5.1",), 7: ("6.1",), 8: ("7.1",)}  # by channels
+_OPUS_SURROUND_CHANNELS_MAX = 8  # more need the mapping family without loudspeakers
 # The channels of a sound field need their relative phase, which AAC's noise substitution and intensity stereo lose.
 _AMBISONIC_OPTIONS = {"aac": {"aac_pns": "0", "aac_is": "0"}, "opus": {"mapping_family": "2"}}
 _GAP_S_MIN = 0.02  # smaller differences between the times in a file and the samples are rounding, or a drifting clock
@@ -32,7 +33,7 @@ class AudioTranscoder:
 
     `pace` maps input time to output time. With `may_begin_late`, audio that begins after `start_s` keeps its start
     time instead of being padded with silence. With a `rotation`, the audio must be first-order AmbiX.
-    Audio with more than `channels_max` channels is mixed down to stereo.
+    The channels stay apart, unless `remix` names a layout to mix them to.
 
     Raises FFmpeg's errors and ValueError for audio that cannot be decoded or encoded.
     """
@@ -49,17 +50,23 @@ class AudioTranscoder:
         *,
         may_begin_late: bool = False,
         rotation: SceneRotation | None = None,
-        channels_max: int | None = None,
+        remix: str = "",
     ) -> None:
         name = _ENCODERS.get(codec, codec)
         decoder = source.codec_context
+        if decoder is None:
+            raise ValueError("FFmpeg has no decoder for it")
         sound_field = "ambisonic 1" if codec == "opus" else "4.0"
-        layout = _usable_layout(name, decoder, channels_max) if rotation is None else sound_field
-        self.stream = output.add_stream(name, rate=_rate(name, decoder.sample_rate))
-        context = self.stream.codec_context
-        context.layout = layout
+        rate, options = _rate(name, decoder.sample_rate), _options(codec, decoder, remix, rotation)
         if rotation is not None:
-            context.options = dict(_AMBISONIC_OPTIONS.get(codec, {}))
+            layout = sound_field
+        elif remix or not decoder.layout.nb_channels:  # live audio that has not begun yet has no channels
+            layout = remix or "stereo"
+        else:
+            layout = _unmixed_layout(name, rate, options, decoder.layout)
+        self.stream = output.add_stream(name, rate=rate)
+        context = self.stream.codec_context
+        context.layout, context.options, context.format = layout, options, _sample_format(context.codec, decoder)
         self._rotation = rotation
         if context.codec.lossy:
             context.bit_rate = _BITS_PER_S * context.layout.nb_channels
@@ -142,9 +149,11 @@ class AudioTranscoder:
         form = frame.format.name, frame.layout.name, frame.sample_rate
         if form != self._form:
             layout = self.stream.codec_context.layout
-            is_sound_field = self._rotation is not None or frame.layout.name.startswith("ambisonic")
-            if is_sound_field and frame.layout.nb_channels == layout.nb_channels:
-                layout = frame.layout  # the channels are not loudspeakers, and must not be remixed
+            is_renamed = self._rotation is not None or any(
+                av.AudioLayout(name) == layout for name in equivalent_layouts(frame.layout)
+            )
+            if is_renamed and frame.layout.nb_channels == layout.nb_channels:
+                layout = frame.layout  # so that the channels are not mixed
             self._form, self._resampler = form, av.AudioResampler(self._format, layout, self._rate)
         frame.pts = None
         return list(self._resampler.resample(frame))
@@ -156,18 +165,36 @@ def _rate(encoder: str, rate: int) -> int:
     return rate if not offered or rate in offered else min((r for r in offered if r > rate), default=max(offered))
 
 
-def _usable_layout(encoder: str, decoder: Any, channels_max: int | None) -> str:
-    """The layout of the input, one with as many channels, or stereo: the first that the encoder takes."""
-    channels = decoder.layout.nb_channels  # 0 for live audio that has not begun yet
-    is_kept = 0 < channels <= (channels_max or channels)
-    for layout in (decoder.layout.name, *_LAYOUTS.get(channels, ()), "stereo") if is_kept else ("stereo",):
+def _options(codec: str, decoder: Any, remix: str, rotation: SceneRotation | None) -> dict[str, str]:
+    if rotation is not None:
+        return dict(_AMBISONIC_OPTIONS.get(codec, {}))
+    has_many_channels = not remix and decoder.layout.nb_channels > _OPUS_SURROUND_CHANNELS_MAX
+    return {"mapping_family": "255"} if codec == "opus" and has_many_channels else {}
+
+
+def _sample_format(encoder: Any, decoder: Any) -> Any:
+    """Return the encoder's first sample format; for a lossless one, the smallest that holds the decoded samples."""
+    formats = encoder.audio_formats
+    if encoder.lossy or decoder.format is None:
+        return formats[0]
+    by_size = sorted(formats, key=lambda one: one.bits)
+    return next((one for one in by_size if one.bits >= decoder.format.bits), by_size[-1])
+
+
+def _unmixed_layout(encoder: str, rate: int, options: dict[str, str], source_layout: Any) -> str:
+    """Return the first layout that keeps the channels apart and that the encoder takes, or else the last one.
+
+    With the last one, opening the encoder will give the reason.
+    """
+    *candidates, last = equivalent_layouts(source_layout)
+    for layout in candidates:
         trial: Any = av.CodecContext.create(encoder, "w")
-        trial.sample_rate, trial.layout = _rate(encoder, decoder.sample_rate), layout
+        trial.sample_rate, trial.layout, trial.options = rate, layout, dict(options)
         trial.format = trial.codec.audio_formats[0]
-        trial.time_base = Fraction(1, trial.sample_rate)
+        trial.time_base = Fraction(1, rate)
         try:
             trial.open()
         except (av.FFmpegError, ValueError):
             continue
-        return str(layout)
-    raise ValueError(f"{encoder} cannot encode this audio format")
+        return layout
+    return last

@@ -16,7 +16,7 @@ from stabilize.runtime.resources import scheduled_cores, usable_cores
 from stabilize.settings import EncodeConfig
 from stabilize.settings.output import BIT_RATE_MAX
 from stabilize.settings.values import X26X_PRESETS
-from stabilize.video.encode.containers import Container, suffix_for
+from stabilize.video.encode.containers import INTERMEDIATE_CODECS, Container, suffix_for
 from stabilize.video.frame import PixelLayout
 from stabilize.video.metadata.colour import FULL_RANGE
 from stabilize.video.metadata.side_data import Hdr
@@ -35,6 +35,7 @@ _X26X_TAGS = frozenset({"colour", "matrix", "range", "aspect", "hdr"})
 _ALL_SITINGS = frozenset({"left", "center", "topleft", "top", "bottomleft", "bottom"})
 # The decoder's name of a profile -> the encoder's, for 4:2:2 and for 4:4:4.
 _PRORES_422_PROFILES = {name: name for name in ("proxy", "lt", "standard", "hq")}
+_PRORES_422_PROFILES |= {"dnxhr lb": "lt", "dnxhr sq": "standard"}  # by bit rate; higher ones get the default, HQ
 _PRORES_444_PROFILES = {"4444": "4444", "xq": "4444xq"}
 # Their 4:2:2 or 4:1:1 is not the user's choice, and few players decode anything but 4:2:0 in hardware.
 _CONSUMER_CODECS = ("mjpeg", "dvvideo")
@@ -200,14 +201,15 @@ def _pick_encoder(config: EncodeConfig, video: VideoInfo, container: Container) 
                 f"write a {suffix} file, or choose one of {choice}"
             )
         return ENCODERS[config.codec], None
-    candidates = [ENCODERS[c] for c in (video.codec, *_FALLBACK_CODECS) if c in ENCODERS and c in accepted]
+    nearest_codec = "prores" if video.codec in INTERMEDIATE_CODECS else video.codec
+    candidates = [ENCODERS[c] for c in (nearest_codec, *_FALLBACK_CODECS) if c in ENCODERS and c in accepted]
     native = video.layout.name
     deep_enough = [e for e in candidates if not _nearest_pix_fmt(e, native, container)[1] & PixFmtLoss.DEPTH]
     encoder = (deep_enough or candidates)[0]
-    if candidates[0].codec == video.codec:
+    if candidates[0].codec == nearest_codec:
         nearest = LAYOUTS[_nearest_pix_fmt(candidates[0], native, container)[0]]
         # ProRes 4444 always decodes to 12 bits and is encoded from 10. The codec and alpha matter more than those bits.
-        if video.codec == "prores" or (video.layout.has_alpha and nearest.has_alpha):
+        if nearest_codec == "prores" or (video.layout.has_alpha and nearest.has_alpha):
             encoder = candidates[0]
     if video.codec in (encoder.codec, "rawvideo"):  # raw frames of a camera or a pipe have no codec to keep
         return encoder, None
@@ -338,7 +340,7 @@ def _options(encoder: Encoder, config: EncodeConfig, video: VideoInfo, pix_fmt: 
     if video.colour.chroma_location != "unspecified":
         options["chroma_sample_location"] = video.colour.chroma_location
     profiles = _PRORES_444_PROFILES if "444" in pix_fmt else _PRORES_422_PROFILES
-    if encoder.codec == video.codec == "prores" and video.profile.lower() in profiles:
+    if encoder.codec == "prores" and video.codec in INTERMEDIATE_CODECS and video.profile.lower() in profiles:
         options["profile"] = profiles[video.profile.lower()]
     return options | _library_options(encoder.library, video.hdr)
 

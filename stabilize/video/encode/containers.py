@@ -1,7 +1,8 @@
 """The table of what each container and stream can carry, which `info`, `run` and `live` share.
 
-Its entries are allow-lists, since one unsupported track makes the muxer fail. `track_plan` applies it to the tracks of
-an input, and `losses` to its other properties. The table of docs/reference/files.md is built from their results.
+It lists what players and editors read in a container, in the order of preference. `track_plan` applies it to the tracks
+of an input, `track_trial` tries the result in the real muxer, and `losses` applies it to the input's other properties.
+The table of docs/reference/files.md is built from their results.
 """
 
 from __future__ import annotations
@@ -13,20 +14,22 @@ from pathlib import Path
 from stabilize.errors import UsageError
 from stabilize.files.errors import LocalFileError
 from stabilize.files.reading import PathLike
-from stabilize.files.videos import open_video
+from stabilize.files.videos import open_video, pick_video
 
-_MP4_AUDIO = frozenset({"aac", "mp3", "mp2", "ac3", "eac3", "alac", "opus", "flac", "dts", "truehd", "vorbis"})
+_MP4_AUDIO = frozenset({"aac", "mp3", "mp2", "ac3", "eac3", "alac", "opus", "flac", "dts", "vorbis"})
 _MKV_PCM = frozenset(
     f"pcm_{name}" for name in ("u8", "s16le", "s16be", "s24le", "s24be", "s32le", "s32be", "f32le", "f64le")
 )
 _MP4_PCM = _MKV_PCM - {"pcm_u8"}
 _MOV_PCM = _MKV_PCM | {"pcm_s8", "pcm_f32be", "pcm_f64be", "pcm_alaw", "pcm_mulaw"}
-_MKV_AUDIO = _MP4_AUDIO | _MKV_PCM | {"wavpack", "tta"}
+_MKV_AUDIO = _MP4_AUDIO | _MKV_PCM | {"truehd", "wavpack", "tta"}
 TEXT_SUBTITLES = frozenset({"subrip", "ass", "ssa", "webvtt", "text"})
 _BITMAP_SUBTITLES = frozenset({"dvd_subtitle", "hdmv_pgs_subtitle", "dvb_subtitle"})
 _MILLISECOND = Fraction(1, 1000)
 _GOPRO_DATA = frozenset({"gpmd"})  # the only data track that FFmpeg's MP4 muxer describes by itself
 _OLDER_VIDEO = frozenset({"mjpeg", "mpeg4", "mpeg2video"})  # codecs that are copied, but never encoded
+# Codecs in which editors exchange footage. They are written as ProRes, the one that all editors read.
+INTERMEDIATE_CODECS = frozenset({"prores", "dnxhd", "cfhd", "hqx", "hq_hqa", "aic", "speedhq"})
 _ALL_TAGS = frozenset({"colour", "matrix", "range", "aspect"})
 
 
@@ -80,6 +83,10 @@ class Container:
     """The sample rates of MP3 that it can signal; empty: all."""
     sound: tuple[str, str] = ("aac", "aac")
     """Codecs to which unsupported audio is converted: one for lossy sources, one for lossless sources."""
+    spare_audio: tuple[str, ...] = ()
+    """Codecs that are tried next, in this order, if that one cannot take the audio."""
+    needs_layout: bool = False
+    """Whether it holds PCM only with a layout that names a loudspeaker for each channel."""
     text: str = ""
     """Codec to which unsupported text subtitles are converted; "": none."""
     sound_times: bool = True
@@ -139,6 +146,8 @@ _MP4 = Container(
     negative_times=True,
     tags=_ALL_TAGS,
     sound=("aac", "alac"),
+    spare_audio=("pcm_s24le",),
+    needs_layout=True,
     text="mov_text",
 )
 _MOV = replace(
@@ -148,6 +157,7 @@ _MOV = replace(
     other_video=_MOV_VIDEO | _OLDER_VIDEO,
     audio=_MP4_AUDIO - {"vorbis", "opus", "flac"} | _MOV_PCM | {"amr_nb"},
     subtitle=frozenset({"mov_text", "eia_608"}),
+    needs_layout=False,
     covers=False,
 )
 _MKV = Container(
@@ -165,6 +175,7 @@ _MKV = Container(
     sitings=frozenset({"left", "center", "topleft", "top"}),
     separate_alpha=True,
     sound=("aac", "flac"),
+    spare_audio=("pcm_s24le",),
     text="subrip",
 )
 _WEBM = replace(
@@ -177,19 +188,26 @@ _WEBM = replace(
     attachments=False,
     covers=False,
     sound=("opus", "opus"),
+    spare_audio=(),
     text="webvtt",
 )
 _TS = Container(
     "mpegts",
     frozenset({"h264", "hevc"}),
-    frozenset({"aac", "mp2", "mp3", "ac3", "eac3", "dts", "truehd", "opus"}),
+    frozenset({"aac", "mp2", "mp3", "ac3", "eac3", "dts", "opus"}),
     frozenset({"dvb_subtitle", "dvb_teletext", "hdmv_pgs_subtitle"}),
     frozenset({"klv", "timed_id3"}),
     other_video=frozenset({"h264", "hevc", "mpeg2video"}),
     time_base=Fraction(1, 90000),
     lacks=frozenset({"date", "position", "timecode"}),
 )
-_M2TS = replace(_TS, options=(("mpegts_m2ts_mode", "1"),))  # camcorders write 192-byte packets
+# Camcorders write 192-byte packets and Blu-ray's stream types. Other codecs would be marked as private data.
+_M2TS = replace(
+    _TS,
+    audio=frozenset({"ac3", "eac3", "dts", "truehd", "pcm_bluray"}),
+    sound=("ac3", "ac3"),
+    options=(("mpegts_m2ts_mode", "1"),),
+)
 _AVI = Container(
     "avi",
     frozenset({"h264", "ffv1"}),
@@ -221,6 +239,7 @@ _NUT = Container(
     "nut",
     frozenset({"h264", "hevc", "av1", "vp9", "ffv1"}),
     _MKV_AUDIO - {"truehd", "alac", "tta"} | {"amr_nb", "amr_wb"},
+    spare_audio=("pcm_s24le",),
     tags=frozenset({"aspect"}),
 )
 
@@ -275,6 +294,7 @@ _FORMAT_SUFFIXES = {
     "avi": (".avi",),
     "flv": (".flv",),
     "nut": (".nut",),
+    "mxf": (".mov",),  # it is not written; the editors that read it do not open Matroska
 }
 _HEADER_ONLY = {"skip_frame": "all"}  # FFmpeg's option with which opening a file decodes nothing
 
@@ -297,23 +317,27 @@ def default_output(source: PathLike, codec: str | None = None) -> Path:
 
 def output_suffix(source: Path, codec: str | None = None) -> str:
     """Return the suffix of the input's format, or another if that cannot hold the codec."""
-    suffix = _format_suffix(source)
+    demuxer, brand, is_intermediate = _describe_format(source)
+    suffixes = _FORMAT_SUFFIXES.get(demuxer)
+    if source.suffix.lower() in (suffixes or CONTAINERS):
+        suffix = source.suffix
+    else:
+        suffix = ".mov" if brand.startswith("qt") else suffixes[0] if suffixes else ".mkv"
+    codec = codec or ("prores" if is_intermediate else None)
     if codec is None or codec in CONTAINERS[suffix.lower()].video:
         return suffix
     return suffix_for(codec, suffix)
 
 
-def _format_suffix(source: Path) -> str:
-    """Return the input's own suffix if it fits its content, or else the usual one; .mkv if neither can be written."""
+def _describe_format(source: Path) -> tuple[str, str, bool]:
+    """Return the demuxer of a file, its major brand, and whether its video has an intermediate codec."""
     try:
         with open_video(source, _HEADER_ONLY) as container:
             demuxer, brand = container.format.name.partition(",")[0], container.metadata.get("major_brand", "")
+            decoder = pick_video(container, source).codec_context
+            return demuxer, brand, decoder is not None and decoder.codec.canonical_name in INTERMEDIATE_CODECS
     except LocalFileError:  # such as a name for images or chapters; a run reports an unreadable input itself
-        demuxer = brand = ""
-    suffixes = _FORMAT_SUFFIXES.get(demuxer)
-    if source.suffix.lower() in (suffixes or CONTAINERS):
-        return source.suffix
-    return ".mov" if brand.startswith("qt") else suffixes[0] if suffixes else ".mkv"
+        return "", "", False
 
 
 def suffix_for(codec: str, default: str = ".mkv") -> str:

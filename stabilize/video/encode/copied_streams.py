@@ -8,6 +8,7 @@ from typing import Any
 
 import av
 
+from stabilize.video.audio.layouts import names_speakers, usual_layout
 from stabilize.video.encode.containers import Container
 from stabilize.video.encode.track_plan import needs_description
 from stabilize.video.probe import Track
@@ -17,6 +18,11 @@ def add_copied_stream(output: Any, stream: Any, track: Track, container: Contain
     """Add a stream for the packets of another one. Raises FFmpeg's errors and ValueError if the muxer refuses it."""
     if needs_description(track, container):
         return _add_gopro_data(output, stream.time_base)
+    if track.kind == "audio":
+        target = output.add_stream_from_template(stream)
+        if container.needs_layout and track.codec.startswith("pcm") and not names_speakers(stream.codec_context.layout):
+            target.codec_context.layout = usual_layout(track.channels)
+        return target
     if track.kind != "video" or track.is_cover:
         return output.add_stream_from_template(stream)
     target = output.add_stream_from_template(stream, opaque=True)

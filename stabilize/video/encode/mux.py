@@ -5,7 +5,7 @@ from __future__ import annotations
 import io
 import os
 from collections.abc import Iterable, Iterator
-from contextlib import ExitStack, contextmanager
+from contextlib import ExitStack, contextmanager, nullcontext
 from datetime import timedelta
 from fractions import Fraction
 from functools import partial
@@ -29,6 +29,8 @@ from stabilize.video.encode.output_plan import OutputPlan
 from stabilize.video.encode.remux import TrackCopy, trim_range_s
 from stabilize.video.encode.streams import copy_tags, embedded_date, gps_position, keeps_times, open_output, source_tags
 from stabilize.video.encode.track_plan import reveals_in_stills
+from stabilize.video.encode.track_trial import with_tried_tracks
+from stabilize.video.ffmpeg_log import explained_errors, failure_reason
 from stabilize.video.metadata.camera_boxes import NO_CAMERA_DATA, copy_descriptions, copy_user_data
 from stabilize.video.metadata.camera_date import add_avi_date, add_mdpm_date
 from stabilize.video.metadata.matroska import set_pixel_aspect, set_sphere
@@ -39,6 +41,7 @@ from stabilize.video.metadata.quicktime import (
     add_sphere,
     add_stereo,
     add_tag,
+    mark_big_endian_pcm,
 )
 from stabilize.video.probe import MediaInfo
 from stabilize.video.tracks import FileTracks
@@ -49,7 +52,7 @@ class OutputFile(GeneratorContext):
 
     At the end of the context the file is completed and renamed; on an exception it is removed. The other tracks come
     from `source`. For an `OpenInput` they are passed on by its reader, which must reach the end of the file before the
-    context ends. Raises `OutputError` if the file cannot be written.
+    context ends. Raises `UsageError` for audio that the file cannot hold, and `OutputError` if it cannot be written.
 
     A recording (`OutputPlan.is_recording`) gets its name with its first frames, and stays playable after an exception
     or a kill.
@@ -61,12 +64,17 @@ class OutputFile(GeneratorContext):
             check_target(self.target, [plan.info.path], plan.overwrite)
         self.encoder: FrameEncoder
         self._source = source
-        self._plan = plan
-        self._notes = plan.warnings
+        self._plan = with_tried_tracks(plan, source if isinstance(source, OpenInput) else None)
+        self._notes = self._plan.warnings
         self._date = embedded_date(plan.info, plan.container, plan.encoding)
         self._packets = 0
         self._track_notes: list[Note] = []
         self._recording: Recording | None = None
+
+    @property
+    def plan(self) -> OutputPlan:
+        """The plan that is followed, after the trial of its tracks."""
+        return self._plan
 
     @property
     def warnings(self) -> tuple[Note, ...]:
@@ -74,9 +82,11 @@ class OutputFile(GeneratorContext):
         return (*self._notes, *self._track_notes)
 
     def dry_run(self) -> None:
-        """Write a header to memory, so that a refusal by encoder or muxer comes before any work is done."""
-        with output_errors(self.target), ExitStack() as stack:
+        """Write a file without frames to memory, so that a refusal comes before any work is done."""
+        is_hardware = self._plan.encoding.encoder.is_hardware  # whose log `device_errors` captures where that is safe
+        with output_errors(self.target), nullcontext() if is_hardware else explained_errors(), ExitStack() as stack:
             self._open(stack, io.BytesIO())
+            self._output.close()
         del self._output, self.encoder
 
     def _run(self) -> Iterator[None]:
@@ -122,7 +132,7 @@ class OutputFile(GeneratorContext):
             self.encoder.stream.codec_context.max_b_frames = 0
         if source.container is not None:
             copy_tags(self._output, self.encoder.stream, source.container, info, container)
-        copy = TrackCopy(source.container, self._output, info, container, self._plan.is_recording)
+        copy = TrackCopy(source.container, self._output, self._plan)
         self.encoder.open_device()
         with ordinary_scheduling(), self.encoder.allocation_errors():
             self._output.start_encoding()
@@ -175,6 +185,8 @@ class OutputFile(GeneratorContext):
         yield from self._complete_sphere(file)
         if self._date and container.muxer == "avi" and not add_avi_date(file, self._date):
             yield "the recording date"
+        if container.muxer == "mp4":
+            mark_big_endian_pcm(file)
         if container.is_quicktime:
             if not copy_descriptions(info.path, file, self._copy.data_codes):
                 yield "the format of the data tracks"
@@ -212,5 +224,5 @@ def output_errors(target: Path) -> Iterator[None]:
         if memory_shortage(error):
             raise
         is_full = getattr(error, "errno", None) in DISK_FULL
-        reason = "the disk is full" if is_full else str(getattr(error, "strerror", None) or error).lower()
+        reason = "the disk is full" if is_full else failure_reason(error)
         raise OutputError(f"{target}: cannot be written ({reason})") from error

@@ -8,6 +8,7 @@ from pathlib import Path
 from stabilize.notes.note import Note
 from stabilize.video.encode.codecs import Encoding
 from stabilize.video.encode.containers import Container
+from stabilize.video.encode.track_plan import TrackPlan
 from stabilize.video.probe import MediaInfo
 from stabilize.video.upright import AS_STORED, Orientation
 
@@ -38,6 +39,8 @@ class OutputPlan:
     """The notes in full and their reasons, except those about other tracks."""
     orientation: Orientation = AS_STORED
     """How the frames are rotated before encoding, for a container without a rotation tag."""
+    tracks: tuple[TrackPlan, ...] = ()
+    """What becomes of all tracks but the main video: proposals, until `track_trial` has tried them."""
 
     @property
     def used_size(self) -> tuple[int, int]:

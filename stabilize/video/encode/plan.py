@@ -63,10 +63,16 @@ def plan_output(
     encoding = add_frame_packing(encoding, info.video.stereo)
     lost = [item for item in check_retention(info, container, encoding) if not item.is_kept]
     messages = [*encoding.notes, *(item.note or item.loss for item in lost)]
-    messages += [track.note for track in check_tracks(info, container) if track.note]
+    tracks = tuple(check_tracks(info, container))
+    messages += [track.note for track in tracks if track.note]
     in_full = (*encoding.notes, *passed_over, *(item.loss for item in lost))
     details = tuple(note for note in in_full if note.severity == "note")
-    return replace(plan, encoding=encoding, warnings=as_notes(messages), details=details)
+    return replace(plan, encoding=encoding, warnings=as_notes(messages), details=details, tracks=tracks)
+
+
+def with_container(plan: OutputPlan, container: Container) -> OutputPlan:
+    """Return the plan for a variant of its container that holds other tracks."""
+    return replace(plan, container=container, tracks=tuple(check_tracks(plan.info, container)))
 
 
 def as_recording(plan: OutputPlan) -> OutputPlan:
@@ -77,7 +83,7 @@ def as_recording(plan: OutputPlan) -> OutputPlan:
     those of a stream or a growing file are left out.
     """
     container = plan.container
-    kept = [one.track for one in check_tracks(plan.info, container) if not one.is_lost]
+    kept = [one.track for one in plan.tracks if not one.is_lost]
     needs_end = (track.kind == "subtitle" or track.is_cover or needs_description(track, container) for track in kept)
     if not container.is_quicktime or not any(needs_end):
         return _with_late_audio(replace(plan, is_recording=True))
@@ -85,17 +91,18 @@ def as_recording(plan: OutputPlan) -> OutputPlan:
         return plan
     warning = output_notes.tracks_left_out_of_recording()
     without = replace(container, subtitle=frozenset(), text="", covers=False)
-    return _with_late_audio(replace(plan, container=without, warnings=(*plan.warnings, warning), is_recording=True))
+    recording = replace(plan, warnings=(*plan.warnings, warning), is_recording=True)
+    return _with_late_audio(with_container(recording, without))
 
 
 def _with_late_audio(plan: OutputPlan) -> OutputPlan:
     """Return the plan of a recording that does not wait for audio that begins late."""
     info = plan.info
-    audio = [one for one in check_tracks(info, plan.container) if one.track.kind == "audio" and not one.is_lost]
+    audio = [one for one in plan.tracks if one.track.kind == "audio" and not one.is_lost]
     if not any(one.track.is_late or one.track.start_s > info.video.start_s + LATE_S for one in audio):
         return plan
     container = replace(plan.container, early_header=plan.container.is_quicktime)
-    return replace(plan, container=container, has_late_audio=True)
+    return with_container(replace(plan, has_late_audio=True), container)
 
 
 def unused_encoder_warnings(config: EncodeConfig, output: str) -> tuple[Note, ...]:

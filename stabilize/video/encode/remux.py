@@ -16,11 +16,11 @@ from stabilize.notes.note import Note
 from stabilize.video.audio.ambisonics import Ambisonics, audio_number
 from stabilize.video.audio.transcode import AudioTranscoder
 from stabilize.video.decode.open_input import reopen
-from stabilize.video.encode.containers import Container
 from stabilize.video.encode.copied_streams import VideoCut, add_copied_stream
+from stabilize.video.encode.output_plan import OutputPlan
 from stabilize.video.encode.streams import output_tags
 from stabilize.video.encode.subtitles import SubtitleConverter
-from stabilize.video.encode.track_plan import TrackPlan, check_tracks, is_regenerated
+from stabilize.video.encode.track_plan import TrackPlan, describe_track, is_regenerated
 from stabilize.video.probe import MediaInfo, Track
 from stabilize.video.speed import TimeMap
 from stabilize.video.tracks import PassedTracks, TrackPackets
@@ -30,15 +30,19 @@ _COVER_TYPES = {"mjpeg": (".jpg", "image/jpeg"), "png": (".png", "image/png")}
 
 
 class TrackCopy:
-    """Copies the tracks of `source`, an open container, into `output`, as far as `container` supports them.
+    """Writes the tracks of `source`, an open container, into `output`, as the plan says.
 
-    Create it before the header of the output is written, then call `start` with the source of the packets.
+    Create it before the header of the output is written, then call `start` with the source of the packets. Raises
+    FFmpeg's errors and ValueError for a track that cannot be set up, which `track_trial` finds beforehand.
     """
 
-    def __init__(
-        self, source: Any, output: Any, info: MediaInfo, container: Container, recording: bool = False
-    ) -> None:
+    def __init__(self, source: Any, output: Any, output_plan: OutputPlan) -> None:
+        info, container = output_plan.info, output_plan.container
         self.warnings: list[Note] = []
+        self.copied_packets = 0
+        """How many packets the muxer has taken, not counting those of converted audio."""
+        self.packet_error: Exception | None = None
+        """Why the muxer has refused the last packet that it did not take."""
         self.ambisonics: dict[int, Ambisonics] = {}
         """The formats of a sphere's ambisonic tracks, by their `audio_number` in the output."""
         self.data_codes: list[str] = []
@@ -50,7 +54,7 @@ class TrackCopy:
         from_matroska = info.container.startswith("matroska") and container.sound_times
         self._keep_negative = container.negative_times or from_matroska
         self._keeps_priming = container.negative_times or container.is_matroska  # of re-encoded audio
-        self._is_fragmented = recording and container.is_quicktime
+        self._is_fragmented = output_plan.is_recording and container.is_quicktime
         self._is_late = container.early_header
         self._adts: dict[int, Any] = {}
         self._failed_packets: Counter[int] = Counter()
@@ -61,9 +65,9 @@ class TrackCopy:
         self._videos: dict[int, VideoCut] = {}
         self._audio: dict[int, AudioTranscoder] = {}
         self._subtitles: dict[int, SubtitleConverter] = {}
-        for plan in check_tracks(info, container):
+        for plan in output_plan.tracks:
             if plan.is_lost:
-                self._warn(plan, output_notes.track_left_out(_describe(plan.track), str(plan.reason)))
+                self._warn(plan, output_notes.track_left_out(describe_track(plan.track), str(plan.reason)))
             elif plan.codec:
                 self._convert(source.streams[plan.track.index], plan)
             elif not is_regenerated(plan.track, container):
@@ -91,11 +95,7 @@ class TrackCopy:
         if track.is_cover and self._container.attachments:
             self._attach(stream, track)
             return
-        try:
-            target = add_copied_stream(self._output, stream, track, self._container)
-        except (av.FFmpegError, ValueError) as error:
-            self.warnings.append(output_notes.track_left_out(_describe(track), str(error)))
-            return
+        target = add_copied_stream(self._output, stream, track, self._container)
         if self._is_fragmented and track.codec == "aac" and not stream.codec_context.extradata:
             # AAC of a transport stream: FFmpeg inserts this filter by itself only for an ordinary MP4.
             self._adts[stream.index] = av.BitStreamFilterContext("aac_adtstoasc", stream)
@@ -117,27 +117,23 @@ class TrackCopy:
     def _convert(self, stream: Any, plan: TrackPlan) -> None:
         """Set up the conversion of an audio or subtitle track."""
         index = stream.index
-        try:
-            if plan.track.kind == "audio":
-                pace = self._info.pace
-                ends_s = Fraction(pace.filmed(self._info.origin_s)), pace.filmed(self._stop_s)
-                self._audio[index] = AudioTranscoder(
-                    stream,
-                    self._output,
-                    plan.codec,
-                    *ends_s,
-                    pace,
-                    self._info.pitch,
-                    may_begin_late=self._is_late,
-                    rotation=self._info.scene_rotation if plan.is_rotated else None,
-                    channels_max=self._container.channels_max,
-                )
-            else:
-                self._subtitles[index] = SubtitleConverter(stream, self._output, plan.codec)
-        except (av.FFmpegError, ValueError) as error:
-            self.warnings.append(output_notes.track_left_out(_describe(plan.track), f"{plan.reason}, and {error}"))
-            return
-        self._warn(plan, output_notes.track_converted(_describe(plan.track), plan.codec, str(plan.reason)))
+        if plan.track.kind == "audio":
+            pace = self._info.pace
+            ends_s = Fraction(pace.filmed(self._info.origin_s)), pace.filmed(self._stop_s)
+            self._audio[index] = AudioTranscoder(
+                stream,
+                self._output,
+                plan.codec,
+                *ends_s,
+                pace,
+                self._info.pitch,
+                may_begin_late=self._is_late,
+                rotation=self._info.scene_rotation if plan.is_rotated else None,
+                remix=plan.remix,
+            )
+        else:
+            self._subtitles[index] = SubtitleConverter(stream, self._output, plan.codec)
+        self._warn(plan, output_notes.track_converted(describe_track(plan.track), plan.codec, str(plan.reason)))
         self._add_tags((self._audio.get(index) or self._subtitles[index]).stream, stream)
 
     def _attach(self, stream: Any, track: Track) -> None:
@@ -203,7 +199,9 @@ class TrackCopy:
             if written is not None:
                 written.stream = self._targets[index]
                 self._output.mux(written)
-        except (av.ArgumentError, av.InvalidDataError):
+                self.copied_packets += 1
+        except (av.ArgumentError, av.InvalidDataError) as error:
+            self.packet_error = error
             self._failed_packets[index] += 1
 
     def _write_audio(self, packets: Iterable[Any]) -> None:
@@ -249,7 +247,3 @@ def shift_packet(packet: Any, start_s: Fraction) -> None:
         packet.pts -= ticks
     if packet.dts is not None:
         packet.dts -= ticks
-
-
-def _describe(track: Track) -> str:
-    return f"track {track.index} ({', '.join(filter(None, (track.kind, track.tag or track.codec, track.language)))})"

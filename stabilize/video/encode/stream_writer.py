@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import errno
+import io
 import signal
 import threading
 from collections.abc import Callable, Iterable, Iterator
@@ -34,6 +35,7 @@ from stabilize.video.encode.encoder import FrameEncoder, ordinary_scheduling
 from stabilize.video.encode.output_plan import OutputPlan
 from stabilize.video.encode.plan import as_recording, plan_output
 from stabilize.video.encode.remux import TrackCopy
+from stabilize.video.encode.track_trial import with_tried_tracks
 from stabilize.video.frame import Frame
 
 KEY_FRAME_INTERVAL_S = 1.0  # A reader that joins late has to wait for one.
@@ -53,6 +55,7 @@ MUXER_OPTIONS = {
     "mpegts": {"pes_payload_size": "0"},
     "flv": {"flvflags": "no_duration_filesize"},
 }
+PAYLOAD_MUXERS = {"rtsp": "rtp", "rtp_mpegts": "mpegts"}  # to which these muxers hand their tracks
 READER_GONE = (errno.EPIPE, errno.ECONNRESET, errno.ECONNABORTED, errno.ENOTCONN)
 
 
@@ -107,16 +110,15 @@ class StreamWriter(GeneratorContext):
     def _open(self, stack: ExitStack) -> None:
         destination, plan = self._destination, self.plan
         place = self._open_place(stack)
-        options = {"flush_packets": "1", "max_interleave_delta": str(INTERLEAVE_MAX_US)}
         muxer = destination.muxer
-        options |= MUXER_OPTIONS.get(muxer, {})
+        options = _muxer_options(muxer)
         if muxer == "rtsp":
             options["timeout"] = str(round(self._patience_s * 1e6))
         self._output = av.open(place, "w", format=muxer, container_options=options)
         stack.callback(self._close, self._output)
         self._encoder = FrameEncoder(self._output, plan)
         self._encoder.stream.codec_context.max_b_frames = 0
-        self._copy = TrackCopy(self._source.container, self._output, plan.info, plan.container, recording=True)
+        self._copy = TrackCopy(self._source.container, self._output, plan)
         self._track_notes = self._copy.warnings
         self._encoder.open_device()
         with ordinary_scheduling(), self._encoder.allocation_errors(), _default_stop_signals(destination):
@@ -229,7 +231,25 @@ def _plan_stream(
     options = {"g": str(max(round(KEY_FRAME_INTERVAL_S * video.average_rate), 1))}
     options |= LOW_DELAY_OPTIONS.get(plan.encoding.encoder.library, {})
     options |= _rate_cap(plan.encoding)
-    return replace(plan, encoding=replace(plan.encoding, options=plan.encoding.options | options))
+    plan = replace(plan, encoding=replace(plan.encoding, options=plan.encoding.options | options))
+    return with_tried_tracks(plan, source, partial(_open_in_memory, destination.muxer))
+
+
+def _muxer_options(muxer: str) -> dict[str, str]:
+    return {"flush_packets": "1", "max_interleave_delta": str(INTERLEAVE_MAX_US)} | MUXER_OPTIONS.get(muxer, {})
+
+
+@contextmanager
+def _open_in_memory(muxer: str, file: io.BytesIO) -> Iterator[Any]:
+    """Open the muxer of a stream without its destination, for the trial of a track."""
+    muxer = PAYLOAD_MUXERS.get(muxer, muxer)
+    options = _muxer_options(muxer) | ({"packetsize": str(UDP_PACKET_BYTES)} if muxer == "rtp" else {})
+    output = av.open(SimpleNamespace(write=file.write), "w", format=muxer, container_options=options)
+    try:
+        yield output
+    finally:
+        with suppress(av.FFmpegError):
+            output.close()
 
 
 def _rate_cap(encoding: Encoding) -> dict[str, str]:

@@ -1,8 +1,9 @@
-"""Decide by the table of `containers` which tracks are copied, converted or left out."""
+"""Propose by the table of `containers` which tracks are copied, converted or left out. `track_trial` decides."""
 
 from __future__ import annotations
 
-from dataclasses import dataclass
+from collections.abc import Iterator
+from dataclasses import dataclass, replace
 from fractions import Fraction
 
 from stabilize.notes import output as output_notes
@@ -18,6 +19,7 @@ _FILE_RECOVERY = "fdsc"  # GoPro's list of the packets in the input file
 _AUXILIARY_DATA = {"mebx": "Apple's timed metadata", _FILE_RECOVERY: "GoPro's file recovery data"}
 _SPATIAL_AUDIO = "apac"  # Apple's; FFmpeg has no decoder
 REVEALING = "it could show what was trimmed, cropped or filtered out of the video"
+_SURROUND_LAYOUTS = {6: "5.1", 8: "7.1"}  # by channels: those that nearly every encoder takes
 _COVER_CODECS = frozenset({"mjpeg", "png"})
 
 
@@ -53,6 +55,10 @@ def _audio_refusal(track: Track, container: Container) -> str | None:
     """Return why the container cannot hold audio, although it supports its codec; None if it can."""
     if track.ambisonics and track.ambisonics.is_in_bitstream and container.muxer == "mpegts":
         return "mpegts cannot hold ambisonic opus audio"
+    if track.codec == "opus" and track.channels > max(_SURROUND_LAYOUTS) and container.muxer == "mpegts":
+        return f"mpegts cannot hold opus audio with {track.channels} channels"  # its muxer writes an unreadable track
+    if track.codec == "aac" and track.channels > 2 and container.muxer == "avi":
+        return "avi cannot hold multichannel aac audio"  # a layout that the bitstream describes is lost
     if container.channels_max is not None and track.channels > container.channels_max:
         return f"many receivers of {container.muxer} take only {container.channels_max} channels"
     if track.codec == "mp3" and container.mp3_rates_hz and track.rate_hz not in container.mp3_rates_hz:
@@ -90,6 +96,15 @@ class TrackPlan:
     """Whether the user asked for the change, which then needs no message."""
     is_rotated: bool = False
     """Whether it is ambisonic audio that is rotated with the image."""
+    remix: str = ""
+    """The layout to which converted audio is mixed; "": its channels stay apart."""
+    is_refused: bool = False
+    """Whether it is left out because every way to write it has failed."""
+
+    @property
+    def is_timed(self) -> bool:
+        """Whether it has packets with timestamps, unlike a cover image or an attachment."""
+        return not self.track.is_cover and self.track.kind != "attachment"
 
     @property
     def keeps_channels(self) -> bool:
@@ -115,7 +130,7 @@ def check_tracks(info: MediaInfo, container: Container) -> list[TrackPlan]:
         if info.scene_rotation is not None and (of_sphere := _sphere_track(track, container)):
             checked.append(of_sphere)
             continue
-        reason, codec, note = refusal(track, container) or _disclosure(track, info), "", ""
+        reason, codec, note, remix = refusal(track, container) or _disclosure(track, info), "", "", ""
         if reason and track.kind == "data" and track.tag in _AUXILIARY_DATA:
             note = output_notes.auxiliary_track_left_out(_AUXILIARY_DATA[track.tag])
         elif track.kind == "video" and not (track.is_cover or reason):
@@ -132,12 +147,39 @@ def check_tracks(info: MediaInfo, container: Container) -> list[TrackPlan]:
                 reason = "its speed is changed" if is_retimed else reason or _sync_problem(track, info, container)
                 reason = reason or _header_problem(track, info, container)
                 codec = container.sound[track.is_lossless] if reason else ""
+                remix = "stereo" if track.channels > (container.channels_max or track.channels) else ""
+                reason = f"{reason}; its channels are mixed to {remix}" if remix else reason
                 is_lossless_cut = info.is_part and track.is_lossless and codec.startswith("pcm")
                 note = output_notes.audio_reencoded(codec) if codec and (is_retimed or is_lossless_cut) else ""
         if reason and track.codec in _TEXTS:
             codec = container.text
-        checked.append(TrackPlan(track, reason, codec, note))
+        checked.append(TrackPlan(track, reason, codec, note, remix=remix))
     return checked
+
+
+def alternatives(failed: TrackPlan, container: Container) -> Iterator[TrackPlan]:
+    """Yield the other ways to write a track, the best first. `failed.reason` says why it cannot be copied.
+
+    Audio changes its codec before its channels are mixed, and is never mixed to fewer channels.
+    """
+    track = failed.track
+    if track.codec in _TEXTS and container.text and not failed.codec:
+        yield replace(failed, codec=container.text)
+    if track.kind != "audio":
+        return
+    codecs = dict.fromkeys((container.sound[track.is_lossless], *container.spare_audio))
+    for codec in (codec for codec in codecs if codec != failed.codec):
+        describe = output_notes.ambisonics_rotated if failed.is_rotated else output_notes.audio_reencoded
+        yield replace(failed, codec=codec, note=describe(codec) if failed.note else "")
+    surround = next((name for channels, name in _SURROUND_LAYOUTS.items() if 2 < track.channels <= channels), None)
+    if surround and not (failed.remix or failed.is_rotated):
+        reason = f"{failed.reason}; its channels are mixed to {surround}"
+        yield from (TrackPlan(track, reason, codec, remix=surround) for codec in codecs)
+
+
+def describe_track(track: Track) -> str:
+    """Return the name of a track in messages."""
+    return f"track {track.index} ({', '.join(filter(None, (track.kind, track.tag or track.codec, track.language)))})"
 
 
 def _disclosure(track: Track, info: MediaInfo) -> str | None:

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
-from dataclasses import replace
 
 from stabilize.files.contexts import GeneratorContext
 from stabilize.files.reading import PathLike
@@ -12,7 +11,7 @@ from stabilize.settings import EncodeConfig
 from stabilize.video.decode.open_input import OpenInput
 from stabilize.video.descriptions import log_encoding
 from stabilize.video.encode.mux import OutputFile, output_errors
-from stabilize.video.encode.plan import as_recording, plan_output
+from stabilize.video.encode.plan import as_recording, plan_output, with_container
 from stabilize.video.frame import Frame
 from stabilize.video.probe import MediaInfo, probe
 
@@ -41,8 +40,8 @@ class VideoWriter(GeneratorContext):
         known = source if isinstance(source, OpenInput | MediaInfo) else probe(source)
         plan = plan_output(known.info if isinstance(known, OpenInput) else known, target, config, size)
         plan = as_recording(plan) if recording else plan
-        self.plan = replace(plan, container=plan.container.without_tracks()) if alone else plan
-        self._file = OutputFile(known, self.plan)
+        self._file = OutputFile(known, with_container(plan, plan.container.without_tracks()) if alone else plan)
+        self.plan = self._file.plan
         self._config = config or EncodeConfig()
 
     @property
@@ -56,7 +55,7 @@ class VideoWriter(GeneratorContext):
         return self._file.encoder.frames
 
     def dry_run(self) -> None:
-        """Write a header to memory, so that a refusal by encoder or muxer comes before any work is done."""
+        """Write a file without frames to memory, so that a refusal comes before any work is done."""
         self._file.dry_run()
 
     def _run(self) -> Iterator[None]:

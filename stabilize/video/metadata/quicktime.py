@@ -27,6 +27,8 @@ _TAG_NAMESPACE = b"stabilize"
 SAMPLE_DESCRIPTIONS = (b"mdia", b"minf", b"stbl", b"stsd")  # the route from a track
 _FIRST_ENTRY = (b"moov", b"trak", *SAMPLE_DESCRIPTIONS, b"")  # that of the main video, the first track
 _AUDIO_ENTRY_BYTES = {0: 28, 1: 44, 2: 64}  # by the version of the entry
+_AUDIO_ENTRY = struct.Struct(">8xH6xH6xH2x")  # of version 0: version, channels, sample rate
+_BIG_ENDIAN_16_BITS = b"pcmC" + bytes([0, 0, 0, 0, 0, 16])  # version and flags, the flag for little-endian, bits
 _BODY_BYTES_MAX = 4096  # that are read of a box
 _SPHERICAL_V1_UUID = bytes.fromhex("ffcc8263f8554a938814587a02521fdd")
 _VIDEO_ENTRY_BYTES = 78  # before its boxes
@@ -126,6 +128,22 @@ def read_audio_box(path: Path, number: int, kind: bytes) -> bytes:
             return b""
         after_fields = Box(b"", entry.start + _AUDIO_ENTRY_BYTES[version], entry.stop)
         return read_start(file, find_box(file, after_fields, (kind,)), _BODY_BYTES_MAX)
+
+
+def mark_big_endian_pcm(path: Path) -> None:
+    """Describe the 16-bit big-endian PCM of an MP4 file as `twos`, as Sony's and Canon's cameras do.
+
+    The muxer writes `ipcm` (ISO/IEC 23003-5), which older editors and players, and FFmpeg before 6.1, cannot decode.
+    """
+    with path.open("rb") as file:
+        entries = [find_box(file, track, _FIRST_ENTRY[2:]) for track in child_boxes(file, movie_box(file), b"trak")]
+        bodies = {n: read_start(file, one, _BODY_BYTES_MAX) for n, one in enumerate(entries) if one.type == b"ipcm"}
+    for track, body in bodies.items():
+        version, channels, rate_hz = _AUDIO_ENTRY.unpack_from(body)
+        fits_entry = version == 0 and channels <= 2 and rate_hz > 0  # otherwise it needs the boxes of `ipcm`
+        if fits_entry and _BIG_ENDIAN_16_BITS in body and b"srat" not in body:
+            entry = _box(b"twos", body[: _AUDIO_ENTRY.size])
+            set_sample_descriptions(path, track, bytes(FIELDS_BYTES[b"stsd"]) + entry)
 
 
 def _audio_track(file: BinaryIO, number: int) -> tuple[int, Box] | None:

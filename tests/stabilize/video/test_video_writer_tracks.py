@@ -152,7 +152,7 @@ AUDIO_CODECS = [(suffix, codec) for suffix, c in CONTAINERS.items() for codec in
 @pytest.mark.slow_after_first
 @pytest.mark.parametrize("suffix, codec", every_value_once(AUDIO_CODECS))
 def test_every_audio_codec_of_every_container(tmp_path: Path, suffix: str, codec: str) -> None:
-    suffix_in = next(s for s in (".mkv", ".mov") if codec in CONTAINERS[s].audio)
+    suffix_in = next(s for s in (".mkv", ".mov", ".m2ts") if codec in CONTAINERS[s].audio)
     source = write(tmp_path / f"in{suffix_in}", audio=[{}], audio_codec=_encoder_of(codec), time_base=Fraction(1, 1000))
     writer = transcode(source, tmp_path / f"out{suffix}", preset="8" if suffix == ".webm" else None)
     if suffix == ".avi" and codec in {"ac3", "mp2"}:  # their encoders begin some ms early, and AVI cannot say so
