@@ -18,6 +18,7 @@ from stabilize.path.similarity import SimilarityPath
 from stabilize.settings import PartConfig, RenderConfig
 from stabilize.settings.config import Config
 from stabilize.video.decode.container import open_container
+from stabilize.video.decode.demuxer import Demuxer
 from stabilize.video.decode.reader import read_luma
 from stabilize.video.probe import MediaInfo
 from stabilize.video.span import WHOLE
@@ -83,8 +84,9 @@ def _packet_timestamps(info: MediaInfo) -> list[int | None]:
     """Return the timestamp of each packet that is displayed, without decoding."""
     stored: list[int | None] = []
     with open_container(info.path) as container, suppress(av.FFmpegError):  # decoding will report the damage
-        packets = container.demux(container.streams[info.video.index])
-        stored.extend(packet.pts for packet in packets if packet.size and not packet.is_discard)
+        stream = container.streams[info.video.index]
+        packets = Demuxer(container, stream, has_time_jumps=info.has_time_jumps, generates_pts=True).packets([stream])
+        stored.extend(packet.pts for packet in packets if not packet.is_discard)
     return stored
 
 

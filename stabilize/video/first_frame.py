@@ -1,12 +1,14 @@
-"""What the probe learns from the first decoded frame, an av.VideoFrame: rotation, colour tags and black borders."""
+"""What the probe learns from the first decoded frame, an av.VideoFrame: rotation, colours, field order and borders."""
 
 from __future__ import annotations
 
 import math
 import re
+from fractions import Fraction
 from typing import Any
 
 from stabilize.video.buffers import BT709, frame_layout, plane_views
+from stabilize.video.decode.deinterlace import filter_frames
 from stabilize.video.metadata.colour import FULL_RANGE, LIMITED_RANGE, Colour
 
 
@@ -32,6 +34,14 @@ def frame_colour(frame: Any, description: str, *, is_image: bool = False) -> Col
         range=LIMITED_RANGE if from_rgb else FULL_RANGE if is_full_range else frame.color_range,
         chroma_location=siting[1] if siting else "unspecified",
     )
+
+
+def is_top_field_first(frame: Any) -> bool:
+    """Return whether a frame is flagged as interlaced with its top field first. PyAV shows that only to filters."""
+    if not frame.interlaced_frame:
+        return False
+    selection = {"select": "eq(interlace_type,TOPFIRST)"}
+    return bool(list(filter_frames([(frame.pts, frame)], Fraction(frame.time_base or 1), selection)))
 
 
 def may_show_bars(frame: Any) -> bool:

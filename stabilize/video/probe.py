@@ -20,7 +20,8 @@ from av.stream import Disposition
 
 from stabilize.core import FrameGeometry
 from stabilize.core.geometry import Bars, Projection
-from stabilize.errors import InputError
+from stabilize.errors import InputError, file_errors
+from stabilize.files.clock_repair import stated_rate
 from stabilize.files.reading import PathLike
 from stabilize.settings import Pitch
 from stabilize.video.audio.ambisonics import Ambisonics, SceneRotation, find_ambisonics
@@ -35,8 +36,8 @@ from stabilize.video.decode.container import (
     read_packets,
 )
 from stabilize.video.decode.deinterlace import Interlacing
-from stabilize.video.decode.timestamps import stated_rate
-from stabilize.video.first_frame import display_rotation, frame_colour, may_show_bars
+from stabilize.video.decode.time_jumps import repaired_length
+from stabilize.video.first_frame import display_rotation, frame_colour, is_top_field_first, may_show_bars
 from stabilize.video.frame import PixelLayout
 from stabilize.video.metadata.camera_boxes import NO_CAMERA_DATA, CameraData, find_camera_data, is_timed_metadata
 from stabilize.video.metadata.camera_date import camera_date_tags
@@ -169,6 +170,8 @@ class VideoInfo:
     """How it is decoded; None: in software."""
     projection: Projection | None = field(default=None, kw_only=True)
     """How the frames are stabilised as a sphere; None: as flat, or not decided yet (`video.metadata.projection`)."""
+    top_field_first: bool = field(default=False, kw_only=True)
+    """Whether the first frame is flagged so."""
 
     @property
     def geometry(self) -> FrameGeometry:
@@ -222,10 +225,14 @@ class MediaInfo:
     """What `--hwaccel auto` has chosen, for the user."""
     timecode: str = field(default="", kw_only=True)
     """SMPTE timecode of the first frame of the file; "" if it has none."""
+    timecode_rate: Fraction = field(default=Fraction(0), kw_only=True)
+    """The frame rate at which the file's timecodes count, before any deinterlacing or retiming."""
     may_start_with_bars: bool = field(default=True, kw_only=True)
     """False if no side of the file's first frame is black, so that the search for bars need not decode it again."""
     scene_rotation: SceneRotation | None = field(default=None, kw_only=True)
     """For the output of a sphere, the rotation that its ambisonic audio must follow; otherwise None."""
+    has_time_jumps: bool = field(default=False, kw_only=True)
+    """Whether its clock restarts or jumps. All times here are then those of the repaired timeline."""
 
     @property
     def is_part(self) -> bool:
@@ -242,7 +249,13 @@ def probe(path: PathLike) -> MediaInfo:
     """Inspect a file. Raises `InputError` if it is not a local video file or no frame of it can be decoded."""
     with open_container(path) as container:
         stream = pick_video(container, path)
-        return describe(container, stream, path, _sample(container, stream, path), os.stat(path).st_size)
+        info = describe(container, stream, path, _sample(container, stream, path), os.stat(path).st_size)
+    with file_errors():
+        length = repaired_length(info.path, info.container)
+    if length is None:
+        return info
+    video = replace(info.video, frames=length.frames, variable_rate=_is_variable(list(length.first_dts)))
+    return replace(info, video=video, duration_s=float(length.end_s - info.origin_s), has_time_jumps=True)
 
 
 @dataclass(frozen=True, slots=True)
@@ -281,6 +294,7 @@ def describe(container: Any, stream: Any, path: PathLike, sample: Sample, size_b
         camera_data=find_camera_data(file, container.metadata) if demuxer.startswith("mov") else NO_CAMERA_DATA,
         slow_motion_s=slow_motion_ranges(file),
         timecode=start_timecode(container, stream, file),
+        timecode_rate=video.average_rate,
         may_start_with_bars=may_show_bars(sample.decoded),
     )
 
@@ -353,6 +367,7 @@ def _video_info(stream: Any, sample: Sample, description: StreamDescription) -> 
     # Convert to Fraction: arithmetic of PyAV 19's rationals rounds to 32 bits.
     time_base = Fraction(stream.time_base)
     rate = Fraction(stated_rate(stream) or 1 / time_base)
+    is_image = stream.codec_context.name in _IMAGE_CODECS or stream.container.format.name == "ser"
     return VideoInfo(
         index=stream.index,
         codec=stream.codec_context.codec.canonical_name,
@@ -369,9 +384,10 @@ def _video_info(stream: Any, sample: Sample, description: StreamDescription) -> 
         sample_aspect_ratio=Fraction(stream.sample_aspect_ratio or 1),
         rotation=display_rotation(matrix) if matrix else 0,
         display_matrix=matrix,
-        colour=frame_colour(tagged, description.line, is_image=stream.codec_context.name in _IMAGE_CODECS),
+        colour=frame_colour(tagged, description.line, is_image=is_image),
         hdr=parse_hdr(side_data),
         interlaced=tagged.interlaced_frame,
+        top_field_first=is_top_field_first(tagged),
         closed_captions=SideData.A53_CC in side_data,
         marks=parse_side_data(side_data, description.side_data, bool(stream.disposition & Disposition.multilayer)),
     )

@@ -7,10 +7,15 @@ from collections import deque
 from collections.abc import Iterable, Iterator
 from contextlib import suppress
 from fractions import Fraction
+from pathlib import Path
 from typing import Any, Protocol
 
 import av
 from av.stream import Discard
+
+from stabilize.video.decode.container import pick_video
+from stabilize.video.decode.demuxer import Demuxer
+from stabilize.video.decode.time_jumps import repaired_length
 
 APART_S = 5.0  # between packets of the same time in a file, at most
 TEXT_S = 30.0  # that a subtitle is shown, at most: one that began before a part may last into it
@@ -31,11 +36,14 @@ class FileTracks:
     """Packets of the tracks `indices`, read from a container that has no other reader, of a part of the file or all."""
 
     def __init__(self, container: Any, indices: Iterable[int], start_s: float = 0.0, stop_s: float = math.inf) -> None:
+        path = Path(container.name)
+        has_time_jumps = repaired_length(path, container.format.name) is not None
+        self._demuxer = Demuxer(container, pick_video(container, path), has_time_jumps=has_time_jumps)
         self.is_cut_short = False
         self._stop_s = stop_s + APART_S
         if start_s > 0:
             with suppress(av.FFmpegError):  # read from the beginning
-                container.seek(int(max(start_s - TEXT_S, 0) * av.time_base))
+                self._demuxer.seek(max(start_s - TEXT_S, 0))
         self._packets = self._demux(container, set(indices))
         self._next = next(self._packets, None)
 
@@ -46,17 +54,16 @@ class FileTracks:
 
     def _demux(self, container: Any, indices: set[int]) -> Iterator[Any]:
         for stream in container.streams:
-            if stream.index not in indices:
+            if stream.index not in indices and not self._demuxer.reads_all_tracks:
                 stream.discard = Discard.all
         streams = [stream for stream in container.streams if stream.index in indices]
         if not streams:
             return
         try:
-            for packet in container.demux(streams):
+            for packet in self._demuxer.packets(streams):
                 if _time_s(packet) > self._stop_s:
                     return
-                if packet.size:
-                    yield packet
+                yield packet
         except av.FFmpegError:
             self.is_cut_short = True
 

@@ -20,6 +20,7 @@ from stabilize.notes.note import Note
 from stabilize.settings import DecodeConfig, PartConfig
 from stabilize.video.decode.bar_detection import detect_bars
 from stabilize.video.decode.container import open_container, pick_video
+from stabilize.video.decode.demuxer import Demuxer
 from stabilize.video.decode.reader import read_frames, to_gray8
 from stabilize.video.decode.trim import gray_of, part_of
 from stabilize.video.frame import Frame, PixelLayout
@@ -164,9 +165,10 @@ def _key_frames(info: MediaInfo) -> Iterator[Any]:
     with open_container(info.path) as container:
         stream = pick_video(container, info.path)
         stream.codec_context.thread_type = "SLICE"
+        demuxer = Demuxer(container, stream, has_time_jumps=info.has_time_jumps, generates_pts=True)
         for place in range(1, places + 1):
-            container.seek(int((start_s + info.duration_s * place / places) * av.time_base) - 1)
-            frame = next((one for one in islice(container.decode(stream), SEEK_FRAMES_MAX) if one.key_frame), None)
+            frames = demuxer.frames_from(start_s + info.duration_s * place / places - 1 / av.time_base)
+            frame = next((one for one in islice(frames, SEEK_FRAMES_MAX) if one.key_frame), None)
             if frame is not None and frame.time is not None and last_s < frame.time < start_s + info.duration_s:
                 last_s = frame.time
                 yield frame

@@ -28,6 +28,11 @@ def read_packets(container: Any, *streams: Any) -> Iterator[Any]:
         yield from (packet for packet in container.demux(*streams) if packet.size)
 
 
+def keep_stored_times(container: Any) -> None:
+    """Stop FFmpeg from generating the presentation times that a file lacks, which would hide that they are missing."""
+    container.flags &= ~av.container.Flags.gen_pts.value
+
+
 def has_placeholder_length(stream: Any) -> bool:
     """Return whether the frame count and duration in the header mean nothing, as in an AVI written to a pipe."""
     return bool(stream.container.format.name == "avi" and stream.frames == _AVI_UNKNOWN_FRAMES)

@@ -22,6 +22,7 @@ from stabilize.video.buffers import convert_decoded, frame_layout
 from stabilize.video.decode.completeness import DecodeRecord, Missing
 from stabilize.video.decode.container import check_size, decoder_of, open_container, pick_video
 from stabilize.video.decode.deinterlace import Interlacing, deinterlace_frames
+from stabilize.video.decode.demuxer import Demuxer
 from stabilize.video.decode.header_length import declared_end, declared_frames
 from stabilize.video.decode.hwaccel import hardware_decoder
 from stabilize.video.decode.open_input import OpenInput, check_unchanged, reopen
@@ -61,6 +62,7 @@ class FrameReader[T]:
         self._info, self._path = _resolve(source, span)
         span = self._info.span if self._info is not None and span == WHOLE else span
         self._span = span
+        self._has_time_jumps = self._info is not None and self._info.has_time_jumps
         self._interlacing = (self._info and self._info.video.interlacing) or Interlacing()
         self._coded = _coded_span(span, self._interlacing.ticks)
         self._options = options
@@ -134,8 +136,8 @@ class FrameReader[T]:
                 yield source.container
 
     def _read_container(self, container: Any, convert: Callable[[int, Any], T], from_beginning: bool) -> Generator[T]:
-        container.flags &= ~av.container.Flags.gen_pts.value  # generated pts would hide missing ones
         stream = pick_video(container, self._path)
+        self._demuxer = Demuxer(container, stream, has_time_jumps=self._has_time_jumps)
         decoder = decoder_of(stream)
         threads = 1
         if not decoder.is_open:  # that of live video is: its first frame was looked at
@@ -178,11 +180,20 @@ class FrameReader[T]:
     def _frames_with_times(self, container: Any, stream: Any, decoder: Any, seeks: bool) -> Iterator[tuple[int, Any]]:
         """Yield frames with strictly increasing times. After a seek, the first ones may lie before the span."""
         if seeks:
-            return _check_increasing(
+            return self._check_increasing(
                 self._in_one_format(self._frames_from_entry(container, stream, decoder), self._probed_format())
             )
         timed = self._choose_times(self._in_one_format(self._decode(container, stream, decoder)))
         return repair_times(timed, nominal_step(stream), lambda: self._count(repaired_pts=1))
+
+    def _check_increasing(self, frames: Iterator[Any]) -> Iterator[tuple[int, Any]]:
+        """Yield (pts, frame). Raises InexactSeekError if a time would need repair."""
+        last: int | None = None
+        for frame in frames:
+            if frame.pts is None or (last is not None and frame.pts <= last) or self._demuxer.unexpected_jumps:
+                raise InexactSeekError
+            last = frame.pts
+            yield frame.pts, frame
 
     def _frames_from_entry(self, container: Any, stream: Any, decoder: Any) -> Iterator[Any]:
         """Seek and yield frames that are the same as in a full read, the first not after the start of the span.
@@ -190,12 +201,12 @@ class FrameReader[T]:
         Raises InexactSeekError if there is no such place.
         """
         assert self._coded.start is not None
-        for time in seek_times(stream, self._coded.start):
+        for time in islice(seek_times(stream, self._coded.start), 1 if self._has_time_jumps else None):
             _flush(decoder)
             self._record.reset()
             entry = EntryPoint(self._coded.start)
             try:
-                container.seek(time, stream=stream)
+                self._demuxer.seek(float(time * stream.time_base), time)
             except av.FFmpegError:
                 break
             frames = self._decode(container, stream, decoder, entry)
@@ -231,7 +242,7 @@ class FrameReader[T]:
     def _demux(self, container: Any, stream: Any) -> Iterator[Any]:
         """Yield the packets of the stream, then None to flush the decoder. Queue those of other tracks."""
         tracks = self._shared.tracks if self._shared is not None else PassedTracks()
-        demux = (self._shared and self._shared.demux) or container.demux
+        demux = (self._shared and self._shared.demux) or self._demuxer.packets
         streams = [s for s in container.streams if s is stream or s.index in tracks.indices]
         follows_skip = False
         try:
@@ -253,10 +264,11 @@ class FrameReader[T]:
         yield None
 
     def _choose_times(self, frames: Iterator[Any]) -> Iterator[tuple[int | None, Any]]:
-        clock = PresentationClock()
+        clock, jumps = PresentationClock(), 0
         for frame in frames:
             time = clock(frame.pts, frame.dts)
-            self._count(repaired_pts=int(frame.pts is not None and time != frame.pts))
+            jumps_before, jumps = jumps, self._demuxer.unexpected_jumps
+            self._count(repaired_pts=int(frame.pts is not None and time != frame.pts) + jumps - jumps_before)
             yield time, frame
 
     def _count_losses(self, span: Span) -> Missing:
@@ -273,7 +285,7 @@ class FrameReader[T]:
     def _count_missing(self, container: Any, stream: Any, after_seek: bool) -> None:
         """Count missing frames, by the packets and by the header."""
         missing = self._count_losses(self._coded)
-        if self._span.stop is not None:
+        if self._span.stop is not None or self._has_time_jumps or self._demuxer.unexpected_jumps:
             return
         header_frames = None if after_seek else declared_frames(container, stream)
         if header_frames is not None:
@@ -326,16 +338,6 @@ def _coded_span(span: Span, ticks: int) -> Span:
     """The same part in the time base of the track, of which each tick is so many of the pictures' times."""
     start, stop = span.start, span.stop
     return replace(span, start=start and start // ticks, stop=stop and -(-stop // ticks))
-
-
-def _check_increasing(frames: Iterator[Any]) -> Iterator[tuple[int, Any]]:
-    """Yield (pts, frame). Raises InexactSeekError if a time would need repair."""
-    last: int | None = None
-    for frame in frames:
-        if frame.pts is None or (last is not None and frame.pts <= last):
-            raise InexactSeekError
-        last = frame.pts
-        yield frame.pts, frame
 
 
 def _threads(width: int, height: int) -> int:

@@ -13,7 +13,8 @@ from typing import Any
 import av
 import numpy as np
 
-from stabilize.video.decode.container import pick_video, read_packets
+from stabilize.video.decode.container import pick_video
+from stabilize.video.decode.demuxer import Demuxer
 from stabilize.video.decode.frame_reader import FrameReader
 from stabilize.video.decode.open_input import reopen
 from stabilize.video.probe import MediaInfo
@@ -40,7 +41,6 @@ def packet_timestamps(info: MediaInfo) -> list[int] | None:
     """Return the timestamps of `read_timestamps`, or None if the packets cannot be trusted to give them."""
     with reopen(info) as source:
         container = source.container
-        container.flags &= ~av.container.Flags.gen_pts.value  # generated pts would hide missing ones
         stream = pick_video(container, info.path)
         if not _has_one_packet_per_frame(info, stream):
             return None
@@ -62,17 +62,19 @@ def _coded_timestamps(info: MediaInfo, container: Any, stream: Any) -> list[int]
     """Return the timestamps in and around the span in decoding order; None if a packet is damaged or has none."""
     span, coded, beyond = info.span, [], 0
     seeks = container.format.name.startswith(_INDEXED_DEMUXERS) and can_seek(container, stream, span)
+    demuxer = Demuxer(container, stream, has_time_jumps=info.has_time_jumps)
     if seeks:
         with suppress(av.FFmpegError):
-            container.seek(span.start, stream=stream)
-    for packet in read_packets(container, stream):
-        if packet.pts is None or packet.is_corrupt:
-            return None
-        if not packet.is_discard:  # an edit list hides the others
-            coded.append(packet.pts)
-            beyond += span.stop is not None and packet.pts >= span.stop
-        if beyond > REORDER_FRAMES_MAX:
-            break
+            demuxer.seek(float(span.start * stream.time_base), span.start)
+    with suppress(av.FFmpegError):  # read up to the damage
+        for packet in demuxer.packets([stream]):
+            if packet.pts is None or packet.is_corrupt or demuxer.unexpected_jumps:
+                return None
+            if not packet.is_discard:  # an edit list hides the others
+                coded.append(packet.pts)
+                beyond += span.stop is not None and packet.pts >= span.stop
+            if beyond > REORDER_FRAMES_MAX:
+                break
     has_missed_start = seeks and bool(coded) and min(coded) > span.start
     return None if has_missed_start else coded
 

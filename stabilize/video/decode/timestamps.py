@@ -1,4 +1,7 @@
-"""Repair presentation times: the result increases strictly, and valid times are not changed."""
+"""Repair the timestamps of single frames: the result increases strictly, and valid ones are not changed.
+
+Restarts and jumps of the clock concern all tracks, and have been repaired before (`files.clock_repair`).
+"""
 
 from __future__ import annotations
 
@@ -6,13 +9,9 @@ from collections.abc import Callable, Iterable, Iterator
 from fractions import Fraction
 from typing import Any
 
+from stabilize.files.clock_repair import stated_rate
+
 _LOOK_AHEAD_FRAMES = 16  # frames that wait for a valid time; bounds the memory
-_RESTART_FRAMES_MIN = 100  # a larger step back is a restart of the time, not a single wrong one
-
-
-def stated_rate(stream: Any) -> Any:
-    """Return the frame rate of a stream, or None. The average that FFmpeg gives for raw DV is the rate of its clock."""
-    return (stream.container.format.name != "dv" and stream.average_rate) or stream.guessed_rate
 
 
 def nominal_step(stream: Any) -> int:
@@ -51,19 +50,14 @@ def repair_times[T](
     """Yield (pts, item) with strictly increasing pts, for all items in the same order.
 
     Missing, repeated or decreasing pts are interpolated between valid neighbours, or extrapolated by `step`, the
-    nominal interval, if no later valid pts is near. After a large step back, the following pts are shifted. `on_repair`
-    is called for each replaced pts, and for each such step.
+    nominal interval, if no later valid pts is near. `on_repair` is called for each replaced pts.
     """
     last: int | None = None
-    offset = 0
     waiting: list[T] = []
     for pts, item in timed:
-        if pts is not None and last is not None and last - (pts + offset) > _RESTART_FRAMES_MIN * step:
-            offset = last + step * (len(waiting) + 1) - pts
-            on_repair()
         end = None
-        if pts is not None and (last is None or pts + offset > last + len(waiting)):
-            end = pts + offset
+        if pts is not None and (last is None or pts > last + len(waiting)):
+            end = pts
         else:
             waiting.append(item)
             on_repair()

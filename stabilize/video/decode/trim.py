@@ -19,6 +19,7 @@ from stabilize.notes.messages import Message, Option
 from stabilize.settings import PartConfig
 from stabilize.video.buffers import convert_decoded, frame_layout, plane_views
 from stabilize.video.decode.container import open_container, pick_video
+from stabilize.video.decode.demuxer import Demuxer
 from stabilize.video.decode.reader import to_gray8
 from stabilize.video.probe import MediaInfo, VideoInfo
 from stabilize.video.span import Span
@@ -67,14 +68,12 @@ def sample_frames(
         stream = pick_video(container, info.path)
         decoder, ticks = stream.codec_context, video.interlacing.ticks if video.interlacing else 1
         decoder.thread_type, decoder.options = "SLICE", {"skip_loop_filter": "all"}
-        shown, last = container.decode(stream), -math.inf
+        demuxer = Demuxer(container, stream, has_time_jumps=info.has_time_jumps, generates_pts=True)
+        shown, last = demuxer.frames_from(None), -math.inf
         for place in range(places):
             at_s = float(info.origin_s) + info.duration_s * place / places
             if not is_short:
-                decoder.flush_buffers()
-                with suppress(av.FFmpegError):
-                    container.seek(int(at_s * av.time_base))
-                shown = container.decode(stream)
+                shown = demuxer.frames_from(at_s)
             earliest = at_s / video.time_base if is_short else last + 1
             found = islice((frame for frame in _valid(shown) if frame.pts * ticks >= earliest), frames)
             pictures = [(frame.pts * ticks, gray_of(frame, size, video.bars or NO_BARS)) for frame in found]

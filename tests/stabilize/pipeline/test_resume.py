@@ -93,12 +93,15 @@ def restart_timestamps(number, packet):
 
 
 @pytest.mark.slow
-def test_repaired_timestamps_and_their_warning_survive_resuming_and_workers(tmp_path):
+@pytest.mark.parametrize("is_probed", [True, False])
+def test_repaired_timestamps_and_their_warning_survive_resuming_and_workers(tmp_path, monkeypatch, is_probed):
+    """A restart that the probe's samples miss is found while decoding, and rules out seeking."""
+    monkeypatch.setattr("stabilize.video.decode.time_jumps._has_regular_samples", lambda *_: not is_probed)
     first = write_clip(tmp_path / "a.ts", range(20), restart_timestamps)
     source = tmp_path / "in.ts"
     source.write_bytes(first.read_bytes() + write_clip(tmp_path / "b.ts", range(20, FRAMES)).read_bytes())
     report, _ = check_resumed(source, tmp_path, lossless(), [("render", 3)])
-    assert any("valid timestamp" in warning for warning in report.warnings)
+    assert any("valid timestamp" in warning for warning in report.warnings) != is_probed
     with ThreadPoolExecutor(1) as pool:
         shared = stabilize_in_parts(source, tmp_path / "shared.mkv", lossless(), pool, segments=4)
     assert shared.warnings == report.warnings

@@ -54,10 +54,9 @@ def test_missing_times_before_the_first_valid_one_are_extrapolated() -> None:
     assert repair([None, None, 80, 120])[0] == [0, 40, 80, 120]
 
 
-def test_restarted_time_continues() -> None:
+def test_frames_continue_evenly_after_a_step_back_that_was_not_repaired_in_the_packets() -> None:
     before, after = [40 * i for i in range(200)], [40 * i for i in range(50)]
-    times, count = repair([*before, *after])
-    assert times == [40 * i for i in range(250)] and count == 1
+    assert repair([*before, *after]) == ([40 * i for i in range(250)], 50)
 
 
 def test_clock_prefers_pts() -> None:
