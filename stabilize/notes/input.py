@@ -89,18 +89,20 @@ def looks_spherical() -> Note:
     return Note("looks_spherical", "warning", text, remedy)
 
 
-def deinterlaced_per_field(rate_hz: float, *, is_flagged: bool) -> Note:
-    text = f"{_interlaced(is_flagged)}: it is deinterlaced to {2 * rate_hz:.4g} fps, one frame per field"
-    return Note("deinterlaced", "note", text)
+def deinterlaced_per_field(rate_hz: float, *, is_flagged: bool, is_order_wrong: bool = False) -> Note:
+    text = f"it is deinterlaced to {2 * rate_hz:.4g} fps, one frame per field"
+    return Note("deinterlaced", "note", f"{_interlaced(is_flagged, is_order_wrong)}: {text}")
 
 
-def deinterlaced_per_frame(rate_hz: float, *, is_flagged: bool) -> Note:
-    text = f"{_interlaced(is_flagged)}: it is deinterlaced to {rate_hz:.4g} fps, one frame per pair of fields"
-    return Note("deinterlaced", "note", text)
+def deinterlaced_per_frame(rate_hz: float, *, is_flagged: bool, is_order_wrong: bool = False) -> Note:
+    text = f"it is deinterlaced to {rate_hz:.4g} fps, one frame per pair of fields"
+    return Note("deinterlaced", "note", f"{_interlaced(is_flagged, is_order_wrong)}: {text}")
 
 
-def _interlaced(is_flagged: bool) -> str:
-    return "the video is interlaced" + ("" if is_flagged else ", although it is flagged as progressive")
+def _interlaced(is_flagged: bool, is_order_wrong: bool) -> str:
+    if not is_flagged:
+        return "the video is interlaced, although it is flagged as progressive"
+    return "the video is interlaced" + (", with the opposite field order to its flag" if is_order_wrong else "")
 
 
 def deinterlacing_off() -> Note:

@@ -51,7 +51,8 @@ def with_saved_rate(info: MediaInfo, config: DecodeConfig, saved: Timeline) -> M
     fields_per_saved_frame = saved.interval_s * video.average_rate
     if fields_per_saved_frame < FIELDS_PER_FRAME_MIN:
         return info
-    note = input_notes.deinterlaced_per_frame(float(video.average_rate / 2), is_flagged=video.interlaced)
+    rate_hz, is_order_wrong = float(video.average_rate / 2), found.order != "auto"
+    note = input_notes.deinterlaced_per_frame(rate_hz, is_flagged=video.interlaced, is_order_wrong=is_order_wrong)
     return _on_clock(info, replace(found, per_field=False, note=note), Fraction(1, 2))
 
 
@@ -93,7 +94,9 @@ def _interlacing(info: MediaInfo, config: DecodeConfig) -> Interlacing:
     if not video.interlaced and shown not in {"tff", "bff"}:
         logger.info("not deinterlacing: the video is flagged as progressive, and shows no consistent combing")
         return Interlacing()
-    return _deinterlacing(video, config, cast(Order, "auto" if video.interlaced else shown))
+    # Where the flags are not contradicted, each frame follows its own, as the order may change within a video.
+    flagged = ("tff" if video.top_field_first else "bff") if video.interlaced else ""
+    return _deinterlacing(video, config, cast(Order, "auto" if shown in {"", flagged} else shown))
 
 
 def _deinterlacing(video: VideoInfo, config: DecodeConfig, order: Order) -> Interlacing:
@@ -102,7 +105,8 @@ def _deinterlacing(video: VideoInfo, config: DecodeConfig, order: Order) -> Inte
     unit = "field" if per_field else "frame"
     logger.info("deinterlacing to one frame per %s, with field order %s: %s", unit, order, reason)
     describe = input_notes.deinterlaced_per_field if per_field else input_notes.deinterlaced_per_frame
-    return Interlacing(True, per_field, order, describe(float(video.average_rate), is_flagged=video.interlaced))
+    note = describe(float(video.average_rate), is_flagged=video.interlaced, is_order_wrong=order != "auto")
+    return Interlacing(True, per_field, order, note)
 
 
 def _may_be_interlaced(video: VideoInfo) -> bool:

@@ -106,6 +106,14 @@ def test_interlaced_pictures_without_a_flag_are_found(order, tmp_path):
     assert [moment_of(luma) for _, luma in read_luma(info, SD)] == list(range(2 * interlaced.FRAMES))
 
 
+@pytest.mark.slow_after_first
+@pytest.mark.parametrize(("shown", "flagged"), [("tff", "bff"), ("bff", "tff"), ("tff", "tff"), ("bff", "bff")])
+def test_a_detected_field_order_overrules_the_flag(shown, flagged, tmp_path):
+    info = opened(interlaced.write(tmp_path / "x.mp4", shown=shown, flagged=flagged), FIELD)
+    assert ("opposite field order" in info.video.interlacing.note) == (shown != flagged)
+    assert [moment_of(luma) for _, luma in read_luma(info, interlaced.SIZE)] == list(range(2 * interlaced.FRAMES))
+
+
 def test_whole_pictures_without_a_flag_are_left_alone(tmp_path):
     info = opened(interlaced.write(tmp_path / "x.mp4", shown="prog", flagged="prog", size=SD))
     assert info.video.interlacing is not None
