@@ -62,7 +62,7 @@ def clean_metadata(metadata: dict[str, str]) -> dict[str, str]:
 
 def output_tags(metadata: dict[str, str], info: MediaInfo) -> dict[str, str]:
     """Return the tags of a track or container for the output, with dates and timecode at the start of its range."""
-    return shift_time_tags(clean_metadata(metadata), info.skipped_s, info.video.average_rate)
+    return shift_time_tags(clean_metadata(metadata), info.skipped_s, info.video.average_rate, info.timecode_rate)
 
 
 def source_tags(info: MediaInfo) -> dict[str, str]:

@@ -50,17 +50,31 @@ def start_timecode(container: Any, video: Any, path: Path | None = None) -> str:
     return timecode
 
 
-def shift_time_tags(tags: Mapping[str, str], late_s: Fraction, rate: Fraction) -> dict[str, str]:
-    """Return tags with their dates and timecode advanced by `late_s` seconds; `rate` is in frames/s."""
+def shift_time_tags(
+    tags: Mapping[str, str], late_s: Fraction, rate: Fraction, tagged_rate: Fraction | None = None
+) -> dict[str, str]:
+    """Return tags with their dates and timecode advanced by `late_s` seconds.
+
+    The new timecode counts at `rate`, and the old one at `tagged_rate` if that differs. Both are in frames/s.
+    """
     moved = dict(tags)
-    if not late_s:
-        return moved
     for key, text in tags.items():
-        if key.lower() in _DATES:
+        if key.lower() in _DATES and late_s:
             moved[key] = shift_date(text, late_s)
         elif key.lower() == "timecode":
-            moved[key] = shift_timecode(text, math.ceil(late_s * rate - _TICK), round(rate))
+            moved[key] = _convert_timecode(text, round(tagged_rate or rate), round(rate))
+            if late_s:
+                moved[key] = shift_timecode(moved[key], math.ceil(late_s * rate - _TICK), round(rate))
     return moved
+
+
+def _convert_timecode(text: str, old_rate: int, new_rate: int) -> str:
+    """Return the timecode of the same moment at another nominal rate. Drop-frame exists only at multiples of 30."""
+    match = _TIMECODE.fullmatch(text)
+    if match is None or old_rate == new_rate or int(match[5]) >= old_rate:
+        return text
+    separator = match[4] if old_rate % 30 == new_rate % 30 == 0 else ":"
+    return f"{text[: match.start(4)]}{separator}{int(match[5]) * new_rate // old_rate:02}"
 
 
 def shift_date(text: str, late_s: Fraction) -> str:

@@ -17,6 +17,7 @@ from stabilize.video.encode.writer import VideoWriter
 from stabilize.video.probe import probe
 from tests.gyro.readers.camera_writers import mux
 from tests.stabilize.note_kinds import kinds
+from tests.stabilize.video import interlaced
 from tests.stabilize.video.boxes import box
 from tests.stabilize.video.camera_files import telemetry
 from tests.stabilize.video.clipmaker import write
@@ -78,6 +79,30 @@ def test_the_timecode_of_a_part_is_that_of_its_first_frame(sony):
         for frame in frames:
             writer.write(frame)
     assert timecodes(target) == {f"16:56:07:{round(info.skipped_s * info.video.average_rate):02}"} != {TIMECODE}
+
+
+@pytest.mark.slow_after_first
+@pytest.mark.parametrize(
+    ("rate", "timecode", "options", "expected"),
+    [
+        (25, "10:00:00:20", [], "10:00:00:40"),
+        (NTSC, "10:01:00;02", [], "10:01:00;04"),
+        (25, "10:00:00:20", ["--start", "0.4"], "10:00:01:10"),
+        (25, "10:00:00:20", ["--deinterlace", "frame"], "10:00:00:20"),
+        (NTSC, "10:01:00;15", ["--fps", "24"], "10:01:00:12"),
+    ],
+)
+def test_the_timecode_names_the_same_moment_at_another_frame_rate(tmp_path, rate, timecode, options, expected):
+    fields, source = interlaced.write(tmp_path / "fields.mp4", codec="mpeg2video"), tmp_path / "in.mov"
+    with av.open(str(fields)) as coded, av.open(str(source), "w") as out:
+        stream = out.add_stream("mpeg2video", rate=rate, width=96, height=64, options={"flags": "+ildct", "b": "8M"})
+        stream.metadata["timecode"] = timecode
+        for number, frame in enumerate(coded.decode()):
+            frame.pts, frame.time_base = number, 1 / Fraction(rate)
+            out.mux(stream.encode(frame))
+        out.mux(stream.encode(None))
+    assert run(["run", str(source), "-o", str(tmp_path / "out.mov"), *options]) == 0
+    assert timecodes(tmp_path / "out.mov") == {expected}
 
 
 def xml_box(ltc):
