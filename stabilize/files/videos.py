@@ -20,7 +20,7 @@ MAX_PIXELS = MAX_SIDE * MAX_SIDE // 2
 # Single-file containers only: playlists and sequences (hls, dash, concat, sdp, rtsp, image2, ...) open further files.
 DEMUXERS = (
     "mov,mp4,m4a,3gp,3g2,mj2,matroska,webm,avi,mpegts,mpeg,mpegvideo,m4v,flv,asf,mxf,ogg,nut,ivf,obu,av1,h261,h263,h264,"
-    "hevc,vvc,vc1,vc1test,dv,yuv4mpegpipe,mjpeg,mpjpeg,gxf,lxf,wtv,rm,bink,smk,swf,nsv,nuv,dirac,gif,"
+    "hevc,vvc,vc1,vc1test,dv,yuv4mpegpipe,mjpeg,mpjpeg,gxf,lxf,wtv,rm,bink,smk,swf,nsv,nuv,dirac,gif,ser,"
     "mp3,wav,w64,flac,aac,ac3,eac3,aiff,caf,au,amr"  # audio only: for a helpful message
 )
 FINGERPRINT_KEY = "stabilize_source_fingerprint"  # the tag with the `source_fingerprint` of an output's input
@@ -111,6 +111,7 @@ def pick_video(container: Any, path: PathLike) -> Any:
     streams = [s for s in container.streams.video if not is_cover(s) and s.codec_context is not None]
     if not streams:
         raise ReadError(f"{path}: has no video track that can be decoded")
+    streams = [s for s in streams if s.discard != av.stream.Discard.all] or streams  # other renditions of a playlist
     best = container.streams.best("video")
     stream = best if best in streams else streams[0]
     check_size(stream.codec_context.width, stream.codec_context.height, path)
