@@ -93,23 +93,14 @@ def polygon_area(vertices: Float) -> Float:
     return np.asarray(np.abs(np.sum(x * np.roll(y, -1, axis=-1) - y * np.roll(x, -1, axis=-1), axis=-1)) / 2)
 
 
-def fraction_outside(geometry: FrameGeometry, pose: Float, margin: Margin = (0, 0)) -> Float:
-    """Return the fraction (n,) of the output's area that lies outside the frame, for crop poses (n, 4).
+def fraction_outside(outlines: Float, geometry: FrameGeometry) -> Float:
+    """Return the fraction (n,) of the area within each dense outline (n, k, 2) that lies outside the frame.
 
-    The window's outline gets a vertex wherever it crosses the line through a side of the frame. Clamping all vertices
-    to the frame then flattens the parts outside it, so the resulting polygon has the area of the intersection.
+    Clamping the vertices to the frame flattens the parts outside it, which leaves the area of the intersection.
     """
-    frame_span, window_span = half_span(geometry), output_span(geometry, margin)
-    corners = place(border_points(window_span, 2), pose)[:, :, None]
-    edges = np.roll(corners, -1, axis=1) - corners
-    with np.errstate(divide="ignore", invalid="ignore"):
-        # The fraction of each edge at which it crosses each side of the frame: (n, edge, sign of the side, axis).
-        crossings = (np.array([-1, 1])[:, None] * frame_span - corners) / edges
-    along = np.sort(np.nan_to_num(crossings).clip(0, 1).reshape(*corners.shape[:2], 4))
-    points = np.concatenate([corners, corners + along[..., None] * edges], axis=2).clip(-frame_span, frame_span)
-    inside_area = polygon_area(points.reshape(len(pose), -1, 2))
-    window_area = 4 * window_span.prod() * np.sum(pose[:, :2] ** 2, axis=1)
-    return np.asarray((1 - inside_area / window_area).clip(0, 1))
+    frame_span = half_span(geometry)
+    inside_area = polygon_area(outlines.clip(-frame_span, frame_span))
+    return np.asarray((1 - inside_area / np.maximum(polygon_area(outlines), 1e-12)).clip(0, 1))
 
 
 def relax_edge_wobble(camera: CameraPath, yield_units: float = YIELD_UNITS) -> CameraPath:

@@ -14,6 +14,7 @@ from stabilize.geometry.crop import CHUNK_FRAMES, border_points, place
 from stabilize.geometry.grid import sample
 from stabilize.geometry.similarity import inverse, to_complex, to_real
 from stabilize.geometry.warp import ALIGNED_PX, nodes_for
+from stabilize.geometry.wobble import INVERSION_STEPS
 from stabilize.path.similarity import SimilarityPath, largest_margin
 from stabilize.runtime import spool
 
@@ -36,7 +37,9 @@ def _reach(path: SimilarityPath) -> Float:
         border = path.correction.from_frame(border[None], border)[0]
     reach = np.zeros(2)
     for chunk in spool.chunks(len(path.crop_pose), wobble, size=CHUNK_FRAMES):
-        rectified = border - sample(wobble[chunk], border, half_extent)
+        rectified = border
+        for _ in range(INVERSION_STEPS):  # The wobble is defined in the rectified frame, and a turn makes it steep.
+            rectified = border - sample(wobble[chunk], rectified, half_extent)
         shown = place(rectified, to_real(inverse(to_complex(path.crop_pose[chunk]))))
         reach = np.maximum(reach, np.abs(shown).max(axis=(0, 1)))
     return reach

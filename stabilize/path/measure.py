@@ -11,14 +11,16 @@ from numpy.typing import NDArray
 
 from stabilize.core import Float, StablePath
 from stabilize.geometry.capture_time import intervals_from_shifts
-from stabilize.geometry.crop import edge_middles
+from stabilize.geometry.crop import CHUNK_FRAMES, border_points, edge_middles, polygon_area
 from stabilize.geometry.parameters import CaptureTimeParameters
 from stabilize.geometry.similarity import Complex, compose, inverse
-from stabilize.path.residual import Residual
+from stabilize.path.residual import Residual, trace_to_source
 from stabilize.path.shake import PERCENT_PER_UNIT, FrameShake, frame_shake, rms
 from stabilize.path.whip_pans import between_whip_pans
+from stabilize.runtime import spool
 
 AT_LIMIT_SHARE = 0.98  # of the crop limit: a crop that is turned by 5 degrees keeps some 0.4 % more of the width
+OUTLINE = border_points(np.ones(2), 17)  # of the output, from -1 to 1 between its edges
 
 
 class SolvedPath(StablePath, Protocol):
@@ -83,7 +85,7 @@ def cropping_ratio(path: SolvedPath) -> float:
 
 def window_cropping_ratio(path: SolvedPath) -> float | None:
     """Return the cropping ratio relative to the largest window of the output's aspect ratio; None if not reframed."""
-    return float(np.mean(path.width_share**2)) if min(path.margin) < 0 else None
+    return min(cropping_ratio(path) / _window_fraction(path), 1.0) if min(path.margin) < 0 else None
 
 
 def at_crop_limit(path: SolvedPath, max_crop: Float) -> NDArray[np.bool_]:
@@ -92,9 +94,21 @@ def at_crop_limit(path: SolvedPath, max_crop: Float) -> NDArray[np.bool_]:
 
 
 def area_fractions(path: SolvedPath) -> Float:
-    """Return the cropping ratio (n,) of each frame. What lies beside a reframed output counts as cropped."""
-    window = 1 + 2 * np.minimum(path.margin, 0) / (path.geometry.width, path.geometry.height)
-    return np.asarray(path.width_share**2 * window.prod())
+    """Return the cropping ratio (n,) of each frame: the area that the warp's outline encloses in the input frame.
+
+    What lies beside a reframed output counts as cropped. With a filled border, only the size of the window counts,
+    because `filled` says how much of it is outside the frame.
+    """
+    if path.border != "crop" or path.geometry.is_sphere:
+        return np.asarray(path.width_share**2 * _window_fraction(path))
+    parts = spool.chunks(len(path.timeline), size=CHUNK_FRAMES)
+    areas = np.concatenate([polygon_area(trace_to_source(path, part, OUTLINE)[1]) for part in parts])
+    return np.asarray(np.minimum(areas / polygon_area(OUTLINE * path.geometry.half_extent), 1))
+
+
+def _window_fraction(path: SolvedPath) -> float:
+    """Return the area of the largest window of the output's aspect ratio, as a fraction of the frame's."""
+    return float(np.prod(1 + 2 * np.minimum(path.margin, 0) / (path.geometry.width, path.geometry.height)))
 
 
 def shake(path: SolvedPath, residual: Residual | None = None) -> tuple[Shake, Shake]:

@@ -9,7 +9,15 @@ import numpy as np
 
 from stabilize.core import SHIFT_UNITS_MAX, CameraPath, Float, FrameGeometry, Timeline, WarpField
 from stabilize.core.checks import check_array
-from stabilize.geometry.crop import edge_crop, edge_middles, fraction_outside, place
+from stabilize.geometry.crop import (
+    CHUNK_FRAMES,
+    border_points,
+    edge_crop,
+    edge_middles,
+    fraction_outside,
+    output_span,
+    place,
+)
 from stabilize.geometry.grid import sample
 from stabilize.geometry.lens_correction import LensCorrection
 from stabilize.geometry.similarity import Complex, compose, inverse, to_complex, to_real
@@ -47,7 +55,8 @@ class SimilarityPath:
     crop_pose: Float
     """(n, 4) similarities (a, b, x, y) that place the output in each rectified frame, in the unit frame.
 
-    `p_rectified = [[a, -b], [b, a]] p_output + (x, y)`. The retained fraction of the width is `hypot(a, b)`.
+    `p_rectified = [[a, -b], [b, a]] p_output + (x, y)`, so the zoom is `1 / hypot(a, b)`. The pose is only a part of
+    the warp: the camera's wobble, which includes the turn of the view, moves the edges by several pixels.
     """
     notes: tuple[str, ...] = ()
     """Messages for the user, such as which parts were not stabilised and why."""
@@ -92,7 +101,7 @@ class SimilarityPath:
 
     @property
     def width_share(self) -> Float:
-        """(n,) share of the frame's width that is still shown."""
+        """(n,) the reciprocal of the zoom: the fraction of the rectified frame's width that is shown."""
         return self._scale * self._corrected_share
 
     @property
@@ -102,17 +111,17 @@ class SimilarityPath:
 
     @property
     def filled(self) -> Float:
-        """(n,) share of the output's area that its own frame does not show, wobble aside."""
-        parts = spool.chunks(len(self.crop_pose))
-        return np.concatenate([fraction_outside(self.geometry, self.crop_pose[part], self.margin) for part in parts])
+        """(n,) fraction of the output's area that the warp takes from outside its own frame."""
+        outline = border_points(output_span(self.geometry, self.margin))
+        parts = spool.chunks(len(self.timeline), size=CHUNK_FRAMES)
+        return np.concatenate([fraction_outside(self.source_points(part, outline), self.geometry) for part in parts])
 
     @property
     def edge_crop(self) -> Float:
-        """(n, 4) shares of the width or height that the left, right, top and bottom edge lose, wobble aside."""
-        middles = place(edge_middles(self.geometry, self.margin), self.crop_pose)
-        if self.correction is not None:
-            middles = finite_points(self.correction.to_frame(middles))
-        return edge_crop(middles, self.geometry)
+        """(n, 4) fractions of the width or height that the warp crops at the left, right, top and bottom edge."""
+        middles = edge_middles(self.geometry, self.margin)
+        in_source = [self.source_points(part, middles) for part in spool.chunks(len(self.timeline))]
+        return edge_crop(np.concatenate(in_source), self.geometry)
 
     @property
     def _scale(self) -> Float:

@@ -158,7 +158,8 @@ def _read_evidence(archive: Archive, path: SolvedPath) -> Evidence:
         holds_s = archive.array("holds_s", np.float64, (None, 2), len(path.timeline))
         evidence = replace(evidence, holds_s=tuple(map(tuple, holds_s.tolist())))
     zoom = evidence.zoom_range or zoom_range(path)
-    return replace(evidence, notes=notes, zoom_range=zoom, window_cropping_ratio=window_cropping_ratio(path))
+    of_window = evidence.window_cropping_ratio or window_cropping_ratio(path)
+    return replace(evidence, notes=notes, zoom_range=zoom, window_cropping_ratio=of_window)
 
 
 def _similarity_arrays(path: SimilarityPath) -> Arrays:

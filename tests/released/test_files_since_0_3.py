@@ -3,7 +3,7 @@
 import json
 import os
 import shutil
-from dataclasses import asdict
+from dataclasses import asdict, replace
 from pathlib import Path
 
 import numpy as np
@@ -62,7 +62,11 @@ def test_a_path_keeps_every_stored_value(file):
     with np.load(file) as stored:
         np.testing.assert_array_equal(path.timeline.pts, stored["pts"])
         np.testing.assert_array_equal([shot.stop for shot in path.shots], stored["shot_stops"])
-        np.testing.assert_allclose(path.edge_crop, stored["edge_crop"], atol=1e-6)  # it is derived from the rest
+        # `edge_crop` is derived from the rest. Up to 0.9.0, that of a similarity path left out the wobble.
+        unbent = path
+        if header["kind"] == "similarity":
+            unbent = replace(path, camera=replace(path.camera, wobble=np.zeros_like(path.camera.wobble)))
+        np.testing.assert_allclose(unbent.edge_crop, stored["edge_crop"], atol=1e-6)
         for name in set(stored) - {"header", "pts", "shot_stops", "edge_crop"}:
             np.testing.assert_array_equal(loaded_array(path, evidence, name), stored[name], name)
     notes = [note.record() for note in evidence.notes] if header["schema"] > 5 else evidence.notes

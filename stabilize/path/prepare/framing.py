@@ -47,6 +47,7 @@ from stabilize.path.prepare.head import head_boxes
 from stabilize.path.prepare.parameters import FramingParameters
 from stabilize.path.shake import PERCENT_PER_UNIT
 from stabilize.path.similarity import SimilarityPath
+from stabilize.runtime import spool
 from stabilize.settings import PathConfig
 from stabilize.settings.keyframes import values_at
 
@@ -288,7 +289,8 @@ def _window_notes(
 ) -> tuple[str, ...]:
     """Return a note if a reframed window stays beside the subject's `centre` (n, 2), relative to its own size."""
     half_size = path.width_share[:, None] * output_span(path.geometry, window)
-    offset = ((centre - path.crop_pose[:, 2:]) / half_size)[seen]
+    middle = np.concatenate([path.source_points(part, np.zeros((1, 2)))[:, 0] for part in spool.chunks(len(seen))])
+    offset = ((centre - middle) / half_size)[seen]
     sigma = in_frames(parameters.position_sigma_s, path.timeline.interval_s)
     distance = np.abs(gaussian_mean(offset, sigma)).max(axis=1)
     if np.mean(distance > parameters.off_centre_distance) < parameters.off_centre_fraction:

@@ -40,7 +40,8 @@ def test_all_frames_are_seen_whole_in_the_smallest_output(wobble: float) -> None
     assert cuts(path) < 0.3
     x, y = path.margin
     assert x % 2 == y % 2 == 0
-    np.testing.assert_allclose(path.filled, 1 - 640 * 360 / ((640 + 2 * x) * (360 + 2 * y)), atol=0.002)
+    filled = path.filled.mean() if wobble else path.filled  # A wobble enlarges some frames and shrinks others.
+    np.testing.assert_allclose(filled, 1 - 640 * 360 / ((640 + 2 * x) * (360 + 2 * y)), atol=0.002)
     for smaller in ((x - 4, y), (x, y - 4)):
         assert cuts(replace(path, margin=smaller)) > 1
 
