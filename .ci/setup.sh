@@ -22,6 +22,7 @@ install_system_packages() {
     command -v chromium || command -v chromium-browser || command -v google-chrome || missing+=(chromium)
     command -v node || missing+=(nodejs)
     command -v melt || missing+=(melt)
+    melt -query filters 2>/dev/null | grep frei0r.c0rners || missing+=(frei0r-plugins)
     apt_install "${missing[@]}"
 }
 

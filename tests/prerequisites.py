@@ -48,7 +48,7 @@ REQUIRED = (
     Prerequisite("person segmentation weights", r"weights `people`", "make test-weights"),
     Prerequisite("FFmpeg", r"\bff(mpeg|probe)\b|vid\.stab", "apt-get install ffmpeg"),
     Prerequisite("Chromium", r"Chromium", "apt-get install chromium"),
-    Prerequisite("MLT", r"^needs melt$", "apt-get install --no-install-recommends melt"),
+    Prerequisite("MLT", r"^needs melt\b", "apt-get install --no-install-recommends melt frei0r-plugins"),
     Prerequisite("OpenTimelineIO", r"could not import 'opentimelineio'", "make install-otio"),
     Prerequisite("Node.js", r"^needs node$", "apt-get install nodejs"),
     Prerequisite("compiled kernels", r"kernels are not built", "install gcc, then make clean install"),

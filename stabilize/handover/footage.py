@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING
 from stabilize.core import Motion, Timeline
 from stabilize.fusion.depth.structure.trajectory import Trajectory
 from stabilize.fusion.depth.structure.video import video_trajectory
-from stabilize.handover.placement import Placement, fit_placement
+from stabilize.handover.placement import Fit, Placement, fit_placement
 from stabilize.notes import handover as handover_notes
 from stabilize.path.measure import SolvedPath
 from stabilize.pipeline.context import Run
@@ -24,6 +24,7 @@ from stabilize.pipeline.stages.sync import GyroResult, find_gyro_logs, synchroni
 from stabilize.reporting.solution import Solution
 from stabilize.runtime.progress import StageProgress
 from stabilize.settings.config import Config
+from stabilize.settings.values import LEAST_SQUARES
 from stabilize.video.analysed_video import check_video
 from stabilize.video.decode.active_area import area_text, check_area
 
@@ -39,7 +40,7 @@ class Footage:
 
     Formats need different stages: one that exports only the motion must not fail because no path can be solved.
     An exporter therefore calls `analyse`, `synchronise` or `solve`. Each includes the earlier stages, and none of
-    them runs twice.
+    them runs twice with the same settings.
 
     Args:
         info: The input video.
@@ -68,9 +69,8 @@ class Footage:
         self._motion = saved_motion
         self._logs: Iterator[Candidate] | None = None
         self._gyro: GyroResult | None = None
-        self._solution: Solution | None = None
-        self._path: SolvedPath | None = None
-        self._placement: Placement | None = None
+        self._paths: dict[Config, SolvedPath] = {}
+        self._placements: dict[Config, Placement] = {}
         self._trajectory: Trajectory | None = None
         self.saved_path = saved_path
         self.geometry = (saved_path or saved_motion or self.info.video).geometry
@@ -97,36 +97,54 @@ class Footage:
             self.notes += self._gyro.notes
         return self._gyro
 
-    def solve(self) -> SolvedPath:
-        """Run the stages up to the path, unless one is saved. Raises MotionError if it does not fit the video."""
-        if self._path is None:
+    def solve(self, fit: Fit = "corner pin") -> SolvedPath:
+        """Run the stages up to the path, unless one is saved. Raises MotionError if it does not fit the video.
+
+        For a format that holds only a transform, the path is solved with nothing but similarities.
+        """
+        config = self._config_for(fit)
+        if config not in self._paths:
             path = self.saved_path
             if path is None:
-                solution = self._run_remaining_stages()
+                solution = self._run_remaining_stages(config)
                 path = solution.path
-                self.notes = solution.without_notes(*RENDERING_NOTE_KINDS).evidence.notes
+                self._add_path_notes(solution.without_notes(*RENDERING_NOTE_KINDS).evidence.notes)
             check_video(self.info, path)  # a saved motion may describe one stereo view, or deinterlaced fields
-            self._path = path
-        return self._path
+            self._paths[config] = path
+        return self._paths[config]
 
-    def _run_remaining_stages(self) -> Solution:
+    def _config_for(self, fit: Fit) -> Config:
+        """Return the settings of the path that a format gets. Other solvers than these two choose their own warp."""
+        config, path = self.config, self.config.path
+        can_be_restricted = self.saved_path is None and path.solver in (LEAST_SQUARES, "online")
+        if fit == "corner pin" or not can_be_restricted or path.model == "translation":
+            return config
+        rigid_path = replace(path, model="similarity", lens_correction=0.0)
+        return replace(config, path=rigid_path, fuse=replace(config.fuse, quality="standard"))
+
+    def _run_remaining_stages(self, config: Config) -> Solution:
         """Return the solution with all warnings so far. A motion that may have been exported is not replaced."""
-        if self._solution is not None:
-            return self._solution
         if self._motion is None:
-            solved = solve_run(replace(self._run, setup_notes=self.notes))
-            self._motion, self._gyro, self._solution = solved.visual.motion, solved.gyro, solved.solution
-            return self._solution
+            solved = solve_run(replace(self._run, plan=replace(self.plan, config=config), setup_notes=self.notes))
+            self._motion, self._gyro = solved.visual.motion, solved.gyro
+            return solved.solution
         gyro = self.synchronise()
-        solution = solve_motion(self._motion, self.config, replace(gyro, notes=()), self.info, self.progress)
-        self._solution = solution.after({}, self.notes)
-        return self._solution
+        solution = solve_motion(self._motion, config, replace(gyro, notes=()), self.info, self.progress)
+        return solution.after({}, self.notes)
 
-    def fit_placement(self) -> Placement:
-        """Solve the path, and fit the transform and the corner pin that approximate each frame's warp."""
-        if self._placement is None:
-            self._placement = fit_placement(self.solve(), self.progress)
-        return self._placement
+    def _add_path_notes(self, notes: tuple[str, ...]) -> None:
+        """Take over a solution's notes, which include the earlier ones. A second path adds only new kinds."""
+        if self._paths:
+            known = {getattr(note, "kind", note) for note in self.notes}
+            notes = (*self.notes, *(note for note in notes if getattr(note, "kind", note) not in known))
+        self.notes = notes
+
+    def fit_placement(self, fit: Fit = "corner pin") -> Placement:
+        """Solve the path for a kind of format, and fit the transform and the corner pin to each frame's warp."""
+        config = self._config_for(fit)
+        if config not in self._placements:
+            self._placements[config] = fit_placement(self.solve(fit), self.progress)
+        return self._placements[config]
 
     def fit_trajectory(self) -> Trajectory:
         """Analyse and synchronise, and fit the 3-D pose of the input camera in each frame."""

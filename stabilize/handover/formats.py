@@ -6,7 +6,6 @@ from collections.abc import Callable, Iterable, Sequence
 from dataclasses import dataclass
 from functools import partial
 from pathlib import Path
-from typing import Literal
 
 from stabilize.errors import UsageError, file_errors
 from stabilize.files import check_distinct, check_target, write_bytes
@@ -16,6 +15,7 @@ from stabilize.gyro.locations import SIDE_FILES
 from stabilize.handover import mlt, otio, stmap, tables, tracking, trf, tum, vidstab
 from stabilize.handover.footage import Footage
 from stabilize.handover.gyroflow import gyroflow_files
+from stabilize.handover.placement import Fit
 from stabilize.notes import handover as handover_notes
 from stabilize.notes.messages import Message, Option
 from stabilize.pipeline.rules import require_analysis
@@ -29,7 +29,7 @@ class Format:
 
     text: Callable[[Footage], str]
     """Returns the contents of the file."""
-    fit: Literal["transform", "corner pin"]
+    fit: Fit
     """The most accurate approximation of the warp that the format supports."""
     use: str
     """Tells the user how to open or apply the file."""
@@ -42,12 +42,15 @@ FORMATS = {
     ".jsx": Format(tracking.after_effects_script, "corner pin", "After Effects: File > Scripts > Run Script File"),
     ".py": Format(tracking.blender_script, "transform", "run it in Blender's text editor"),
     ".mlt": Format(
-        mlt.mlt_document, "transform", "add it as a clip to a Shotcut (File > Open MLT XML As Clip) or Kdenlive project"
+        mlt.mlt_document,
+        "corner pin",
+        "add it as a clip to a Shotcut (File > Open MLT XML As Clip) or Kdenlive project",
     ),
     ".otio": Format(otio.otio_timeline, "transform", "import it as an OpenTimelineIO timeline"),
     ".trf": Format(vidstab.corrections, "transform", f"FFmpeg: vidstabtransform=input=FILE:{trf.FILTER_OPTIONS}"),
 }
 LOCAL_MOTIONS = {"text": trf.motions_text, "binary": trf.motions_binary}
+NOTED_ZOOM = 1.01  # A smaller zoom that hides empty edges is not worth solving again.
 GYROFLOW = (".gcsv", ".gyroflow")
 SUFFIXES = (*FORMATS, ".json", *stmap.ENCODERS, *GYROFLOW, ".tum")
 
@@ -182,13 +185,17 @@ def _write_target(footage: Footage, target: Path, request: ExportRequest) -> Exp
         _write(target, LOCAL_MOTIONS[request.trf](vidstab.local_motions(footage)), request)
         return ExportResult(str(target), 1, "FFmpeg: vidstabtransform=input=FILE, which does its own smoothing")
     json_format = Format(partial(tables.json_table, folder=target.parent), "corner pin", TABLE_USE)
-    text_format, placement = json_format if suffix == ".json" else FORMATS[suffix], footage.fit_placement()
+    text_format = json_format if suffix == ".json" else FORMATS[suffix]
+    fit, use = text_format.fit, text_format.use
+    placement = footage.fit_placement(fit)
     _write(target, text_format.text(footage).encode(), request)
-    error_px = placement.transform_error_px if text_format.fit == "transform" else placement.pin_error_px
-    use = (
-        f"{text_format.use} of {float(mlt.project_rate(footage.rate)):.5g} fps" if suffix == ".mlt" else text_format.use
-    )
-    return ExportResult(str(target), 1, use, text_format.fit, error_px)
+    if placement.added_zoom[fit] >= NOTED_ZOOM:
+        is_filled = footage.solve(fit).border != "crop"
+        footage.notes += (handover_notes.zoomed_to_fit(target.name, placement.added_zoom[fit], is_filled=is_filled),)
+    if suffix == ".mlt":
+        use += f" of {float(mlt.project_rate(footage.rate)):.5g} fps"
+        use += "; melt needs the frei0r plug-ins" if mlt.needs_corner_pin(placement) else ""
+    return ExportResult(str(target), 1, use, fit, placement.error_px[fit])
 
 
 def _write_stmaps(footage: Footage, pattern: Path, request: ExportRequest) -> ExportResult:

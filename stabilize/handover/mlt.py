@@ -1,17 +1,23 @@
-"""MLT XML for Shotcut, Kdenlive and melt: the video as one clip, with a keyframed transform.
+"""MLT XML for Shotcut, Kdenlive and melt: the video as one clip, with a keyframed corner pin.
 
-The transform is MLT's `affine` filter, with the properties of Shotcut's "Size, Position & Rotate". Unlike `qtblend`, it
-renders without a display.
+The corner pin is frei0r's `c0rners`, which both editors offer as a filter. FFmpeg's `perspective` cannot replace it:
+MLT cannot animate its corners, its frame counter ignores trimming and seeking, and one filter per frame keeps 17 MB
+for each frame of 1080p.
 
-MLT parses all keyframes of a filter again for every frame, in a time that grows with the square of their number. The
-keyframes are therefore divided among consecutive filters. These are attached to one producer, so the clip has no cuts
-and its audio is decoded without interruption.
+`c0rners` keeps the size of the frame, so MLT's `affine` filter fits the frame to an output of another size. If the warp
+is a similarity, that filter alone holds it, with the properties of Shotcut's "Size, Position & Rotate". Unlike
+`qtblend`, it renders without a display.
+
+The time that MLT takes to parse keyframes grows with the square of their number, and for `affine` it parses them again
+for every frame. They are therefore divided among consecutive filters. These are attached to one producer, so the clip
+has no cuts and its audio is decoded without interruption.
 """
 
 from __future__ import annotations
 
 import re
 from collections.abc import Iterable, Mapping
+from dataclasses import replace
 from fractions import Fraction
 from pathlib import Path
 from xml.etree import ElementTree
@@ -22,7 +28,8 @@ import numpy as np
 from stabilize.core import Int
 from stabilize.errors import UsageError
 from stabilize.handover.footage import Footage
-from stabilize.handover.placement import Placement
+from stabilize.handover.maps import Size
+from stabilize.handover.placement import CORNERS, Placement, outermost_pixels, project
 
 NOT_IN_XML = re.compile("[\x00-\x1f\ud800-\udfff\ufffe\uffff]")  # surrogates stand for bytes that are not UTF-8
 COLOUR_SPACES = {1: 709, 5: 601, 6: 601}  # by AVColorSpace
@@ -32,8 +39,15 @@ STANDARD_RATES = (
     *(Fraction(1000 * rate, 1001) for rate in (24, 30, 60, 120, 240)),
 )
 RATE_TOLERANCE = 0.05  # largest relative difference at which a standard rate replaces the measured average
-KEYFRAMES_PER_FILTER = 300  # fewer would need more filters, and MLT checks the range of every filter for every frame
-FILTER = {
+AFFINE_KEYFRAMES = 300  # per filter; fewer would need more filters, and MLT checks the range of each for every frame
+PIN_KEYFRAMES = 3000  # per filter, each of which keeps a map of 9 bytes per pixel
+PIN_GAIN_MIN_PX = 0.005  # A corner pin that is no nearer to the warp than the transform, by this much, is left out.
+PIN_OVERLAP_PX = 0.05  # `c0rners` blackens the pixels exactly on its outline, so that is moved outwards.
+PIN_CORNERS = [0, 1, 3, 2]  # `c0rners` goes clockwise
+# By their numbers, the parameters are: enable stretch, interpolator, and transparent background. The sharper
+# interpolators than this bicubic one darken the frame's outermost pixels.
+PIN_FILTER = {"mlt_service": "frei0r.c0rners", "8": 1, "11": 0.35, "12": 0}
+AFFINE_FILTER = {
     "mlt_service": "affine",
     "shotcut:filter": "affineSizePosition",
     "background": "color:#00000000",
@@ -62,13 +76,18 @@ def mlt_document(footage: Footage) -> str:
     SubElement(root, "profile", _profile(footage, rate))
     producer = SubElement(root, "producer", id="producer0")
     _add_properties(producer, {"resource": footage.info.path, "mlt_service": "avformat"})
-    _add_filters(producer, in_point, _animated_properties(footage.fit_placement(), path_frames))
+    _add_placement(producer, in_point, footage.fit_placement(), path_frames)
     # melt ignores the in point of a bare producer. Shotcut recognises its playlist by this name. Do not hide the
     # filters in a tractor: Shotcut 22.12 loses a tractor's content when it saves the project.
     playlist = SubElement(root, "playlist", id="main_bin")
     SubElement(playlist, "entry", _frame_range(in_point, len(path_frames)), producer="producer0")
     ElementTree.indent(root)
     return f'<?xml version="1.0" encoding="utf-8"?>\n{ElementTree.tostring(root, "unicode")}\n'
+
+
+def needs_corner_pin(placement: Placement) -> bool:
+    """Return whether the warp is more than a similarity, so that the document needs frei0r."""
+    return abs(placement.error_px["transform"] - placement.error_px["corner pin"]) > PIN_GAIN_MIN_PX
 
 
 def project_rate(average: Fraction) -> Fraction:
@@ -109,7 +128,46 @@ def _profile(footage: Footage, rate: Fraction) -> dict[str, str]:
     return {name: str(value) for name, value in values.items()}
 
 
-def _animated_properties(placement: Placement, path_frames: Int) -> dict[str, list[str]]:
+def _add_placement(producer: Element, in_point: int, placement: Placement, path_frames: Int) -> None:
+    """Attach the filters that warp each frame from `in_point` on."""
+    if not needs_corner_pin(placement):
+        _add_filters(producer, in_point, AFFINE_FILTER, _affine_values(placement, path_frames), AFFINE_KEYFRAMES)
+        return
+    # The corner pin works on the larger of the input and the output, with the other one in its middle.
+    is_expanded = bool(np.greater(placement.output_size, placement.input_size).any())
+    centred = replace(placement, transform=np.array([[1, 0j]]))
+    centring = {name: values[0] for name, values in _affine_values(centred, np.zeros(1, np.int64)).items()}
+    if is_expanded:
+        _add_filter(producer, AFFINE_FILTER | centring, in_point, len(path_frames))
+    pin_values = _pin_values(placement, path_frames, placement.output_size if is_expanded else placement.input_size)
+    _add_filters(producer, in_point, PIN_FILTER, pin_values, PIN_KEYFRAMES)
+    if placement.output_size != placement.input_size and not is_expanded:
+        _add_filter(producer, AFFINE_FILTER | centring, in_point, len(path_frames))
+
+
+def _pin_values(placement: Placement, path_frames: Int, canvas: Size) -> dict[str, list[str]]:
+    """Return the per-frame parameters of `c0rners`, by their numbers, for an image of the size `canvas`.
+
+    It maps the centres of the corner pixels, and interpolates bilinearly between them. Its stretch is a projective map
+    along each axis, which makes that a homography up to the product of the two perspective coefficients.
+    """
+    H_output_input = placement.H_output_input[path_frames]
+    in_input = 0.5 + (outermost_pixels(canvas) - 0.5) * canvas / placement.input_size
+    canvas_px = (project(H_output_input, in_input) - 0.5) * placement.output_size + (np.array(canvas) - 1) / 2
+    canvas_px += (2 * CORNERS - 1) * PIN_OVERLAP_PX
+    corners = (canvas_px / canvas + 1) / 3  # The parameters span three times the frame.
+
+    depth = H_output_input[:, 2, :2] @ in_input.T + H_output_input[:, 2, 2:]
+    upper_left, upper_right, lower_left, lower_right = np.log(np.abs(depth)).T
+    log_ratio_x = (upper_left + lower_left - upper_right - lower_right) / 2
+    log_ratio_y = (upper_left + upper_right - lower_left - lower_right) / 2
+    columns = dict(enumerate(corners[:, PIN_CORNERS].reshape(-1, 8).T))
+    for number, log_ratio in ((9, log_ratio_x), (10, log_ratio_y)):
+        columns[number] = 0.5 + np.sign(log_ratio) * np.expm1(np.abs(log_ratio)) / 8
+    return {str(number): [f"{value:.7f}" for value in values] for number, values in columns.items()}
+
+
+def _affine_values(placement: Placement, path_frames: Int) -> dict[str, list[str]]:
     """Return per-frame property values: the rectangle that the frame is scaled to, and its rotation."""
     aspect, output_size = placement.pixel_aspect, _profile_size(placement)
     scale, angle_rad = placement.scale[path_frames], np.radians(placement.rotation_deg[path_frames])
@@ -122,17 +180,24 @@ def _animated_properties(placement: Placement, path_frames: Int) -> dict[str, li
     # Percentages stay valid in a project of another resolution. The fifth is the opacity.
     percentages = 100 * np.hstack([rect_corner / output_size, rect_size / output_size])
     animations = {"rect": ["".join(f"{value:.4f}% " for value in row) + "100%" for row in percentages]}
-    return animations | {name: [f"{value:.5f}" for value in np.degrees(values)] for name, values in angles_rad.items()}
+    animations |= {name: [f"{value:.5f}" for value in np.degrees(values)] for name, values in angles_rad.items()}
+    return {f"transition.{name}": values for name, values in animations.items()}
 
 
-def _add_filters(producer: Element, in_point: int, animations: Mapping[str, list[str]]) -> None:
-    """Attach consecutive filters that together have one keyframe for each frame from `in_point` on."""
-    frame_count = len(animations["rect"])
-    for number, start in enumerate(range(0, frame_count, KEYFRAMES_PER_FILTER)):
-        stop = min(start + KEYFRAMES_PER_FILTER, frame_count)
-        keyframes = {f"transition.{name}": _keyframes(values[start:stop]) for name, values in animations.items()}
-        element = SubElement(producer, "filter", _frame_range(in_point + start, stop - start), id=f"filter{number}")
-        _add_properties(element, FILTER | keyframes)
+def _add_filters(
+    producer: Element, in_point: int, constants: Mapping[str, object], animations: Mapping[str, list[str]], length: int
+) -> None:
+    """Attach consecutive filters of `length` frames that together have one keyframe per frame from `in_point` on."""
+    frame_count = max(map(len, animations.values()))
+    for start in range(0, frame_count, length):
+        stop = min(start + length, frame_count)
+        keyframes = {name: _keyframes(values[start:stop]) for name, values in animations.items()}
+        _add_filter(producer, {**constants, **keyframes}, in_point + start, stop - start)
+
+
+def _add_filter(producer: Element, properties: Mapping[str, object], first: int, count: int) -> None:
+    name = f"filter{len(producer.findall('filter'))}"
+    _add_properties(SubElement(producer, "filter", _frame_range(first, count), id=name), properties)
 
 
 def _frame_range(first: int, count: int) -> dict[str, str]:

@@ -41,7 +41,7 @@ def otio_timeline(footage: Footage) -> str:
     """Return the text of an .otio file, with a video track and, if the input has audio, an audio track."""
     from opentimelineio import core, opentime, schema
 
-    info, path, rate = footage.info, footage.solve(), float(footage.rate)
+    info, path, rate = footage.info, footage.solve("transform"), float(footage.rate)
     name, start, skipped = clean(info.path.name), _first_timecode(info), footage.skipped_frames(path.timeline)
 
     def time_range(first: int, count: int) -> Any:
@@ -55,9 +55,8 @@ def otio_timeline(footage: Footage) -> str:
             media = schema.ExternalReference(str(info.path), time_range(0, skipped + len(path.timeline)))
             clip = schema.Clip(name, media, time_range(skipped + shot.start, shot.stop - shot.start))
             if kind == "Video":
-                clip.effects.append(
-                    schema.Effect("stabilize", "Resolve Effect", _effect_metadata(footage.fit_placement(), shot))
-                )
+                metadata = _effect_metadata(footage.fit_placement("transform"), shot)
+                clip.effects.append(schema.Effect("stabilize", "Resolve Effect", metadata))
             track.append(clip)
         timeline.tracks.append(track)
     return str(core.serialize_json_to_string(timeline, indent=1))

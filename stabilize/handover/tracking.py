@@ -41,13 +41,14 @@ def after_effects_script(footage: Footage) -> str:
 def blender_script(footage: Footage) -> str:
     """Return a Blender script that creates a scene with the stabilised video in its sequencer.
 
-    The script also adds a movie clip with a track on each corner of the crop. Blender's y axis points up.
+    The script also adds a movie clip with a track on each corner of the crop, for a corner pin in the compositor.
+    Blender's y axis points up.
     """
-    placement = footage.fit_placement()
+    placement = footage.fit_placement("transform")
     x, y = placement.shift_px.T
     keyframes = {"offset_x": x, "offset_y": -y, "rotation": -np.radians(placement.rotation_deg)}
     keyframes |= {"scale_x": placement.scale, "scale_y": placement.scale}
-    tracks = (0, 1) + placement.crop_px.transpose(1, 0, 2) / placement.input_size * (1, -1)
+    tracks = (0, 1) + footage.fit_placement().crop_px.transpose(1, 0, 2) / placement.input_size * (1, -1)
     data = video_properties(footage) | {
         "first": 1 + footage.skipped_frames(footage.solve().timeline),
         "frames": len(x),

@@ -46,7 +46,7 @@ NO_FIELDS = np.zeros((0, 4), np.int64)
 
 def corrections(footage: Footage) -> str:
     """Return the path as the text of a transform file. Raises UsageError if the path changes the frame size."""
-    placement = footage.fit_placement()
+    placement = footage.fit_placement("transform")
     if placement.output_size != placement.input_size:
         raise UsageError(
             Message(
@@ -57,7 +57,7 @@ def corrections(footage: Footage) -> str:
             )
         )
     transforms = np.column_stack([placement.transform[:, 0], placement.shift_px @ (1, 1j)]).astype(np.complex128)
-    skipped_identities = np.tile((1, 0j), (footage.skipped_frames(footage.solve().timeline), 1))
+    skipped_identities = np.tile((1, 0j), (footage.skipped_frames(footage.solve("transform").timeline), 1))
     return trf.corrections_text(np.concatenate([skipped_identities, inverse(transforms)]), placement.input_size)
 
 

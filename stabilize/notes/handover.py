@@ -21,6 +21,16 @@ def variable_frame_rate() -> Note:
     return Note("export_variable_rate", "warning", text, remedy="convert it to a constant frame rate first")
 
 
+def zoomed_to_fit(name: str, zoom: float, *, is_filled: bool) -> Note:
+    cause = "a filled border" if is_filled else "this path's warp"
+    text = f"{name} cannot hold {cause}, so it zooms in by up to {100 * (zoom - 1):.0f} % more to avoid empty edges"
+    remedy = Message("solve the path with the default solver and ", Option("--model", "similarity"))
+    if is_filled:
+        crop, black = Option("--border", "crop"), Option("--border", "black")
+        remedy = Message("solve the path with ", crop, ", or with ", black, " to fill the edges yourself")
+    return Note("export_zoomed", "warning", text, remedy=remedy)
+
+
 def short_edit(frames: int, path_frames: int) -> Note:
     text = f"the edit has only {frames} of the path's {path_frames} frames; they were assumed to be the first ones"
     return Note("short_edit", "warning", text)

@@ -21,6 +21,9 @@ FRAMES, SIZE = 24, (320, 180)
 RIGID = ("--set", "fuse.wobble_limit=0")  # the warp is a similarity then, which every format can hold
 KINDS = {  # display rotation, and options of `solve`
     "mesh": (0, ()),
+    "tight": (0, ("--max-crop", "0.03")),  # the window touches the frame's edge
+    "vertical": (0, ("--aspect", "9:16")),
+    "mirrored": (0, ("--border", "mirror")),
     "rigid": (0, RIGID),
     "turned": (90, RIGID),
     "square": (270, (*RIGID, "--aspect", "1:1")),
@@ -72,6 +75,16 @@ def luma(video: Path) -> np.ndarray:
         return np.array(
             [np.rot90(one.to_ndarray(format="yuv420p")[: one.height], one.rotation // 90) for one in frames]
         )
+
+
+def melt(project: Path, *options: object) -> np.ndarray:
+    """The luma of an MLT document, rendered by MLT."""
+    if "frei0r" in project.read_text() and "frei0r.c0rners" not in program("melt", "-query", "filters"):
+        pytest.skip("needs melt with the frei0r plug-ins")
+    video = project.with_suffix(".mkv")
+    encoding = "vcodec=ffv1", "pix_fmt=yuv420p", "an=1"
+    program("melt", "-quiet", project, *options, "-consumer", f"avformat:{video}", *encoding)
+    return luma(video)
 
 
 def distance_px(pictures: Iterable[np.ndarray], others: Iterable[np.ndarray]) -> float:

@@ -32,6 +32,7 @@ from tests.stabilize.handover.conftest import (
     distance_px,
     exit_code,
     luma,
+    melt,
     program,
     stabilize,
 )
@@ -206,13 +207,6 @@ numpy.save("stmap", numpy.reshape(image.pixels[:], (image.size[1], -1, 4)))
     assert found_px < 0.15
     corners = np.load(tmp_path / "stmap.npy")[[-1, -1, 0, 0], [0, -1, 0, -1], :2]  # half a pixel inside the tracks
     assert np.abs((np.load(tmp_path / "tracks.npy")[:, 8] - corners) * case.filmed.shape[:0:-1]).max() < 0.55
-
-
-def melt(project: Path) -> np.ndarray:
-    """The luma of an MLT document, rendered by MLT."""
-    video = project.with_suffix(".mkv")
-    program("melt", "-quiet", project, "-consumer", f"avformat:{video}", "vcodec=ffv1", "pix_fmt=yuv420p", "an=1")
-    return luma(video)
 
 
 @pytest.mark.slow
