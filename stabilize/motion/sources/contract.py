@@ -26,7 +26,10 @@ class Needs:
     long_side_px: int | None = None
     """Long side of the analysed images in pixels; None uses the value in the settings."""
     batch: int = 1
-    """Number of frame pairs per call. The last batch of a video may be smaller."""
+    """Number of consecutive frame pairs per call. The first and the last batch of a video may be smaller.
+
+    Dense flow gives the same motion at any batch size. `PointMatches` of a batch start from new corners in each frame.
+    """
 
 
 @dataclass(frozen=True, slots=True)

@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
+from itertools import pairwise
 from pathlib import Path
 
 import cv2
@@ -14,7 +15,9 @@ from stabilize.motion.sources.contract import DenseField, Follow, MotionSource, 
 from stabilize.nets.devices import device_of, require_torch
 from stabilize.settings import Device
 
-BothWays = Callable[[UInt8, UInt8], tuple[Float32, Float32]]
+BothWays = Callable[[Sequence[UInt8]], Sequence[tuple[Float32, Float32]]]
+"""Maps frames to the forward and the backward flow of each consecutive pair."""
+BATCH_PAIRS = 16  # with so many in a call, a GPU no longer waits for Python
 GREYSCALE_NETWORKS = ("pwc-small", "multigrid")  # the others were trained on colour images
 
 
@@ -45,9 +48,9 @@ def network(name: str, reduction: int = 1, *, downloads: bool = True) -> MotionS
 
         for part in parts_of(name):
             provide_weights(part)
-        return _follower(FlowEstimator(name, device), reduction)
+        return _follower(FlowEstimator(name, device).along, reduction)
 
-    return MotionSource(open_on, Needs("gray" if name in GREYSCALE_NETWORKS else "rgb"), check)
+    return MotionSource(open_on, Needs("gray" if name in GREYSCALE_NETWORKS else "rgb", batch=BATCH_PAIRS), check)
 
 
 def checkpoint_network(file: Path) -> MotionSource:
@@ -64,9 +67,9 @@ def checkpoint_network(file: Path) -> MotionSource:
         from stabilize.nets.network_file import load_network_file
 
         _, loaded = load_network_file(file, NETWORKS)
-        return _follower(FlowEstimator(loaded, device))
+        return _follower(FlowEstimator(loaded, device).along)
 
-    return MotionSource(open_on, check=check)
+    return MotionSource(open_on, Needs(batch=BATCH_PAIRS), check)
 
 
 def exported_network(file: Path) -> MotionSource:
@@ -75,20 +78,25 @@ def exported_network(file: Path) -> MotionSource:
     def open_on(_: Device) -> Follow:
         from stabilize.nets.onnx_runtime import ExportedFlow
 
-        return _follower(ExportedFlow(file))
+        flow = ExportedFlow(file)
+        return _follower(lambda frames: [flow(*pair) for pair in pairwise(frames)])
 
     return MotionSource(open_on)
 
 
 def _follower(estimator: BothWays, reduction: int = 1) -> Follow:
-    return lambda pairs: [_field(estimator, pair, reduction) for pair in pairs]
+    def follow(pairs: Sequence[PicturePair]) -> list[DenseField]:
+        pictures = pairs[0].prev, *(pair.next for pair in pairs)
+        # Live video and the fallback of "auto" have only greyscale frames.
+        images = (picture.gray if picture.rgb is None else picture.rgb for picture in pictures)
+        flows = estimator([_reduced(image, reduction) for image in images])
+        return [_field(*both, pair, reduction) for both, pair in zip(flows, pairs, strict=True)]
+
+    return follow
 
 
-def _field(estimator: BothWays, pair: PicturePair, reduction: int) -> DenseField:
+def _field(there: Float32, back: Float32, pair: PicturePair, reduction: int) -> DenseField:
     """Return the flow, with a confidence of 1 where it passes the forward-backward check."""
-    # Live video and the fallback of "auto" have only greyscale frames.
-    images = (picture.gray if picture.rgb is None else picture.rgb for picture in (pair.prev, pair.next))
-    there, back = estimator(*(_reduced(image, reduction) for image in images))
     error = forward_backward_error(there, back)
     return DenseField(there * reduction, (error < pair.parameters.tracking.forward_backward_max_px).astype(np.float32))
 

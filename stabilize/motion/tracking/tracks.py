@@ -47,8 +47,7 @@ class Tracker:
         self._on_flow = on_flow
         self._match_pairs = source.open(device)
         self._parameters = parameters
-        # A source that takes batches needs all points in advance, so it starts from new corners in every frame.
-        self._continues_tracks = source.needs.batch == 1
+        self._takes_batches = source.needs.batch > 1
         fallbacks, _ = available_sources(source.further, device)
         # Each is opened on first use, because one may load a network.
         self._fallback_openers = [cache(partial(fallback.open, device)) for fallback in fallbacks]
@@ -65,15 +64,18 @@ class Tracker:
         make_pair = partial(PicturePair, parameters=self._parameters, expected_shift=(expected.real, expected.imag))
         pairs = [make_pair(first.picture, second.picture, first.corners.points) for first, second in pairwise(chain)]
         flows = self._match_pairs(pairs) if pairs else []
-        for index, (pair, flow) in enumerate(zip(pairs, flows, strict=True)):
+        # The points of a batch were chosen in advance, so its tracks can continue only along dense flow.
+        continues_tracks = not self._takes_batches or all(isinstance(flow, DenseField) for flow in flows)
+        for index, (asked, flow) in enumerate(zip(pairs, flows, strict=True)):
             previous, view = chain[index : index + 2]
+            pair = replace(asked, points=previous.corners.points) if index else asked
             matches, used_flow = self._best_matches(flow, pair, previous.corners)
             matches = discount_frozen_noise(matches, previous.corners, previous.picture, self._parameters)
             if self._on_flow is not None:
                 dense = used_flow if isinstance(used_flow, DenseField) else None
                 self._on_flow(TrackedPoints(previous.pts, previous.corners, matches), dense)
             corners = view.corners
-            if self._continues_tracks and not (restarts and restarts(previous.pts, view.pts)):
+            if continues_tracks and not (restarts and restarts(previous.pts, view.pts)):
                 corners = continue_tracks(previous.corners, matches, corners, self._parameters)
                 shift = complex(*(matches.weight @ (matches.points - pair.points) / (matches.weight.sum() + 1)))
                 self._recent_shift += (shift - self._recent_shift) / self._parameters.rivals.recent_pairs

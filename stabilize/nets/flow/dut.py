@@ -23,16 +23,16 @@ INLIER_PX = 3.0
 
 @dataclass(frozen=True)
 class Encoded:
-    """The features and keypoints of one image."""
+    """The features and keypoints of a batch of images."""
 
     features: list[Tensor]
     """PWC-Net's feature pyramid."""
     points: Tensor
-    """(k, 2) keypoints, in px."""
+    """(b, k, 2) keypoints, in px."""
 
 
 class DutFlow(nn.Module):
-    """DUT's three networks as a `FlowNetwork`, with a batch size of 1."""
+    """DUT's three networks as a `FlowNetwork`."""
 
     multiple = 64
     scaled = True
@@ -42,20 +42,24 @@ class DutFlow(nn.Module):
         self.keypoints, self.propagation, self.pwc = keypoints(points), propagation(spreading), pwc(flow)
 
     def encode(self, picture: Tensor) -> Encoded:
-        """Encode an RGB image (1, 3, h, w), from 0 to 255."""
-        gray = rgb_to_grayscale(picture) / 255
-        best = select_peaks(self.keypoints(gray)).flatten().topk(POINTS).indices
+        """Encode RGB images (b, 3, h, w), from 0 to 255."""
+        grays = (rgb_to_grayscale(picture) / 255).split(1)
+        best = torch.stack([select_peaks(self.keypoints(gray)).flatten().topk(POINTS).indices for gray in grays])
         width = picture.shape[3]
-        return Encoded(self.pwc.encode(picture), torch.stack([best % width, best // width], dim=1).to(picture))
+        return Encoded(self.pwc.encode(picture), torch.stack([best % width, best // width], dim=2).to(picture))
 
     def flow(self, first: Encoded, second: Encoded) -> Tensor:
-        """Return the flow (1, 2, h, w) in px; NaN if no homography fits the keypoints."""
+        """Return the flow (b, 2, h, w) in px; NaN where no homography fits the keypoints."""
         dense = self.pwc.flow(first.features, second.features)
-        moved = read(dense, first.points[None, None])[0, :, 0].T
-        before, after = (np.asarray(points.cpu()) for points in (first.points, first.points + moved))
+        return torch.cat([self._mesh_flow(*one) for one in zip(dense.split(1), first.points, strict=True)])
+
+    def _mesh_flow(self, dense: Tensor, points: Tensor) -> Tensor:
+        """Spread the flow (1, 2, h, w) at the keypoints (k, 2) of one image over its mesh."""
+        moved = read(dense, points[None, None])[0, :, 0].T
+        before, after = (np.asarray(positions.cpu()) for positions in (points, points + moved))
         H, _ = cv2.findHomography(before, after, cv2.RANSAC, INLIER_PX)
         if H is None:
             return torch.full_like(dense, torch.nan)
         size = dense.shape[2], dense.shape[3]
-        vertices = mesh_motion(self.propagation, first.points, moved, dense.new_tensor(H.tolist()), size)
+        vertices = mesh_motion(self.propagation, points, moved, dense.new_tensor(H.tolist()), size)
         return read(vertices[None], pixel_grid(dense).permute(0, 2, 3, 1) / CELL_PX, outside="border")

@@ -2,8 +2,10 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
+from dataclasses import fields, is_dataclass, replace
 from functools import partial
+from itertools import batched
 from typing import Any, Protocol, Self
 
 import numpy as np
@@ -12,6 +14,7 @@ from torch import Tensor
 from torch.nn import functional
 
 from stabilize.core import Float32, UInt8
+from stabilize.nets.cost import allowed_bytes, memory_of
 from stabilize.nets.devices import device_lock, device_of
 from stabilize.nets.flow.ca_udhn import ca_udhn
 from stabilize.nets.flow.dut import DutFlow
@@ -39,7 +42,10 @@ class FlowNetwork(Protocol):
         """Move the network to a device."""
 
     def encode(self, picture: Tensor) -> Any:
-        """Compute the reusable features of RGB images (b, 3, h, w), from 0 to 255."""
+        """Compute the reusable features of RGB images (b, 3, h, w), from 0 to 255.
+
+        They are tensors whose first dimension is b, in any nesting of lists, tuples and dataclasses.
+        """
 
     def flow(self, first: Any, second: Any) -> Tensor:
         """Return the flow (b, 2, h, w), in px, between encoded images."""
@@ -79,27 +85,51 @@ class FlowEstimator:
         with device_lock(self._device):
             self._network = (flow_network(name) if isinstance(name, str) else name).to(self._device)
         self._last: tuple[UInt8, Any] | None = None
+        self._pair_bytes: dict[tuple[int, ...], float] = {}  # the memory that one pair takes, by the frames' shape
 
     def __call__(self, first: UInt8, second: UInt8) -> tuple[Float32, Float32]:
         """Return the forward and backward flow (h, w, 2), in px, of gray (h, w) or RGB (h, w, 3) frames."""
-        with device_lock(self._device), torch.inference_mode():
-            a = self._last[1] if self._last is not None and self._last[0] is first else self._encoded(first)
-            b = self._encoded(second)
-            self._last = second, b
-            there, back = (self._fitted(self._network.flow(*pair), first) for pair in ((a, b), (b, a)))
-            return _array(there), _array(back)
+        return self.along([first, second])[0]
 
-    def _encoded(self, picture: UInt8) -> Any:
-        colours = np.atleast_3d(picture)
-        pixels = torch.from_numpy(colours.copy()).to(self._device).permute(2, 0, 1)[None].float().expand(-1, 3, -1, -1)
-        below, right = (padded_side(side, self._network.multiple) for side in picture.shape[:2])
+    def along(self, frames: Sequence[UInt8]) -> list[tuple[Float32, Float32]]:
+        """Return both flows of each pair of consecutive frames. A GPU computes many pairs at once."""
+        flows, previous = [], frames[0]
+        with device_lock(self._device), torch.inference_mode():
+            for batch in batched(frames[1:], self._pairs_per_call(frames), strict=False):
+                flows += self._flows(previous, batch)
+                previous = batch[-1]
+        return flows
+
+    def _pairs_per_call(self, frames: Sequence[UInt8]) -> int:
+        """A GPU waits for Python unless a call has several pairs. On a CPU, they would only take more memory."""
+        if self._device.type != "cuda" or len(frames) == 2:
+            return 1
+        shape = frames[0].shape
+        if shape not in self._pair_bytes:
+            self._pair_bytes[shape] = memory_of(lambda: self._flows(frames[0], frames[1:2]))
+        return max(1, int(allowed_bytes(self._device) / self._pair_bytes[shape]))
+
+    def _flows(self, previous: UInt8, frames: Sequence[UInt8]) -> list[tuple[Float32, Float32]]:
+        """Return both flows between each frame and the one before it, with one batch for each direction."""
+        start = self._last[1] if self._last is not None and self._last[0] is previous else self._encoded([previous])
+        later = self._encoded(frames)
+        earlier = _map_tensors(lambda first, rest: torch.cat([first, rest[:-1]]), start, later)
+        self._last = frames[-1], _map_tensors(lambda batch: batch[-1:], later)
+        there = self._fitted(self._network.flow(earlier, later), previous)
+        back = self._fitted(self._network.flow(later, earlier), previous)
+        return list(zip(_arrays(there), _arrays(back), strict=True))
+
+    def _encoded(self, frames: Sequence[UInt8]) -> Any:
+        stacked = torch.from_numpy(np.stack([np.atleast_3d(frame) for frame in frames]))
+        pixels = stacked.to(self._device).permute(0, 3, 1, 2).float().expand(-1, 3, -1, -1)
+        height, width = pixels.shape[2:]
+        below, right = (padded_side(side, self._network.multiple) for side in (height, width))
         if self._network.scaled:
             return self._network.encode(_resized(pixels, (below, right)))
-        padding = (0, right - picture.shape[1], 0, below - picture.shape[0])
-        return self._network.encode(functional.pad(pixels, padding, mode="replicate"))
+        return self._network.encode(functional.pad(pixels, (0, right - width, 0, below - height), mode="replicate"))
 
     def _fitted(self, flow: Tensor, picture: UInt8) -> Tensor:
-        """Crop or resize a flow (1, 2, h, w) from the network's input size to the frame's size."""
+        """Crop or resize flows (b, 2, h, w) from the network's input size to the frame's size."""
         height, width = picture.shape[:2]
         if not self._network.scaled:
             return flow[..., :height, :width]
@@ -111,5 +141,19 @@ def _resized(values: Tensor, size: tuple[int, int]) -> Tensor:
     return functional.interpolate(values, size, mode="bilinear", align_corners=False, antialias=True)
 
 
-def _array(flow: Tensor) -> Float32:
-    return np.ascontiguousarray(flow[0].permute(1, 2, 0).cpu().numpy())
+def _arrays(flows: Tensor) -> Float32:
+    """Return flows (b, 2, h, w) as (b, h, w, 2) in main memory. The device reorders them, which is faster."""
+    return flows.permute(0, 2, 3, 1).contiguous().cpu().numpy()
+
+
+def _map_tensors(function: Callable[..., Tensor], *encoded: Any) -> Any:
+    """Apply a function to the corresponding tensors of results of `FlowNetwork.encode`, and keep their structure."""
+    first = encoded[0]
+    if isinstance(first, Tensor):
+        return function(*encoded)
+    if isinstance(first, list | tuple):
+        return type(first)(_map_tensors(function, *parts) for parts in zip(*encoded, strict=True))
+    if is_dataclass(first) and not isinstance(first, type):
+        parts = {field.name: [getattr(one, field.name) for one in encoded] for field in fields(first)}
+        return replace(first, **{name: _map_tensors(function, *values) for name, values in parts.items()})
+    return first

@@ -17,7 +17,7 @@ from stabilize.nets.weights.state_dict import State, load_weights
 LEVELS = 4  # of the correlation pyramid
 ITERATIONS = 12
 REDUCTION = 8  # stride of the encoders
-BLOCK_VALUES = 1 << 26  # correlations held at once (256 MB): larger images are recomputed in blocks at each lookup
+BLOCK_VALUES = 1 << 26  # correlations held per pair (256 MB): larger images are recomputed in blocks at each lookup
 
 
 @dataclass(frozen=True, slots=True)
@@ -124,7 +124,7 @@ def _in_blocks(pixels: Tensor) -> Sequence[Tensor]:
     """Split (b, h * w, c) into blocks. An exported graph must fit all sizes, so it has a single block."""
     if torch.onnx.is_in_onnx_export():
         return [pixels]
-    return pixels.split(max(1, BLOCK_VALUES // (pixels.shape[0] * pixels.shape[1])), dim=1)
+    return pixels.split(max(1, BLOCK_VALUES // pixels.shape[1]), dim=1)
 
 
 class ConvGru(nn.Module):

@@ -116,8 +116,8 @@ def test_other_runs_download_nothing_and_report_what_ran(mirror, clip, options):
 def test_raft_runs_in_one_command_on_colour_frames(mirror, clip, capsys, monkeypatch):
     from stabilize.nets.flow.estimator import FlowEstimator
 
-    dimensions, estimate = set(), FlowEstimator.__call__
-    monkeypatch.setattr(FlowEstimator, "__call__", lambda *args: dimensions.add(args[1].ndim) or estimate(*args))
+    dimensions, estimate = set(), FlowEstimator.along
+    monkeypatch.setattr(FlowEstimator, "along", lambda *args: dimensions.add(args[1][0].ndim) or estimate(*args))
     (mirror.folder / "raft-small.pth").write_bytes(RAFT_SMALL.read_bytes())
     assert run(["run", str(clip), "--flow", "raft-small", "--end", "0.15", "--json"]) == 0
     assert json.loads(capsys.readouterr().out)["weights"] == ["raft-small"] and dimensions == {3}
