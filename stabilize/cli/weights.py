@@ -49,12 +49,12 @@ def list_weights(
     """List the networks, and the weights that each uses or how to get them."""
     entries = [one for one in (*BUNDLED, *CHECKPOINTS) if one.network not in DEPRECATED_NETWORKS or weights.find(one)]
     if as_json:
-        known = [asdict(entry) | {"path": weights.find(entry)} for entry in entries]
+        known = [asdict(entry) | {"network": entry.used_by, "path": weights.find(entry)} for entry in entries]
         say_json({"folder": weights.folder(), "weights": known})
     elif show_all:
         say_table(str(weights.folder()), [(entry.name, _description(entry)) for entry in entries])
     else:
-        networks = sorted({entry.network for entry in entries})
+        networks = sorted({entry.used_by for entry in entries})
         say_table(str(weights.folder()), [(network, _network_state(network)) for network in networks])
         say("`stabilize weights list --all` shows every checkpoint, with its size and licence.")
 
@@ -66,7 +66,7 @@ def _network_state(network: str) -> str:
         return "bundled" if isinstance(entry.origin, Bundled) else f"installed: {entry.name}"
     if network != "people" and downloadable(network):  # no option names the person segmentation
         return "downloaded on first use"
-    entry = next(entry for entry in CHECKPOINTS if entry.network == network)
+    entry = next(entry for entry in CHECKPOINTS if entry.used_by == network)
     way = "needs a browser" if isinstance(entry.origin, Page) else "not installed"
     way = "pwc-small stands in" if network == "pwc" else way
     terms = "" if entry.commercial else "; non-commercial"
@@ -78,7 +78,7 @@ def _description(entry: Checkpoint) -> str:
     if isinstance(entry.origin, Bundled) and state == "installed":
         state = "in use" if weights.weights_for(entry.network) == entry.name else "overridden"
     size = f"{entry.size / 1e6:.1f} MB, " if entry.size is not None else ""
-    return f"{state}; for {entry.network}, {size}{_licence(entry)}"
+    return f"{state}; for {entry.used_by}, {size}{_licence(entry)}"
 
 
 def _licence(entry: Checkpoint) -> str:

@@ -238,10 +238,6 @@ def check_solver(name: SolverName) -> None:
 
         require_torch(f"the solver '{name}'")
         require_weights(NETWORKS[name])
-    if name == "dvs-compat":
-        from stabilize.nets.weights import path_of
-
-        path_of("dvs")  # the bundled weights are not for the authors' program
 
 
 def ignored_settings(config: PathConfig) -> tuple[str, ...]:
@@ -261,7 +257,7 @@ def ignored_settings(config: PathConfig) -> tuple[str, ...]:
 NETWORKS: dict[SolverName, str] = {
     "dvs": "dvs",
     "dvs-gyro": "dvs",
-    "dvs-compat": "dvs",
+    "dvs-compat": "dvs-compat",
     "dut": "dut-smoother",
     "stabnet": "stabnet",
     "xu2018": "xu2018",

@@ -151,7 +151,7 @@ class PathConfig(Settings):
                 LEAST_SQUARES: "the smoothest translation, roll and zoom within the crop limit",
                 "rotation": "smooths the 3-D camera rotation, from the gyroscope log or else from the video",
                 "online": "decides each frame with a limited --look-ahead, as in `stabilize live`",
-                "dvs": "a small network after Deep Online Fused Video Stabilization, or the published one if installed",
+                "dvs": "a small network after Deep Online Fused Video Stabilization",
                 "dvs-gyro": "the same without optical flow, from the gyroscope and OIS logs alone",
                 "dvs-compat": "the same with the published weights and the quirks of the authors' code",
                 "dut": "the trajectory smoother of DUT",

@@ -32,7 +32,7 @@ def weights_for(network: str) -> str:
     """
     candidates = _checkpoints_of(network)
     for entry in sorted(candidates, key=lambda one: not isinstance(one.origin, Trained)):
-        if find(entry) is not None:
+        if _serves(entry, network):
             return entry.name
     advice = installation_advice(candidates[0])
     variants = (entry for entry in (*CHECKPOINTS, *BUNDLED) if entry.network.startswith(f"{network}-"))
@@ -40,6 +40,15 @@ def weights_for(network: str) -> str:
         state = "bundled" if isinstance(variant.origin, Bundled) else "installed"
         advice += f"; the smaller network {variant.network} needs no download, because its weights are {state}"
     raise UsageError(f"no weights for the network {network} are installed: {advice}")
+
+
+def _serves(entry: Checkpoint, network: str) -> bool:
+    """Return whether a checkpoint is installed, and is not a published file that is reserved for another method.
+
+    Users install the weights that they have trained under the same name, and the size tells the two apart.
+    """
+    file = find(entry)
+    return file is not None and (entry.used_by == network or file.stat().st_size != entry.size)
 
 
 def has_weights(network: str) -> bool:
@@ -50,14 +59,15 @@ def has_weights(network: str) -> bool:
 def downloadable(network: str) -> list[Checkpoint]:
     """Return the checkpoints to try, in order, on a network's first use; none if it has weights already.
 
-    Only those qualify that have a free licence and a known hash. A file of its own comes before a member of an archive,
-    which is a larger download.
+    Only those qualify that have a free licence and a known hash, and are not reserved for a comparison. A file of its
+    own comes before a member of an archive, which is a larger download.
     """
     if has_weights(network) or not downloads_allowed():
         return []
     by_download: dict[str, Checkpoint] = {}  # an archive that fails for one member would fail for the others
     for entry in _checkpoints_of(network):
-        if isinstance(origin := entry.origin, Address | Package) and entry.commercial and entry.has_hash:
+        qualifies = entry.commercial and entry.has_hash and not entry.reserved_for
+        if isinstance(origin := entry.origin, Address | Package) and qualifies:
             by_download.setdefault(
                 mirror_url(entry) or (origin.url if isinstance(origin, Address) else origin.name), entry
             )
@@ -65,7 +75,7 @@ def downloadable(network: str) -> list[Checkpoint]:
 
 
 def _checkpoints_of(network: str) -> list[Checkpoint]:
-    return [entry for entry in (*CHECKPOINTS, *BUNDLED) if entry.network == network]
+    return [entry for entry in (*CHECKPOINTS, *BUNDLED) if network in (entry.network, entry.used_by)]
 
 
 def weights_name(network: str) -> str:

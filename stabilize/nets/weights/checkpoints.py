@@ -98,8 +98,10 @@ CHECKPOINTS = (
         ),
         source="https://github.com/googleinterns/deep-stabilization",
         licence="Apache-2.0",
+        size=44_562_934,
         git_blob="3dd369ef5ba134e0aff5bee8a1f9d3c835844284",
         hash_from="the authors' repository",
+        reserved_for="dvs-compat",
     ),
     Checkpoint(
         name="flownet2",
@@ -162,6 +164,8 @@ CHECKPOINTS = (
         source="https://github.com/alex04072000/FuSta",
         licence="no licence stated",
         commercial=False,
+        sha256="e9be592f2ef09398a950f03b531dc82401a8b3ba203d9d43a34f168e08cb94d1",
+        hash_from="the authors' repository",
     ),
     *(
         Checkpoint(

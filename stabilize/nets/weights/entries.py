@@ -76,6 +76,13 @@ class Checkpoint:
     hash_from: str | None = None
     pickled: bool = False
     """Whether the file may be a whole module, pickled or in TorchScript, rather than a state dict."""
+    reserved_for: str | None = None
+    """The only method that uses the published file, which would make `network` worse. It needs the `size`."""
+
+    @property
+    def used_by(self) -> str:
+        """The network or method that runs the published file."""
+        return self.reserved_for or self.network
 
     @property
     def has_hash(self) -> bool:

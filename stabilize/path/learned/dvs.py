@@ -32,6 +32,9 @@ from stabilize.runtime.progress import SolverProgress
 from stabilize.settings import PathConfig
 
 FLOW_PX = (480, 270)  # width, height
+# Outputs that are discarded at the start of a shot. From an empty memory, the published network's first one is off by
+# 3 degrees, and its second by 0.4.
+SETTLING_STEPS = 10
 NO_PUBLISHED_WEIGHTS = Message(
     "the solver 'dvs-compat' reproduces the authors' program and needs their weights: ",
     "run `stabilize weights fetch dvs`, or use ",
@@ -62,19 +65,11 @@ def solve_dvs(
     from stabilize.nets.path.dvs import Dvs, NarrowDvs, is_narrow
     from stabilize.nets.weights import load, weights_for
 
-    name = weights_for("dvs")
+    name = weights_for("dvs-compat" if config.solver == "dvs-compat" else "dvs")
     state, flow_code = load(name), load(name, "unet") or None
     narrow, with_flow = is_narrow(state), config.solver != "dvs-gyro"
     if narrow and config.solver == "dvs-compat":
         raise UsageError(NO_PUBLISHED_WEIGHTS)
-    if flow_code and not with_flow:
-        raise UsageError(
-            Message(
-                f"the installed weights '{name}' need optical flow: use ",
-                Option("--solver", "dvs"),
-                " instead of dvs-gyro",
-            )
-        )
     time_s = camera.timeline.time_s
     virtual_turns = turns_by_frame if config.solver == "dvs-compat" else turns_by_time
 
@@ -87,6 +82,8 @@ def solve_dvs(
             return steer_camera(camera, rotation, frames, config, net=NarrowDvs(state), flow=with_flow)
         net = Dvs(state, flow_code)
         flows: list[Flow] = [partial(picture_flow, camera, pair) for pair in range(frames.start, frames.stop - 1)]
+        if not with_flow:
+            flows = [partial(np.zeros, (4, *FLOW_PX[::-1]))] * len(flows)
         if net.needs_shift:
             turns = with_flow * residual_flow(camera, rotation, frames) * STEP_S / camera.timeline.interval_s
             flows = [partial(np.array, [-yaw, pitch]) for pitch, yaw, _ in turns]
@@ -119,7 +116,10 @@ def turns_by_time(real: Poses, time_s: Float, flows: Sequence[Flow], next_turn: 
         context = orientation[now - REACH_STEPS : now + REACH_STEPS + 1] * anchor
         before = virtual[-1] * anchor
         numbers = [rotation.as_quat(canonical=True).ravel() for rotation in (context, turn.inv() * before, before)]
-        turn = Rotation.from_quat(next_turn(np.concatenate(numbers), flows[pair[now]]))
+        inputs = np.concatenate(numbers), flows[pair[now]]
+        for _ in range(SETTLING_STEPS if len(virtual) == 1 else 0):
+            next_turn(*inputs)
+        turn = Rotation.from_quat(next_turn(*inputs))
         virtual.append(turn * virtual[-1])
     return RotationSpline(steps_s[REACH_STEPS : REACH_STEPS + 1 + count], Rotation.concatenate(virtual))(time_s)
 

@@ -16,6 +16,10 @@ class RotationParameters:
     """Factor that reduces the effort for the next round where the output still leaves the frame."""
     levelling_effort: float = 0.1
     """Effort up to which only the horizon is levelled. Smoothing starts above it."""
+    yielding_s: float = 0.6
+    """Where a network's path leaves the frame, its correction loses what is slower than this Gaussian sigma."""
+    yielding_effort: float = 0.5
+    """Below this effort, all of that slow part is lost, and the sigma shrinks."""
     effort_fade_s: float = 0.5
     """Time before and after a frame over which its reduced effort fades."""
     zoom_fade_s: float = 2.0

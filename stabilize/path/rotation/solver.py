@@ -122,8 +122,13 @@ def solve_rotation(
         fade = min(round(in_frames(fade_s, interval_s)), FADE_FRAMES_MAX)
         zoom_fade = min(round(in_frames(parameters.rotation.zoom_fade_s, interval_s)), ZOOM_FADE_FRAMES_MAX)
         shot = _Shot(camera.geometry, rotation, part, correction, limit, fade, zoom_fade, parameters.rotation)
-        virtual_at = partial(_virtual, shot, config, time_s[part], interval_s)
-        inside = _turn_into_frame(shot, virtual_at if target is None else partial(_towards, shot.real, target(part)))
+        if target is None:
+            virtual_at = partial(_virtual, shot, config, time_s[part], interval_s)
+        elif fade_s:
+            virtual_at = partial(_yielding, shot, target(part), interval_s)
+        else:
+            virtual_at = partial(_towards, shot.real, target(part))
+        inside = _turn_into_frame(shot, virtual_at)
         virtual[part], zoom[part] = inside.as_rotvec(), _zoom(shot, inside, config)
         logger.info(
             "%s: the virtual camera zooms by %.3f to %.3f; the limit is %.3f",
@@ -149,6 +154,19 @@ def solve_rotation(
 def _towards(real: Rotation, target: Rotation, fraction: Float) -> Rotation:
     """Turn by a fraction (n,) of the way to the target, or by one fraction (n, 3) for each axis."""
     return real * Rotation.from_rotvec(fraction.reshape(len(real), -1) * (real.inv() * target).as_rotvec())
+
+
+def _yielding(shot: _Shot, target: Rotation, interval_s: float, effort: Float) -> Rotation:
+    """Return the orientations for efforts (n,) from 0, the real camera, to 1, the target.
+
+    The correction gives up its slow part first, and then ever faster ones. A blend would let vibration through at once.
+    """
+    real, parameters = shot.real, shot.parameters
+    correction = (real.inv() * target).as_rotvec()
+    horizon = (effort / parameters.yielding_effort).clip(max=1)
+    weight = ((1 - effort) / (1 - parameters.yielding_effort)).clip(max=1)
+    slow = _varying_mean(correction[..., None], horizon * parameters.yielding_s / interval_s)[..., 0]
+    return real * Rotation.from_rotvec(correction - weight[:, None] * slow)
 
 
 def _notes(rotation: CameraRotation, time_s: Float, parameters: RotationParameters) -> tuple[str, ...]:
@@ -192,7 +210,7 @@ def _virtual(shot: _Shot, config: PathConfig, time_s: Float, interval_s: float, 
 
 
 def _varying_mean(matrices: Float, sigma: Float) -> Float:
-    """Return the Gaussian means of matrices (n, 3, 3) over `sigma` (n,) frames, blended from a few fixed widths."""
+    """Return Gaussian means of matrices (n, rows, cols) over `sigma` (n,) frames, blended from a few fixed widths."""
     sigma = np.maximum(sigma, SIGMA_FRAMES_MIN)
     lowest, highest = sigma.min(), sigma.max()
     levels = np.unique(np.geomspace(lowest, highest, 2 + int(np.log(highest / lowest) / np.log(SIGMA_RATIO))))

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 from fractions import Fraction
 from functools import partial
+from itertools import count
 from pathlib import Path
 from typing import Any
 
@@ -21,16 +22,19 @@ from stabilize.geometry.lens_correction import LensCorrection
 from stabilize.geometry.rotation import BANDS, CameraRotation
 from stabilize.gyro.lens import Lens
 from stabilize.path.rotation.path import RotationPath
+from stabilize.path.rotation.solver import solve_rotation
 from stabilize.path.solvers import check_solver
+from stabilize.settings import PathConfig
 from tests.recordings import NO_TEST_DATA
 
 torch = pytest.importorskip("torch")
 
 from stabilize.nets.path.dvs import FlowCode, RotationNet  # noqa: E402
 from stabilize.nets.weights.state_dict import load_weights  # noqa: E402
-from stabilize.path.learned.dvs import picture_flow  # noqa: E402
+from stabilize.path.learned.dvs import picture_flow, poses_between, solve_dvs, turns_by_time  # noqa: E402
 from stabilize.path.learned.dvs_published import turns_by_frame  # noqa: E402
 from tests.stabilize.nets.dvs_vectors import VECTORS, by_formula, flow_of  # noqa: E402
+from tests.stabilize.nets.turning_camera import FOCAL, filmed, remaining_shake, shake  # noqa: E402
 from tests.stabilize.nets.upstream import imported  # noqa: E402
 from tests.stabilize.path.shaking_camera import camera_of, shaky_steps  # noqa: E402
 
@@ -171,9 +175,44 @@ def test_without_the_published_weights_the_command_that_gets_them_is_named(
         check_solver("dvs-compat")
 
 
+@pytest.mark.slow
 @pytest.mark.usefixtures("weights")
-def test_the_published_weights_do_not_run_without_flow(handheld_motion: Motion) -> None:
-    from stabilize.pipeline import solve
+def test_weights_with_a_flow_encoder_run_without_flow() -> None:
+    turned = shake(12)
+    still, moving = (solve_dvs(*filmed(turned, moved=one), PathConfig(solver="dvs-gyro")) for one in (0, shake(12, 1)))
+    assert np.abs(still.virtual).max() > 0
+    np.testing.assert_array_equal(still.virtual, moving.virtual)
 
-    with pytest.raises(UsageError, match=r"need optical flow: use solver=.dvs."):
-        solve(handheld_motion, with_settings(Config(), ["path.solver=dvs-gyro", "gyro.focal_px=520"]))
+
+def test_the_published_file_serves_only_the_comparison(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    from stabilize.nets.weights import weights_for
+    from stabilize.nets.weights.checkpoints import checkpoint
+
+    monkeypatch.setenv("STABILIZE_WEIGHTS", str(tmp_path))
+    with (tmp_path / "dvs.pth").open("wb") as file:
+        file.truncate(checkpoint("dvs").size)
+    assert (weights_for("dvs"), weights_for("dvs-compat")) == ("dvs-bundled", "dvs")
+    (tmp_path / "dvs.pth").write_bytes(b"trained by the user")
+    assert (weights_for("dvs"), weights_for("dvs-compat")) == ("dvs", "dvs")
+
+
+def test_a_still_camera_stays_still_although_an_empty_memory_turns_it() -> None:
+    errors_deg = (3.1 * 0.13**step for step in count())  # as the published network's first outputs decay
+
+    def next_turn(*_: object) -> np.ndarray:
+        return Rotation.from_euler("x", next(errors_deg), degrees=True).as_quat()
+
+    time_s = np.arange(30) / 30
+    virtual = turns_by_time(poses_between(time_s, Rotation.identity(30)), time_s, [None] * 29, next_turn)
+    assert np.degrees(virtual.magnitude()).max() < 0.01
+
+
+def test_the_crop_limit_adds_no_vibration_to_a_smooth_target() -> None:
+    """The camera vibrates on a swing that is twice as wide as the crop allows, and the target stands still."""
+    frames = np.arange(240)
+    swing = 0.4 * np.sin(np.pi * frames / 240) ** 4
+    vibration = 0.01 * np.sin(2 * np.pi * frames / 6)
+    turned = np.column_stack([swing + vibration, vibration])
+    path = solve_rotation(*filmed(turned), PathConfig(solver="dvs-compat"), target=lambda _: Rotation.identity(240))
+    assert np.abs(path.virtual).max() > 0.15 / FOCAL  # the limit binds
+    assert remaining_shake(path, turned) < 0.05

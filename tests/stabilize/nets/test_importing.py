@@ -137,7 +137,7 @@ def test_without_pytorch_published_weights_are_installed_unvalidated(
     monkeypatch.setitem(sys.modules, "torch", None)
     (file := tmp_path / "given.pth").write_bytes(b"\x80")
     assert "was not validated" in import_file(checkpoint("rrin"), file)[0] and weights.read("rrin") == b"\x80"
-    known = replace(checkpoint("dvs"), git_blob="5416677bc7dab0c8bec3f5bf44d7d28b4ff73b13")  # of this byte
+    known = replace(checkpoint("dvs"), size=1, git_blob="5416677bc7dab0c8bec3f5bf44d7d28b4ff73b13")  # of this byte
     assert import_file(known, file) == []
     with pytest.raises(UsageError, match="needs PyTorch"):
         import_file(checkpoint("sttn"), file)
