@@ -93,7 +93,7 @@ KeyedCrop: TypeAlias = Crop | tuple[tuple[Second, Crop], ...]
 KeyedTilt: TypeAlias = Tilt | tuple[tuple[Second, Tilt], ...]
 KeyedSpeed: TypeAlias = Speed | tuple[tuple[Second, Speed], ...]
 
-CHECKPOINT_SUFFIXES = (".pth", ".pt", ".pth.tar", ".safetensors")
+CHECKPOINT_SUFFIXES = (".pth", ".pt", ".pth.tar", ".pytorch", ".pkl", ".ckpt", ".checkpoint", ".safetensors")
 NETWORK_SUFFIXES = (".onnx", *CHECKPOINT_SUFFIXES)  # these tell a network's file from the name of a flow method
 FlowName: TypeAlias = Literal[
     "klt",

@@ -31,7 +31,7 @@ def import_file(entry: Checkpoint, file: Path) -> list[str]:
         install(entry, data)
         return []
     for other in CHECKPOINTS:
-        if other.network != entry.network and other.has_hash and other.difference(data) is None:
+        if other.name != entry.name and other.has_hash and other.difference(data) is None:
             advice = f"import it under that name: `stabilize weights import {other.name} FILE`"
             raise InputError(f"{file}: is the published {other.name}, not {entry.name}; {advice}")
     messages, trained = [], isinstance(entry.origin, Trained)

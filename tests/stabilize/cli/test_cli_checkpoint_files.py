@@ -24,12 +24,13 @@ def _in_a_folder(tmp_path, monkeypatch):
     torch.set_num_threads(1)
 
 
-def test_a_checkpoint_gives_the_motion_of_the_same_weights_by_name(cli, clip):
-    torch.save({"state_dict": load("pwc-small-bundled"), "training": {"network": "pwc-small"}}, "My net.pth")
-    for flow, output in (("pwc-small", "name.npz"), ("My net.pth", "file.npz")):
+@pytest.mark.parametrize("file", ["My net.pth", "network-default.pytorch"])
+def test_a_checkpoint_gives_the_motion_of_the_same_weights_by_name(cli, clip, file):
+    torch.save({"state_dict": load("pwc-small-bundled"), "training": {"network": "pwc-small"}}, file)
+    for flow, output in (("pwc-small", "name.npz"), (file, "file.npz")):
         done = cli("analyze", clip, "--end", "0.1", "--flow", flow, "-o", output, "--json")
         assert done.code == 0, done.err
-    assert json.loads(done.out)["weights"] == ["My net.pth"] and not Path("weights").exists()
+    assert json.loads(done.out)["weights"] == [file] and not Path("weights").exists()
     np.testing.assert_array_equal(load_motion("file.npz")[0].H_next_prev, load_motion("name.npz")[0].H_next_prev)
 
 

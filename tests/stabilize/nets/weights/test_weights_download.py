@@ -165,13 +165,14 @@ def test_missing_weights_name_an_installed_smaller_network(home: Path, monkeypat
         weights.require_weights("raft")
 
 
-def test_the_published_file_of_another_network_is_recognised(
-    server: FileServer, home: Path, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+@pytest.mark.parametrize("name", ["raft-things", "raft-small-torchvision"])
+def test_the_published_file_of_another_checkpoint_is_recognised(
+    name: str, server: FileServer, home: Path, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(importing, "CHECKPOINTS", [published(server)])
     (tmp_path / "file.pth").write_bytes(CONTENT)
     with pytest.raises(InputError, match=f"weights import {NAME} FILE"):
-        importing.import_file(checkpoint("raft-things"), tmp_path / "file.pth")
+        importing.import_file(checkpoint(name), tmp_path / "file.pth")
     assert files(home) == set()
 
 
