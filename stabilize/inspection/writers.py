@@ -21,7 +21,6 @@ from stabilize.settings import EncodeConfig
 from stabilize.video.encode.containers import container_of
 from stabilize.video.encode.writer import VideoWriter
 from stabilize.video.frame import Frame
-from stabilize.video.metadata.camera_boxes import NO_CAMERA_DATA
 from stabilize.video.metadata.colour import LIMITED_RANGE, Colour
 from stabilize.video.metadata.side_data import EMPTY
 from stabilize.video.pixel_formats import LAYOUTS
@@ -41,7 +40,7 @@ def sheet_writer(info: MediaInfo, target: Path, config: EncodeConfig, size: Size
     if config.named_codec in (None, "h264") and config.encoder == "software" and "h264" in container_of(target).video:
         crf = VIDEO_CRF if config.crf is None and config.bitrate is None else config.crf
         config = replace(config, codec="h264", preset=config.preset or VIDEO_PRESET, crf=crf)
-    info = replace(info, video=video, metadata={}, camera_data=NO_CAMERA_DATA, is_recorded_in_output=False)
+    info = replace(info, video=video, is_for_showing=True, is_recorded_in_output=False)
     return VideoWriter(info, target, config, size, alone=True)
 
 

@@ -211,6 +211,8 @@ class MediaInfo:
     """Whether the output is tagged as a preview, which the next one may replace."""
     is_recorded_in_output: bool = field(default=True, kw_only=True)
     """Whether the output records this file's fingerprint, by which `metrics` finds its input."""
+    is_for_showing: bool = field(default=False, kw_only=True)
+    """Whether the output is a comparison, a preview or the like, which gets no private data (`metadata.privacy`)."""
     hides_content: bool = field(default=False, kw_only=True)
     """Whether the user filters or crops the output, so that other images of the scene could reveal what it hides."""
     camera_data: CameraData = field(default=NO_CAMERA_DATA, kw_only=True)

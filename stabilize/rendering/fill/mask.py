@@ -39,7 +39,7 @@ def mask_writer(info: MediaInfo, target: PathLike, size: tuple[int, int], overwr
         raise UsageError(f"{os.fspath(target)}: cannot hold a lossless mask; choose a name that ends in .mkv or .mp4")
     video = replace(info.video, layout=LAYOUTS["gray"], colour=Colour(range=FULL_RANGE), hdr=None)
     config = replace(LOSSLESS, overwrite=overwrite)
-    return VideoWriter(replace(info, video=video), target, config, size, alone=True)
+    return VideoWriter(replace(info, video=video, is_for_showing=True), target, config, size, alone=True)
 
 
 def with_masks(composer: Composer, masks: dict[int, Frame]) -> Composer:

@@ -141,7 +141,7 @@ class FrameEncoder:
         buffer.pict_type = 0  # else the encoder would repeat the frame types of the input
         tag_colour(buffer, colour, encoding.full_range)
         self._durations[buffer.pts] = round(frame.duration * self._ticks)
-        if frame.captions:
+        if frame.captions and not self._plan.info.is_for_showing:
             self._captions[buffer.pts] = frame.captions
         return buffer
 

@@ -2,17 +2,18 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from fractions import Fraction
 from typing import NamedTuple
 
 from stabilize.notes import output as output_notes
+from stabilize.notes import privacy as privacy_notes
 from stabilize.notes.note import Note, as_notes
 from stabilize.video.audio.ambisonics import FIRST_ORDER_CHANNELS
 from stabilize.video.encode.codecs import Encoding
 from stabilize.video.encode.containers import Container
 from stabilize.video.encode.streams import embedded_date, gps_position, keeps_times, output_time_base
-from stabilize.video.encode.track_plan import REVEALING, check_tracks, reveals_in_stills
+from stabilize.video.encode.track_plan import REVEALING, TrackPlan, check_tracks, reveals_in_stills
 from stabilize.video.metadata.colour import UNSPECIFIED
 from stabilize.video.metadata.sei import SEI_CODECS
 from stabilize.video.metadata.stereo import can_store_layout
@@ -21,6 +22,8 @@ from stabilize.video.probe import MediaInfo, VideoInfo
 
 ROUNDING_MAX = Fraction(1, 10)  # of the interval between frames: nobody sees less
 _DEFAULT_SITING = "left"  # assumed by players if unspecified
+# The data tracks in which GoPro, Google's CAMM, Sony, DJI, Canon, Parrot, Apple and MISB can store a position.
+_TELEMETRY = {"gpmd", "camm", "rtmd", "djmd", "dbgi", "CTMD", "mett", "mebx", "klv"}
 _DOLBY_BASES = {"1": "HDR10", "2": "SDR", "4": "HLG", "6": "HDR10"}  # by the compatibility of a profile
 
 
@@ -62,6 +65,17 @@ def check_retention(info: MediaInfo, container: Container, encoding: Encoding) -
     yield from _colours(video, container, encoding)
     if _rounding(video, container) > ROUNDING_MAX:
         yield Retention("frame times", False, output_notes.timestamps_rounded(muxer))
+
+
+def position_notes(info: MediaInfo, container: Container, tracks: Iterable[TrackPlan]) -> tuple[Note, ...]:
+    """Return a note if the output keeps the position of the recording, or a track that may hold it."""
+    if gps_position(info.metadata) is not None and "position" not in container.lacks:
+        return (privacy_notes.position_kept(),)
+    kept = (plan.track for plan in tracks if not plan.is_lost)
+    has_telemetry = any(
+        {track.tag, track.codec} & _TELEMETRY or (track.kind == "subtitle" and "DJI" in track.title) for track in kept
+    )
+    return (privacy_notes.telemetry_kept(),) if has_telemetry else ()
 
 
 def _side_data(video: VideoInfo, container: Container, encoding: Encoding) -> Iterator[Retention]:

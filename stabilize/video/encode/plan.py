@@ -14,10 +14,11 @@ from stabilize.video.encode.bit_rate import target_bit_rate
 from stabilize.video.encode.codecs import choose_encoding
 from stabilize.video.encode.containers import Container, container_of
 from stabilize.video.encode.limits import check_output_size
-from stabilize.video.encode.losses import check_retention
+from stabilize.video.encode.losses import check_retention, position_notes
 from stabilize.video.encode.output_plan import OutputPlan
 from stabilize.video.encode.selection import select_encoder, software_settings
 from stabilize.video.encode.track_plan import check_tracks, needs_description
+from stabilize.video.metadata.privacy import shown_info
 from stabilize.video.metadata.stereo import add_frame_packing
 from stabilize.video.probe import MediaInfo
 from stabilize.video.upright import AS_STORED, Orientation, upright_video
@@ -49,6 +50,7 @@ def plan_output(
     config = config or EncodeConfig()
     size = size or (info.video.width, info.video.height)
     check_output_size(size)
+    info = shown_info(info) if info.is_for_showing else info
     container = replace(container or container_of(target), no_audio=config.no_audio)
     container = container if info.size_bytes else container.for_live_input()
     orientation = AS_STORED if container.rotation else Orientation.of(info.video)
@@ -65,7 +67,9 @@ def plan_output(
     messages = [*encoding.notes, *(item.note or item.loss for item in lost)]
     tracks = tuple(check_tracks(info, container))
     messages += [track.note for track in tracks if track.note]
-    in_full = (*encoding.notes, *passed_over, *(item.loss for item in lost))
+    disclosures = position_notes(info, container, tracks)
+    messages += disclosures
+    in_full = (*encoding.notes, *passed_over, *(item.loss for item in lost), *disclosures)
     details = tuple(note for note in in_full if note.severity == "note")
     return replace(plan, encoding=encoding, warnings=as_notes(messages), details=details, tracks=tracks)
 

@@ -20,6 +20,7 @@ from stabilize.video.encode.codecs import Encoding
 from stabilize.video.encode.containers import Container
 from stabilize.video.metadata.colour import FULL_RANGE, LIMITED_RANGE, Colour
 from stabilize.video.metadata.matroska import PROJECTION_ROOM
+from stabilize.video.metadata.privacy import shown_tags
 from stabilize.video.metadata.recording_time import recording_date, shift_time_tags
 from stabilize.video.metadata.spherical_v1 import MATROSKA_KEY, spherical_v1_xml
 from stabilize.video.pixel_formats import LAYOUTS
@@ -62,6 +63,7 @@ def clean_metadata(metadata: dict[str, str]) -> dict[str, str]:
 
 def output_tags(metadata: dict[str, str], info: MediaInfo) -> dict[str, str]:
     """Return the tags of a track or container for the output, with dates and timecode at the start of its range."""
+    metadata = shown_tags(metadata) if info.is_for_showing else metadata
     return shift_time_tags(clean_metadata(metadata), info.skipped_s, info.video.average_rate, info.timecode_rate)
 
 
@@ -193,13 +195,14 @@ def copy_tags(output: Any, stream: Any, source: Any, info: MediaInfo, container:
         output.metadata[PREVIEW_KEY] = "1"
     if container.is_matroska:  # MP4 and QuickTime get them from `quicktime.add_tag`
         output.metadata.update(source_tags(info))
-    if reel := next((s.metadata["reel_name"] for s in source.streams if "reel_name" in s.metadata), None):
+    reel = next((s.metadata["reel_name"] for s in source.streams if "reel_name" in s.metadata), None)
+    if reel and not info.is_for_showing:
         stream.metadata["reel_name"] = reel  # the muxer writes it with the timecode, from which editors find a clip
     set_timecode(output, stream, output_tags({"timecode": info.timecode}, info)["timecode"], container)
     if container.is_quicktime:  # written by `quicktime.add_position`
         for key in [key for key in output.metadata if _POSITION.fullmatch(key)]:
             del output.metadata[key]
-    if container.chapters:
+    if container.chapters and not info.is_for_showing:
         output.set_chapters(list(_chapters_of_part(source.chapters(), info)))
 
 
