@@ -39,10 +39,11 @@ STANDARD_RATES = (
     *(Fraction(1000 * rate, 1001) for rate in (24, 30, 60, 120, 240)),
 )
 RATE_TOLERANCE = 0.05  # largest relative difference at which a standard rate replaces the measured average
+# Both filters blacken pixels on or just inside the frame's outline, so that is moved outwards. Measured in melt 7.12.
+PIN_OVERLAP_PX, AFFINE_OVERLAP_PX, SHEAR_OVERLAP_PX = 0.05, 0.15, 0.3
 AFFINE_KEYFRAMES = 300  # per filter; fewer would need more filters, and MLT checks the range of each for every frame
 PIN_KEYFRAMES = 3000  # per filter, each of which keeps a map of 9 bytes per pixel
 PIN_GAIN_MIN_PX = 0.005  # A corner pin that is no nearer to the warp than the transform, by this much, is left out.
-PIN_OVERLAP_PX = 0.05  # `c0rners` blackens the pixels exactly on its outline, so that is moved outwards.
 PIN_CORNERS = [0, 1, 3, 2]  # `c0rners` goes clockwise
 # By their numbers, the parameters are: enable stretch, interpolator, and transparent background. The sharper
 # interpolators than this bicubic one darken the frame's outermost pixels.
@@ -152,10 +153,12 @@ def _pin_values(placement: Placement, path_frames: Int, canvas: Size) -> dict[st
     along each axis, which makes that a homography up to the product of the two perspective coefficients.
     """
     H_output_input = placement.H_output_input[path_frames]
-    in_input = 0.5 + (outermost_pixels(canvas) - 0.5) * canvas / placement.input_size
-    canvas_px = (project(H_output_input, in_input) - 0.5) * placement.output_size + (np.array(canvas) - 1) / 2
-    canvas_px += (2 * CORNERS - 1) * PIN_OVERLAP_PX
-    corners = (canvas_px / canvas + 1) / 3  # The parameters span three times the frame.
+    # MLT scales the frame to the profile's square pixels first, unless the `affine` filter follows.
+    image_size = _profile_size(placement) if canvas == placement.output_size else canvas
+    in_input = 0.5 + (outermost_pixels(image_size) - 0.5) * canvas / placement.input_size
+    in_canvas = 0.5 + (project(H_output_input, in_input) - 0.5) * placement.output_size / canvas
+    corners_px = in_canvas * image_size - 0.5 + (2 * CORNERS - 1) * PIN_OVERLAP_PX
+    corners = (corners_px / image_size + 1) / 3  # The parameters span three times the frame.
 
     depth = H_output_input[:, 2, :2] @ in_input.T + H_output_input[:, 2, 2:]
     upper_left, upper_right, lower_left, lower_right = np.log(np.abs(depth)).T
@@ -171,12 +174,15 @@ def _affine_values(placement: Placement, path_frames: Int) -> dict[str, list[str
     """Return per-frame property values: the rectangle that the frame is scaled to, and its rotation."""
     aspect, output_size = placement.pixel_aspect, _profile_size(placement)
     scale, angle_rad = placement.scale[path_frames], np.radians(placement.rotation_deg[path_frames])
+    overlap_px = AFFINE_OVERLAP_PX if aspect == 1 else SHEAR_OVERLAP_PX
+    scale = scale * (1 + 2 * overlap_px / min(placement.input_size))
     angles_rad = {"fix_rotate_x": angle_rad}
     if aspect != 1:  # MLT rotates the stored pixels as if they were square; two shears and a scale are exact
         slope, scale = np.tan(angle_rad), scale / np.cos(angle_rad)
         angles_rad = {"fix_shear_x": np.arctan(-slope * aspect), "fix_shear_y": np.arctan(slope / aspect)}
     rect_size = scale[:, None] * placement.input_size * (aspect, 1)
     rect_corner = (output_size - rect_size) / 2 + placement.shift_px[path_frames] * (aspect, 1)
+    rect_corner += (rect_size / placement.input_size - 1) / 2  # MLT scales pixel indices, not pixel centres.
     # Percentages stay valid in a project of another resolution. The fifth is the opacity.
     percentages = 100 * np.hstack([rect_corner / output_size, rect_size / output_size])
     animations = {"rect": ["".join(f"{value:.4f}% " for value in row) + "100%" for row in percentages]}

@@ -8,7 +8,7 @@ import numpy as np
 import pytest
 
 from stabilize.storage.path_file import load_path
-from tests.stabilize.handover.conftest import FRAMES, SIZE, luma, melt, program, stabilize
+from tests.stabilize.handover.conftest import SIZE, luma, melt, program, stabilize
 
 pytestmark = pytest.mark.slow
 CORNER_NAMES = "upper_left", "upper_right", "lower_right", "lower_left"
@@ -86,11 +86,20 @@ def test_a_format_of_transforms_gets_a_path_that_was_solved_for_it(cases, tmp_pa
     assert both.read_text() == alone.read_text()
 
 
-@pytest.mark.parametrize("kind", ["tight", "vertical", "rigid"])
-@pytest.mark.ci_cases("tight")
-def test_melt_darkens_no_pixel_of_a_white_clip(cases, tmp_path, kind):
-    white, project = tmp_path / "white.mp4", cases(kind).handed(tmp_path / "a.mlt")
-    program("ffmpeg", "-f", "lavfi", "-i", "color=white:s={}x{}:r=30".format(*SIZE), "-frames", FRAMES, white)
+@pytest.mark.parametrize(
+    "options",
+    ["", "--model similarity", "--aspect 9:16", "--max-crop 0"],
+    ids=["pin", "transform", "vertical", "unwarped"],
+)
+@pytest.mark.parametrize(
+    "graph", ["null", "scale=240:180,setsar=4/3", "pad=320:240:0:30"], ids=["plain", "anamorphic", "bars"]
+)
+@pytest.mark.ci_cases("plain-transform", "anamorphic-pin", "bars-pin")
+def test_melt_darkens_no_pixel_of_a_white_clip(cases, tmp_path, graph, options):
+    video, white, project = tmp_path / "a.mp4", tmp_path / "white.mp4", tmp_path / "a.mlt"
+    program("ffmpeg", "-i", cases("tight").video, "-vf", graph, "-preset", "ultrafast", "-crf", 10, video)
+    program("ffmpeg", "-i", video, "-vf", "lutyuv=y=235:u=128:v=128", "-preset", "ultrafast", white)
+    stabilize("handover", video, "-o", project, "--max-crop", 0.03, *options.split())
     document = ElementTree.parse(project)
     document.find(".//property[@name='resource']").text = str(white)
     document.write(project)
