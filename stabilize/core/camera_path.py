@@ -2,8 +2,7 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass, field, fields
-from itertools import zip_longest
+from dataclasses import dataclass, field
 
 import numpy as np
 from numpy.typing import NDArray
@@ -73,10 +72,6 @@ class CameraPath:
 
     Only the default solver gets such a path. It is None for plug-ins, and in the path that a solver returns.
     """
-
-    def __setstate__(self, values: list[object]) -> None:
-        for member, value in zip_longest(fields(self), values):  # A pickle of 0.8.0 ends before `lens`.
-            object.__setattr__(self, member.name, value)
 
     def __post_init__(self) -> None:
         frames = len(self.timeline)

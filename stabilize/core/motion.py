@@ -6,9 +6,9 @@ Coordinates are in the unit frame: the origin is the centre of the frame, and on
 from __future__ import annotations
 
 from collections.abc import Iterable
-from dataclasses import dataclass, field, fields
+from dataclasses import dataclass, field
 from enum import IntEnum
-from itertools import pairwise, zip_longest
+from itertools import pairwise
 
 import numpy as np
 from numpy.typing import NDArray
@@ -243,7 +243,3 @@ class Motion:
     def shots(self) -> list[slice]:
         """Frame ranges between cuts."""
         return shots_of(self.status)
-
-    def __setstate__(self, values: list[object]) -> None:
-        for member, value in zip_longest(fields(self), values):  # A pickle of 0.8.0 lacks `has_key_frames`.
-            object.__setattr__(self, member.name, value)

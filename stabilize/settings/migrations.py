@@ -1,8 +1,7 @@
-"""Read settings that were stored under other names: in a TOML file, or by position in a pickle."""
+"""Read settings that were stored in a TOML file under other names."""
 
 from __future__ import annotations
 
-from dataclasses import fields
 from typing import Any
 
 from stabilize.settings.values import LEAST_SQUARES
@@ -29,12 +28,3 @@ def migrate_tables(stored: dict[str, Any]) -> dict[str, Any]:
 def migrate_value(name: str, value: Any) -> Any:
     """Return today's form of the stored value of a setting, which is given by its dotted name."""
     return LEAST_SQUARES if name == "path.solver" and value == FORMER_SOLVER else value
-
-
-def restore_section(section: Any, values: list[Any], *, table: str, removed_index: int) -> None:
-    """Set the fields of a section from a pickle. One of 0.8.0 has a further value at `removed_index`."""
-    names = [field.name for field in fields(section)]
-    if len(values) > len(names):
-        values = values[:removed_index] + values[removed_index + 1 :]
-    for name, value in zip(names, values, strict=True):
-        object.__setattr__(section, name, migrate_value(f"{table}.{name}", value))

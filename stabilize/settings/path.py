@@ -11,7 +11,6 @@ from msgspec import Meta
 
 from stabilize.errors import UsageError
 from stabilize.notes.messages import Message, Option
-from stabilize.settings.migrations import restore_section
 from stabilize.settings.schema import Settings, about
 from stabilize.settings.strength import AxisStrength
 from stabilize.settings.values import (
@@ -122,9 +121,6 @@ class FuseConfig(Settings):
     def is_wobble_limit_hard(self) -> bool:
         """Whether `wobble_limit` also applies to fast wobble."""
         return not self.auto_wobble_limit
-
-    def __setstate__(self, values: list[object]) -> None:
-        restore_section(self, values, table="fuse", removed_index=5)
 
 
 @_sets_implied
@@ -397,6 +393,3 @@ class PathConfig(Settings):
             return None
         width, height = map(float, self.aspect.split(":"))
         return width / height
-
-    def __setstate__(self, values: list[object]) -> None:
-        restore_section(self, values, table="path", removed_index=18)

@@ -3,25 +3,22 @@
 import importlib
 import json
 import os
-import pickle
 import pkgutil
 import re
 import shutil
 import subprocess
 import sys
-from dataclasses import fields
 from itertools import takewhile
 
 import pytest
 
-import stabilize
 from stabilize.config import PRESETS, Config, with_settings
 from tests.released import snapshot
 from tests.released.public_names import ROOT, members, public_names
 from tests.released.saved import SAVED
 from tests.short_clips import SMALL, TWO_SECONDS, write_small
 
-RELEASE = SAVED / "d3b99be"
+RELEASE = SAVED / "28773f6"
 SNAPSHOT = json.loads((SAVED / "snapshot.json").read_text())
 
 
@@ -50,18 +47,6 @@ def test_the_examples_of_the_released_python_guide_run(tmp_path):
     words = [sys.executable, "program.py"]
     done = subprocess.run(words, cwd=tmp_path, env=environment, capture_output=True, text=True, check=False)
     assert done.returncode == 0 and done.stdout.splitlines()[-1] == "ok", done.stderr
-
-
-def test_the_pickled_results_of_the_release_load_with_every_field():
-    results = pickle.loads((RELEASE / "results.pkl").read_bytes())  # noqa: S301 - a file of this repository
-    config, motion, path, report = results
-    for result in results:
-        assert all(hasattr(result, field.name) for field in fields(result))
-    expected = stabilize.with_options(smoothness=1.5, max_crop=0.25)
-    assert (config.fuse, config.path) == (expected.fuse, expected.path)
-    assert len(motion.timeline) == len(path.timeline) == report.frames
-    assert report.cropping_ratio == pytest.approx(stabilize.cropping_ratio(path))
-    assert pickle.loads(pickle.dumps(config)) == config  # noqa: S301 - our own bytes
 
 
 def test_every_entry_of_the_released_api_reference_remains():

@@ -1,6 +1,5 @@
 """Each note gets its own line, and its place and kind come from its data."""
 
-import pickle
 import sys
 from dataclasses import replace
 from pathlib import Path
@@ -8,6 +7,7 @@ from types import SimpleNamespace
 
 import pytest
 
+from stabilize import stabilize_video
 from stabilize.batches.jobs import Job
 from stabilize.batches.page import page
 from stabilize.batches.run import Result
@@ -36,10 +36,10 @@ NOTES = (
 )
 
 
-@pytest.fixture
-def result():
+@pytest.fixture(scope="module")
+def result(tmp_path_factory):
     """The result of a batch's clip."""
-    report = pickle.loads((SAVED / "d3b99be" / "results.pkl").read_bytes())[-1]  # noqa: S301 - a file of this repository
+    report = stabilize_video(SAVED / "28773f6" / "small.mp4", tmp_path_factory.mktemp("out") / "a.mp4")
     return Result(Job(Path("a.mp4"), Path("out/a.mp4"), Config()), "done", report=report)
 
 
