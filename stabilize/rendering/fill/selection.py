@@ -16,7 +16,7 @@ import numpy as np
 from stabilize.core import Float32, StablePath, WarpField
 from stabilize.geometry.fill_reach import fill_reach
 from stabilize.geometry.frame_rate import rate_factor
-from stabilize.rendering.fill.layers import Placement, locate_nodes, resample_nodes
+from stabilize.rendering.fill.layers import Placement, locate_nodes
 from stabilize.rendering.frames.matching import SourceFrame
 from stabilize.rendering.frames.window import Window
 from stabilize.rendering.retiming.schedule import Slot
@@ -64,17 +64,6 @@ class Neighbour:
         return Neighbour(self.source, lambda: field or self.field, self.grid, self.nearness, mask)
 
 
-@dataclass(frozen=True, slots=True, eq=False)
-class Candidate:
-    """A `Neighbour` whose field and coverage are given, as in releases up to 0.4."""
-
-    source: SourceFrame
-    field: WarpField
-    seen: Float32
-    nearness: float
-    mask: Float32 | None = None
-
-
 def find_candidates(window: Window, slot: Slot, path: StablePath, own: Placement) -> list[Neighbour]:
     """Return the neighbours that are considered for filling (`geometry.fill_reach`), on the grid of `own`."""
     index, interval_s = window.centre.index, path.timeline.interval_s
@@ -93,16 +82,12 @@ def find_candidates(window: Window, slot: Slot, path: StablePath, own: Placement
     ]
 
 
-def best_candidate[Choice: Neighbour | Candidate](
-    neighbours: Sequence[Choice], missing: Float32, least: float
-) -> Choice | None:
+def best_candidate(neighbours: Sequence[Neighbour], missing: Float32, least: float) -> Neighbour | None:
     """Return the neighbour that covers most of `missing` (rows, cols), weighted by its nearness in time.
 
     Neighbours that cover less than the fraction `least` are excluded first, so that a distant one can still be chosen.
     The result is None if none remains.
     """
-    if neighbours and isinstance(given := neighbours[0], Candidate):
-        missing = resample_nodes(missing, given.seen.shape)
     total, best, best_score = float(missing.mean()), None, -1.0
     for one in sorted(neighbours, key=lambda one: -one.nearness):
         if total < least or one.nearness * total <= best_score:
