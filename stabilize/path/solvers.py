@@ -31,11 +31,6 @@ from stabilize.settings import FuseConfig, PathConfig, SolverName
 from stabilize.settings.values import LEAST_SQUARES
 from stabilize.video.probe import MediaInfo
 
-WindowCamera = Callable[[slice, int], CameraPath]
-"""camera_of(frames, pending) returns the camera path of some frames of one shot, computed from their motion alone.
-
-A number of `pending` frames have arrived without their motion. The path goes on into those that a gyroscope covers.
-"""
 Solver = Callable[
     [CameraPath, CameraRotation | None, LensCorrection | None, PathConfig, SolverProgress | None], SolvedPath
 ]
@@ -66,8 +61,6 @@ class SolverTask:
     """The settings of the wobble correction, which also limit the mesh that a network predicts."""
     flow: Callable[[], Float32] | None = None
     """Computes the flow (n-1, rows, cols, 2) of the mesh nodes, in the unit frame."""
-    window_camera: WindowCamera | None = None
-    """Computes the camera path of a range of frames alone, for a solver that must not use later frames."""
     video: MediaInfo | None = None
     """The input video, if the caller gave it."""
     hyperlapse: tuple[int, float | None] | None = None
@@ -114,7 +107,7 @@ def _complete_task(task: SolverTask, outer: SolverTask) -> SolverTask:
     if np.array_equal(task.camera.timeline.pts, outer.camera.timeline.pts):
         task = replace(task, jitter=outer.jitter, video=outer.video)
     if task.camera is outer.camera:  # these would ignore the plug-in's changes to the motion
-        task = replace(task, flow=outer.flow, window_camera=outer.window_camera, outlooks=outer.outlooks)
+        task = replace(task, flow=outer.flow, outlooks=outer.outlooks)
     return task
 
 
@@ -189,14 +182,10 @@ def _solve_distinct_frames(task: SolverTask, rendered: Timeline | None = None) -
 # The other solvers are imported on demand, because they take time to load.
 def _online(task: SolverTask) -> SolvedPath:
     from stabilize.path.online.solver import solve_outlooks
-    from stabilize.path.online.windows import window_outlooks
 
-    if task.outlooks is not None:
-        outlooks = task.outlooks(task.config.look_ahead)
-    elif task.window_camera is not None:
-        outlooks = window_outlooks(task.camera, task.window_camera, task.config.look_ahead, task.parameters)
-    else:
+    if task.outlooks is None:
         raise UsageError("the solver 'online' needs the motion of each frame pair: call it through stabilize.solve")
+    outlooks = task.outlooks(task.config.look_ahead)
     path = solve_outlooks(task.camera, outlooks, task.config, task.progress, parameters=task.parameters)
     return finished(path, task.correction, task.config)
 

@@ -10,22 +10,18 @@ from itertools import islice
 
 import numpy as np
 
-from stabilize.core import CameraPath, FrameGeometry, Motion, MotionModel, PairMotion, PairStatus, Subject, Timeline
+from stabilize.core import FrameGeometry, Motion, MotionModel, PairMotion, PairStatus, Subject
 from stabilize.core.outlook import Outlook
 from stabilize.fusion.gyro.rotation_fields import RotationFields
 from stabilize.fusion.online.stream import FusionStream, StreamSettings
-from stabilize.fusion.parameters import DEFAULT_FUSION, FusionParameters
 from stabilize.motion.fitting.mesh import mesh_shape
 from stabilize.motion.observation import NOTHING as NOTHING_FOLLOWED
-from stabilize.motion.observation import FrameMotion, SubjectObservation, unmeasured
-from stabilize.motion.records import subject_among
+from stabilize.motion.observation import FrameMotion, SubjectObservation
 from stabilize.path.online.budget import split_look_ahead
 from stabilize.path.online.solver import OnlineSolver, SteadyFrame
 from stabilize.pipeline.parameters import DEFAULT_PARAMETERS, Parameters
 from stabilize.runtime import spool
-from stabilize.settings import FuseConfig
 from stabilize.settings.config import Config
-from stabilize.settings.values import WarpModel
 
 RotationOf = Callable[[int, int], RotationFields | None]
 """Returns the log's rotation, if any, for a first frame and a number of frames. The first frame never goes back."""
@@ -145,43 +141,6 @@ def motion_outlooks(
             spool.release(motion.mesh)
         if index >= ahead:
             yield feed.next()
-
-
-def window_camera(
-    motion: Motion,
-    config: FuseConfig,
-    rotation: RotationFields | None,
-    frames: slice,
-    pending: int = 0,
-    *,
-    model: WarpModel = "mesh",
-    parameters: FusionParameters = DEFAULT_FUSION,
-) -> CameraPath:
-    """Return the camera path of some frames of one shot from their motion alone; see `solvers.WindowCamera`."""
-    known = [_frame(motion, index) for index in range(frames.start, frames.stop)]
-    if rotation is not None:
-        covered = int(np.cumprod(rotation.trust[frames.stop - 1 :][:pending] > 0).sum())
-        unknown = unmeasured(PairStatus.NO_CONSENSUS, motion.mesh_shape)
-        known += [FrameMotion(int(pts), 0.0, unknown) for pts in motion.timeline.pts[frames.stop :][:covered]]
-        rotation = rotation.part(frames.start, len(known))
-    geometry, time_base = motion.geometry, motion.timeline.time_base
-    settings = stream_settings(geometry, time_base, Config(fuse=config))
-    settings = replace(settings, mesh_shape=motion.mesh_shape, model=model, parameters=parameters)
-    feed = OutlookFeed(settings, len(known) + 2, None if rotation is None else rotation.part)
-    for frame in known:
-        feed.add(frame)
-    outlooks = [feed.next() for _ in known]
-    timeline = Timeline(np.array([frame.pts for frame in known], np.int64), time_base)
-    return CameraPath(
-        timeline,
-        geometry,
-        np.array([outlook.step[outlook.position] for outlook in outlooks])[1:],
-        np.array([outlook.wobble for outlook in outlooks]),
-        (slice(0, len(known)),),
-        level=None if rotation is None else rotation.level,
-        subject=subject_among(known, timeline, geometry),
-        duplicate=np.array([frame.is_duplicate for frame in known[1:]], bool),
-    )
 
 
 def _frame(motion: Motion, index: int) -> FrameMotion:

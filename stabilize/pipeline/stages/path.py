@@ -11,11 +11,9 @@ from functools import partial
 
 import numpy as np
 
-from stabilize.core import CameraPath
 from stabilize.core.outlook import Outlook
 from stabilize.core.sphere_camera import SphereCamera
 from stabilize.fusion.camera_path import vertex_flow
-from stabilize.fusion.parameters import FusionParameters
 from stabilize.geometry.turn import fast_shift, with_turns
 from stabilize.path.measure import SolvedPath
 from stabilize.path.mismatch import with_mismatch
@@ -49,7 +47,6 @@ def smooth_path(fused: FusedMotion | SphereCamera, inputs: SolveInputs) -> Solve
         jitter=np.sqrt(2) * motion.residual.astype(np.float64),  # an acceleration has the errors of two pairs
         fuse=config.fuse,
         flow=partial(vertex_flow, motion, fused.fields, parameters=parameters.fusion),
-        window_camera=partial(_fuse_window, fused, parameters.fusion),
         video=inputs.video,
         hyperlapse=None if speed_up is None else (speed_up, config.render.fps),
         parameters=parameters.path,
@@ -65,13 +62,3 @@ def _fuse_stream(fused: FusedMotion, parameters: Parameters, look_ahead: int) ->
     motion = fused.motion
     settings = stream_settings(motion.geometry, motion.timeline.time_base, fused.config, parameters)
     return motion_outlooks(motion, fused.fields, settings, look_ahead)
-
-
-def _fuse_window(fused: FusedMotion, parameters: FusionParameters, frames: slice, pending: int = 0) -> CameraPath:
-    """Return the camera path of some frames alone, for a solver that must not use later ones."""
-    from stabilize.pipeline.online import window_camera  # imported late: only plug-ins need it
-
-    config = fused.config
-    return window_camera(
-        fused.motion, config.fuse, fused.fields, frames, pending, model=config.path.model, parameters=parameters
-    )

@@ -9,9 +9,9 @@ import numpy as np
 from stabilize.core import CameraPath, FrameGeometry, Timeline
 from stabilize.geometry.crop import margins
 from stabilize.path.online.solver import solve_outlooks
-from stabilize.path.online.windows import window_outlooks
 from stabilize.path.shake import output_steps
 from stabilize.settings import PathConfig
+from tests.stabilize.path.outlooks import window_outlooks
 
 FPS, PX = 30, 320
 
@@ -23,7 +23,7 @@ def solved(position, look_ahead, fps=FPS, wobble=None, *, level=None, pts=None, 
     wobble = np.zeros((frames, 10, 17, 2), np.float16) if wobble is None else wobble
     pts = np.arange(frames) if pts is None else pts
 
-    def camera_of(part, pending=0):
+    def camera_of(part):
         timeline, shots = Timeline(pts[part], Fraction(1, fps)), (slice(0, part.stop - part.start),)
         steps, tilt = step[part.start : part.stop - 1], None if level is None else level[part]
         return CameraPath(timeline, FrameGeometry(640, 360), steps, wobble[part], shots, tilt)

@@ -6,8 +6,8 @@ import numpy as np
 import pytest
 
 from stabilize.path.online.solver import solve_outlooks
-from stabilize.path.online.windows import outlook_at
 from stabilize.settings import PathConfig
+from tests.stabilize.path.outlooks import outlook_at
 from tests.stabilize.path.walking_subject import FRAMES, filmed, sway
 
 

@@ -12,7 +12,6 @@ from stabilize.path.crop_solver.hyperlapse import solve_hyperlapse
 from stabilize.path.crop_solver.solve import solve_path
 from stabilize.path.crop_solver.target import solve_towards
 from stabilize.path.online.solver import solve_outlooks
-from stabilize.path.online.windows import window_outlooks
 from stabilize.path.parameters import PathParameters
 from stabilize.path.residual import residual_motion
 from stabilize.path.rotation.solver import solve_rotation
@@ -20,6 +19,7 @@ from stabilize.path.similarity import SimilarityPath
 from stabilize.reporting.advice.diagnosis import diagnose
 from stabilize.settings import PathConfig
 from tests.stabilize.path.jittering_camera import FAULT, FRAMES, motion_of, wrong_gyro
+from tests.stabilize.path.outlooks import window_outlooks
 from tests.stabilize.path.shaking_camera import camera_of, shaky_steps
 
 # An inner function warns if its caller has not passed the parameters on.
@@ -65,7 +65,7 @@ def hyperlapse(parameters):
 
 
 def online(parameters):
-    def window_camera(frames, pending):
+    def window_camera(frames):
         return camera_of(CAMERA.step[frames.start : frames.stop - 1])
 
     outlooks = window_outlooks(CAMERA, window_camera, 4)

@@ -12,11 +12,11 @@ from stabilize.core import CameraPath, Subject
 from stabilize.errors import UsageError
 from stabilize.path.crop_solver.solve import solve_path
 from stabilize.path.online.planner import Planner
-from stabilize.path.online.windows import outlook_at
 from stabilize.path.prepare.parameters import SubjectParameters
 from stabilize.path.prepare.subject import with_subject
 from stabilize.reporting.evidence import subject_shake
 from stabilize.settings import PathConfig
+from tests.stabilize.path.outlooks import outlook_at
 from tests.stabilize.path.walking_subject import FRAMES, HAND, TIME_S, WALK, background_jerk_px, filmed, sway
 
 

@@ -1,4 +1,4 @@
-"""Make outlooks of camera paths that are already fused, for programs that supply their own."""
+"""Make outlooks of known camera paths, to test the online solver without fusion."""
 
 from __future__ import annotations
 
@@ -29,7 +29,7 @@ def outlook_at(camera: CameraPath, position: int, parameters: PathParameters = D
 
 def window_outlooks(
     camera: CameraPath,
-    camera_of: Callable[[slice, int], CameraPath],
+    camera_of: Callable[[slice], CameraPath],
     look_ahead: int,
     parameters: PathParameters = DEFAULT_PARAMETERS,
 ) -> Iterator[Outlook]:
@@ -38,4 +38,4 @@ def window_outlooks(
     for shot in camera.shots:
         for due in range(shot.start, shot.stop):
             first = max(due - past, shot.start)
-            yield outlook_at(camera_of(slice(first, min(due + ahead + 1, shot.stop)), 0), due - first, parameters)
+            yield outlook_at(camera_of(slice(first, min(due + ahead + 1, shot.stop))), due - first, parameters)
