@@ -22,6 +22,7 @@ from stabilize.video.decode.active_area import active_part
 from stabilize.video.decode.reader import read_frames
 from stabilize.video.encode.plan import plan_output
 from stabilize.video.encode.selection import software_settings
+from stabilize.video.encode.track_trial import with_tried_tracks
 from stabilize.video.encode.writer import VideoWriter
 from stabilize.video.frame import Frame
 from stabilize.video.metadata.colour import FULL_RANGE
@@ -36,7 +37,7 @@ Size = tuple[int, int]
 
 def check_side_by_side(info: MediaInfo, target: PathLike, encode: EncodeConfig) -> None:
     """Raise UsageError for a target that cannot hold such a video, before any work is done."""
-    plan_output(info, target, _software_encoding(encode))
+    with_tried_tracks(plan_output(info, target, _software_encoding(encode)))
 
 
 def write_side_by_side(  # noqa: PLR0917

@@ -33,9 +33,12 @@ class OpenInput:
 
 
 @contextmanager
-def reopen(info: MediaInfo) -> Iterator[OpenInput]:
-    """Open a probed video again. Raises `InputError` if the file has changed since."""
-    with open_container(info.path) as container:
+def reopen(info: MediaInfo, *, without_frames: bool = False) -> Iterator[OpenInput]:
+    """Open a probed video again. Raises `InputError` if the file has changed since.
+
+    `without_frames` saves the time in which FFmpeg decodes a frame, for a caller that needs only the other tracks.
+    """
+    with open_container(info.path, {"skip_frame": "all"} if without_frames else None) as container:
         kinds = [stream.type or "unknown" for stream in container.streams]
         check_unchanged(info, os.stat(info.path).st_size == info.size_bytes and kinds == [t.kind for t in info.tracks])
         yield OpenInput(info, container)

@@ -200,12 +200,14 @@ _TS = Container(
     other_video=frozenset({"h264", "hevc", "mpeg2video"}),
     time_base=Fraction(1, 90000),
     lacks=frozenset({"date", "position", "timecode"}),
+    spare_audio=("opus",),  # AAC's headers in a transport stream cannot describe 7.1
 )
 # Camcorders write 192-byte packets and Blu-ray's stream types. Other codecs would be marked as private data.
 _M2TS = replace(
     _TS,
     audio=frozenset({"ac3", "eac3", "dts", "truehd", "pcm_bluray"}),
     sound=("ac3", "ac3"),
+    spare_audio=(),
     options=(("mpegts_m2ts_mode", "1"),),
 )
 _AVI = Container(
@@ -239,6 +241,7 @@ _NUT = Container(
     "nut",
     frozenset({"h264", "hevc", "av1", "vp9", "ffv1"}),
     _MKV_AUDIO - {"truehd", "alac", "tta"} | {"amr_nb", "amr_wb"},
+    sound=("aac", "pcm_s24le"),
     spare_audio=("pcm_s24le",),
     tags=frozenset({"aspect"}),
 )

@@ -167,7 +167,8 @@ def alternatives(failed: TrackPlan, container: Container) -> Iterator[TrackPlan]
         yield replace(failed, codec=container.text)
     if track.kind != "audio":
         return
-    codecs = dict.fromkeys((container.sound[track.is_lossless], *container.spare_audio))
+    spare = (codec for codec in container.spare_audio if refusal(replace(track, codec=codec), container) is None)
+    codecs = dict.fromkeys((container.sound[track.is_lossless], *spare))
     for codec in (codec for codec in codecs if codec != failed.codec):
         describe = output_notes.ambisonics_rotated if failed.is_rotated else output_notes.audio_reencoded
         yield replace(failed, codec=codec, note=describe(codec) if failed.note else "")

@@ -66,7 +66,8 @@ def with_tried_tracks(
             if source is not None and not source.info.size_bytes:
                 packets: Iterable[Any] = source.first_packets
             else:
-                source = stack.enter_context(reopen(info if source is None else source.info))
+                copies_video = any(one.track.kind == "video" for one in written)
+                source = stack.enter_context(reopen(source.info if source else info, without_frames=not copies_video))
                 packets = read_packets(source.container)
             trial = _Trial(plan, source.container, _first_packets(packets, written), open_muxer or as_file)
             tried = {one.track.index: trial.first_accepted(one) for one in written}
