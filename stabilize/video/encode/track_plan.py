@@ -9,6 +9,7 @@ from fractions import Fraction
 from stabilize.notes import output as output_notes
 from stabilize.notes.messages import Message, Option
 from stabilize.video.encode.containers import TEXT_SUBTITLES, Container
+from stabilize.video.metadata.privacy import SHOWN_TRACK_KINDS
 from stabilize.video.probe import MediaInfo, Track
 
 _IN_SYNC_S = Fraction(1, 1000)  # largest audio offset that counts as in sync: the resolution of Matroska
@@ -126,6 +127,9 @@ def check_tracks(info: MediaInfo, container: Container) -> list[TrackPlan]:
             continue
         if track.kind == "audio" and container.no_audio:
             checked.append(TrackPlan(track, Message(Option("--no-audio", True), " is set"), is_requested=True))
+            continue
+        if info.is_for_showing and track.kind not in SHOWN_TRACK_KINDS:
+            checked.append(TrackPlan(track, "a file for showing holds only video and audio", is_requested=True))
             continue
         if info.scene_rotation is not None and (of_sphere := _sphere_track(track, container)):
             checked.append(of_sphere)
