@@ -37,7 +37,7 @@ Size = tuple[int, int]
 
 def check_side_by_side(info: MediaInfo, target: PathLike, encode: EncodeConfig) -> None:
     """Raise UsageError for a target that cannot hold such a video, before any work is done."""
-    with_tried_tracks(plan_output(info, target, _software_encoding(encode)))
+    with_tried_tracks(plan_output(replace(info, is_for_showing=True), target, _software_encoding(encode)))
 
 
 def write_side_by_side(  # noqa: PLR0917
@@ -49,14 +49,14 @@ def write_side_by_side(  # noqa: PLR0917
     progress: FrameProgress | None = None,
     render: RenderConfig | None = None,
 ) -> None:
-    """Write a video with the input on the left and its output on the right. Audio is kept.
+    """Write a video with the input on the left and its output on the right. Of the rest, only audio is kept.
 
     `size` is the size of the input's image within the output, which may have a margin around it; the default is the
     whole output. A larger size is scaled down to fit. If `info` has bars, only its active area is shown. The input gets
     the LUT and the colour filters of `render`, since both halves share their colour tags, and its view of a sphere.
     Raises OutputError.
     """
-    stabilised = replace(probe(output), is_recorded_in_output=False)
+    stabilised = replace(probe(output), is_recorded_in_output=False, is_for_showing=True)
     video = stabilised.video
     half = _even(video.width), _even(video.height)
     packing = Packing(not video.geometry.lies_on_its_side, right_first=video.rotation not in INPUT_FIRST)
