@@ -25,6 +25,7 @@ USUAL_MIN = 0.2  # fraction of steps of about one period, below which samples ar
 CORRECTION_MIN = 0.25  # periods; a clock that is nowhere further off is good
 CORRECTION_MAX_S = 5.0  # no sample waits longer: such bunches are bursts of samples with pauses between them
 RATE_BLOCKS, RATE_CHANGE_MIN = 5, 0.02  # blocks on either side of a change of the sample rate; its smallest log ratio
+GAPS_FRACTION_MAX = 0.02  # of the steps; more long ones are the pauses between batches
 LOST_MIN = 0.75  # periods by which the floor rises at a gap
 RISE_SAMPLES = 16  # before a gap, over which varying delays spread that rise
 COUNTED_MAX = 20  # lost samples; a longer pause may have restarted the clock
@@ -42,8 +43,9 @@ def sample_times(stamps: Float, values: Float) -> Float | None:
     """
     if len(stamps) < SAMPLES_MIN or not _may_catch_up(stamps):
         return None
-    repeated = _repeated_rows(stamps, values)
-    rows = _ordered_rows(stamps, repeated)
+    repeated, rows = _repeated_rows(stamps, values), clock.ordered_rows(stamps)
+    if len(repeated):
+        rows = np.setdiff1d(np.arange(len(stamps))[rows], repeated)
     arrival = stamps[rows]
     if len(arrival) < max(SAMPLES_MIN, len(stamps) / 2) or not _may_catch_up(arrival) or _is_coarse(arrival):
         return None
@@ -62,21 +64,24 @@ def _may_catch_up(stamps: Float) -> bool:
     """Whether a short step follows a longer one."""
     stride = (len(stamps) - 1) // TRIPLES_MAX + 1
     usual = np.median(stamps[1::stride] - stamps[:-1:stride])
-    short_max = max(SHORT_STEP * usual, BUNCH_STEP * _rough_period(stamps))
+    short_max = max(SHORT_STEP * usual, BUNCH_STEP * clock.rough_period(stamps))
     are_short = (np.diff(stamps[rows]) <= short_max for rows in clock.row_chunks(len(stamps), overlap=2))
     return any(np.any(short[1:] & ~short[:-1]) for short in are_short)
 
 
-def _rough_period(stamps: Float) -> float:
-    """Return the sample period over spans that are longer than bunches: most steps may lie within them."""
-    return clock.median_period(stamps, min(BLOCK_MAX, len(stamps) // 8))
-
-
 def _is_coarse(stamps: Float) -> bool:
     """Whether the steps are those of a regular clock that was rounded; `clock.spread_ties` handles it."""
-    step = np.diff(stamps[:TRIPLES_MAX])
-    lengths = len(np.unique(np.rint(step / max(step.max(), 1e-300) * 1e4)))
-    if np.mean(step == 0) > clock.EQUAL_TIMES_MIN_SHARE:
+    step = clock.typical_steps(stamps)
+    if not np.any(step > 0):
+        return True
+    tick = float(np.median(step[step > 0]))
+    is_tie, is_long = step == 0, step > (2 + clock.STEP_TOLERANCE) * tick
+    has_ties = np.mean(is_tie) > clock.EQUAL_TIMES_MIN_SHARE
+    # A long step after which no bunch catches up is a gap. It says nothing about the clock.
+    is_gap = is_long & (has_ties | np.append(step[1:] >= BUNCH_STEP * tick, True))
+    step = step[~is_gap] if np.mean(is_gap[~is_tie]) < GAPS_FRACTION_MAX else step
+    lengths = len(np.unique(np.rint(step / step.max() * 1e4)))
+    if has_ties:
         return lengths <= clock.CLOCK_STEPS_MAX
     return lengths <= 2 and not 0 < step.min() < BUNCH_STEP * step.max()
 
@@ -85,19 +90,6 @@ def _repeated_rows(stamps: Float, values: Float) -> Index:
     """Return the rows that repeat both time and values of the row before."""
     tied = np.flatnonzero(stamps[1:] == stamps[:-1]) + 1
     return tied[np.all(values[tied] == values[tied - 1], axis=1)]
-
-
-def _ordered_rows(stamps: Float, repeated: Index) -> Index | slice:
-    """Return the rows whose times do not decrease, without the repeated ones; a slice where that is all."""
-    step = np.diff(stamps, prepend=-np.inf)
-    if step.min() >= 0 and not len(repeated):
-        return slice(None)
-    starts = step != 0
-    in_order = np.zeros(np.count_nonzero(starts), bool)
-    in_order[clock.increasing_rows(stamps[starts])] = True
-    kept = in_order[np.cumsum(starts) - 1]
-    kept[repeated] = False
-    return np.flatnonzero(kept)
 
 
 def _recovered(arrival: Float, values: Float) -> Float | None:
@@ -119,7 +111,7 @@ def _recovered(arrival: Float, values: Float) -> Float | None:
 
 def _block_length(arrival: Float) -> int:
     """Return a number of samples that is sure to include some that arrived without waiting."""
-    period, step = _rough_period(arrival), np.diff(arrival)
+    period, step = clock.rough_period(arrival), np.diff(arrival)
     ends_bunch = step > BUNCH_STEP * period
     usual = ends_bunch & (step < 2 * period)
     # One stall may follow another before the queue is empty. Only a sensor that is read in batches has no usual steps.

@@ -68,10 +68,11 @@ def build_log(
     Raises LogError where fewer than half of the rows are in order, fewer than two are left, or the clock cannot be that
     of a gyroscope, and NoMotionError where the rates cannot be those of a camera.
     """
-    first_stamps = table.values[: clock.MAX_DAMAGE, 0].copy()
+    first_rows = table.values[: clock.MAX_DAMAGE, :4].copy()
     restart_note = _join_restarts(table)
-    clock_std = clock.common_error(table.values[:, 0])
-    all_s, origin_s, rows, time_unit, clock_note = _timeline(path, table, columns, options)
+    ordered = clock.ordered_rows(table.values[:, 0])
+    clock_std = clock.common_error(table.values[ordered, 0])
+    all_s, origin_s, rows, time_unit, clock_note = _timeline(path, table, ordered, columns, options)
     clock.check_clock(all_s[rows], path.name, is_unit_known=is_embedded and options.time_unit is None)
     notes = [columns.note, time_unit.note, restart_note]
     if not isinstance(rows, slice):
@@ -79,7 +80,7 @@ def build_log(
     values = _mended(keep_rows(table.values, rows), columns, notes)
     notes.append(clock_note)
     accel = None if columns.accel is None else convert_accel(values[:, 4:7], options, columns.accel_scale, notes)
-    gyro_unit = gyro_finding(values[:, 0], values[:, 1:4], accel, columns, options)
+    gyro_unit = gyro_finding(path, values[:, 0], values[:, 1:4], accel, columns=columns, options=options)
     notes.append(gyro_unit.note)
     values[:, 1:4] *= gyro_unit.scale
     plausible = _plausible_rates(path, values[:, 1:4])
@@ -109,17 +110,18 @@ def build_log(
         notes=tuple(note for note in notes if note),
         origin_s=origin_s,
         possible_units=tuple((unit, scale / gyro_unit.scale) for unit, scale in gyro_unit.possible),
-        lead_s=_lead_s(table, int(line[0]), (first_stamps - table.first_stamp) * time_unit.scale, time_s),
+        lead_s=_lead_s(table, int(line[0]), first_rows, time_unit.scale, time_s),
         warnings=(dropped,) if len(line) < (1 - DROPPED_MAX) * (len(table.line) + len(table.bad)) else (),
     )
 
 
-def _lead_s(table: Table, first_line: int, since_first_row_s: Float, time_s: Float) -> float:
-    """Return `GyroLog.lead_s`, given the line of the first usable sample and the stamps of the table's first rows."""
+def _lead_s(table: Table, first_line: int, first_rows: Float, time_scale: float, time_s: Float) -> float:
+    """Return `GyroLog.lead_s`, given the line of the first usable sample and the table's first rows, unconverted."""
     dropped = int(np.searchsorted(table.line, np.int32(first_line)))
     unreadable = sum(bad.line < first_line for bad in table.bad)
-    stamped_lead_s = since_first_row_s[dropped] if dropped < len(since_first_row_s) else np.nan
-    return clock.lost_lead_s(dropped + unreadable, stamped_lead_s, time_s)
+    stamp = first_rows[dropped, 0] if dropped < len(first_rows) else np.nan
+    lost = dropped + unreadable - clock.padding_rows(first_rows[:dropped])
+    return clock.lost_lead_s(lost, (stamp - table.first_stamp) * time_scale, time_s)
 
 
 def _join_restarts(table: Table) -> str:
@@ -127,10 +129,9 @@ def _join_restarts(table: Table) -> str:
 
     Synchronisation then finds the one that belongs to the video.
     """
-    restarts = clock.restart_rows(table.values)
+    restarts = clock.join_restarts(table.values)
     if not len(restarts):
         return ""
-    clock.join_restarts(table.values[:, 0], restarts)
     return (
         f"the clock restarts, first at line {table.line[restarts[0]]}: the {len(restarts) + 1} recordings were put one "
         "after another, so the later ones have other times than in the file"
@@ -138,21 +139,26 @@ def _join_restarts(table: Table) -> str:
 
 
 def _timeline(
-    path: Path, table: Table, columns: Columns, options: ReadOptions
+    path: Path, table: Table, ordered: clock.Rows, columns: Columns, options: ReadOptions
 ) -> tuple[Float, float, clock.Rows, units.UnitFinding, str]:
-    """Convert the time column to seconds in place. Return it, its origin, the usable rows, the unit and a note."""
-    stamps = table.values[:, 0]
-    recovered = arrival.sample_times(stamps, table.values[:, 1:4])
+    """Convert the time column to seconds in place, by the clock that the `ordered` rows show.
+
+    Return the column, its origin, the usable rows, the unit and a note.
+    """
+    all_s = table.values[:, 0]
+    stamps = all_s[ordered]
+    recovered = arrival.sample_times(stamps, table.values[ordered, 1:4])
     if recovered is not None:
         moved_s = np.abs(recovered - stamps).max() * time_finding(recovered, columns, options).scale
         recovered = recovered if moved_s <= arrival.CORRECTION_MAX_S else None
     counts = clock.spread_ties(stamps) if recovered is None else recovered
     note = "" if counts is stamps else "the clock is coarser than the sample rate: equal timestamps were spread evenly"
-    rows = _increasing_rows(path, counts)
-    unit = time_finding(counts[rows], columns, options)
-    first = float(np.min(counts))
+    all_s[ordered] = counts
+    rows = clock.rows_among(ordered, _increasing_rows(path, counts, len(all_s)))
+    unit = time_finding(all_s[rows], columns, options)
+    first = float(counts[0])
     origin = 0.0 if abs(first * unit.scale) < _EPOCH_FROM_S else first
-    all_s = np.subtract(counts, origin, out=stamps)  # before scaling, so that an epoch costs no digits
+    all_s -= origin  # before scaling, so that an epoch costs no digits
     all_s *= unit.scale
     rows = _usable_rows(all_s, rows)
     kept, total = len(all_s[rows]), len(all_s)
@@ -222,23 +228,24 @@ def time_finding(counts: Float, columns: Columns, options: ReadOptions) -> units
 
 
 def gyro_finding(
-    time_s: Float, rates: Float, accel: Float | None, columns: Columns, options: ReadOptions
+    path: Path, time_s: Float, rates: Float, accel: Float | None, *, columns: Columns, options: ReadOptions
 ) -> units.UnitFinding:
-    """Return the unit of rates (n, 3): as requested, as stated, or detected."""
+    """Return the unit of rates (n, 3): as requested, as stated, or detected. Raises LogError for an unknown one."""
     unit = _unit_finding(options.gyro_unit, GYRO_UNITS, columns.gyro_scale, "gyro")
+    if unit is None and columns.unknown_gyro_unit is not None:
+        problem = f"{path.name}: the unit of the angular rates, {columns.unknown_gyro_unit!r}, is not known"
+        raise LogError(Message(f"{problem}; save the log as UTF-8, or set the unit with ", Option("--gyro-units")))
     unit = unit or units.gyro_unit(time_s, rates, accel)
     return replace(unit, possible=columns.gyro_units) if columns.gyro_units and options.gyro_unit is None else unit
 
 
-def _increasing_rows(path: Path, counts: Float) -> clock.Rows:
-    """Return the rows whose times increase. Raises LogError where they are fewer than half."""
-    if len(counts) > 1 and is_increasing(counts):
-        return slice(None)
-    rows = clock.increasing_rows(counts)
-    if len(rows) < max(2, len(counts) / 2):
+def _increasing_rows(path: Path, counts: Float, total: int) -> clock.Rows:
+    """Return the rows whose times increase. Raises LogError where they are fewer than half of the table's `total`."""
+    rows = slice(None) if is_increasing(counts) else clock.increasing_rows(counts)
+    if (kept := len(counts[rows])) < max(2, total / 2):
         raise LogError(
             Message(
-                f"{path.name}: only {len(rows)} of {len(counts)} timestamps increase; select the time column with ",
+                f"{path.name}: only {kept} of {total} timestamps increase; select the time column with ",
                 Option("--gyro-columns"),
             )
         )

@@ -1,14 +1,18 @@
-"""Clock of a log: rows with increasing times, gaps, and damage."""
+"""Clock of a log: rows with increasing times, gaps, and damage.
+
+No single timestamp or gap may decide anything about the clock. `ordered_rows` therefore removes the stray timestamps
+before the unit, the origin or the resolution is estimated, and those estimates use only steps that recur.
+"""
 
 from __future__ import annotations
 
-from bisect import bisect_left
+from bisect import bisect_left, bisect_right
 from collections.abc import Iterator
 
 import numpy as np
 from numpy.typing import NDArray
 
-from stabilize.gyro.arrays import is_increasing
+from stabilize.gyro.arrays import is_increasing, positions_in_blocks
 from stabilize.gyro.errors import LogError
 from stabilize.gyro.log import Damage, Float
 from stabilize.notes.messages import Message, Option
@@ -23,7 +27,11 @@ GAP_MIN_STEPS = 1.6
 GAP_MAX_STEPS = 4.0
 EQUAL_TIMES_MIN_SHARE = 0.1  # of equal neighbours, above which the clock is coarse; below, rows are duplicates
 CLOCK_STEPS_MAX = 8  # different lengths of step that a coarse clock shows
-COARSE_SAMPLES = 200_000  # in which they are counted
+# A length of step belongs to the clock if so many steps have it, and this fraction of them.
+RECURRING_STEPS_MIN, RECURRING_FRACTION_MIN = 3, 0.01
+STEP_TOLERANCE = 1e-3  # of the typical step; lengths that differ by less do so through floating-point rounding
+RUN_MIN = 4  # different timestamps in a row that must agree on a jump of the clock; fewer are stray
+PERIOD_SPAN_MAX = 4096  # samples over which a rough period is measured
 MAX_DAMAGE = 1000
 RATE_MIN_HZ = 2.0  # of a gyroscope that can show a camera's motion
 RATE_MAX_HZ = 1e6
@@ -57,6 +65,53 @@ def median_period(time: Float, span: int) -> float:
     return float(np.median(np.diff(time[::span]))) / span
 
 
+def rough_period(time: Float) -> float:
+    """Return the sample period of times (n,) over spans that are longer than bunches: most steps may lie in those."""
+    return median_period(time, int(np.clip(len(time) // 8, 1, PERIOD_SPAN_MAX)))
+
+
+def believed_rows(time: Float) -> Rows:
+    """Return the rows of times (n,) without the stray ones, such as a torn first line or a row of zeros.
+
+    Jumps of the clock divide the rows into runs. A short run is stray unless it lies near a long one beside it.
+    """
+    steps = typical_steps(time)
+    if not np.any(steps > 0):
+        return slice(None)
+    jump_min = RESTART_ROWS * max(float(np.median(steps[steps > 0])), rough_period(time))
+    chunks = row_chunks(len(time), overlap=1)
+    jumps = np.concatenate([rows.start + np.flatnonzero(np.abs(np.diff(time[rows])) > jump_min) for rows in chunks])
+    if not len(jumps):
+        return slice(None)
+    starts, stops = np.append(0, jumps + 1), np.append(jumps + 1, len(time))
+    is_new_time = np.append(True, time[1:] != time[:-1])
+    is_long = np.add.reduceat(is_new_time, starts, dtype=np.intp) >= RUN_MIN
+    if not is_long.any():
+        return slice(None)
+    long_before = np.cumsum(is_long)  # the number of long runs up to each run
+    previous_end = np.append(np.inf, time[stops[is_long] - 1])[long_before]
+    next_start = np.append(time[starts[is_long]], np.inf)[long_before]
+    distance = np.minimum(np.abs(time[starts] - previous_end), np.abs(next_start - time[stops - 1]))
+    is_believed = is_long | (distance <= jump_min)
+    return slice(None) if is_believed.all() else np.flatnonzero(np.repeat(is_believed, stops - starts))
+
+
+def ordered_rows(time: Float) -> Rows:
+    """Return the largest set of `believed_rows` whose times (n,) never decrease. They describe the clock."""
+    rows = believed_rows(time)
+    believed = time[rows]
+    if is_increasing(believed) or np.all(believed[1:] >= believed[:-1]):
+        return rows
+    return rows_among(rows, increasing_rows(believed, allow_ties=True))
+
+
+def rows_among(rows: Rows, chosen: Rows) -> Rows:
+    """Return the rows of a table that were `chosen` from a selection of its `rows`."""
+    if isinstance(rows, slice):
+        return chosen
+    return rows[chosen]
+
+
 def spread_ties(time: Float) -> Float:
     """Spread runs of equal times, of a clock coarser than the sample rate, evenly up to the next time.
 
@@ -72,36 +127,56 @@ def spread_ties(time: Float) -> Float:
     first = np.flatnonzero(np.concatenate([[True], ~is_tie]))
     if len(first) < 2:
         return time
-    # The last run has no next time: it continues with the step of the run before.
-    per_row = (time[first[-1]] - time[first[-2]]) / (first[-1] - first[-2])
-    knots = np.append(first, len(time))
-    values = np.append(time[first], time[first[-1]] + per_row * (len(time) - first[-1]))
-    return np.asarray(np.interp(np.arange(len(time)), knots, values) + per_row / 2)
+    counts, durations = np.diff(first, append=len(time)), np.diff(time[first])
+    # A run before a gap has no next time, and neither has the last one. Both continue at the usual rate.
+    excess = durations - counts[:-1] * np.median(durations / counts[:-1])
+    has_next = np.abs(excess) <= GAP_MIN_STEPS * np.median(np.abs(durations))
+    usual_per_row = durations[has_next].sum() / max(counts[:-1][has_next].sum(), 1)
+    per_row = np.append(np.where(has_next, durations / counts[:-1], usual_per_row), usual_per_row)
+    return np.asarray(time + positions_in_blocks(counts) * np.repeat(per_row, counts) + usual_per_row / 2)
+
+
+def recurring_steps(step: Float) -> Float:
+    """Return the different lengths, in increasing order, that the positive steps (n,) of a clock have again and again.
+
+    A regular clock that was rounded has two, which differ by its resolution. Gaps are left out.
+    """
+    step = step[step > 0]
+    if not len(step):
+        return step
+    typical = float(np.median(step))
+    quantum = STEP_TOLERANCE * typical
+    step = np.sort(step[step <= 2 * typical + quantum])  # the resolution is at most the shorter of two steps
+    starts = np.flatnonzero(np.diff(np.rint(step / quantum), prepend=-1))
+    counts = np.diff(starts, append=len(step))
+    return np.asarray(step[starts[counts >= max(RECURRING_STEPS_MIN, RECURRING_FRACTION_MIN * len(step))]])
 
 
 def common_error(time: Float) -> float:
-    """Return the standard error that all times (n,) of a coarse clock share, in their unit: of equal ones once they are
-    spread, half a row to either side; of others, a step late at most.
+    """Return the standard error that all ordered times (n,) of a coarse clock share, in their unit.
+
+    Equal times are off by half a row to either side once they are spread. Others are a step late at most.
     """
-    step = np.diff(time[:COARSE_SAMPLES])
-    lengths = np.unique(step[step > 0])
-    if len(lengths) == 0 or len(lengths) > CLOCK_STEPS_MAX:
+    step = typical_steps(time)
+    lengths = recurring_steps(step)
+    if not 0 < len(lengths) <= CLOCK_STEPS_MAX:
         return 0.0
-    equal = float(np.mean(step == 0))
-    if equal > EQUAL_TIMES_MIN_SHARE:
-        return float(np.mean(step) / np.sqrt(12))
+    if np.mean(step == 0) > EQUAL_TIMES_MIN_SHARE:
+        return float(np.mean(step[step <= GAP_MIN_STEPS * lengths[-1]]) / np.sqrt(12))
     return float(np.diff(lengths).min() / np.sqrt(3)) if len(lengths) > 1 else 0.0
 
 
-def restart_rows(table: Float) -> Index:
-    """Return the rows at which the clock restarts, as it does between the flights of a drone's log.
+def join_restarts(table: Float) -> Index:
+    """Continue a clock that restarts, as it does between the flights of a drone's log, and return those rows.
 
-    `table` (n, k) holds the times in its first column. A restart is a large step back, after which the clock never
-    returns to an offset that it had before. If it does, the rows between are damage, as is a second copy of some rows.
+    `table` (n, k) holds the times in its first column. They are delayed in place, so that they follow the earlier ones
+    after a gap. A restart is a large step back, after which the clock never returns to an offset that it had before.
+    If it does, the rows between are damage, as is a second copy of some rows.
     """
-    time = table[:, 0]
-    if is_increasing(time):
+    if is_increasing(table[:, 0]):
         return np.zeros(0, np.intp)
+    believed = np.arange(len(table))[believed_rows(table[:, 0])]
+    time = table[believed, 0]
     step, tolerance = np.diff(time), RESTART_ROWS * abs(_median_step(time))
     jumps = np.flatnonzero(np.abs(step) > JUMP_FRACTION * tolerance)
     if len(jumps) > MAX_DAMAGE:  # not a clock
@@ -111,16 +186,17 @@ def restart_rows(table: Float) -> Index:
     for number, row in enumerate(jumps + 1, 1):
         if step[row - 1] < -tolerance and RESTART_ROWS <= row <= len(time) - RESTART_ROWS:
             returns = np.abs(offsets[:number, None] - offsets[number:]).min() < tolerance
-            is_copy = np.all(table[np.flatnonzero(time[:row] == time[row])] == table[row], axis=1).any()
+            is_copy = np.all(table[believed[:row][time[:row] == time[row]]] == table[believed[row]], axis=1).any()
             if not returns and not is_copy:
                 restarts.append(row)
-    return np.array(restarts, np.intp)
-
-
-def join_restarts(time: Float, restarts: Index) -> None:
-    """Delay the times (n,) from each restart on, in place, so that they follow the earlier ones after a gap."""
     for row in restarts:
-        time[row:] += time[row - 1] - time[row] + RESTART_ROWS * _median_step(time)
+        table[believed[row] :, 0] += tolerance - step[row - 1]
+    return believed[np.array(restarts, np.intp)]
+
+
+def padding_rows(table: Float) -> int:
+    """Return how many dropped rows (n, k) hold only zeros. They show an empty buffer, not a lost sample."""
+    return int(np.count_nonzero(~table.any(axis=1)))
 
 
 def lost_lead_s(lost_rows: int, stamped_lead_s: float, time_s: Float) -> float:
@@ -137,27 +213,29 @@ def lost_lead_s(lost_rows: int, stamped_lead_s: float, time_s: Float) -> float:
     return float(stamped_lead_s) if 0 <= stamped_lead_s <= GAP_MAX_STEPS * counted_s else counted_s
 
 
-def increasing_rows(time: Float) -> Index:
-    """Return the largest set of rows whose times increase strictly, so that one wrong time costs one row only."""
+def increasing_rows(time: Float, *, allow_ties: bool = False) -> Index:
+    """Return the largest set of rows whose times increase, so that one wrong time costs one row only."""
     if is_increasing(time):
         return np.arange(len(time))
     # Rows above all earlier and below all later ones belong to every longest sequence; only the others are searched.
+    follows = np.greater_equal if allow_ties else np.greater
     is_kept = np.ones(len(time), bool)
-    is_kept[1:] &= time[1:] > np.maximum.accumulate(time)[:-1]
-    is_kept[:-1] &= time[:-1] < np.minimum.accumulate(time[::-1])[::-1][1:]
+    is_kept[1:] &= follows(time[1:], np.maximum.accumulate(time)[:-1])
+    is_kept[:-1] &= follows(np.minimum.accumulate(time[::-1])[::-1][1:], time[:-1])
     disputed = np.flatnonzero(~is_kept)
-    chosen = disputed[_longest_increasing(time[disputed].tolist())]
+    chosen = disputed[_longest_increasing(time[disputed].tolist(), allow_ties)]
     is_kept[chosen] = True
     return np.flatnonzero(is_kept)
 
 
-def _longest_increasing(values: list[float]) -> list[int]:
-    """Return the indices of a longest strictly increasing subsequence (patience sorting, Fredman 1975)."""
+def _longest_increasing(values: list[float], allow_ties: bool) -> list[int]:
+    """Return the indices of a longest increasing subsequence (patience sorting, Fredman 1975)."""
+    bisect = bisect_right if allow_ties else bisect_left
     tails: list[float] = []
     tail_index: list[int] = []
     previous = [-1] * len(values)
     for i, value in enumerate(values):
-        place = bisect_left(tails, value)
+        place = bisect(tails, value)
         previous[i] = tail_index[place - 1] if place else -1
         if place == len(tails):
             tails.append(value)
@@ -175,7 +253,7 @@ def _longest_increasing(values: list[float]) -> list[int]:
 def plausible_rows(time_s: Float) -> slice:
     """Return the rows of times (n,) whose span is plausible: all, or the longest part between two jumps.
 
-    With a stray time at either end, or a clock set after the first samples, the log would span decades.
+    With a clock that is set after the first samples, the log would span decades.
     """
     if _is_plausible_span(time_s):
         return slice(0, len(time_s))

@@ -35,10 +35,12 @@ def log_from_orientation(path: Path, name: str, table: Table, columns: Columns, 
     usable = np.abs(np.linalg.norm(quaternion, axis=1) - 1) < LENGTH_TOLERANCE
     if usable.sum() < 3 or usable.mean() < 0.5:
         raise LogError(f"{path.name}: the orientation columns do not hold unit quaternions")
-    recovered = arrival.sample_times(count[usable], quaternion[usable])
-    count, line = clock.spread_ties(count[usable]) if recovered is None else recovered, table.line[usable]
+    rows = clock.rows_among(np.flatnonzero(usable), clock.believed_rows(count[usable]))
+    count, quaternion, line = count[rows], quaternion[rows], table.line[rows]
+    recovered = arrival.sample_times(count, quaternion)
+    count = clock.spread_ties(count) if recovered is None else recovered
     unit = time_finding(count, columns, options)
-    R_world_body = Rotation.from_quat(quaternion[usable], scalar_first=True)
+    R_world_body = Rotation.from_quat(quaternion, scalar_first=True)
     turn = (R_world_body[:-1].inv() * R_world_body[1:]).as_rotvec()
     step_s = np.diff(count) * unit.scale
     later = step_s > 0

@@ -24,10 +24,15 @@ def open_log(path: Path) -> BinaryIO:
         return open_regular(local_file(path), str(path))
 
 
+def log_encoding(head: bytes) -> str:
+    """Return the codec of a log, given its start. Among the code pages, the sign for degrees in its unit decides."""
+    return text_encoding(head, is_head=True, expected="°/s")
+
+
 def open_text(path: Path) -> TextIO:
     """Open a log as text; all line ends become \\n. Raises as `open_log`."""
     file = open_log(path)
-    encoding = text_encoding(file.read(HEAD_BYTES), is_head=True)
+    encoding = log_encoding(file.read(HEAD_BYTES))
     file.seek(0)
     return io.TextIOWrapper(file, encoding=encoding, errors="replace")
 
@@ -37,7 +42,7 @@ def head_text(head: bytes) -> str | None:
 
     Null bytes in a few later lines are damage, as a power cut leaves at the end of a log, and spoil only those lines.
     """
-    text = io.TextIOWrapper(io.BytesIO(head), text_encoding(head, is_head=True), "replace").read()
+    text = io.TextIOWrapper(io.BytesIO(head), log_encoding(head), "replace").read()
     has_null = ["\0" in line for line in text.split("\n")]
     is_binary = has_null[0] or sum(has_null) > NULL_LINES_FRACTION_MAX * len(has_null)
     return None if is_binary else plain(text)

@@ -11,13 +11,13 @@ from numpy.typing import NDArray
 from stabilize.gyro.arrays import Float
 from stabilize.gyro.estimate.integrate import GAP_MIN_S, increments
 from stabilize.gyro.readers import arrival, clock
+from stabilize.gyro.readers.clock import RUN_MIN
 from stabilize.gyro.readers.glitches import repaired
 from stabilize.runtime.row_queue import RowQueue
 
 SAMPLES_MAX = 131_072  # of each sensor that are kept: 11 minutes at 200 Hz, or 2 at 1 kHz
 VALUE_MAX, TIME_MAX_S = 1e9, 1e11  # beyond any sensor and any clock
-RUN_MIN = 4  # consecutive samples that must agree on a jump of the clock; fewer are damage
-RESTART_MIN_S = 0.5  # for which they must if it goes back; less is a batch that was delivered late
+RESTART_MIN_S = 0.5  # for which samples must agree that the clock went back; less is a batch that was delivered late
 # A clock that has gone back is continued this much later. No frame falls among its samples until it is synchronised.
 RESTART_GAP_S = 1e5
 CONTEXT_SAMPLES, REVISED_SAMPLES = 1024, 256  # of the earlier ones that new samples are compared with, and may change

@@ -15,7 +15,6 @@ from pathlib import Path
 import numpy as np
 from numpy.typing import NDArray
 
-from stabilize.files import text_encoding
 from stabilize.gyro.arrays import Float
 from stabilize.gyro.errors import LogError, NoLogError
 from stabilize.gyro.log import GyroLog, RawOis
@@ -31,7 +30,7 @@ from stabilize.gyro.readers.tables.header import NUMBERS_MIN
 from stabilize.gyro.readers.tables.layout import HEADER_SCAN_LINES, SAMPLE_ROWS, Head, inspect_head
 from stabilize.gyro.readers.tables.programs import find_program
 from stabilize.gyro.readers.tables.table import MAX_LINE_BYTES, VALUE_MAX, parse_lines, rows_within
-from stabilize.gyro.readers.text import HEAD_BYTES, plain
+from stabilize.gyro.readers.text import HEAD_BYTES, log_encoding, plain
 from stabilize.gyro.timing import FrameStamps, Line
 from stabilize.notes.messages import Message
 from stabilize.runtime.row_queue import RowQueue
@@ -63,7 +62,7 @@ class TextRows:
             if not data[-2:].isascii():  # that character may be incomplete
                 self._undecoded = data[-HEAD_BYTES:]
                 return
-            self._decoder = codecs.getincrementaldecoder(text_encoding(self._head, is_head=True))("replace")
+            self._decoder = codecs.getincrementaldecoder(log_encoding(self._head))("replace")
         text = self._line_ends.decode(self._decoder.decode(data) if self._decoder else data.decode())
         complete, line_end, self._partial = (self._partial + plain(text)).rpartition("\n")
         self._partial = self._partial[:MAX_LINE_BYTES]
@@ -150,15 +149,14 @@ class GyroTable:
         if len(values) < (GUESSING_ROWS_MIN if is_guessed else ROWS_MIN) and not self.rows.has_whole_head:
             return False
         self.rows.skip_header(head)
-        values = values[clock.increasing_rows(clock.spread_ties(values[:, 0]))]
+        values = values[_usable_rows(values[:, 0])]
         if len(values) < 2:
             raise LogError(f"{path.name}: its first rows have no numbers in the columns of the time and the rates")
         time_scale = (
             1.0 if columns.time in head.form.clocks else assemble.time_finding(values[:, 0], columns, options).scale
         )
-        unit = assemble.gyro_finding(
-            time_scale * values[:, 0], values[:, 1:4], values[:, 4:] if columns.accel else None, columns, options
-        )
+        time_s, accel = time_scale * values[:, 0], values[:, 4:] if columns.accel else None
+        unit = assemble.gyro_finding(path, time_s, values[:, 1:4], accel, columns=columns, options=options)
         self._head, self._columns = head, replace(columns, time_scale=time_scale, gyro_scale=unit.scale)
         possible = tuple((name, scale / unit.scale) for name, scale in unit.possible)
         log = replace(empty_log(str(path), time_scale * values[0, 0]), possible_units=possible)
@@ -177,15 +175,22 @@ def _are_intact(rows: Float) -> NDArray[np.bool_]:
     return rows_within(rows[:, :4], VALUE_MAX)
 
 
+def _usable_rows(stamps: Float) -> clock.Rows:
+    """Return the rows whose timestamps (n,) a whole file would keep."""
+    ordered = clock.ordered_rows(stamps)
+    return clock.rows_among(ordered, clock.increasing_rows(clock.spread_ties(stamps[ordered])))
+
+
 def _lead_s(rows: Float) -> float:
     """Return the time from the first of a log's rows (n, 4) to the first sample that a stream passes on."""
     intact = np.flatnonzero(_are_intact(rows))
-    usable = intact[clock.increasing_rows(clock.spread_ties(rows[intact, 0]))]
+    usable = intact[_usable_rows(rows[intact, 0])]
     usable = usable[clock.plausible_rows(rows[usable, 0])]
     time_s = rows[usable, 0]
-    # Unlike a file, a stream also drops the few samples that come before a pause.
+    lost = int(usable[0]) - clock.padding_rows(rows[: usable[0]])
+    # A stream doubts shorter jumps than a file, so it may drop more of the first samples.
     first_passed_s = next(iter(SampleOrder(3).ordered(rows[intact])[:, 0]), time_s[0])
-    return clock.lost_lead_s(int(usable[0]), time_s[0] - rows[0, 0], time_s) + float(first_passed_s - time_s[0])
+    return clock.lost_lead_s(lost, time_s[0] - rows[0, 0], time_s) + float(first_passed_s - time_s[0])
 
 
 def table_columns(head: Head, start: bytes, path: Path, options: ReadOptions) -> Columns:

@@ -9,14 +9,17 @@ import numpy as np
 
 from stabilize.gyro.errors import LogError, UsageError
 from stabilize.gyro.log import Float
+from stabilize.gyro.readers.clock import believed_rows, rough_period
 from stabilize.gyro.readers.tables.cells import without_comment_marker
-from stabilize.gyro.readers.tables.labels import Label, Quantity, read_label
+from stabilize.gyro.readers.tables.labels import Label, Quantity, read_label, unknown_rate_unit
 from stabilize.gyro.readers.tables.programs import Program
 from stabilize.notes.messages import Message, Option
 
 Triple = tuple[int, int, int]
 Quadruple = tuple[int, int, int, int]
 FILLED_MIN = 0.5  # of the numbers in the fullest column; a column with fewer is not a sensor's
+GAPS_MAX = 4  # other steps than 1 among the first rows of a counter
+BUNCHED_FRACTION_MIN = 0.25  # of short steps, from which timestamps come in bunches
 STEADY_LENGTH = 0.3  # variation of its length below which a vector can be gravity
 MEAN_GRAVITY_MIN = 0.8  # length of the mean vector over the mean length: gravity hardly turns in a camera
 
@@ -37,6 +40,8 @@ class Columns:
     """Quaternions w, x, y, z."""
     gyro_units: tuple[tuple[str, float], ...] = ()
     """Names and scales that the rates may have instead of `gyro_scale`, which only their program suggests."""
+    unknown_gyro_unit: str | None = None
+    """The unit of the rates as the header writes it, if it cannot be read."""
 
 
 def requested_columns(wanted: tuple[str, ...], header: list[str], program: Program | None = None) -> Columns:
@@ -49,7 +54,7 @@ def requested_columns(wanted: tuple[str, ...], header: list[str], program: Progr
     accel = (places[4], places[5], places[6]) if len(places) == 7 else None
     gyro = (places[1], places[2], places[3])
     columns = Columns(places[0], gyro, accel, note=f"columns as requested: {', '.join(wanted)}")
-    return _with_units(columns, [read_label(name) for name in header], program)
+    return _with_unknown_unit(_with_units(columns, [read_label(name) for name in header], program), header)
 
 
 def _column_index(entry: str, names: list[str]) -> int:
@@ -95,7 +100,7 @@ def columns_by_name(
     columns = Columns(
         time, gyro or (-1, -1, -1), accel, note=f"columns by name: {', '.join(names)}", orientation=orientation
     )
-    return _with_units(columns, labels, program)
+    return _with_unknown_unit(_with_units(columns, labels, program), header)
 
 
 def accel_file_columns(header: list[str], sample: Float, program: Program | None) -> Columns | None:
@@ -136,7 +141,7 @@ def _group(labels: list[Label], quantity: Quantity, size: int) -> list[int] | No
 
 
 def _time(labels: list[Label], sample: Float | None, sensor: tuple[str, ...]) -> int | None:
-    """Return the column of time: the sensor's own clock, else the most even one."""
+    """Return the column of time: the sensor's own clock, else one that is even."""
     named = [i for i, label in enumerate(labels) if label.quantity == "time"]
     if sample is None:
         return named[0] if named else None
@@ -145,17 +150,17 @@ def _time(labels: list[Label], sample: Float | None, sensor: tuple[str, ...]) ->
     times = [i for i in named if i in rising] or unnamed
     start = sensor[0][:3] if sensor else ""
 
-    def rank(column: int) -> tuple[bool, float]:
+    def rank(column: int) -> tuple[bool, bool]:
         own = any(word[:3] == start for word in labels[column].stem)
-        return not own, _unevenness(sample[:, column])
+        return not own, _is_bunched(sample[:, column])
 
     return min(times, key=rank, default=None)
 
 
-def _unevenness(time: Float) -> float:
-    """Return how much the steps of a clock vary, in whole steps: times of arrival come in bursts."""
-    step = np.diff(time[np.isfinite(time)])
-    return float(np.round(np.mean(np.abs(step - np.median(step))) / max(float(np.mean(step)), 1e-30)))
+def _is_bunched(time: Float) -> bool:
+    """Whether many steps of a clock are far shorter than its period, as those of times of arrival are."""
+    time = time[np.isfinite(time)]
+    return bool(np.mean(np.diff(time) < rough_period(time) / 2) > BUNCHED_FRACTION_MIN)
 
 
 def _with_units(columns: Columns, labels: list[Label], program: Program | None) -> Columns:
@@ -175,15 +180,26 @@ def _with_units(columns: Columns, labels: list[Label], program: Program | None) 
     )
 
 
+def _with_unknown_unit(columns: Columns, header: list[str]) -> Columns:
+    """Record a unit of the rates that the header states, but that neither it nor the program explains."""
+    if columns.gyro_scale is not None or not 0 <= columns.gyro[0] < len(header):
+        return columns
+    return replace(columns, unknown_gyro_unit=unknown_rate_unit(header[columns.gyro[0]]))
+
+
 def _increases(column: Float) -> bool:
     """Whether more than 90 % of the steps do not decrease, and some increase."""
-    step = np.diff(column[np.isfinite(column)])
+    column = column[np.isfinite(column)]
+    believed = column[believed_rows(column)]
+    step = np.diff(believed if 2 * len(believed) > len(column) else column)
     return len(step) > 0 and bool(np.mean(step >= 0) > 0.9) and bool(np.any(step > 0))
 
 
 def _counts_rows(column: Float) -> bool:
+    """Whether a column rises by one in each row, apart from gaps."""
     step = np.diff(column)
-    return bool(np.all(step[np.isfinite(step)] == 1))
+    step = step[np.isfinite(step)]
+    return bool(np.count_nonzero(step != 1) <= min(GAPS_MAX, len(step) // 4))
 
 
 def columns_by_value(header: list[str], sample: Float) -> Columns:
@@ -208,9 +224,11 @@ def columns_by_value(header: list[str], sample: Float) -> Columns:
     if len(triples) == 1:
         if _is_gravity(sample, triples[0]):
             raise LogError("the three data columns hold acceleration, not angular rates; give the gyroscope's file")
-        return Columns(times[0], triples[0], note=_guess_note("time, gyro", times[0], *rest))
+        note = _guess_note("time, gyro", times[0], *rest)
+        return _with_unknown_unit(Columns(times[0], triples[0], note=note), header)
     gyro, accel = sorted(triples, key=lambda triple: -_length_variation(sample, triple))
-    return Columns(times[0], gyro, accel, note=_guess_note("time, gyro, accel", times[0], *gyro, *accel))
+    note = _guess_note("time, gyro, accel", times[0], *gyro, *accel)
+    return _with_unknown_unit(Columns(times[0], gyro, accel, note=note), header)
 
 
 def _alike(names: list[str]) -> bool:

@@ -18,7 +18,7 @@ from stabilize.gyro.readers.tables.cells import (
     value,
     without_comment_marker,
 )
-from stabilize.gyro.readers.tables.labels import read_label, read_unit
+from stabilize.gyro.readers.tables.labels import is_rate_unit, read_label, read_unit
 from stabilize.gyro.readers.tables.table import MAX_LINE_BYTES, TextForm
 
 MAX_COLUMNS = 1024
@@ -56,10 +56,10 @@ def find_header(lines: list[str], intact: int, form: TextForm, rows: list[list[s
             if _is_understood(names := _names_in(lines[i], form, rows)) and not _are_units(names):
                 return Header(names, lines[:i], i + 1)
 
-    units_line = next((i for i in list(above)[:1] if _are_units(above[i])), None)
-    units = [] if units_line is None else above.pop(units_line)
-    # Words in place of a row look like names too, so names that mean something come before nearer ones.
-    names_line = next((i for i in above if _is_understood(above[i])), next(iter(above), None))
+    # Words in place of a row look like names too, so the line that says most comes before nearer ones.
+    names_line = max((i for i in above if not _are_units(above[i])), key=lambda i: _meaning(above[i]), default=None)
+    units_line = next((i for i in above if _are_units(above[i]) and (names_line is None or i > names_line)), None)
+    units = [] if units_line is None else above[units_line]
     names = units if names_line is None else above[names_line]
     if names_line is not None and 0 < len(units) <= len(names):
         names = [with_unit(name, unit.strip("()[]")) for name, unit in zip(names, units, strict=False)]
@@ -105,6 +105,13 @@ def _names_in(line: str, form: TextForm, rows: list[list[str]]) -> list[str]:
     return [] if repeats_one_word and not _are_units(given) else names
 
 
+def _meaning(names: list[str]) -> tuple[bool, bool, bool]:
+    """Rank a line as a header: it names a time and three axes, it names three rates, or it names anything at all."""
+    labels = [read_label(name) for name in names[:MAX_COLUMNS]]
+    has_time = any(label.quantity == "time" for label in labels)
+    return has_time and {0, 1, 2} <= {label.axis for label in labels}, names_rates(names), _is_understood(names)
+
+
 def _is_understood(names: list[str]) -> bool:
     """Whether any name states a quantity or an axis that a reader looks for."""
     labels = map(read_label, names[:MAX_COLUMNS])
@@ -126,8 +133,9 @@ def _is_row_below_names(line: str, form: TextForm, width: int) -> bool:
     cells = _row_cells(line, form)
     given = [cell for cell in cells if cell]
     is_padded_remark = len(given) == 1 < width  # a spreadsheet gives every line the same width
-    is_mostly_data = 2 * sum(_is_data(cell, form) for cell in given) > len(given)
-    return is_mostly_data or (len(cells) == width and not is_padded_remark)
+    data_count = sum(_is_data(cell, form) for cell in given)
+    is_prose = not data_count and any(" " in cell for cell in given)  # as a logger's status line
+    return 2 * data_count > len(given) or (len(cells) == width and not is_padded_remark and not is_prose)
 
 
 def _is_row_without_names(line: str, form: TextForm, width: int) -> bool:
@@ -209,5 +217,6 @@ def _filled_width(cells: list[str]) -> int:
 
 def _are_units(cells: list[str]) -> bool:
     """Whether a line has units, or dashes where there are none."""
-    units = [read_unit(cell.strip("()[]")) for cell in cells if cell not in ("", "-")]
-    return bool(units) and all(units)
+    units = [cell.strip("()[]") for cell in cells if cell not in ("", "-")]
+    are_units = (read_unit(unit) or (is_rate_unit(unit) and read_label(unit).axis is None) for unit in units)
+    return bool(units) and all(are_units)

@@ -24,12 +24,16 @@ _SYNONYMS = {
 }  # fmt: skip
 # Other spellings in the order in which they are replaced
 _SPELLINGS = (
+    (r"弧度", "rad"), (r"度|град|grad", "deg"), (r"рад", "rad"), (r"秒|сек|с$", "s"),
     (r"²", "2"), (r"[µμ]", "u"), (r"[°º]", "deg"), (r"deg(rees?|\.)", "deg"), (r"radians?", "rad"), (r"\bper\b", "/"),
     (r"milliseconds?|msecs?", "ms"), (r"microseconds?|usecs?", "us"), (r"nanoseconds?|nsecs?", "ns"),
     (r"seconds?|secs?", "s"), (r"s\s*\^?\s*-1", "/s"), (r"s\s*\^?\s*-2", "/s2"), (r"[\s·*^]", ""),
 )  # fmt: skip
 
 _BRACKETS = re.compile(r"[(\[{]([^()\[\]{}]*)[)\]}]")
+# Something per second: the shape of a unit of rates, whatever its spelling or encoding
+_PER_SECOND = re.compile(r"[^/]+/\s*(?:s|secs?|seconds?|[^\x00-\x7f]+)", re.IGNORECASE)
+_TRAILING_UNIT = re.compile(r"(?:(?<=\s)[^\s/]|[^\x00-\x7f])[^\s/]{0,15}/\S{1,15}$")
 _WORDS = re.compile(r"[A-ZΩ]+(?![a-zω])|[A-ZΩ]?[a-zµμω]+|\d+")
 _TIME = re.compile(r"t|ts|cts|.*time|.*timestamp.*|epoch|elapsed|(milli|micro|nano)?seconds|millis|micros|nanos")
 _SENSORS: dict[Quantity, re.Pattern[str]] = {
@@ -69,10 +73,23 @@ def read_unit(text: str) -> tuple[Quantity, float] | None:
     return _UNITS.get(_SYNONYMS.get(text, text))
 
 
+def is_rate_unit(text: str) -> bool:
+    """Whether a text has the shape of a unit of rates. It need not be one that `read_unit` knows."""
+    return _PER_SECOND.fullmatch(text.strip()) is not None
+
+
+def unknown_rate_unit(name: str) -> str | None:
+    """Return the unit in a column's name that `read_unit` does not know; None if it has none, or a known one."""
+    units = filter(is_rate_unit, (*_BRACKETS.findall(name), *_TRAILING_UNIT.findall(_BRACKETS.sub("", name))))
+    return next((unit.strip() for unit in units if read_unit(unit) is None), None)
+
+
 def read_label(name: str) -> Label:
     """Read a name such as `gyroRotationX(rad/s)`, `wx(deg/s)`, `IMU_ATTI(0):gyroX` or `gyr_x_rad_s`."""
     brackets = [text.strip() for text in _BRACKETS.findall(name)]
     unit = next(filter(None, map(read_unit, brackets)), None)
+    if unit is None and (trailing := _TRAILING_UNIT.search(name)) and is_rate_unit(trailing[0]):
+        name, unit = name[: trailing.start()], read_unit(trailing[0])
     words = [word.lower() for word in _WORDS.findall(_BRACKETS.sub(_axis_in_brackets, name))]
     if unit is None:
         words, unit = _split_unit(words)

@@ -166,6 +166,16 @@ def test_stale_rows_and_remarks_around_the_header_are_no_samples(above, below):
     assert_gives_the_clean_log("".join([above, header, below, *rows]), slice(None))
 
 
+@pytest.mark.parametrize("status", ["MPU6050 ready; x ok; y ok; z ok", "gyro x ok;gyro y ok;gyro z ok;running"])
+@pytest.mark.parametrize("is_below", [True, False])
+def test_a_status_line_is_neither_the_header_nor_a_sample(status, is_below):
+    header = GYRO_TABLES["line of units"][0]
+    rows = table_text(GYRO_TABLES["line of units"], TIME_S, {}, {}).removeprefix(header)
+    text = f"{header}{status}\n{rows}" if is_below else f"{status}\n{header}{rows}"
+    assert_gives_the_clean_log(text, slice(None))
+    assert not read_file(text, read_log).possible_units
+
+
 def test_a_truncated_row_does_not_mix_the_sensors():
     rows = [f"{t:.3f},gyro,{x},{y},{z}\n{t:.3f},accel,0.1,9.8,0.2\n" for t, (x, y, z) in zip(TIME_S, RATE, strict=True)]
     rows.insert(5, "100.0\n")

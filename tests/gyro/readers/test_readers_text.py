@@ -9,7 +9,7 @@ import numpy as np
 import pytest
 
 from stabilize.gyro.errors import LogError
-from stabilize.gyro.readers import read_log
+from stabilize.gyro.readers import ReadOptions, read_log
 
 ROWS = 300
 NAMES = "t_s,gx_dps,gy_dps,gz_dps,ax (m/s²),ay (m/s²),az (m/s²)"
@@ -95,3 +95,36 @@ def test_a_table_that_is_too_wide_names_its_width_and_the_limit(tmp_path):
     (tmp_path / "log.csv").write_text("".join(f"{i}{',1' * 1024}\n" for i in range(3)))
     with pytest.raises(LogError, match=r"1025.*1024"):
         read_log(tmp_path / "log.csv")
+
+
+def slow_log(header: str) -> str:
+    """A log whose rates are so small in deg/s that they would pass for rad/s."""
+    return header + "\r\n" + "".join(f"{5 * i},{0.4 * np.sin(i / 9):.4f},0.1,-0.2\r\n" for i in range(100))
+
+
+@pytest.mark.parametrize(
+    ("encoding", "comment"),
+    [("cp1252", "Küche"), ("cp1250", "Ťatliakova chata"), ("cp932", "ジャイロ"), ("gbk", "陀螺仪")],
+)
+@pytest.mark.parametrize("header", ["t (ms),gx (°/s),gy (°/s),gz (°/s)", "t,gx °/s,gy °/s,gz °/s"])
+def test_degrees_are_read_in_any_code_page(tmp_path, encoding, comment, header):
+    (tmp_path / "log.csv").write_bytes(slow_log(f"# {comment}\r\n{header}").encode(encoding))
+    assert np.degrees(read_log(tmp_path / "log.csv").gyro_rad_s[0]) == pytest.approx([0, 0.1, -0.2])
+
+
+@pytest.mark.parametrize(("unit", "rad_s"), [("度/秒", np.pi / 180), ("弧度/秒", 1), ("град/с", np.pi / 180)])
+def test_units_in_other_scripts(tmp_path, unit, rad_s):
+    (tmp_path / "log.csv").write_bytes(slow_log(f"t,gx ({unit}),gy ({unit}),gz ({unit})").encode())
+    log = read_log(tmp_path / "log.csv")
+    assert log.gyro_rad_s[0, 1] == pytest.approx(0.1 * rad_s) and not log.possible_units
+
+
+@pytest.mark.parametrize("unit", ["?/s", "\ufffd/s", "Â°/s", "rev/s"])
+@pytest.mark.parametrize("header", ["t,gx (U),gy (U),gz (U)", "t,gx U,gy U,gz U", "t,gx,gy,gz\nms,U,U,U"])
+def test_an_unknown_unit_is_named_and_not_guessed(tmp_path, unit, header):
+    (tmp_path / "log.csv").write_bytes(slow_log(header.replace("U", unit)).encode())
+    with pytest.raises(LogError) as refusal:
+        read_log(tmp_path / "log.csv")
+    assert unit in str(refusal.value)
+    log = read_log(tmp_path / "log.csv", ReadOptions(gyro_unit="deg/s"))
+    assert np.degrees(log.gyro_rad_s[0]) == pytest.approx([0, 0.1, -0.2])
