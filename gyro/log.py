@@ -77,7 +77,7 @@ class GyroLog:
     readout_s: float | None = None
     """Rolling-shutter readout time in seconds, if the file states it; negative for bottom to top."""
     axes: str | None = None
-    """Description of the sensor's axes, if the file states them."""
+    """The sensor's axes in the file's own notation, if it states them. `R_cam_gyro` says what they mean."""
     gaps_s: Float = field(default_factory=lambda: np.zeros((0, 2)))
     """(k, 2) start and end times of the spans without usable data, in seconds."""
     damage: tuple[Damage, ...] = ()
@@ -131,7 +131,7 @@ class GyroLog:
     needs_confirmation: bool = False
     """Whether the stated axes and timing may be used only if the video confirms them.
 
-    It is set for formats whose conventions have not been verified on real video.
+    It is set for formats whose conventions have been verified on too little real video.
     """
     image: GyroLog | None = None
     """The motion of the image, if the camera stabilised it and recorded its orientation in each frame.

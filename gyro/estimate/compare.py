@@ -56,6 +56,12 @@ BETTER_NOISE_RATIO, BETTER_SHAKE_RATIO = 1.3, 2.0
 BETTER_PAIRS_FRACTION = 0.8  # of the stated offset's frame pairs that it must cover; a calm part alone has less noise
 SAME_PEAK_S = 0.1  # a correlation peak this near to a fitted offset is that offset's own
 MOVING_FRACTION = 0.5  # of the log's RMS rate
+# Matches that span less of the frame may all lie on something that moves. A hand above a blank table spans 0.3.
+BACKGROUND_AREA_MIN = 0.4
+STABILIZED_LATER = (
+    "the video rotates less than the camera did, although the camera's own stabilisation was off, so the program that "
+    "stitched or exported it has probably stabilised it; to use the log, export it without stabilisation"
+)
 
 
 @dataclass(frozen=True, slots=True)
@@ -131,6 +137,8 @@ def compare(frames: Tracks, log: GyroLog, settings: SyncSettings, trusted_log: G
     sync = refused[0].sync
     if log.camera_stabilization:
         sync = replace(sync, refusal=f"contradictory: {reason}")
+    elif log.camera_stabilization is False and sync.evidence.damps_roll:
+        sync = replace(sync, refusal=f"contradictory: {STABILIZED_LATER}")
     elif _is_short(log, tracks):
         durations = f"the log lasts only {np.ptp(log.time_s):.1f} s and the video {np.ptp(tracks.time_s):.1f} s"
         sync = replace(sync, refusal=f"{sync.refusal}; {durations}, so trim the video to the logged part")
@@ -174,7 +182,9 @@ def _attempts(
         synchronize_at = _synchronize_near if is_certain else _synchronize_at_best_peak
         if timed is not None:
             logger.debug("trying the frame times that the log states")
-            yield partial(synchronize_at, timed, log, settings, offset_s, is_timed=True)
+            # A camera stamps frames and samples by one clock. A fitted drift would only absorb other errors.
+            timed_settings = replace(settings, max_drift=0.0) if is_certain else settings
+            yield partial(synchronize_at, timed, log, timed_settings, offset_s, is_timed=True)
         logger.debug("trying offsets near the stated %.3f s", offset_s)
         yield partial(synchronize_at, tracks, log, settings, offset_s)
         if log.camera_stabilization:  # that explains the refusal: a further search could only find a chance fit
@@ -304,7 +314,7 @@ def _search_frame_rate(tracks: Tracks, log: GyroLog, settings: SyncSettings) -> 
 def _with_capture_times(match: Match) -> Match:
     """Synchronise again where the log shows that frames were dropped or stamped unevenly."""
     sync = match.sync
-    shown = with_lens_motion(match.log, sync, match.tracks.time_s)
+    shown = with_lens_motion(match.log, sync, match.tracks)
     capture_s = capture_times(match.tracks, shown, Alignment(sync.offset_s, sync.drift, signed_mount(sync)))
     if capture_s is None:
         return match
@@ -328,9 +338,29 @@ def is_contradicted(refused: Match) -> bool:
     # Tracked noise stands still. Matches that move are real, and few of them suffice to expose another clip's log.
     evidence = refused.sync.evidence
     is_moving = evidence.rotation_deg_s > MOVING_FRACTION * evidence.log_deg_s
-    matches_min = MATCHES_PER_PAIR_MIN if is_moving and not can_assume(tracks, refused.log) else CLEAR_MATCHES_MIN
+    is_own = can_assume(tracks, refused.log)
+    matches_min = MATCHES_PER_PAIR_MIN if is_moving and not is_own else CLEAR_MATCHES_MIN
     clear = np.bincount(tracks.pair, minlength=len(tracks.time_s) - 1) >= matches_min
     if tracks.image_motion_px is not None:
         clear &= np.isfinite(tracks.image_motion_px[:, 0])
     clear_s = float(clear.sum() * tracks.interval_s)
-    return str(refused.sync.refusal).startswith("contradictory") and clear_s >= CLEAR_S_MIN
+    if not str(refused.sync.refusal).startswith("contradictory") or clear_s < CLEAR_S_MIN:
+        return False
+    # Only the background can overrule a camera's own log. Damped roll shows stabilisation, whatever was tracked.
+    area = float(np.median(_matched_areas(tracks)[clear]))
+    return not is_own or evidence.damps_roll or area >= BACKGROUND_AREA_MIN
+
+
+def _matched_areas(tracks: Tracks) -> Float:
+    """Return for each pair (n - 1,) the fraction of the frame that its matches span; 1 if they fill it evenly."""
+    pair_count = len(tracks.time_s) - 1
+    matches = np.maximum(np.bincount(tracks.pair, minlength=pair_count), 1)
+    x, y = (tracks.prev_px / (tracks.width, tracks.height)).T
+
+    def mean(values: Float) -> Float:
+        return np.asarray(np.bincount(tracks.pair, values, pair_count) / matches)
+
+    variance_x, variance_y = mean(x * x) - mean(x) ** 2, mean(y * y) - mean(y) ** 2
+    covariance = mean(x * y) - mean(x) * mean(y)
+    # A uniform distribution over a length of 1 has a variance of 1/12.
+    return np.asarray(12 * np.sqrt(np.maximum(variance_x * variance_y - covariance**2, 0)))

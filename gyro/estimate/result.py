@@ -194,7 +194,8 @@ def self_calibrated_lens(result: SyncResult, width: int, height: int) -> Lens:
         height: Frame height in pixels.
 
     Returns:
-        OpenCV's polynomial model (k1, k2, k3, no tangential terms), fitted to the division model over the frame.
+        OpenCV's polynomial model (k1, k2, k3, no tangential terms), fitted to the division model over the frame;
+            its fisheye model if the lens is too wide for that.
     """
     return division_lens(width, height, result.focal_px, result.k1)
 

@@ -69,6 +69,11 @@ MIRRORED_NOISE_RATIO = 1.03  # factor by which mirrored ("improper") axes must f
 # OIS with a gain of 1 cancels the rotation, so with it any focal length fits a camera that travels. A fit whose focal
 # length is off its prior by more than this factor has found that false solution, so the one without OIS is used.
 FOCAL_RATIO_MAX = 30.0
+# A fit that differs from a known lens by more than this fraction is compared with one that keeps its focal length.
+KNOWN_FOCAL_TOLERANCE = 0.04
+# The known value is wrong if it raises the noise by more than the first factor, unless it lowers the unexplained shake
+# below the second. On a phone's walk, an error of 10 % gives 1.04 and 0.98; a Sony's true lens, 1.02 and 0.87.
+KNOWN_FOCAL_NOISE_RATIO_MAX, KNOWN_FOCAL_SHAKE_RATIO = 1.03, 0.92
 # The parameters whose estimates in-camera stabilisation would bias. They stay at their priors for such a video.
 LENS_PARAMETERS = ("log_focal", "readout_rows_s", "readout_columns_s", "k1", "blur")
 READOUTS = ("readout_rows_s", "readout_columns_s")
@@ -130,18 +135,35 @@ def synchronize(tracks: Tracks, log: GyroLog, settings: SyncSettings | None = No
         evidence = replace(evidence, rival=_rival_correlation(problems, coarse, best, fit))
         result = make_result(chosen, fit, evidence, parallax)
     if result.accepted and not measures_focal(result, chosen):
-        result = _refit_with_prior_lens(chosen, fit, result, parallax)
+        result = _refit_with_prior_lens(chosen, fit, result, parallax)[0]
+    elif result.accepted and settings.lens is not None and not fit.has_ois:
+        result = _prefer_known_lens(chosen, fit, result, parallax)
     logger.debug("offset %.4f s: %s", result.offset_s, result.refusal or "accepted")
     return replace(result, notes=(*result.notes, *sample_rate_notes(log)))
 
 
-def _refit_with_prior_lens(problem: Problem, fit: Fit, free: SyncResult, parallax: float) -> SyncResult:
+def _prefer_known_lens(problem: Problem, fit: Fit, free: SyncResult, parallax: float) -> SyncResult:
+    """Return the result with the focal length of the known lens, unless the video fits clearly better without it.
+
+    In front of a near, flat scene, a camera that moves as it rotates looks like one with a longer lens. The errors of
+    all matches then agree, so they outweigh the prior, although they do not measure the focal length.
+    """
+    if abs(fit.camera.log_focal - problem.prior.mean.log_focal) <= KNOWN_FOCAL_TOLERANCE:
+        return free
+    result, refit = _refit_with_prior_lens(problem, fit, free, parallax)
+    known = measure_evidence(problem.obs, problem.log, refit, problem.obs.interval_s, problem.seed.score)
+    is_noisier = known.noise_px > KNOWN_FOCAL_NOISE_RATIO_MAX * free.evidence.noise_px
+    leaves_less_shake = 1 - known.explained_shake < KNOWN_FOCAL_SHAKE_RATIO * (1 - free.evidence.explained_shake)
+    return free if is_noisier and not leaves_less_shake else result
+
+
+def _refit_with_prior_lens(problem: Problem, fit: Fit, free: SyncResult, parallax: float) -> tuple[SyncResult, Fit]:
     """Repeat a fit with the lens of the prior. Whether the log matches the video remains as the `free` fit found."""
     held = with_prior_lens(problem)
     start = replace(fit.camera, log_focal=held.prior.mean.log_focal, k1=held.prior.mean.k1)
     refit = solve(held.obs, held.log, start, held.prior, kind=fit.kind)
     result = with_prior_lens_errors(make_result(held, refit, free.evidence, parallax), problem)
-    return replace(result, refusal=free.refusal)
+    return replace(result, refusal=free.refusal), refit
 
 
 def _refit_stabilized_video(

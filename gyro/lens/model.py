@@ -19,6 +19,7 @@ FOCAL_RATIO_MAX = 1e4  # of the focal length to the frame's long side, and its i
 DISTORTION_MAX = 1e6  # of each term within the frame; a telephoto lens has huge coefficients, but small terms
 READOUT_MAX_S = 1.0
 SQUARE_TOLERANCE = 0.02  # of the aspect ratio; a frame this close to a square is neither landscape nor portrait
+POLYNOMIAL_ERROR_MAX = 0.005  # of half the diagonal, by which a polynomial may miss the division model
 _ITERATIONS = 30
 _RAMP_STEPS = 6  # steps in which Newton's target moves from the centre to its place
 _TOLERANCE = 1e-10
@@ -91,13 +92,22 @@ def simple_lens(width: int, height: int, focal_px: float, k1: float = 0.0) -> Le
 
 
 def division_lens(width: int, height: int, focal_px: float, k1: float) -> Lens:
-    """Return the polynomial lens that is nearest, over the frame, to the division model with the coefficient `k1`."""
-    corner = np.hypot(width, height) / 2 / focal_px
+    """Return the lens that is nearest, over the frame, to the division model with the coefficient `k1`.
+
+    It is polynomial where that fits. A wider lens, whose rays may reach 90 degrees from its axis, is a fisheye.
+    """
+    K, corner = simple_lens(width, height, focal_px).K, np.hypot(width, height) / 2 / focal_px
     r_d = np.linspace(0.02, 1, 60) * corner
-    r = r_d / np.maximum(1 + k1 * r_d**2, 0.05)
+    depth = 1 + k1 * r_d**2  # of the ray whose distance from the axis is `r_d`
+    r = r_d / np.maximum(depth, 0.05)
     basis = np.stack([r**3, r**5, r**7], axis=1)
-    cubic, quintic, septic = np.linalg.lstsq(basis, r_d - r)[0].tolist() if k1 else (0.0, 0.0, 0.0)
-    return Lens(width, height, simple_lens(width, height, focal_px).K, "polynomial", (cubic, quintic, 0.0, 0.0, septic))
+    terms = np.linalg.lstsq(basis, r_d - r)[0] if k1 else np.zeros(3)
+    if k1 < 0 and np.abs(r + basis @ terms - r_d).max() > POLYNOMIAL_ERROR_MAX * corner:
+        theta = np.arctan2(r_d, depth)
+        terms = np.linalg.lstsq(theta[:, None] ** np.array([3, 5, 7, 9]), r_d - theta)[0]
+        return Lens(width, height, K, "opencv_fisheye", tuple(terms.tolist()))
+    cubic, quintic, septic = terms.tolist()
+    return Lens(width, height, K, "polynomial", (cubic, quintic, 0.0, 0.0, septic))
 
 
 def refocus_lens(lens: Lens, focal_px: float) -> Lens:

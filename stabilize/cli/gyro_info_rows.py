@@ -13,7 +13,7 @@ _ROWS = {
     "origin_s": ("time origin", "{} s, subtracted from the file's timestamps"),
     "gyro_rms": ("RMS rates", "{} about the log's x, y and z"),
     "accel": ("accelerometer", "{}"),
-    "axes": ("stated axes", "{}"),
+    "axes": ("stated axes", "{} along the image's right, down and forward (as for --gyro-axes)"),
     "readout": ("readout time", "{}"),
     "eis": ("in-camera EIS", "{}"),
     "ois": ("OIS", "{}"),

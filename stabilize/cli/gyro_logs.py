@@ -141,7 +141,7 @@ def log_facts(log: GyroLog) -> dict[str, object]:
         "camera": log.camera,
         "samples": len(log.time_s),
         **(_sample_facts(log) if len(log.time_s) > 1 else {}),
-        "axes": log.axes,
+        "axes": _axes_fact(log),
         "readout": _readout_fact(log),
         "lens": log.lens or (log.camera_lens and lens_text(log.camera_lens)),
         "eis": _stabilization_fact(log),
@@ -166,6 +166,13 @@ def _sample_facts(log: GyroLog) -> dict[str, object]:
         "gyro_rms": "{:.3g} {:.3g} {:.3g} deg/s".format(*rms),
         "accel": "no" if log.accel_m_s2 is None else "yes",
     }
+
+
+def _axes_fact(log: GyroLog) -> str | None:
+    """Return the stated axes in the notation of --gyro-axes. Each maker's own letters refer to other directions."""
+    from stabilize.gyro.axis_letters import split_mount
+
+    return None if log.R_cam_gyro is None else split_mount(log.R_cam_gyro)[0]
 
 
 def _readout_fact(log: GyroLog) -> str | None:

@@ -32,6 +32,13 @@ from tests.gyro.estimate import simulate
 from tests.gyro.estimate.simulate import Scene, changed
 
 
+def test_info_prints_the_axes_that_the_option_takes(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
+    rows = "".join(f"{5 * i},{i % 7},{i % 5},{i % 3}\n" for i in range(50))
+    (tmp_path / "a.gcsv").write_text(f"GYROFLOW IMU LOG\nversion,1.3\norientation,YxZ\ngscale,0.01\nt,gx,gy,gz\n{rows}")
+    assert run(["gyro", "info", str(tmp_path / "a.gcsv"), "--json"]) == 0
+    assert json.loads(capsys.readouterr().out)["axes"] == "Xyz"  # the manual's example
+
+
 def test_escape_sequences_of_a_log_never_reach_the_terminal(
     tmp_path: Path, hostile: Callable[[str], Path], capsys: pytest.CaptureFixture[str]
 ) -> None:

@@ -39,7 +39,10 @@ FOCAL_LONG_SIDES, K1 = 0.46, -0.3
 FOCAL_REL_STD, K1_STD, READOUT_STD_S, BIAS_STD_RAD_S = 0.15, 0.03, 0.005, 0.005
 PAIRS_MIN = 4
 EXPLAINED_MIN = 0.8  # fraction of the rotation and of the shake in the matches
-NOTE = "the video shows too little motion to synchronise the log, so the timing that the camera states is used"
+NOTE = (
+    "the video shows too little motion or background to synchronise the log, so the timing that the camera states is "
+    "used"
+)
 TRUSTED_NOTE = "too little motion can be tracked to synchronise the log, so the given values are used"
 
 

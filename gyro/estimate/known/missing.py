@@ -62,7 +62,7 @@ def _missing_values(recording: Recording) -> Message | None:
         missing.insert(0, Message("the start (", Option("--gyro-start"), " or ", Option("--frame-times"), ")"))
     if not missing:
         return None
-    doubt = "the timing and axes in this format are unverified; " * log.needs_confirmation
+    doubt = "the timing and axes in this format are not verified for all cameras; " * log.needs_confirmation
     return Message(doubt, "to use the log without the image, give ", join_messages(", ", missing), advice)
 
 

@@ -27,7 +27,7 @@ from ..tracks import Tracks
 from ..translation import noise_px
 from ..turning import BLUR_S, GyroSpline
 from .model import SHIFT_PER_ROTATION, LensDrive, OisModel, simulation_times
-from .shift import LensShift
+from .shift import LensShift, logged_shift
 
 logger = logging.getLogger("stabilize.gyro.estimate")
 
@@ -109,11 +109,15 @@ def predict_shift(log: GyroLog, sync: SyncResult, frame_s: Float) -> tuple[Float
     return time_s, drive.shift(sync.ois_model or OisModel(), time_s).T
 
 
-def with_lens_motion(log: GyroLog, sync: SyncResult, frame_s: Float) -> GyroLog:
-    """Return the log with the rates that the image shows: without the rotation that unlogged OIS cancels."""
-    if sync.ois_model is None:
+def with_lens_motion(log: GyroLog, sync: SyncResult, tracks: Tracks) -> GyroLog:
+    """Return the log with the rates that the image shows: without the rotation that OIS cancels, logged or not."""
+    if log.ois is not None:
+        logged = logged_shift(log.ois, sync, tracks.width, tracks.height)
+        time_s, shift_rad = logged.time_s, logged.shift_px / sync.focal_px
+    elif sync.ois_model is not None:
+        time_s, shift_rad = predict_shift(log, sync, tracks.time_s)
+    else:
         return log
-    time_s, shift_rad = predict_shift(log, sync, frame_s)
     velocity = interpolate_columns(sync.video_time(log.time_s), time_s, np.gradient(shift_rad, time_s, axis=0))
     cancelled = velocity @ SHIFT_PER_ROTATION @ signed_mount(sync)
     return replace(log, gyro_rad_s=log.gyro_rad_s - cancelled)

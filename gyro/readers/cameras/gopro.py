@@ -38,9 +38,9 @@ TIME_LAPSE_INTERVAL_MIN_S = 0.4  # a time lapse has one sample per frame, and it
 COMPLETE_FRACTION_MIN = 0.9  # of the frames, for which GRAV must have a sample
 # GoPro's labels are X left, Y backward, Z up; this maps them to camera axes (x right, y down, z forward).
 R_CAM_GOPRO = np.array([[-1.0, 0, 0], [0, 0, -1], [0, -1, 0]])
-# Order of the channels of cameras that do not write ORIN; the name of a HERO5 is "Camera". HERO6 is not listed: GoPro's
-# table (Y, -X, Z), the name of the stream (z, x, y) and the gravity in GoPro's sample contradict each other.
-_ORIN_OF_MODEL = {"camera": "ZXY", "hero5": "ZXY", "fusion": "yXZ"}
+# Order of the channels of cameras that do not write ORIN; the name of a HERO5 is "Camera". A HERO6 names its stream
+# "(z,x,y)", but its video shows the order of GoPro's table: Y, -X, Z.
+_ORIN_OF_MODEL = {"camera": "ZXY", "hero5": "ZXY", "hero6": "YxZ", "fusion": "yXZ"}
 _FRAME_KEYS = ("SHUT", "ISOE", "CORI")
 _STABILISED_RAD = np.radians(0.3)
 _HYPERSMOOTH_MODELS = re.compile(r"hero ?([7-9]|\d\d)(?! ?(silver|white))|max|mission", re.IGNORECASE)

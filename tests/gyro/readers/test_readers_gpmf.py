@@ -132,8 +132,8 @@ def test_real_cameras(recording, name, samples, rate_hz, span_s, up_channel):  #
     assert log.accel_m_s2 is not None
     mean = log.accel_m_s2.mean(axis=0)
     assert mean[up_channel] == pytest.approx(9.8, abs=0.4)
-    if name == "hero6.raw":  # neither the file nor its makers agree on its axes
-        assert log.R_cam_gyro is None and log.axes is None
+    if name == "hero6.raw":  # The axes that a HERO6 video shows. In this file, the camera then looks at the ground.
+        np.testing.assert_array_equal(log.R_cam_gyro, [[0, 1, 0], [0, 0, -1], [-1, 0, 0]])
     else:
         assert (log.R_cam_gyro @ mean)[1] < -9  # at rest an accelerometer feels the ground push upwards, y is down
 

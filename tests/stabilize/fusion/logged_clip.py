@@ -44,6 +44,22 @@ def true_motion(spec):
     )
 
 
+def fisheye_motion(spec):
+    """Return `true_motion` through an equidistant fisheye lens of the same focal length, as an action camera has."""
+    motion, true = true_motion(spec), samples.truth(spec)
+    focal = spec.lens.f_px * PX
+    nodes = np.dstack(np.meshgrid(np.linspace(-1, 1, 6), np.linspace(-1, 1, 4) * spec.height / spec.width))
+    nodes = nodes.reshape(-1, 2)
+    angle = np.linalg.norm(nodes, axis=1, keepdims=True) / focal
+    rays = np.hstack([nodes / focal * np.sin(angle) / angle, np.cos(angle)])
+    rotated = rays @ true.R_world_cam[:-1].transpose(0, 2, 1) @ true.R_world_cam[1:]
+    side = rotated[..., :2]
+    moved = focal * np.arccos(rotated[..., 2:]) * side / np.linalg.norm(side, axis=-1, keepdims=True)
+    H = np.array([cv2.findHomography(nodes, one)[0] for one in moved])
+    mesh = moved - [cv2.perspectiveTransform(nodes[None], one)[0] for one in H]
+    return replace(motion, H_next_prev=H, mesh=mesh.reshape(motion.mesh.shape).astype(np.float16))
+
+
 def darkened(motion, pairs):
     """Nothing is measured in some pairs; their matches follow the sensor's noise pattern, which stands still."""
     dark = np.zeros(len(motion.status), bool)
@@ -52,6 +68,7 @@ def darkened(motion, pairs):
     return replace(
         motion,
         H_next_prev=np.where(dark[:, None, None], np.eye(3), motion.H_next_prev),
+        mesh=np.where(dark[:, None, None, None], 0, motion.mesh),
         status=np.where(dark, PairStatus.DARK, motion.status).astype(np.uint8),
         model=np.where(dark, MotionModel.NONE, motion.model).astype(np.uint8),
         coverage=motion.coverage * ~dark,

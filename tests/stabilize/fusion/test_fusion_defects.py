@@ -22,6 +22,7 @@ from tests.stabilize.fusion.logged_clip import (
     GYRO,
     acceleration_error_px,
     darkened,
+    fisheye_motion,
     logged,
     true_motion,
 )
@@ -92,7 +93,7 @@ def test_a_defect_of_the_log_costs_only_its_own_frames(defect, used, tmp_path):
 @pytest.mark.parametrize("stabilised", [False, None, True])
 def test_a_dark_clip_is_stabilised_by_the_stated_timing_if_the_camera_did_not(stabilised, tmp_path):
     spec = replace(CLIP, duration_s=2, lens=samples.Lens(300), gyro=replace(GYRO, axes="XYZ"))
-    truth, log = true_motion(spec), logged(spec, tmp_path)
+    truth, log = fisheye_motion(spec), logged(spec, tmp_path)
     stated = {"first_frame_s": GYRO.offset_s - log.origin_s + 0.01, "R_cam_gyro": np.eye(3), "embedded": True}
     log = replace(log, camera_stabilization=stabilised, camera_stabilization_name="HyperSmooth", **stated)
     motion = darkened(truth, slice(None))
@@ -107,7 +108,7 @@ def test_a_dark_clip_is_stabilised_by_the_stated_timing_if_the_camera_did_not(st
 
 def test_a_gopros_log_stabilises_a_dark_clip_that_does_not_say_whether_the_camera_did(tmp_path):
     spec = replace(CLIP, duration_s=2, lens=samples.Lens(300), gyro=replace(GYRO, axes="XYZ"))
-    truth, log = true_motion(spec), logged(spec, tmp_path)
+    truth, log = fisheye_motion(spec), logged(spec, tmp_path)
     stated = {"first_frame_s": GYRO.offset_s - log.origin_s + 0.01, "R_cam_gyro": np.eye(3), "embedded": True}
     motion = darkened(truth, slice(None))
     rotation, _ = rotation_from_comparison(motion, compared(motion, replace(log, format="gpmf", **stated)), 0)
