@@ -16,7 +16,7 @@ from stabilize.notes.note import kind_of, notes_of_kind
 
 SCHEMA = 1
 # Increase this whenever a score of any mode changes: stored scores of another version are not reused.
-VERSION = "14"
+VERSION = "15"
 
 # The fields of a `Score` in JSON, in their order there.
 _SCORE_KEYS = ("value", "input", "unit", "better", "failures", "total", "note", "uncertainty", "input_uncertainty")

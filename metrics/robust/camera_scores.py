@@ -10,7 +10,7 @@ import numpy as np
 from stabilize.metrics.model import Better, Score, Series
 from stabilize.metrics.robust import path
 from stabilize.metrics.robust.departure import Departure, departure, reliable_path
-from stabilize.metrics.robust.jerk import added_jerks, jerks, worst
+from stabilize.metrics.robust.jerk import added_jerks, jerks, without_smeared_frames, worst
 from stabilize.metrics.robust.measure import Measured
 from stabilize.metrics.robust.sweeps import split_at, sweeps
 from stabilize.metrics.robust.swim import rms_swim
@@ -146,17 +146,18 @@ def _jerk_scores(measured: Measured, out: VideoInfo, ref: VideoInfo | None) -> l
     skipped = sweeps(*filmed.arrays)
     (t_s, step), (ref_t_s, ref_step) = measured.out.arrays, measured.ref.arrays
     tracked = jerks(t_s, step, path.frame_radius(out.size), skipped)
+    in_output = without_smeared_frames(t_s, tracked, np.array(measured.out.track_counts))
     before = added = None
     if ref is not None and len(t_s) >= 3:
         in_input = jerks(ref_t_s, ref_step, path.frame_radius(ref.size), skipped)
-        before = worst(ref_t_s, in_input)
+        before = worst(ref_t_s, without_smeared_frames(ref_t_s, in_input, np.array(measured.ref.track_counts)))
         steps = np.array(measured.overlap.steps[1:]).reshape(-1, 2, 4)
         of_input, implied = (jerks(t_s, steps[:, k], path.frame_radius(out.size), skipped) for k in (0, 1))
         if before and out.fps > 1.1 * ref.fps:  # input frames repeat, so the alignment gives no steps
             of_input = np.fmax(of_input, np.interp(t_s, ref_t_s, in_input))
-        sizes = added_jerks(tracked, implied, of_input)
-        added, tracked = worst(t_s, sizes), np.fmax(tracked, sizes)  # a jump may be too large to track
-    after = worst(t_s, tracked)
+        sizes = added_jerks(t_s, tracked, implied, of_input)
+        added, in_output = worst(t_s, sizes), np.fmax(in_output, sizes)  # a jump may be too large to track
+    after = worst(t_s, in_output)
     counts = measured.out.failures, len(measured.out.step)
     reason = "" if after else "no three consecutive frames could be tracked"
     percent = [100 * jerk.size if jerk else None for jerk in (after, before)]

@@ -90,6 +90,8 @@ class Track:
     halves: list[Track] = field(default_factory=list)
     """The times, steps and swim that each half of the cells gives by itself."""
     is_ambiguous: list[bool] = field(default_factory=list)
+    track_counts: list[float] = field(default_factory=list)
+    """The number of tracks, each counted by its confidence."""
     cache: Spool | None = field(default=None, repr=False)
     """Equal tracks that share it are fitted once."""
     _cells: list[CellTracks] = field(default_factory=list, repr=False)  # of the latest pairs, which a fit still needs
@@ -108,6 +110,7 @@ class Track:
         self._cells.append(step.cells)
         self.is_cut.append(step.is_cut)
         self.is_ambiguous.append(step.is_ambiguous)
+        self.track_counts.append(float(step.cells[:, 4].sum(dtype=np.float32)))
         if step.grid is not None:
             self.grid.append(step.grid)
             self.itf_db.append(step.itf_db)
@@ -131,7 +134,12 @@ class Track:
         support, (whole, *steps), (swim, *swims) = fits[:, 0, 0], fits[..., 1:5].swapaxes(0, 1), fits[..., 5].T
         # With other gaps than the whole, a half would be scored over other times.
         halves = [
-            Track(self.t_s, np.where(np.isfinite(step + whole), step, whole), swim_square=of_half.copy())
+            Track(
+                self.t_s,
+                np.where(np.isfinite(step + whole), step, whole),
+                swim_square=of_half.copy(),
+                track_counts=self.track_counts,
+            )
             for step, of_half in zip(steps, swims, strict=True)
         ]
         return replace(self, step=whole.copy(), support=support.tolist(), swim_square=swim.copy(), halves=halves)

@@ -169,12 +169,12 @@ def test_a_dropped_frame_in_a_pan_is_no_jerk():
 
 
 def test_an_added_jerk_needs_both_measurements_and_a_calm_input():
-    calm, spike = np.zeros(9), np.where(np.arange(9) == 4, 0.05, 0.0)
-    assert np.nanmax(added_jerks(spike, spike, calm)) == 0.05
-    assert np.nanmax(added_jerks(np.where(spike, np.nan, 0), spike, calm)) == 0.05  # too large to track
-    assert np.isnan(added_jerks(spike, calm, calm)).all()
-    assert np.isnan(added_jerks(spike, spike, spike)).all()
-    assert np.isnan(added_jerks(calm + 0.05, calm + 0.05, calm)).all()  # constant judder is not one jerk
+    t_s, calm, spike = np.arange(9) / 30, np.zeros(9), np.where(np.arange(9) == 4, 0.05, 0.0)
+    assert np.nanmax(added_jerks(t_s, spike, spike, calm)) == 0.05
+    assert np.nanmax(added_jerks(t_s, np.where(spike, np.nan, 0), spike, calm)) == 0.05  # too large to track
+    assert np.isnan(added_jerks(t_s, spike, calm, calm)).all()
+    assert np.isnan(added_jerks(t_s, spike, spike, spike)).all()
+    assert np.isnan(added_jerks(t_s, calm + 0.05, calm + 0.05, calm)).all()  # constant judder is not one jerk
 
 
 @pytest.mark.slow
