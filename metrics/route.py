@@ -11,7 +11,7 @@ from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import Any
 
-from stabilize.metrics.inputs.footage import index_shift
+from stabilize.metrics.inputs.footage import Footage, index_shift
 from stabilize.metrics.inputs.matching import find_timing
 from stabilize.metrics.inputs.notes import damage_notes, timing_notes
 from stabilize.metrics.inputs.paired import Paired
@@ -26,7 +26,7 @@ from stabilize.metrics.parallel import Work, working
 from stabilize.metrics.progress import Tick
 from stabilize.metrics.robust.selection import Selection
 from stabilize.metrics.sphere.projection import check_seam, sphere_hint
-from stabilize.metrics.video import FramePair, FramePairs, mismatches, with_frame_count
+from stabilize.metrics.video import FramePair, FramePairs, VideoInfo, mismatches, with_frame_count
 from stabilize.notes.note import remark
 from stabilize.runtime.resources import total_memory_bytes
 
@@ -130,8 +130,17 @@ def _with_input(scored: Judgement, paired: Paired) -> Judgement:
     if timing.by_index:
         ref = with_frame_count(ref)
         out = replace(with_frame_count(out), fps=ref.fps, duration_s=ref.duration_s)
-    notes += mismatches(out, ref, compare_lengths=timing.by_index or timing == Timing())
+    decoded = _as_decoded(out, paired.output), _as_decoded(ref, paired.source)
+    notes += mismatches(*decoded, compare_lengths=timing.by_index or timing == Timing())
     return replace(scored, ref=with_frame_count(ref), notes=notes + damage_notes(paired.source, "input"), timing=timing)
+
+
+def _as_decoded(info: VideoInfo, footage: Footage) -> VideoInfo:
+    """Correct the length that a container states, which includes the packets that yield no frame."""
+    frames = footage.decoded_length()
+    if frames is None or not info.frames:
+        return info
+    return replace(info, frames=frames, duration_s=info.duration_s * frames / info.frames)
 
 
 def _thread_count(request: Request, opened: Opened) -> int:

@@ -28,6 +28,7 @@ from stabilize.metrics.video import (
 )
 
 WORK_LONG_SIDE_PX = 640  # analysis size
+COUNTED_AHEAD_MAX = 8  # frames that are decoded only to learn where a video ends
 
 
 @dataclass(frozen=True)
@@ -92,6 +93,13 @@ class Footage:
             if keep:
                 self._spool.store(index, frame)
             yield frame
+
+    def decoded_length(self) -> int | None:
+        """Return the number of frames that can be decoded; None if the readers have stopped well before the end."""
+        is_near_end = self._decoder is not None and self.info.frames - self._position <= COUNTED_AHEAD_MAX
+        if self._length is None and is_near_end and self._decode(self._position + COUNTED_AHEAD_MAX) is None:
+            self._length = self._position - 1  # the end of the video took a position too
+        return self._length
 
     def frames_by_index(self, indices: Collection[int]) -> Iterator[GrayFrame]:
         """Yield those of these frames that exist, in order. If all are spooled, no others are read."""

@@ -279,3 +279,24 @@ def test_frames_are_counted_where_the_container_states_no_number(tmp_path: Path)
     clip = scenes.write(tmp_path / "a.mkv", [scenes.small_view(scenes.similarity(i)) for i in range(3)], codec="ffv1")
     facts = judge(clip, clip, "dvs").as_dict()
     assert (facts["out"]["frames"], facts["ref"]["frames"]) == (3, 3)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("frames, differs", [(12, False), (11, True)])
+def test_a_last_packet_without_a_frame_does_not_count_as_length(frames: int, differs: bool, tmp_path: Path) -> None:
+    """The input ends with a packet that holds only H.264's end of sequence, as those of some phones do."""
+    views = [scenes.small_view(camera) for camera in scenes.walk_cameras()[:12]]
+    plain, ref = scenes.write(tmp_path / "plain.mp4", views, codec="libx264", options={"bf": "0"}), tmp_path / "in.mp4"
+    with av.open(plain) as source, av.open(ref, "w") as target:
+        stream = target.add_stream_from_template(source.streams.video[0])
+        packets = [packet for packet in source.demux() if packet.size]
+        last, end = packets[-1], av.Packet(b"\0\0\0\1\x0a")
+        end.pts = end.dts = last.pts + last.duration
+        end.duration, end.time_base = last.duration, last.time_base
+        for packet in (*packets, end):
+            packet.stream = stream
+            target.mux(packet)
+    assert probe(ref).frames == 13
+    notes = judge(scenes.write(tmp_path / "out.mp4", views[:frames], codec="libx264"), ref).notes
+    lengths = [note for note in notes if "length differs" in note]
+    assert lengths == ["length differs: output 11 frames, input 12 frames"] * differs
