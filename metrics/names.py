@@ -7,7 +7,7 @@ from pathlib import Path
 
 from stabilize.metrics.model import VERSION, Judgement
 from stabilize.metrics.protocols import UNCROPPED_MODES
-from stabilize.notes.note import remark
+from stabilize.notes.note import Note, remark
 
 HEADLINE = ("stability", "distortion", "visible", "shake", "swim", "worst_jerk")
 """Keys of the main results of the mode `robust`."""
@@ -178,3 +178,17 @@ def output_names(judgements: Sequence[Judgement]) -> list[str]:
     """Return the `video_names` of the outputs, in order."""
     names = video_names(judgements)
     return [names[one.out.path] for one in judgements]
+
+
+def notes_with_names(judgements: Sequence[Judgement], by_output: Sequence[Sequence[str]]) -> list[str]:
+    """Merge the notes of each output into one list without repeats, in which each says which outputs it concerns."""
+    names = output_names(judgements)
+    merged = []
+    for note in dict.fromkeys(note for notes in by_output for note in notes):
+        owners = [name for name, notes in zip(names, by_output, strict=True) if note in notes]
+        own_label = note.label if isinstance(note, Note) else ""
+        is_general = len(owners) == len(names) and (own_label != "output" or len(names) == 1)
+        # The names replace a label that stands for the output.
+        text = note.message if isinstance(note, Note) and own_label != "input" else note
+        merged.append(note if is_general else f"{', '.join(dict.fromkeys(owners))}: {text}")
+    return merged

@@ -20,6 +20,7 @@ from stabilize.metrics.names import (
     label,
     main_keys,
     meaning,
+    notes_with_names,
     output_names,
     unit_label,
     video_names,
@@ -188,11 +189,6 @@ def _input_notes(judgement: Judgement, first: Judgement, keys: list[str]) -> lis
     return [f"its input has {values}"] if own != shown else []
 
 
-def _with_name(note: str, name: str) -> str:
-    """Put an output's name before its note. It replaces a label that stands for that output."""
-    return f"{name}: {note.message if isinstance(note, Note) and note.label != 'input' else note}"
-
-
 def _notes(judgements: list[Judgement], keys: list[str], *hidden: str) -> tuple[str, ...]:
     hidden += ("swapped", "competing_layers", *REMEDIES)  # the commands print these separately
     by_output = [
@@ -201,12 +197,7 @@ def _notes(judgements: list[Judgement], keys: list[str], *hidden: str) -> tuple[
         + [note for note in one.notes if kind_of(note) not in hidden]
         for one in judgements
     ]
-    notes = [
-        note if all(note in others for others in by_output) else _with_name(note, name)
-        for name, own in zip(output_names(judgements), by_output, strict=True)
-        for note in own
-    ]
-    return tuple(str(Note(UNTYPED, "note", note)) for note in dict.fromkeys(notes))
+    return tuple(str(Note(UNTYPED, "note", note)) for note in notes_with_names(judgements, by_output))
 
 
 def print_table(table: Table) -> None:

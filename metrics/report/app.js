@@ -87,7 +87,10 @@
     videos.forEach((v) => v.pause());
     seek(Number(b.dataset.t));
     byId("h-players").scrollIntoView({ block: "start" });
+    byId("play").focus({ preventScroll: true }); // so that Space plays from there
   }));
+  // After a mouse click, Space should play and not repeat the click.
+  for (const id of ["back", "forward"]) byId(id).addEventListener("click", (e) => { if (e.detail) byId(id).blur(); });
   const keys = { ArrowLeft: -frameTime, ArrowRight: frameTime, ArrowUp: 1, ArrowDown: -1 };
   document.addEventListener("keydown", (e) => {
     if (e.ctrlKey || e.metaKey || e.altKey) return;

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 
 import numpy as np
 
@@ -27,6 +27,10 @@ class Moment:
     """Seconds since the first frame."""
     what: str
     """What is wrong, in words."""
+    size_percent: float = 0.0
+    """Of a shake or a jerk, in % of the long side; 0 for a fault of the crop."""
+    is_worst: bool = False
+    """Whether it is the largest shake or jerk of its video."""
 
 
 def worst_moments(judgement: Judgement) -> tuple[Moment, ...]:
@@ -36,17 +40,24 @@ def worst_moments(judgement: Judgement) -> tuple[Moment, ...]:
     if len(t_s) < MIN_FRAMES:
         return ()
     shake = _shake(t_s, frames["x_out_px"], frames["y_out_px"])
+    percent = shake / PX_PER_PERCENT
     moments = [
-        Moment(float(t_s[i]), f"shake of {shake[i] / PX_PER_PERCENT:.2f} % of the long side")
+        Moment(float(t_s[i]), f"shake of {percent[i]:.2f} % of the long side", float(percent[i]))
         for i in _peaks(t_s, shake, MAX_SHAKE_MOMENTS)
         if shake[i] > MIN_SHAKE_PX
     ]
     jerks = {
-        judgement[f"{key}_time"].value: f"{label(key)}, {judgement[key].value or 0:.2f} % of the long side"
+        judgement[f"{key}_time"].value: (label(key), judgement[key].value or 0)
         for key in ("worst_jerk", "added_jerk")
         if f"{key}_time" in judgement
     }
-    moments += [Moment(at_s, what) for at_s, what in jerks.items() if at_s is not None]
+    moments += [
+        Moment(at_s, f"{name}, {size:.2f} % of the long side", size)
+        for at_s, (name, size) in jerks.items()
+        if at_s is not None
+    ]
+    largest = max(moments, key=lambda moment: moment.size_percent, default=None)
+    moments = [replace(moment, is_worst=moment is largest) for moment in moments]
     if "visible" in frames and np.isfinite(frames["visible"]).any():
         i = int(np.nanargmin(frames["visible"]))
         moments.append(Moment(float(t_s[i]), f"minimum cropping ratio, {frames['visible'][i]:.2f}"))

@@ -14,7 +14,7 @@ import numpy as np
 
 from stabilize.metrics.errors import UsageError
 from stabilize.metrics.model import Judgement, Score, Series, Timing
-from stabilize.metrics.names import label, main_keys, meaning, output_names, unit_label
+from stabilize.metrics.names import label, main_keys, meaning, notes_with_names, output_names, unit_label
 from stabilize.metrics.report.media import Embedded, embed, mime_data
 from stabilize.metrics.report.moments import Moment, worst_moments
 from stabilize.metrics.report.plots import chart_html, crop_chart, path_chart, spectrum_chart
@@ -144,12 +144,12 @@ def _input_timing(judgement: Judgement) -> Timing:
 
 
 def _notes(judgements: tuple[Judgement, ...], outs: list[Embedded]) -> str:
-    notes = [note for judgement in judgements for note in judgement.notes]
+    notes = notes_with_names(judgements, [one.notes for one in judgements])
     if len({_input_timing(one) for one in judgements}) > 1:
         notes.append("the outputs show different parts of the input; the input shown here matches the first one")
     if judgements[0].out.duration_s > outs[0].seconds + 1:
         notes.append(f"the players show the first {outs[0].seconds:.0f} s; the metrics cover the whole video")
-    return "".join(f"<li>{_escaped(text)}</li>" for text in dict.fromkeys(notes))
+    return "".join(f"<li>{_escaped(text)}</li>" for text in notes)
 
 
 def _players(judgements: tuple[Judgement, ...], outs: list[Embedded], ref: Embedded | None) -> str:
@@ -229,7 +229,8 @@ def _moment(moment: Moment, thumb: bytes | None, embedded_s: float, name: str) -
     beyond = "" if moment.t_s <= embedded_s + 0.5 else " disabled"
     text = f"{moment.t_s:.2f} s: {moment.what}" + (" (after the end of the embedded video)" if beyond else "")
     caption = f'<span><span class="key {name}"></span>{_escaped(text)}</span>'
-    return f'<button class="moment" data-t="{moment.t_s:.4f}"{beyond}>{picture}{caption}</button>'
+    classes, badge = ("moment worst", "<strong>Worst</strong>") if moment.is_worst else ("moment", "")
+    return f'<button class="{classes}" data-t="{moment.t_s:.4f}"{beyond}>{badge}{picture}{caption}</button>'
 
 
 def _data(judgements: tuple[Judgement, ...]) -> dict[str, Any]:

@@ -40,6 +40,12 @@ def test_notes_name_their_file_and_give_its_own_input_values():
     assert table.notes[2].startswith("note: b.mp4: its input has vibration 7.25")
 
 
+def test_a_note_that_all_outputs_have_names_them_too():
+    notes = remark("other", "padded", "output"), remark("other", "damaged", "input")
+    table = comparison_table([result("a.mp4", 1, 9, *notes), result("b.mp4", 2, 9, *notes)])
+    assert table.notes == ("note: a.mp4, b.mp4: padded", "note: input: damaged")
+
+
 def test_all_values_of_a_row_have_the_same_decimals():
     table = comparison_table([result("a.mp4", 1.234, 29.51), result("b.mp4", 12.34, 29.51)])
     assert table.rows[0][1:4] == ("1.23 ± 0.01", "12.34 ± 0.01", "29.51") and not table.notes

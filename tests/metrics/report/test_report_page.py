@@ -15,6 +15,7 @@ from stabilize.metrics.errors import MetricsError
 from stabilize.metrics.judging import judge
 from stabilize.metrics.model import Judgement
 from stabilize.metrics.report.page import report_page
+from stabilize.notes.note import remark
 from tests.metrics import scenes
 from tests.metrics.chromium import EXECUTABLE, Chromium
 
@@ -85,6 +86,37 @@ def test_the_best_output_is_marked_and_each_map_has_the_colour_of_its_key(judged
         getComputedStyle(map.querySelector('.key')).backgroundColor,
         getComputedStyle(map.querySelector('.cell')).fill])""")
     assert all(key == cell for key, cell in colours) and len({key for key, _ in colours}) == 3
+
+
+@pytest.mark.slow
+@pytest.mark.browser
+@pytest.mark.skipif(EXECUTABLE is None or sys.platform == "win32", reason="needs headless Chromium")
+def test_the_worst_moment_is_marked_and_space_plays_from_it(judged, browser, clips) -> None:
+    values = {"worst_jerk": 9.0, "worst_jerk_time": 0.5}  # the shake stays below 2 %
+    scores = tuple(replace(one, value=values.get(one.name, one.value)) for one in judged.scores)
+    page = clips / "jerk.html"
+    page.write_text(report_page(replace(judged, scores=scores)), encoding="utf-8")
+    browser.open(page)
+    browser.wait("[...document.querySelectorAll('video')].every((v) => v.readyState >= 2)")
+    assert browser.run("document.querySelectorAll('.moment').length") > 2
+    assert browser.run("[...document.querySelectorAll('.moment:has(strong)')].map((one) => +one.dataset.t)") == [0.5]
+    for clicked in (".moment.worst", "#forward"):
+        browser.drag(clicked, (0.5, 0.5))
+        assert browser.run("Number(seek.value)") >= 0.5
+        browser.run(
+            "var video = document.getElementById('video-out'), plays = false; video.onplay = () => plays = true"
+        )
+        browser.key(" ", "Space", 32, " ")
+        browser.wait("plays && video.currentTime > 0.7")
+        browser.run("video.pause(); video.currentTime = 0.6")
+        browser.wait("play.textContent === 'Play'")
+
+
+@pytest.mark.slow
+def test_the_notes_of_several_outputs_name_them(judged: Judgement) -> None:
+    other = replace(judged, out=replace(judged.out, path=judged.ref.path), notes=(remark("other", "late", "output"),))
+    text = report_page(replace(judged, notes=(remark("other", "padded", "output"),)), other)
+    assert "<li>report_after.mkv: padded</li><li>report_before.mkv: late</li>" in text
 
 
 @pytest.mark.slow
