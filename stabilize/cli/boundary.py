@@ -30,6 +30,7 @@ _PARSER_TEXTS = (
 )
 # Options that users look for, but that are not needed.
 _NEEDLESS_OPTIONS = {"--rolling-shutter": "rolling shutter is corrected automatically, and more accurately with --gyro"}
+_SIMILARITY_MIN = 0.7  # `difflib` ratio from which an unknown option counts as a misspelling of a known one
 _URL = re.compile(r"(--[\w-]+=)?[A-Za-z][A-Za-z0-9+.-]+://")
 
 
@@ -75,6 +76,7 @@ def describe(error: BaseException, debug: bool) -> tuple[str, int]:
         return "stopped", 128 + signal.SIGINT
     format_message = getattr(error, "format_message", None)
     if format_message is not None:  # an error of the option parser, whose classes are not public
+        _drop_unrelated_suggestions(error)
         return _usage_message(error, format_message()), int(getattr(error, "exit_code", 2))
     if shortage := memory.memory_shortage(error):
         return _with_notes(shortage, error), memory.EXIT_CODE
@@ -106,6 +108,19 @@ def _print_traceback(error: Exception) -> None:
     for part in traceback.format_exception(error):
         for line in part.rstrip("\n").split("\n"):
             complain(line)
+
+
+def _drop_unrelated_suggestions(error: BaseException) -> None:
+    """Keep the options that an unknown one misspells or abbreviates. The parser counts their dashes as a likeness."""
+    if not (possibilities := getattr(error, "possibilities", None)):
+        return
+    from difflib import SequenceMatcher
+
+    def is_related(known: str) -> bool:
+        shorter, longer = sorted((known.lstrip("-"), vars(error)["option_name"].lstrip("-")), key=len)
+        return shorter in longer or SequenceMatcher(None, shorter, longer).ratio() >= _SIMILARITY_MIN
+
+    vars(error)["possibilities"] = list(filter(is_related, possibilities))
 
 
 def _usage_message(error: BaseException, message: str) -> str:
