@@ -14,13 +14,25 @@ from urllib.parse import urljoin, urlsplit
 
 import requests
 from requests.adapters import HTTPAdapter
-from urllib3 import Retry
+from urllib3 import BaseHTTPResponse, Retry
+from urllib3.exceptions import InvalidHeader
 
 from stabilize.errors import InputError
 
+
+class _TolerantRetry(Retry):
+    """Waits as usual if Retry-After is neither seconds nor a date. urllib3 would give up, and hide the status."""
+
+    def get_retry_after(self, response: BaseHTTPResponse) -> float | None:
+        try:
+            return super().get_retry_after(response)
+        except InvalidHeader, ValueError, OverflowError:
+            return None
+
+
 CHUNK_BYTES = 1 << 16
 # A failed connection is not repeated, so that a machine without a network fails at once.
-RETRIES = Retry(
+RETRIES = _TolerantRetry(
     3,
     connect=0,
     other=0,
@@ -90,6 +102,8 @@ def _check_redirect(response: requests.Response, **_: object) -> None:
 
 def _reason(error: BaseException) -> str:
     """Describe a failed request by the error that the libraries have wrapped, which does not quote an address."""
+    if isinstance(error.__context__, InvalidHeader):  # Requests makes it a ValueError
+        return "the server sent an invalid header"
     if isinstance(error, ValueError) and not isinstance(error, SSLError):
         return "its address, or that of the proxy, is not valid or needs the package PySocks"
     cause = error.__cause__ or error.__context__

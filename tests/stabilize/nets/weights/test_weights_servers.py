@@ -74,6 +74,15 @@ def test_a_busy_server_is_asked_again_when_it_says(server, status, wait_s):
     assert time.monotonic() - start >= wait_s
 
 
+@pytest.mark.parametrize("wait", ["soon", "1.5", "9" * 5000], ids=["word", "fraction", "huge"])
+def test_an_invalid_retry_after_is_ignored(server, monkeypatch, wait):
+    monkeypatch.setattr("urllib3.Retry.get_backoff_time", lambda _: 0)
+    server.refusals, server.retry_after_s = [503] * 99, wait
+    failure("the server returned 503")
+    server.refusals = [503]
+    assert_delivered()
+
+
 def test_a_compressed_answer_is_decoded(server):
     server.is_gzipped = True
     assert_delivered()
