@@ -8,6 +8,7 @@ from math import isfinite
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
+import msgspec
 import numpy as np
 
 from stabilize.files import read_text, write_text
@@ -43,6 +44,27 @@ _YAML_MODELS = {
     "fisheye": "opencv_fisheye",
     "none": "pinhole",
 }
+
+
+class _Size(msgspec.Struct):
+    w: float
+    h: float
+
+
+class _FisheyeParams(msgspec.Struct):
+    camera_matrix: list[list[float]]
+    distortion_coeffs: list[float] | None = None
+
+
+class _GyroflowNumbers(msgspec.Struct):
+    """The numbers that a lens is made of. Gyroflow writes null for those that it does not know."""
+
+    calib_dimension: _Size
+    fisheye_params: _FisheyeParams
+    input_horizontal_stretch: float | None = None
+    input_vertical_stretch: float | None = None
+    crop: float | None = None
+    frame_readout_time: float | None = None
 
 
 def load_lens(path: Path | str, video: VideoMode | None = None) -> Lens:
@@ -82,11 +104,18 @@ def read_profile(path: Path | str, video: VideoMode | None = None) -> ProfileCon
         contents = _parse_profile(path, text, video)
         return contents if video is None else fit_to_frames(contents, video.width, video.height)
     except MALFORMED as error:
-        raise LensError(
-            f"{path.name}: not a lens profile of a known format ({repr(error)[:MESSAGE_TEXT_MAX]})"
-        ) from error
+        raise LensError(f"{path.name}: not a lens profile of a known format ({_describe(error)})") from error
     except GyroError as error:
         raise LensError(f"{path.name}: {error}") from error
+
+
+def _describe(error: Exception) -> str:
+    """Say what is wrong with a malformed profile, in terms of the file."""
+    if isinstance(error, KeyError):
+        return f"it has no key {error}"
+    if isinstance(error, (TypeError, AttributeError)):
+        return "a value is null or has the wrong type"
+    return str(error).replace("$.", "")[: 2 * MESSAGE_TEXT_MAX]
 
 
 def _parse_profile(path: Path, text: str, video: VideoMode | None) -> ProfileContents:
@@ -98,6 +127,7 @@ def _parse_profile(path: Path, text: str, video: VideoMode | None) -> ProfileCon
         return ProfileContents(camera.lens, camera, is_for_one_mode=True)
     keys = parse_keys(text)
     if "fisheye_params" in keys:
+        msgspec.convert(keys, _GyroflowNumbers, strict=False)  # its error names the key
         return ProfileContents(_from_gyroflow(keys if video is None else mode_for(keys, video), path.stem))
     first_camera = keys.get("cam0")
     keys = first_camera if isinstance(first_camera, dict) else keys
@@ -208,28 +238,26 @@ def _from_calibration_tool(keys: dict[str, Value], stem: str) -> Lens:
     """Convert the keys of EuRoC (one camera), Kalibr (cam0 of a chain) or OpenCV (camera_matrix, ...)."""
     if "intrinsics" in keys:
         _check_camera_model(keys)
-        fx, fy, cx, cy = _floats(keys["intrinsics"])
-        width, height = _floats(keys["resolution"])
+        fx, fy, cx, cy = _numbers(keys, "intrinsics")
+        width, height = _numbers(keys, "resolution")
         K = np.array([[fx, 0, cx], [0, fy, cy], [0, 0, 1]])
         name = str(keys.get("distortion_model", "none"))
-        listed = keys.get("distortion_coefficients", keys.get("distortion_coeffs", []))
+        names = "distortion_coefficients", "distortion_coeffs"
+        listed = _numbers(keys, *names) if keys.keys() & names else []
     else:
-        K = np.array(_floats(_data(keys, "camera_matrix", "Camera_Matrix", "K", "cameraMatrix"))).reshape(3, 3)
-        width, height = (
-            _floats([_first_value(keys, side, f"image_{side.lower()}", side.title())])[0]
-            for side in ("width", "height")
-        )
-        listed = _data(keys, "distortion_coefficients", "Distortion_Coefficients", "D", "distCoeffs")
+        K = np.array(_numbers(keys, "camera_matrix", "Camera_Matrix", "K", "cameraMatrix")).reshape(3, 3)
+        width, height = (_numbers(keys, side, f"image_{side}", side.title())[0] for side in ("width", "height"))
+        listed = _numbers(keys, "distortion_coefficients", "Distortion_Coefficients", "D", "distCoeffs")
         name = "fisheye" if keys.get("fisheye_model") == 1.0 else str(keys.get("distortion_model", "radtan"))
     if name not in _YAML_MODELS:
         raise LensError(f"distortion model {name[:MESSAGE_TEXT_MAX]!r} is not known; known: {', '.join(_YAML_MODELS)}")
-    model, coefficients = _shape(_YAML_MODELS[name], _floats(listed))
+    model, coefficients = _shape(_YAML_MODELS[name], listed)
     return Lens(_frame_side(width), _frame_side(height), K, model, coefficients, stem)
 
 
 def _check_camera_model(keys: dict[str, Value]) -> None:
     """Raise LensError unless Kalibr's `intrinsics` are those of a pinhole: fx, fy, cx and cy."""
-    model, count = str(keys.get("camera_model", "pinhole")), len(_floats(keys["intrinsics"]))
+    model, count = str(keys.get("camera_model", "pinhole")), len(_numbers(keys, "intrinsics"))
     if model in _UNSUPPORTED_CAMERA_MODELS or (model != "pinhole" and count != 4):
         raise LensError(
             f"the camera model {model[:MESSAGE_TEXT_MAX]!r} is not supported; calibrate with Kalibr's model "
@@ -256,7 +284,7 @@ def _with_imu_calibration(keys: dict[str, Value], lens: Lens) -> ProfileContents
             axes, angles_deg = split_mount(R_cam_imu)
             values = {name: Known(angle, KALIBR_STD_DEG) for name, angle in zip(MISALIGNMENT, angles_deg, strict=True)}
     if "timeshift_cam_imu" in keys:
-        time_shift_ms = 1000 * _floats(keys["timeshift_cam_imu"])[0]
+        time_shift_ms = 1000 * _numbers(keys, "timeshift_cam_imu")[0]
         if not isfinite(time_shift_ms):
             raise LensError("timeshift_cam_imu is not a finite number of seconds")
         values["time_shift_ms"] = Known(time_shift_ms, KALIBR_STD_MS)
@@ -268,7 +296,7 @@ def _with_imu_calibration(keys: dict[str, Value], lens: Lens) -> ProfileContents
 def _transform_rotation(keys: dict[str, Value], key: str) -> Float | None:
     """Return the orthogonal part (3, 3) of a homogeneous transform; None if the key holds anything else."""
     try:
-        transform = np.reshape(_floats(_data(keys, key)), (4, 4))
+        transform = np.reshape(_numbers(keys, key), (4, 4))
     except (LensError, KeyError, ValueError):
         return None
     rotation = transform[:3, :3]
@@ -291,25 +319,22 @@ def _shape(model: str, coefficients: list[float]) -> tuple[str, tuple[float, ...
     return model, tuple(coefficients + [0.0] * (length - len(coefficients)))
 
 
-def _first_value(keys: dict[str, Value], *names: str) -> Value:
-    for name in names:
-        if name in keys:
-            return keys[name]
-    raise LensError(f"the profile has no {names[0]}")
+def _numbers(keys: dict[str, Value], *names: str) -> list[float]:
+    """Return the numbers of the first of these keys that exists. A matrix of OpenCV or ROS has them under `data`."""
+    name = next(filter(keys.__contains__, names), None)
+    if name is None:
+        raise LensError(f"the profile has no {names[0]}")
+    value = keys[name]
+    return _floats(value["data"] if isinstance(value, dict) else value, name)
 
 
-def _data(keys: dict[str, Value], *names: str) -> Value:
-    """Return the values of a matrix of OpenCV or ROS: of a mapping with rows, cols and data, or of a list."""
-    value = _first_value(keys, *names)
-    return value["data"] if isinstance(value, dict) else value
-
-
-def _floats(value: Value) -> list[float]:
+def _floats(value: Value, key: str) -> list[float]:
     """Return the numbers of a list, nested lists flattened."""
     if isinstance(value, list):
-        return [number for item in value for number in _floats(item)]
+        return [number for item in value for number in _floats(item, key)]
     if not isinstance(value, float):
-        raise LensError(f"{str(value)[:40]!r} where a number was expected")
+        found = "null" if value is None else repr(str(value)[:40])
+        raise LensError(f"{key} has {found} where a number was expected")
     return [value]
 
 
