@@ -72,7 +72,7 @@ def headline_text(
     shake = reduction_text(shake_percent, SHAKE_RESOLUTION_PERCENT)
     if keeps_pans(vibration_px, shake_percent, without_pans):
         # The crop may explain an increase, but so may sway that was added during a pan.
-        return f"vibration {vibration}, {PANS_KEPT} (shake {shake})"
+        return f"vibration {vibration}, shake {shake} with {PANS_KEPT}"
     if vibration == shake == NOT_MEASURABLE:
         return f"vibration and shake {NOT_MEASURABLE}"
     return f"vibration {vibration}, shake {shake}"
@@ -94,13 +94,14 @@ def reduction_text(change: Change, resolution: float) -> str:
         return NOT_MEASURABLE
     smaller, larger = sorted((change.before, change.after))
     ratio, is_lower = larger / max(smaller, resolution), change.after < change.before
-    if change.is_bound and (ratio < STEADIER_RATIO_MIN or not is_lower):
-        return "not clearly lower"
-    if ratio < STEADIER_RATIO_MIN:
-        return UNCHANGED
     shown = min(ratio, STEADIER_RATIO_MAX)
     bound = "at least " if change.is_bound or shown < ratio or smaller < resolution else ""
     decimals = 1 if shown < 9.95 else 0
     if bound:  # Rounding up would make it false.
         shown = math.floor(round(shown * 10**decimals, 6)) / 10**decimals
+    is_visible = shown >= STEADIER_RATIO_MIN  # after the rounding, because "at least 1.0x" says nothing
+    if change.is_bound and not (is_visible and is_lower):
+        return "not clearly lower"
+    if not is_visible:
+        return UNCHANGED
     return f"{bound}{shown:.{decimals}f}x {'lower' if is_lower else 'higher'}"

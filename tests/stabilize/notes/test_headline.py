@@ -18,6 +18,8 @@ from stabilize.notes.gain import ALREADY_STEADY, NOT_MEASURABLE, PANS_KEPT, Chan
         (Change(500.0, 1.0), "at least 100x lower"),
         (Change(4.0, 1.0, is_bound=True), "at least 4.0x lower"),
         (Change(1.0, 2.0, is_bound=True), "not clearly lower"),
+        (Change(1.84, 1.71, is_bound=True), "not clearly lower"),
+        (Change(1.9, 1.71, is_bound=True), "at least 1.1x lower"),
         (Change(15.6, 1, True), "at least 15x lower"),
         (Change(None, 1.0), NOT_MEASURABLE),
     ],
