@@ -6,6 +6,7 @@ import json
 import re
 from base64 import b64encode
 from collections.abc import Iterable, Sequence
+from dataclasses import replace
 from hashlib import sha256
 from html import escape
 from importlib.resources import files
@@ -30,7 +31,7 @@ from stabilize.notes.messages import Message, Option
 from stabilize.notes.note import as_notes
 from stabilize.path.measure import SolvedPath
 from stabilize.reporting.solution import Solution
-from stabilize.reporting.summary import evidence_rows, verdict
+from stabilize.reporting.summary import WORST_MOMENT, evidence_rows, verdict
 from stabilize.runtime.progress import StageProgress
 
 VIDEO_BYTES_MAX = 200 << 20  # A browser holds the video in memory both as text and decoded.
@@ -91,10 +92,12 @@ def write_page(
     panels = run_panels(solution, motion, rotation, start_s=start_s, progress=progress)
     x_range = start_s, float(series.time_s[-1])
     events = frame_events(solution.path, motion, series.holds_s)
+    worst = solution.evidence.worst_moment
     data = {
         "videoTimes": _json_numbers(_video_times_s(video, solution.path), 6),
         "times": _json_numbers(series.time_s, 6),
         "firstFrame": first_frame,
+        "worstTime": None if worst is None else start_s + worst.time_s,
         "events": {name: np.flatnonzero(frames).tolist() for name, frames in events.items()},
         "curves": [_json_numbers(line.y, DIGITS) for panel in panels for line in _lines(panel)],
     }
@@ -164,6 +167,8 @@ def _value_row(panel: Panel) -> str:
 def _summary(solution: Solution, motion: Motion | None, start_s: float) -> str:
     """Return the rows that `run` prints, and the notes, as the entries of a description list."""
     path, evidence = solution.path, solution.evidence
+    if (worst := evidence.worst_moment) is not None:  # Its button shows the time of the timeline.
+        evidence = replace(evidence, worst_moment=replace(worst, time_s=start_s + worst.time_s))
     rows = evidence_rows(evidence, verdict(evidence), len(path.timeline), len(path.shots))
     rows[1:1] = [(note.severity, note.message) for note in as_notes(evidence.notes)]
     if start_s and any(note.ranges_s for note in as_notes(evidence.notes)):
@@ -172,7 +177,14 @@ def _summary(solution: Solution, motion: Motion | None, start_s: float) -> str:
         rows.append(("not shown", "a path file does not record duplicates, uncertainty or weights"))
     elif evidence.gyro_used and solution.gyro_weight is None:
         rows.append(("not shown", "a path file does not record the weights of gyro and image"))
-    return "".join(f'<dt data-kind="{label}">{label}</dt><dd>{_message(text)}</dd>' for label, text in rows)
+    return "".join(f'<dt data-kind="{label}">{label}</dt><dd>{_value(label, text)}</dd>' for label, text in rows)
+
+
+def _value(label: str, text: str) -> str:
+    """Return the text of a row as HTML. That of the worst moment is a button that goes there."""
+    if label == WORST_MOMENT:
+        return f'<button id="worst" title="Go to the worst moment">{_text(text)}</button>'
+    return _message(text)
 
 
 def _message(text: str) -> str:

@@ -39,7 +39,7 @@ from stabilize.path.residual import Residual
 from stabilize.path.shake import SHAKE_SIGMA_S, rms
 from stabilize.path.similarity import SimilarityPath
 from stabilize.reporting.holds import held_fraction, output_holds
-from stabilize.reporting.pans import shake_without_pans
+from stabilize.reporting.pans import WorstMoment, shake_without_pans, worst_moment
 from stabilize.reporting.prediction import predict
 from stabilize.reporting.tracking import SUPPORT_MIN, Tracking, long_runs, pair_count
 from stabilize.settings import Border
@@ -55,6 +55,7 @@ class InterpolatedShake:
     vibration_after_px: float | None = None
     vibration_bound_px: float | None = None
     shake_bound_percent: float | None = None
+    worst_moment: WorstMoment | None = None
 
 
 @dataclass(frozen=True, slots=True)
@@ -130,6 +131,8 @@ class Evidence:
     """Estimated upper bound of `vibration_after_px`, which allows for tracking errors and parallax."""
     shake_bound_percent: float | None = None
     """The same for `shake_after.shift_percent`."""
+    worst_moment: WorstMoment | None = None
+    """The `time_s` and `shake_percent` of the output's strongest shake; None if that is unknown or not visible."""
 
     def __post_init__(self) -> None:
         shares = (self.crop_kept, self.least_crop_kept, self.crop_breathing, self.crop_limit, self.at_crop_limit)
@@ -173,7 +176,8 @@ def evidence(  # noqa: PLR0917
     unknown = tracking.unmeasurable(path.shots, parts, interval_s, least_gain=least_gain)
     if unknown:  # programs read these values regardless, so they get the estimate over all frames
         before, after = shake(path, residual)
-    without_pans = (None, None) if unknown else shake_without_pans(runs, path, measured_steps(path, residual))
+    steps = measured_steps(path, residual)
+    without_pans = (None, None) if unknown else shake_without_pans(runs, path, steps)
     holds = None if residual is None or tracking.support < SUPPORT_MIN else output_holds(path, residual)
     return Evidence(
         unmeasured=unmeasured,
@@ -202,6 +206,7 @@ def evidence(  # noqa: PLR0917
         without_pans_before=without_pans[0],
         without_pans_after=without_pans[1],
         projection=path.geometry.projection,
+        worst_moment=None if unknown else worst_moment(runs, path, steps),
         **(prediction._asdict() if prediction and not unknown else {}),
     )
 
@@ -227,6 +232,7 @@ def interpolated_shake(
         vibration_after_px=prediction.vibration_after_px,
         vibration_bound_px=prediction.vibration_bound_px,
         shake_bound_percent=prediction.shake_bound_percent,
+        worst_moment=worst_moment(runs, path, steps),
     )
 
 

@@ -11,14 +11,17 @@ perfect.
 
 from __future__ import annotations
 
+from dataclasses import dataclass
+
 import numpy as np
 from numpy.typing import NDArray
 
 from stabilize.core import Float
 from stabilize.geometry.similarity import Complex
 from stabilize.geometry.smoothing import high_pass, in_frames, running_maximum, running_sum, smoothstep
-from stabilize.path.measure import Shake, SolvedPath, in_output, path_intervals, rms_shake
-from stabilize.path.shake import SHAKE_SIGMA_S, FrameShake, frame_shake
+from stabilize.notes.gain import STEADY_SHAKE_PERCENT
+from stabilize.path.measure import Shake, SolvedPath, in_output, output_half_long_side, path_intervals, rms_shake
+from stabilize.path.shake import PERCENT_PER_UNIT, SHAKE_SIGMA_S, FrameShake, frame_shake
 
 PAN_RADIUS_S = 1.0  # Travel is measured along the path, from this long before a frame to this long after it.
 PAN_TRAVEL_UNITS = 0.08, 0.16  # over which sway becomes a pan: 4 to 8 % of the long side
@@ -26,8 +29,38 @@ PAN_TRAVEL_UNITS = 0.08, 0.16  # over which sway becomes a pan: 4 to 8 % of the 
 VIBRATION_SIGMA_S, VIBRATION_PASSES = 0.355, 8
 
 
+@dataclass(frozen=True, slots=True)
+class WorstMoment:
+    """The frame in which an output is furthest from its smoothed path, apart from the start and stop of pans."""
+
+    time_s: float
+    """Seconds from the first frame, before any retiming."""
+    shake_percent: float
+    """RMS displacement of the frame's points by shift and roll, in % of the long side."""
+
+    def __post_init__(self) -> None:
+        if not (0 <= self.time_s < np.inf and 0 <= self.shake_percent < np.inf):
+            raise ValueError("the time and the shake of the worst moment must be finite, and 0 or more")
+
+
 def shake_without_pans(runs: list[slice], path: SolvedPath, steps: Complex) -> tuple[Shake, Shake]:
     """Return the shake of the input and the output over some ranges of pairs, given their steps (2, n-1, 2)."""
+    before, after = _frame_shakes(runs, path, steps)
+    return rms_shake(before), in_output(rms_shake(after), path)
+
+
+def worst_moment(runs: list[slice], path: SolvedPath, steps: Complex) -> WorstMoment | None:
+    """Return where the output shakes most, given the same as `shake_without_pans`; None if it never does visibly."""
+    distance = np.zeros(len(path.timeline))
+    for run, shake in zip(runs, _frame_shakes(runs, path, steps)[1], strict=True):
+        distance[run.start : run.stop + 1] = shake.distance
+    frame = int(np.argmax(distance))
+    shake_percent = PERCENT_PER_UNIT * float(distance[frame]) / output_half_long_side(path)
+    return WorstMoment(path.timeline.time_at(frame), shake_percent) if shake_percent >= STEADY_SHAKE_PERCENT else None
+
+
+def _frame_shakes(runs: list[slice], path: SolvedPath, steps: Complex) -> tuple[list[FrameShake], list[FrameShake]]:
+    """Return the shake apart from pans in each range of pairs, for the input and for the output."""
     interval_s, intervals = path.timeline.interval_s, path_intervals(path)
     shakes: tuple[list[FrameShake], list[FrameShake]] = [], []
     for run in runs:
@@ -37,7 +70,7 @@ def shake_without_pans(runs: list[slice], path: SolvedPath, steps: Complex) -> t
             shift = whole.shift - weight * _slow_part(whole.shift, intervals[run], interval_s)
             roll = whole.roll - weight * _slow_part(whole.roll, intervals[run], interval_s)
             parts.append(FrameShake(shift, roll))
-    return rms_shake(shakes[0]), in_output(rms_shake(shakes[1]), path)
+    return shakes
 
 
 def _pan_weight(shift: Complex, interval_s: float) -> Float:

@@ -10,6 +10,7 @@ from stabilize.core.gyro_sync import GyroSync
 from stabilize.notes.motion import Unmeasurable
 from stabilize.notes.note import Note, notes_json
 from stabilize.path.measure import Shake
+from stabilize.reporting.pans import WorstMoment
 from stabilize.settings import Border
 
 
@@ -127,6 +128,10 @@ class Report:
     """Estimated upper bound of `vibration_after_px`, which allows for tracking errors and parallax."""
     shake_bound_percent: float | None = None
     """The same for `shake_after.shift_percent`."""
+    worst_moment: WorstMoment | None = None
+    """The `time_s` and `shake_percent` of the output's strongest shake; None if that is unknown or not visible."""
+    deblur: bool = False
+    """Whether the frames were rendered with `deblur`."""
 
     @property
     def cropping_ratio(self) -> float:

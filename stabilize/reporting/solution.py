@@ -70,6 +70,7 @@ class Solution:
         frames: int | None = None,
         invented: Float32 | None = None,
         uncropped: bool = False,
+        deblur: bool = False,
     ) -> Report:
         """Return the report, given the duration, warnings and frame count (by default the path's) of the rendering.
 
@@ -92,6 +93,7 @@ class Solution:
             warnings=merge_notes(all_notes),
             notes=all_notes,
             uncropped=uncropped,
+            deblur=deblur,
         )
         if invented is not None and np.isfinite(invented).any():
             worst = int(np.nanargmax(invented))

@@ -18,6 +18,7 @@ BREATHING_PERCENT = 0.5  # a smaller variation of the zoom is not visible
 DRIFT_PERCENT_S = 2.0  # a lower median zoom speed is not visible
 NOTHING_CROPPED_MIN = 0.999  # cropping ratio that counts as no crop
 GYRO_THROUGHOUT = 0.995  # fraction of the frames; it is printed as 100 %
+WORST_MOMENT = "worst moment"  # the label of a row
 MEASURED_THROUGHOUT = 0.95  # fraction of the pairs; cuts alone leave out a few
 
 
@@ -47,6 +48,8 @@ def summary_message(figures: Report | Evidence) -> Message:
         facts[0] = f"rendered uncropped; if cropped: {facts[0]}"
     elif figures.zoom_range and figures.least_crop_kept < NOTHING_CROPPED_MIN and facts[0] != ALREADY_STEADY:
         facts.append(_zoom(figures.zoom_range, figures.crop_breathing, figures.crop_speed))
+    if isinstance(figures, Report) and figures.deblur:
+        facts.append(Message("rendered with ", Option("--deblur", True)))
     return join_messages("; ", [join_messages(", ", facts), *crop_limit_summary(figures)])
 
 
@@ -94,7 +97,16 @@ def evidence_rows(source: Report | Evidence, summary: str, frames: int, shots: i
         *([] if source.border == "crop" else [("filled", _filled(source))]),
         *_invented_rows(source),
         *([] if source.shake_unknown else _shake_rows(source)),
+        *_worst_moment_rows(source),
     ]
+
+
+def _worst_moment_rows(source: Report | Evidence) -> list[tuple[str, str]]:
+    """Return the row that says where to look first, unless the summary says that there is nothing to see."""
+    if (worst := source.worst_moment) is None or headline(source) == ALREADY_STEADY:
+        return []
+    size = "" if source.projection else f", with a shake of {worst.shake_percent:.2f} % of the long side"
+    return [(WORST_MOMENT, f"at {worst.time_s:.2f} s{size}")]
 
 
 def _shake_rows(source: Report | Evidence) -> list[tuple[str, str]]:

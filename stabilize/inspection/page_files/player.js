@@ -1,7 +1,7 @@
 // Keeps the video, the timeline's cursor and the list of values at the same frame.
 
 const byId = (id) => document.getElementById(id);
-const { videoTimes, times, firstFrame, events, curves } = JSON.parse(byId("data").textContent);
+const { videoTimes, times, firstFrame, worstTime, events, curves } = JSON.parse(byId("data").textContent);
 const video = byId("video");
 const chart = document.querySelector("#curves .chart");
 const outputs = document.querySelectorAll("#values output");
@@ -132,6 +132,12 @@ byId("previous").onclick = () => seek(current - 1);
 byId("next").onclick = () => seek(current + 1);
 byId("speed").onchange = (event) => (video.playbackRate = Number(event.target.value));
 byId("enlarge").onclick = toggleFullScreen;
+byId("worst")?.addEventListener("click", () => {
+  seek(frameAt(times, worstTime));
+  byId("play").focus(); // so that Space plays from there
+});
+// After a mouse click, Space should play and not repeat the click.
+byId("controls").onclick = ({ target, detail }) => detail && target.closest("button")?.blur();
 document.addEventListener("keydown", handleKey);
 
 loadVideo();

@@ -11,7 +11,7 @@ from stabilize.errors import UsageError
 from stabilize.inspection import page
 from tests.metrics.chromium import EXECUTABLE, Chromium
 from tests.stabilize.inspection.eventful_clip import CUT, eventful_motion, solved
-from tests.stabilize.path.jittering_camera import FRAMES, PX
+from tests.stabilize.path.jittering_camera import FRAMES, PX, SHIFT, motion_of
 
 pytestmark = pytest.mark.slow
 TITLE = "<b>walk & $run.mp4"
@@ -39,7 +39,7 @@ def video(tmp_path):
     return file
 
 
-@pytest.fixture
+@pytest.fixture(scope="module")
 def browser():
     started = Chromium()
     yield started
@@ -61,6 +61,7 @@ def test_the_page_seeks_steps_and_plays(browser, video, tmp_path, monkeypatch):
     motion, target, stills = eventful_motion(), tmp_path / "page.html", [(TITLE, np.zeros((8, 9, 3), np.uint8))]
     solution = solved(motion).after({}, (TITLE,))
     page.write_page(target, video, solution, motion, title=TITLE, stills=stills, start_s=10, first_frame=300)
+    browser.events.clear()
     browser.open(target, 1440, 900)
     wait_for_frame(browser, 0)
     assert browser.run("document.body.innerText").count(TITLE) == 3
@@ -91,6 +92,21 @@ def test_the_page_seeks_steps_and_plays(browser, video, tmp_path, monkeypatch):
     assert browser.run("timeline.scrollTop") > 0 and (box(browser, "#video"), box(browser, "#ruler")) == before
     assert browser.errors() == []
     assert all(url.startswith("blob:") or url == target.as_uri() for url in browser.requests())
+
+
+@pytest.mark.browser
+@pytest.mark.skipif(EXECUTABLE is None or sys.platform == "win32", reason="needs headless Chromium")
+def test_the_page_jumps_to_the_worst_moment_and_plays_from_there(browser, video, tmp_path):
+    shift, target = SHIFT.copy(), tmp_path / "page.html"
+    shift[[65, 66], 1] += 30 * PX, -30 * PX  # frame 66 is displaced
+    page.write_page(target, video, solved(motion_of(shift), "path.max_crop=0"), title="", start_s=10)
+    browser.open(target, 1440, 900)
+    wait_for_frame(browser, 0)
+    assert "12.20 s" in browser.run("worst.textContent")
+    browser.drag("#worst", (0.5, 0.5))
+    wait_for_frame(browser, 66)
+    browser.key(" ", "Space", 32, " ")
+    wait_for_frame(browser, FRAMES - 1)
 
 
 def test_a_large_video_is_embedded_in_little_memory_up_to_the_limit(video, tmp_path, monkeypatch):
