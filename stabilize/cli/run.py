@@ -259,24 +259,17 @@ def _default_output(source: Path, pictures: ImageSequence | None, config: Config
 
 def _plan_preview(plan: RunPlan, text: str, *, silent: bool) -> RunPlan:
     """Return the plan for `--preview SECONDS[@TIME]`, given that of the whole video."""
-    from stabilize.pipeline.checkpoints.motion_cache import load_cached_motion
-    from stabilize.pipeline.plan import plan_run
-    from stabilize.pipeline.preview import preview_config
+    from stabilize.pipeline.preview_plan import plan_preview
 
     seconds, _, at = text.partition("@")
     length_s, at_s = parse_clock(seconds), parse_clock(at) if at else None
     if not isinstance(length_s, float) or not 0 < length_s <= PREVIEW_S_MAX or isinstance(at_s, str):
         raise UsageError(f"--preview {text}: give a duration of up to {PREVIEW_S_MAX} seconds, such as 5 or 5@1:23")
-    info, request = plan.source, plan.request
-    assert request.target is not None
-    cached = (
-        load_cached_motion(info, plan.config, matches) for matches in (True, False) if request.cached and at_s is None
-    )
-    motion = next((one for one in cached if one is not None), None)
-    config = preview_config(info, length_s, at_s, plan.config, motion, request.target)
+    preview = plan_preview(plan, length_s, at_s)
     if not silent:
-        complain(f"preview: from {duration(config.part.start_s)} to {duration(config.part.end_s or 0)}")
-    return plan_run(info, config, request)
+        part = preview.config.part
+        complain(f"preview: from {duration(part.start_s)} to {duration(part.end_s or 0)}")
+    return preview
 
 
 @contextmanager

@@ -166,6 +166,14 @@ def summary_of_whole_path() -> Note:
     return Note("summary_scope", "note", "the summary describes the whole saved path, not only the part rendered")
 
 
+def summary_of_preview(start_s: float, end_s: float | None) -> Note:
+    """A preview shows a part of the path of this time range; without an end, of the whole video."""
+    if end_s is None:
+        return Note("summary_scope", "note", "the summary describes the whole video, not only the preview")
+    scope = f"the path was solved only from {start_s:.2f} to {end_s:.2f} s, so the whole video may get another zoom"
+    return Note("summary_scope", "note", f"{scope}; the summary describes that part, and counts times from its start")
+
+
 def summary_at_input_speed() -> Note:
     """The output is retimed, and the shake is not."""
     return Note("summary_scope", "note", "the summary's shake is measured at the input's speed")

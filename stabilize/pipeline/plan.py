@@ -61,6 +61,8 @@ class RunPlan:
     """What the output shows beyond the frame."""
     filters: FilterStage | None = None
     """What follows the warp; `output` and `size` describe its result. For a saved path, only the renderer has it."""
+    context: RunPlan | None = None
+    """For a preview: the longer run whose path it shows a part of."""
 
 
 def plan_run(source: Source, config: Config | None, request: Request, saved: StablePath | None = None) -> RunPlan:

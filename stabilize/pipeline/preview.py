@@ -33,7 +33,9 @@ PLACES = 20  # where a long video is looked at
 PLACE_FRAMES = 5
 OVERLAY_PLACES, OVERLAYS_MAX = 3, 30
 LOOK = MotionConfig(long_side=320, mesh=False)
-ANALYSIS_PX = 384  # long side of the frames, instead of 640
+# The zoom and the smoothing time depend on the whole shot, so a preview is cut from the path of a longer part.
+WHOLE_S_MAX = 30.0  # A video up to this length is solved whole.
+CONTEXT_S = 6.0  # on either side of the preview of a longer one; a path is free at its ends
 LONG_SIDE_PX, RATE = 640, 30.0  # px and frames per second, in which shake is said
 PRESET_SHAKES = (("action", 8.0), ("walk", 2.5), ("handheld", 0.0))  # px, at least
 SCALE_MIN, LONG_SIDE_PX_MIN = 0.25, 480  # of a preview
@@ -78,11 +80,17 @@ def preview_config(  # noqa: PLR0917
         scale = min(max(SCALE_MIN, LONG_SIDE_PX_MIN / max(size)), 1.0)
     return replace(
         config,
-        motion=replace(config.motion, long_side=min(config.motion.long_side, ANALYSIS_PX)),
         part=PartConfig(start_s, start_s + seconds),
         render=replace(config.render, scale=scale, interpolation="bilinear"),
         encode=replace(config.encode, codec="h264", preset="veryfast") if is_free else config.encode,
     )
+
+
+def context_config(info: MediaInfo, shown: PartConfig, config: Config) -> Config:
+    """Return the settings of the whole video for the part around a preview, with their times counted from its start."""
+    assert shown.end_s is not None
+    start_s, end_s = max(shown.start_s - CONTEXT_S, 0.0), min(shown.end_s + CONTEXT_S, duration_s(info))
+    return replace(_from(config, start_s, shown.end_s + CONTEXT_S - start_s), part=PartConfig(start_s, end_s))
 
 
 def _needs_full_size(chain: str | None) -> bool:

@@ -7,7 +7,7 @@ Entry points that start from a `Motion` join the route at `solve_motion`.
 from __future__ import annotations
 
 from collections.abc import Callable
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 
 from stabilize.core import Motion
 from stabilize.core.sphere_camera import SphereCamera
@@ -96,7 +96,9 @@ def fuse_and_smooth(inputs: SolveInputs) -> tuple[FusedMotion | SphereCamera, So
 def run_stages(run: Run, *, on_solved: Callable[[Solution], None] | None = None) -> tuple[Solution, RenderResult]:
     """Stabilise a video. `on_solved` runs before rendering. Raises like `stabilize_video`."""
     # Stages 1 to 4. Their other results are freed here, because rendering takes more memory than any other stage.
-    solution = solve_run(run).solution
+    context = run.plan.context
+    solved_run = run if context is None else replace(run, plan=context, open_input=None, checkpoints=None)
+    solution = solve_run(solved_run).solution
     if on_solved is not None:
         on_solved(solution)
 

@@ -7,7 +7,7 @@ from collections.abc import Callable, Iterator, Sequence
 from contextlib import ExitStack
 from dataclasses import replace
 
-from stabilize.notes.path import summary_at_input_speed, summary_of_whole_path
+from stabilize.notes.path import summary_at_input_speed, summary_of_preview, summary_of_whole_path
 from stabilize.pipeline import networks, sinks
 from stabilize.pipeline.checkpoints.output_checkpoint import finished_report, save_output_checkpoint
 from stabilize.pipeline.checkpoints.parts import has_parts
@@ -95,6 +95,7 @@ def report_run(run: Run, solution: Solution, rendered: RenderResult, warnings: S
         frames=rendered.frames,
         invented=rendered.invented,
         uncropped=run.config.render.uncropped,
+        deblur=run.config.render.deblur,
     )
     for stage, duration_s in report.seconds.items():
         logger.debug("the stage %s took %.2f s", stage, duration_s)
@@ -105,7 +106,10 @@ def _scope_notes(run: Run, solution: Solution) -> Iterator[str]:
     """Say where the measurements of the path are not those of the output."""
     first_and_last_pts = solution.path.timeline.pts[[0, -1]]
     if not run.info.span.contains_each(first_and_last_pts).all():
-        yield summary_of_whole_path()
+        if (context := run.plan.context) is None:
+            yield summary_of_whole_path()
+        else:
+            yield summary_of_preview(context.config.part.start_s, context.config.part.end_s)
     is_retimed = run.config.render.slow != 1 or run.config.render.speed != 1
     if is_retimed and not solution.evidence.shake_unknown:
         yield summary_at_input_speed()

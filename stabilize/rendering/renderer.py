@@ -128,7 +128,7 @@ class FrameRenderer:
         backend = open_backend(config, info.video.colour.chroma_location)
         warp = with_view(backend, parse_view(config.view), stabilised_pose(info, path))
         composer = self._composer()
-        schedule = _schedule(self.output, path, config)
+        schedule = _schedule(self.info.span, self.output, path, config)
         if part is None:
             own, around, reading = WHOLE, WHOLE, read_frames(source or info, form=self._form)
         else:
@@ -277,16 +277,13 @@ def chosen_frames(frames: Iterable[Frame], timeline: Timeline) -> Iterator[Frame
     return (frame for frame in frames if timeline.pts[timeline.nearest(frame.pts)] == frame.pts)
 
 
-def _schedule(output: MediaInfo, path: StablePath, config: RenderConfig) -> Schedule:
+def _schedule(input_span: Span, output: MediaInfo, path: StablePath, config: RenderConfig) -> Schedule:
     if not config.has_own_times:
         return source_schedule
-    schedule = (
-        hyperlapse_schedule
-        if config.hyperlapse
-        else variable_rate_schedule
-        if config.variable_rate
-        else constant_rate_schedule
-    )
+    if config.hyperlapse:
+        first_index = int(input_span.contains_each(path.timeline.pts).argmax())
+        return hyperlapse_schedule(output, path.timeline, first_index)
+    schedule = variable_rate_schedule if config.variable_rate else constant_rate_schedule
     return schedule(output, path.timeline)
 
 

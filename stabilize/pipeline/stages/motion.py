@@ -17,6 +17,7 @@ from stabilize.pipeline.checkpoints.parts import has_parts, measure_in_parts
 from stabilize.pipeline.context import Run
 from stabilize.pipeline.stages.sync import import_gyro_code
 from stabilize.runtime.parallel import run_meanwhile
+from stabilize.settings.config import Config
 from stabilize.video.probe import MediaInfo
 
 
@@ -41,8 +42,7 @@ def analyse_motion(run: Run, *, has_log: bool) -> MotionResult:
 
     config = run.config
     download_notes = networks.download_motion_weights(config, run.progress)  # the cache's key includes the weights
-    needs_trajectory = config.fuse.quality == "high" and config.fuse.depth
-    needs_matches = has_log or needs_trajectory
+    needs_matches = keeps_matches(config, has_log=has_log)
     # The analysis leaves a core idle until its first window of frames is tracked. An executor may fork, and
     # its child would wait forever for an import that was under way.
     imports = run_meanwhile(import_gyro_code) if has_log and run.workers is None else nullcontext()
@@ -58,6 +58,11 @@ def analyse_motion(run: Run, *, has_log: bool) -> MotionResult:
     duration_s = time.perf_counter() - start_s
     substitution_notes = networks.substitution_notes(config.motion.flow)
     return MotionResult(motion, (*download_notes, *substitution_notes, *warnings), duration_s)
+
+
+def keeps_matches(config: Config, *, has_log: bool) -> bool:
+    """Return whether a later stage needs the matches of the analysis: for a gyro log, or the camera's trajectory."""
+    return has_log or (config.fuse.quality == "high" and config.fuse.depth)
 
 
 def _measure(run: Run, matches: bool) -> tuple[Motion, tuple[str, ...]]:

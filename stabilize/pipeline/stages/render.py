@@ -117,7 +117,9 @@ def _render_in_one_pass(run: Run, path: StablePath) -> RenderResult:
 
 def _expected_frames(run: Run, path: StablePath) -> int:
     """Return the number of output frames; with frame interpolation it is an estimate."""
-    return run.plan.output.video.frames if run.config.render.has_new_pictures else len(path.timeline)
+    if run.config.render.has_new_pictures:
+        return run.plan.output.video.frames
+    return int(run.info.span.contains_each(path.timeline.pts).sum())
 
 
 def _checkpoint_notes(run: Run) -> tuple[str, ...]:

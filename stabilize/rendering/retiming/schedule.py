@@ -110,7 +110,10 @@ def variable_rate_schedule(shown: MediaInfo, timeline: Timeline) -> Schedule:
     return slots
 
 
-def hyperlapse_schedule(shown: MediaInfo, timeline: Timeline) -> Schedule:
-    """Return the schedule of a hyperlapse (`path.crop_solver.hyperlapse`): its frames at the output's constant rate."""
+def hyperlapse_schedule(shown: MediaInfo, timeline: Timeline, first_index: int) -> Schedule:
+    """Return the schedule of a hyperlapse (`path.crop_solver.hyperlapse`): its frames at the output's constant rate.
+
+    `first_index` is the frame of the timeline with which the output begins.
+    """
     step = _Clock(shown, timeline).step
-    return lambda source, following: [Slot(shown.origin + source.index * step, step, source.time_s)]
+    return lambda source, following: [Slot(shown.origin + (source.index - first_index) * step, step, source.time_s)]

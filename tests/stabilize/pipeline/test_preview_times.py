@@ -2,14 +2,21 @@
 
 from __future__ import annotations
 
+import json
 from pathlib import Path
 
+import av
+import numpy as np
 import pytest
 
+from stabilize.cli.boundary import run
 from stabilize.config import Config, with_settings
 from stabilize.errors import UsageError
-from stabilize.pipeline.preview import preview_config
+from stabilize.pipeline import preview, preview_plan
+from stabilize.pipeline.preview import context_config, preview_config
+from stabilize.settings import PartConfig
 from stabilize.video.probe import probe
+from tests.metrics import scenes
 
 CLIP = Path(__file__).parents[3] / "samples" / "clips" / "walk.mp4"
 
@@ -31,3 +38,46 @@ def test_the_subject_is_chosen_in_its_own_frame():
     assert previewed(3, "motion.subject=150,80,20,30@0:02.5").motion.subject == "150,80,20,30@0.5"
     with pytest.raises(UsageError, match="outside the preview"):
         previewed(6, "motion.subject=160,90@2.5")
+
+
+def test_the_context_of_a_preview_counts_times_from_its_own_start(monkeypatch):
+    monkeypatch.setattr(preview, "CONTEXT_S", 1.0)
+    config = with_settings(Config(), ["path.strength.x=[[2, 0], [4, 1]]", "motion.subject=160,90@2.5"])
+    context = context_config(probe(CLIP), PartConfig(2, 3), config)
+    assert context.part == PartConfig(1, 4) and context.motion.subject == "160,90@1.5"
+    assert context.path.strength.x == ((0, 0), (1, 0), (3, 1))
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("case", ["short", "long and cached", "long"])
+def test_a_preview_has_the_framing_of_the_whole_run(case, tmp_path, monkeypatch, capsys):
+    """The first half shakes so much more that it decides the zoom. The preview shows the second half."""
+    monkeypatch.setenv("STABILIZE_MOTIONS", str(tmp_path / "motions") if "cached" in case else "off")
+    if "long" in case:
+        monkeypatch.setattr(preview_plan, "WHOLE_S_MAX", 1.0)
+        monkeypatch.setattr(preview, "CONTEXT_S", 0.1 if "cached" in case else 1.2)
+    offsets_px = np.random.default_rng(0).uniform(-1, 1, (60, 2)) * np.where(np.arange(60) < 30, 8, 1)[:, None]
+    offsets_px[:9] = 0  # what lies beyond the context does not matter
+    clip = scenes.write(tmp_path / "in.mkv", (scenes.small_view(scenes.similarity(*one)) for one in offsets_px))
+
+    def render(name, *words):
+        assert run(["run", str(clip), "-o", str(tmp_path / name), "--zoom", "static", "--json", *words]) == 0
+        with av.open(tmp_path / name) as video:
+            frames = np.array([frame.to_ndarray(format="gray") for frame in video.decode(video=0)], float)
+        return json.loads(capsys.readouterr().out), frames
+
+    (whole, all_frames), (part, frames) = render("whole.mp4"), render("preview.mp4", "--preview", "0.5@1.74")
+    assert whole["zoom_range"][0] > 1.08 and part["zoom_range"] == pytest.approx(whole["zoom_range"], abs=0.01)
+    assert len(frames) == part["frames"] == 15
+    assert "summary_scope" in [note["kind"] for note in part["notes"]]
+    if case != "long":
+        assert np.abs(frames - all_frames[45:]).mean() < 2.5  # A shift by 1 px gives over 5.
+
+
+@pytest.mark.slow
+def test_a_preview_of_a_hyperlapse_begins_with_its_first_frame(tmp_path):
+    clip = scenes.write(tmp_path / "in.mkv", (scenes.small_view(scenes.similarity(x)) for x in range(30)))
+    assert run(["run", str(clip), "-o", str(tmp_path / "out.mkv"), "--hyperlapse", "2", "--preview", "0.4@0.7"]) == 0
+    with av.open(tmp_path / "out.mkv") as video:
+        times_s = [frame.time for frame in video.decode(video=0)]
+    assert times_s == pytest.approx(np.arange(6) / 30, abs=0.002)
