@@ -31,11 +31,25 @@ STYLE = """:root { color-scheme: light dark }
 body { font: 16px/1.4 system-ui, sans-serif; max-width: 70rem; margin: 2rem auto; padding: 0 1rem }
 ul { display: grid; grid-template-columns: repeat(auto-fill, minmax(18rem, 1fr)); gap: 1.5rem; padding: 0 }
 li { list-style: none; overflow-wrap: anywhere }
-img { width: 100%; border-radius: .4rem }
+img, video { width: 100%; border-radius: .4rem }
 .failed { color: light-dark(#a11, #f88) }
 button { font: inherit; padding: .5rem 1rem }"""
 VIEWPORT = '<meta name="viewport" content="width=device-width, initial-scale=1">'
-AS_FILE = f"<style>{STYLE}</style>", "To adjust a clip, run the batch again with <code>--tune</code>."
+# Browsers download some containers that they can play, such as QuickTime's, so a link opens a player in its place. It
+# is made only then, because hundreds of players would each load their file. What cannot be played is downloaded.
+PLAYER_SCRIPT = """addEventListener("click", (event) => {
+  const link = event.target.closest("li > a"), image = link?.querySelector("img");
+  if (!image || event.ctrlKey || event.metaKey || event.shiftKey || event.altKey) return;
+  event.preventDefault();
+  if (image.hidden) return link.previousElementSibling.play();
+  const video = Object.assign(document.createElement("video"), { src: link.href, poster: image.src, controls: true });
+  video.onerror = () => { video.remove(); image.hidden = false; location.assign(link.href); };
+  video.onloadedmetadata = () => (video.videoWidth ? video.play() : video.onerror());
+  link.before(video);
+  image.hidden = true;
+});"""
+FILE_ASSETS = f"<style>{STYLE}</style><script>{PLAYER_SCRIPT}</script>"
+AS_FILE = FILE_ASSETS, "Click a clip to play it. To adjust it, run the batch again with <code>--tune</code>."
 HEAD = '<!doctype html>\n<html lang="en"><meta charset="utf-8">'
 OWN_START = re.compile(  # of every released version; the first had no viewport
     rf"{re.escape(HEAD)}(?:{re.escape(VIEWPORT)})?<title>\d+ clips? (?:stabilised|steadied)".encode()
