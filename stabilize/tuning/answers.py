@@ -7,9 +7,11 @@ from collections.abc import Callable, Mapping, Sequence
 from pathlib import Path
 from typing import Any
 
-from stabilize.errors import UsageError, file_errors
+from stabilize.errors import OutputError, UsageError, file_errors
 from stabilize.files import check_target, write_text
 from stabilize.files.reading import PathLike
+from stabilize.pipeline.plan import check_outputs
+from stabilize.pipeline.request import Request
 from stabilize.settings.config import Config
 from stabilize.settings.config_file import to_toml
 from stabilize.settings.overrides import with_overwrite
@@ -97,6 +99,14 @@ class Session:
             raise UsageError(f"{brief(name)}: enter a file name without a folder; files go to {self.target.parent}")
         return self.target.with_name(name)
 
+    def output_of(self, asked: Mapping[str, Any], *, overwrite: bool) -> Path:
+        """The video that a request names. Raises UsageError or OutputError for a name that `run` would refuse."""
+        target = self.file_of(asked, self.target)
+        with file_errors():
+            check_target(target, self.inputs, overwrite=True)  # An input is refused as such, whatever its format.
+        check_outputs(self.inputs, Request(target), overwrite)
+        return target
+
 
 def clip_facts(session: Session, asked: Mapping[str, Any]) -> dict[str, Any]:
     """What stays as it is."""
@@ -142,6 +152,9 @@ def state(session: Session, asked: Mapping[str, Any]) -> dict[str, Any]:
             "status": rendering.status,
             "said": advice_text(rendering.said),
             "target": page_text(rendering.target.name),
+            "folder": page_text(rendering.target.absolute().parent),
+            "number": rendering.number,
+            "isVideo": rendering.is_video_file,
         }
     return found
 
@@ -153,13 +166,18 @@ def solve(session: Session, asked: Mapping[str, Any]) -> dict[str, Any]:
     analysis = status.whole
     said: dict[str, Any] = {"version": status.version, "final": status.is_final}  # before the analyses go further
     target, said["nameError"] = _output_of(session, asked)
-    source, gyro = clip.info.path.absolute(), clip.gyro and clip.gyro.absolute()
-    said["command"] = form.command(source, with_absolute_files(clip.run_config(config, trim)), gyro, target)
+    said["command"] = _command_line(clip, clip.run_config(config, trim), target)
     said["inactive"] = {} if analysis is None else inactive_controls(analysis, config)
     if analysis is None or (solved := clip.solve(config, analysis, trim, status.part)) is None:
         return said
     identity = {"number": solved.number, "whole": solved.known.is_whole, "analysis": analysis.number}
     return said | shown.facts(solved, config.render) | identity
+
+
+def command(session: Session, asked: Mapping[str, Any]) -> dict[str, Any]:
+    """The command for some settings, without waiting for their path."""
+    planned = session.clip.plan(session.config_of(asked), session.trim_of(asked))
+    return {"command": _command_line(session.clip, planned.config, session.output_of(asked, overwrite=True))}
 
 
 def draft(session: Session, asked: Mapping[str, Any]) -> dict[str, Any]:
@@ -182,12 +200,10 @@ def log(session: Session, asked: Mapping[str, Any]) -> dict[str, Any]:
 
 def render(session: Session, asked: Mapping[str, Any]) -> dict[str, Any]:
     """Begin to write the steady video."""
-    config, target = session.config_of(asked), session.file_of(asked, session.target)
-    trim, overwrite = session.trim_of(asked), asked.get("replace") is True
+    config, trim, overwrite = session.config_of(asked), session.trim_of(asked), asked.get("replace") is True
     config = with_overwrite(config) if overwrite else config
     with session.render_lock:
-        with file_errors():
-            check_target(target, session.inputs, overwrite)
+        target = session.output_of(asked, overwrite=overwrite)
         if session.rendering is not None and session.is_writing:
             raise UsageError(f"{session.rendering.target.name} is still being rendered: wait, or cancel it")
         session.rendering = Rendering(session.clip, config, target, trim)
@@ -236,9 +252,16 @@ def _tab_of(asked: Mapping[str, Any]) -> str:
 def _output_of(session: Session, asked: Mapping[str, Any]) -> tuple[Path, str]:
     """Return the output that a request names and no error, or else the usual output and why the name is refused."""
     try:
-        return session.file_of(asked, session.target), ""
-    except UsageError as error:
+        return session.output_of(asked, overwrite=True), ""  # Render asks before it replaces a file.
+    except (UsageError, OutputError) as error:
         return session.target, advice_text(error)
+
+
+def _command_line(clip: Clip, config: Config, target: Path) -> str:
+    """Return the command that renders a clip from any folder, given the settings of `Clip.run_config`."""
+    return form.command(
+        clip.info.path.absolute(), with_absolute_files(config), clip.gyro and clip.gyro.absolute(), target
+    )
 
 
 def _parse_frame(asked: Mapping[str, Any]) -> int:
@@ -262,6 +285,7 @@ ANSWERS: dict[str, Answer] = {
     "clip": clip_facts,
     "state": state,
     "solve": solve,
+    "command": command,
     "draft": draft,
     "tracks": tracks,
     "log": log,

@@ -13,7 +13,7 @@ import msgspec
 from starlette.applications import Starlette
 from starlette.concurrency import run_in_threadpool
 from starlette.requests import ClientDisconnect, Request
-from starlette.responses import Response
+from starlette.responses import FileResponse, Response
 from starlette.routing import Route
 
 from stabilize.errors import OutputError, StabilizeError, UsageError
@@ -65,6 +65,15 @@ def clip_routes(place: str, session_of: Callable[[Request], Session]) -> list[Ro
         data = render_still(clip.info, clip.solved(request.path_params["number"]), request.path_params["frame"])
         return Response(data, media_type="image/png")
 
+    def rendered(request: Request) -> Response:
+        rendering = session_of(request).rendering
+        is_latest = rendering is not None and rendering.number == request.path_params["number"]
+        if rendering is None or not is_latest or rendering.status != "done" or not rendering.target.is_file():
+            return Response(status_code=404)
+        # Browsers refuse QuickTime's own type, although they play its H.264.
+        is_matroska = rendering.target.suffix.lower() in (".mkv", ".webm")
+        return FileResponse(rendering.target, media_type="video/webm" if is_matroska else "video/mp4")
+
     return [
         Route(place + "/", asset),
         Route(place + "/page/{name}", asset),
@@ -72,6 +81,7 @@ def clip_routes(place: str, session_of: Callable[[Request], Session]) -> list[Ro
         Route(place + "/picture/{pts}", picture),
         Route(place + "/fields/{number:int}/{first:int}/{count:int}", fields),
         Route(place + "/still/{number:int}/{frame:int}", still),
+        Route(place + "/rendered/{number:int}", rendered),
     ]
 
 

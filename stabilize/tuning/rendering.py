@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import threading
+from itertools import count
 from pathlib import Path
 
 from stabilize.errors import StabilizeError
@@ -19,12 +20,17 @@ from stabilize.tuning.analysis import INTERNAL_ERROR, Stage, Stopped
 from stabilize.tuning.clip import Clip
 from stabilize.video.span import WHOLE, Span
 
+_numbers = count(1)
+
 
 class Rendering:
     """One output, in a thread of its own. Raises UsageError for settings that `run` would refuse."""
 
     def __init__(self, clip: Clip, config: Config, target: Path, trim: Span = WHOLE) -> None:
         self.target = target
+        self.number = next(_numbers)
+        """Tells it from earlier renderings, which may have had the same target."""
+        self.is_video_file = Request(target).is_video_file
         self.stage = Stage("analyse")
         self.said = ""
         """What became of it: the verdict, or why it failed."""

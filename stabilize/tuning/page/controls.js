@@ -146,8 +146,9 @@ export class Controls {
     const main = Object.assign(make("input"), { placeholder: unsetText(none), spellcheck: false, autocomplete: "off" });
     main.title = (examples || kinds.flatMap((kind) => kind.examples || [])).join(", ");
     const shifted = (value, sign) => (name === "motion.subject" ? shiftSubject(value, sign * this.#playhead.clock.zero) : value);
+    const write = fieldWriter(main);
     main.addEventListener("change", () => this.#put(name, shifted(main.value.trim() || null, 1)));
-    return { main, show: (value) => { main.value = shifted(value, -1) ?? ""; } };
+    return { main, show: (value) => write(value, shifted(value, -1) ?? "") };
   }
 
   #number({ name, label, none, inPercent, ends, value: usual }, kind, kinds) {
@@ -156,7 +157,7 @@ export class Controls {
     const slider = Object.assign(make("input"), { type: "range", min: 0, max: 1, step: 0.005 }), { now, seek, clock } = this.#playhead;
     slider.setAttribute("aria-label", label);
     main.classList.toggle("wide", main.placeholder.length > NUMBER_CHARACTERS);
-    const row = make("div", "row"), keys = make("div", "keys");
+    const row = make("div", "row"), keys = make("div", "keys"), write = fieldWriter(main);
     const optional = kinds.some((one) => one.type === "null"), keyed = kinds.some((one) => one.type === "array");
     const put = (value, dragging) => {
       const current = this.get(name);
@@ -175,7 +176,7 @@ export class Controls {
         if (value !== typed) this.#notice(limitText(label, kind, typed, value, valueText) + (inPercent ? "" : fractionHint(kind, typed)));
         else this.#notice(inPercent ? percentHint(label, kind, times(typed, factor)) : "");
       } else if (optional) this.#put(name, null);
-      show(this.get(name)); // also if the value has not changed: the text may be empty or out of range
+      show(this.get(name), true); // also if the value has not changed: the text may be empty or out of range
     });
     row.append(...(ends ? [make("span", "hint", ends[0]), slider, make("span", "hint", ends[1])] : [slider]));
     if (optional) row.append(button("✕", `${label}: unset (${none})`, () => this.#put(name, null)));
@@ -194,9 +195,9 @@ export class Controls {
       return made;
     };
     let listed, listedZero;
-    const show = (value) => {
+    const show = (value, isEntered = false) => {
       const current = valueAt(value, now());
-      if (document.activeElement !== main || value !== listed || !Array.isArray(value)) main.value = current === null ? "" : times(current, factor);
+      write(value, current === null ? "" : times(current, factor), isEntered);
       // Not where it is right already: an arrow key would never get beyond what is rounded to the same value.
       if (scale.value(Number(slider.value)) !== current) slider.value = current === null ? (ends ? 1 : 0) : scale.share(current);
       slider.classList.toggle("unset", current === null);
@@ -206,6 +207,16 @@ export class Controls {
     };
     return { main, more: [row, keys], show };
   }
+}
+
+// Returns a function that shows a setting's value as a field's text. Answers of the server and playback refresh the panel at any
+// time, so a field with the focus keeps its text and its selection until they are entered, or the setting itself changes.
+function fieldWriter(field) {
+  let written;
+  return (value, text, isEntered = false) => {
+    if (isEntered || document.activeElement !== field || !same(value, written)) field.value = text;
+    written = value;
+  };
 }
 
 // What a field shows while its setting is not set. A rule that is too long for the field is left to the help text.

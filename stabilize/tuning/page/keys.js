@@ -9,6 +9,7 @@ export function listenForKeys(actions) {
   document.addEventListener("input", ({ target }) => { typedIn = target.matches(TYPING) ? target : null; });
   for (const name of ["change", "focusout"]) document.addEventListener(name, () => { typedIn = null; });
   document.addEventListener("keydown", (event) => {
+    if (document.querySelector("dialog[open]")) return;
     const name = event.altKey ? null : event.ctrlKey || event.metaKey ? historyAction(event, typedIn) : plainAction(event);
     if (!Object.hasOwn(actions, name)) return;
     event.preventDefault();

@@ -10,8 +10,9 @@ import { Path } from "./path.js";
 import { Pictures } from "./pictures.js";
 import { Pixels } from "./pixels.js";
 import { Previews } from "./previews.js";
-import { progress, showRendering } from "./progress.js";
+import { progress } from "./progress.js";
 import { Regions } from "./regions.js";
+import { dismissFailedRendering, showRendering, watchRendering } from "./rendering.js";
 import { ask, oneAtATime } from "./server.js";
 import { Store, same } from "./state.js";
 import { Steady } from "./steady.js";
@@ -218,7 +219,7 @@ let shownTrim = store.state.trim, shownTools = null;
 function changed() {
   [byId("undo").disabled, byId("redo").disabled, byId("reset").disabled] = [!store.canUndo, !store.canRedo, store.isInitial];
   if (isNoticeKept) notice("");
-  refusal = null;
+  outdateResults();
   showPresets();
   showTimeline();
   if (previews.frames && !same(shownTrim, store.state.trim)) previewFromHere();
@@ -228,6 +229,14 @@ function changed() {
   clearTimeout(resting);
   compareLog();
   if (path?.facts.pts.length >= DRAFT_FRAMES_MIN) solveDraft(); else solve();
+}
+
+// What was said about the earlier settings or output name no longer holds.
+function outdateResults() {
+  refusal = null;
+  dismissFailedRendering();
+  byId("command").classList.add("outdated");
+  byId("copy").textContent = "Copy";
 }
 
 function showTools() {
@@ -247,12 +256,11 @@ function showTools() {
 // ---- solving: the latest state wins; in a long clip, the seconds around the playhead come first ---------------------
 let changes = 0, resting = 0, solvedFrom = "";
 const solve = oneAtATime(async () => {
-  const asked = changes;
+  const asked = changes, request = runRequest();
   try {
-    const facts = await ask("solve", { ...store.state, name: byId("target").value });
-    problem(facts.nameError ? new Error(facts.nameError) : refusal);
-    byId("command").textContent = facts.command;
-    byId("copy").textContent = "Copy";
+    const facts = await ask("solve", request);
+    if (same(request, runRequest())) problem(facts.nameError ? new Error(facts.nameError) : refusal);
+    showCommand(request, facts.command);
     controls.setInactive(facts.inactive);
     solvedFrom = facts.version;
     if (asked === changes) draft = null;
@@ -303,6 +311,29 @@ const watch = oneAtATime(async () => {
 });
 
 // ---- output ---------------------------------------------------------------------------------------------------------
+function runRequest() {
+  return { ...store.state, name: byId("target").value };
+}
+
+// Returns whether the page still shows what was requested.
+function showCommand(request, command) {
+  if (!same(request, runRequest())) return false;
+  byId("command").textContent = command;
+  byId("command").classList.remove("outdated");
+  return true;
+}
+
+// The command on the page arrives with the path, which can take seconds, so the current one is asked for.
+async function copyCommand() {
+  const request = runRequest(), command = ask("command", request).then((facts) => facts.command);
+  // Safari allows writing only during the click, but lets the content follow.
+  const content = command.then((text) => new Blob([text], { type: "text/plain" }));
+  try {
+    const [text] = await Promise.all([command, content, navigator.clipboard.write([new ClipboardItem({ "text/plain": content })])]);
+    if (showCommand(request, text)) byId("copy").textContent = "Copied";
+  } catch (error) { problem(error); }
+}
+
 async function write(question, name) {
   const about = { ...store.state, name, output: byId("target").value };
   try {
@@ -339,7 +370,8 @@ const clicks = {
   "mark-out": () => markEnd(1, frame),
   "unmark": () => store.change({ trim: [null, null] }),
   "stop": () => ask("stop").catch(problem),
-  "copy": () => navigator.clipboard.writeText(byId("command").textContent).then(() => { byId("copy").textContent = "Copied"; }, problem),
+  "copy": copyCommand,
+  "watch": () => { pause(); watchRendering(); },
   "let-go": () => { controls.set({ "motion.subject": null }); byId("filmed").focus(); },
   "put-back": () => ask("put-back", store.state).then(() => { store.forget(); location.assign("../"); }, refuse),
 };
@@ -361,7 +393,7 @@ for (const box of document.querySelectorAll(".overlays input")) {
   box.checked = store.view[box.id] ?? box.defaultChecked;
   box.addEventListener("change", () => { store.view[box.id] = box.checked; draw(); });
 }
-byId("target").addEventListener("change", () => { refusal = null; solve(); });
+byId("target").addEventListener("change", () => { outdateResults(); solve(); });
 byId("notice").addEventListener("click", () => { if (getSelection().isCollapsed) notice(""); });
 byId("seek").addEventListener("input", (event) => seek(Number(event.target.value)));
 byId("share").addEventListener("input", (event) => byId("screens").style.setProperty("--share", event.target.value));

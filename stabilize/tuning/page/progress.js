@@ -18,16 +18,6 @@ export function progress(id, stage) {
   byId(`${id}-text`).textContent = `${STAGES[stage.name] || stage.name}${percent}${timeLeft(id, stage)}`;
 }
 
-export function showRendering({ stage, status, said, target }) {
-  const runs = status === "running";
-  progress("rendering", stage);
-  byId("stop").hidden = byId("rendering-bar").hidden = !runs;
-  document.querySelector("#render button").disabled = runs;
-  if (runs) return;
-  delete begun.rendering;
-  byId("rendering-text").textContent = { done: `Rendered ${target}: ${said}`, failed: `Rendering failed: ${said}` }[status] ?? said;
-}
-
 function timeLeft(id, stage) {
   if (begun[id]?.name !== stage.name || begun[id].done > stage.done) begun[id] = { ...stage, at: performance.now() };
   const left = ((performance.now() - begun[id].at) / 1000) * ((stage.total - stage.done) / (stage.done - begun[id].done));

@@ -5,6 +5,7 @@ from __future__ import annotations
 import re
 import subprocess
 import sys
+import threading
 import tomllib
 from collections.abc import Iterator
 from itertools import islice, pairwise
@@ -15,11 +16,13 @@ import numpy as np
 import pytest
 
 from stabilize import analyse, solve
+from stabilize.batches.page import page as batch_page
 from stabilize.gyro.readers import read_log
 from stabilize.inspection.timeline_path import input_position
 from stabilize.rendering.renderer import FrameRenderer
 from stabilize.settings import RenderConfig
 from stabilize.video.probe import probe
+from tests.metrics import scenes
 from tests.metrics.chromium import Chromium
 from tests.short_clips import CLIPS, copy_start
 from tests.stabilize.handover.conftest import program
@@ -125,6 +128,108 @@ def test_a_slider_solves_again(browser: Chromium, served: Served) -> None:
     change(browser, "set-path-strength-x", "10", "change")
     says(browser, "#notice", "at most 1, so 10 was changed to 1. It is a fraction: 10 % is 0.1.")
     assert complaints(browser) == []
+
+
+@pytest.fixture
+def solving(browser: Chromium, served: Served, monkeypatch: pytest.MonkeyPatch) -> Iterator[threading.Event]:
+    """Open the page, and hold back each later path until the event is set."""
+    open_page(browser, served)
+    release, solve_path = threading.Event(), served.session.clip.solve
+    monkeypatch.setattr(served.session.clip, "solve", lambda *arguments: release.wait(60) and solve_path(*arguments))
+    yield release
+    release.set()
+
+
+def type_into(browser: Chromium, field: str, text: str) -> None:
+    browser.run(f"""var field = document.getElementById('{field}'), group = field.closest('details');
+        if (group) group.open = true;
+        field.focus(); field.select()""")
+    browser.call("Input.insertText", text=text)
+
+
+@pytest.mark.parametrize(
+    "field, keys, option",
+    [("set-path-max_crop", "10", "--max-crop 0.1 "), ("set-encode-bitrate", "8M", "--bitrate 8M")],
+)
+def test_a_field_keeps_what_is_typed_while_a_path_arrives(
+    browser: Chromium, solving: threading.Event, field: str, keys: str, option: str
+) -> None:
+    type_into(browser, "set-path-smoothness_s", "2")
+    type_into(browser, field, keys[0])
+    solving.set()
+    says(browser, "#command", "--smoothness 2")
+    browser.call("Input.insertText", text=keys[1])
+    assert browser.run("field.value") == keys
+    browser.key("Enter", "Enter", 13, "\r")
+    says(browser, "#command", option)
+    press(browser, "z", ctrl=True)
+    assert browser.run("field.value") != keys, "undo must reach a field with the focus"
+
+
+def test_copy_gives_the_command_for_what_the_page_shows(browser: Chromium, solving: threading.Event) -> None:
+    browser.call("Browser.grantPermissions", permissions=["clipboardReadWrite", "clipboardSanitizedWrite"])
+    browser.call("Emulation.setFocusEmulationEnabled", enabled=True)
+    for percent in (7, 9):
+        type_into(browser, "set-path-max_crop", str(percent))
+        browser.drag("#copy", MIDDLE)
+        says(browser, "#command", f"--max-crop 0.0{percent}")
+        says(browser, "#copy", "Copied")
+        assert browser.run("navigator.clipboard.readText()") == browser.run("command.textContent")
+    change(browser, "set-path-max_crop", "5", "change")
+    assert browser.run("document.getElementById('copy').textContent") == "Copy" and complaints(browser) == []
+
+
+def test_a_bad_output_name_is_refused_at_once_and_errors_end_with_their_cause(
+    browser: Chromium, served: Served
+) -> None:
+    open_page(browser, served)
+    earlier = served.session.rendering
+    for name, reason in (("steady", "extension"), ("walk.mp4", "input")):
+        change(browser, "target", name, "change")
+        says(browser, "#problem", reason)
+        browser.drag("#render button", MIDDLE)
+        browser.wait("!document.querySelector('#render button').disabled")
+        assert served.session.rendering is earlier
+    change(browser, "target", "steady.mp4", "change")
+    browser.wait("problem.hidden")
+    change(browser, "set-encode-codec", "prores", "change")  # which MP4 cannot hold
+    browser.drag("#render button", MIDDLE)
+    says(browser, "#rendering-text", "failed")
+    change(browser, "target", "steady.mov", "change")
+    assert browser.run("rendering.hidden")
+
+
+def test_a_rendered_file_is_named_with_its_folder_and_plays(browser: Chromium, served: Served, clip: Path) -> None:
+    open_page(browser, served)
+    change(browser, "target", "watched.mov", "change")
+    browser.drag("#render button", MIDDLE)
+    assert str(clip.parent) in says(browser, "#rendering-text", "Rendered watched.mov")
+    browser.drag("#watch", MIDDLE)
+    browser.wait("var player = document.getElementById('result-video'); player.currentTime > 0.3")
+    assert browser.run("[player.videoWidth, player.videoHeight]") == list(SIZE)
+    browser.key(" ", "Space", 32, " ")
+    assert browser.run("play.textContent") == "Play", "the keys belong to the player"
+    browser.drag("#result-close", MIDDLE)
+    browser.wait("!result.open && !player.readyState")
+    assert complaints(browser) == []
+
+
+def test_the_report_of_a_batch_plays_h264_in_mov(browser: Chromium, tmp_path: Path) -> None:
+    frames = [scenes.small_view(camera) for camera in scenes.walk_cameras()]
+    scenes.write(tmp_path / "a #1.mov", frames, codec="libx264")
+    scenes.write(tmp_path / "b.mkv", frames)  # No browser plays FFV1.
+    record = {"status": "done", "source": "x", "verdict": "", "report": None}
+    text = batch_page([record | {"target": name} for name in ("a #1.mov", "b.mkv")], tmp_path)
+    (tmp_path / "index.html").write_text(text, encoding="utf-8")
+    browser.open(tmp_path / "index.html")
+    browser.run(
+        "var opened = []; navigation.onnavigate = (e) => { opened.push(e.destination.url); e.preventDefault() }"
+    )
+    browser.drag("a[href$=mov] img", MIDDLE)
+    browser.wait("var player = document.querySelector('video'); player.currentTime > 0.3 && player.videoWidth")
+    browser.drag("a[href$=mkv] img", MIDDLE)
+    browser.wait("opened.length")
+    assert browser.run("opened") == [(tmp_path / "b.mkv").as_uri()]
 
 
 def test_automatic_smoothing_and_a_fixed_time_replace_each_other(browser: Chromium, served: Served) -> None:
