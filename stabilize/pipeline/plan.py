@@ -89,7 +89,7 @@ def plan_run(source: Source, config: Config | None, request: Request, saved: Sta
     # A stream can be read only once, so its caller decides how.
     whole = source if isinstance(source, MediaInfo) and request.purpose == "live" else inspect_video(source, config)
     whole = whole if saved is None else with_saved_rate(whole, config.decode, saved.timeline)
-    info = replace(part_of(whole, config.part), is_previewed=request.replaces_preview)
+    info = replace(part_of(whole, config.part), is_previewed=request.replaces_preview, is_for_showing=request.preview)
     video, path, render = info.video, config.path, config.render
     if not config.motion.flat:
         check_projection(info)
