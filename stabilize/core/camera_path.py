@@ -8,6 +8,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from stabilize.core.arrays import Float, Float16, Float32, check_mesh
+from stabilize.core.capture_time import DEFAULT_CAPTURE_TIME, CaptureTimeParameters
 from stabilize.core.checks import check_array, check_shots, require, require_all
 from stabilize.core.geometry import FrameGeometry
 from stabilize.core.subject import Subject
@@ -72,6 +73,8 @@ class CameraPath:
 
     Only the default solver gets such a path. It is None for plug-ins, and in the path that a solver returns.
     """
+    capture_time: CaptureTimeParameters = field(default=DEFAULT_CAPTURE_TIME, repr=False)
+    """The thresholds that decide whether uneven timestamps are believed. A path that was loaded has the defaults."""
 
     def __post_init__(self) -> None:
         frames = len(self.timeline)

@@ -33,7 +33,6 @@ from stabilize.fusion.warp_model import restrict_wobble
 from stabilize.geometry.capture_time import intervals_from_shifts
 from stabilize.geometry.crop import place
 from stabilize.geometry.frame_selection import originals, select_frames
-from stabilize.geometry.parameters import CaptureTimeParameters
 from stabilize.geometry.rotation import UnitLens
 from stabilize.geometry.similarity import to_complex
 from stabilize.geometry.smoothing import in_frames
@@ -158,6 +157,7 @@ def _fuse_frames(
         focus=motion.focus,
         error=measurements.error,
         lens=lens,
+        capture_time=parameters.capture_time,
     )
     return turn_to_one_view(camera, max_crop) if tripod else camera
 
@@ -249,7 +249,7 @@ def _complete_wobble(
     """Add, in place, the fast wobble that the first estimate has missed or lost to its limit."""
     error = np.where(measurements.is_known, 0.0 if measurements.error is None else measurements.error, np.inf)
     shift = to_complex(fused.step)[:, 1]
-    intervals = intervals_from_shifts(shift, motion.timeline, motion.shots, CaptureTimeParameters())
+    intervals = intervals_from_shifts(shift, motion.timeline, motion.shots, parameters.capture_time)
     for shot in motion.shots:
         pairs = pairs_of_shot(shot)
         add_fast_wobble(

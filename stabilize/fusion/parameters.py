@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from dataclasses import dataclass, field
 
+from stabilize.core.capture_time import CaptureTimeParameters
 from stabilize.fusion.depth.parameters import DepthParameters
 from stabilize.fusion.gyro.blend import BlendParameters
 from stabilize.fusion.gyro.parameters import LogParameters
@@ -88,6 +89,8 @@ class FusionParameters:
     """The same weights for 360-degree video."""
     fast_wobble: FastWobbleParameters = field(default_factory=FastWobbleParameters)
     """Which wobble is corrected in full."""
+    capture_time: CaptureTimeParameters = field(default_factory=CaptureTimeParameters)
+    """Whether uneven timestamps are believed, here and in the later stages."""
 
 
 DEFAULT_FUSION = FusionParameters()

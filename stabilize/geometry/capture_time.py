@@ -11,17 +11,17 @@ from collections.abc import Sequence
 import numpy as np
 
 from stabilize.core import CameraPath, Float, Timeline
-from stabilize.geometry.parameters import CaptureTimeParameters
+from stabilize.core.capture_time import CaptureTimeParameters
 from stabilize.geometry.similarity import Complex, to_complex
 from stabilize.geometry.smoothing import in_frames, running_median
 
 INTERVAL_MIN, INTERVAL_MAX = 0.25, 4.0  # limits relative to the median interval, which guard against damaged timestamps
 
 
-def capture_intervals(camera: CameraPath, parameters: CaptureTimeParameters | None = None) -> Float:
+def capture_intervals(camera: CameraPath) -> Float:
     """Return the times (n-1,) between the captures of neighbouring frames, relative to the median interval."""
     shift = to_complex(camera.step)[:, 1]
-    return intervals_from_shifts(shift, camera.timeline, camera.shots, parameters or CaptureTimeParameters())
+    return intervals_from_shifts(shift, camera.timeline, camera.shots, camera.capture_time)
 
 
 def intervals_from_shifts(

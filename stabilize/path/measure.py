@@ -10,9 +10,9 @@ import numpy as np
 from numpy.typing import NDArray
 
 from stabilize.core import Float, StablePath
+from stabilize.core.capture_time import DEFAULT_CAPTURE_TIME
 from stabilize.geometry.capture_time import intervals_from_shifts
 from stabilize.geometry.crop import CHUNK_FRAMES, border_points, edge_middles, polygon_area
-from stabilize.geometry.parameters import CaptureTimeParameters
 from stabilize.geometry.similarity import Complex, compose, inverse
 from stabilize.path.residual import Residual, trace_to_source
 from stabilize.path.shake import PERCENT_PER_UNIT, FrameShake, frame_shake, rms
@@ -189,7 +189,8 @@ def steadied_parts(path: SolvedPath) -> list[slice]:
 def path_intervals(path: SolvedPath) -> Float:
     """Return the times (n-1,) between captures, relative to their median, so that a dropped frame is not shake."""
     shift = path_steps(path.poses()[0])[:, 1]
-    return intervals_from_shifts(shift, path.timeline, path.shots, CaptureTimeParameters())
+    parameters = getattr(path, "capture_time", DEFAULT_CAPTURE_TIME)  # a plug-in's own kind of path has none
+    return intervals_from_shifts(shift, path.timeline, path.shots, parameters)
 
 
 def path_steps(poses: Complex) -> Complex:

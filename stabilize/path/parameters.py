@@ -13,7 +13,7 @@ from __future__ import annotations
 
 from dataclasses import dataclass, field
 
-from stabilize.geometry.parameters import PX, CaptureTimeParameters, StrainParameters, SubjectProtectionParameters
+from stabilize.geometry.parameters import PX, StrainParameters, SubjectProtectionParameters
 from stabilize.path.crop_solver.parameters import (
     CoverageParameters,
     HyperlapseParameters,
@@ -84,8 +84,6 @@ class DiagnosisParameters:
 class PathParameters:
     """The tunable thresholds of all solvers, and of the checks of their result."""
 
-    capture_time: CaptureTimeParameters = field(default_factory=CaptureTimeParameters)
-    """Whether uneven timestamps are believed."""
     subject: SubjectParameters = field(default_factory=SubjectParameters)
     """How a subject's motion is blended with the background's."""
     pan_roll: PanRollParameters = field(default_factory=PanRollParameters)

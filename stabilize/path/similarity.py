@@ -8,6 +8,7 @@ from typing import get_args
 import numpy as np
 
 from stabilize.core import SHIFT_UNITS_MAX, CameraPath, Float, FrameGeometry, Timeline, WarpField
+from stabilize.core.capture_time import CaptureTimeParameters
 from stabilize.core.checks import check_array
 from stabilize.geometry.crop import (
     CHUNK_FRAMES,
@@ -94,6 +95,11 @@ class SimilarityPath:
     @property
     def geometry(self) -> FrameGeometry:
         return self.camera.geometry
+
+    @property
+    def capture_time(self) -> CaptureTimeParameters:
+        """That of `camera`."""
+        return self.camera.capture_time
 
     @property
     def shots(self) -> tuple[slice, ...]:

@@ -43,7 +43,6 @@ def stream_settings(
         config.fuse,
         config.path.model,
         parameters.fusion,
-        parameters.path.capture_time,
         parameters.path.online.past_s,
         config.motion.is_log_only,
     )

@@ -11,7 +11,6 @@ from dataclasses import dataclass, field
 
 from stabilize.geometry.parameters import (
     PX,
-    CaptureTimeParameters,
     GapParameters,
     StrainParameters,
     SubjectProtectionParameters,
@@ -270,8 +269,6 @@ class DepthParameters:
     """Interpolation of the rotation where there are no tracks."""
     flow: ResidualFlowParameters = field(default_factory=ResidualFlowParameters)
     """Weights of the residual flow."""
-    capture_time: CaptureTimeParameters = field(default_factory=CaptureTimeParameters)
-    """The frame intervals with which accelerations are computed."""
     bob: BobParameters = field(default_factory=BobParameters)
     """The translation that is removed."""
     parallax: ParallaxParameters = field(default_factory=ParallaxParameters)

@@ -8,9 +8,9 @@ from statistics import median
 
 import numpy as np
 
+from stabilize.core.capture_time import CaptureTimeParameters
 from stabilize.core.timeline import DEFAULT_INTERVAL_S, INTERVAL_S_MIN
 from stabilize.geometry.capture_time import newest_interval
-from stabilize.geometry.parameters import CaptureTimeParameters
 
 ROUNDING_S = 0.0011  # many containers round timestamps to milliseconds
 AVERAGED_PAIRS = 100  # over which the usual intervals are averaged

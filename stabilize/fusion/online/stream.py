@@ -23,7 +23,6 @@ from stabilize.fusion.rectification import InputMotion, rectified_motion
 from stabilize.fusion.warp_model import restrict_wobble
 from stabilize.geometry.crop import IDENTITY
 from stabilize.geometry.grid import node_positions
-from stabilize.geometry.parameters import CaptureTimeParameters
 from stabilize.geometry.smoothing import frame_count, smoothstep
 from stabilize.geometry.turn import subject_turns
 from stabilize.geometry.visual_motion import bridge_gaps
@@ -66,7 +65,6 @@ class StreamSettings:
     config: FuseConfig
     model: WarpModel
     parameters: FusionParameters
-    capture_time: CaptureTimeParameters
     past_s: float
     """Duration of the shown frames that are kept, because the wobble and a subject's weight depend on them."""
     is_log_only: bool = False
@@ -86,7 +84,7 @@ class FusionStream:
     """`add` each frame when its motion is final, and take the `next` outlook when a frame is due."""
 
     def __init__(self, settings: StreamSettings) -> None:
-        self._settings, self._clock = settings, FrameClock(settings.time_base, settings.capture_time)
+        self._settings, self._clock = settings, FrameClock(settings.time_base, settings.parameters.capture_time)
         self._shots: deque[_Shot] = deque()
 
     def add(self, frame: FrameMotion, rotation: RotationFields | None = None) -> None:
@@ -251,6 +249,7 @@ class _Shot:
             (slice(0, len(frames)),),
             subject=subject_among(frames, timeline, geometry),
             duplicate=np.array([frame.is_duplicate for frame in frames[1:]], bool),
+            capture_time=self._settings.parameters.capture_time,
         )
 
     def _forget(self) -> None:

@@ -86,7 +86,7 @@ def solver_input(camera: CameraPath, config: PathConfig, *, parameters: PathPara
         camera=blended,
         config=config,
         time_s=camera.timeline.time_s,
-        intervals=capture_intervals(camera, parameters.capture_time),
+        intervals=capture_intervals(camera),
         interval_s=camera.timeline.interval_s,
         output_margin=output_margin,
         framing=framing,

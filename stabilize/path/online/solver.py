@@ -120,4 +120,5 @@ def solve_outlooks(
         scale = np.hypot(pose[:, 0], pose[:, 1])
         logger.info("online solver: retained width %.3f on average and %.3f at least", scale.mean(), scale.min())
     causal = CameraPath(timeline, camera.geometry, step[1:], wobble, camera.shots, subject=camera.subject)
+    causal = replace(causal, capture_time=camera.capture_time)
     return SimilarityPath(causal, pose, margin=window_margin(camera.geometry, config.width_over_height))

@@ -8,6 +8,7 @@ import numpy as np
 from scipy.spatial.transform import Rotation
 
 from stabilize.core import Float, FrameGeometry, Timeline, WarpField
+from stabilize.core.capture_time import DEFAULT_CAPTURE_TIME, CaptureTimeParameters
 from stabilize.core.checks import check_array, check_shots
 from stabilize.geometry.crop import edge_crop, edge_middles
 from stabilize.geometry.lens_correction import LensCorrection
@@ -44,6 +45,8 @@ class RotationPath:
     """The virtual camera's lens at zoom 1: the real lens, or one with less distortion."""
     notes: tuple[str, ...] = ()
     """Messages for the user."""
+    capture_time: CaptureTimeParameters = DEFAULT_CAPTURE_TIME
+    """That of the `CameraPath` that was solved."""
 
     def __post_init__(self) -> None:
         frames = len(self.timeline)

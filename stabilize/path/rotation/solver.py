@@ -148,6 +148,7 @@ def solve_rotation(
         zoom,
         correction,
         _notes(rotation, time_s, parameters.rotation),
+        camera.capture_time,
     )
 
 

@@ -107,6 +107,7 @@ def _prepare_fusion(inputs: SolveInputs) -> FusedMotion:
     step = np.tile(IDENTITY, (len(motion.timeline) - 1, 1))
     wobble = spool.zeros((len(motion.timeline), *motion.mesh_shape, 2), np.float16)
     camera = CameraPath(motion.timeline, motion.geometry, step, wobble, tuple(motion.shots), subject=motion.subject)
+    camera = replace(camera, capture_time=inputs.parameters.fusion.capture_time)
     lens = inputs.lens.lens if gyro is None else gyro.lens
     return FusedMotion(camera, rotation, correction, motion, fields, config, lens if correction is None else None)
 

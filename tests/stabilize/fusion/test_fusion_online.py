@@ -12,11 +12,11 @@ import pytest
 
 from stabilize.config import Config, with_settings
 from stabilize.core import FrameGeometry, MotionModel, PairStatus
+from stabilize.core.capture_time import CaptureTimeParameters
 from stabilize.fusion.camera_path import camera_path
 from stabilize.fusion.gyro.rotation_fields import rotation_fields
 from stabilize.fusion.online.clock import FrameClock
 from stabilize.fusion.online.wobble import frame_wobble
-from stabilize.geometry.parameters import CaptureTimeParameters
 from stabilize.motion.estimate import estimate_motion
 from stabilize.motion.stream import MotionStream
 from stabilize.path.online.solver import OnlineSolver

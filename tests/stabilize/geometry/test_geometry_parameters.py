@@ -7,9 +7,9 @@ import numpy as np
 import pytest
 
 from stabilize.core import Subject, Timeline
+from stabilize.core.capture_time import CaptureTimeParameters
 from stabilize.geometry.capture_time import capture_intervals
 from stabilize.geometry.parameters import (
-    CaptureTimeParameters,
     GapParameters,
     StrainParameters,
     SubjectProtectionParameters,
@@ -23,7 +23,8 @@ from tests.stabilize.fusion.depth.parallax_scene import camera
 @pytest.mark.parametrize("log_odds, interval", [(-100, 1), (100, 2)])
 def test_a_strong_prior_decides_whether_a_long_interval_is_real(log_odds, interval):
     path = replace(camera(20), timeline=Timeline(np.delete(np.arange(21), 10), Fraction(1, 30)))
-    assert capture_intervals(path, CaptureTimeParameters(prior_log_odds=log_odds))[9] == pytest.approx(interval)
+    path = replace(path, capture_time=CaptureTimeParameters(prior_log_odds=log_odds))
+    assert capture_intervals(path)[9] == pytest.approx(interval)
 
 
 def test_with_endless_memory_a_gap_is_interpolated_linearly():

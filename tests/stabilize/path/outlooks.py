@@ -15,7 +15,7 @@ from stabilize.path.online.budget import split_look_ahead
 from stabilize.path.parameters import DEFAULT_PARAMETERS, PathParameters
 
 
-def outlook_at(camera: CameraPath, position: int, parameters: PathParameters = DEFAULT_PARAMETERS) -> Outlook:
+def outlook_at(camera: CameraPath, position: int) -> Outlook:
     """Return the outlook of one frame of a camera path that has one shot."""
     typical_s, subject, sighting = camera.timeline.interval_s, camera.subject, None
     if subject is not None:
@@ -23,7 +23,7 @@ def outlook_at(camera: CameraPath, position: int, parameters: PathParameters = D
         sighting = SubjectSighting(step, subject.centre, weight, lambda: camera, is_review_due=True)
     is_duplicate = position > 0 and camera.duplicate is not None and bool(camera.duplicate[position - 1])
     step = np.vstack([IDENTITY, camera.step])
-    interval_s = typical_s * np.append(1, capture_intervals(camera, parameters.capture_time))
+    interval_s = typical_s * np.append(1, capture_intervals(camera))
     return Outlook(position, step, interval_s, typical_s, camera.wobble[position], camera.level, is_duplicate, sighting)
 
 
@@ -38,4 +38,4 @@ def window_outlooks(
     for shot in camera.shots:
         for due in range(shot.start, shot.stop):
             first = max(due - past, shot.start)
-            yield outlook_at(camera_of(slice(first, min(due + ahead + 1, shot.stop))), due - first, parameters)
+            yield outlook_at(camera_of(slice(first, min(due + ahead + 1, shot.stop))), due - first)

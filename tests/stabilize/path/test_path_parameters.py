@@ -1,13 +1,12 @@
 """A parameter that is passed to an entry point of the path reaches the code that uses it."""
 
 from dataclasses import replace
-from fractions import Fraction
 from functools import cache
 
 import numpy as np
 import pytest
 
-from stabilize.core import Subject, Timeline
+from stabilize.core import Subject
 from stabilize.path.crop_solver.hyperlapse import solve_hyperlapse
 from stabilize.path.crop_solver.solve import solve_path
 from stabilize.path.crop_solver.target import solve_towards
@@ -34,11 +33,6 @@ def with_value(parameters, dotted_name, value):
 
 def default_solver(parameters):
     return solve_path(CAMERA, PathConfig(), parameters=parameters).crop_pose
-
-
-def uneven_timestamps(parameters):
-    timeline = Timeline(np.cumsum([2, 3] * 10), Fraction(1, 75))
-    return solve_path(replace(CAMERA, timeline=timeline), PathConfig(), parameters=parameters).crop_pose
 
 
 def tripod(parameters):
@@ -101,7 +95,6 @@ def default_result(run):
         (default_solver, "objective.zoom", 100.0),
         (default_solver, "objective.rounds", 1),
         (default_solver, "objective.velocity.weight", 0.0),
-        (uneven_timestamps, "capture_time.passes", 0),
         (tripod, "objective.tripod_speed_weight", 0.0),
         (reframed_subject, "subject.sway_cost", 10.0),
         (held_subject, "subject.acceleration_limit.input_fraction", 0.0),

@@ -71,7 +71,7 @@ def refine(
         camera = meter.camera
         measured = _report_progress(flows, progress)
         wobble: Float16 = spool.zeros((len(camera.timeline), *meter.shape, 2), np.float16)
-        intervals = capture_intervals(camera, parameters.capture_time)
+        intervals = capture_intervals(camera)
         for shot in camera.shots:
             count = shot.stop - shot.start
             bob = None
