@@ -76,7 +76,13 @@ LiveLogFile = Annotated[
 Follow = Annotated[bool, typer.Option("--follow", help="Keep reading a file as it grows, until Ctrl-C.")]
 Fps = Annotated[
     float | None,
-    typer.Option("--fps", min=0.1, max=1000, metavar="RATE", help="Frame rate to request from a camera."),
+    typer.Option(
+        "--fps",
+        min=0.1,
+        max=1000,
+        metavar="RATE",
+        help="Frame rate to request from a camera, or that of a stream without timestamps.",
+    ),
 ]
 Patience = Annotated[
     float,

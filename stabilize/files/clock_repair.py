@@ -61,6 +61,8 @@ class _Track:
     """The repaired time of all tracks at its last packet."""
     waited_s: float = 0.0
     """How long the source had been waited for, in total, at its last packet."""
+    has_dts: bool = False
+    """Whether its last packet had one. The first packets of reordered video in Matroska have none."""
     lacks_pts: bool = False
     is_joining: bool = False
     """Whether it is audio whose packets still overlap those of the previous section, which end at `joined_end_s`."""
@@ -80,6 +82,7 @@ class _Track:
     def advance(self, packet: Any, time_s: float, default_duration_s: float) -> None:
         """Take note of the next packet."""
         self.last_s, self.duration_s = time_s, (packet.duration or 0) * self.unit_s or default_duration_s
+        self.has_dts = packet.dts is not None
         self.lacks_pts |= packet.pts is None
         shown_s = time_s if packet.pts is None else packet.pts * self.unit_s
         self.end_s = max(self.end_s, shown_s + self.duration_s)
@@ -207,6 +210,8 @@ class ClockRepair:
 
     def _is_jump(self, track: _Track, packet: Any, time_s: float, now_s: float) -> bool:
         """Return whether a packet does not continue its track. The first one does."""
+        if track.kind == "video" and (packet.dts is None or not track.has_dts):
+            return False
         step_s = time_s - track.last_s
         if step_s > 0:
             elapsed_s = max(now_s - track.seen_at_s, self._waited_s - track.waited_s)

@@ -36,7 +36,7 @@ class _Entry(NamedTuple):
 
 
 class JitterBuffer:
-    """A bounded queue of packets, which its own thread fills from the first call of `demux` on.
+    """A bounded queue of packets, which its own thread fills from the first call of `start` or `demux` on.
 
     Args:
         packets: Those of all tracks, as they arrive.
@@ -68,12 +68,16 @@ class JitterBuffer:
         """Whether processing is so far behind the source that frames have to be dropped."""
         return self._lag_s > LAG_MAX_S
 
+    def start(self) -> None:
+        """Begin to read, unless that has begun."""
+        with self._changed:
+            if not self._is_stopped and self._thread.ident is None:
+                self._thread.start()
+
     def demux(self, streams: Any = None) -> Iterator[Any]:
         """Yield the packets of these streams, or of all. Raises what the source raises, after the packets before it."""
         wanted = None if streams is None else {stream.index for stream in streams}
-        with self._changed:
-            if not self._is_stopped:
-                self._thread.start()
+        self.start()
         while (entry := self._take()) is not None:
             if wanted is None or entry.packet.stream_index in wanted:
                 yield entry.packet

@@ -4,12 +4,13 @@ from __future__ import annotations
 
 import time
 from collections import deque
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from contextlib import suppress
 from itertools import chain, islice
 from typing import Any
 
 import av
+from av.stream import Discard
 
 from stabilize.errors import InputError
 from stabilize.streaming.newest import SilenceError
@@ -21,11 +22,16 @@ FIRST_BYTES_MAX = 256 << 20  # in which something must be seen
 
 
 class LivePackets:
-    """Reads packets of a container. Where the stream `breaks_off`, that is an InputError, and not its end."""
+    """Reads packets of a container, through `retime`, which puts them on the output's timeline.
 
-    def __init__(self, container: Any, name: str, breaks_off: bool) -> None:
+    Where the stream `breaks_off`, that is an InputError, and not its end.
+    """
+
+    def __init__(
+        self, container: Any, name: str, breaks_off: bool, retime: Callable[[Iterator[Any]], Iterator[Any]] = iter
+    ) -> None:
         self._name, self._breaks_off = name, breaks_off
-        self._packets = self._read(container)
+        self._packets = retime(self._read(container))
         self._again: deque[Any] = deque()
 
     def look_ahead(self) -> Iterator[Any]:
@@ -69,7 +75,7 @@ class LivePackets:
         refused = 0
         while True:
             try:
-                for packet in container.demux():
+                for packet in container.demux([s for s in container.streams if s.discard != Discard.all]):
                     refused = 0
                     if packet.size:
                         yield packet

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import os
+import time
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass, field, replace
 from fractions import Fraction
@@ -12,15 +13,19 @@ from types import SimpleNamespace
 from typing import Any
 
 import av
+from av.stream import Discard
 
 from stabilize.errors import InputError, UsageError, file_errors
+from stabilize.files.clock_repair import ClockRepair
 from stabilize.files.videos import DEMUXERS, MAX_PIXELS, open_video
 from stabilize.notes import live as live_notes
 from stabilize.notes.messages import Message, Option
 from stabilize.settings import DecodeConfig
+from stabilize.streaming.arrival_times import DEFAULT_RATE, MJPEG_DEMUXERS, ArrivalTimes
 from stabilize.streaming.jitter_buffer import JitterBuffer
 from stabilize.streaming.newest import SilenceError
 from stabilize.streaming.packets import LivePackets, first_frame
+from stabilize.streaming.renditions import select_rendition
 from stabilize.video.decode.container import pick_video
 from stabilize.video.decode.hwaccel import with_hwaccel
 from stabilize.video.decode.interlace_detection import with_flagged_interlacing, with_interlacing
@@ -29,6 +34,7 @@ from stabilize.video.decode.reader import read_frames
 from stabilize.video.decode.timestamps import nominal_step
 from stabilize.video.encode.destinations import check_url_spelling, without_secrets
 from stabilize.video.frame import Frame
+from stabilize.video.image_sequence import exact_rate
 from stabilize.video.metadata.colour import Colour
 from stabilize.video.probe import MediaInfo, VideoInfo, describe, probe
 from stabilize.video.tracks import PassedTracks
@@ -104,9 +110,10 @@ def find_source(
 ) -> Source:
     """What "-", a camera (v4l2:/dev/video0), a file or an address means; nothing is opened yet.
 
-    With `follow`, a file is read on while it grows. `fps` is asked of a camera; None: its usual rate. A connection that
-    is silent for `patience_s` is given up, even if nobody waits for it any more. With `counts_frames`, FFmpeg
-    discards no frame while it opens a camera, so that a table of frame times stays in step. Raises UsageError.
+    With `follow`, a file is read on while it grows. `fps` is asked of a camera, and is the rate of a stream without
+    timestamps. A connection that is silent for `patience_s` is given up, even if nobody waits for it any more. With
+    `counts_frames`, FFmpeg discards no frame while it opens a camera, so that a table of frame times stays in step.
+    Raises UsageError.
     """
     check_url_spelling(name)
     decode = decode or DecodeConfig()
@@ -121,31 +128,34 @@ def find_source(
                 Option("--follow"),
             )
         )
-    if fps is not None and kind not in CAMERAS:
-        raise UsageError(
-            Message(
-                Option("--fps"),
-                f" applies only to a camera, and {shown} has its own frame rate: remove ",
-                Option("--fps"),
-            )
-        )
     if name == STDIN:
-        return Source(STDIN_NAME, partial(_pipe, None, decode), waits=True)
+        return Source(STDIN_NAME, partial(_pipe, None, decode, fps), waits=True)
     if kind in CAMERAS:
-        options = CAMERAS[kind] if fps is None else {"framerate": f"{fps:g}"}
+        options = CAMERAS[kind] | _rate_option(fps)
         newest = {} if counts_frames else NEWEST
         return Source(name, partial(_camera, name, kind, place, newest | options, decode), waits=False)
     if is_address:
         pause_s = SEGMENT_PAUSE_S if name.partition("?")[0].lower().endswith(PLAYLISTS) else 0.0
-        open_address = partial(_open, shown, name, None, {}, timeout=patience_s + pause_s)
-        open_stream = partial(_stream, open_address, shown, decode, breaks_off=True, protocol=kind.lower())
+        open_address = partial(_open, shown, name, None, _rate_option(fps), timeout=patience_s + pause_s)
+        open_stream = partial(_stream, open_address, shown, decode, breaks_off=True, protocol=kind.lower(), fps=fps)
         return Source(shown, open_stream, waits=False, pause_s=pause_s)
     if _is_named_pipe(name):
-        return Source(name, partial(_pipe, name, decode), waits=True, pipe=Path(name))
+        return Source(name, partial(_pipe, name, decode, fps), waits=True, pipe=Path(name))
+    if fps is not None:
+        raise _own_rate_error(name)
     if follow:
         growing = file_errors()(partial(open_video, name, FOLLOW))
         return Source(name, partial(_stream, growing, name, decode), waits=True, path=Path(name))
     return Source(name, partial(_file, name, decode), waits=True, path=Path(name))
+
+
+def _rate_option(fps: float | None) -> dict[str, str]:
+    return {} if fps is None else {"framerate": f"{fps:g}"}
+
+
+def _own_rate_error(name: str) -> UsageError:
+    reason = f" applies only to a camera or a stream without timestamps, and {name} has its own frame rate: remove "
+    return UsageError(Message(Option("--fps"), reason, Option("--fps")))
 
 
 def _is_named_pipe(name: str) -> bool:
@@ -165,21 +175,25 @@ def _file(name: str, decode: DecodeConfig) -> Opened:
     return Opened(source, reading, warnings=lambda: reading.report.warnings)
 
 
-def _pipe(path: str | None, decode: DecodeConfig) -> Opened:
+def _pipe(path: str | None, decode: DecodeConfig, fps: float | None) -> Opened:
     """Open a named pipe, or standard input for None."""
     # Not sys.stdin: Python closes that at its end, and would abort where a thread still waits for a frame there.
     with file_errors():
         stream: Any = open(path or os.dup(0), "rb")  # noqa: SIM115
     start = stream.peek(len(MAGIC))
+    name = path or STDIN_NAME
+    if start.startswith(MAGIC) and fps is not None:
+        stream.close()
+        raise _own_rate_error(name)
     if start.startswith(MAGIC) and not is_interlaced(start):  # deinterlacing needs the frames of FFmpeg's reader
         header = read_header(stream)
         warnings: list[str] = []
         frames = read_y4m(stream, header, lambda: warnings.append(live_notes.last_frame_incomplete()))
         info = with_hwaccel(raw_info(header), decode.hwaccel)
         return Opened(OpenInput(info, None), frames, header, lambda: tuple(warnings))
-    name = path or STDIN_NAME
     pipe = SimpleNamespace(read=stream.read1)  # FFmpeg gets what is there at once, instead of waiting for more
-    return _stream(partial(_open, name, pipe, None, {"format_whitelist": DEMUXERS}), name, decode)
+    options = {"format_whitelist": DEMUXERS} | _rate_option(fps)
+    return _stream(partial(_open, name, pipe, None, options), name, decode, fps=fps)
 
 
 def _camera(name: str, kind: str, place: str, options: dict[str, str], decode: DecodeConfig) -> Opened:
@@ -209,7 +223,13 @@ def _open(name: str, place: Any, camera: str | None, options: dict[str, str], ti
 
 
 def _stream(
-    open_container: Callable[[], Any], name: str, decode: DecodeConfig, *, breaks_off: bool = False, protocol: str = ""
+    open_container: Callable[[], Any],
+    name: str,
+    decode: DecodeConfig,
+    *,
+    breaks_off: bool = False,
+    protocol: str = "",
+    fps: float | None = None,
 ) -> Opened:
     """Video that can be read only once. Where it `breaks_off`, that is an error; a file or pipe just ends.
 
@@ -217,9 +237,17 @@ def _stream(
     """
     container = open_container()
     try:
+        if fps is not None and not container.format.flags & av.format.Flags.no_timestamps.value:
+            raise _own_rate_error(name)
+        select_rendition(container)
         stream = pick_video(container, name)
-        packets = LivePackets(container, name, breaks_off)
-        info = with_flagged_interlacing(describe(container, stream, name, first_frame(packets, stream, name)), decode)
+        arrivals = _arrival_times(container, stream, fps, is_sent=bool(protocol))
+        repair = ClockRepair(stream, is_sent=bool(protocol), clock=time.monotonic)
+        packets = LivePackets(container, name, breaks_off, repair.repair if arrivals is None else arrivals.stamp)
+        info = describe(container, stream, name, first_frame(packets, stream, name))
+        tracks = tuple(track for track in info.tracks if container.streams[track.index].discard != Discard.all)
+        video = info.video if arrivals is None else replace(info.video, average_rate=arrivals.rate)
+        info = with_flagged_interlacing(replace(info, video=video, tracks=tracks), decode)
         info = with_hwaccel(info, decode.hwaccel, (stream, packets.first_packets(stream)))
         late = packets.late_tracks({track.index for track in info.tracks if track.kind == "audio"}, AUDIO_WAIT_PACKETS)
         info = replace(info, tracks=tuple(replace(track, is_late=track.index in late) for track in info.tracks))
@@ -232,10 +260,21 @@ def _stream(
     if protocol:
         # Only a finished file or playlist has a duration, and a web server sends it as fast as it is read.
         is_recorded = protocol in ("http", "https") and bool(container.duration)
-        interval_s = nominal_step(stream) * stream.time_base
+        interval_s = nominal_step(stream) * stream.time_base if arrivals is None else 1 / arrivals.rate
         buffer = JitterBuffer(packets.demux(), stream.index, interval_s, is_recorded=is_recorded)
         source = replace(source, demux=buffer.demux, skips=buffer.skips)
+        if arrivals is not None:  # Frames that waited in the socket would get the wrong times.
+            buffer.start()
     return _decoded(source, buffer)
+
+
+def _arrival_times(container: Any, stream: Any, fps: float | None, *, is_sent: bool) -> ArrivalTimes | None:
+    """Return the clock of an MJPEG stream. Arrivals mean nothing for a pipe, which waits, or for a download."""
+    if container.format.name not in MJPEG_DEMUXERS:
+        return None
+    if fps is not None:
+        return ArrivalTimes(stream, exact_rate(fps))
+    return ArrivalTimes(stream, None if is_sent and not container.size else DEFAULT_RATE)
 
 
 def _decoded(source: OpenInput, buffer: JitterBuffer | None) -> Opened:

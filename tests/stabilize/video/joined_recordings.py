@@ -13,7 +13,7 @@ FLASH_FRAME = 12  # of each second
 FORMATS = {".ts": ("mpegts", "libx264", "aac"), ".vob": ("vob", "mpeg2video", "ac3")}
 
 
-def section(start_s: float, seconds: int = 1, suffix: str = ".ts") -> bytes:
+def section(start_s: float, seconds: int = 1, suffix: str = ".ts", size: tuple[int, int] = (64, 48)) -> bytes:
     """Return a recording with B-frames whose clock begins at `start_s`, with a flash and a click in each second."""
     muxer, video_codec, audio_codec = FORMATS[suffix]
     sound = np.zeros((1, seconds * RATE_HZ), np.float32)
@@ -22,7 +22,7 @@ def section(start_s: float, seconds: int = 1, suffix: str = ".ts") -> bytes:
         sound[0, at : at + 960] = 0.8 * np.sin(np.arange(960) / 4)
     file = io.BytesIO()
     with av.open(file, "w", format=muxer) as out:
-        video = out.add_stream(video_codec, rate=FPS, width=64, height=48, options={"bf": "2", "g": "10"})
+        video = out.add_stream(video_codec, rate=FPS, width=size[0], height=size[1], options={"bf": "2", "g": "10"})
         audio = out.add_stream(audio_codec, rate=RATE_HZ, layout="mono")
         samples = av.AudioFrame.from_ndarray(sound, "fltp", "mono")
         samples.sample_rate, samples.time_base = RATE_HZ, Fraction(1, RATE_HZ)
@@ -30,7 +30,7 @@ def section(start_s: float, seconds: int = 1, suffix: str = ".ts") -> bytes:
         packets = [*audio.encode(samples), *audio.encode(None)]
         for number in range(seconds * FPS):
             level = 255 if number % FPS == FLASH_FRAME else 60
-            image = av.VideoFrame.from_ndarray(np.full((48, 64, 3), level, np.uint8))
+            image = av.VideoFrame.from_ndarray(np.full((size[1], size[0], 3), level, np.uint8))
             image.pts, image.time_base = round(start_s * FPS) + number, Fraction(1, FPS)
             packets += video.encode(image)
         packets += video.encode(None)
