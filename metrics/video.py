@@ -14,6 +14,7 @@ from typing import Any
 import numpy as np
 from numpy.typing import NDArray
 
+from stabilize.files.clock_repair import ClockRepair, may_restart
 from stabilize.files.orientation import PixelOrientation, orientation_in_sequence
 from stabilize.metrics.errors import MetricsError, VideoReadError, file_errors
 from stabilize.runtime.parallel import prefetch
@@ -189,7 +190,7 @@ def frame_times(info: VideoInfo) -> NDArray[np.float64]:
         return np.arange(info.frames) / info.fps
     times_s = []
     with _opened(info.path) as (container, stream), suppress(av.FFmpegError):  # damaged: take the packets before
-        for packet in container.demux(stream):
+        for packet in _packets(container, stream):
             if packet.size > 0 and not packet.is_discard:
                 times_s.append(float(((packet.dts or 0) if packet.pts is None else packet.pts) * stream.time_base))
     return np.asarray(np.sort(times_s) - min(times_s, default=0))
@@ -238,11 +239,24 @@ class ReadLog:
     concealed: frozenset[str] = frozenset()  # names of the images that were decoded only in part
 
 
+def _packets(container: Any, stream: Any) -> Iterator[Any]:
+    """Yield the packets of a video, with the timestamps that its stabilised copy has, and an empty one at the end."""
+    import av
+
+    if not may_restart(container):
+        yield from container.demux(stream)
+        return
+    yield from (one for one in ClockRepair(stream).repair(container.demux()) if one.stream_index == stream.index)
+    end = av.Packet()
+    end.stream, end.time_base = stream, stream.time_base
+    yield end
+
+
 def _decoded(container: Any, stream: Any, log: ReadLog) -> Iterator[Any]:
     import av
 
     try:
-        for packet in container.demux(stream):
+        for packet in _packets(container, stream):
             try:
                 yield from packet.decode()
             except av.FFmpegError:

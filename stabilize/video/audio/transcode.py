@@ -22,7 +22,7 @@ _OPUS_SURROUND_CHANNELS_MAX = 8  # more need the mapping family without loudspea
 # The channels of a sound field need their relative phase, which AAC's noise substitution and intensity stereo lose.
 _AMBISONIC_OPTIONS = {"aac": {"aac_pns": "0", "aac_is": "0"}, "opus": {"mapping_family": "2"}}
 _GAP_S_MIN = 0.02  # smaller differences between the times in a file and the samples are rounding, or a drifting clock
-_RESTART_S = 600  # larger ones are a clock that began anew
+_SILENCE_S_MAX = 600  # a longer gap stays a gap of the timestamps, as filling it could take hours
 _LENGTH_S_MAX = 1 << 30
 _UNKNOWN_RATE = 48_000  # Hz, for live audio that has not begun yet
 _READY_S = 0.5  # decoded before sound that is used, so that decoders have settled
@@ -113,9 +113,8 @@ class AudioTranscoder:
             self._samples = self._written = max(begin, 0)
         for piece in self._in_form(frame):
             samples, ahead = piece.to_ndarray(), begin - self._samples
-            if abs(ahead) > _RESTART_S * self._rate:  # the clock of the recording began anew
-                self._start_s += Fraction(ahead, self._rate)
-                begin, ahead = self._samples, 0
+            if ahead > _SILENCE_S_MAX * self._rate and self._paced is None:
+                self._samples, self._written, ahead = begin, self._written + ahead, 0
             begin += piece.samples
             if self._samples > self._splice_samples and abs(ahead) <= _GAP_S_MIN * self._rate:
                 ahead = 0

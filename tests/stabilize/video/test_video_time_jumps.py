@@ -1,9 +1,11 @@
 """A restart or jump of the timestamps is closed in all tracks at once, and true gaps stay."""
 
+import io
 from fractions import Fraction
 from itertools import pairwise
 from types import SimpleNamespace
 
+import av
 import numpy as np
 import pytest
 from hypothesis import given, settings
@@ -11,6 +13,7 @@ from hypothesis import strategies as st
 
 from stabilize.cli.boundary import run
 from stabilize.files.clock_repair import ClockRepair
+from stabilize.metrics import video as metrics_video
 from stabilize.settings import EncodeConfig
 from stabilize.video.decode import time_jumps
 from stabilize.video.decode.packet_times import read_timestamps
@@ -20,6 +23,7 @@ from stabilize.video.encode.plan import plan_output
 from stabilize.video.encode.segments import SegmentWriter, join_segments
 from stabilize.video.probe import probe
 from stabilize.video.span import Span
+from tests.stabilize.streaming.flashes import flashes_and_beeps
 from tests.stabilize.video.joined_recordings import FLASH_FRAME, FPS, assert_in_step, section, write_joined
 from tests.stabilize.video.transcoding import transcode
 
@@ -85,6 +89,13 @@ def test_true_gaps_stay():
         assert_true_times([one for one in whole if one.stream_index != track or not 1000 < one.true_ms < 15_000])
     still_screen = [packet(VIDEO, ms, is_keyframe=ms == 0) for ms in (0, 40, 80, 60_000, 60_040)]
     assert_true_times(still_screen)
+
+
+def test_slow_reordered_video_whose_first_packets_lack_decoding_times_is_unchanged():
+    packets = [packet(VIDEO, 4000 * number) for number in (0, 8, 4, 2, 1, 3, 6, 5, 7, 9)]
+    for number, one in enumerate(packets):
+        one.dts = 4000 * (number - 2) if number >= 2 else None
+    assert_true_times(packets, repair_of("matroska"))
 
 
 def test_a_pause_of_a_live_source_stays():
@@ -172,6 +183,25 @@ def test_a_part_far_into_a_long_recording_is_in_step(tmp_path):
     source.write_bytes(section(10, 2) * 20)
     assert run(["run", str(source), "-o", str(tmp_path / "out.mp4"), "--start", "35", "--end", "37"]) == 0
     assert_in_step(tmp_path / "out.mp4", 50, FLASHES[:2])
+
+
+@pytest.mark.slow
+def test_converted_audio_stays_in_step_across_a_long_true_gap(tmp_path):
+    source = tmp_path / "paused.mkv"
+    with av.open(io.BytesIO(section(10) + section(711))) as sections, av.open(str(source), "w") as out:
+        streams = [out.add_stream_from_template(stream) for stream in sections.streams]
+        for one in sections.demux():
+            if one.size:
+                one.stream = streams[one.stream_index]
+                out.mux(one)
+    transcode(source, tmp_path / "out.webm")
+    flashes_s, clicks_s, _ = flashes_and_beeps((tmp_path / "out.webm").read_bytes())
+    assert np.diff(flashes_s) == pytest.approx([701]) and clicks_s == pytest.approx(flashes_s, abs=0.02)
+
+
+def test_the_metrics_read_every_frame(tmp_path):
+    info = metrics_video.probe(write_joined(tmp_path / "in.ts", STARTS_S))
+    np.testing.assert_allclose(metrics_video.frame_times(info), np.arange(100) / FPS)
 
 
 def test_an_intact_file_is_not_read_whole_by_the_probe(tmp_path, monkeypatch):
