@@ -59,6 +59,8 @@ class LensFitParameters:
     """Standard deviation of the values of a known lens, as a fraction of its curvature."""
     contradiction: float = 3.0
     """Number of standard errors by which the footage may differ from a known lens before that loses its weight."""
+    outlier_medians: float = 3.0
+    """Largest residual of a pair in the fit of one focal length for a whole video, as a multiple of the median."""
     settling_s: float = 0.15
     """Time constant with which the lens of a stream follows its estimate, so that the perspective does not jump."""
     memory_s: float = 8.0
@@ -95,12 +97,7 @@ class LensFit:
         `moments` (8, 8) is the mean outer product of the rows of `duration_s` seconds, as displacements in 1/30 s.
         """
         parameters = self._parameters
-        normal, target = self._normal_equations(moments, start)
-        unexplained = np.trace(moments[2:, 2:]) - target @ np.linalg.solve(normal + 1e-30 * np.eye(2), target)
-        # The few residuals of a short shot can be small by chance.
-        count = parameters.independent_per_s * duration_s
-        precision = count**2 / (count + parameters.independent_per_s) / (max(unexplained, 0) + parameters.noise**2)
-        normal, target = precision * normal, precision * target
+        normal, target = self.evidence(moments, duration_s, start)
         normal += np.eye(2) / parameters.typical_curvature**2
         covariance = np.linalg.inv(normal)
         if known is not None:  # It may be wrong, as for a video that the camera has cropped.
@@ -111,6 +108,16 @@ class LensFit:
         curvature = (target[0] - normal[0, 1] * distortion) / normal[0, 0]
         curvature = _significant(curvature, 1 / normal[0, 0], parameters.curvature_significance)
         return self._clip(np.array([curvature, distortion]))
+
+    def evidence(self, moments: Float, duration_s: float, start: Float) -> tuple[Float, Float]:
+        """Return the information matrix (2, 2) and vector (2,) of the data of `estimate`, without any prior."""
+        parameters = self._parameters
+        normal, target = self._normal_equations(moments, start)
+        unexplained = np.trace(moments[2:, 2:]) - target @ np.linalg.solve(normal + 1e-30 * np.eye(2), target)
+        # The few residuals of a short shot can be small by chance.
+        count = parameters.independent_per_s * duration_s
+        precision = count**2 / (count + parameters.independent_per_s) / (max(unexplained, 0) + parameters.noise**2)
+        return precision * normal, precision * target
 
     def response(self, values: Float) -> Float:
         """Return the coefficients (2, 6) that a unit shift in x and in y has with a curvature and a distortion."""
@@ -171,7 +178,7 @@ def fit_lens(  # noqa: PLR0917
         zoom = np.exp((log_zoom - np.median(log_zoom)).clip(-np.log(ZOOM_MAX), np.log(ZOOM_MAX)))
         candidates = (np.ones_like(zoom), zoom) if np.ptp(log_zoom) > 0.05 else (np.ones_like(zoom),)
         fits = (_fit_shot(fit, rows, is_known[pairs], one, known_values, interval_s, parameters) for one in candidates)
-        _, values[shot] = min(fits, key=lambda result: result[0])
+        values[shot] = min(fits, key=lambda result: result.cost).values
         curvature, distortion = np.median(values[shot], axis=0)
         logger.info(
             "frames %d-%d: the lens has 1/f^2 = %.3f, and a distortion of %.3f",
@@ -183,10 +190,48 @@ def fit_lens(  # noqa: PLR0917
     return view_lens(as_pinhole(values) if is_pinhole else values, fit.nodes) if values.any() else None
 
 
+def fit_pinhole(
+    motion: Motion, step: Float, local: Float16, is_known: NDArray[np.bool_], parameters: LensFitParameters
+) -> tuple[float, float]:
+    """Return the curvature 1/f^2 of one pinhole for the whole video, and its standard error, which may be infinite.
+
+    The arguments are those of `fit_lens`. The value is not shrunk towards 0, so the caller has to weigh the error.
+    """
+    if not is_known.any():
+        return 0.0, np.inf
+    fit, interval_s = LensFit(motion.mesh_shape, motion.geometry.half_extent, parameters), motion.timeline.interval_s
+    rows = np.concatenate([fit.rows(step[pairs, 2:], local[pairs]) for pairs in spool.chunks(len(step), local)])
+    values, no_zoom = np.zeros(2), np.ones(len(rows) + 1)
+    for _ in range(REWEIGHTINGS):
+        # A wrong pair would spread over the whole band of sway, so its residual is limited beforehand.
+        expected = rows[:, :2] @ fit.response(values)
+        residual = rows[:, 2:] - expected
+        size = np.linalg.norm(residual, axis=1, keepdims=True)
+        limit = parameters.outlier_medians * np.median(size[is_known]) + parameters.noise
+        limited = np.hstack([rows[:, :2], expected + residual * limit / np.maximum(size, limit)])
+        result = _fit_shot(fit, limited, is_known, no_zoom, None, interval_s, parameters)
+        values = result.values[0]
+    normal, target = fit.evidence(result.moments, is_known.sum() * interval_s, values)
+    if not normal[0, 0] > 0:  # nothing sways
+        return 0.0, np.inf
+    curvature = (target[0] - normal[0, 1] * values[1]) / normal[0, 0]
+    return float(curvature - 2 * values[1]), float(normal[0, 0] ** -0.5)
+
+
 def as_pinhole(values: Float) -> Float:
     """Return the curvatures and distortions (n, 2) of the pinholes whose turns have the same keystone."""
     curvature, distortion = values.T
     return np.column_stack([np.maximum(curvature - 2 * distortion, 0), np.zeros_like(distortion)])
+
+
+@dataclass(frozen=True, slots=True)
+class _ShotFit:
+    cost: float
+    """A robust measure of the residuals."""
+    values: Float
+    """(n, 2) the curvature and the distortion of each frame."""
+    moments: Float
+    """(8, 8) of the weighted sway, as `LensFit.estimate` takes them."""
 
 
 def _fit_shot(  # noqa: PLR0917
@@ -197,8 +242,8 @@ def _fit_shot(  # noqa: PLR0917
     known: Float | None,
     interval_s: float,
     parameters: LensFitParameters,
-) -> tuple[float, Float]:
-    """Return a robust cost, and the curvature and distortion (n, 2) of a lens that magnifies by `zoom` (n,)."""
+) -> _ShotFit:
+    """Fit a lens that magnifies by `zoom` (n,)."""
     short, long = (in_frames(sigma_s, interval_s) for sigma_s in parameters.band_s)
     rows, weight = rows / (30 * interval_s), is_known.astype(np.float64)
     values = np.zeros(2) if known is None else known
@@ -214,7 +259,7 @@ def _fit_shot(  # noqa: PLR0917
             values = fit.estimate(moments, is_known.sum() * interval_s, known, values)
         error = np.sum((sway[:, 2:] - sway[:, :2] @ fit.response(values)) ** 2, axis=1) + parameters.noise**2
         weight = is_known / (error + np.median(error))
-    return float(np.log(error + np.median(error)).mean()), _zoomed(values, zoom, parameters)
+    return _ShotFit(float(np.log(error + np.median(error)).mean()), _zoomed(values, zoom, parameters), moments)
 
 
 def _zoomed(values: Float, zoom: Float, parameters: LensFitParameters) -> Float:

@@ -7,17 +7,18 @@ With a log, the image fills in the frames in which the log is missing or contrad
 from __future__ import annotations
 
 import logging
-from dataclasses import replace
+from dataclasses import dataclass, replace
+from typing import Literal
 
 import numpy as np
 
-from stabilize.core import Float, FrameGeometry, Motion, MotionModel, PairStatus
+from stabilize.core import Float, FrameGeometry, Motion
 from stabilize.fusion.gyro.horizon import UP, up_in_camera_axes
 from stabilize.fusion.gyro.lens import pinhole
 from stabilize.fusion.gyro.rotation_fields import rotation_fields
+from stabilize.fusion.lens_fit import fit_pinhole
+from stabilize.fusion.pair_motion import measure_pairs
 from stabilize.fusion.parameters import DEFAULT_FUSION, FusionParameters
-from stabilize.fusion.self_calibration import FocalEstimate, estimate_focal
-from stabilize.geometry.frame_rate import rate_factor
 from stabilize.geometry.rotation import CameraRotation, StatedLens, pair_rotations
 from stabilize.geometry.smoothing import gaussian_mean, in_frames, interpolate_gaps
 from stabilize.geometry.visual_rotation import chain_rotations, fit_visual_rotation
@@ -27,6 +28,33 @@ from stabilize.runtime import spool
 from stabilize.settings import FuseConfig
 
 logger = logging.getLogger(__name__)
+
+
+@dataclass(frozen=True, slots=True)
+class FocalEstimate:
+    """A focal length, and whether it was measured or assumed."""
+
+    focal: float
+    """Focal length in units of half the frame's long side."""
+    error: float
+    """Standard error of `focal`; 0 where it is assumed."""
+    basis: Literal["measured", "no perspective", "unknown"]
+    """The source of the value. With "no perspective" a telephoto lens is assumed, with "unknown" a typical one."""
+
+
+def estimate_focal(motion: Motion, parameters: FusionParameters = DEFAULT_FUSION) -> FocalEstimate:
+    """Return the focal length that the lens fit finds, or an assumed one where that is uncertain."""
+    limits, local = parameters.log.self_calibration, spool.zeros(motion.mesh.shape, np.float16)
+    pairs = measure_pairs(motion, None, local, parameters)
+    curvature, error = fit_pinhole(motion, pairs.step, local, pairs.is_known, parameters.lens)
+    logger.debug("self-calibration: 1/f^2 = %.4f +- %.4f in the unit frame", curvature, error)
+    is_plausible = limits.focal_max_units**-2 < curvature < limits.focal_min_units**-2
+    relative_error = error / (2 * curvature) if is_plausible else np.inf  # first-order error propagation
+    if relative_error < limits.relative_error_max:
+        return FocalEstimate(curvature**-0.5, relative_error * curvature**-0.5, "measured")
+    if curvature + 2 * error < limits.telephoto_min_units**-2:
+        return FocalEstimate(limits.focal_max_units, 0.0, "no perspective")
+    return FocalEstimate(limits.focal_typical_units, 0.0, "unknown")
 
 
 def estimate_visual_rotation(
@@ -50,7 +78,7 @@ def estimate_visual_rotation(
     lens = stated.lens
     source_note, focal_source = gyro_notes.rotation_from_video(), "settings"
     if lens is None:
-        estimate = estimate_focal(*_calibration_steps(motion), parameters=parameters.log)
+        estimate = estimate_focal(motion, parameters)
         lens = pinhole(motion.geometry, estimate.focal)
         source_note, focal_source = _focal_note(estimate, motion.geometry), f"self-calibration: {estimate.basis}"
     logger.info(
@@ -124,28 +152,6 @@ def _align_with_gravity(orientation: Float, log: CameraRotation, sigma_frames: f
     sine = np.maximum(np.linalg.norm(axis, axis=1, keepdims=True), 1e-12)
     drift_correction = Rotation.from_rotvec(axis / sine * np.arctan2(sine, up[:, 2:]))
     return (drift_correction * initial_alignment * R_world_cam).as_rotvec()
-
-
-def _calibration_steps(motion: Motion) -> tuple[Float, Float]:
-    """Return the homographies (m, 3, 3) and weights (m,) for the self-calibration.
-
-    At high frame rates, pairs are chained into steps of about 1/30 s, because a single one moves too little.
-    """
-    span = round(rate_factor(motion.timeline.interval_s))
-    stop = len(motion.status) // span * span
-    H_last_first = motion.H_next_prev[:stop:span]
-    for offset in range(1, span):
-        H_last_first = motion.H_next_prev[offset:stop:span] @ H_last_first
-    return H_last_first, _calibration_weights(motion)[:stop].reshape(-1, span).mean(axis=1)
-
-
-def _calibration_weights(motion: Motion) -> Float:
-    """Return the weight (n-1,) of each pair in the self-calibration; 0 if it is still or was not measured well.
-
-    Perspective is a second-order effect, so the weight is the square of the fraction of the frame that matches cover.
-    """
-    is_moving = (motion.status == PairStatus.OK) & (motion.model > MotionModel.STILL)
-    return np.where(is_moving, motion.coverage.astype(np.float64) ** 2, 0.0)
 
 
 def _focal_note(estimate: FocalEstimate, geometry: FrameGeometry) -> Note:

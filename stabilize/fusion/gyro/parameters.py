@@ -75,7 +75,7 @@ class HorizonParameters:
 
 @dataclass(frozen=True)
 class SelfCalibrationParameters:
-    """How the focal length is estimated from homographies if there is neither a log nor a lens profile."""
+    """When the focal length of `fusion.lens_fit` is believed if there is neither a log nor a lens profile."""
 
     focal_typical_units: float = 2.0
     """Focal length that is assumed if the estimate fails: a field of view of 53 degrees, the median of 11 clips."""
@@ -87,16 +87,6 @@ class SelfCalibrationParameters:
     """A clip has no perspective if its focal length exceeds this value by two standard errors."""
     relative_error_max: float = 0.1
     """Largest relative standard error of an estimate that is accepted."""
-    correlation_min: float = 0.6
-    """Lowest correlation of shift and perspective. Below it, too much of the perspective is parallax or noise."""
-    pairs_min: int = 20
-    """Fewest frame pairs with enough motion that an estimate needs."""
-    shift_min_units: float = 0.002
-    """Smallest shift of the frame's centre in a pair that is used: one pixel at a long side of 1000."""
-    perspective_noise: float = 3e-4
-    """Noise floor of a homography's third row. It moves the corners by 0.1 pixels at a long side of 640."""
-    outlier_medians: float = 2.0
-    """Scale of the Cauchy loss, as a multiple of the median residual."""
 
 
 @dataclass(frozen=True)

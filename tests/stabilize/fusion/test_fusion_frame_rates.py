@@ -9,8 +9,7 @@ from scipy.spatial.transform import Rotation
 
 from stabilize.core import Timeline
 from stabilize.fusion.gyro.rotation_fields import rotation_fields
-from stabilize.fusion.rotation_from_motion import _calibration_steps
-from stabilize.fusion.self_calibration import estimate_focal
+from stabilize.fusion.rotation_from_motion import estimate_focal
 from stabilize.fusion.sync.agreement import weigh_by_agreement
 from tests.stabilize.fusion.shifting_camera import log, motion
 
@@ -42,5 +41,4 @@ def test_the_rolling_shutter_correction_fades_within_the_same_time(fps):
 def test_the_focal_length_is_measured(fps):
     shift, K = circling(fps), np.diag([1.2, 1.2, 1])
     H = K @ Rotation.from_rotvec(np.pad(shift, ((0, 0), (0, 1)))).as_matrix() @ np.linalg.inv(K)
-    steps = _calibration_steps(replace(motion_of_one_second(shift), H_next_prev=H))
-    assert estimate_focal(*steps).focal == pytest.approx(1.2, rel=0.01)
+    assert estimate_focal(replace(motion_of_one_second(shift), H_next_prev=H)).focal == pytest.approx(1.2, rel=0.01)

@@ -64,7 +64,7 @@ def test_the_horizon_is_out_of_view_below_the_required_length(motion, comparison
 
 
 def test_self_calibration_falls_back_to_the_given_focal_length(motion):
-    self_calibration = SelfCalibrationParameters(pairs_min=1000, focal_typical_units=3.0)
+    self_calibration = SelfCalibrationParameters(relative_error_max=0.0, focal_typical_units=3.0)
     parameters = FusionParameters(log=LogParameters(self_calibration=self_calibration))
     assert estimate_visual_rotation(motion, StatedLens(), FuseConfig(), parameters=parameters).lens.focal == 3.0
 

@@ -11,7 +11,7 @@ from scipy.spatial.transform import Rotation
 
 from stabilize.core import FrameGeometry, Motion, MotionModel, PairStatus, Timeline
 from stabilize.fusion.gyro.lens import UnitFrameLens
-from stabilize.fusion.self_calibration import FocalEstimate, estimate_focal
+from stabilize.fusion.rotation_from_motion import FocalEstimate, estimate_focal
 from stabilize.geometry.visual_rotation import fit_visual_rotation
 from stabilize.gyro.lens import Lens
 from stabilize.settings import FuseConfig
@@ -66,7 +66,7 @@ def _noisy(H: np.ndarray, seed: int) -> np.ndarray:
 
 
 def _focal(H: np.ndarray) -> FocalEstimate:
-    return estimate_focal(H, np.ones(len(H)))
+    return estimate_focal(_motion(H))
 
 
 @pytest.mark.slow_after_first
@@ -75,7 +75,7 @@ def _focal(H: np.ndarray) -> FocalEstimate:
 def test_a_turning_camera_shows_its_focal_length(focal: float, seed: int) -> None:
     H = _turning(_orientations(seed), focal)
     exact = _focal(H)
-    assert exact.basis == "measured" and exact.focal == pytest.approx(focal, rel=1e-3)
+    assert exact.basis == "measured" and exact.focal == pytest.approx(focal, rel=3e-3)  # it fits to second order
     measured = _focal(_noisy(H, seed))
     assert measured.basis == "measured" and measured.focal == pytest.approx(focal, rel=0.03)
     assert abs(measured.focal - focal) < 4 * measured.error
@@ -106,13 +106,20 @@ def test_a_translating_camera_shows_none(normal: tuple[float, float, float], see
     assert _focal(_noisy(_sliding(position, normal, 1.6), seed)).basis != "measured"
 
 
-def test_what_does_not_move_or_has_a_long_lens_shows_none() -> None:
+def test_what_does_not_move_or_has_a_very_long_lens_shows_none() -> None:
     still = _focal(_noisy(np.tile(np.eye(3), (FRAMES - 1, 1, 1)), 0))
     assert still.basis == "unknown" and 1 < still.focal < 3
     assert _focal(np.zeros((0, 3, 3))).basis == "unknown"
-    assert _focal(_turning(_orientations(0, 0.5), 12.0)).basis == "no perspective"
-    estimate = estimate_focal(_turning(_orientations(0), 1.6), np.zeros(FRAMES - 1))
+    assert _focal(_turning(_orientations(0, 0.5), 12.0)).focal == pytest.approx(12, rel=0.02)
+    assert _focal(_turning(_orientations(0, 0.1), 40.0)).basis == "no perspective"
+    estimate = estimate_focal(_motion(_turning(_orientations(0), 1.6), np.full(FRAMES - 1, PairStatus.DARK, np.uint8)))
     assert estimate.basis == "unknown"  # nothing is trusted
+
+
+@pytest.mark.slow
+def test_the_focal_length_of_a_tracked_clip_is_found(handheld_motion: Motion) -> None:
+    estimate = estimate_focal(handheld_motion)
+    assert estimate.basis == "measured" and abs(estimate.focal - 520 / 320) < 2 * estimate.error < 0.15
 
 
 def _lens(focal: float, k1: float = 0.0) -> UnitFrameLens:

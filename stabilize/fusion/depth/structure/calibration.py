@@ -13,9 +13,10 @@ from stabilize.fusion.depth.structure.bundle import fit_intrinsics, fit_rotation
 from stabilize.fusion.depth.structure.gauss_newton import INTRINSICS_MAX, INTRINSICS_MIN, Prior
 from stabilize.fusion.depth.structure.model import LOG_FOCAL, READOUT, frame_rates
 from stabilize.fusion.depth.structure.windows import Observations, gyro_steps
-from stabilize.fusion.self_calibration import FOCAL_TYPICAL_UNITS
+from stabilize.fusion.gyro.parameters import DEFAULT_LOG_PARAMETERS
 from stabilize.geometry.rotation import CameraRotation
 
+FOCAL_TYPICAL_UNITS = DEFAULT_LOG_PARAMETERS.self_calibration.focal_typical_units
 PRIOR_MEAN = np.array([np.log(FOCAL_TYPICAL_UNITS), 0, 0, 0])  # a typical lens without distortion, and a global shutter
 READOUT_FRAMES = 3000  # largest number of frames from which the readout time of a gyro log is recovered
 
