@@ -18,7 +18,7 @@ import av
 
 from stabilize.runtime.processes import ChildExitError, ChildProcess
 
-HANDSHAKE_SCHEMES = ("rtmp", "rtmps", "rtmpt", "rtmpts", "tls", "https")  # RTSP has its own timeout
+HANDSHAKE_SCHEMES = ("rtmp", "rtmps", "rtmpt", "rtmpts", "tls")  # RTSP has its own timeout
 ORPHAN_S = 10.0  # after the timeout, until a child that still waits ends itself
 TICK_S = Fraction(1, 1000)  # a muxer wants increasing timestamps, although `data` writes none
 

@@ -8,12 +8,12 @@ import signal
 import threading
 from collections.abc import Callable, Iterable, Iterator
 from concurrent.futures import Future
-from contextlib import ExitStack, contextmanager, suppress
+from contextlib import ExitStack, closing, contextmanager, suppress
 from dataclasses import replace
 from fractions import Fraction
 from functools import partial
 from types import SimpleNamespace
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 import av
 
@@ -38,6 +38,10 @@ from stabilize.video.encode.remux import TrackCopy
 from stabilize.video.encode.track_trial import with_tried_tracks
 from stabilize.video.frame import Frame
 
+if TYPE_CHECKING:
+    from stabilize.video.encode.http_upload import HttpUpload
+
+HTTP_SCHEMES = ("http", "https")
 KEY_FRAME_INTERVAL_S = 1.0  # A reader that joins late has to wait for one.
 INTERLEAVE_MAX_US = 200_000  # for which video waits for audio that is missing
 RATE_BUFFER_S = 0.5  # With a bit rate, a stream is at no time ahead of it by more than this.
@@ -83,6 +87,7 @@ class StreamWriter(GeneratorContext):
         self._is_open = self._is_stuck = False  # the latter while a thread waits for the network
         self._has_failed = False  # once `_write_bytes` has caught an error
         self._write_error: BaseException | None = None
+        self._upload: HttpUpload | None = None
 
     @property
     def warnings(self) -> tuple[Note, ...]:
@@ -106,6 +111,9 @@ class StreamWriter(GeneratorContext):
                 self._send(partial(self._mux, self._encoder.finish() if self._encoder.frames else ()))
                 self._send(self._copy.finish)
                 self._send(self._output.close)
+                self._is_open = False
+                if self._upload is not None:
+                    self._upload.finish()
 
     def _open(self, stack: ExitStack) -> None:
         destination, plan = self._destination, self.plan
@@ -133,6 +141,12 @@ class StreamWriter(GeneratorContext):
         if not destination.scheme:
             pipe = stack.enter_context(open_pipe(destination, self._is_over))
             return SimpleNamespace(write=partial(self._write_bytes, partial(write_all, pipe)))
+        if destination.scheme in HTTP_SCHEMES:
+            from stabilize.video.encode.http_upload import HttpUpload  # imported late: it loads OpenSSL
+
+            self._upload = stack.enter_context(closing(HttpUpload(destination, self._patience_s)))
+            self._upload.connect()
+            return SimpleNamespace(write=partial(self._write_bytes, self._upload.write))
         if destination.scheme not in HANDSHAKE_SCHEMES:
             return _with_packet_size(destination)
         connection = Connection(destination.place, stack.enter_context(ChildProcess()))
@@ -210,6 +224,8 @@ class StreamWriter(GeneratorContext):
         except (av.FFmpegError, OSError) as error:
             if memory_shortage(error):
                 raise MemoryError from None
+            if isinstance(error, TimeoutError) and error.errno is None:  # of one of Python's sockets
+                raise self._timeout_error() from None
             if getattr(error, "errno", None) in READER_GONE or (self._is_open and isinstance(error, av.EOFError)):
                 raise reader_gone(self._destination) from None
             advice = "; check the address, and that its server is running" if scheme else ""
