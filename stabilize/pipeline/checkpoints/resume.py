@@ -89,6 +89,8 @@ def complete_stage(
     if done and progress:
         progress(RESUME + checkpoints.stage, earlier, frames)
     on_frame = _stage_progress(progress, checkpoints.stage, frames) if progress else None
+    if on_frame and not done:
+        on_frame(0)  # the first frame may take long
     missing = [number for number in range(checkpoints.count) if number not in done]
     can_seek = not any(defects.has_repaired_pts for defects in done.values())
     logger.info(

@@ -62,6 +62,8 @@ def render_frames(
     total = _expected_frames(run, path)
     first_pts, done = None, 0
     start_s = time.perf_counter()
+    if run.progress:
+        run.progress("render", 0, total)
     with closing(renderer.frames()) as frames:
         for done, frame in enumerate(frames, start=1):
             if first_pts is None:
@@ -100,6 +102,8 @@ def _render_in_one_pass(run: Run, path: StablePath) -> RenderResult:
     renderer = FrameRenderer(run.info, path, run.config.render, masks=request.mask is not None)
     total = _expected_frames(run, path)
     done = 0
+    if run.progress:
+        run.progress("render", 0, total)  # a network may take a minute for its first frame
     outputs: list[sinks.Sink] = []
     closed_early = (BrokenPipeError,) if request.is_pipe else ()  # its reader may have seen enough
     with suppress(*closed_early), ExitStack() as stack:

@@ -205,3 +205,10 @@ def test_a_broken_pipe_of_the_progress_is_an_error_for_a_file(clip, tmp_path):
 
     with pytest.raises(BrokenPipeError):
         stabilize.stabilize_video(clip, tmp_path / "out.mkv", with_settings(Config(), ["part.end_s=0.2"]), progress)
+
+
+@pytest.mark.slow
+def test_the_rendering_is_reported_before_its_first_frame(clip, tmp_path):
+    steps, config = [], with_settings(Config(), ["part.end_s=0.2"])
+    report = stabilize.stabilize_video(clip, tmp_path / "out.mkv", config, lambda *step: steps.append(step))
+    assert [done for stage, done, _ in steps if stage == "render"] == list(range(report.frames + 1))
