@@ -357,9 +357,12 @@ def _in_order(
     """
     times: list[int] = []
     waiting: deque[Gray] = deque()
-    orientation: PixelOrientation | None = None
+    first: tuple[PixelOrientation, Size] | None = None
     for frame in frames:
-        orientation = orientation or PixelOrientation.from_frame(frame, codec)  # a video has that of its first frame
+        if first is None or codec == "mjpeg":  # only that has an orientation for each frame
+            stated, stored_size = PixelOrientation.from_frame(frame, codec), (frame.width, frame.height)
+            first = first or (stated, stored_size)
+            orientation = orientation_in_sequence(stated, stored_size, *first)
         if frame.pts is None:
             log.untimed += 1
             continue

@@ -65,9 +65,9 @@ class PixelOrientation:
         return pixels[:: -1 if self.flips_y else 1, :: -1 if self.flips_x else 1]
 
 
-def orientation_in_sequence(
-    own: PixelOrientation, size: tuple[int, int], first: PixelOrientation, first_size: tuple[int, int]
-) -> PixelOrientation:
+def orientation_in_sequence[T: PixelOrientation](
+    own: T, size: tuple[int, int], first: T, first_size: tuple[int, int]
+) -> T:
     """Return the orientation with which an image of a stored `size` follows the first image of its sequence.
 
     That is its own, unless it would make a portrait image of one among landscape images, or the reverse. The tag of a

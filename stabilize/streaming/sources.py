@@ -17,6 +17,7 @@ from av.stream import Discard
 
 from stabilize.errors import InputError, UsageError, file_errors
 from stabilize.files.clock_repair import ClockRepair
+from stabilize.files.images import is_pattern
 from stabilize.files.videos import DEMUXERS, MAX_PIXELS, open_video
 from stabilize.notes import live as live_notes
 from stabilize.notes.messages import Message, Option
@@ -167,6 +168,8 @@ def _is_named_pipe(name: str) -> bool:
 
 def _file(name: str, decode: DecodeConfig) -> Opened:
     """A whole file is read as by `run`, with the same tags and tracks."""
+    if is_pattern(name):
+        raise UsageError(f"{name}: `live` does not read image sequences; use `stabilize run`")
     info = with_hwaccel(with_interlacing(probe(name), decode), decode.hwaccel)
     with file_errors():
         container = open_video(name)

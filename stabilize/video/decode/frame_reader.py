@@ -19,6 +19,7 @@ from stabilize.notes.input import converted_video
 from stabilize.runtime.memory import memory_shortage
 from stabilize.runtime.parallel import cores
 from stabilize.video.buffers import convert_decoded, frame_layout
+from stabilize.video.decode import frame_orientation
 from stabilize.video.decode.completeness import DecodeRecord, Missing
 from stabilize.video.decode.container import check_size, decoder_of, open_container, pick_video
 from stabilize.video.decode.deinterlace import Interlacing, deinterlace_frames
@@ -297,6 +298,8 @@ class FrameReader[T]:
 
     def _in_one_format(self, frames: Iterator[Any], target: FrameFormat | None = None) -> Iterator[Any]:
         """Yield all frames in one size and layout, by default those of the first frame."""
+        if self._info is not None and self._info.video.codec == frame_orientation.CODEC:
+            frames = frame_orientation.in_one_orientation(frames, self._info.video)
         for frame in frames:
             check_size(frame.width, frame.height, self._path)
             if target is None:

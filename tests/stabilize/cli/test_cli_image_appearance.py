@@ -80,6 +80,22 @@ def test_every_orientation_comes_out_upright(run, tmp_path, suffix, orientations
 
 
 @pytest.mark.slow
+@pytest.mark.parametrize("command", ["run", "live"])
+@pytest.mark.parametrize("first", [1, 6])
+def test_motion_jpeg_follows_the_orientation_of_each_frame(cli, tmp_path, command, first):
+    source, output = tmp_path / "camera.mjpeg", tmp_path / "out.mp4"
+    with source.open("wb") as file:
+        for orientation in (first, *range(1, 9)):
+            save_oriented(tmp_path / "frame.jpg", orientation)
+            file.write((tmp_path / "frame.jpg").read_bytes())
+    assert cli(command, source, "-o", output, "--crf", "1", *STILL).code == 0
+    with av.open(output) as video:
+        frames = [np.rot90(frame.to_ndarray(format="rgb24"), frame.rotation // 90) for frame in video.decode(video=0)]
+    assert len(frames) == 9 and max(map(difference, frames)) < 2
+    assert max(difference(frame.gray, SCENE[..., 0]) for frame in metrics_video.read_gray(source)) < 2
+
+
+@pytest.mark.slow
 def test_a_tag_that_would_turn_one_image_on_its_side_is_overruled(run, tmp_path):
     for number, orientation in enumerate((1, 6, 1)):
         save_oriented(f"in/{number}.jpg", orientation, stored_as=1)
