@@ -116,7 +116,9 @@ def test_help_loads_no_heavy_library() -> None:
 @pytest.mark.exhaustive
 def test_the_same_call_gives_the_same_result(walk_before: Path) -> None:
     call = ["metrics", str(walk_before), "--ref", str(walk_before), "--json"]
-    assert RUNNER.invoke(app(), call).stdout == RUNNER.invoke(app(), call).stdout
+    first, second = (RUNNER.invoke(app(), call) for _ in range(2))
+    assert first.exit_code == second.exit_code == 0
+    assert strict_json(first.stdout)["scores"] and first.stdout == second.stdout
 
 
 @pytest.mark.slow

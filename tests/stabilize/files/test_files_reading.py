@@ -14,7 +14,7 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from stabilize.files import ReadError, local_file, read_bytes, read_text, text_encoding
+from stabilize.files import ReadError, local_file, read_bytes, read_text, reading, text_encoding
 
 pytestmark = pytest.mark.timeout(60)  # what waits for a pipe or reads /dev/zero would do so for ever
 
@@ -110,14 +110,20 @@ def test_a_small_file_takes_little_memory_at_any_limit(tmp_path):
     assert read_bytes(path, 1 << 50, "log") == b"x" * 3_000_000
 
 
-def test_a_file_that_grows_while_it_is_read_is_bounded(tmp_path):
-    path = tmp_path / "grows"
+def test_a_file_that_grows_while_it_is_read_is_bounded(tmp_path, monkeypatch):
+    path, read_parts, positions = tmp_path / "grows", reading._parts, []
     path.write_bytes(b"x" * 100)
     assert read_bytes(path, 100, "log") == b"x" * 100
-    with path.open("ab") as file:
-        file.write(b"x")
+
+    def grow_and_read(stream, limit):
+        os.truncate(path, 1 << 24)  # after its size was checked
+        yield from read_parts(stream, limit)
+        positions.append(stream.tell())
+
+    monkeypatch.setattr(reading, "_parts", grow_and_read)
     with pytest.raises(ReadError, match=r"larger than 100 bytes, the limit for this kind of file \(log\)"):
         read_bytes(path, 100, "log")
+    assert positions == [101]
 
 
 STRANGE = [
