@@ -1,8 +1,9 @@
 PYTHON ?= python3
 PY := .venv/bin/python
 STAMP := .venv/.installed
-# $(call tools,test lint) are the prerequisites that install the extras dev-test and dev-lint of pyproject.toml.
-tools = $(STAMP) $(addprefix .venv/.dev-,$(1))
+# $(call extras,ui) are the prerequisites that install that extra of pyproject.toml, and $(call tools,lint) dev-lint.
+extras = $(STAMP) $(addprefix .venv/.extra-,$(1))
+tools = $(call extras,$(addprefix dev-,$(1)))
 # Runs import a small part of what is installed, so .ci/install.py compiles only that.
 PIP_OPTIONS := --quiet --disable-pip-version-check --no-compile --constraint constraints.txt
 PIP := $(PY) -m pip install $(PIP_OPTIONS)
@@ -22,9 +23,9 @@ $(STAMP): pyproject.toml constraints.txt setup.py $(wildcard stabilize/kernels/*
 	@touch $@
 
 # The stamp is the list of requirements. Installing the extra itself would compile the kernels again.
-.venv/.dev-%: pyproject.toml constraints.txt | $(STAMP)
-	@echo "Installing the tools of the extra dev-$*"
-	@$(PY) -m stabilize.dependencies dev-$* > $@.txt
+.venv/.extra-%: pyproject.toml constraints.txt | $(STAMP)
+	@echo "Installing the extra $*"
+	@$(PY) -m stabilize.dependencies $* > $@.txt
 	@$(PIP) --requirement $@.txt
 	@mv $@.txt $@
 
@@ -34,12 +35,11 @@ build/stubs: .ci/stubs.txt | $(STAMP)
 
 install: $(call tools,test lint types docs publish) build/stubs  ## create .venv with the project and all development tools
 
-install-nets: $(STAMP)  ## add PyTorch, ONNX and TensorBoard, for the tests of the neural networks
-	$(PIP) torch torchao safetensors kornia onnx onnxruntime tensorboard
+install-nets: $(call extras,export tensorboard)  ## add PyTorch, ONNX and TensorBoard, for the tests of the neural networks
 
 # Its build would otherwise take the first Python that CMake finds.
-install-otio: $(STAMP)  ## add OpenTimelineIO, for the tests of its export; it has no wheel, and compiles for some minutes
-	CMAKE_ARGS=-DPYTHON_EXECUTABLE=$(abspath $(PY)) $(PIP) opentimelineio
+.venv/.extra-otio: export CMAKE_ARGS = -DPYTHON_EXECUTABLE=$(abspath $(PY))
+install-otio: $(call extras,otio)  ## add OpenTimelineIO, for the tests of its export; it has no wheel, and compiles for some minutes
 
 test-weights: $(STAMP)  ## fetch the person segmentation weights into a folder that only their tests read
 	STABILIZE_WEIGHTS=.venv/test-weights $(PY) -m stabilize weights fetch people

@@ -33,6 +33,13 @@ def test_an_old_opencv_and_an_unknown_extra_are_refused(monkeypatch):
         dependencies.requirements()
 
 
+def test_ci_installs_every_extra():
+    makefile = (Path(__file__).parents[1] / "Makefile").read_text()
+    installed = " ".join(re.findall(r"^install-.*call extras,(.*?)\)", makefile, re.MULTILINE)).split()
+    offered = [extra for extra in PROJECT["optional-dependencies"] if not extra.startswith("dev")]
+    assert set(dependencies.requirements(offered)) <= set(dependencies.requirements([*installed, "dev-test"]))
+
+
 def test_the_module_loads_before_any_dependency_is_installed():
     without_site_packages = [sys.executable, "-S", "-c", "import stabilize.dependencies"]
     subprocess.run(without_site_packages, check=True, cwd=Path(__file__).parents[1])

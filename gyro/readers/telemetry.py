@@ -1,4 +1,4 @@
-"""Reader of other formats by the optional package telemetry-parser (the extra `telemetry`)."""
+"""Reader of other formats by the optional package telemetry-parser, if the user has installed it."""
 
 from __future__ import annotations
 
