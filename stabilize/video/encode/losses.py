@@ -22,8 +22,8 @@ from stabilize.video.probe import MediaInfo, VideoInfo
 
 ROUNDING_MAX = Fraction(1, 10)  # of the interval between frames: nobody sees less
 _DEFAULT_SITING = "left"  # assumed by players if unspecified
-# The data tracks in which GoPro, Google's CAMM, Sony, DJI, Canon, Parrot, Apple and MISB can store a position.
-_TELEMETRY = {"gpmd", "camm", "rtmd", "djmd", "dbgi", "CTMD", "mett", "mebx", "klv"}
+# The data tracks in which GoPro, Google's CAMM, Sony, DJI, Canon, Parrot and MISB can store a position.
+_TELEMETRY = {"gpmd", "camm", "rtmd", "djmd", "dbgi", "CTMD", "mett", "klv"}
 _DOLBY_BASES = {"1": "HDR10", "2": "SDR", "4": "HLG", "6": "HDR10"}  # by the compatibility of a profile
 
 

@@ -25,7 +25,8 @@ PHONE, SPHERE = (next(t.write for t in THINGS if t.what == what) for what in ("D
 def test_what_goes_is_named(tmp_path: Path) -> None:
     info = probe(PHONE(tmp_path))
     assert (info.video.marks.dolby_vision, info.video.marks.ambient_light) == ("8.4", (3140000, 15635, 16450))
-    (detail,) = plan_output(info, tmp_path / "out.mp4").details
+    detail, position = plan_output(info, tmp_path / "out.mp4").details
+    assert position.kind == "position_kept"
     assert detail.kind == "dolby_vision_lost" and "8.4" in detail and "HLG" in detail
 
 

@@ -53,7 +53,7 @@ def read_chapters(container: av.container.InputContainer) -> list[tuple[Fraction
 def test_metadata_chapters_and_tracks_are_kept(tmp_path: Path, suffix: str) -> None:
     source, target = write_all_tracks(tmp_path / f"in{suffix}"), tmp_path / f"out{suffix}"
     writer = transcode(source, target)
-    assert writer.warnings == ()
+    assert [note.kind for note in writer.warnings] == ["position_kept"]
     with av.open(str(source)) as a, av.open(str(target)) as b:
         for key in ("title", "creation_time", "comment", "location"):
             assert {k.lower(): v for k, v in b.metadata.items()}.get(key) == {
@@ -87,7 +87,8 @@ def test_dropped_tracks_are_reported(tmp_path: Path) -> None:
     to_mkv = transcode(source, tmp_path / "out.mkv").warnings
     assert any(w.kind == "track_converted" and "mov_text" in w and "subrip" in w for w in to_mkv)
     to_flv = transcode(source, tmp_path / "out.flv").warnings
-    assert sorted(kinds(to_flv)) == ["chapters_lost", *["track_left_out"] * 3]  # subtitles, chapters, second audio
+    left_out = ["track_left_out"] * 3  # subtitles, chapters, second audio
+    assert sorted(kinds(to_flv)) == ["chapters_lost", "position_kept", *left_out]
 
 
 @pytest.mark.slow
@@ -100,7 +101,8 @@ def test_gopro_tracks(tmp_path: Path, clip: str, suffix: str) -> None:
     writer = transcode(source, tmp_path / f"out{suffix}", count=10, preset="ultrafast")
     tracks = {track.tag: track for track in probe(tmp_path / f"out{suffix}").tracks}
     notes = ["camera_data_lost"] * (suffix == ".mkv") + ["track_left_out"]  # the user data, and fdsc
-    assert [note.kind for note in writer.warnings if note.severity == "note"] == notes
+    notes += ["position_kept"] * (suffix != ".mkv" or clip == "hero7_eis.mp4")  # in the telemetry, or in a tag
+    assert sorted(note.kind for note in writer.warnings if note.severity == "note") == sorted(notes)
     if suffix == ".mkv":
         assert kinds(writer.warnings).count("track_left_out") == 2  # the time code becomes a tag
         return
