@@ -1,4 +1,4 @@
-"""The real gyro and OIS logs of a DVS clip, as tables and as a rendered video. It shares no code with the readers."""
+"""A phone's video with its gyro and OIS logs, those as tables, and a rendered video. It shares no code with readers."""
 
 from pathlib import Path
 
@@ -10,9 +10,12 @@ from scipy.spatial.transform import Rotation, Slerp
 from tests.recordings import TEST_DATA
 
 FOLDER = TEST_DATA / "real_gyro" / "dvs"
+VIDEO = TEST_DATA / "real_gyro" / "dvs_video" / "site.mp4"
+"""960x540 at 60 fps. Copies of the logs are beside it."""
 GYRO, OIS, FRAMES = (FOLDER / f"{name}_144425_189635.txt" for name in ("gyro_log", "ois_log", "frame_timestamps"))
 WIDTH, HEIGHT, FOCAL_PX, READOUT_S = 480, 270, 480 / 1.27, 0.01598
-PX_PER_COUNT = np.array([WIDTH / 4032, HEIGHT / 2272])
+OIS_COUNTS = np.array([4032, 2272])  # across the width and the height
+PX_PER_COUNT = (WIDTH, HEIGHT) / OIS_COUNTS
 
 
 def ois_counts(time_s: np.ndarray) -> np.ndarray:
@@ -24,6 +27,11 @@ def ois_counts(time_s: np.ndarray) -> np.ndarray:
 def write_table(path: Path, header: str, *columns: np.ndarray) -> Path:
     np.savetxt(path, np.column_stack(columns), fmt="%.15g", delimiter=",", header=header, comments="")
     return path
+
+
+def write_rates(path: Path) -> Path:
+    """Write the gyro's rates alone, without the lens, the frame times and the camera."""
+    return write_table(path, "t_us,gx_rad_s,gy_rad_s,gz_rad_s", np.loadtxt(GYRO)[:, :4])
 
 
 def render(path, frame_count=90, *, ois=True, size=(WIDTH, HEIGHT)):

@@ -34,6 +34,9 @@ GAIN_MIN = 0.3
 GAIN_SIGMAS = 3.0  # standard errors by which the gain must exceed 0; its prior alone reaches nearly 2
 QUICK_GAIN_SIGMAS = 2.5  # the same in the quick fit, where parallax counts as noise
 NOISE_RATIO_MAX = 0.95  # fraction to which the predicted shift must reduce the residual noise
+# A translation per pair can absorb a real lens's whole shift, so that the noise stays. That lens still counts if it
+# reduces the noise of the fit without translation to this fraction: a running phone's reaches 0.35 to 0.75.
+CLEAR_NOISE_RATIO_MAX = 0.65
 # A residual shift must leave at most these multiples of the noise of the fits without and with translation. The first
 # is low, because the parallax of a flat scene resembles a shift. The second allows for the overfitting of translation.
 SHIFT_NOISE_RATIOS_MAX = (0.5, 1.4)
@@ -62,16 +65,20 @@ def detect_ois(sample: Observations, problem: Problem, rotation: Fit, translatio
         and quick_fit(plain, problem.prior, kind=MotionModel.LENS_SHIFT).sigma_px < noise_max_px
     )
     quick_prior = prior.fixed(*PARAMETERS[ROTATION], *QUICK_FIXED)
+    is_clear = False
     if not is_shift:
         rotation_with_ois = quick_fit(start, quick_prior, kind=MotionModel.ROTATION)
         if not has_gain(rotation_with_ois, GAIN_MIN, QUICK_GAIN_SIGMAS):
             return None
+        is_clear = rotation_with_ois.sigma_px < CLEAR_NOISE_RATIO_MAX * rotation.sigma_px
+        is_clear = is_clear and _beats_plain_fit(few_matches, problem, rotation_with_ois)
     kind = MotionModel.LENS_SHIFT if is_shift else MotionModel.TRANSLATION
     fit = solve(sample, problem.log, start, prior, kind=kind, accuracy=ROUGH)
     # Without parallax, a weak lens can be detected too.
     is_quieter = fit.sigma_px < NOISE_RATIO_MAX * translation.sigma_px
-    has_ois = has_gain(fit, 0) if is_shift else is_quieter and has_gain(fit, GAIN_MIN)
-    return (replace(problem, prior=prior), fit) if has_ois and _beats_plain_fit(sample, problem, fit) else None
+    is_significant = has_gain(fit, 0) if is_shift else (is_clear or is_quieter) and has_gain(fit, GAIN_MIN)
+    has_ois = is_significant and (is_clear or _beats_plain_fit(sample, problem, fit))
+    return (replace(problem, prior=prior), fit) if has_ois else None
 
 
 def with_small_drift(prior: Prior) -> Prior:
