@@ -74,7 +74,8 @@ def measure(name: str, crf: float = 16) -> Scores:
     case = CASES[name]
     with tempfile.TemporaryDirectory() as folder:
         source, output = case.scene.write(Path(folder, "input.mp4"), crf), Path(folder, "output.mp4")
-        _stabilise(source, output, ("--no-cache", *case.options))
+        log = () if case.write_log is None else ("--gyro", str(case.write_log(Path(folder, "rates.csv"))))
+        _stabilise(source, output, ("--no-cache", *log, *case.options))
         images = list(region_frames(output, case.region, slice(case.measured_from, None)))
         tracks, fps = acceleration_of(three_frame_tracks(images)), judge.frame_rate(output)
         views = [judge.visible_share(H) for H in judge.placements(source, output, VIEW_EVERY)]

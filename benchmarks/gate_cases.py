@@ -2,10 +2,14 @@
 
 from __future__ import annotations
 
+from collections.abc import Callable
 from dataclasses import dataclass, replace
+from pathlib import Path
 
 import cv2
 import numpy as np
+
+from tests.gyro import dvs_recording
 
 from .gyro.recordings import RECORDINGS
 from .quality import robustness
@@ -24,6 +28,8 @@ class Case:
     """The part of the output that is measured: where it shows the scene."""
     measured_from: int = 0
     """The first frame that is measured."""
+    write_log: Callable[[Path], Path] | None = None
+    """Writes the gyro log of the run to a file, and returns that."""
 
 
 def _shrink(image: Image, _: int) -> Image:
@@ -33,6 +39,14 @@ def _shrink(image: Image, _: int) -> Image:
 def _with_log(name: str, first: int = 0, frames: int = 90) -> Case:
     recording = RECORDINGS[name]
     return Case(Scene(recording.video, first, frames), ("--gyro", str(recording.log_file)))
+
+
+def _with_ois(*options: str, is_logged: bool = True) -> Case:
+    """The phone with OIS. Its frame times count from the first frame, but it starts to run only after 90."""
+    scene = Scene("real_gyro/dvs_video/site.mp4", frames=160, edit=_shrink)
+    if is_logged:
+        return Case(scene, ("--gyro", str(dvs_recording.GYRO), *options), measured_from=90)
+    return Case(scene, options, measured_from=90, write_log=dvs_recording.write_rates)
 
 
 # The clips of the corpus that run without `--all`: kinds of footage that the other cases lack.
@@ -75,6 +89,10 @@ CASES: dict[str, Case] = {
     # Its first 100 frames are too dark for the metric.
     "gyro_hero7_dark": replace(_with_log("hero7_dark", frames=170), measured_from=100),
     "gyro_hero5": _with_log("hero5"),
+    "ois_logged": _with_ois(),
+    "ois_estimated": _with_ois(is_logged=False),
+    "ois_log_alone": _with_ois("--flow", "none"),
+    "ois_online": _with_ois("--solver", "online", "--look-ahead", "10"),
 }
 # Only `--all` runs these. Each repeats, on other footage or with another value, the case that it is mapped to.
 REPEATED_CASES = {
@@ -96,6 +114,8 @@ REPEATED_CASES = {
     "gyro_neon": "gyro_walk301",
     "gyro_hero7_dark": "true_blackout",
     "gyro_hero5": "gyro_walk301",
+    "ois_logged": "ois_log_alone",  # without the image, nothing hides an error of the lens's shift
+    "ois_online": "sample_online",
 }
 # Cases of the robustness benchmark. They have no baseline: each must meet the benchmark's own conditions.
 DISTURBED = (
