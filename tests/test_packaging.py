@@ -180,6 +180,6 @@ def test_every_direct_dependency_is_bounded_and_pinned() -> None:
 
     pinned = {name_of(line) for line in (ROOT / "constraints.txt").read_text().splitlines() if "==" in line}
     assert all("<" in wanted for wanted in PROJECT["dependencies"])
-    tools = [tool for extra, group in PROJECT["optional-dependencies"].items() if "dev-" in extra for tool in group]
-    direct = {name_of(wanted) for wanted in (*PROJECT["dependencies"], *tools)}
+    tools = [tool for group in PROJECT["optional-dependencies"].values() for tool in group]
+    direct = {name_of(wanted) for wanted in (*PROJECT["dependencies"], *tools)} - {PROJECT["name"]}
     assert tools and direct <= pinned
