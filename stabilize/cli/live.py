@@ -76,13 +76,7 @@ LiveLogFile = Annotated[
 Follow = Annotated[bool, typer.Option("--follow", help="Keep reading a file as it grows, until Ctrl-C.")]
 Fps = Annotated[
     float | None,
-    typer.Option(
-        "--fps",
-        min=0.1,
-        max=1000,
-        metavar="RATE",
-        help="Frame rate to request from a camera, or that of a stream without timestamps.",
-    ),
+    typer.Option("--fps", min=0.1, max=1000, metavar="RATE", help="Frame rate of a camera or MJPEG stream."),
 ]
 Patience = Annotated[
     float,
