@@ -21,7 +21,7 @@ STUDIES = (
     *(f"quality.{name}" for name in ("unseen", "headline", "local_warps", "ablation", "depth_ablation", "metrics")),
     *("quality.misleading_layers", "features.fill_ablation"),
     *(f"speed.{name}" for name in ("features", "runs", "scaling", "stages", "long_recordings", "live")),
-    *("speed.streaming", "speed.log_only", "gyro.live"),
+    *("speed.streaming", "speed.log_only", "gyro.live", "gyro.real_ois"),
     *(f"gyro.{name}" for name in ("recordings", "unlogged_ois", "reading", "excerpts", "log_alone", "log_check")),
     *(f"features.{name}" for name in ("fill", "deblurring", "interpolation", "stereo", "sphere", "trajectory")),
     *(f"networks.{name}" for name in ("flow", "end_to_end", "solvers", "dvs", "fill", "restoration", "film", "cost")),
