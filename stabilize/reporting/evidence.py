@@ -24,7 +24,6 @@ from stabilize.path.measure import (
     SolvedPath,
     area_fractions,
     at_crop_limit,
-    cropping_ratio,
     in_output,
     measured_steps,
     path_intervals,
@@ -166,7 +165,7 @@ def evidence(  # noqa: PLR0917
     `max_crop` (n,) is the crop limit of each frame; `notes` are those of earlier
     stages. `subject` is its shake in the input and in the output. Without `tracking`, all steps count as measured.
     """
-    filled, cropped = path.filled, path.border == "crop"
+    filled, areas, cropped = path.filled, area_fractions(path), path.border == "crop"
     pairs, interval_s, parts = len(path.timeline) - 1, path.timeline.interval_s, steadied_parts(path)
     tracking = tracking or Tracking(np.ones(pairs, bool), support=support)
     runs = tracking.runs(parts, interval_s)
@@ -182,8 +181,8 @@ def evidence(  # noqa: PLR0917
     return Evidence(
         unmeasured=unmeasured,
         gyro_used=gyro_used,
-        crop_kept=cropping_ratio(path),
-        least_crop_kept=float(area_fractions(path).min()),
+        crop_kept=float(areas.mean()),
+        least_crop_kept=float(areas.min()),
         shake_before=before,
         shake_after=after,
         crop_breathing=crop_breathing(path),
