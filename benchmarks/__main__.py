@@ -3,8 +3,6 @@
 Run it on an idle machine. An interrupted run continues where it stopped, as long as the code has not changed.
 """
 
-from __future__ import annotations
-
 import os
 import sys
 from argparse import ArgumentParser, Namespace

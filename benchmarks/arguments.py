@@ -1,7 +1,5 @@
 """Command-line handling that the benchmarks share."""
 
-from __future__ import annotations
-
 from argparse import ArgumentParser, RawDescriptionHelpFormatter
 from collections.abc import Sequence
 

@@ -3,8 +3,6 @@
 The virtual camera adds rotation, rolling shutter and OIS, and logs them. docs/images/LICENSE.txt has the credit.
 """
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import av

@@ -3,8 +3,6 @@
 The README's images, `demo`, `hold` and `stages`, need a photograph (`footage.py`). The others show `samples`.
 """
 
-from __future__ import annotations
-
 import subprocess
 import sys
 from collections.abc import Callable, Iterator, Mapping, Sequence

@@ -6,8 +6,6 @@ rendered pixels. The limits are tight for the means of a group, and wide for sin
 benchmark must pass too. Without the test data, it runs the cases on generated clips, and lists the others at the end.
 """
 
-from __future__ import annotations
-
 import argparse
 import io
 import json

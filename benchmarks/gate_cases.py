@@ -1,7 +1,5 @@
 """The gate's cases without ground truth. After adding one, run `python -m benchmarks.gate --update --cases NAME`."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import dataclass, replace
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Draw the README's mean images of a hold with a wide lens. Whatever moves in a video is blurred in its mean."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import av

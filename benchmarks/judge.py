@@ -6,8 +6,6 @@ Lengths are px at a long side of 640. The *centre path* is the running sum of th
 frames. Roll is the running sum of the best-fitting similarity's rotation.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import dataclass
 from functools import lru_cache

@@ -1,7 +1,5 @@
 """Label the panels of the README's images."""
 
-from __future__ import annotations
-
 import cv2
 import numpy as np
 

@@ -4,8 +4,6 @@ A page has `<!-- results: NAME -->` and `<!-- end -->` around each generated blo
 keeps its content. The line below a table names the commit and the machine that measured it.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Mapping
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Run `stabilize` and its baselines, a plain transcode and two-pass vid.stab, with the same encoder settings."""
 
-from __future__ import annotations
-
 import hashlib
 import json
 import os

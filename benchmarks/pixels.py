@@ -4,8 +4,6 @@ Each test clip is stabilised losslessly (FFV1) into the folder `out`, with a has
 `--against` compares this with the output of another version. Arguments after `--` go to `stabilize run`.
 """
 
-from __future__ import annotations
-
 import hashlib
 import json
 import subprocess

@@ -1,7 +1,5 @@
 """The files of results: one per study, with the version and the machine that produced it."""
 
-from __future__ import annotations
-
 import json
 import math
 from dataclasses import asdict, is_dataclass

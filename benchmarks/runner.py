@@ -5,8 +5,6 @@ libraries and by the machine. Nothing else is reused: every case starts with an 
 cached analyses or installed weights.
 """
 
-from __future__ import annotations
-
 import hashlib
 import json
 import os

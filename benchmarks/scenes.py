@@ -1,7 +1,5 @@
 """Short cuts of real or generated clips, with overlays or black bars added."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass
 from itertools import islice

@@ -1,7 +1,5 @@
 """Take the screenshots of `stabilize tune` and of the metrics report in headless Chromium, on the README's clip."""
 
-from __future__ import annotations
-
 import base64
 import json
 import subprocess

@@ -1,7 +1,5 @@
 """Compose the README's image of the stages from the panels of `inspect` and one plot of `gyro sync`."""
 
-from __future__ import annotations
-
 import subprocess
 import sys
 from dataclasses import replace

@@ -1,7 +1,5 @@
 """A study: the cases behind some published figures, and the Markdown that is generated from their results."""
 
-from __future__ import annotations
-
 import math
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field

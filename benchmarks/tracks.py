@@ -4,8 +4,6 @@ Corners spread over each frame are tracked to the previous and the next frame. T
 differences is the acceleration of that frame. Lengths are px at a long side of 640.
 """
 
-from __future__ import annotations
-
 from collections import deque
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass, replace

@@ -1,7 +1,5 @@
 """Axes as letters: `YxZ` says that three axes lie along Y, against X and along Z of another frame."""
 
-from __future__ import annotations
-
 from itertools import permutations, product
 
 import numpy as np

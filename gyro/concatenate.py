@@ -1,7 +1,5 @@
 """Concatenate the logs of the chapters of one recording."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import replace
 from itertools import pairwise

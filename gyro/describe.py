@@ -1,7 +1,5 @@
 """One-line descriptions of a log's motion data, of a lens and of its optical stabilisation."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 import numpy as np

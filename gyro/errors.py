@@ -1,7 +1,5 @@
 """The exceptions of `gyro`."""
 
-from __future__ import annotations
-
 from functools import partial
 
 from stabilize.errors import StabilizeError

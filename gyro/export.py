@@ -1,7 +1,5 @@
 """Export of logs as Gyroflow's .gcsv, of orientations as CSV or JSON, and of lens shifts as CSV."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterable, Iterator
 from pathlib import Path

@@ -3,8 +3,6 @@
 Files are untrusted, and the caller bounds their size.
 """
 
-from __future__ import annotations
-
 import json
 import re
 from contextlib import suppress

@@ -1,7 +1,5 @@
 """Where the logs of a video may be. Most videos have none, so this module does not load any reader."""
 
-from __future__ import annotations
-
 import os
 import re
 from collections.abc import Iterator

@@ -1,19 +1,14 @@
 """The log that every reader returns, in seconds and SI units."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass, field
-from typing import TYPE_CHECKING
 
 import numpy as np
 
 from stabilize.gyro.arrays import Float as Float  # noqa: PLC0414
 from stabilize.gyro.arrays import is_increasing
 from stabilize.gyro.errors import NoLogError
-
-if TYPE_CHECKING:
-    from stabilize.gyro.lens import Lens
-    from stabilize.gyro.timing import FrameStamps
+from stabilize.gyro.lens import Lens
+from stabilize.gyro.timing import FrameStamps
 
 OIS_COUNTS_PER_FRAME = (4032.0, 2272.0)  # across the width and the height of the frame, as in the DVS dataset
 

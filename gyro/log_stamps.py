@@ -1,7 +1,5 @@
 """Store the timestamps of a video's frames in its log, and get them back with their meaning."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import numpy as np

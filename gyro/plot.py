@@ -1,7 +1,5 @@
 """Plot a synchronisation: the angular rates of the image, of the gyro, and of the gyro with OIS."""
 
-from __future__ import annotations
-
 import textwrap
 from collections.abc import Iterable
 from dataclasses import replace

@@ -14,8 +14,6 @@ as `FrameStamps`, and `mid_exposure_s` is the one place that converts them. "Fra
 docs/reference/gyro-logs.md lists the convention of each source.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from enum import Enum
 

@@ -1,7 +1,5 @@
 """Opening a video by `stabilize.files.videos`, with the errors of this package."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from contextlib import contextmanager
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Format scores with as many digits as they support."""
 
-from __future__ import annotations
-
 import math
 from collections.abc import Sequence
 

@@ -1,7 +1,5 @@
 """`judge`: measure a stabilised video, with or without its input. `Session` measures several of one input."""
 
-from __future__ import annotations
-
 import math
 from collections.abc import Collection, Iterable, Sequence
 from contextlib import closing, suppress

@@ -1,7 +1,5 @@
 """The results of `judge`: scores, each with its failure count and the same score of the input."""
 
-from __future__ import annotations
-
 import math
 from collections.abc import Iterable
 from dataclasses import dataclass, field

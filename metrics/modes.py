@@ -1,7 +1,5 @@
 """The table of modes: how each reads the videos, what it tracks in their frames, and how it scores that."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable
 from dataclasses import dataclass
 from typing import Any

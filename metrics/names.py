@@ -1,7 +1,5 @@
 """The names, units and one-line meanings that users see. Scores have their own keys in Python and in JSON."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence, Set
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """Open an input and its outputs, and keep what another output or mode would otherwise compute again."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Spread the work on frames over threads. OpenCV and FFmpeg release the GIL, and results keep their order."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Iterator
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import contextmanager

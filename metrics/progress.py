@@ -1,7 +1,5 @@
 """The progress callbacks of a measurement, which is a single stage for the reporter of all commands."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 

@@ -4,8 +4,6 @@ The scripts of DVS and NNDVS measure the empty borders of uncropped video, and c
 measure the zoom, and cannot see empty borders. The wrong kind of output gets a perfect score from either.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 
 from stabilize.notes.messages import Message, Option

@@ -3,8 +3,6 @@
 What several outputs or modes have in common is kept by an `OpenVideos`, which the steps read through.
 """
 
-from __future__ import annotations
-
 import logging
 from collections.abc import Iterator
 from dataclasses import dataclass, replace

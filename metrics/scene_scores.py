@@ -1,7 +1,5 @@
 """Give the modes `robust` and `flow` the part of each video that shows the scene, and all frames of the input."""
 
-from __future__ import annotations
-
 import math
 from dataclasses import astuple, dataclass, replace
 from itertools import takewhile

@@ -1,7 +1,5 @@
 """Values that are needed again, kept in a temporary file so that memory does not grow with the video."""
 
-from __future__ import annotations
-
 import os
 import pickle
 import shutil

@@ -1,7 +1,5 @@
 """Detect that the input was given as the output: a stabiliser neither adds shake nor widens the view."""
 
-from __future__ import annotations
-
 from stabilize.notes.note import remark
 
 SWAPPED_NOTE = remark(

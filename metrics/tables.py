@@ -1,7 +1,5 @@
 """Tables of text cells, and how they are printed on a terminal."""
 
-from __future__ import annotations
-
 import io
 import os
 import re

@@ -1,7 +1,5 @@
 """The one-line summary of a measurement."""
 
-from __future__ import annotations
-
 from stabilize.metrics.model import Judgement, Score
 from stabilize.notes.gain import NO_ROLL, NOT_MEASURABLE, UNKNOWN, Change, headline_text, rotation_text
 

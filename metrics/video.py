@@ -1,7 +1,5 @@
 """Read videos and image sequences: upright gray frames with their times, streamed, from local files only."""
 
-from __future__ import annotations
-
 import heapq
 import struct
 from collections import deque

@@ -1,7 +1,5 @@
 """Decide whether one method is significantly better than another."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Train a bundled network by its recipe and replace its weights: `python -m pretraining NAME`."""
 
-from __future__ import annotations
-
 import argparse
 import time
 from pathlib import Path

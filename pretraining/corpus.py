@@ -4,8 +4,6 @@ It holds only footage whose licence allows training: six recordings, and clips r
 docs/reference/networks.md credits them. Every other recording of the test data is for evaluation only.
 """
 
-from __future__ import annotations
-
 import shutil
 import sys
 from collections.abc import Iterator, Sequence

@@ -1,7 +1,5 @@
 """How each bundled network is trained, apart from those of `pretraining.online`."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 from typing import Any

@@ -1,7 +1,5 @@
 """`python -m samples NAME... --out DIR`: generate clips with their logs and truth."""
 
-from __future__ import annotations
-
 import argparse
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """Camera model: lens projection and its inverse, exposure time of each line, lens shift (OIS)."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import numpy as np

@@ -1,7 +1,5 @@
 """Textures with an outline, for cards that stand or move in the world: premultiplied RGBA, drawn large and reduced."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 
 import cv2

@@ -1,7 +1,5 @@
 """Named clips for tests and benchmarks, including the committed samples."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 from .motion import MOTIONS

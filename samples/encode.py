@@ -1,7 +1,5 @@
 """Write a clip to files: video, logs, ground truth."""
 
-from __future__ import annotations
-
 import json
 from fractions import Fraction
 from pathlib import Path

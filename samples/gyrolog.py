@@ -1,7 +1,5 @@
 """Simulated log of a phone's gyroscope and accelerometer for a clip."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass, field
 from pathlib import Path
 

@@ -3,8 +3,6 @@
 Colours are RGB from 0 to 255, and cards are premultiplied RGBA. The sun stands on the left.
 """
 
-from __future__ import annotations
-
 import cv2
 import numpy as np
 from numpy.typing import ArrayLike

@@ -1,7 +1,5 @@
 """Camera pose at any time: sums of sinusoids, so that every derivative is known."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 import numpy as np

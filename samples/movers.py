@@ -1,7 +1,5 @@
 """Where the objects of a clip are at any time, and how they are turned."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass, replace
 
 import numpy as np

@@ -1,7 +1,5 @@
 """Renderer: every line of a frame uses the camera pose at its own time (rolling shutter)."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import replace
 

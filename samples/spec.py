@@ -5,8 +5,6 @@ Image coordinates have integer pixel centres. The time of a frame (its pts) is t
 middle line.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 EYE_HEIGHT_M = 1.6

@@ -4,8 +4,6 @@ Cards carry alpha, premultiplied. Everything else is periodic in both directions
 likes.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import dataclass
 from functools import lru_cache

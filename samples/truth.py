@@ -1,7 +1,5 @@
 """Ground truth of a clip, for tests and benchmarks."""
 
-from __future__ import annotations
-
 from dataclasses import asdict, dataclass
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Scenes: a backdrop at infinity, then textured planes from far to near."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import dataclass
 from functools import cache, lru_cache, partial

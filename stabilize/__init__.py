@@ -9,8 +9,6 @@ options as keywords, or a `Config`, which holds all settings. `stabilize.gyro` r
 The package is loaded lazily, when one of these names is first used.
 """
 
-from __future__ import annotations
-
 import os
 
 from stabilize.runtime.import_path import ROOT, import_lazy_loader

@@ -4,8 +4,6 @@ Usage, after `pip install --no-deps`: `python -m stabilize.dependencies [EXTRA .
 because nothing else may be installed yet.
 """
 
-from __future__ import annotations
-
 import re
 import sys
 from collections.abc import Iterable, Iterator

@@ -4,8 +4,6 @@ The command line prints each as one line and exits with its `exit_code`. `Stabil
 `stabilize.gyro.GyroError`, for logs and lens profiles, and of `stabilize.metrics.MetricsError`.
 """
 
-from __future__ import annotations
-
 from functools import partial
 
 from stabilize.files import raise_as

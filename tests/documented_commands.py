@@ -1,7 +1,5 @@
 """Find the `stabilize` commands in the code blocks of a page."""
 
-from __future__ import annotations
-
 import re
 import shlex
 from pathlib import Path

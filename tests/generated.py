@@ -4,8 +4,6 @@ They are made once for all workers and kept for later runs in `tests/.generated`
 them and of what is asked; `make clean` removes them.
 """
 
-from __future__ import annotations
-
 import hashlib
 import shutil
 from collections.abc import Callable, Iterator

@@ -3,8 +3,6 @@
 The shell is real, but `stabilize` and the Python blocks run in this process, which has their imports loaded.
 """
 
-from __future__ import annotations
-
 import contextlib
 import io
 import itertools

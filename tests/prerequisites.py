@@ -7,8 +7,6 @@ The test data is a special case. Without its folder, CI skips the tests that nee
 failure in CI, and no test runs anywhere if the folder is incomplete.
 """
 
-from __future__ import annotations
-
 import os
 import re
 from collections import defaultdict

@@ -1,7 +1,5 @@
 """Choice of test cases where several registries meet."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Hashable, Iterable, Iterator
 from itertools import combinations as subsets

@@ -7,8 +7,6 @@ For shell scripts, `python -m tests.recordings` prints the folder, or nothing if
 folder is incomplete. CI runs it before anything is installed, so this module uses only the standard library.
 """
 
-from __future__ import annotations
-
 import os
 import sys
 import tomllib

@@ -1,7 +1,5 @@
 """The beginning of a clip as a clip of its own, or its pictures made small: where no true motion is asked for."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from itertools import islice
 from pathlib import Path

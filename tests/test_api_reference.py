@@ -10,10 +10,12 @@ import shutil
 import subprocess
 import sys
 import textwrap
+import typing
 
 import pytest
 
 import stabilize
+from tests.released.public_names import public_names
 from tests.short_clips import CLIPS, write_small
 from tests.source_tree import ROOT
 
@@ -37,7 +39,20 @@ def test_every_exported_function_documents_its_arguments_and_result():
         text, signature = inspect.getdoc(function), inspect.signature(function)
         arguments = text.partition("\nArgs:\n")[2].partition("\n\n")[0]
         assert re.findall(r"^    \**(\w+): ", arguments, re.MULTILINE) == list(signature.parameters), name
-        assert ("\nReturns:\n" in text or "\nYields:\n" in text) == (signature.return_annotation != "None"), name
+        assert ("\nReturns:\n" in text or "\nYields:\n" in text) == (signature.return_annotation is not None), name
+
+
+def test_the_annotations_of_every_documented_name_can_be_evaluated():
+    checked = []
+    for module, names in public_names().items():
+        for name in names:
+            owner, _, member = name.partition(".")
+            value = pkgutil.resolve_name(f"{module}:{owner}")
+            value = getattr(value, member, None) if member else value  # a field without a default is no attribute
+            value = value.fget if isinstance(value, property) else getattr(value, "__func__", value)
+            if inspect.isclass(value) or inspect.isfunction(value):
+                checked.append(typing.get_type_hints(value))
+    assert sum(map(bool, checked)) > 200
 
 
 def shown_in_reference(site):

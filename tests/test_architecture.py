@@ -1,7 +1,5 @@
 """The import arrows of the design hold, whichever way a module is imported."""
 
-from __future__ import annotations
-
 import ast
 import re
 from collections.abc import Iterator

@@ -1,7 +1,5 @@
 """The published tables agree with the saved results, a run resumes, and every tool starts."""
 
-from __future__ import annotations
-
 import json
 import math
 import re

@@ -1,7 +1,5 @@
 """The documents: every command is valid, the tutorial and the how-to pages run, and no link is dead."""
 
-from __future__ import annotations
-
 import contextlib
 import io
 import json

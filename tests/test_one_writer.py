@@ -3,8 +3,6 @@
 Looked for in the source itself, so that a new writer is noticed on the day it is written.
 """
 
-from __future__ import annotations
-
 import ast
 from collections.abc import Iterator
 from pathlib import Path

@@ -1,7 +1,5 @@
 """What would be published: the source archive and the wheel."""
 
-from __future__ import annotations
-
 import email
 import json
 import os

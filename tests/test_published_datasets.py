@@ -1,7 +1,5 @@
 """`batch` and `score` on stand-ins for the NUS, DeepStab and DVS datasets."""
 
-from __future__ import annotations
-
 import csv
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Every command and every line of Python that the README shows works as shown, one after the other, in a clone."""
 
-from __future__ import annotations
-
 import shutil
 import sys
 from pathlib import Path

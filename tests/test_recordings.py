@@ -1,7 +1,5 @@
 """The test data is located in one place, and recordings.toml agrees with its files."""
 
-from __future__ import annotations
-
 import hashlib
 import re
 import runpy

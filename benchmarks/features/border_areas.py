@@ -1,7 +1,5 @@
 """Score the invented part of a border apart from the part that other frames fill, because PSNR alone rewards blur."""
 
-from __future__ import annotations
-
 import math
 from collections.abc import Sequence
 from dataclasses import dataclass

@@ -5,8 +5,6 @@ accumulated in linear light, and the result gets noise and H.264 compression. Th
 so nothing here shares code with the stabiliser.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from itertools import islice, pairwise
 from pathlib import Path

@@ -3,8 +3,6 @@
 For the ground truth, the sharp original is rendered along the path of its blurred version.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection
 from dataclasses import replace
 from pathlib import Path

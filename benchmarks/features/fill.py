@@ -1,7 +1,5 @@
 """Measure border filling against held-out pixels, beside simple baselines under the same camera path."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """Switch off each step of border filling in turn, and measure what the held-out margin of real clips loses."""
 
-from __future__ import annotations
-
 import time
 from contextlib import AbstractContextManager, nullcontext
 from pathlib import Path

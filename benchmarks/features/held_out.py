@@ -5,8 +5,6 @@ the cropped frame but inside the original one. The original frame is warped ther
 no code is shared with `stabilize.rendering`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import dataclass
 from itertools import pairwise

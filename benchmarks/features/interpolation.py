@@ -4,8 +4,6 @@ Two seconds from the middle of each clip are stabilised. Every second one of the
 method reconstructs it from the others. The metrics use luma at a long side of at most 640 px.
 """
 
-from __future__ import annotations
-
 import subprocess
 from collections.abc import Callable
 from dataclasses import asdict

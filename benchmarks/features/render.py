@@ -1,7 +1,5 @@
 """Solve and render a clip in this process, for comparing luma with a ground truth."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 from stabilize import Config, analyse, solve

@@ -4,8 +4,6 @@ The blur averages the frame along each pixel's motion, as an open shutter does. 
 motion, and its length is given.
 """
 
-from __future__ import annotations
-
 from itertools import cycle, islice
 from pathlib import Path
 

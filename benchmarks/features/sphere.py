@@ -1,7 +1,5 @@
 """Turn real 360-degree footage by known rotations with FFmpeg's `v360`, and measure how much of the shake remains."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import numpy as np

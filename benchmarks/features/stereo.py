@@ -4,8 +4,6 @@ A stereo camera shakes and rolls in front of wavy ground and a board. OpenCV tra
 disparity. Vertical disparity should stay 0, and horizontal disparity should be that of the input times the zoom.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from itertools import pairwise
 from pathlib import Path

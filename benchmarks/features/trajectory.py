@@ -1,7 +1,5 @@
 """Compare the camera trajectory that is exported as a .tum file with the ground truth of generated walks."""
 
-from __future__ import annotations
-
 import io
 from dataclasses import dataclass
 from pathlib import Path

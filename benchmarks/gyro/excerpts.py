@@ -3,8 +3,6 @@
 The profile of each recording comes from the other one. A wrong log is another part of the same walk.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 from functools import cache
 from pathlib import Path

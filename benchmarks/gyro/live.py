@@ -3,8 +3,6 @@
 The profile of each phone recording comes from the other one. The true timing is that of a fit to all frames.
 """
 
-from __future__ import annotations
-
 import warnings
 from pathlib import Path
 

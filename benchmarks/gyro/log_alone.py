@@ -4,8 +4,6 @@ A generated clip is blacked out, takes its profile from another clip of its came
 recording is solved with `--flow none` and by fusion, and scored at withheld points.
 """
 
-from __future__ import annotations
-
 import subprocess
 from dataclasses import replace
 from pathlib import Path

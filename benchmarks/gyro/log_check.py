@@ -3,8 +3,6 @@
 The profile of each recording comes from the other one, and the right start from a synchronisation of all its frames.
 """
 
-from __future__ import annotations
-
 from pathlib import Path
 from typing import Any
 

@@ -4,8 +4,6 @@ There are two kinds. One is a real phone recording with a simulated lens, whose 
 estimator assumes. The other is a rendered scene, seen with the rotation and the lens shift that a real phone logged.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from dataclasses import dataclass
 from fractions import Fraction

@@ -4,8 +4,6 @@ Each log repeats two generated seconds of a 50 fps clip. It is read in a new pro
 includes the interpreter and its libraries. Needs Linux and FFmpeg.
 """
 
-from __future__ import annotations
-
 import json
 import struct
 import subprocess

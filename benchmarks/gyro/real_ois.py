@@ -4,8 +4,6 @@ The phone logged its gyroscope, its lens and its frame times. "gyro only" is a p
 and the lens's motion are estimated. Its profile comes from the same recording, because there is no other one.
 """
 
-from __future__ import annotations
-
 import warnings
 from dataclasses import replace
 from pathlib import Path

@@ -4,8 +4,6 @@ Each recording is stabilised without and with its log. Then one second of it is 
 solved on that copy and applied to the points of the intact frames, and only that second is measured.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from pathlib import Path
 

@@ -3,8 +3,6 @@
 `ois_clips` makes the videos. The seeds of the lenses and of the wrong logs were not used to choose any threshold.
 """
 
-from __future__ import annotations
-
 from functools import cache
 from pathlib import Path
 from typing import Any

@@ -1,7 +1,5 @@
 """Each network at its real size, with weights that may mean nothing, and a call of it on one 640x360 frame."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Callable
 from functools import partial

@@ -1,7 +1,5 @@
 """Measure the CPU time and the peak memory of each network for one 640x360 frame, on one thread."""
 
-from __future__ import annotations
-
 import os
 from pathlib import Path
 from time import process_time

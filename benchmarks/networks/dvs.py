@@ -4,8 +4,6 @@
 frame of theirs is cropped more than that.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from contextlib import nullcontext
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Stabilise the shakiest second of the hardest real clips with each flow method, and score the warps."""
 
-from __future__ import annotations
-
 import os
 import time
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Measure `ovs` on the held-out margin of real clips, beside the default fill."""
 
-from __future__ import annotations
-
 import math
 from collections.abc import Iterable
 from functools import partial

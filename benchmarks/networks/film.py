@@ -1,7 +1,5 @@
 """Measure the bundled `film` on the held-out frames of real clips, beside blending and the default interpolation."""
 
-from __future__ import annotations
-
 from pathlib import Path
 from statistics import fmean
 

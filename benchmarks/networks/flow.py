@@ -1,7 +1,5 @@
 """Measure optical flow against Middlebury's ground truth and by aligning real frames."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator, Sequence
 from functools import partial
 from itertools import islice

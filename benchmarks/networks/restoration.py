@@ -5,8 +5,6 @@ degree shutter, scaled to 3/4, as by a crop, and given noise and H.264 compressi
 at the original size, and compared with the ground truth rendered along the same path.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import asdict, dataclass
 from pathlib import Path

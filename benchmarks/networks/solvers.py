@@ -1,7 +1,5 @@
 """Compare the path solvers on the same motion of real clips, scored by `metrics` on the rendered output."""
 
-from __future__ import annotations
-
 from contextlib import nullcontext
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """The networks that we train, with the weights that their training starts from."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager

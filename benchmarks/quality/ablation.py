@@ -3,8 +3,6 @@
 Ordinary tracks cannot judge the mesh, so `local_warps.py` measures that.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Iterator
 from contextlib import AbstractContextManager, nullcontext
 from dataclasses import dataclass

@@ -1,7 +1,5 @@
 """The charts of the comparison with vid.stab, as SVG."""
 
-from __future__ import annotations
-
 import math
 from collections.abc import Iterator, Mapping, Sequence
 from typing import NamedTuple

@@ -1,7 +1,5 @@
 """Compare steadiness, field of view and distortion with vid.stab on the real clips, at three settings of each."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterable
 from pathlib import Path
 

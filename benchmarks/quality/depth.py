@@ -1,7 +1,5 @@
 """Compare `--quality high` with the default run in distortion and, on generated clips, in steadiness."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from dataclasses import asdict
 from functools import partial

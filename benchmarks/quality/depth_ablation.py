@@ -1,7 +1,5 @@
 """Switch off each step of `--quality high` in turn, and measure what real clips and generated walks lose."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import asdict
 from pathlib import Path

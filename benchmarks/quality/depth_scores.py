@@ -4,8 +4,6 @@ Visible points of the static world are projected into the input and followed thr
 are output pixels at a long side of 640. docs/internals/benchmarks/features.md defines the metrics.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 

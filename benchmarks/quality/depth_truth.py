@@ -1,7 +1,5 @@
 """Ground-truth tracks and lines of the static scene of a generated clip. They do not depend on the stabiliser."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass, replace
 from functools import cache
 

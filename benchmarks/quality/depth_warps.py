@@ -1,7 +1,5 @@
 """The warp fields of a run as plain arrays, and their inverse: where a point of the input appears in the output."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 

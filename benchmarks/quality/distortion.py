@@ -3,8 +3,6 @@
 The distortion score of `metrics` is the anisotropy of one homography per frame, so it cannot see a smooth local bend.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 import cv2

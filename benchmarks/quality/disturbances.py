@@ -4,8 +4,6 @@ Each one records what it does to the scene's geometry, so that the tracks of the
 Times count the frames of the recording, so a disturbance stays the same when frames are interpolated between them.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import dataclass, replace
 from functools import wraps

@@ -1,7 +1,5 @@
 """Compare the default run with vid.stab by the evaluation script of DVS, as `stabilize score --mode dvs` does."""
 
-from __future__ import annotations
-
 import math
 from pathlib import Path
 from statistics import fmean

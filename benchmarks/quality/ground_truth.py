@@ -3,8 +3,6 @@
 No tracker takes part in these scores, so a warp that fits the noise of its tracks loses. No private data is needed.
 """
 
-from __future__ import annotations
-
 import tempfile
 from collections.abc import Sequence
 from dataclasses import dataclass, replace

@@ -1,7 +1,5 @@
 """Compare the defaults with vid.stab's on the whole corpus, where each program chooses its own crop."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 from ..study import Study

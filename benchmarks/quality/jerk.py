@@ -3,8 +3,6 @@
 The output's jerk is divided by the zoom, so both are source pixels at a long side of 640.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from functools import lru_cache
 

@@ -1,7 +1,5 @@
 """Measure what the mesh and `--quality high` gain on real clips, at points that they were not fitted to."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import numpy as np

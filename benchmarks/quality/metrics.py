@@ -1,7 +1,5 @@
 """How far `stabilize metrics` can be trusted: against ground truth, over encodings, and beside `run`'s prediction."""
 
-from __future__ import annotations
-
 import math
 from pathlib import Path
 

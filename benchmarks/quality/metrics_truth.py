@@ -4,8 +4,6 @@ The true motion of a frame pair is the similarity that fits evenly spread points
 output, those points are followed through the warp fields.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import dataclass, replace
 from pathlib import Path

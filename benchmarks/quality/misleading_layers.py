@@ -13,8 +13,6 @@ The layers are drawn like those that the classifier was trained on, but the publ
 Choose parameters with `--clips tuning`.
 """
 
-from __future__ import annotations
-
 import os
 import sys
 from collections.abc import Sequence

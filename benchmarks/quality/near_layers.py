@@ -4,8 +4,6 @@ Each function takes a `texture` (h, w) of the frame's size, and returns a layer 
 frame. Lengths are px at a long side of 640, and times are in seconds.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import dataclass
 

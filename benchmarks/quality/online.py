@@ -1,7 +1,5 @@
 """Measure the online solver at several look-aheads, on the real clips that it was neither trained nor tuned on."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from pathlib import Path
 

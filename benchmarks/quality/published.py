@@ -1,7 +1,5 @@
 """Score the videos that the authors of DVS published, of their method and of Yu and Ramamoorthi's, beside ours."""
 
-from __future__ import annotations
-
 import math
 from dataclasses import replace
 from pathlib import Path

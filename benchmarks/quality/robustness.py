@@ -17,8 +17,6 @@ only the recorded ones are scored, so the motion and the limits stay the same. A
 Choose parameters with `--clips tuning`, and report `--clips published` with a seed that was not used for that.
 """
 
-from __future__ import annotations
-
 import json
 import os
 import sys

@@ -1,7 +1,5 @@
 """The motion that a perfect estimator would find in a disturbed clip."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import replace
 

@@ -3,8 +3,6 @@
 Measure them once, for a finished release, and publish all of them. Never train, tune or debug on them.
 """
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import numpy as np

@@ -1,7 +1,5 @@
 """Score an input and its stabilised versions together, on the frame pairs that can be fitted in all of them."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import dataclass
 from pathlib import Path

@@ -3,8 +3,6 @@
 FFmpeg's filter does not report them. It is therefore applied to two images whose gray levels encode x and y.
 """
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import cv2

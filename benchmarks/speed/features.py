@@ -3,8 +3,6 @@
 Every program is a fresh process, so the times include the imports. All encode with x264's `veryfast`.
 """
 
-from __future__ import annotations
-
 import sys
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, replace

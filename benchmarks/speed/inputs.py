@@ -1,7 +1,5 @@
 """The clips that are timed. They depend only on FFmpeg, and are kept for later runs."""
 
-from __future__ import annotations
-
 import sys
 from pathlib import Path
 

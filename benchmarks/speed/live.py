@@ -3,8 +3,6 @@
 The source is a pipe that sends frames in real time, as a camera does.
 """
 
-from __future__ import annotations
-
 import subprocess
 import sys
 import threading

@@ -1,7 +1,5 @@
 """Time `--flow none` beside a transcode, and its check of the log beside a default run on three seconds of video."""
 
-from __future__ import annotations
-
 from pathlib import Path
 from statistics import median
 

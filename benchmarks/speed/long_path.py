@@ -3,8 +3,6 @@
 The motion is synthetic: hand tremor and slow swings at 60 fps, with wobble at every mesh node.
 """
 
-from __future__ import annotations
-
 from fractions import Fraction
 from time import perf_counter
 

@@ -1,7 +1,5 @@
 """Measure the time and the memory that long recordings need."""
 
-from __future__ import annotations
-
 import sys
 from pathlib import Path
 

@@ -7,8 +7,6 @@ The case `1080p-no-encoder` adds up the CPU time of the other stages (`stages.py
 release 0b6750e: give `--before` a checkout of that commit, with its kernels built in place.
 """
 
-from __future__ import annotations
-
 import json
 import math
 import sys

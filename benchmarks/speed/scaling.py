@@ -8,8 +8,6 @@ programs. Only the main process's lock is sampled, not those of the helper proce
 Needs Linux and `py-spy`, which samples the lock. Arguments after `--` go to `stabilize run`.
 """
 
-from __future__ import annotations
-
 import os
 import re
 import shutil

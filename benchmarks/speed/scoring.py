@@ -5,8 +5,6 @@ three methods is compared with release 5eb91fd: give `--before` a checkout of th
 alternating order, and a ratio is the median of those in each round.
 """
 
-from __future__ import annotations
-
 import shutil
 import sys
 import tempfile

@@ -3,8 +3,6 @@
 The decoder's time is subtracted from stages that need decoded frames. Encoders also report file size and PSNR.
 """
 
-from __future__ import annotations
-
 import time
 from collections import deque
 from collections.abc import Callable

@@ -1,7 +1,5 @@
 """Time `stabilize live` into a Y4M pipe, beside FFmpeg's plain decoding and its `deshake`, and time a warp field."""
 
-from __future__ import annotations
-
 import os
 import subprocess
 import sys

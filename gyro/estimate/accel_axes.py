@@ -5,8 +5,6 @@ therefore hardly changes. With wrong axes it changes whenever the camera rotates
 the axes does much better.
 """
 
-from __future__ import annotations
-
 import numpy as np
 
 from stabilize.gyro.log import Float

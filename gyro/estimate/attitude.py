@@ -9,8 +9,6 @@ VQF tracks the bias with a Kalman filter, sample by sample. Here the same random
 once, as a banded least-squares problem, which needs no compiled loop.
 """
 
-from __future__ import annotations
-
 import math
 
 import numpy as np

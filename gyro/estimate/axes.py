@@ -1,7 +1,5 @@
 """Axis assignment: all 48 signed permutations of the sensor's axes, and the best free rotation."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from functools import cache
 from itertools import permutations, product

@@ -5,8 +5,6 @@ whole frame intervals, which is a dropped frame, or creep, as with clock drift o
 its jumps and its creep, and the image motion that the log does not explain along it.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import dataclass
 from functools import partial

@@ -6,8 +6,6 @@ about as well as the best of all. If the video is too poor to confirm or contrad
 its metadata is assumed.
 """
 
-from __future__ import annotations
-
 import logging
 from collections.abc import Callable, Iterator
 from contextlib import suppress

@@ -1,7 +1,5 @@
 """Values by which a user can check a synchronisation."""
 
-from __future__ import annotations
-
 import numpy as np
 
 from stabilize.gyro.axis_letters import split_mount

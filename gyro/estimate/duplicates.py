@@ -5,8 +5,6 @@ A duplicate is a pair without motion between pairs that move. A camera that real
 one too, which is harmless: it did not rotate in that time.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import numpy as np

@@ -6,8 +6,6 @@ The shake is a rotation minus its running mean over `SHAKE_WINDOW_S`.
 For a camera with OIS, the logged rotation includes the apparent rotation by the lens shift that the log predicts.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 import numpy as np

@@ -1,8 +1,6 @@
 """The frame rate at which a video fits its log, where the container states another: slow motion, or a recorder that
 writes a nominal rate."""
 
-from __future__ import annotations
-
 import numpy as np
 
 from stabilize.gyro.errors import SyncError

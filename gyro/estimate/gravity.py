@@ -8,8 +8,6 @@ it the centripetal part of the trend. The rest of the trend is assumed to be pro
 Horizontal vectors are complex numbers x + iy.
 """
 
-from __future__ import annotations
-
 import numpy as np
 from numpy.typing import NDArray
 

@@ -1,7 +1,5 @@
 """Integration of angular rates to orientations, levelled by gravity where there is an accelerometer."""
 
-from __future__ import annotations
-
 import math
 from dataclasses import dataclass, replace
 

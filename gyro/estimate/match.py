@@ -1,7 +1,5 @@
 """Selection of the log that agrees with the video."""
 
-from __future__ import annotations
-
 import logging
 from collections.abc import Callable, Iterable
 from dataclasses import replace

@@ -9,8 +9,6 @@ For speed, arrays have the vector components first and the m matches last. An ax
 end (previous frame, next frame), unless it is described otherwise. "Body" axes are those of the gyro sensor.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass, field, replace
 
 import numpy as np

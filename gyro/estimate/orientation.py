@@ -1,7 +1,5 @@
 """The camera's orientation on the video's clock, for rendering."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 from stabilize.gyro.log import GyroLog

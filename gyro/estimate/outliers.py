@@ -1,7 +1,5 @@
 """Bounds on rates, so that spikes of a log and wrong measurements of a video cannot decide whether they agree."""
 
-from __future__ import annotations
-
 import numpy as np
 
 from stabilize.gyro.log import Float

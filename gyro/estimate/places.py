@@ -4,8 +4,6 @@ Their motion tells it where there is enough. Else their clocks do: those of a ca
 hours, but are so by the same time for all videos of a day, or of a log without a date.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, replace

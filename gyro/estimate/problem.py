@@ -5,8 +5,6 @@ to the camera's. A log is improper if its axes are mirrored (left-handed); negat
 rotation.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass, replace
 
 import numpy as np

@@ -1,7 +1,5 @@
 """Products of quaternions, and running products of long sequences of rotations."""
 
-from __future__ import annotations
-
 import numpy as np
 from scipy.spatial.transform import Rotation
 

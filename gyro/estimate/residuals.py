@@ -9,8 +9,6 @@ In shapes, k is the number of matches, and r the number of residuals per match: 
 is the standard deviation of the tracking noise in pixels, which scales the robust loss.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass, replace
 from enum import StrEnum
 

@@ -1,7 +1,5 @@
 """Result of a synchronisation: values, standard errors, and which of them the clip does not determine."""
 
-from __future__ import annotations
-
 import re
 from dataclasses import dataclass, replace
 

@@ -3,8 +3,6 @@
 The first band is at the top of the frame, or at its left if `SyncResult.readout_axis` is "columns".
 """
 
-from __future__ import annotations
-
 import numpy as np
 from scipy.spatial.transform import Rotation
 

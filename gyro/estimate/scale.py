@@ -1,7 +1,5 @@
 """The unit of a log's rates by the video: how fast the picture turns is known, so the scale is one more unknown."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass, replace
 
 import numpy as np

@@ -9,8 +9,6 @@ other and summed. The energy of a signal is its sum of squares after its mean is
 one step of the time grid, and `log` in a name is the gyro log.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass, replace
 
 import numpy as np

@@ -1,7 +1,5 @@
 """More samples for a slow log: lines between its samples would flatten what is quicker than some tenth of its rate."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import numpy as np

@@ -1,7 +1,5 @@
 """The low-pass filter that separates slow motion from shake."""
 
-from __future__ import annotations
-
 from stabilize.gyro.log import Float
 
 

@@ -7,8 +7,6 @@ shift. They are eliminated from the normal equations by the Schur complement, as
 parameters, s and t nuisance parameters, r the components of a residual, and k the matches or the pairs.
 """
 
-from __future__ import annotations
-
 import logging
 from dataclasses import dataclass
 

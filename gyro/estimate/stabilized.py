@@ -5,8 +5,6 @@ shutter. That matters, because little rotation is left in such a video: parallax
 correlation. The log is accepted unless the video contradicts it, and the lens is measured if the rotation shows it.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import numpy as np

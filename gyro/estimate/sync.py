@@ -11,8 +11,6 @@
 docs/internals/method.md.
 """
 
-from __future__ import annotations
-
 import logging
 from dataclasses import replace
 from functools import partial

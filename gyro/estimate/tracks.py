@@ -1,7 +1,5 @@
 """Feature matches of a video, the input of synchronisation: full-size pixels at the times of the frames."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from typing import Any
 

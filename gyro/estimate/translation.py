@@ -9,8 +9,6 @@ The functions use the symbols of the epipolar constraint n . m = 0, for k matche
     e       residuals in pixels; for the epipolar constraint, the Sampson distance n . m / sqrt(m^T D m)
 """
 
-from __future__ import annotations
-
 import numpy as np
 from numpy.typing import NDArray
 

@@ -5,8 +5,6 @@ orientation averaged over that time. Quaternions are plain arrays with the compo
 "Body" axes are those of the sensor.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 import numpy as np

@@ -1,8 +1,6 @@
 """Products of very many small vectors and matrices. The components come first, so that each is one long row: that is
 ten times faster than one short row for each vector."""
 
-from __future__ import annotations
-
 import numpy as np
 
 from stabilize.gyro.log import Float

@@ -1,7 +1,5 @@
 """Rotation between two frames from matches alone, for the initial offset, axes and focal length."""
 
-from __future__ import annotations
-
 import numpy as np
 
 from stabilize.gyro.arrays import Float, cross

@@ -4,8 +4,6 @@ Rotational flow scales with the focal length. Moving towards the scene also enla
 flow per degree of rotation, so it is not mistaken for a zoom.
 """
 
-from __future__ import annotations
-
 from itertools import pairwise
 
 import numpy as np

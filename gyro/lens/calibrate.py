@@ -1,7 +1,5 @@
 """Lens calibration from views of a chessboard."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass

@@ -1,7 +1,5 @@
 """The file of a camera profile: TOML with a comment on each value, or the same keys as JSON."""
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Iterable

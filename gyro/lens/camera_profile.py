@@ -1,7 +1,5 @@
 """What is known of a camera and its gyroscope, with uncertainties. `camera_file` reads and writes it."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, field, replace
 from math import hypot, inf

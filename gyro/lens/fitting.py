@@ -5,8 +5,6 @@ only if both directions give the same result, and is refused otherwise. A rotati
 all sizes are those of the stored frames.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass, replace
 
 import numpy as np

@@ -1,7 +1,5 @@
 """Selection of a video's profile from a folder of Gyroflow profiles, such as a copy of Gyroflow's database."""
 
-from __future__ import annotations
-
 import json
 import os
 from contextlib import suppress

@@ -1,7 +1,5 @@
 """Lens models: projection of rays to pixels, and back."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass, replace
 from itertools import permutations
 

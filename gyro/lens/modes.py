@@ -4,8 +4,6 @@ A profile is calibrated in one mode and lists others in `compatible_settings`. E
 `gopro-hero10black-wide-3840x2160@59940-hsboost`: camera and lens mode, size and rate, then the stabilisation.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable
 from dataclasses import dataclass, field, replace

@@ -1,7 +1,5 @@
 """Lens profiles: Gyroflow's JSON, EuRoC's and Kalibr's YAML, OpenCV's YAML, XML and JSON."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterable
 from math import isfinite

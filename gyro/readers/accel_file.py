@@ -4,8 +4,6 @@ Its file is named like the gyroscope's, with the other sensor's name: `Accelerom
 `walk_acc.txt` beside `walk_gyro.txt`. Some apps subtract gravity in a file of that name, so the values are checked.
 """
 
-from __future__ import annotations
-
 import re
 from dataclasses import replace
 from functools import partial

@@ -1,7 +1,5 @@
 """Reader of what phone apps export as one: a folder, or a zip, with a file for each sensor."""
 
-from __future__ import annotations
-
 import tempfile
 import zipfile
 from collections.abc import Iterator

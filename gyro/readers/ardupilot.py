@@ -1,7 +1,5 @@
 """Reader of ArduPilot's logs as text: rows of many kinds, whose columns are named by rows of the kind FMT."""
 
-from __future__ import annotations
-
 import re
 from itertools import islice
 from pathlib import Path

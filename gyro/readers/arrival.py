@@ -5,8 +5,6 @@ samples against a regular clock has a floor, which rises for good only where sam
 smooth line along that floor. Times may be in any unit: all lengths here are in samples.
 """
 
-from __future__ import annotations
-
 from itertools import pairwise
 
 import numpy as np

@@ -1,7 +1,5 @@
 """Assembly of a log from the columns of a text file: order, gaps, units, damage report."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import replace
 from itertools import pairwise

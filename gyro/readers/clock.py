@@ -4,8 +4,6 @@ No single timestamp or gap may decide anything about the clock. `ordered_rows` t
 before the unit, the origin or the resolution is estimated, and those estimates use only steps that recur.
 """
 
-from __future__ import annotations
-
 from bisect import bisect_left, bisect_right
 from collections.abc import Iterator
 

@@ -1,7 +1,5 @@
 """The files that a log consists of, known from their names before it is read."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Iterator
 from pathlib import Path

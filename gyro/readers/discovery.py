@@ -1,7 +1,5 @@
 """Find the gyroscope logs of a video: sidecar files in its folder, and motion data embedded in the video itself."""
 
-from __future__ import annotations
-
 import logging
 import os
 from collections.abc import Iterator

@@ -4,8 +4,6 @@ The dataset has one folder per clip, with the video, `gyro_log_ID.txt`, `ois_log
 `calib.txt`. The names `X_gyro.txt`, `X_ois.txt` and `X_frame.txt` are read as well.
 """
 
-from __future__ import annotations
-
 import json
 from dataclasses import replace
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Reader of EuRoC / ASL data: imu0/data.csv with its sensor.yaml (Burri et al. 2016)."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 from stabilize.files import read_text

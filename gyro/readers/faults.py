@@ -1,7 +1,5 @@
 """Faults of sensors and recorders: values without a sign, swapped sensors, rates that are no motion."""
 
-from __future__ import annotations
-
 import numpy as np
 
 from stabilize.gyro.errors import NoMotionError

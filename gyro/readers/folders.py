@@ -1,7 +1,5 @@
 """Logs that are known by their names in the folder of one recording, or in a dataset of such folders."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Iterator
 from itertools import islice

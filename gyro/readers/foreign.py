@@ -1,7 +1,5 @@
 """Files that are not logs, or need another program first: what they are, and how to export them."""
 
-from __future__ import annotations
-
 import os
 import re
 from pathlib import Path

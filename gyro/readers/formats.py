@@ -1,7 +1,5 @@
 """The registry of log formats: detect the format of a file, and read it with that format's reader."""
 
-from __future__ import annotations
-
 import logging
 import os
 from collections.abc import Callable

@@ -5,8 +5,6 @@ time of the next one. It loses its place only if the frame numbers or the times 
 around a remark.
 """
 
-from __future__ import annotations
-
 import math
 from collections import deque
 from itertools import pairwise

@@ -4,8 +4,6 @@ Such tables often have no header, or several clocks, so the column and the unit 
 the log. The reader states what the timestamps mean, and leaves their conversion to `stabilize.gyro.timing`.
 """
 
-from __future__ import annotations
-
 import re
 from dataclasses import dataclass, replace
 from pathlib import Path

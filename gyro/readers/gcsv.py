@@ -1,7 +1,5 @@
 """Reader of Gyroflow's .gcsv, version 1.3 (docs.gyroflow.xyz, technical details, GCSV format)."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """Single samples of a rate that jump out of their neighbours: a bit lost on the way, not a turn of the camera."""
 
-from __future__ import annotations
-
 import numpy as np
 from numpy.typing import NDArray
 

@@ -1,7 +1,5 @@
 """Records in JSON text, and the sensor that each belongs to: arrays, JSON Lines, or objects one after another."""
 
-from __future__ import annotations
-
 import json
 import re
 from dataclasses import dataclass, field

@@ -1,7 +1,5 @@
 """Read samples of optical image stabilisation (OIS) from columns of a gyro table, or from a table of their own."""
 
-from __future__ import annotations
-
 import os
 import re
 from dataclasses import dataclass, replace

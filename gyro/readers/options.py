@@ -1,7 +1,5 @@
 """Options by which the user overrides detection."""
 
-from __future__ import annotations
-
 import math
 from dataclasses import dataclass, field
 

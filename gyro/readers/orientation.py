@@ -1,7 +1,5 @@
 """Rates from an orientation over time, for logs that have nothing else."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from pathlib import Path
 

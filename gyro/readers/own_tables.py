@@ -1,7 +1,5 @@
 """Tables that this project writes: named like a clip, they lie where its log is looked for."""
 
-from __future__ import annotations
-
 import re
 
 from stabilize.files import text_encoding

@@ -1,7 +1,5 @@
 """Parse Protocol Buffers with the library `protobuf`, by schemas that name only the fields in use."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from functools import cached_property
 from typing import Any

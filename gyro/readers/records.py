@@ -1,7 +1,5 @@
 """Reader of JSON: one record for each sample or sensor event, as phone apps and Gyroflow write them."""
 
-from __future__ import annotations
-
 import re
 from dataclasses import replace
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Reader of other formats by the optional package telemetry-parser, if the user has installed it."""
 
-from __future__ import annotations
-
 import importlib.util
 from dataclasses import replace
 from pathlib import Path

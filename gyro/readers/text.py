@@ -1,7 +1,5 @@
 """Text of a log as programs, spreadsheets and people save it: any usual encoding, line ends and minus signs."""
 
-from __future__ import annotations
-
 import io
 from pathlib import Path
 from typing import BinaryIO, TextIO

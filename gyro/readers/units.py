@@ -1,7 +1,5 @@
 """Units of columns without a stated unit, detected from the values."""
 
-from __future__ import annotations
-
 import math
 from dataclasses import dataclass
 

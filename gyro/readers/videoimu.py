@@ -4,8 +4,6 @@ Field numbers are those of the app's recording.proto. Times are nanoseconds sinc
 upright in the phone's natural orientation, so the lines of the sensor are usually the columns of the video.
 """
 
-from __future__ import annotations
-
 import math
 import re
 from array import array

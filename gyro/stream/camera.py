@@ -1,7 +1,5 @@
 """What is known of a camera before its live video starts. `estimate.known` says which source of a value wins."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass, replace
 from pathlib import Path
 

@@ -5,8 +5,6 @@ orthonormal basis of those movements, scaled so that their length is the RMS mot
 side of 640. A rolling shutter exposes each point at another time, so the prediction sums over a few bands of lines.
 """
 
-from __future__ import annotations
-
 import numpy as np
 
 from stabilize.gyro.arrays import Float

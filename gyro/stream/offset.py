@@ -4,8 +4,6 @@ This is the causal form of `estimate.capture`. The offset may creep, as with a d
 time, or jump by whole frame intervals, when the camera drops a frame that its timestamps do not show.
 """
 
-from __future__ import annotations
-
 from typing import NamedTuple
 
 import numpy as np

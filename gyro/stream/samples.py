@@ -1,7 +1,5 @@
 """Buffer the samples of a sensor that is still running: take them from any thread, order them, and integrate them."""
 
-from __future__ import annotations
-
 import threading
 from itertools import pairwise
 

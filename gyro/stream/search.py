@@ -3,8 +3,6 @@
 Parallax and the gyroscope's bias change slowly, so they hardly affect an acceleration.
 """
 
-from __future__ import annotations
-
 from collections import deque
 from collections.abc import Callable
 from typing import NamedTuple

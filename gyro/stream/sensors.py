@@ -1,7 +1,5 @@
 """The rotation of a camera and the shift of its lens, at any time on the log's clock."""
 
-from __future__ import annotations
-
 import numpy as np
 from numpy.typing import NDArray
 

@@ -5,8 +5,6 @@ that ratio to the log odds. When they reach their lower bound, the offset is giv
 Steps repeat, so a stated start that is wrong by a stride is trusted too. It is therefore compared with a search.
 """
 
-from __future__ import annotations
-
 from typing import Literal, NamedTuple
 
 import numpy as np

@@ -3,8 +3,6 @@
 The first rows decide the columns and the units, by the rules for a whole file. Later lines that do not fit are skipped.
 """
 
-from __future__ import annotations
-
 import codecs
 import io
 import os

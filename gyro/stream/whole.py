@@ -1,7 +1,5 @@
 """Pass on a log that was read whole, in parts that fit the buffers of a stream."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import numpy as np

@@ -1,7 +1,5 @@
 """Notes on what the means of a summary table do not show."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterable, Sequence
 from statistics import fmean

@@ -1,7 +1,5 @@
 """A table as CSV, Markdown or LaTeX. Every format escapes its cells."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Iterable, Iterator
 

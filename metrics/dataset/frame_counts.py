@@ -1,7 +1,5 @@
 """The progress of `score` in frames. A local worker reports its count in a temporary file."""
 
-from __future__ import annotations
-
 import math
 import shutil
 import tempfile

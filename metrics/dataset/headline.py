@@ -1,7 +1,5 @@
 """The headline of each method of a scored dataset, with the means whose ratios it gives."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from itertools import chain
 from statistics import fmean

@@ -1,7 +1,5 @@
 """Dataset layouts: which output belongs to which input, by folders, file names, or a manifest."""
 
-from __future__ import annotations
-
 import os
 from collections import Counter, defaultdict
 from collections.abc import Iterator, Sequence

@@ -1,7 +1,5 @@
 """Find the prefix and suffix that a method has added to the names of its results, as in `walk_stabilized.mp4`."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Collection, Iterator
 from itertools import combinations

@@ -4,8 +4,6 @@ Scoring into the same folder again replaces these files. A file that `score` did
 replaced only on request. A hidden file for each mode holds the checksums of what was written.
 """
 
-from __future__ import annotations
-
 import hashlib
 import json
 import os

@@ -3,8 +3,6 @@
 A task is one input with all its outputs and modes, so that each video is decoded and its features are computed once.
 """
 
-from __future__ import annotations
-
 import math
 import os
 from collections.abc import Callable, Iterable, Iterator, Sequence

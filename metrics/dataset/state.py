@@ -1,7 +1,5 @@
 """Finished clips: one JSON file per clip, written atomically, identified by content and settings."""
 
-from __future__ import annotations
-
 import hashlib
 import json
 from pathlib import Path

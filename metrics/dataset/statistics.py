@@ -1,7 +1,5 @@
 """Means with bootstrap intervals over clips, and paired win rates between methods."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import dataclass
 

@@ -1,7 +1,5 @@
 """Tables of a scored dataset: a summary for papers; per clip, category and method; and win rates between methods."""
 
-from __future__ import annotations
-
 import itertools
 import math
 from collections import Counter

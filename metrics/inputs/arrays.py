@@ -1,7 +1,5 @@
 """Let the metrics read frames in memory, through temporary uncompressed videos."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Iterator
 from contextlib import ExitStack, contextmanager

@@ -1,7 +1,5 @@
 """A video that is decoded once, however often its frames are read."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Generator, Iterator, Sequence
 from contextlib import closing
 from dataclasses import dataclass, replace

@@ -6,8 +6,6 @@ or less compressed has no advantage, because it is on both sides of that compari
 another take, the exchange makes no difference. The test refuses no video: what fails goes to the search in `matching`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import dataclass
 

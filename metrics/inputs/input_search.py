@@ -1,7 +1,5 @@
 """Find the input of a stabilised video by its recorded fingerprint or the default naming, and check its content."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Callable, Sequence
 from contextlib import closing

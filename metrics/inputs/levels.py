@@ -1,7 +1,5 @@
 """Video that uses a small part of a high bit depth, as that of microscopes and thermal cameras does."""
 
-from __future__ import annotations
-
 from contextlib import closing
 from dataclasses import dataclass
 from itertools import islice

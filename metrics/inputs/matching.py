@@ -5,8 +5,6 @@ one. A frame is more similar to its own source frame than to any other, even in 
 noise, blur and moving objects.
 """
 
-from __future__ import annotations
-
 import math
 from collections import defaultdict
 from collections.abc import Iterator, Sequence

@@ -1,7 +1,5 @@
 """Notes on how the two videos were read and paired."""
 
-from __future__ import annotations
-
 from stabilize.files.images import sequences_among
 from stabilize.metrics.inputs.footage import Footage
 from stabilize.metrics.inputs.storage import storage_note

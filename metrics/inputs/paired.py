@@ -1,7 +1,5 @@
 """What a mode is given: the frames of an output, each with the input frame of the same moment."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import dataclass
 from typing import TYPE_CHECKING

@@ -1,7 +1,5 @@
 """The frames of an output with those of its input, over the time span that both videos cover."""
 
-from __future__ import annotations
-
 import math
 from collections.abc import Iterator
 from dataclasses import replace

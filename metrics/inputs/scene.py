@@ -1,7 +1,5 @@
 """Find the part of the frame that shows the scene, without black bars and static overlays, from sample frames."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass
 from typing import Any

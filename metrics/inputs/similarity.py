@@ -1,7 +1,5 @@
 """How well two frames match, whatever the crop, size and brightness of either: by SIFT matches."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 import numpy as np

@@ -4,8 +4,6 @@ This module restores the aspect ratio and the levels. `dataset.result_names` und
 the frame rate, and `robust.regions` padding. The papers' modes measure the stored pixels, as their scripts do.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 import numpy as np

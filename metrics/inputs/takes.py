@@ -4,8 +4,6 @@ Once the camera motion is removed, an output still changes as its input does: it
 moving objects and noise. In another take these changes are unrelated, however alike the frames look.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import astuple, dataclass
 from itertools import pairwise

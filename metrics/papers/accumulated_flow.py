@@ -5,8 +5,6 @@ pairs. All motion counts, including pans and moving objects. It differs from FuS
 takes square roots of signed sums, and prints only the ratio to the input. The values do not compare with its tables.
 """
 
-from __future__ import annotations
-
 from functools import partial
 
 import numpy as np

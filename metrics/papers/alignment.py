@@ -1,7 +1,5 @@
 """One pass over two videos: the homographies B_t (input to output) and T_t (output to next output), and failures."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import dataclass, field, replace
 from functools import partial

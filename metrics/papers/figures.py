@@ -1,7 +1,5 @@
 """Figures of the published programs, computed from B, the homography from an input frame to its output frame."""
 
-from __future__ import annotations
-
 import numpy as np
 from numpy.typing import NDArray
 

@@ -1,7 +1,5 @@
 """What the published scripts overlook: the area that an output retains, its zoom, and its black borders."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 import numpy as np

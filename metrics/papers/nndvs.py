@@ -1,7 +1,5 @@
 """The mode `nndvs`: the metric of "Minimum Latency Deep Online Video Stabilization" (Zhang et al., ICCV 2023)."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import dataclass, field, replace
 from functools import partial

@@ -1,7 +1,5 @@
 """The published programs as modes: their figures under common names, and their quirks."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable
 from dataclasses import dataclass, replace
 

@@ -1,7 +1,5 @@
 """The matching of all published programs: SIFT, brute-force kNN, ratio test 0.7, homography by RANSAC at 5 px."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from typing import Any
 

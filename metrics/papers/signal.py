@@ -1,7 +1,5 @@
 """The stability score of the published programs: the share of a path's power in the five lowest bins of the FFT."""
 
-from __future__ import annotations
-
 import itertools
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass

@@ -1,7 +1,5 @@
 """The test for swapped videos in the published modes, whose own scores show neither shake nor a wider view."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 import numpy as np

@@ -1,7 +1,5 @@
 """Small copies of the judged videos to embed (H.264 in MP4, bounded in length and size), and thumbnails."""
 
-from __future__ import annotations
-
 import base64
 import io
 from dataclasses import dataclass

@@ -1,7 +1,5 @@
 """The worst moments of a video, where a viewer should look first."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass, replace
 
 import numpy as np

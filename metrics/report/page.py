@@ -1,7 +1,5 @@
 """The HTML page: escaped text, JSON data that cannot end its script element, and no network requests."""
 
-from __future__ import annotations
-
 import base64
 import hashlib
 import json

@@ -1,7 +1,5 @@
 """The report's charts: camera path, vibration spectrum and crop."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import replace
 

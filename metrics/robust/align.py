@@ -1,7 +1,5 @@
 """Homography B from an input frame to its output frame: predicted from both motions, then measured."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass, replace
 from functools import partial
 

@@ -1,7 +1,5 @@
 """The scores of the camera's motion: stability, shake, vibration, swim and jerk."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import dataclass
 

@@ -1,7 +1,5 @@
 """Track one corner in each cell of a grid, so that a part of the frame counts by its area and not by its contrast."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from functools import lru_cache
 

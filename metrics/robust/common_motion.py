@@ -12,8 +12,6 @@ Slow motion could belong to either of the first two terms. It is that of a robus
 their weighted median. Positions and displacements are complex numbers, x + iy.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from itertools import combinations
 from typing import Any

@@ -1,7 +1,5 @@
 """How far a camera path is from its own Gaussian smooth: shake, roll and breathing, and how fast the picture zooms."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 import numpy as np

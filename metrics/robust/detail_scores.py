@@ -1,7 +1,5 @@
 """The scores of motion that only the full table shows, and the values per frame."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import replace
 

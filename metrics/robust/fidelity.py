@@ -1,7 +1,5 @@
 """Image fidelity: PSNR of consecutive frames, and sharpness relative to the warped input."""
 
-from __future__ import annotations
-
 import numpy as np
 from numpy.typing import NDArray
 

@@ -4,8 +4,6 @@ It is estimated from a few frames. Each is aligned roughly by SIFT. Then its cor
 and the finish is fitted to the tracks, in turns: under a strong correction, each round reaches further from the centre.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Sequence
 from dataclasses import dataclass, replace

@@ -4,8 +4,6 @@ Near ground and houses move apart from the far background as well, but stream pa
 before a camera that stands still.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 import numpy as np

@@ -1,7 +1,5 @@
 """Crop and distortion of B, the homography from an input frame to its output frame."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 import numpy as np

@@ -4,8 +4,6 @@ Both are groups of cells of the picture whose motion follows a model of its own.
 explains it better over a second or two, as the two often move alike for a moment.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 import numpy as np

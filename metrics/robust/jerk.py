@@ -1,7 +1,5 @@
 """Jerks: changes of the image motion from one frame to the next, and those that the stabiliser has added."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 import numpy as np

@@ -1,7 +1,5 @@
 """The mode `robust`: from one pass over the frames to scores."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from itertools import repeat
 

@@ -1,7 +1,5 @@
 """Tell the user where most of the frame does not share the measured motion, which may then be that of an object."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 
 import numpy as np

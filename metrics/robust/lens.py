@@ -5,8 +5,6 @@ therefore comes from the input through a radial map about the output's centre, t
 about the input's centre. The planes on either side of the homography are called *straight*. Lengths are in pixels.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import dataclass, replace
 

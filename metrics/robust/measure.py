@@ -4,8 +4,6 @@ Tracking and comparing run in parallel across frames. Only the alignment between
 frame's is predicted from the last one's.
 """
 
-from __future__ import annotations
-
 from collections import deque
 from collections.abc import Callable, Iterable, Iterator
 from dataclasses import dataclass, field, replace

@@ -1,7 +1,5 @@
 """Motion between two gray frames: Lucas-Kanade tracks and a robust homography."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 import numpy as np

@@ -1,7 +1,5 @@
 """Compare an output frame with the input frame that has been aligned with it."""
 
-from __future__ import annotations
-
 from collections import Counter
 from dataclasses import dataclass, field
 

@@ -1,7 +1,5 @@
 """The scores that compare output frames with their input frames: crop, borders, distortion and sharpness."""
 
-from __future__ import annotations
-
 import numpy as np
 
 from stabilize.metrics.model import Better, Score

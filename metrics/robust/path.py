@@ -1,7 +1,5 @@
 """Spectral vibration of a camera path: uniform resampling, fixed windows, detrending, Hann taper, bands in Hz."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from functools import lru_cache
 

@@ -1,7 +1,5 @@
 """The pulse: how much the sharpness changes from frame to frame, as it does when shake blurs each frame differently."""
 
-from __future__ import annotations
-
 import numpy as np
 from numpy.lib.stride_tricks import sliding_window_view
 from numpy.typing import NDArray

@@ -1,7 +1,5 @@
 """The part of each video that is measured: inside the black bars, and outside static overlays."""
 
-from __future__ import annotations
-
 from dataclasses import astuple, dataclass
 
 import numpy as np

@@ -3,8 +3,6 @@
 Of the shifts that match equally well, the smallest is taken. If another is nearly as small, the motion is unknown.
 """
 
-from __future__ import annotations
-
 import numpy as np
 
 from stabilize.metrics.opencv import cv2

@@ -4,8 +4,6 @@ All three compare frames a third of a second apart. Between consecutive frames, 
 scene, and its motion adds up to a drift. So key frames are also tracked directly, which corrects the sum of the steps.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from dataclasses import dataclass
 

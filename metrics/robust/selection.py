@@ -1,7 +1,5 @@
 """`--track-region` and `--ignore`: the part of the frame in which the user wants motion to be measured."""
 
-from __future__ import annotations
-
 import math
 from collections.abc import Sequence
 from dataclasses import dataclass

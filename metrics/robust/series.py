@@ -1,7 +1,5 @@
 """Smoothing and resampling of time series."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Literal
 

@@ -2,8 +2,6 @@
 before anybody sees anything on the way, and no steadiness of the rest makes up for it.
 """
 
-from __future__ import annotations
-
 import numpy as np
 
 from stabilize.metrics.robust.path import CUT, bridge_failures, in_frames

@@ -10,8 +10,6 @@
 Positions and displacements are complex numbers, x + iy.
 """
 
-from __future__ import annotations
-
 import numpy as np
 from numpy.typing import NDArray
 

@@ -1,7 +1,5 @@
 """The tone curve of a colour grade: the output's gray level for each level of the input."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 
 import numpy as np

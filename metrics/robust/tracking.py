@@ -1,7 +1,5 @@
 """What is measured between the consecutive frames of one video, and the camera's motion that is fitted to it."""
 
-from __future__ import annotations
-
 import hashlib
 from dataclasses import dataclass, field, replace
 

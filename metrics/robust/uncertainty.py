@@ -1,7 +1,5 @@
 """The uncertainty of the camera's scores, from fits to halves of the cells. A score that it swamps has no value."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import numpy as np

@@ -1,7 +1,5 @@
 """Local wobble: motion relative to the frame's homography, on a grid, in the band of vibration."""
 
-from __future__ import annotations
-
 import numpy as np
 from numpy.typing import NDArray
 

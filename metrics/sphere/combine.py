@@ -1,7 +1,5 @@
 """Give video with spherical metadata both the flat and the rotational metrics, as far as each can be measured."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import replace
 

@@ -4,8 +4,6 @@ The views are stereographic. That projection keeps local shapes, so a feature lo
 Directions have x to the right, y down and z towards the centre of the equirectangular frame.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from functools import lru_cache
 

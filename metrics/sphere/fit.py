@@ -1,7 +1,5 @@
 """Fit a rotation to matched directions, of which a minority shows the operator, the mount or moving objects."""
 
-from __future__ import annotations
-
 import numpy as np
 
 from stabilize.metrics.model import Series

@@ -1,7 +1,5 @@
 """Equirectangular footage, and how its frames are recognised in another video whatever their orientation."""
 
-from __future__ import annotations
-
 import numpy as np
 
 from stabilize.metrics.inputs.footage import Footage, Scene

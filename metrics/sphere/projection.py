@@ -1,7 +1,5 @@
 """Decide whether videos are measured as spheres, and refuse what cannot be."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from pathlib import Path
 

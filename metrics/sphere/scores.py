@@ -1,7 +1,5 @@
 """The mode `robust` for spheres: from frames to rotational shake and jerk."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 
 import numpy as np

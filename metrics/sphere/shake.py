@@ -4,8 +4,6 @@ The orientation is smoothed as a Gaussian mean of quaternions. Unlike Euler angl
 and by symmetry the mean follows a steady turn about any axis exactly.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from itertools import accumulate
 from operator import mul

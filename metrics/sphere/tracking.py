@@ -4,8 +4,6 @@ Where the scene has parallax, one pair cannot tell it from a hand or a mount. Ea
 without one side of the sphere in turn, and the side whose absence keeps improving the fit most is left out.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 import numpy as np

@@ -1,7 +1,5 @@
 """The loop of gradient descent that both closed-loop trainings share."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator, Sequence
 
 import numpy as np

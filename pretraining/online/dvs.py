@@ -3,8 +3,6 @@
 That network rotates a virtual camera, so its crop is simulated through a lens, by `stabilize.training.dvs_narrow`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 
 import numpy as np

@@ -3,8 +3,6 @@
 A path has the columns x, y, roll and log scale. Lengths are in units of half the frame's long side.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import NamedTuple
 

@@ -5,8 +5,6 @@ violent. A floor ends that gain where the motion is invisible. Vibration and acc
 a pan the crop keeps room for the tremor instead of riding its limit. Lengths are output pixels at a long side of 640.
 """
 
-from __future__ import annotations
-
 from typing import NamedTuple
 
 import torch

@@ -1,7 +1,5 @@
 """Train the networks that steer a camera. Each function replaces the bundled weights, and returns their file."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable
 from pathlib import Path
 

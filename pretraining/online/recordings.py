@@ -4,8 +4,6 @@ The recordings on which the benchmarks judge the policy and the DVS network are 
 `quality.intent`, `quality.published`, `networks.solvers` and `networks.dvs`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from pathlib import Path
 

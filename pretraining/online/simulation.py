@@ -1,7 +1,5 @@
 """A differentiable simulation of the crop in its frame, in which the policy is trained."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import NamedTuple
 

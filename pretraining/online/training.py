@@ -1,7 +1,5 @@
 """Train the policy by gradient descent through the simulation."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 
 import numpy as np

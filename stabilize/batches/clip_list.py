@@ -1,7 +1,5 @@
 """The settings in a list of clips, as spreadsheets save them."""
 
-from __future__ import annotations
-
 import difflib
 import glob
 import re

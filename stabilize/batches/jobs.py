@@ -1,7 +1,5 @@
 """Which clips a batch has, and where their results go."""
 
-from __future__ import annotations
-
 import hashlib
 import json
 import os

@@ -5,8 +5,6 @@ clip identifies its footage, time range and output (`provenance.py`). If the bat
 record, the worker's receipt supplies it (`receipts.py`). Paths are relative to the ledger (`record_paths.py`).
 """
 
-from __future__ import annotations
-
 import json
 import os
 import time

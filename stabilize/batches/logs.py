@@ -1,7 +1,5 @@
 """The logs of many clips, found in a folder."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import replace
 from pathlib import Path

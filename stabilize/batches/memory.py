@@ -4,8 +4,6 @@ Measured with H.264 at medium: 145 MB at 360 rows, 687 MB at 1080, 857 MB with `
 It does not grow with the length.
 """
 
-from __future__ import annotations
-
 import math
 
 from stabilize.batches.jobs import Job

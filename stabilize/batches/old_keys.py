@@ -1,7 +1,5 @@
 """The key of a batch job in version 0.4, which is all that its ledgers record of the settings and the time range."""
 
-from __future__ import annotations
-
 import hashlib
 import json
 import os

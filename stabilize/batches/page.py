@@ -1,7 +1,5 @@
 """A page over all clips of a batch: a picture and a sentence of each, first what needs a look."""
 
-from __future__ import annotations
-
 import base64
 import json
 import math

@@ -3,8 +3,6 @@
 Files count by their content, so folders may be moved or copied.
 """
 
-from __future__ import annotations
-
 import math
 import os
 from collections.abc import Mapping, Sequence

@@ -4,8 +4,6 @@ Only the batch writes the ledger, and it may be killed just after a worker, poss
 So the worker saves the checksum of its output in a hidden file, before the output gets its name.
 """
 
-from __future__ import annotations
-
 import hashlib
 import json
 import os

@@ -1,7 +1,5 @@
 """Paths in a ledger are relative to its folder, so that results can be shared without the names of private folders."""
 
-from __future__ import annotations
-
 import os
 import re
 from collections.abc import Callable

@@ -1,7 +1,5 @@
 """Schedule the clips of a batch on its workers, and record their results."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from concurrent.futures import Future
 from contextlib import ExitStack

@@ -4,8 +4,6 @@ They are not written into the user's list: a batch of folders has none, and rewr
 formatting.
 """
 
-from __future__ import annotations
-
 import json
 import os
 from collections.abc import Mapping

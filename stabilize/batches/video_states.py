@@ -4,8 +4,6 @@ A record holds the file's times and a checksum of all its bytes. Equal times spa
 may only mean that the card was copied, so the checksum then decides.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from pathlib import Path
 from typing import NamedTuple

@@ -1,7 +1,5 @@
 """Clips of folders that are still being filled, each as soon as it is copied."""
 
-from __future__ import annotations
-
 import time
 from collections.abc import Callable, Iterator, Sequence
 from pathlib import Path

@@ -6,8 +6,6 @@ Starting a worker takes as long as stabilising a short clip. Workers are reused 
 cannot fork, and on macOS it is unsafe.
 """
 
-from __future__ import annotations
-
 import gc
 import os
 import time

@@ -4,8 +4,6 @@ Both provide a function that starts a job and returns the future of its result. 
 input and writes the output by their paths.
 """
 
-from __future__ import annotations
-
 import logging
 import os
 import threading

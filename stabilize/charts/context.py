@@ -1,7 +1,5 @@
 """Use matplotlib without depending on the user's configuration of it, and without changing that configuration."""
 
-from __future__ import annotations
-
 import logging
 import os
 import sys

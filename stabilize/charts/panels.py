@@ -9,8 +9,6 @@ matplotlib gives SVG and PNG from one description. It is a core dependency, beca
 and `metrics --report` for those who upgrade.
 """
 
-from __future__ import annotations
-
 import hashlib
 import io
 from collections.abc import Sequence

@@ -1,7 +1,5 @@
 """Convert an SVG document of matplotlib into an element that can be placed in any HTML page."""
 
-from __future__ import annotations
-
 import re
 from xml.etree.ElementTree import Element, tostring
 

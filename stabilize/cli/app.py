@@ -1,7 +1,5 @@
 """The command line application. A command is imported and built only when it is called."""
 
-from __future__ import annotations
-
 import os
 from difflib import get_close_matches
 from functools import cache

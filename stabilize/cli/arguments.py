@@ -1,7 +1,5 @@
 """The arguments and options of commands that are not settings: files, and how much is printed."""
 
-from __future__ import annotations
-
 import os
 from pathlib import Path
 from typing import Annotated

@@ -1,7 +1,5 @@
 """The command `batch`: many clips."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager

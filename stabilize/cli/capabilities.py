@@ -1,7 +1,5 @@
 """What this installation can use: kernels and encoders. The library is imported late, so that --help is fast."""
 
-from __future__ import annotations
-
 from dataclasses import asdict
 from typing import Any
 

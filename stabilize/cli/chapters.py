@@ -1,7 +1,5 @@
 """The option `--join` of `run`: which files are the chapters, and the note that suggests it."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Iterator, Sequence
 from contextlib import ExitStack, contextmanager

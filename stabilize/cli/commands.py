@@ -1,7 +1,5 @@
 """The commands `analyse`, `solve`, `render`, `info`: options, a call of the library, the result printed."""
 
-from __future__ import annotations
-
 import typer
 
 from stabilize.cli import saved

@@ -1,7 +1,5 @@
 """The command `export`: a network as an ONNX file."""
 
-from __future__ import annotations
-
 import re
 from dataclasses import asdict, dataclass
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Translate FFmpeg's spellings of options, such as -ss and -c:v, before a command parses its arguments."""
 
-from __future__ import annotations
-
 import os
 import re
 from collections.abc import Container, Mapping, Sequence

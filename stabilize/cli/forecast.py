@@ -1,7 +1,5 @@
 """Say at the start of a run what will make it slow: neural networks that generate frames, or the encoder."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from stabilize.terminal.printing import complain

@@ -1,7 +1,5 @@
 """The text of `stabilize gyro info`: the facts of its JSON, with labels and units."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 
 LIST_ROWS_MAX = 20  # of the notes, the gaps and the damaged rows

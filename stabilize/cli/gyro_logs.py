@@ -1,7 +1,5 @@
 """The commands `gyro info` and `calibrate`, and what `gyroscope` shares with them."""
 
-from __future__ import annotations
-
 import sys
 from collections.abc import Iterable
 from dataclasses import asdict, replace

@@ -1,7 +1,5 @@
 """`stabilize gyro ...`: the commands that need both a log and a video, and `info`, which needs only a log."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Callable, Iterable
 from dataclasses import asdict, dataclass

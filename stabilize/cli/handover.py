@@ -1,7 +1,5 @@
 """The `handover` command, which exports the path or the motion to other programs."""
 
-from __future__ import annotations
-
 from dataclasses import asdict, replace
 from enum import StrEnum
 from pathlib import Path

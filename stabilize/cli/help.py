@@ -4,8 +4,6 @@
 Typer's plain formatter is used, because loading its panels would double the time of `--help`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from typing import Annotated, Any
 

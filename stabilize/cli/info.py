@@ -1,7 +1,5 @@
 """The output of `info`: the content of a file, and what a run would write."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import asdict, dataclass, field, replace
 from fractions import Fraction

@@ -1,7 +1,5 @@
 """Provide an input as a video file: an image sequence becomes a temporary video."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Iterator, Sequence
 from contextlib import contextmanager

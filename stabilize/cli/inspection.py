@@ -1,7 +1,5 @@
 """The command `inspect`: the stages of a run as a video, an image or a page."""
 
-from __future__ import annotations
-
 from pathlib import Path
 from typing import Annotated
 

@@ -1,7 +1,5 @@
 """`render --inverse`, which restores the original camera motion in an edited video."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 from stabilize.cli.inputs import Input

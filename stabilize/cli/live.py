@@ -1,7 +1,5 @@
 """The command `live`: stabilise a camera or a stream in real time."""
 
-from __future__ import annotations
-
 import select
 import threading
 import time

@@ -1,7 +1,5 @@
 """The command `metrics`: measure stabilised videos, and print tables or JSON."""
 
-from __future__ import annotations
-
 import math
 from collections.abc import Iterator
 from contextlib import closing, contextmanager

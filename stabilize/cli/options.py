@@ -1,7 +1,5 @@
 """Command line options of the settings, generated from their descriptions; each command has those of its stages."""
 
-from __future__ import annotations
-
 import inspect
 import typing
 from collections.abc import Callable, Collection, Iterable

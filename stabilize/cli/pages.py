@@ -1,7 +1,5 @@
 """What the help shows: the commands with their everyday options and examples, and the groups of options."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 

@@ -1,7 +1,5 @@
 """The command `plot`: saved paths and motions as a page or an image."""
 
-from __future__ import annotations
-
 import os
 from pathlib import Path
 from typing import Annotated

@@ -1,7 +1,5 @@
 """The command `run`, and the steps that `render` shares with it: open the source, plan, write, print."""
 
-from __future__ import annotations
-
 import os
 import sys
 import zlib

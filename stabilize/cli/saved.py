@@ -1,7 +1,5 @@
 """Saved motions and paths as inputs of a command: they must belong to its video."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from pathlib import Path
 from typing import TYPE_CHECKING

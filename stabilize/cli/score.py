@@ -1,7 +1,5 @@
 """The command `score`. It exits with 3 if it has finished but some clips could not be scored."""
 
-from __future__ import annotations
-
 from collections import Counter
 from dataclasses import replace
 from pathlib import Path

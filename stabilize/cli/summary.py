@@ -1,7 +1,5 @@
 """The summary printed at the end of a command: a table, or JSON."""
 
-from __future__ import annotations
-
 import os
 import sys
 from collections.abc import Iterable

@@ -1,7 +1,5 @@
 """The `train` commands: turn the options into a `TrainingJob`, run it, and print the result."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Collection
 from contextlib import ExitStack
 from dataclasses import asdict, replace

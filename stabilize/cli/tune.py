@@ -1,7 +1,5 @@
 """The `tune` command: adjust settings in the browser with a live preview."""
 
-from __future__ import annotations
-
 import os
 import sys
 from collections.abc import Callable, Sequence

@@ -1,7 +1,5 @@
 """Typer commands and groups that have the option `-v`, which may stand before or after a command's name."""
 
-from __future__ import annotations
-
 from functools import cache
 from typing import Any
 

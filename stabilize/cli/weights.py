@@ -1,7 +1,5 @@
 """`stabilize weights ...`: which weights of networks there are, how to get them, and whether they are intact."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from contextlib import contextmanager, suppress
 from dataclasses import asdict

@@ -4,8 +4,6 @@ A mesh is a coarse grid of displacements (x, y) that spans the frame. Displaceme
 long side of the frame.
 """
 
-from __future__ import annotations
-
 import numpy as np
 from numpy.typing import NDArray
 

@@ -1,7 +1,5 @@
 """The motion of the input camera: the result of fusion, and the input of every path solver."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass, field
 
 import numpy as np

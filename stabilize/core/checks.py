@@ -1,7 +1,5 @@
 """Validation helpers for dataclass fields."""
 
-from __future__ import annotations
-
 from itertools import pairwise
 
 import numpy as np

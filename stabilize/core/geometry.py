@@ -3,8 +3,6 @@
 *Stored* pixels are those that the decoder returns, before the display rotation and the pixel aspect ratio are applied.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass, replace
 from typing import Literal
 

@@ -1,7 +1,5 @@
 """What a report says about the synchronisation of a gyro log."""
 
-from __future__ import annotations
-
 import math
 from dataclasses import dataclass
 from typing import Literal

@@ -1,7 +1,5 @@
 """Point matches between adjacent frames, which a `Motion` keeps for gyro synchronisation and depth estimation."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 import numpy as np

@@ -3,8 +3,6 @@
 Coordinates are in the unit frame: the origin is the centre of the frame, and one unit is half its long side.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from dataclasses import dataclass, field
 from enum import IntEnum

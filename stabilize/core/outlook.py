@@ -1,7 +1,5 @@
 """What is known of the camera when a frame is due: the result of online fusion, and the input of the online solver."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import dataclass
 

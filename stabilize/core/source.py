@@ -1,7 +1,5 @@
 """Identify the video from which a motion or a path was computed."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 import numpy as np

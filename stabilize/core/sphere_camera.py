@@ -1,7 +1,5 @@
 """The motion of a 360-degree camera: what fusion gives the solver in place of a `CameraPath`."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 from stabilize.core.arrays import Float

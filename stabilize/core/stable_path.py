@@ -1,7 +1,5 @@
 """The result of a path solver: where each output frame takes its pixels from."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from typing import Protocol, Self
 

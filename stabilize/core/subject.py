@@ -1,7 +1,5 @@
 """The motion and outline of a foreground subject, which are measured separately from the background."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 import numpy as np

@@ -1,7 +1,5 @@
 """The presentation timestamps of a video's frames."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import dataclass, field
 from fractions import Fraction

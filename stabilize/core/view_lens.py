@@ -1,7 +1,5 @@
 """The lens through which a crop turns the view. `geometry.turn` has its mathematics."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 import numpy as np

@@ -1,7 +1,5 @@
 """The backward map from output pixels to source pixels, which is all that a renderer needs to warp a frame."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 import numpy as np

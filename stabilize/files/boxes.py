@@ -1,7 +1,5 @@
 """Locate and read the boxes of an untrusted MP4 or QuickTime file (ISO/IEC 14496-12)."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Iterator
 from dataclasses import dataclass

@@ -1,7 +1,5 @@
 """Compare all inputs and outputs of a command: no output may be an input or another output, under any name."""
 
-from __future__ import annotations
-
 import os
 import stat
 import tempfile

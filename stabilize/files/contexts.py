@@ -1,7 +1,5 @@
 """A base class for writers that are context managers, and have methods to call within the context."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from contextlib import contextmanager
 from types import TracebackType

@@ -3,8 +3,6 @@
 `batch` and `score` share this module, so that they agree on which videos are inputs and which are a method's results.
 """
 
-from __future__ import annotations
-
 import re
 from collections import Counter, defaultdict
 from collections.abc import Callable, Collection, Mapping, Sequence

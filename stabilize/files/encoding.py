@@ -1,7 +1,5 @@
 """Which encoding a text has, as people save it: UTF-8, UTF-16 ("Unicode text"), or Windows-1252 ("ANSI")."""
 
-from __future__ import annotations
-
 import math
 
 # The library's names -> the codecs that also remove a byte-order mark. In the order of preference.

@@ -1,7 +1,5 @@
 """Errors of this package. The packages that use it convert them to their own by `raise_as`."""
 
-from __future__ import annotations
-
 import errno
 from collections.abc import Iterator
 from contextlib import contextmanager

@@ -1,7 +1,5 @@
 """Identify footage by its content. `batch` and `score` both know a sequence by these hashes of its images."""
 
-from __future__ import annotations
-
 import os
 from pathlib import Path
 

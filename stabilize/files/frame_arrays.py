@@ -4,8 +4,6 @@ The stabiliser and the metrics then read that file like any other. PyTorch is ne
 has loaded it already.
 """
 
-from __future__ import annotations
-
 import sys
 from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass

@@ -1,7 +1,5 @@
 """Decode one untrusted image, within the size limits of a video frame."""
 
-from __future__ import annotations
-
 import io
 import warnings
 from contextlib import suppress

@@ -1,7 +1,5 @@
 """Group images into sequences, and order and number them, by their names alone."""
 
-from __future__ import annotations
-
 import re
 from collections import defaultdict
 from collections.abc import Iterable, Sequence

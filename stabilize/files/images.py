@@ -3,8 +3,6 @@
 All commands get their `ImageSequence` here, so they agree on its files, their order and their numbers.
 """
 
-from __future__ import annotations
-
 import os
 from collections.abc import Collection, Iterable, Iterator, Sequence
 from contextlib import contextmanager, suppress

@@ -4,8 +4,6 @@ Each has a lock file beside it, which is locked before it is created and removed
 lock can be taken. On a file system without locks nothing is ever taken for stale.
 """
 
-from __future__ import annotations
-
 import errno
 import os
 import shutil

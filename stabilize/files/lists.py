@@ -3,8 +3,6 @@
 `csv` reads the rows. Its `Sniffer` is not used, because a title above the header misleads it.
 """
 
-from __future__ import annotations
-
 import csv
 import io
 import os

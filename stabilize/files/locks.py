@@ -5,8 +5,6 @@ file cannot be written through a second descriptor. `filelock` does the locking.
 on POSIX, so `Lock` removes that.
 """
 
-from __future__ import annotations
-
 import errno
 import os
 import sys

@@ -1,7 +1,5 @@
 """Read small files: regular files only, never more than a given number of bytes."""
 
-from __future__ import annotations
-
 import io
 import os
 import re

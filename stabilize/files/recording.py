@@ -1,7 +1,5 @@
 """A file that cannot be made again, such as a live recording: whatever happens, what was written is kept."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Iterable, Iterator
 from contextlib import ExitStack, suppress

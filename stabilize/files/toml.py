@@ -1,7 +1,5 @@
 """Parse untrusted TOML with `tomllib`, after limits of size."""
 
-from __future__ import annotations
-
 import tomllib
 from typing import Any
 

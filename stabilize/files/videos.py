@@ -1,7 +1,5 @@
 """Open a video safely: a local file in an allowed container, which cannot open other files or the network."""
 
-from __future__ import annotations
-
 import hashlib
 import os
 import re

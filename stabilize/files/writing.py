@@ -3,8 +3,6 @@
 What killed processes have left is removed by the next write into the same folder.
 """
 
-from __future__ import annotations
-
 import hashlib
 import os
 import re

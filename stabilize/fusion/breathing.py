@@ -6,8 +6,6 @@ as in a zoom, in a walk or after a measurement error. Their distance, the *swing
 smoothed only where it swings, so it takes the shortest way between the frames where it does not.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 import numpy as np

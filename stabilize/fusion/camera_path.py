@@ -4,8 +4,6 @@
 wobble of each frame, and expresses the steps between rectified frames, that is, frames without their wobble.
 """
 
-from __future__ import annotations
-
 import logging
 from functools import partial
 

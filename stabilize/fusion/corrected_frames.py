@@ -4,8 +4,6 @@ Motion is measured in the distorted input frames. With lens correction, the crop
 frames, so the path solver needs the motion as it appears there.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import numpy as np

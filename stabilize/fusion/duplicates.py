@@ -6,8 +6,6 @@ the camera follows would jump by the same distance. There the duplicate is froze
 work without it, and it gets the warp of its original.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 from typing import Any
 

@@ -6,8 +6,6 @@ bends the frame by its rolling shutter. A value is used as far as it is signific
 such as that of a long lens, a slider or a screen, gets none. A known lens is the prior of the same fit.
 """
 
-from __future__ import annotations
-
 import logging
 from dataclasses import dataclass
 from functools import lru_cache

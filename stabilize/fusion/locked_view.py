@@ -1,7 +1,5 @@
 """For `--tripod`: turn all frames of a shot to one orientation, so that a view can be locked by similarities alone."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import numpy as np

@@ -7,8 +7,6 @@ The error of a confirmed log is a constant. Its difference from the visual motio
 includes parallax.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import dataclass
 

@@ -1,7 +1,5 @@
 """The tunable thresholds of the fusion stage. Each group is described beside the code that uses it."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass, field
 
 from stabilize.core.capture_time import CaptureTimeParameters

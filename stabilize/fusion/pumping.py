@@ -7,8 +7,6 @@ a deliberate zoom, so a high-pass filter finds them. Slower changes that come ba
 One filter cannot serve both: during a walk the scale keeps growing and never comes back.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass, field
 
 import numpy as np

@@ -5,8 +5,6 @@ is limited. Following each node exactly, from its rectified frame through both i
 frame, shows what that estimate has left. This needs no new measurement, so it makes the mesh no more flexible.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass, field
 
 import numpy as np

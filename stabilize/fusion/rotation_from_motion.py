@@ -4,8 +4,6 @@ Without a gyro log, the whole rotation comes from the image, through a lens that
 With a log, the image fills in the frames in which the log is missing or contradicted.
 """
 
-from __future__ import annotations
-
 import logging
 from dataclasses import dataclass, replace
 from typing import Literal

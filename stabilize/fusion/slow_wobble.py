@@ -5,8 +5,6 @@ fast wobble is corrected. Where it stays, the homography part, which keeps lines
 longer than the rest. For a locked view, that time is the whole shot.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from functools import lru_cache
 

@@ -4,8 +4,6 @@ The image, the log and the mean of the neighbouring pairs each give a rotation w
 their inverse-variance mean. The log therefore counts where the image is dark or blurred, and its bias hardly does.
 """
 
-from __future__ import annotations
-
 import numpy as np
 from scipy.spatial.transform import Rotation
 

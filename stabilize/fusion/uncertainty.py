@@ -7,8 +7,6 @@ A pair's *blur ratio* is the sharpness of the sharpest frame nearby, divided by 
 A mesh node's *support* is 1 among matches and near 0 far from them. Its error is the pair's error divided by that.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 import numpy as np

@@ -3,8 +3,6 @@
 A solver adds only a similarity, so the whole warp is affine or a homography if the wobble is.
 """
 
-from __future__ import annotations
-
 import numpy as np
 
 from stabilize.core import Float, Float16

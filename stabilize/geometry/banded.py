@@ -5,8 +5,6 @@ band in Fortran order is not copied. A compiled kernel stands in for LAPACK wher
 SciPy takes as long as the analysis of 50 frames.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 import numpy as np

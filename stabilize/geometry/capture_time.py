@@ -4,8 +4,6 @@ Recorders write uneven timestamps for evenly captured frames, and containers rou
 timestamps would stutter. An unusual interval is therefore believed only if the image moved in proportion to it.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 import numpy as np

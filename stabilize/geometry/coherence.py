@@ -7,8 +7,6 @@ along one of its edges. A translucent overlay lies in between. An offset in brig
 use the estimated camera motion, so a wrong estimate cannot confirm itself.
 """
 
-from __future__ import annotations
-
 from functools import cached_property
 
 import cv2

@@ -8,8 +8,6 @@ The exact constraint is that the window's outline stays inside the frame after t
 substitute: the four corners keep a distance from each side, which `margins` measures.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import numpy as np

@@ -1,7 +1,5 @@
 """The rule by which fusion and the online solver freeze a duplicate frame instead of shifting it along the path."""
 
-from __future__ import annotations
-
 import numpy as np
 from numpy.typing import NDArray
 

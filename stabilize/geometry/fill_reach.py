@@ -4,8 +4,6 @@ They are a few *near* frames on both sides, and the *anchors* within reach. Anch
 video, so consecutive output frames use the same ones, which reduces flicker.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 from stabilize.geometry.frame_rate import REFERENCE_INTERVAL_S, rate_factor

@@ -1,7 +1,5 @@
 """Dense optical flow between two images, and its forward-backward check."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import cv2

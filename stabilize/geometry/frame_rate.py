@@ -3,8 +3,6 @@
 Such limits were chosen at 30 fps. Slower video keeps them, because a decision needs a minimum number of frames.
 """
 
-from __future__ import annotations
-
 from collections import deque
 
 REFERENCE_INTERVAL_S = 1 / 30

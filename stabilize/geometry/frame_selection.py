@@ -1,7 +1,5 @@
 """Remove duplicate frames from a camera path, and put them back. A duplicate repeats the frame before it."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import numpy as np

@@ -3,8 +3,6 @@
 Positions are in the unit frame, and `half_extent` is half the frame's width and height in it.
 """
 
-from __future__ import annotations
-
 from functools import lru_cache
 
 import numpy as np

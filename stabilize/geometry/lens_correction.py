@@ -7,8 +7,6 @@ A path of crop poses is solved in corrected images, and its warp field applies t
 the correction as the lens of its virtual camera.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass, field
 
 import numpy as np

@@ -3,8 +3,6 @@
 Lengths are in units: one unit is half the long side of the frame. A pair is two neighbouring frames.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass, field
 
 PX = 1 / 320  # One pixel of a frame whose long side has 640 pixels, in units.

@@ -4,8 +4,6 @@ Camera axes are x right, y down, z forward, and `R_a_b` maps vectors from axes b
 each scan line at another time, so every line has its own rotation, which is stored relative to the middle line's.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING, Any, Protocol

@@ -4,8 +4,6 @@ A similarity (a, b, x, y), p -> [[a, -b], [b, a]] p + (x, y), is a pair of compl
 acting on a point p as z p + w.
 """
 
-from __future__ import annotations
-
 import numpy as np
 from numpy.typing import NDArray
 

@@ -4,8 +4,6 @@ Everything moves twice as far in such a pair. One long step may be shake, so onl
 shot is believed. It also locates the skips where the camera rests or is measured badly.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 import numpy as np

@@ -4,8 +4,6 @@ They use OpenCV and NumPy, so that a run without a gyro log loads none of SciPy'
 would add about 0.3 s to such a run, and would replace only a few lines.
 """
 
-from __future__ import annotations
-
 from functools import lru_cache
 from typing import Literal
 

@@ -4,8 +4,6 @@ The axes are those of a camera that looks at the centre of the frame: x right, y
 -pi at the left edge to pi at the right one, and latitude from -pi/2 at the top to pi/2 at the bottom.
 """
 
-from __future__ import annotations
-
 import numpy as np
 
 from stabilize.core import Float

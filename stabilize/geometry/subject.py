@@ -8,8 +8,6 @@ That degree is measured in two frequency bands. In a selfie, the fast *tremor* o
 alike, whereas the slower *swings* of the arm move them differently.
 """
 
-from __future__ import annotations
-
 import numpy as np
 
 from stabilize.core import Float, Float16, Subject, UInt8

@@ -5,8 +5,6 @@ four numbers, and a turn differs from the similarity with the same numbers only 
 Points are complex numbers x + iy in the unit frame. docs/internals/method.md derives the equations.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import numpy as np

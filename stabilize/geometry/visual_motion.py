@@ -6,8 +6,6 @@ Across a gap, a pan continues while the shake fades out. Repeating the last moti
 fast pan.
 """
 
-from __future__ import annotations
-
 import numpy as np
 from numpy.typing import NDArray
 

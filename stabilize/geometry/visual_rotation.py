@@ -6,8 +6,6 @@ absorbs any part of a translation that looks like a rotation. The remaining *loc
 parallax or an inexact lens, and its fast part becomes the wobble.
 """
 
-from __future__ import annotations
-
 from itertools import accumulate
 
 import numpy as np

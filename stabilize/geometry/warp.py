@@ -3,8 +3,6 @@
 Every kind of path takes the `output_nodes`, maps them to the source in its own way, and passes them to `warp_field`.
 """
 
-from __future__ import annotations
-
 from functools import lru_cache
 
 import numpy as np

@@ -5,8 +5,6 @@ the node's *profile* (MeshFlow, Liu et al. 2016). The wobble is the profile minu
 units of half the frame's long side.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 import numpy as np

@@ -1,7 +1,5 @@
 """The input of every exporter: a video, and the results of the stages that have run on it."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import replace
 from fractions import Fraction

@@ -1,7 +1,5 @@
 """Select an exporter by file extension, check the targets, and write the files."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Sequence
 from dataclasses import dataclass
 from functools import partial

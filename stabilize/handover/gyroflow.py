@@ -3,8 +3,6 @@
 `image_rates.py` computes the log.
 """
 
-from __future__ import annotations
-
 import json
 import math
 from dataclasses import replace

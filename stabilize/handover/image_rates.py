@@ -5,8 +5,6 @@ the image, so a program that removes the body's rotation would add shake. The ra
 without such stabilisation that records nearly the same frames. They use the video's clock and the camera's axes.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import numpy as np

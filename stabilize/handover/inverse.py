@@ -1,7 +1,5 @@
 """Restore the original camera motion in a stabilised video that has been edited (`render --inverse`)."""
 
-from __future__ import annotations
-
 from collections.abc import Generator, Iterable, Iterator
 from contextlib import ExitStack, closing
 from fractions import Fraction

@@ -5,8 +5,6 @@ position (x, y) in the source image, as fractions of the width and height from t
 nodes, the map is bilinear.
 """
 
-from __future__ import annotations
-
 import numpy as np
 
 from stabilize.core import Float, Float32, StablePath, WarpField

@@ -13,8 +13,6 @@ for every frame. They are therefore divided among consecutive filters. These are
 has no cuts and its audio is decoded without interruption.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable, Mapping
 from dataclasses import replace

@@ -3,8 +3,6 @@
 The format defines no transform, so it is stored twice as metadata: in DaVinci Resolve's form and in ours.
 """
 
-from __future__ import annotations
-
 from importlib.util import find_spec
 from pathlib import Path
 from typing import Any

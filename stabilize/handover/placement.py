@@ -5,8 +5,6 @@ not, so it is then moved back inside: an editor would show an empty edge there.
 Coordinates are in display orientation: x points right, y points down, and angles are clockwise.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from typing import Literal
 

@@ -4,8 +4,6 @@ Red is x as a fraction of the width, and green is y as a fraction of the height,
 position is inside the source frame and 0 elsewhere, because PNG clamps positions to the frame.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from fractions import Fraction
 from pathlib import Path

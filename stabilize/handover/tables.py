@@ -1,7 +1,5 @@
 """The camera's path and the correction of each frame, as CSV and JSON. See docs/reference/data-formats.md."""
 
-from __future__ import annotations
-
 import json
 from pathlib import Path
 from typing import Any

@@ -1,7 +1,5 @@
 """Export keyframes as Nuke nodes, and as scripts for After Effects and Blender."""
 
-from __future__ import annotations
-
 import json
 from importlib.resources import files
 from string import Template

@@ -8,8 +8,6 @@ A file has one of two kinds of content:
   output pixel p is sampled at (1 - zoom / 100) e^(i alpha) p - (x + iy).
 """
 
-from __future__ import annotations
-
 import io
 import os
 import re

@@ -1,7 +1,5 @@
 """The camera's trajectory in the format of the TUM RGB-D benchmark: `timestamp tx ty tz qx qy qz qw` per frame."""
 
-from __future__ import annotations
-
 import numpy as np
 from numpy.typing import NDArray
 

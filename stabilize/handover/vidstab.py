@@ -4,8 +4,6 @@ The final transforms are the default export, because local motions have only who
 path.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import replace
 from pathlib import Path

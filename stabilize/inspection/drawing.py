@@ -1,7 +1,5 @@
 """Draw text, lines, dots and tints on RGB images, in place."""
 
-from __future__ import annotations
-
 from functools import lru_cache
 
 import cv2

@@ -4,8 +4,6 @@ The colours and the file format are those of the Middlebury benchmark (Baker et 
 Methodology for Optical Flow").
 """
 
-from __future__ import annotations
-
 import struct
 from collections.abc import Callable
 from dataclasses import dataclass

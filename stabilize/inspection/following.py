@@ -4,8 +4,6 @@ The crop window moves with `scene + weight * (subject - scene)`, plus a smooth m
 of a local regression between accelerations. It needs only the warp fields, so it applies to any solver or saved path.
 """
 
-from __future__ import annotations
-
 import numpy as np
 
 from stabilize.core import Float, Motion, StablePath

@@ -1,7 +1,5 @@
 """A time bar that shows when the output is held still, and where the current frame lies."""
 
-from __future__ import annotations
-
 import numpy as np
 
 from stabilize.core import UInt8

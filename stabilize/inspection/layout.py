@@ -1,7 +1,5 @@
 """Arrange panels on one image: each has a title above it, and a caption and a legend below."""
 
-from __future__ import annotations
-
 import math
 from collections.abc import Sequence
 from dataclasses import dataclass

@@ -1,7 +1,5 @@
 """The panels of the analysis: tracks, flow and mesh. Each shows the motion from the current frame into the next."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import cv2

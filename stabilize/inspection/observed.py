@@ -1,7 +1,5 @@
 """Run the analysis and the solver of a planned run, and keep what the panels show of them."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass, replace
 
 import numpy as np

@@ -1,7 +1,5 @@
 """The panels of the path and the renderer: the crop window, the output, its filled pixels, and slit scans."""
 
-from __future__ import annotations
-
 import cv2
 import numpy as np
 

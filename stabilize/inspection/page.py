@@ -1,7 +1,5 @@
 """The self-contained page of `inspect`: the video of the panels above the run's timeline, beside its summary."""
 
-from __future__ import annotations
-
 import json
 import re
 from base64 import b64encode

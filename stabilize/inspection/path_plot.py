@@ -1,7 +1,5 @@
 """The page and the image of `plot`, which compare solved paths and analysed motions in a table and on one timeline."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from html import escape

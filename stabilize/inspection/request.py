@@ -1,7 +1,5 @@
 """What to show of a run and where to write it, with the checks that come before any work."""
 
-from __future__ import annotations
-
 import math
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass

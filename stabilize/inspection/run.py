@@ -1,7 +1,5 @@
 """Inspect a run: compute its stages as `stabilize run` does, and write their panels instead of its output."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from contextlib import ExitStack, closing
 from dataclasses import dataclass

@@ -1,7 +1,5 @@
 """Render a run and draw its panels, one sheet for each frame."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Generator, Sequence
 from contextlib import closing
 from dataclasses import replace

@@ -1,7 +1,5 @@
 """Slit scans: the centre column and the centre row of consecutive frames, side by side."""
 
-from __future__ import annotations
-
 import math
 from collections import deque
 

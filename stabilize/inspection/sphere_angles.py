@@ -1,7 +1,5 @@
 """The orientations of a 360-degree camera as curves (n, 3) in degrees: yaw right, pitch up and roll clockwise."""
 
-from __future__ import annotations
-
 import numpy as np
 from scipy.spatial.transform import Rotation
 

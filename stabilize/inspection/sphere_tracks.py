@@ -1,7 +1,5 @@
 """Move the tracks and the flow of a 360-degree video from the tracker's `Atlas` onto the equirectangular frame."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from functools import lru_cache
 

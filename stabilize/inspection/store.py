@@ -1,7 +1,5 @@
 """Keep arrays of varying size for each frame in a temporary file, so that memory does not grow with the video."""
 
-from __future__ import annotations
-
 import json
 import os
 import tempfile

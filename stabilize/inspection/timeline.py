@@ -3,8 +3,6 @@
 A value of a frame pair belongs to the earlier frame, as in the video's panels. Cuts and duplicates mark the later.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import dataclass, replace
 from typing import Any, Literal

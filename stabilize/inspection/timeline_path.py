@@ -4,8 +4,6 @@ Arrays of shape (n, 3) hold x and y in displayed pixels of the input, and the ro
 which moves opposite to the scene: x grows in a pan to the right, y in a tilt down, and the roll in a clockwise turn.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 import numpy as np

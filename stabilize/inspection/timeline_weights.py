@@ -1,7 +1,5 @@
 """The relative weights that the image and a gyro log had in the motion of each frame pair."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import numpy as np

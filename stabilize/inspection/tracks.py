@@ -7,8 +7,6 @@ with TrackRecorder(geometry) as recorder:
 ```
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from enum import IntEnum
 from typing import Self

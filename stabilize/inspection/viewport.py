@@ -1,7 +1,5 @@
 """Show frames and points of the unit frame in a panel: upright, in square pixels, and with any black bars."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass, replace
 from functools import cache
 from typing import Any

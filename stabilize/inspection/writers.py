@@ -1,7 +1,5 @@
 """Write the sheets of a run as a video, an image or a page."""
 
-from __future__ import annotations
-
 from contextlib import closing
 from dataclasses import replace
 from fractions import Fraction

@@ -6,8 +6,6 @@ They need a C compiler at installation and a processor with AVX2 or NEON. Whoeve
 The kernels wrap the few SIMD operations that they need themselves, because Highway and xsimd need C++.
 """
 
-from __future__ import annotations
-
 import os
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Which kernels are in use; if none, why not and how to get them."""
 
-from __future__ import annotations
-
 import platform
 import sys
 from dataclasses import dataclass

@@ -1,7 +1,5 @@
 """The rotation that players apply to a picture, for motions of the first version, which do not say it."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 from stabilize.core import Motion

@@ -1,7 +1,5 @@
 """Estimate the motion of a video from its frames; feature tracking runs in a thread ahead of model fitting."""
 
-from __future__ import annotations
-
 import logging
 from collections.abc import Callable, Generator, Iterable, Iterator, Sequence
 from contextlib import closing

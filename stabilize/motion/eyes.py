@@ -1,7 +1,5 @@
 """Combine the motion of the left and right views (eyes) of a stereoscopic video into one camera motion."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import numpy as np

@@ -3,8 +3,6 @@
 Both are written from final results instead of inside the camera fit, whose motion later stages still change.
 """
 
-from __future__ import annotations
-
 import logging
 
 import numpy as np

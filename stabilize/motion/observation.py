@@ -1,7 +1,5 @@
 """What passes through the stream: one frame at a time, with the motion from the frame before it."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable
 from dataclasses import dataclass
 from typing import TYPE_CHECKING

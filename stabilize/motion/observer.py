@@ -1,7 +1,5 @@
 """What the estimator shows of its work on request. Observing an analysis does not change its result."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import dataclass
 

@@ -4,8 +4,6 @@
 `python -m benchmarks.quality.robustness --set inlier_px=1 mesh.stiffness=3`. See docs/internals/method.md.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass, field
 
 from stabilize.motion.fitting.parameters import (

@@ -5,8 +5,6 @@ hard clips it follows another region of the frame for good. So the state is rese
 motion is the same in one pass, with many workers and after an interruption.
 """
 
-from __future__ import annotations
-
 import math
 from collections import deque
 from collections.abc import Callable, Iterable, Iterator

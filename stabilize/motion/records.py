@@ -1,7 +1,5 @@
 """The motion of a whole video in arrays that grow as it comes: an hour of single objects would fill a gigabyte."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Sequence
 from fractions import Fraction
 from typing import Any

@@ -7,8 +7,6 @@ noise differ just as much, so the frames on at least one side of a cut must also
 A dissolve or wipe is not treated as a cut, because that would need a quick zoom between the crops of the two shots.
 """
 
-from __future__ import annotations
-
 import logging
 from collections import deque
 from collections.abc import Sequence

@@ -1,7 +1,5 @@
 """The interface of the steps through which `MotionStream` passes each frame."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from typing import Protocol
 

@@ -1,7 +1,5 @@
 """Estimate motion as the frames arrive: push a frame, and get back those whose motion is final."""
 
-from __future__ import annotations
-
 from collections import deque
 from collections.abc import Callable, Iterator
 from dataclasses import replace

@@ -1,7 +1,5 @@
 """Estimate a network's time and memory by running it on small images."""
 
-from __future__ import annotations
-
 import math
 import os
 import weakref

@@ -1,7 +1,5 @@
 """Checks for optional packages, PyTorch device selection, and the identity of a distributed process."""
 
-from __future__ import annotations
-
 import os
 import re
 import sys

@@ -4,8 +4,6 @@ The graph is traced, because `torch.export` with dynamic sizes is many times slo
 graph of variable size is checked at a second one.
 """
 
-from __future__ import annotations
-
 import time
 from collections.abc import Sequence
 from dataclasses import dataclass, fields, replace

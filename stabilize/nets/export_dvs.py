@@ -3,8 +3,6 @@
 docs/reference/training.md lists the inputs and outputs of the narrow and the published layout.
 """
 
-from __future__ import annotations
-
 import time
 
 import numpy as np

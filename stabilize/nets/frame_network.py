@@ -1,7 +1,5 @@
 """One interface to all networks that produce images: frames of any size in, one image out, tiled if necessary."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import dataclass
 from functools import cached_property, partial

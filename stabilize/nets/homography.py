@@ -8,8 +8,6 @@ The *unit frame* has its origin at the centre of the image, and the longer side 
 that frame holds for every level of a pyramid.
 """
 
-from __future__ import annotations
-
 import torch
 from torch import Tensor
 from torch.nn import functional

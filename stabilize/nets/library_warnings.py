@@ -1,7 +1,5 @@
 """Keep the warnings of PyTorch and its companion libraries from users, who cannot act on them."""
 
-from __future__ import annotations
-
 import logging
 import warnings
 from collections.abc import Iterator

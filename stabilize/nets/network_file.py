@@ -1,7 +1,5 @@
 """Load a network directly from a user's checkpoint file, which is not installed in the weights folder."""
 
-from __future__ import annotations
-
 from collections.abc import Collection
 from pathlib import Path
 from typing import Any

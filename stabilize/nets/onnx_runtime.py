@@ -5,8 +5,6 @@ output is `picture`, or `flow` (2, 2, h, w) in px: the forward and the backward 
 A static graph accepts only one frame size.
 """
 
-from __future__ import annotations
-
 from pathlib import Path
 from typing import Any
 

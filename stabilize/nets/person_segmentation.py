@@ -3,8 +3,6 @@
 It is used whenever its weights are installed. It can mistake other foreground objects, such as animals, for people.
 """
 
-from __future__ import annotations
-
 from functools import lru_cache
 from pathlib import Path
 from threading import Lock

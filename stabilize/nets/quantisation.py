@@ -3,8 +3,6 @@
 Ranges are measured per batch and `export` calibrates its own, so the saved weights need no extra state.
 """
 
-from __future__ import annotations
-
 from functools import partial
 
 import torch

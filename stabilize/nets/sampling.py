@@ -5,8 +5,6 @@ box filter, gradients and pyramid differ from those used in training, and its Ga
 keypoints. The PyTorch renderer must also work without it.
 """
 
-from __future__ import annotations
-
 from itertools import product
 from typing import Literal
 

@@ -3,8 +3,6 @@
 On a CPU, the tiles are sized for a fixed amount of memory, so that the output does not depend on the machine.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from itertools import pairwise, product
 

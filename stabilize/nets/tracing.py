@@ -1,7 +1,5 @@
 """Trace a PyTorch module into an ONNX graph. Tracing takes seconds where `torch.export` takes minutes."""
 
-from __future__ import annotations
-
 import io
 from collections.abc import Mapping, Sequence
 from typing import Any

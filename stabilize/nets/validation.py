@@ -1,7 +1,5 @@
 """Check that a checkpoint fits its network, by building the network as a run would."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Escape untrusted strings for terminals, Markdown tables and spreadsheets."""
 
-from __future__ import annotations
-
 import unicodedata
 
 # First characters of spreadsheet formulas (OWASP: CSV injection), full-width ones included.

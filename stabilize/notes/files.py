@@ -1,7 +1,5 @@
 """Warnings and notes about the files of a run: checkpoints, image sequences, chapters, and the clips of a batch."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from pathlib import Path
 

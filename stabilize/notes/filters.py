@@ -1,7 +1,5 @@
 """Warnings and notes about LUTs, FFmpeg filters and the colour description of their output."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from stabilize.notes.messages import Message, Option

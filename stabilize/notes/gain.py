@@ -1,7 +1,5 @@
 """The headline that `run`, `batch`, `metrics` and `score` share: how much lower vibration and shake are."""
 
-from __future__ import annotations
-
 import math
 from typing import NamedTuple
 

@@ -1,7 +1,5 @@
 """Warnings and notes about gyroscope logs, the horizon lock, and a rotation that is estimated without a log."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from stabilize.notes.messages import Message, Option

@@ -1,7 +1,5 @@
 """Warnings and notes about files for editors, the camera trajectory, and `render --inverse`."""
 
-from __future__ import annotations
-
 from stabilize.notes.messages import Message, Option
 from stabilize.notes.note import Note, TimeRanges, describe_ranges
 

@@ -1,7 +1,5 @@
 """Warnings and notes about the input: its defects, its black bars, and how it is decoded."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from stabilize.notes.messages import Message, Option

@@ -1,7 +1,5 @@
 """Warnings and notes of `inspect`."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 from stabilize.notes.messages import Message, Option

@@ -1,7 +1,5 @@
 """Warnings and notes about live video and the functions that yield arrays."""
 
-from __future__ import annotations
-
 from stabilize.notes.messages import Message, Option
 from stabilize.notes.note import Note
 

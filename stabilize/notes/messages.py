@@ -10,8 +10,6 @@ Both classes are strings that read as on the command line, and both can be pickl
 f-strings return plain text without the options, so build a longer message by nesting: `Message(f"{path}: ", error)`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable
 from typing import Self
 

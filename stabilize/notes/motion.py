@@ -1,7 +1,5 @@
 """Warnings and notes about the motion analysis."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import Literal
 

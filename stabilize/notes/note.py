@@ -1,7 +1,5 @@
 """The one type of a warning or note, which `gyro` and `metrics` use too, and its forms in a summary and in JSON."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 from typing import Any, Literal, Self, TypedDict
 

@@ -3,8 +3,6 @@
 `muxer` is FFmpeg's name of the container, and `track` describes one, such as "track 2 (audio, aac, eng)".
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from fractions import Fraction
 

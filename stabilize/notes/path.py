@@ -1,7 +1,5 @@
 """Warnings and notes about the stabilised path."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 from math import ceil
 

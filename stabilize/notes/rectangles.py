@@ -1,7 +1,5 @@
 """The syntax of a rectangle in `--ignore` and `--track-region`, which the stabiliser and the metrics share."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable
 from dataclasses import dataclass

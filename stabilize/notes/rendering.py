@@ -1,7 +1,5 @@
 """Warnings and notes about rendering: paths that do not fit the video, bars, overlays, networks and kernels."""
 
-from __future__ import annotations
-
 from stabilize.notes.messages import Message, Option
 from stabilize.notes.note import Note, describe_ranges
 

@@ -4,8 +4,6 @@ Stutter is an error of timing, so it is removed by moving the frames along their
 (`rendering.retiming`). Shake is a departure from that path, and stays.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 import numpy as np

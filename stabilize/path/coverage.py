@@ -7,8 +7,6 @@ between two outlines is the mean difference of their squared radii.
 An *offset* (sine of the roll, x, y) is a crop pose of scale 1 without its first component.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass, replace
 
 import numpy as np

@@ -1,7 +1,5 @@
 """Measure where a solved path falls short. `reporting.advice` decides what to tell the user."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import numpy as np

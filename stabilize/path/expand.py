@@ -3,8 +3,6 @@
 The middle of the output is the same as without the margin; fields have more nodes, at the same density.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import numpy as np

@@ -1,7 +1,5 @@
 """The interface of a solved path, and its two main results: the shake and the cropping ratio."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass, replace
 from math import isfinite
 from typing import Protocol

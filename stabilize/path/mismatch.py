@@ -4,8 +4,6 @@ The frames themselves cannot be used, because `solve` need not have the video. C
 almost certain to align would leave more shake than cropping does.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import numpy as np

@@ -1,7 +1,5 @@
 """The two frames of a path that a time lies between."""
 
-from __future__ import annotations
-
 from bisect import bisect_right
 
 from stabilize.core import StablePath

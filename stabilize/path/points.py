@@ -1,7 +1,5 @@
 """Map points between an input frame and its stabilised frame."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 
 import numpy as np

@@ -4,8 +4,6 @@ A solver's own poses cannot show that a subject, a gyro log or the mesh has led 
 the renderer gets, and what was tracked in the frames.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 import numpy as np

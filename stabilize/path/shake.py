@@ -4,8 +4,6 @@
 difference of the path, and a *jerk* is a peak of it. `path.residual` applies both to the tracked motion.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 import numpy as np

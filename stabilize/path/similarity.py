@@ -1,7 +1,5 @@
 """A path of similarities: a crop pose per frame, and the camera's wobble around it."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass, replace
 from typing import get_args
 

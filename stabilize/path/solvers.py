@@ -1,7 +1,5 @@
 """The path solvers by name, and the one way in which they are called."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable
 from contextvars import ContextVar
 from dataclasses import dataclass, field, replace

@@ -1,7 +1,5 @@
 """Find the pans that are so fast that their shake is invisible. Reports leave them out; no solver uses them."""
 
-from __future__ import annotations
-
 import numpy as np
 
 from stabilize.core import Timeline

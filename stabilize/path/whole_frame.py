@@ -1,7 +1,5 @@
 """The warp field of a video with black bars, in the coordinates of its whole frames."""
 
-from __future__ import annotations
-
 import warnings
 from contextvars import ContextVar
 from functools import cache

@@ -1,7 +1,5 @@
 """The analyse stage: decode a video at the size of the analysis and measure its motion."""
 
-from __future__ import annotations
-
 import logging
 from collections.abc import Generator, Iterable, Iterator
 from contextlib import ExitStack, closing

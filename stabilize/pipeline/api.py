@@ -7,8 +7,6 @@ The other functions are single steps, for programs that analyse once and solve o
 `gyro_rotation`, `solve` and `render`. A *note* is a warning or a remark for the user.
 """
 
-from __future__ import annotations
-
 from pathlib import Path
 from typing import Unpack
 

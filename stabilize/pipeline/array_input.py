@@ -4,8 +4,6 @@ Like an image sequence, they become temporary files: an uncompressed video and C
 detection of units and defects, therefore treats them exactly like a recording.
 """
 
-from __future__ import annotations
-
 import os
 from collections.abc import Iterator
 from contextlib import contextmanager

@@ -1,7 +1,5 @@
 """Assess a solved path: the measurements and warnings that a report needs."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 from stabilize.core.sphere_camera import SphereCamera

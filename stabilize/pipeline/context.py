@@ -1,7 +1,5 @@
 """The context of a run: what its stages read besides the results of earlier stages."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator
 from concurrent.futures import Executor
 from contextlib import contextmanager

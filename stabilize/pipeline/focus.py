@@ -1,7 +1,5 @@
 """Read the video again to find what the window should keep in view, where the analysis found no subject."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 from dataclasses import replace
 

@@ -4,8 +4,6 @@ Settings hold only text, so the masks become temporary images for the duration o
 like masks from a file.
 """
 
-from __future__ import annotations
-
 import inspect
 from collections.abc import Callable, Iterator
 from contextlib import ExitStack, contextmanager

@@ -1,7 +1,5 @@
 """Which network weights each stage uses: to download them, and for the summary of a run."""
 
-from __future__ import annotations
-
 from stabilize.motion.sources import FALLBACK_NETWORK, flow_in_use, further_sources, is_network_file
 from stabilize.motion.sources import NETWORKS as FLOW_NETWORKS
 from stabilize.nets.weights import find, require_network, weights_for

@@ -1,7 +1,5 @@
 """Write the OIS-free video: the input with only the shift of optical image stabilisation (OIS) undone."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """Feed the online solver: pass the frames of a whole motion or of live video through online fusion."""
 
-from __future__ import annotations
-
 from collections import deque
 from collections.abc import Callable, Iterable, Iterator
 from dataclasses import replace

@@ -1,7 +1,5 @@
 """Adapt a path to another video of the same frames: a matte, a second channel, or the original of a proxy."""
 
-from __future__ import annotations
-
 import math
 from contextlib import suppress
 from dataclasses import replace

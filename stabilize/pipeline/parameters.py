@@ -1,7 +1,5 @@
 """The tunable thresholds of all stages."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass, field
 
 from stabilize.fusion.parameters import FusionParameters

@@ -1,7 +1,5 @@
 """Plan a run: decide and validate everything that does not need the motion, once, for every entry point."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Iterable
 from dataclasses import dataclass, replace

@@ -1,7 +1,5 @@
 """Which few seconds of a video are worth a look before all of it is steadied: where the camera shakes most."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Sequence
 from contextlib import suppress

@@ -1,7 +1,5 @@
 """The stages of `--quality high` after the analysis: the camera's trajectory, and the residual flow."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from functools import partial
 

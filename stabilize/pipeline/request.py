@@ -1,7 +1,5 @@
 """What a caller asks for besides the settings: the files to write, the gyro log, and how the work is distributed."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from pathlib import Path
 from typing import Literal

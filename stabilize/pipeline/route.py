@@ -4,8 +4,6 @@ Each stage is a function of the results of earlier ones. `writing.write_run` che
 Entry points that start from a `Motion` join the route at `solve_motion`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import dataclass, replace
 

@@ -1,7 +1,5 @@
 """The table of unsupported combinations of settings, outputs and inputs. Every entry point checks it first."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterator
 
 from stabilize.errors import UsageError

@@ -3,8 +3,6 @@
 A view from a rigid cockpit looks like a video in a still page. A gyro log tells them apart: it fits only one layer.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 from stabilize.core import Motion

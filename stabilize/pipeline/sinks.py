@@ -3,8 +3,6 @@
 Sinks are checked before the analysis and opened after solving, when the size of the output is final.
 """
 
-from __future__ import annotations
-
 import logging
 from collections.abc import Callable
 from contextlib import ExitStack

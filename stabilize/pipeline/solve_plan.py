@@ -3,8 +3,6 @@
 `plan` needs only the video. This part needs the motion and the result of the synchronisation, but no video.
 """
 
-from __future__ import annotations
-
 from contextlib import nullcontext, suppress
 from dataclasses import dataclass
 

@@ -1,7 +1,5 @@
 """Decide how a video is read: its interlacing, stereo layout, active area, and the part that is used."""
 
-from __future__ import annotations
-
 import math
 import os
 from contextlib import suppress

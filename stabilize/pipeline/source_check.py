@@ -4,8 +4,6 @@ The file's fingerprint decides first. If it differs, thumbnails distinguish othe
 re-encoded or colour-graded copy, which is rendered with a warning.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import replace
 from itertools import islice

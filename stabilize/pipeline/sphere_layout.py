@@ -1,7 +1,5 @@
 """Compare the projection in which a video is analysed with what its first frames show."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 
 from stabilize.motion.tracking.view import Shown

@@ -1,7 +1,5 @@
 """What cannot be done with 360-degree video, and why."""
 
-from __future__ import annotations
-
 from collections.abc import Collection
 from typing import Any
 

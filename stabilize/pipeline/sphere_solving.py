@@ -1,7 +1,5 @@
 """Assess the path of a 360-degree video, which has no crop, wobble or subject to check and to report."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import numpy as np

@@ -1,7 +1,5 @@
 """Read the lens that the settings state, for a video without a usable gyro log."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 from stabilize.core import Motion

@@ -1,7 +1,5 @@
 """What surrounds `route.run_stages`: the checks before it, resuming after a finished stage, and the report."""
 
-from __future__ import annotations
-
 import logging
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import ExitStack

@@ -1,7 +1,5 @@
 """Composers, which build an output frame from source frames."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import dataclass, replace
 from typing import cast

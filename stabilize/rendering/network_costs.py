@@ -1,7 +1,5 @@
 """Estimate the time and memory that the networks of a run will need, before it begins."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from typing import TYPE_CHECKING
 

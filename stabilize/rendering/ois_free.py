@@ -1,7 +1,5 @@
 """A path that undoes only the image shift of optical image stabilisation (OIS)."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass, replace
 from functools import partial
 

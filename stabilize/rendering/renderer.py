@@ -1,7 +1,5 @@
 """The frame renderer: decode a video, place its frames on a path, and warp them into output frames."""
 
-from __future__ import annotations
-
 import logging
 from collections import deque
 from collections.abc import Callable, Generator, Iterable, Iterator, Sequence

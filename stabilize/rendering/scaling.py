@@ -1,7 +1,5 @@
 """Plan the size of the output, and the scaling of the frames and the path to it."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from typing import cast
 

@@ -1,7 +1,5 @@
 """Write a comparison video with the input and the output side by side."""
 
-from __future__ import annotations
-
 from collections.abc import Generator
 from dataclasses import replace
 

@@ -1,7 +1,5 @@
 """Describe the output of 360-degree video to the writers: its projection, its pose and the rotation of its audio."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from fractions import Fraction
 from typing import cast

@@ -8,8 +8,6 @@ the angle.
 Each view has its own warp field, because a shared one leaves about four times the vertical disparity.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import dataclass, replace
 from functools import cached_property

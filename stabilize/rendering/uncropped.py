@@ -1,7 +1,5 @@
 """`--uncropped`: render a path that was solved for a crop without its zoom, so that its borders show."""
 
-from __future__ import annotations
-
 from stabilize.core import StablePath
 from stabilize.errors import UsageError
 from stabilize.notes.messages import Message, Option

@@ -1,7 +1,5 @@
 """What an analysis says about the input before any path is solved: its shake, and how well it was tracked."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass, replace
 
 import numpy as np

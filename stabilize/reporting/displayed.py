@@ -1,7 +1,5 @@
 """The motion and the crop of a path along the axes of the displayed frame, that is, after the display rotation."""
 
-from __future__ import annotations
-
 import numpy as np
 
 from stabilize.core import Float, FrameGeometry

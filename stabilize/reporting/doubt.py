@@ -5,8 +5,6 @@ not explain. Of some twenty statistics, these predicted the failures of the robu
 nineteen of twenty good results of the corpus unflagged. Lengths are pixels at a long side of at most 640.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 import numpy as np

@@ -4,8 +4,6 @@ The shake is that of the tracked motion (`path.residual`), over the frames in wh
 (`reporting.tracking`). The package `metrics` measures results on pixels instead.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass, replace
 
 import numpy as np

@@ -1,7 +1,5 @@
 """The start of a run's summary: the predicted reductions of vibration and shake, or lower bounds of them."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from stabilize.notes.gain import (

@@ -5,8 +5,6 @@ all four corners must rest, because a shift that holds the centre of a turning c
 limits are those of "rest" in the package `metrics`, which applies them to one similarity.
 """
 
-from __future__ import annotations
-
 import numpy as np
 from numpy.typing import NDArray
 

@@ -1,7 +1,5 @@
 """Warn if a filled border has turned out to need more invention than the settings allow."""
 
-from __future__ import annotations
-
 import numpy as np
 
 from stabilize.core import Float32

@@ -9,8 +9,6 @@ The filter is fixed and linear, because the solver's own estimate of the intende
 perfect.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 import numpy as np

@@ -5,8 +5,6 @@ the standard errors of the steps accumulate, and an allowance for what those omi
 scene shake differently and a viewer may follow any of them, so the shake's bound includes that difference.
 """
 
-from __future__ import annotations
-
 from math import hypot, sqrt
 from typing import NamedTuple
 

@@ -1,7 +1,5 @@
 """The report that a run returns."""
 
-from __future__ import annotations
-
 from dataclasses import asdict, dataclass
 from typing import Any
 

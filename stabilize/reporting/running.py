@@ -1,7 +1,5 @@
 """Combine the evidence of consecutive segments of a video, in constant memory."""
 
-from __future__ import annotations
-
 from collections import Counter
 from dataclasses import replace
 from typing import Any

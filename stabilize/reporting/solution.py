@@ -1,7 +1,5 @@
 """A solved path with its evidence and timings, from which the report of a run is made."""
 
-from __future__ import annotations
-
 import os
 import time
 from collections.abc import Iterator

@@ -1,7 +1,5 @@
 """The summary of a run, in one line and as a table: the reduction in shake, the crop, and an option that would help."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from stabilize.notes.gain import ALREADY_STEADY, Change, keeps_pans

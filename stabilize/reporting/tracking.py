@@ -3,8 +3,6 @@
 Interpolated motion always looks smooth, and in less than a second sway looks like a pan, so neither counts.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import dataclass
 from typing import Protocol

@@ -3,8 +3,6 @@
 It is estimated by Welch's method, with the windows and the band that define the score "vibration" of `metrics`.
 """
 
-from __future__ import annotations
-
 import numpy as np
 from numpy.lib.stride_tricks import sliding_window_view
 

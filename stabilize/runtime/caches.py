@@ -1,7 +1,5 @@
 """The location of files that are kept between runs."""
 
-from __future__ import annotations
-
 import os
 import sys
 from pathlib import Path

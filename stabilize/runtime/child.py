@@ -6,8 +6,6 @@ Its log records travel the same way, as LOG messages.
 The system closes standard input when the parent ends, even if that is killed, and then the child ends too.
 """
 
-from __future__ import annotations
-
 import os
 import pickle
 import signal

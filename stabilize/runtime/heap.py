@@ -3,8 +3,6 @@
 All threads of a command share one heap. With one each, glibc keeps the memory of the analysis throughout the rendering.
 """
 
-from __future__ import annotations
-
 import ctypes
 import sys
 

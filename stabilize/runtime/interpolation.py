@@ -1,7 +1,5 @@
 """`numpy.interp` for several columns, for the stabiliser and the gyro package. The metrics must not share it."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import numpy as np

@@ -3,8 +3,6 @@
 Handlers are installed only in our own processes. A program that uses the library configures `logging` itself.
 """
 
-from __future__ import annotations
-
 import logging
 import sys
 import time

@@ -1,7 +1,5 @@
 """Release freed memory, and recognise each library's report of a failed allocation without importing that library."""
 
-from __future__ import annotations
-
 import errno
 import mmap
 import re

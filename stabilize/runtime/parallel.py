@@ -1,7 +1,5 @@
 """Bounded parallel work: an iterator that runs ahead of its consumer, and a parallel map."""
 
-from __future__ import annotations
-
 import math
 import os
 import queue

@@ -7,8 +7,6 @@ by a decorator, or found as an entry point of an installed package, which also w
     "mylab.path" = "mylab.stabilising:solve"
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 
 from stabilize.errors import UsageError

@@ -6,8 +6,6 @@ the parent's main script, ignores Ctrl-C (which reaches the parent too), and end
 runs modules of the current folder.
 """
 
-from __future__ import annotations
-
 import os
 import pickle
 import subprocess

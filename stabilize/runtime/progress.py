@@ -1,7 +1,5 @@
 """The types of progress callbacks."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 
 FrameProgress = Callable[[int], None]

@@ -4,8 +4,6 @@ Linux states those limits in control groups (cgroups), of version 1 or 2. Those 
 `loky.cpu_count` is not used, because it reads only the root group, and loading it would delay every run.
 """
 
-from __future__ import annotations
-
 import math
 import os
 import sys

@@ -1,7 +1,5 @@
 """A queue of array rows that can be read as one array, for the sliding windows of a stream."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import numpy as np

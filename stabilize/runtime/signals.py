@@ -4,8 +4,6 @@ They are handled from the first line of the program to the last. Signals that th
 This module imports almost nothing: until `catch` is called, Ctrl-C shows a traceback.
 """
 
-from __future__ import annotations
-
 import os
 import signal
 import sys

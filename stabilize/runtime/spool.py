@@ -4,8 +4,6 @@ A spooled array is an ordinary array whose memory the system may reclaim; `relea
 are never in a tmpfs, as /tmp often is, since that takes memory too.
 """
 
-from __future__ import annotations
-
 import mmap
 import os
 import tempfile

@@ -4,8 +4,6 @@ The sibling modules `overrides`, `presets` and `config_file` derive one config f
 the documentation. Users import all of these from `stabilize.config`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import dataclass, field, fields, is_dataclass, replace
 from typing import Any

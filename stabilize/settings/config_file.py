@@ -1,7 +1,5 @@
 """Read and write the settings as a TOML file, which has one table for each section of `Config`."""
 
-from __future__ import annotations
-
 from dataclasses import is_dataclass
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """Networks that still work everywhere, but are no longer offered in any help or list."""
 
-from __future__ import annotations
-
 from stabilize.notes import rendering as rendering_notes
 from stabilize.notes.note import Note
 

@@ -1,7 +1,5 @@
 """A setting together with its description and a value."""
 
-from __future__ import annotations
-
 import typing
 from dataclasses import asdict, dataclass, is_dataclass
 from typing import Any

@@ -1,7 +1,5 @@
 """Settings that vary over time, at the frames of a video."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import fields, replace
 from typing import Any

@@ -1,7 +1,5 @@
 """The settings that live video restricts. `pipeline.rules` refuses other values; `live --help` hides the options."""
 
-from __future__ import annotations
-
 from typing import Any, get_args
 
 from stabilize.settings.values import HwAccel

@@ -1,7 +1,5 @@
 """Read settings that were stored in a TOML file under other names."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from stabilize.settings.values import LEAST_SQUARES

@@ -1,7 +1,5 @@
 """Settings of motion estimation and of gyroscope logs."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from typing import Annotated, Literal
 

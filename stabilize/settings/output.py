@@ -1,7 +1,5 @@
 """Settings of rendering and encoding."""
 
-from __future__ import annotations
-
 import re
 from dataclasses import dataclass, replace
 from typing import Annotated, Any, cast

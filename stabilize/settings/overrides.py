@@ -4,8 +4,6 @@ A setting has a dotted name such as `path.max_crop`. As in TOML, a group of sett
 Every new value is converted to the type of its setting and validated (`schema.checked`).
 """
 
-from __future__ import annotations
-
 import difflib
 import typing
 from collections.abc import Iterable, Mapping

@@ -1,7 +1,5 @@
 """Parse the text of an option into the value of its setting: numbers, times, rates, axes and keyframes."""
 
-from __future__ import annotations
-
 import typing
 from collections.abc import Callable
 from typing import Any

@@ -1,7 +1,5 @@
 """Settings of the camera path: sensor fusion, smoothing and cropping."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field
 from functools import wraps

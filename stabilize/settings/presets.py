@@ -1,7 +1,5 @@
 """The presets: named groups of settings for common kinds of footage, which `--preset` selects."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import dataclass
 from typing import Any

@@ -1,7 +1,5 @@
 """Generate the reference of the settings from their descriptions: the JSON schema, and docs/reference/settings.md."""
 
-from __future__ import annotations
-
 import json
 from dataclasses import is_dataclass
 from itertools import groupby

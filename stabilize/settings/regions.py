@@ -1,7 +1,5 @@
 """The syntax of `--ignore` and `--track-region`: rectangles and masks, separated by semicolons."""
 
-from __future__ import annotations
-
 import os
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """Describe settings, and validate values against their descriptions. `--help` needs it, so it has no heavy imports."""
 
-from __future__ import annotations
-
 import re
 import types
 import typing

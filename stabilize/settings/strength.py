@@ -1,7 +1,5 @@
 """The setting of how strongly each axis is stabilised."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from typing import Annotated
 

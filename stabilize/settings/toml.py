@@ -1,7 +1,5 @@
 """Parse and format single values of settings as TOML."""
 
-from __future__ import annotations
-
 import re
 from contextlib import suppress
 from typing import Any

@@ -1,7 +1,5 @@
 """The value types of settings: ranges, patterns and choices."""
 
-from __future__ import annotations
-
 from typing import Annotated, Final, Literal, TypeAlias
 
 from msgspec import Meta

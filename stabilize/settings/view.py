@@ -1,7 +1,5 @@
 """Parse and check the value of `--view`."""
 
-from __future__ import annotations
-
 import math
 from typing import NamedTuple
 

@@ -3,8 +3,6 @@
 Sizes given in a file are checked before allocation, and no more bytes than expected are decompressed.
 """
 
-from __future__ import annotations
-
 import io
 import json
 import re

@@ -4,8 +4,6 @@ A checkpoint is a data file and a receipt, which is written after it and holds i
 stage, their key (`storage.keys`) and their number. Only files with such names are ever deleted.
 """
 
-from __future__ import annotations
-
 import math
 import os
 import re

@@ -5,8 +5,6 @@ The motion cache, the checkpoints and batches recognise their inputs by `fingerp
 files that a run only might read, for `stabilize.files.check_files`, which keeps every output away from them.
 """
 
-from __future__ import annotations
-
 import hashlib
 import os
 import time

@@ -1,7 +1,5 @@
 """Keys of stored intermediate results: hashes of the input, the settings and the code that a result depends on."""
 
-from __future__ import annotations
-
 import hashlib
 import os
 from collections.abc import Iterator

@@ -1,7 +1,5 @@
 """Save and load motions, and the header fields on the source video that all saved files share."""
 
-from __future__ import annotations
-
 import re
 from contextlib import suppress
 from dataclasses import asdict, dataclass, fields, replace

@@ -3,8 +3,6 @@
 Only the code that wrote such a file reads it, so the format has no migrations.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 from pathlib import Path
 from typing import Any

@@ -1,7 +1,5 @@
 """Save and load paths, with all that rendering and reports need, so that nothing is solved or synchronised again."""
 
-from __future__ import annotations
-
 import hashlib
 import json
 from collections.abc import Callable, Mapping

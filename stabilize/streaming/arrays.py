@@ -1,7 +1,5 @@
 """Stabilisation that yields NumPy arrays instead of writing a file."""
 
-from __future__ import annotations
-
 import os
 import warnings
 from collections.abc import Callable, Iterable, Iterator, Sequence

@@ -1,7 +1,5 @@
 """The frames of a source, whatever it does: one that falls silent is opened again, and its clock goes on."""
 
-from __future__ import annotations
-
 import time
 from collections.abc import Callable, Iterator
 from dataclasses import replace

@@ -1,7 +1,5 @@
 """Apply a LUT and FFmpeg filters to the RGB or greyscale images of `live`."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 from dataclasses import replace
 from itertools import groupby

@@ -3,8 +3,6 @@
 A text table is read as it grows, whether or not it is finished. Any other format is read whole, and passed on in parts.
 """
 
-from __future__ import annotations
-
 import os
 import time
 from collections.abc import Callable

@@ -1,7 +1,5 @@
 """Pass an iterator of frames through the stages of live video, which run side by side. No stage holds a frame back."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 
 from stabilize.errors import InputError

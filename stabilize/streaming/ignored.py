@@ -3,8 +3,6 @@
 A program can thus pass one `Config` to several functions.
 """
 
-from __future__ import annotations
-
 import warnings
 from collections.abc import Mapping
 from dataclasses import replace

@@ -1,7 +1,5 @@
 """Treat the uint8 images of the Python interface as the frames of live video."""
 
-from __future__ import annotations
-
 from fractions import Fraction
 from typing import Any
 

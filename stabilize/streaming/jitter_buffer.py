@@ -8,8 +8,6 @@ further, and the packets up to a later key frame are skipped.
 The packets are compressed, so half a minute of them takes less memory than a second of decoded frames.
 """
 
-from __future__ import annotations
-
 import threading
 from collections import deque
 from collections.abc import Iterator

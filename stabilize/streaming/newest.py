@@ -1,7 +1,5 @@
 """Items that another thread draws from a source: of one that does not wait, what is too old is dropped."""
 
-from __future__ import annotations
-
 import threading
 import time
 from collections import deque

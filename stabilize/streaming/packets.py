@@ -1,7 +1,5 @@
 """The packets of video that can be read only once: what was looked at first comes again, and damage ends nothing."""
 
-from __future__ import annotations
-
 import time
 from collections import deque
 from collections.abc import Callable, Iterator

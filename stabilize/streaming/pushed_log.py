@@ -1,7 +1,5 @@
 """The gyro log of `LiveStabilizer`: samples and frame timestamps that a program pushes."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import replace
 

@@ -1,7 +1,5 @@
 """Live video from its source to its sink, and what there is to say of it."""
 
-from __future__ import annotations
-
 import shutil
 import sys
 import time

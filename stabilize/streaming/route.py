@@ -9,8 +9,6 @@ Each stage may run in its own thread. Where the motion cannot continue from the 
 another size, a new `Take` begins.
 """
 
-from __future__ import annotations
-
 from collections import deque
 from collections.abc import Callable
 from dataclasses import dataclass, field, replace

@@ -1,7 +1,5 @@
 """Stabilise a whole clip that is in memory, as a list, a NumPy array or a PyTorch tensor."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Generator
 from contextlib import closing
 from dataclasses import dataclass, field, replace

@@ -1,7 +1,5 @@
 """Where live video comes from: a pipe, a camera, a file that may still grow, the network."""
 
-from __future__ import annotations
-
 import os
 import time
 from collections.abc import Callable, Iterator

@@ -1,7 +1,5 @@
 """The Python object that a camera's callbacks push frames and gyro samples to."""
 
-from __future__ import annotations
-
 import threading
 import warnings
 from dataclasses import dataclass, replace

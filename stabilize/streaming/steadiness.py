@@ -3,8 +3,6 @@
 The frames are assessed in segments. That takes longer than a frame interval, so it is done in a thread of its own.
 """
 
-from __future__ import annotations
-
 import threading
 from concurrent.futures import Future, ThreadPoolExecutor
 from dataclasses import replace

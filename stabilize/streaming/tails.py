@@ -1,7 +1,5 @@
 """Read what has been written so far to a growing file, a named pipe or a serial port, without waiting."""
 
-from __future__ import annotations
-
 import os
 import queue
 import select

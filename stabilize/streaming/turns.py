@@ -1,7 +1,5 @@
 """How a camera turned between live pictures, by its own gyroscope."""
 
-from __future__ import annotations
-
 from collections import deque
 from itertools import islice
 

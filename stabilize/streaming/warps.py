@@ -1,7 +1,5 @@
 """Decide the warp of each frame of an uninterrupted video, as soon as its look-ahead has arrived."""
 
-from __future__ import annotations
-
 from collections import deque
 from collections.abc import Iterable
 from fractions import Fraction

@@ -1,7 +1,5 @@
 """The command that adds an optional package to the environment in which this program runs."""
 
-from __future__ import annotations
-
 import shutil
 import sys
 import sysconfig

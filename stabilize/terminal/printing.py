@@ -1,7 +1,5 @@
 """Print lines and JSON. Write failures are handled by `streams`."""
 
-from __future__ import annotations
-
 import json
 import math
 import shutil

@@ -1,7 +1,5 @@
 """Progress on stderr: a bar on a terminal, otherwise a plain line every few seconds."""
 
-from __future__ import annotations
-
 import os
 import sys
 import threading

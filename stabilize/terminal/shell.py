@@ -1,7 +1,5 @@
 """What differs between the shells of POSIX systems and Windows: who expands wildcards, and how a word is quoted."""
 
-from __future__ import annotations
-
 import glob
 import os
 import re

@@ -5,8 +5,6 @@ Typer, rich). rich cannot take this over, because with a closed stream the next 
 and be overwritten by messages.
 """
 
-from __future__ import annotations
-
 import codecs
 import errno
 import io

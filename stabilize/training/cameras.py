@@ -3,8 +3,6 @@
 Each angle is a sum of tremor, drift, footsteps and pans, with magnitudes that span phones and action cameras.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 

@@ -1,7 +1,5 @@
 """Training checkpoints: the weights, as `weights import` reads them, and the state that `--resume` needs."""
 
-from __future__ import annotations
-
 import io
 from dataclasses import asdict
 from pathlib import Path

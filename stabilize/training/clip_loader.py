@@ -1,7 +1,5 @@
 """Read videos and folders of videos as shots for training. The frames are kept in temporary files."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from itertools import islice, pairwise

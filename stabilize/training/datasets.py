@@ -1,7 +1,5 @@
 """Public image datasets, recognised by their folder layout. They are large, so images are read on demand."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass

@@ -1,7 +1,5 @@
 """Synthetic degradations for training restoration: motion blur, downscaling, noise and H.264 compression."""
 
-from __future__ import annotations
-
 from fractions import Fraction
 
 import av

@@ -4,8 +4,6 @@ Training is unsupervised, as in DVS (Shi et al., WACV 2022): virtual cameras fol
 Unlike in the paper, the LSTM state carries over between the segments of a recording, because recordings are long.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import dataclass
 

@@ -4,8 +4,6 @@ The network steers virtual cameras through whole generated shots, each with its 
 shutter and OIS. The losses are differentiated through that closed loop. Rotations are treated as small, so they add.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from functools import partial
 from typing import NamedTuple

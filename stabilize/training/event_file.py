@@ -3,8 +3,6 @@
 The file mirrors the checkpoint's log, so each step appears once however often training is interrupted and resumed.
 """
 
-from __future__ import annotations
-
 import hashlib
 import io
 import struct

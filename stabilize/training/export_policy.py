@@ -3,8 +3,6 @@
 docs/reference/training.md lists both, and what the caller has to do around them.
 """
 
-from __future__ import annotations
-
 import time
 
 import numpy as np

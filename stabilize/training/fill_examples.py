@@ -4,8 +4,6 @@ Small training sets have few of the things that make filling hard, so parallax, 
 blurred frames are added at random.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 
 import cv2

@@ -1,7 +1,5 @@
 """Losses for examples of very unequal difficulty. Images are (b, 3, h, w), and masks (b, 1, h, w)."""
 
-from __future__ import annotations
-
 from torch import Tensor
 from torch.nn import functional
 

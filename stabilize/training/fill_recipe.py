@@ -1,7 +1,5 @@
 """What the training of a fill network depends on: whether it is today's OVS, or a network of earlier versions."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import dataclass, replace
 from functools import partial

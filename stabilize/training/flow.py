@@ -3,8 +3,6 @@
 The unsupervised losses are UnFlow's (Meister et al., AAAI 2018): census with a forward-backward check, and smoothness.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping, Sequence
 from functools import partial
 from typing import Any

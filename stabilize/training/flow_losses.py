@@ -1,7 +1,5 @@
 """Losses on the flow inside FILM and STTN, which their output does not show."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager
 from dataclasses import dataclass

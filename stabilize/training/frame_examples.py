@@ -5,8 +5,6 @@ camera's motion, as the renderer supplies them. An affine map `A_frame_patch` (n
 to those of its frame. The target frame comes first in all arrays, until the patches are sorted by time.
 """
 
-from __future__ import annotations
-
 import cv2
 import numpy as np
 from numpy.random import Generator

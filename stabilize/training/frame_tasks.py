@@ -1,7 +1,5 @@
 """The training tasks of the fill, interpolation and restoration networks."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass
 from functools import partial

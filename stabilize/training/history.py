@@ -1,7 +1,5 @@
 """Format the training log as a CSV table (`--history`) or as an HTML page of curves (`--plot`)."""
 
-from __future__ import annotations
-
 import math
 from collections.abc import Sequence
 from html import escape

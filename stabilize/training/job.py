@@ -1,7 +1,5 @@
 """The description of a training run. This module is quick to import, because `stabilize train --help` needs it."""
 
-from __future__ import annotations
-
 import math
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, field

@@ -3,8 +3,6 @@
 Unlike `scenes`, they have many objects, thin structures, holes, plain surfaces, motion blur and compression artefacts.
 """
 
-from __future__ import annotations
-
 from functools import cache, partial
 
 import cv2

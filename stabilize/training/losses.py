@@ -4,8 +4,6 @@ The first six are from DVS (Shi et al., WACV 2022, section 4), `differences` is 
 CVPR 2011), and `barrier` enforces the crop. The function names are the names that `--loss` takes.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass
 

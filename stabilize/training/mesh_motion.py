@@ -4,8 +4,6 @@ The flow is the sum of rotation (shake, footsteps and pans, with perspective), r
 noise. Lengths are in units of half the long side, and the frame rate is 30 Hz.
 """
 
-from __future__ import annotations
-
 from functools import cache
 
 import numpy as np

@@ -1,7 +1,5 @@
 """The task of `nets.flow.multigrid`: the published `content` and `shape` losses, and supervised `truth` and `depth`."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 
 import numpy as np

@@ -1,7 +1,5 @@
 """What the examples of all frame networks share: their type, and patches aligned by the camera motion."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import dataclass
 

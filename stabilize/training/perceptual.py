@@ -1,7 +1,5 @@
 """Multi-scale and perceptual losses between images (b, 3, h, w)."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator, Sequence
 from pathlib import Path

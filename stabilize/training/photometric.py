@@ -1,7 +1,5 @@
 """Photometric losses between images (b, c, h, w), from 0 to 1. An optional `mask` (b, 1, h, w) weights the pixels."""
 
-from __future__ import annotations
-
 from itertools import product
 
 import torch

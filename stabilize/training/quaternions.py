@@ -3,8 +3,6 @@
 The quaternion product of kornia is three times slower.
 """
 
-from __future__ import annotations
-
 import torch
 from torch import Tensor
 

@@ -1,7 +1,5 @@
 """Build the `Task` of each trainable network from a job: read its data and choose its losses."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 from dataclasses import replace
 from functools import partial

@@ -1,7 +1,5 @@
 """Run a training job: check its files, build its task, train, and save the weights and the log."""
 
-from __future__ import annotations
-
 import os
 import warnings
 from collections.abc import Callable, Collection, Iterator

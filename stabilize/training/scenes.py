@@ -3,8 +3,6 @@
 `layered_scenes` builds synthetic pairs with known flow from them.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 import cv2

@@ -1,7 +1,5 @@
 """Training frames, grouped into shots. `clip_loader` reads them."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import dataclass
 

@@ -1,7 +1,5 @@
 """The options that a checkpoint stores, so that `--resume` continues with the same objective and data."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Mapping
 from dataclasses import fields, replace
 from pathlib import Path

@@ -1,7 +1,5 @@
 """The trainer's inputs and outputs. This module does not import PyTorch."""
 
-from __future__ import annotations
-
 import math
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field
@@ -12,9 +10,12 @@ import numpy as np
 from stabilize.settings import Device
 
 if TYPE_CHECKING:
-    from torch import Tensor, nn
+    import torch
 
-Batch = tuple["Tensor", ...]
+# Aliases are evaluated lazily, so the annotations of this module can be read without PyTorch.
+type Tensor = torch.Tensor
+type Module = torch.nn.Module
+type Batch = tuple[Tensor, ...]
 HELD_OUT_SEED = (0, 0, 0, 1)  # differs from the seed of every training step
 
 
@@ -24,7 +25,7 @@ class Task:
 
     name: str
     """Name of the weights in `CHECKPOINTS`."""
-    network: Callable[[], nn.Module]
+    network: Callable[[], Module]
     """Constructs an untrained network; called after PyTorch is seeded."""
     batch: Callable[[np.random.Generator], Batch]
     """Draws a training batch. The generator differs for each seed, step and process."""

@@ -4,8 +4,6 @@ Random numbers depend only on the seed, step and process, so a resumed run conti
 `torchrun` each process draws its own batches, and DistributedDataParallel averages the gradients.
 """
 
-from __future__ import annotations
-
 import math
 import time
 from collections.abc import Callable, Iterator

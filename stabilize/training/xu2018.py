@@ -8,8 +8,6 @@ discriminator (Mao et al., ICCV 2017) tells the result from a smooth continuatio
 The paper instead trains on pairs of real videos, one of them from a gimbal.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import dataclass
 from functools import partial

@@ -4,8 +4,6 @@
 second frame is kept, so the task slides it too, and backpropagates the `shake` and `crop` of the kept warps.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from functools import partial
 from itertools import pairwise

@@ -1,7 +1,5 @@
 """Show messages on the page of `stabilize tune`: an option that has a control is called by that control's label."""
 
-from __future__ import annotations
-
 from contextlib import suppress
 from functools import cache
 

@@ -1,7 +1,5 @@
 """The motion of a clip, measured while the page is used already: what is known of it can be solved."""
 
-from __future__ import annotations
-
 import threading
 from collections.abc import Iterator
 from contextlib import contextmanager, suppress

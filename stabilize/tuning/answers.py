@@ -1,7 +1,5 @@
 """What the page asks for, as JSON: each answer is a call of the library."""
 
-from __future__ import annotations
-
 import threading
 from collections.abc import Callable, Mapping, Sequence
 from pathlib import Path

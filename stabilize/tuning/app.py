@@ -1,7 +1,5 @@
 """The page's server: its own files, pictures, fields, and answers in JSON."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Mapping, Sequence
 from functools import cache

@@ -1,7 +1,5 @@
 """The page of a batch, served: each clip on it opens to be tuned, and its settings go back into the list."""
 
-from __future__ import annotations
-
 import threading
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import replace

@@ -1,7 +1,5 @@
 """A clip that is tuned: its motion as far as it is known, and the paths that were solved for last."""
 
-from __future__ import annotations
-
 from collections import deque
 from dataclasses import dataclass, replace
 from itertools import count

@@ -1,7 +1,5 @@
 """Some frames of a clip as a clip of their own: they are solved in the same time, however long the whole is."""
 
-from __future__ import annotations
-
 from dataclasses import fields, replace
 from typing import Any
 

@@ -3,8 +3,6 @@
 What a control looks like follows from the one description of its setting.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 from dataclasses import is_dataclass
 from functools import cache

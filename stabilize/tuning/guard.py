@@ -1,7 +1,5 @@
 """Who may talk to the page's server: whoever has its whole address, from a page of its own, on this machine."""
 
-from __future__ import annotations
-
 import secrets
 
 from starlette.datastructures import Headers

@@ -1,7 +1,5 @@
 """Which controls can have no effect on a clip, and why."""
 
-from __future__ import annotations
-
 from stabilize.fusion.gyro.horizon import level_roll
 from stabilize.geometry.rotation import CameraRotation
 from stabilize.path.solvers import NETWORKS, ROTATION_SOLVERS

@@ -1,7 +1,5 @@
 """The labels and sections of the settings panel. Help texts, ranges and units come from `stabilize.settings`."""
 
-from __future__ import annotations
-
 from typing import Literal, get_args, get_origin
 
 from stabilize.settings.entry import Entry

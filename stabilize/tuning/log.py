@@ -1,7 +1,5 @@
 """A clip's gyroscope log: compared with the picture once, and then moved by hand as often as is wanted."""
 
-from __future__ import annotations
-
 from functools import lru_cache, partial
 from pathlib import Path
 from typing import Any

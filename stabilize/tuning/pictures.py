@@ -1,7 +1,5 @@
 """Small pictures of a video's frames, exactly those asked for: a browser's video element is not frame exact."""
 
-from __future__ import annotations
-
 from collections import OrderedDict
 from collections.abc import Generator, Iterator
 from contextlib import ExitStack, closing

@@ -1,7 +1,5 @@
 """Render in the background, by the same route as the `stabilize run` command that the page offers."""
 
-from __future__ import annotations
-
 import threading
 from itertools import count
 from pathlib import Path

@@ -4,8 +4,6 @@ A tab needs the analysis of the whole clip. With in and out points, it then need
 because that is what `stabilize run` analyses.
 """
 
-from __future__ import annotations
-
 import threading
 import time
 from collections.abc import Hashable

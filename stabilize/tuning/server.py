@@ -1,7 +1,5 @@
 """Serve the page on this machine alone, until it is told to end."""
 
-from __future__ import annotations
-
 import asyncio
 import secrets
 import socket

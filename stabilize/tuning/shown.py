@@ -1,7 +1,5 @@
 """What the page draws of a solved path: figures of each frame, and fields for its own renderer."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import numpy as np

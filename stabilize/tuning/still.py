@@ -1,7 +1,5 @@
 """One output frame at full resolution, made by the real renderer, for the page's 100 % view."""
 
-from __future__ import annotations
-
 from contextlib import closing
 from dataclasses import replace
 

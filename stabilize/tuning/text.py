@@ -1,7 +1,5 @@
 """File names and commands as text for the page, which the user edits, sends back or copies to a shell."""
 
-from __future__ import annotations
-
 import os
 import re
 import sys

@@ -4,8 +4,6 @@ A `Motion` holds no tracks, so neither does the cache. The analysis is determini
 (`motion.parts`), so repeating one part gives the tracks that were used. Nothing runs until the page asks for them.
 """
 
-from __future__ import annotations
-
 import time
 from collections.abc import Generator
 from concurrent.futures import ThreadPoolExecutor

@@ -4,8 +4,6 @@ The page shows all times from the in point, as `stabilize run` counts them from 
 and of the subject from the first frame of its clip, so that they stay at their frames when the in point moves.
 """
 
-from __future__ import annotations
-
 import math
 from dataclasses import replace
 from fractions import Fraction

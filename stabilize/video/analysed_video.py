@@ -1,7 +1,5 @@
 """Use a video again after its analysis: check that it is the same one, and align its frames with the analysed ones."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from stabilize.core import Motion, StablePath, Timeline, UInt8

@@ -1,7 +1,5 @@
 """Expose the planes of an av.VideoFrame as NumPy arrays, and convert pixel formats."""
 
-from __future__ import annotations
-
 import math
 from dataclasses import replace
 from typing import Any

@@ -1,7 +1,5 @@
 """Describe an input and a planned output in the log. A run probes and plans several times, but logs each once."""
 
-from __future__ import annotations
-
 import logging
 from typing import TYPE_CHECKING
 

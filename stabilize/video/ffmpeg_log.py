@@ -1,7 +1,5 @@
 """Capture FFmpeg's log, which PyAV otherwise discards."""
 
-from __future__ import annotations
-
 import sys
 from collections.abc import Iterator
 from contextlib import contextmanager, nullcontext

@@ -1,7 +1,5 @@
 """What the probe learns from the first decoded frame, an av.VideoFrame: rotation, colours, field order and borders."""
 
-from __future__ import annotations
-
 import math
 import re
 from fractions import Fraction

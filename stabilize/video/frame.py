@@ -1,7 +1,5 @@
 """A decoded frame in its native pixel format, and descriptions of pixel formats."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass, field, replace
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Find the damaged images of a sequence and what the others need to become one video, and convert images to that."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Sequence
 from dataclasses import dataclass

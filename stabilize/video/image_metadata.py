@@ -1,7 +1,5 @@
 """Select the metadata of an input image that still holds for its output image. `image_encoding` writes it."""
 
-from __future__ import annotations
-
 import re
 import struct
 from collections.abc import Iterator

@@ -4,8 +4,6 @@ The images are copied into one temporary file with a frame rate, which all stage
 Each image has its position in the sequence as its timestamp, so a damaged one does not move the others.
 """
 
-from __future__ import annotations
-
 import io
 import os
 from collections.abc import Callable, Generator, Iterable, Iterator, Sequence

@@ -1,7 +1,5 @@
 """The native pixel formats. Frames in them are processed plane by plane, without conversion to RGB."""
 
-from __future__ import annotations
-
 from stabilize.video.frame import PixelLayout, PlaneLayout
 
 _CHROMA_SHIFTS = {"420": (1, 1), "422": (1, 0), "440": (0, 1), "444": (0, 0)}

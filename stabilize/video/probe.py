@@ -1,7 +1,5 @@
 """Probe a file for its tracks, pixel format, timing and metadata. Reads a few packets and decodes one frame."""
 
-from __future__ import annotations
-
 import math
 import os
 import re

@@ -1,7 +1,5 @@
 """Describe a video on the clock of an output with another speed or frame rate."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from fractions import Fraction
 from math import ceil, gcd

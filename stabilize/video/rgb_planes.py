@@ -4,8 +4,6 @@ Every 8-bit RGB colour survives the round trip, which it would not with 8-bit YU
 range, as FFmpeg assumes for video without colour tags.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import Any
 

@@ -1,7 +1,5 @@
 """A range of frames, and seeking to it so that the frames are the same as in a full read."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import dataclass
 from typing import Any

@@ -1,7 +1,5 @@
 """Map input time to output time for slow motion and speed ramps."""
 
-from __future__ import annotations
-
 from bisect import bisect_right
 from dataclasses import dataclass
 from fractions import Fraction

@@ -1,7 +1,5 @@
 """The stereo layout: how the views of both eyes are packed into one frame."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import dataclass, replace
 

@@ -1,7 +1,5 @@
 """Packets of the other tracks, read from the file or passed on by the reader of the frames."""
 
-from __future__ import annotations
-
 import math
 from collections import deque
 from collections.abc import Iterable, Iterator

@@ -1,7 +1,5 @@
 """Apply the display matrix of a video to its pixels, for outputs that cannot store it."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass, replace
 
 import numpy as np

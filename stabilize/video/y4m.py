@@ -4,8 +4,6 @@ FFmpeg's own reader holds each frame back until the next one begins, which adds 
 passed through unchanged, including its colour tags.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass

@@ -1,7 +1,5 @@
 """The affine maps between YCbCr samples and RGB from 0 to 1 (ITU-T H.273)."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import numpy as np

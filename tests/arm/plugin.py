@@ -5,8 +5,6 @@ each array travels with it, so that strides and stray writes are as in a direct 
 function of the module was called by a test that compares it with its fallback, through `with_and_without`.
 """
 
-from __future__ import annotations
-
 import ctypes
 import os
 import pickle

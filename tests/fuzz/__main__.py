@@ -1,7 +1,5 @@
 """`python -m tests.fuzz --seed N --count 300`: every failure is printed with what replays it."""
 
-from __future__ import annotations
-
 import argparse
 import shlex
 import sys

@@ -1,7 +1,5 @@
 """Mutants through the command line: what must hold of every run, whatever the file is."""
 
-from __future__ import annotations
-
 import hashlib
 import os
 import re

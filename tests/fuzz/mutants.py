@@ -1,7 +1,5 @@
 """Damage: a file's bytes, a text's numbers, a motion's arrays. The same random numbers make the same damage."""
 
-from __future__ import annotations
-
 import io
 import json
 import re

@@ -1,7 +1,5 @@
 """Small sound files of every kind that the program reads: what the mutants are made from."""
 
-from __future__ import annotations
-
 import math
 from fractions import Fraction
 from pathlib import Path

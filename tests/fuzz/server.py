@@ -3,8 +3,6 @@
 `python -m tests.fuzz.server` reads requests, a JSON object a line, and answers each with how the process ended.
 """
 
-from __future__ import annotations
-
 import gc
 import json
 import os

@@ -1,7 +1,5 @@
 """A short campaign with a fixed seed; a longer one, or another seed: `python -m tests.fuzz`."""
 
-from __future__ import annotations
-
 from random import Random
 
 import numpy as np

@@ -1,7 +1,5 @@
 """Input files for the commands of `gyro`, and the program in its own process."""
 
-from __future__ import annotations
-
 import json
 import subprocess
 import sys

@@ -1,7 +1,5 @@
 """A small log, hostile files, and the command line in this process."""
 
-from __future__ import annotations
-
 import importlib
 from collections.abc import Callable
 from pathlib import Path

@@ -1,7 +1,5 @@
 """What the commands of `gyro` print, draw and export."""
 
-from __future__ import annotations
-
 import json
 import os
 import shutil

@@ -1,7 +1,5 @@
 """Files that the commands of `gyro` read and write: no input is overwritten, nothing hangs."""
 
-from __future__ import annotations
-
 import os
 import shutil
 from collections.abc import Callable

@@ -1,7 +1,5 @@
 """Implausible values of a lens, clock or gyroscope are refused, or their row is dropped."""
 
-from __future__ import annotations
-
 import time
 import tracemalloc
 from pathlib import Path

@@ -1,7 +1,5 @@
 """YAML, JSON and OpenCV's XML: valid files are read as specified, hostile ones are refused quickly."""
 
-from __future__ import annotations
-
 import time
 import tracemalloc
 

@@ -1,7 +1,5 @@
 """Headless Chromium over its DevTools pipe: enough to load a page, run JavaScript, see what it logs and asks for."""
 
-from __future__ import annotations
-
 import json
 import os
 import select

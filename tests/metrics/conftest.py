@@ -1,7 +1,5 @@
 """Clips that several tests judge, written once a session."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

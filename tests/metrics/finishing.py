@@ -1,7 +1,5 @@
 """Finish stabilised frames as other programs do, and say exactly which part of the input each then shows."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 import cv2

@@ -1,7 +1,5 @@
 """Tiny clips with known motion for the judge: an analytic picture sampled through a known map, no warping of frames."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Sequence
 from fractions import Fraction
 from pathlib import Path

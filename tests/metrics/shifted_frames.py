@@ -1,7 +1,5 @@
 """Frames that are cut from a noise texture at whole-pixel positions."""
 
-from __future__ import annotations
-
 import cv2
 import numpy as np
 

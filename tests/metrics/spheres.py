@@ -1,7 +1,5 @@
 """Equirectangular clips with a known camera, rotated by FFmpeg's v360 filter."""
 
-from __future__ import annotations
-
 from fractions import Fraction
 from functools import cache
 

@@ -1,7 +1,5 @@
 """The commands, as a user calls them."""
 
-from __future__ import annotations
-
 import csv
 import io
 import json

@@ -1,7 +1,5 @@
 """Nothing is lost: what `metrics` and `score` write, what they refuse to write over, and where their output goes."""
 
-from __future__ import annotations
-
 import hashlib
 import os
 import subprocess

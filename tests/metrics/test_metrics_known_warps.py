@@ -1,7 +1,5 @@
 """The table of known warps: `robust` is right on every row; the published programs are blind where it is said."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """Which frames and pixels are compared: mismatched and trimmed videos, bars and overlays; and jerks."""
 
-from __future__ import annotations
-
 from contextlib import closing
 from dataclasses import replace
 from pathlib import Path

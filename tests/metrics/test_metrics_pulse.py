@@ -1,7 +1,5 @@
 """The pulse of the sharpness, on a still image of which some frames are blurred, darkened or replaced."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 
 import cv2

@@ -1,7 +1,5 @@
 """Clips with graded shake, every second one on top of a pan: a judge must rank them by their shake."""
 
-from __future__ import annotations
-
 from itertools import pairwise
 from pathlib import Path
 

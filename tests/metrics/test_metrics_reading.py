@@ -1,7 +1,5 @@
 """Reading: hostile and odd files. Each file's comment says what is wrong with it."""
 
-from __future__ import annotations
-
 import itertools
 import shutil
 import socket

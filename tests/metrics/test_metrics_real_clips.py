@@ -1,7 +1,5 @@
 """Real recordings: the score belongs to the recording, not to its encoding."""
 
-from __future__ import annotations
-
 import shutil
 import subprocess
 from pathlib import Path

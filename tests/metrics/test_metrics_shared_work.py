@@ -1,7 +1,5 @@
 """Each video is decoded once and each frame's features are computed once, whatever the threads and the spool."""
 
-from __future__ import annotations
-
 import io
 import os
 import sys

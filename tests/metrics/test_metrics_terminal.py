@@ -1,7 +1,5 @@
 """What is printed: readable at 80 columns, printable characters only, and progress of long work."""
 
-from __future__ import annotations
-
 import io
 import sys
 import time

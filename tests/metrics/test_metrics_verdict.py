@@ -1,7 +1,5 @@
 """The headline and the tables of given scores."""
 
-from __future__ import annotations
-
 import re
 from dataclasses import replace
 from pathlib import Path

@@ -1,7 +1,5 @@
 """A camera that only rotates, behind a pinhole or a fisheye lens, and the swim that its video truly has."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import dataclass
 from functools import cache

@@ -1,7 +1,5 @@
 """A clip of a second of noise that moves, with PyAV only: it is the same for every version."""
 
-from __future__ import annotations
-
 import av
 import numpy as np
 

@@ -3,8 +3,6 @@
 `docs/reference/compatibility.md` states the rule.
 """
 
-from __future__ import annotations
-
 import importlib
 import inspect
 import pkgutil

@@ -3,8 +3,6 @@
 `test_public_api.py` checks that none of them is lost.
 """
 
-from __future__ import annotations
-
 import contextlib
 import enum
 import importlib
@@ -15,6 +13,7 @@ import shutil
 import tempfile
 import time
 import typing
+from annotationlib import Format
 from collections.abc import Iterator
 from dataclasses import asdict
 from pathlib import Path
@@ -68,7 +67,7 @@ def parameters(function: Any) -> str:
     """The signature without annotations and values: `a b= * c=`."""
     bare = [
         p.replace(annotation=p.empty, default=p.empty if p.default is p.empty else ...)
-        for p in inspect.signature(function).parameters.values()
+        for p in inspect.signature(function, annotation_format=Format.STRING).parameters.values()
     ]
     return str(inspect.Signature(bare))[1:-1].replace("=Ellipsis", "=").replace(",", "")
 

@@ -1,7 +1,5 @@
 """Stored data keeps opening: the motions, paths and settings of each version."""
 
-from __future__ import annotations
-
 import json
 import tomllib
 from dataclasses import replace

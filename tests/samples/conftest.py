@@ -1,7 +1,5 @@
 """A small specification that renders in milliseconds."""
 
-from __future__ import annotations
-
 import pytest
 
 from samples import MOTIONS, ClipSpec, Lens

@@ -1,7 +1,5 @@
 """The depth and distortion metrics: true cameras pass, and a smooth but bent image fails."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from types import SimpleNamespace
 

@@ -1,7 +1,5 @@
 """Files and logs: exact times, the clock and axes of the gyro; what is committed is what the generator makes."""
 
-from __future__ import annotations
-
 import json
 from dataclasses import replace
 from pathlib import Path

@@ -1,7 +1,5 @@
 """The judge of the full-frame mode puts withheld pixels where they belong, and knows how far off a picture is."""
 
-from __future__ import annotations
-
 from fractions import Fraction
 
 import cv2

@@ -1,7 +1,5 @@
 """The benchmarks' judge measures what is known of generated pictures."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import cv2

@@ -1,7 +1,5 @@
 """People in front: the pixels move as the truth of the objects says, and cover as much as the clips' names say."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import numpy as np

@@ -1,7 +1,5 @@
 """The pixels say what the truth says, by formulas and estimators that the generator does not use."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import cv2

@@ -1,7 +1,5 @@
 """The benchmark of `--quality high` scores the warp fields that the output was rendered with."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import numpy as np

@@ -1,7 +1,5 @@
 """A committed clip as a user has it, cut short, and its motion."""
 
-from __future__ import annotations
-
 import shutil
 from pathlib import Path
 

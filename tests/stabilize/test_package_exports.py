@@ -1,7 +1,5 @@
 """What `import stabilize` offers, before any of it is loaded."""
 
-from __future__ import annotations
-
 import subprocess
 import sys
 from pathlib import Path

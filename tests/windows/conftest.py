@@ -1,7 +1,5 @@
 """These tests run on Linux and start Windows Python under Wine, by `.ci/wine`. `make test-windows` runs them."""
 
-from __future__ import annotations
-
 import os
 import shutil
 import subprocess

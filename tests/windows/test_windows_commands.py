@@ -3,8 +3,6 @@
 Under Wine, most of the time goes into starting Python and importing, so each command checks as much as it can.
 """
 
-from __future__ import annotations
-
 import io
 import json
 import re

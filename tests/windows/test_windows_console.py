@@ -1,7 +1,5 @@
 """Text, pipes, quoting and Ctrl-C on Windows."""
 
-from __future__ import annotations
-
 import json
 import os
 import pty

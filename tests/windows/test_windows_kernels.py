@@ -1,7 +1,5 @@
 """The unit tests of the kernels, built with MinGW, and of locks and writing, on Windows Python."""
 
-from __future__ import annotations
-
 import re
 
 import pytest

@@ -1,7 +1,5 @@
 """Run the program on Windows Python, and on Linux for comparison."""
 
-from __future__ import annotations
-
 import json
 import os
 import subprocess

@@ -8,8 +8,6 @@ A version is described by any of these words, and without any it is this clone w
   parameters.NAME=VALUE   a field of stabilize.Parameters, such as parameters.path.objective.crop_price=30
 """
 
-from __future__ import annotations
-
 import argparse
 import os
 import sys

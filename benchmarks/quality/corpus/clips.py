@@ -1,7 +1,5 @@
 """The clips of the corpus, and the cache of their cuts and reference tracks."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import dataclass
 from itertools import pairwise

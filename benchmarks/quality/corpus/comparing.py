@@ -1,7 +1,5 @@
 """Compare two sets of scores clip by clip: mean changes, their confidence intervals, and the limits of the gate."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass
 

@@ -3,8 +3,6 @@
 A warp that follows parallax lowers the swim, and pays with curvature.
 """
 
-from __future__ import annotations
-
 import cv2
 import numpy as np
 

@@ -1,7 +1,5 @@
 """Score one version of the stabiliser on clips of the corpus."""
 
-from __future__ import annotations
-
 import json
 import os
 import subprocess

@@ -3,8 +3,6 @@
 Points are complex numbers x + iy, and lengths are px at a long side of 640.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 import cv2

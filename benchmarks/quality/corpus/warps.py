@@ -3,8 +3,6 @@
 This script runs on any version since 0.5, so it imports nothing of the benchmarks but `withholding.py`.
 """
 
-from __future__ import annotations
-
 import argparse
 import hashlib
 import json

@@ -6,8 +6,6 @@ steadier at that corner, although it shakes the scene. It cannot follow the nois
 Like `warps.py`, this module runs on any version since 0.5, so it imports no other benchmark.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import dataclass, replace
 from itertools import count

@@ -1,7 +1,5 @@
 """Score the stabiliser against the intended camera move. benchmarks/README.md defines the cases and the scores."""
 
-from __future__ import annotations
-
 import argparse
 import sys
 from dataclasses import replace

@@ -4,8 +4,6 @@ A pose is a pair of complex numbers (a, b): the point p = x + iy of a frame show
 Points are in pixels from the centre of a 640x360 frame.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass, replace
 from itertools import product
 from zlib import crc32

@@ -1,7 +1,5 @@
 """Stabilise a shot without pixels: pass its exact motion through fusion and the solver."""
 
-from __future__ import annotations
-
 import time
 from fractions import Fraction
 

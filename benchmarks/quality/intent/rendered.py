@@ -1,7 +1,5 @@
 """Film a shot, stabilise the video, and measure the output's poses on its pixels with OpenCV alone."""
 
-from __future__ import annotations
-
 import time
 from collections.abc import Iterator
 from functools import cache

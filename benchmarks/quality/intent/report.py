@@ -1,7 +1,5 @@
 """The tables and the velocity plot of the benchmark."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Callable
 from dataclasses import dataclass, replace

@@ -1,7 +1,5 @@
 """Compare the output's poses with the intended ones. This shares no code with the stabiliser or its metrics."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 import numpy as np

@@ -1,7 +1,5 @@
 """Camera shake at several levels, from real gyro recordings or, without the test data, generated."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from functools import cache
 

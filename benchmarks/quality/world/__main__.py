@@ -3,8 +3,6 @@
 Run it with --save after changing the classifier's features. It needs PyTorch, and about an hour of processor time.
 """
 
-from __future__ import annotations
-
 import sys
 from collections import defaultdict
 from collections.abc import Sequence

@@ -1,7 +1,5 @@
 """Turn a shot with known background motion into labelled windows for the classifier."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from itertools import pairwise, starmap
 from typing import NamedTuple

@@ -1,7 +1,5 @@
 """Train the classifier of `stabilize.motion.layers.classifier` by minimising the cross-entropy. This needs PyTorch."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 import numpy as np

@@ -4,8 +4,6 @@ A path is an array (n, 4) at 30 fps: the shift x and y in px, then roll and zoom
 cause at `RADIUS_PX` from the centre. Paths are small enough to be added.
 """
 
-from __future__ import annotations
-
 import numpy as np
 from numpy.random import Generator
 from scipy.ndimage import gaussian_filter1d

@@ -1,7 +1,5 @@
 """Shots whose background motion is known: real recordings, and real scenes with things drawn in front of them."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass, replace
 from functools import cache

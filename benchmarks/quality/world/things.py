@@ -1,7 +1,5 @@
 """Random things that a camera sees besides the world. Lengths are px at a long side of 640."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import dataclass
 

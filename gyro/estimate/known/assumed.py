@@ -3,8 +3,6 @@
 A log inside a video is nearly synchronised, and its axes are known. Whatever matches there are refine that.
 """
 
-from __future__ import annotations
-
 from contextlib import suppress
 from dataclasses import replace
 

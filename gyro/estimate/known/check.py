@@ -5,8 +5,6 @@ they are tracked and synchronised like a whole video. There are several, because
 on the phone recordings by up to 30 ms within ten seconds, which a single excerpt would impose on all other frames.
 """
 
-from __future__ import annotations
-
 import logging
 from collections.abc import Callable, Sequence
 from dataclasses import replace

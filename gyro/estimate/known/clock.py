@@ -8,8 +8,6 @@ Three things add up to the log time of a frame, and each is counted once:
 3. Or, in place of both, the start that the user states. The timestamps then give only the intervals.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import numpy as np

@@ -1,7 +1,5 @@
 """Find the known values that a video clearly contradicts, by a fit that did not use them."""
 
-from __future__ import annotations
-
 from math import hypot
 
 import numpy as np

@@ -5,8 +5,6 @@ second fit has the remaining values as its priors. Where the video shows too lit
 result.
 """
 
-from __future__ import annotations
-
 from contextlib import suppress
 from dataclasses import replace
 from pathlib import Path

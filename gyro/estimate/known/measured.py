@@ -1,7 +1,5 @@
 """The camera profile that one synchronisation measures. It leaves out what the clip did not determine."""
 
-from __future__ import annotations
-
 import hashlib
 
 import numpy as np

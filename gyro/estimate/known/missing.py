@@ -1,7 +1,5 @@
 """Say what a recording lacks for using its log without the image."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import numpy as np

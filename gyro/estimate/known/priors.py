@@ -1,7 +1,5 @@
 """Turn a known lens, a log's metadata and a camera profile into the priors of a synchronisation."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from pathlib import Path
 

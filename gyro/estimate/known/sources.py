@@ -1,7 +1,5 @@
 """Combine what the log's file, a profile and the options state. The package's first page gives their order."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass, replace
 from math import isfinite
 from pathlib import Path

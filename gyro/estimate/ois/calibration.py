@@ -5,8 +5,6 @@ moves against the rotation, so a camera that is fitted without OIS explains much
 offset. The matrix and the delay are therefore fitted together with the camera.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass, replace
 from pathlib import Path
 

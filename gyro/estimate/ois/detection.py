@@ -5,8 +5,6 @@ best one without it. The fit allows for translation, unless a residual shift per
 Quick fits come first, so that a camera without OIS costs little time.
 """
 
-from __future__ import annotations
-
 import logging
 from dataclasses import replace
 from functools import partial

@@ -5,8 +5,6 @@ the gyro alone, also within a frame and while the image is dark. Where there are
 each frame pair corrects that prediction. See "Optical image stabilisation" in docs/internals/method.md.
 """
 
-from __future__ import annotations
-
 import logging
 from dataclasses import replace
 

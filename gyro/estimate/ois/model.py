@@ -9,8 +9,6 @@ Shifts are in focal lengths, which for such small values equal radians. See "Opt
 docs/internals/method.md.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 import numpy as np

@@ -5,8 +5,6 @@ of the principal point that varies over time, also during the readout of one fra
 shift if it was not logged. See "Optical image stabilisation" in docs/internals/method.md.
 """
 
-from __future__ import annotations
-
 import logging
 from dataclasses import dataclass, fields, replace
 

@@ -1,7 +1,5 @@
 """Storage of the raw samples that a camera writes frame by frame, until their timing is known."""
 
-from __future__ import annotations
-
 import os
 import weakref
 from collections.abc import Callable, Iterator

@@ -4,8 +4,6 @@ Each record has two reserved bytes, a type, and little-endian values in the came
 Its time is that of its packet. The y axis of the orientations' world points down.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 from pathlib import Path
 

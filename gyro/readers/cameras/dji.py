@@ -5,8 +5,6 @@ Air units, the Avatas and the Osmo Actions without stabilisation record orientat
 Actions also record one orientation (3.2.9) and one acceleration (3.2.10) per frame. Cameras on a gimbal record neither.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass, field, replace

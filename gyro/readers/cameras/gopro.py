@@ -1,7 +1,5 @@
 """Reader of GoPro recordings: the GPMF track of an MP4, or bare payloads in a .raw file."""
 
-from __future__ import annotations
-
 import re
 from dataclasses import dataclass, field, replace
 from pathlib import Path

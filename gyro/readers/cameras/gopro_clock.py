@@ -4,8 +4,6 @@ The sample rate changes as the camera warms up, by about 29 ppm per kelvin in a 
 be tens of milliseconds off in a long recording, so the clock follows robust local lines.
 """
 
-from __future__ import annotations
-
 import numpy as np
 
 from stabilize.gyro.log import Float

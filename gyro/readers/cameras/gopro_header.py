@@ -6,8 +6,6 @@ the mode (VFOV) and the angle from corner to corner (ZFOV). HERO6 and HERO7 Blac
 one is known.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from contextlib import suppress
 from dataclasses import dataclass, replace

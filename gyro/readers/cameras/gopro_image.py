@@ -7,8 +7,6 @@ HyperSmooth also removes rolling shutter: its frames are not stretched by the bo
 gives a readout time of 0 ms that way, and one of a HERO5 14 ms (tests/gyro/estimate/test_real.py).
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 

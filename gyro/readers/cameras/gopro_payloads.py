@@ -1,7 +1,5 @@
 """The payloads of a GoPro recording: packets of an MP4's GPMF track, or elements of a bare file."""
 
-from __future__ import annotations
-
 import math
 from collections.abc import Iterator
 from dataclasses import dataclass

@@ -1,7 +1,5 @@
 """GPMF, GoPro's nested key-length-value format (github.com/gopro/gpmf-parser), without the meaning of its keys."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import dataclass
 

@@ -1,7 +1,5 @@
 """Reader of the trailer of Insta360 cameras: settings as Protocol Buffers, IMU samples, and exposures."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import replace
 from pathlib import Path

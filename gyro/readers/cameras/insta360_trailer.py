@@ -5,8 +5,6 @@ followed by its format, type and length. Later cameras make the last record an i
 that ending. All numbers are little-endian.
 """
 
-from __future__ import annotations
-
 import os
 import struct
 from collections.abc import Iterator

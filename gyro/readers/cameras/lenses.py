@@ -1,7 +1,5 @@
 """A lens in OpenCV's fisheye model from the table or formula by which a camera describes it."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import numpy as np

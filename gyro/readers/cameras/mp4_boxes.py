@@ -1,7 +1,5 @@
 """Boxes of an MP4 or MOV file (ISO/IEC 14496-12) that FFmpeg does not show."""
 
-from __future__ import annotations
-
 from itertools import islice
 from pathlib import Path
 from typing import BinaryIO

@@ -1,7 +1,5 @@
 """Vectorised access to binary packets, so that one NumPy operation decodes the same field of many frames."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Sequence
 from typing import Any
 

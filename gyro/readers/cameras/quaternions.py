@@ -3,8 +3,6 @@
 The two formulas are written out because SciPy's `Rotation` takes longer for them than all the rest of reading a log.
 """
 
-from __future__ import annotations
-
 import numpy as np
 
 from stabilize.gyro.arrays import Float, cross

@@ -5,8 +5,6 @@ each, which is too much for millions of them. Only plain, intact tracks are read
 fragmented or damaged are left to FFmpeg.
 """
 
-from __future__ import annotations
-
 import io
 import struct
 from collections.abc import Iterator

@@ -1,7 +1,5 @@
 """From the samples that a camera recorded to a log: rates or orientations, and acceleration on its own clock."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """The samples of one sensor: in memory, or as a stream of chunks for logs that are too long to copy."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass, field
 

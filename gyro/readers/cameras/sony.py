@@ -3,8 +3,6 @@
 Each frame has a packet with the samples of its interval. All times in a packet are offsets from its own time.
 """
 
-from __future__ import annotations
-
 import os
 import re
 from collections.abc import Iterator

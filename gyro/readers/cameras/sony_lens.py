@@ -1,7 +1,5 @@
 """The lens that a Sony camera states for a frame: ray angles over the radius, and its own correction of them."""
 
-from __future__ import annotations
-
 import numpy as np
 
 from stabilize.gyro.lens.model import Lens

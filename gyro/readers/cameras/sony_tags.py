@@ -1,7 +1,5 @@
 """The tags of Sony's real-time metadata: local sets of SMPTE RDD 18 with Sony's own tags, big-endian."""
 
-from __future__ import annotations
-
 import struct
 from collections.abc import Sequence
 from dataclasses import dataclass

@@ -1,7 +1,5 @@
 """The data tracks of a video file: which ones it has, their packets, and what the container states of the frames."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Iterator, Mapping
 from contextlib import ExitStack, contextmanager

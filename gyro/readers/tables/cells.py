@@ -1,7 +1,5 @@
 """Cells of a line: numbers, times of day, and numbers with a unit behind them."""
 
-from __future__ import annotations
-
 import csv
 import re
 from datetime import date

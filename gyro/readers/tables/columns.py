@@ -1,7 +1,5 @@
 """Detection of the columns of a text log, by the names in its header or by their values."""
 
-from __future__ import annotations
-
 import math
 from dataclasses import dataclass, replace
 

@@ -1,7 +1,5 @@
 """Reader of text tables with any order of columns, with or without a header, from known programs or not."""
 
-from __future__ import annotations
-
 import re
 from pathlib import Path
 

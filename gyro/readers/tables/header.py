@@ -5,8 +5,6 @@ names of the columns, their units, or a row that is damaged. A damaged row is ne
 count: the row of a frame table belongs to a frame, and a log starts with its first row.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 from stabilize.gyro.readers.tables.cells import (

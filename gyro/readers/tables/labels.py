@@ -1,7 +1,5 @@
 """What the name of a column says: the quantity, its axis and its unit."""
 
-from __future__ import annotations
-
 import re
 from dataclasses import dataclass
 from typing import Literal

@@ -1,7 +1,5 @@
 """The start of a text log: delimiter, names and units above the rows, and the first rows."""
 
-from __future__ import annotations
-
 import math
 from collections import Counter
 from collections.abc import Iterator

@@ -1,7 +1,5 @@
 """Programs and cameras whose logs do not state their units, or call their columns by names of their own."""
 
-from __future__ import annotations
-
 import math
 import re
 from dataclasses import dataclass, field, replace

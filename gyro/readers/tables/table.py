@@ -1,7 +1,5 @@
 """Parsing of numbers in delimited text: in blocks where the text is valid, line by line elsewhere, with bad lines."""
 
-from __future__ import annotations
-
 import math
 import os
 import re

@@ -5,8 +5,6 @@ high) over which something changes is a linear ramp. `sigma` is the standard dev
 corrections were chosen on the tuning clips of docs/internals/benchmarks/features.md.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass, field
 
 from stabilize.geometry.parameters import (

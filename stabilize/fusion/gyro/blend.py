@@ -17,8 +17,6 @@ A pair's visual motion is *reliable* if its error is small enough to measure tha
 A *precision* is an inverse variance. In names, `log` is the gyro log, not a logarithm.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 import numpy as np

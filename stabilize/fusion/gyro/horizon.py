@@ -4,8 +4,6 @@ An accelerometer cannot tell gravity from a sustained acceleration, so the measu
 Only the roll that is significant against that error is corrected. See "Horizon" in docs/internals/method.md.
 """
 
-from __future__ import annotations
-
 import logging
 from dataclasses import replace
 

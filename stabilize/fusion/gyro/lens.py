@@ -1,7 +1,5 @@
 """Adapt a lens model of `stabilize.gyro`, which works in pixels, to the unit frame, and serialise it for path files."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import dataclass
 from functools import lru_cache

@@ -4,8 +4,6 @@ Lengths are in units of the unit frame, in which half the long side of the frame
 values are in docs/internals/method.md. The priors of the synchronisation itself are `stabilize.gyro.SyncSettings`.
 """
 
-from __future__ import annotations
-
 import math
 from dataclasses import dataclass, field
 

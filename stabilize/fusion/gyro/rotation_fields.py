@@ -1,7 +1,5 @@
 """The displacement of the mesh nodes that a camera's rotation causes, computed on demand for a range of frames."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass, replace
 
 import numpy as np

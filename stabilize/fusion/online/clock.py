@@ -1,7 +1,5 @@
 """Estimate the true interval before each frame of a stream. `geometry.capture_time` says why timestamps mislead."""
 
-from __future__ import annotations
-
 from collections import deque
 from fractions import Fraction
 from statistics import median

@@ -1,7 +1,5 @@
 """Estimate the lens of a shot from the pairs so far. This is `fusion.lens_fit`, with exponential filters."""
 
-from __future__ import annotations
-
 import numpy as np
 
 from stabilize.core import Float

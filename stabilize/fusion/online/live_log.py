@@ -1,7 +1,5 @@
 """The gyro log of live video: its samples, its synchronisation, and what the user is told about it."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 
 import numpy as np

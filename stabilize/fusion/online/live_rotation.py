@@ -1,7 +1,5 @@
 """Sample a live gyro log for the frames that online fusion holds. This is `gyro.rotation` for a stream."""
 
-from __future__ import annotations
-
 from collections import deque
 from itertools import islice
 

@@ -4,8 +4,6 @@ This is `fusion.pair_motion` for a stream. With a log, it runs the forward pass 
 whose state is the parallax of each node: the part of its velocity that the log does not predict.
 """
 
-from __future__ import annotations
-
 from collections import deque
 from collections.abc import Iterable
 from dataclasses import dataclass

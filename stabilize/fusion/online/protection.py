@@ -1,7 +1,5 @@
 """Keep the wobble of a stream from bending a subject. `geometry.subject` has the model."""
 
-from __future__ import annotations
-
 import numpy as np
 
 from stabilize.core import Float, UInt8

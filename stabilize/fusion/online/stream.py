@@ -1,7 +1,5 @@
 """Fuse frames as they arrive, and tell the online solver what is known of the camera when a frame is due."""
 
-from __future__ import annotations
-
 from collections import deque
 from collections.abc import Sequence
 from copy import deepcopy

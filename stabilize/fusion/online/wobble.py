@@ -4,8 +4,6 @@ Focus breathing is not removed, because a stream cannot wait for the scale to co
 `fuse.wobble_limit`.
 """
 
-from __future__ import annotations
-
 from functools import lru_cache
 
 import numpy as np

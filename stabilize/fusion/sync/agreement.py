@@ -9,8 +9,6 @@ rejected only in the frames where it occurs, an interval that the camera has sta
 dark interval is treated like the rest of its shot. See "Agreement weight" in docs/internals/method.md.
 """
 
-from __future__ import annotations
-
 import logging
 from dataclasses import replace
 

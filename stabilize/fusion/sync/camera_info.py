@@ -1,7 +1,5 @@
 """Describe the camera, its lens and its motion data from a video's metadata and logs, for `stabilize info`."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 from stabilize.fusion.sync.find import candidate_logs, read_camera_metadata

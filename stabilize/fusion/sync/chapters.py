@@ -3,8 +3,6 @@
 The chapters have already been joined into one temporary video, whose manifest lists the original files.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import replace
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Find the logs that may belong to a video, before they are compared with its visual motion."""
 
-from __future__ import annotations
-
 import logging
 import os
 from collections.abc import Iterable, Iterator

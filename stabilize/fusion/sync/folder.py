@@ -5,8 +5,6 @@ every log. Each correlation peak is a possible alignment (`Place`): a log and a 
 picks one per excerpt, with the help of the recording times.
 """
 
-from __future__ import annotations
-
 import logging
 import os
 from collections.abc import Iterable, Iterator, Sequence

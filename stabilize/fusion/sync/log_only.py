@@ -4,8 +4,6 @@ There is no visual motion to synchronise the log with, or to fall back to. Its t
 known, and a log that cannot be used is an error instead of a note. A few seconds of the video check those values.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable
 from dataclasses import replace
 

@@ -7,8 +7,6 @@ adjust the time offset without a new synchronisation.
 The library's `Match` is a log together with its synchronisation, not a feature match.
 """
 
-from __future__ import annotations
-
 import logging
 from collections.abc import Iterable
 from dataclasses import dataclass, replace

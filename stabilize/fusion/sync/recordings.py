@@ -1,7 +1,5 @@
 """Load a folder of gyro logs as training data for networks that smooth the camera's rotation."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from pathlib import Path
 

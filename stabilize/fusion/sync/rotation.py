@@ -4,8 +4,6 @@ A rolling shutter exposes the lines of a frame one after another. Each frame the
 middle line, and the relative rotation and the OIS shift at `BANDS` evenly spaced lines from the first to the last.
 """
 
-from __future__ import annotations
-
 import numpy as np
 from numpy.typing import NDArray
 from scipy.spatial.transform import Rotation

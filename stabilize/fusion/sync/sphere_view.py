@@ -4,8 +4,6 @@ The rotations of its `Motion` are also the homographies of a view with a focal l
 view are computed from them, so they carry the evidence of the whole sphere, and no parallax.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 from dataclasses import replace
 

@@ -4,8 +4,6 @@ Keeping all matches of a long video would take too much memory. An excerpt from 
 and one from each end determines the clock drift. The durations are constants because saved analyses depend on them.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 
 MIDDLE_S = 120.0  # duration of the excerpt in the middle

@@ -1,7 +1,5 @@
 """Turn a synchronised gyro log into the camera's rotation: sample it for each frame, and weigh it."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 from stabilize.core import Motion

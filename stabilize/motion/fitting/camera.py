@@ -8,8 +8,6 @@ minus the pair's reference motion. Later pairs improve that estimate, so each fr
 See "The camera fit" in docs/internals/method.md.
 """
 
-from __future__ import annotations
-
 from collections import deque
 from dataclasses import replace
 

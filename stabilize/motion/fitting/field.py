@@ -4,8 +4,6 @@ The row term is a shift that depends only on the sensor row (`fitting.rows`). Th
 displacements (`fitting.mesh`). Points are complex numbers x + iy in the unit frame.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 import numpy as np

@@ -11,8 +11,6 @@ robust scale starts small, because a wide one averages the background with a lar
 See "The camera fit" in docs/internals/method.md.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import dataclass
 from functools import cache

@@ -1,7 +1,5 @@
 """For `--tripod`: measure each frame against a key frame, so that the errors of the pairs do not add up."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import numpy as np

@@ -8,8 +8,6 @@ Small displacements are not suppressed as noise: compression deforms a rigid vie
 wobble are often no larger.
 """
 
-from __future__ import annotations
-
 from functools import lru_cache
 
 import numpy as np

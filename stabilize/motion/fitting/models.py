@@ -5,8 +5,6 @@ each. The points should lie within about 1 of the origin, as in the unit frame. 
 shape (2, k) or (3, k), on which NumPy is faster.
 """
 
-from __future__ import annotations
-
 import numpy as np
 from numpy.typing import ArrayLike, NDArray
 

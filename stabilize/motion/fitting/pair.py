@@ -16,8 +16,6 @@ units.
 See "The camera fit" in docs/internals/method.md.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass, replace
 
 import numpy as np

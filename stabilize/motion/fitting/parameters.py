@@ -4,8 +4,6 @@ These are groups of `MotionParameters`. Pixels are those of the analysed frames;
 A penalty with a weight of 1 "in matches" counts as much as the squared residual of one precise match.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass, field
 
 

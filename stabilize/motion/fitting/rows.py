@@ -5,8 +5,6 @@ models that with one shift for each row of mesh nodes, interpolated linearly and
 Points are complex numbers x + iy in the unit frame, and k is the number of matches.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import numpy as np

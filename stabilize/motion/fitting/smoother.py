@@ -9,8 +9,6 @@ outlier. So its variance grows with the square of that distance. The variance of
 if the other layer stays, it gradually becomes the background.
 """
 
-from __future__ import annotations
-
 import math
 from collections import deque
 from dataclasses import dataclass

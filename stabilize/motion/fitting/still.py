@@ -3,8 +3,6 @@
 The test applies to the sum of the motion over a time, because a limit for single pairs would hide a slow drift.
 """
 
-from __future__ import annotations
-
 from collections import deque
 from dataclasses import replace
 

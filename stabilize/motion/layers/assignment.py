@@ -8,8 +8,6 @@ The window is a few seconds and not the whole shot, because the waiting frames s
 run while later frames are tracked.
 """
 
-from __future__ import annotations
-
 from collections import deque
 from dataclasses import dataclass, field, replace
 

@@ -6,8 +6,6 @@ apart from those: it has some size, many matches clearly follow it, background l
 motion neither carries it out of the frame nor past the camera.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 import numpy as np

@@ -4,8 +4,6 @@ A *step* lasts about 1/30 s. It is one pair, or several at a high frame rate, in
 apart by less than the noise. Lengths are pixels of the analysed frames.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 import cv2

@@ -6,8 +6,6 @@ frame shakes, and the background if a train passes. So in each round, a cell als
 cells. `python -m benchmarks.quality.world` trains the weights, and docs/reference/networks.md describes them.
 """
 
-from __future__ import annotations
-
 from functools import cache
 from pathlib import Path
 

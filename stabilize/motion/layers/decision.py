@@ -5,8 +5,6 @@ at the edge of a mount, or behind a net, shows now one layer and now the other. 
 cell by Bayes' rule, with its deviation from that motion. There are m steps (`layers.cell_flow`) and c cells.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 import cv2

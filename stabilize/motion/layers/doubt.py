@@ -4,8 +4,6 @@ A screen or an object in the scene has the camera's shake and its own, so the ca
 share, and removing that harms neither. Inside a rigid frame it is none, and the video stays as it was.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 import numpy as np

@@ -7,8 +7,6 @@ against it are hidden from the motion estimate. People and hand-held objects do 
 travels sees a continuum of parallax instead of a rigid ground: in both cases nothing is hidden.
 """
 
-from __future__ import annotations
-
 import logging
 from collections import deque
 from collections.abc import Iterator, Sequence

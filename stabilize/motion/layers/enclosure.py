@@ -8,8 +8,6 @@ There are m steps (`layers.cell_flow`) and c cells, and lengths are pixels of th
 first layer, -1 for the second one, and 0 where that is not known.
 """
 
-from __future__ import annotations
-
 import numpy as np
 
 from stabilize.core import Float32

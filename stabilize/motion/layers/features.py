@@ -6,8 +6,6 @@ There are m steps (`layers.cell_flow`) and c cells, and lengths are pixels of th
 Evidence is collected per cell, because tracks merge or end under shake while a mount stays in its region.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from typing import Any
 

@@ -5,8 +5,6 @@ evidence, one at a time. Each track has to pay for its start, so the window does
 another, for a moment's motion.
 """
 
-from __future__ import annotations
-
 from collections import deque
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass

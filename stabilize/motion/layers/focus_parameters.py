@@ -3,8 +3,6 @@
 The search runs after the analysis. Pixels are those of its downscaled frames; a unit is half their long side.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass, field
 
 

@@ -1,7 +1,5 @@
 """The stage that removes the corners in the regions that the user excludes."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import numpy as np

@@ -6,8 +6,6 @@ stored by cell, and an argument `cell` (k,) selects k tracks.
 Tracks at the top and the sides start as the likeliest background, which finds it behind a large person.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 import numpy as np

@@ -3,8 +3,6 @@
 Masks pair with the input's frames by index. They are read as the frames arrive, so memory does not grow with them.
 """
 
-from __future__ import annotations
-
 from collections.abc import Generator, Iterator
 from contextlib import closing
 from fractions import Fraction

@@ -3,8 +3,6 @@
 The network is not used for the camera's motion, because leaving people out does not improve that fit.
 """
 
-from __future__ import annotations
-
 from collections import deque
 from dataclasses import replace
 

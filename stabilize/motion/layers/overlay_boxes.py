@@ -1,7 +1,5 @@
 """The overlays in a few short excerpts of a video, as rectangles for the user."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 
 import numpy as np

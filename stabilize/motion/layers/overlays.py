@@ -1,7 +1,5 @@
 """Group the blocks that are fixed to the frame (`layers.decision`) into regions that are worth reporting."""
 
-from __future__ import annotations
-
 import cv2
 import numpy as np
 

@@ -1,7 +1,5 @@
 """The part of the frame that the rectangles and mask images of `--ignore` and `--track-region` exclude."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import cv2

@@ -7,8 +7,6 @@ follow it then give the motion of the scene, and each match belongs to the neare
 There are m steps (`layers.cell_flow`) and c cells, and lengths are pixels of the analysed frames.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 import numpy as np

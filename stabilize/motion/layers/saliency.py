@@ -4,8 +4,6 @@
 segmentation see that person, but are too slow for every run and too coarse to stabilise with. They serve only framing.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 
 import cv2

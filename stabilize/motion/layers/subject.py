@@ -10,8 +10,6 @@ The foreground of the camera fit is no guide to a subject: an empty corridor can
 follows a cat.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 from fractions import Fraction
 

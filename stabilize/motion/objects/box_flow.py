@@ -1,7 +1,5 @@
 """The motion of a box by point tracks inside it, with a forward-backward check (after Kalal et al. 2010)."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from typing import Any
 

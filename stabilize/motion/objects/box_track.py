@@ -12,8 +12,6 @@ Everything else is a pair of weight 0, which the path bridges. While nothing loo
 kept, the position moves on with the background, and the search widens.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass, replace
 
 import cv2

@@ -1,7 +1,5 @@
 """Frames that are read again in reverse order, compressed in temporary files so that memory does not grow."""
 
-from __future__ import annotations
-
 from collections import deque
 from collections.abc import Iterator
 

@@ -3,8 +3,6 @@
 These are groups of `MotionParameters`. Pixels are those of the analysed frames; a unit is half their long side.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 

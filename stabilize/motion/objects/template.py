@@ -1,7 +1,5 @@
 """Template matching with a prior on the position, and a measure of how distinct the best match is."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 import cv2

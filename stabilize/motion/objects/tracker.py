@@ -4,8 +4,6 @@ The tracker runs after the camera's motion is final, so it knows the cuts and ho
 before the chosen one wait in temporary files (`frame_stack.py`); `box_track.py` does the tracking.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import replace
 

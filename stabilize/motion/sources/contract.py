@@ -1,7 +1,5 @@
 """What a motion source declares, takes and gives."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass, field
 from typing import Literal

@@ -1,7 +1,5 @@
 """Dense inverse search (Kroeger et al. 2016), with a forward-backward check."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 import cv2

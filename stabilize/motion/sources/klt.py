@@ -1,7 +1,5 @@
 """The default motion source: the Lucas-Kanade tracker of `motion.tracking`, started from the global shift."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from functools import lru_cache
 

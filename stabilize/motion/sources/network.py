@@ -1,7 +1,5 @@
 """Dense optical flow by a network, with a forward-backward check. PyTorch is loaded when a video needs it."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from itertools import pairwise
 from pathlib import Path

@@ -1,7 +1,5 @@
 """A frame prepared for following: what is computed once for the pair before it and the pair after it."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 import cv2

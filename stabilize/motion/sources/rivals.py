@@ -8,8 +8,6 @@ does not repeat, such as dirt or an edge, decides between those motions, and oth
 Positions are pixels of the analysed frames. See "Tracking" in docs/internals/method.md.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from typing import Any
 

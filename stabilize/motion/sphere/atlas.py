@@ -5,8 +5,6 @@ is the equirectangular frame within 135 degrees of the front and 45 degrees of t
 shape, and runs over both poles and the back. Unlike six cube faces, they have few edges at which tracks end.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from functools import lru_cache
 

@@ -1,7 +1,5 @@
 """The stage that takes the place of the camera fit for 360-degree video. Its views show the `Atlas`."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import cv2

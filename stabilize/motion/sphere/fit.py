@@ -8,8 +8,6 @@ The *epipole* is the direction that the camera leaves, towards which all points 
 great circle through it and the epipole.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 import cv2

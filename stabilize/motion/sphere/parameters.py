@@ -1,7 +1,5 @@
 """The thresholds of the rotation fit for 360-degree video, a group of `MotionParameters`. Pixels are the atlas's."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 

@@ -1,7 +1,5 @@
 """Detect the points to track: the strongest corner in each cell of a grid, so that their count measures area."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass, field
 
 import cv2

@@ -4,8 +4,6 @@ In a very dark frame, an encoder copies blocks from the previous frame with thei
 Their matches are precise and agree with each other, so no robust fit could reject them.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import numpy as np

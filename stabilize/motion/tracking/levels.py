@@ -10,8 +10,6 @@ Still matches are distrusted only while the background moves, or a large object 
 stands still. A match has one standard error, since a covariance matrix gains little and couples x and y in every fit.
 """
 
-from __future__ import annotations
-
 from functools import lru_cache
 
 import numpy as np

@@ -8,8 +8,6 @@ Skipping the coarse levels of precise matches saves little, and makes the motion
 See "Tracking" in docs/internals/method.md.
 """
 
-from __future__ import annotations
-
 import cv2
 import numpy as np
 from numpy.typing import NDArray

@@ -3,8 +3,6 @@
 To spread the selection evenly, the frame is divided into *parts*: a coarse grid of MATCH_PARTS rows and columns.
 """
 
-from __future__ import annotations
-
 import numpy as np
 from numpy.typing import NDArray
 

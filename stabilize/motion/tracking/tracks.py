@@ -7,8 +7,6 @@ reaches starts a new one at its strongest corner. Positions are pixels of the an
 See "Tracking" in docs/internals/method.md.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from dataclasses import replace
 from functools import cache, partial

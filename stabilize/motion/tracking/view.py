@@ -1,7 +1,5 @@
 """A frame as the analysis sees it: its corners, and the matches from the previous frame."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass, replace
 from enum import IntEnum
 

@@ -3,8 +3,6 @@
 It interpolates a full frame from its neighbours, then restores detail from the original frame.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from itertools import pairwise
 

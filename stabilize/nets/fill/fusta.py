@@ -3,8 +3,6 @@
 The authors' last step, which composites the result with the key frame, is left to the caller.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from itertools import pairwise
 

@@ -8,8 +8,6 @@ For `TwoBandOvs` the flow is chained: it is measured against the frame and the l
 the signed step in frames.
 """
 
-from __future__ import annotations
-
 import torch
 from torch import Tensor
 

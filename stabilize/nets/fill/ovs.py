@@ -8,8 +8,6 @@ It samples bicubically and blends low and high frequencies separately, because a
 It chooses among a few corrections of the flow, which a short training can learn.
 """
 
-from __future__ import annotations
-
 from itertools import combinations, product
 from typing import NamedTuple
 

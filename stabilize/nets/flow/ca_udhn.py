@@ -3,8 +3,6 @@
 It estimates one homography between two images; a learned mask selects the content that follows the camera motion.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from itertools import pairwise
 

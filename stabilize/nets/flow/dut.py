@@ -3,8 +3,6 @@
 A RANSAC homography gives the global motion, and a network adds the residual motion of each vertex.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 import cv2

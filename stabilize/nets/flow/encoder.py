@@ -1,7 +1,5 @@
 """The residual feature encoder that RAFT and GMFlow share (He et al. 2016)."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 
 from torch import Tensor, nn

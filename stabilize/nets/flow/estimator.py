@@ -1,7 +1,5 @@
 """Estimate optical flow between two frames with a network, on NumPy arrays."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from dataclasses import fields, is_dataclass, replace
 from functools import partial

@@ -3,8 +3,6 @@
 Layer names follow NVIDIA's PyTorch implementation and its published weights.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from itertools import pairwise
 

@@ -3,8 +3,6 @@
 It matches globally at 1/8 of the image size, and refines the flow locally at 1/4.
 """
 
-from __future__ import annotations
-
 from functools import partial
 
 import torch

@@ -6,8 +6,6 @@ training takes minutes on small images. A learned off-plane map replaces the sep
 bilinear. `MultiGridFine` is the current layout; `MultiGrid` is that of older checkpoints.
 """
 
-from __future__ import annotations
-
 from abc import ABC, abstractmethod
 from collections.abc import Sequence
 from dataclasses import dataclass

@@ -1,7 +1,5 @@
 """PWC-Net (Sun et al., CVPR 2018): coarse-to-fine flow by pyramid, warping and cost volume (the authors' PWCDCNet)."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 import torch

@@ -10,8 +10,6 @@ gray images, and shares its weights across all levels (Hur and Roth, CVPR 2019).
 3. Convex upsampling by 2 (Teed and Deng, ECCV 2020).
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from itertools import product
 from typing import Any

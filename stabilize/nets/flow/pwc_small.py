@@ -7,8 +7,6 @@ This is its first layout, which older checkpoints have and whose parts `multigri
 the bundled weights have the layout of `pwc_fine`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 import torch

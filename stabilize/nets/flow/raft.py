@@ -1,7 +1,5 @@
 """RAFT (Teed & Deng, ECCV 2020): optical flow by recurrent updates that look up correlations of all pairs of pixels."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Sequence
 from dataclasses import dataclass

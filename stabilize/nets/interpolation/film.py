@@ -5,8 +5,6 @@ one. Layer names follow the PyTorch conversion of the published weights; the wid
 `SmallFilm` is our variant that a CPU can train, and the one with bundled weights.
 """
 
-from __future__ import annotations
-
 import re
 from itertools import accumulate, pairwise, product
 

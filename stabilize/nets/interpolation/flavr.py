@@ -3,8 +3,6 @@
 3-D convolutions predict frames between the middle two of four. Their number is inferred from the weights' shapes.
 """
 
-from __future__ import annotations
-
 import torch
 from torch import Tensor, nn
 from torch.nn import functional

@@ -1,7 +1,5 @@
 """Frame interpolation with a network, on NumPy arrays."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 import numpy as np

@@ -1,7 +1,5 @@
 """RIFE (Huang et al., ECCV 2022): interpolation at any time. The weights' shapes select version 4.6 or 4.25."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 import torch

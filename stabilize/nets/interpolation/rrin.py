@@ -1,7 +1,5 @@
 """RRIN, Video Frame Interpolation via Residue Refinement (Li et al., ICASSP 2020): interpolation at any time."""
 
-from __future__ import annotations
-
 from itertools import pairwise
 
 import torch

@@ -3,8 +3,6 @@
 Layer names follow Paliwal's implementation, whose published checkpoint holds the two U-Nets separately.
 """
 
-from __future__ import annotations
-
 import torch
 from torch import Tensor, nn
 from torch.nn import functional

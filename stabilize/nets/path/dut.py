@@ -4,8 +4,6 @@
 kernels for its vertices.
 """
 
-from __future__ import annotations
-
 import torch
 from kornia.filters import median_blur
 from kornia.geometry import transform_points

@@ -9,8 +9,6 @@ the width, and differs in what they see:
 - It has no flow encoder: flow is added to the poses beforehand (`path/learned/dvs_narrow.py`).
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable
 from typing import NamedTuple
 

@@ -3,8 +3,6 @@
 Layer names follow the reimplementation by DUT's authors and its published weights.
 """
 
-from __future__ import annotations
-
 from collections import deque
 from collections.abc import Iterable, Iterator
 from itertools import pairwise, product

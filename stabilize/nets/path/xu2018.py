@@ -5,8 +5,6 @@ The layers are our own and small, and have two stages: cost volumes align the fr
 perceptron regresses the warp from those alignments. Warps (..., 3, 3) map the output to the input frame, in units.
 """
 
-from __future__ import annotations
-
 from collections import deque
 from collections.abc import Iterable, Iterator, Sequence
 

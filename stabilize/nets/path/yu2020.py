@@ -5,8 +5,6 @@ layers are our own and small. The input is not dense flow but the tracked flow o
 the paper's PCA inpainting of moving objects is omitted.
 """
 
-from __future__ import annotations
-
 import torch
 from torch import Tensor, nn
 from torch.nn import functional

@@ -3,8 +3,6 @@
 It deblurs or upscales the middle frame of a window. Layer names follow BasicSR; the weights' shapes select the version.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 import torch

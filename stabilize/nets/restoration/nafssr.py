@@ -3,8 +3,6 @@
 Each view is upscaled with attention to the same row of the other view. The weights' shapes select the version.
 """
 
-from __future__ import annotations
-
 from collections import OrderedDict
 from math import isqrt
 

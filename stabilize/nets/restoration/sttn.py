@@ -4,8 +4,6 @@ As in the paper, a U-Net predicts spatio-temporal flow, a trilinear sampler foll
 frame. To train in minutes, our blocks work at half size on a learned weighted mean of the sampled frames.
 """
 
-from __future__ import annotations
-
 import torch
 from torch import Tensor, nn
 from torch.nn import functional

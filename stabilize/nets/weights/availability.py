@@ -4,8 +4,6 @@ A network may have several checkpoints. The origin of each says how it is obtain
 `Trained` is trained by the user, `Page` must be downloaded in a browser, and all others can be fetched by a command.
 """
 
-from __future__ import annotations
-
 from pathlib import Path
 
 from stabilize.errors import UsageError

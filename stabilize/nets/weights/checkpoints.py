@@ -1,7 +1,5 @@
 """The table of published weights, with their sources, hashes and licences."""
 
-from __future__ import annotations
-
 from difflib import get_close_matches
 from functools import partial
 

@@ -1,7 +1,5 @@
 """The types that describe a checkpoint and where it comes from."""
 
-from __future__ import annotations
-
 import hashlib
 from dataclasses import dataclass
 

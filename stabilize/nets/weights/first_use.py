@@ -1,7 +1,5 @@
 """Download the weights of a network that the user has named, if none are installed and their licence is free."""
 
-from __future__ import annotations
-
 import logging
 from functools import partial
 

@@ -3,8 +3,6 @@
 Pooch is not used, because it prints the password of an address and reads a response of any size.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Iterator
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Install a user's checkpoint, after checking that its network can use it."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 from stabilize.errors import InputError, UsageError

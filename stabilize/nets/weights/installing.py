@@ -3,8 +3,6 @@
 An `entry` is the catalogue's description of a checkpoint. The *published* file is the one that its authors released.
 """
 
-from __future__ import annotations
-
 import hashlib
 import io
 import itertools

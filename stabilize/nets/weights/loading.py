@@ -3,8 +3,6 @@
 Every read verifies the hash that was recorded at installation. Bundled weights are not verified.
 """
 
-from __future__ import annotations
-
 import hashlib
 from typing import TYPE_CHECKING
 

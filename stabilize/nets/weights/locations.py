@@ -1,7 +1,5 @@
 """Where network weights are stored: in a folder of the user's, or bundled with the package."""
 
-from __future__ import annotations
-
 import os
 from pathlib import Path
 

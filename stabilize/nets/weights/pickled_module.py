@@ -4,8 +4,6 @@ Every object other than a tensor or a container becomes an inert placeholder. Py
 `safe_globals`, is not used because it applies to the whole process.
 """
 
-from __future__ import annotations
-
 import io
 import pickle
 import re

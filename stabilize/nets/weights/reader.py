@@ -1,7 +1,5 @@
 """The one reader of checkpoint files: safetensors, and PyTorch's legacy, zip and TorchScript formats."""
 
-from __future__ import annotations
-
 import io
 import lzma
 import pickle

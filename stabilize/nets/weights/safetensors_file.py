@@ -1,7 +1,5 @@
 """Read weights in the safetensors format."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from stabilize.nets.devices import require_package

@@ -1,7 +1,5 @@
 """Check a state dict against a network, and load it."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 
 from torch import Tensor, nn

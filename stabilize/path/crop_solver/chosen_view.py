@@ -1,7 +1,5 @@
 """`--lock-at`: register every frame of a shot to one chosen frame, which is itself neither bent nor rotated."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import numpy as np

@@ -6,8 +6,6 @@ that there is a solution even where they do not fit into the frame.
 The *room* (n, 4) is how far the output may extend from the frame's centre to the right, bottom, left and top.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import dataclass
 

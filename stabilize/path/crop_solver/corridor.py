@@ -5,8 +5,6 @@ within its budget form a nearly convex corridor. The solver learns it by cutting
 the corridor's edge or beyond it, the next round gets the tangent plane there as a linear constraint.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import numpy as np

@@ -3,8 +3,6 @@
 The limit is a hard constraint on the corners of the output in the rectified frame. The wobble is not counted.
 """
 
-from __future__ import annotations
-
 import numpy as np
 
 from stabilize.core import Float

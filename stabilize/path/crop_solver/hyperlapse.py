@@ -10,8 +10,6 @@ The spacing is nearly even, because a freer one can double the shake. Unless a l
 corrected, because parallax passes for it and would tilt the horizon.
 """
 
-from __future__ import annotations
-
 import logging
 from dataclasses import replace
 from functools import reduce

@@ -4,8 +4,6 @@ A step is the similarity (a, b, x, y) from one frame to the next. In complex for
 rotation and scale, and its shift. Lengths are in units of half the frame's long side.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass, replace
 
 import numpy as np

@@ -9,8 +9,6 @@ this one is tested, are many times slower. The steps are those of Mehrotra's pre
 2(4), 1992), which needs no feasible starting point.
 """
 
-from __future__ import annotations
-
 from contextlib import suppress
 from dataclasses import dataclass, replace
 

@@ -4,8 +4,6 @@ Each round solves a quadratic programme. It takes from the previous solution all
 objective, the crop's corners, the margins that the wobble correction needs, and the edge of a filled border's corridor.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import replace
 from functools import partial

@@ -21,8 +21,6 @@ speeds up with each stride. The crop's scale is smoothed by itself, because smoo
 every error of the measured zoom to the crop.
 """
 
-from __future__ import annotations
-
 from itertools import combinations_with_replacement
 
 import numpy as np

@@ -5,8 +5,6 @@ deviation of a Gaussian window in seconds. See "The path" in docs/internals/meth
 *Sway* is slow camera motion that returns to where it began, unlike a pan.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 

@@ -4,8 +4,6 @@ A deliberate move speeds up once and slows down once, and takes some time for th
 velocity. A linear filter could not tell the two apart, because it responds to the start of every pan.
 """
 
-from __future__ import annotations
-
 from math import ceil
 
 import numpy as np

@@ -1,7 +1,5 @@
 """Shrink the crop where the solver's constraint did not keep the warp inside the frame."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 
 import numpy as np

@@ -3,8 +3,6 @@
 Each shot is solved by itself: `crop_solver.loop` minimises `crop_solver.objective` within `crop_solver.constraints`.
 """
 
-from __future__ import annotations
-
 import logging
 from dataclasses import replace
 

@@ -1,7 +1,5 @@
 """Follow the poses that another planner, such as a network, has chosen, as far as the crop allows."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import replace
 

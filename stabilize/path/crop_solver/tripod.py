@@ -3,8 +3,6 @@
 A penalty on the speed, however high, would let the view creep wherever that gains field of view.
 """
 
-from __future__ import annotations
-
 import logging
 from dataclasses import replace
 

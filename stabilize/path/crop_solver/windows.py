@@ -3,8 +3,6 @@
 This bounds the memory of one solve. A shot of up to about 110 s is a single window.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 
 import numpy as np

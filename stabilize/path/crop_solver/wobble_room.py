@@ -1,7 +1,5 @@
 """Reduce the wobble correction where it alone would need more crop than the limit allows."""
 
-from __future__ import annotations
-
 import logging
 from dataclasses import replace
 

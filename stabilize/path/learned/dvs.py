@@ -7,8 +7,6 @@ The authors' program lets the output leave the frame; here the virtual camera tu
 Orientations are rotations from the world to the camera.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from functools import partial
 

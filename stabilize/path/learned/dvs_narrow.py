@@ -8,8 +8,6 @@ The published architecture has no input for the lens or the crop limit, and lear
 corrects the poses beforehand, because a network at 25 Hz cannot cancel motion that differs in every frame.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 
 import numpy as np

@@ -7,8 +7,6 @@
 - Rotations about an axis are soft-thresholded at 0.07 degrees.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from typing import Any
 

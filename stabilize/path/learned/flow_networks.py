@@ -4,8 +4,6 @@ DUT (Xu et al., IEEE TIP 2022) smooths the trajectory of each vertex. The networ
 predicts warp fields from a sliding window of flow.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from functools import partial
 from typing import TYPE_CHECKING

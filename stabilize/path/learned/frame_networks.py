@@ -3,8 +3,6 @@
 StabNet (Wang et al., IEEE TIP 2019) predicts a 5 x 5 mesh, and the network after Xu et al. (2018) an affine warp.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator
 from itertools import islice
 

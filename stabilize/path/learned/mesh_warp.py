@@ -5,8 +5,6 @@ and the residual replaces the default wobble correction, so nothing is corrected
 limited by `fuse.wobble_limit` and does not bend a foreground subject.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Iterator
 from dataclasses import replace
 from itertools import islice

@@ -1,7 +1,5 @@
 """What the setting `look_ahead` allows the motion estimate and the path to wait for."""
 
-from __future__ import annotations
-
 from typing import NamedTuple
 
 FLASH_FRAMES = 2  # later frames that tell a flash from a cut

@@ -3,8 +3,6 @@
 The policy knows only a room with a middle. A corridor therefore takes the place of that room, as far as it lies in it.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 import numpy as np

@@ -4,8 +4,6 @@ The solver shifts any other duplicate along its path, which keeps the background
 camera follows would jump by that shift.
 """
 
-from __future__ import annotations
-
 import numpy as np
 from numpy.typing import NDArray
 

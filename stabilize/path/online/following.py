@@ -1,7 +1,5 @@
 """Add a subject's motion to the camera's in a stream. `prepare.subject` chooses the weight of each frequency band."""
 
-from __future__ import annotations
-
 import numpy as np
 
 from stabilize.core import Float

@@ -1,7 +1,5 @@
 """The parameters of the online solver. See "The online solver" in docs/internals/method.md."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass, field
 
 from stabilize.geometry.parameters import PX, SubjectJumpParameters

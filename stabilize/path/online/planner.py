@@ -4,8 +4,6 @@ The roll may take a part of the room, and the shift gets what the roll leaves. T
 order. An *offset* is the crop's distance from the frame's centre, in units and radians.
 """
 
-from __future__ import annotations
-
 import numpy as np
 
 from stabilize.core import Float, Float16, FrameGeometry

@@ -13,8 +13,6 @@ The policy only advises: its caller keeps the crop within the frame. The code is
 NumPy when a video is stabilised, and PyTorch for training and for the export to ONNX.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from functools import cache
 from pathlib import Path

@@ -4,8 +4,6 @@ The correction is compressed where it would expose the frame's edge. A margin fo
 most frames, and weakening the whole correction would switch it on and off between frames.
 """
 
-from __future__ import annotations
-
 import numpy as np
 
 from stabilize.core import Float, Float16, FrameGeometry

@@ -3,8 +3,6 @@
 The velocity of a deliberate move rises and falls once, while that of shake oscillates.
 """
 
-from __future__ import annotations
-
 from functools import lru_cache
 
 import numpy as np

@@ -1,7 +1,5 @@
 """The range of smoothing times that the online policy was trained for."""
 
-from __future__ import annotations
-
 from stabilize.notes.note import Note
 from stabilize.notes.path import smoothness_limited
 from stabilize.settings import PathConfig

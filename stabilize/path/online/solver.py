@@ -1,7 +1,5 @@
 """Turn the outlook of each frame into its warp, shot by shot. Recorded and live video share this."""
 
-from __future__ import annotations
-
 import logging
 from collections.abc import Iterable
 from dataclasses import dataclass, replace

@@ -5,8 +5,6 @@ the turn removes. So it plans a shift, and where turns would cross the edge, the
 instead, as far as needed and for some seconds.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import numpy as np

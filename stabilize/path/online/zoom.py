@@ -7,8 +7,6 @@ acceleration and zoom. Otherwise a still camera reserves no crop, or all steady 
 out for a fast pan would add visible zoom without making the pan steady.
 """
 
-from __future__ import annotations
-
 from collections import deque
 
 import numpy as np

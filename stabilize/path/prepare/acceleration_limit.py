@@ -4,8 +4,6 @@ A subject's bounce, or a jump of its tracker, must not become a jerk of the back
 by the nearest one whose acceleration stays below the input's around the same time.
 """
 
-from __future__ import annotations
-
 import numpy as np
 
 from stabilize.core import Float

@@ -7,8 +7,6 @@ instead of a constraint, so there is always a solution. The box moves without a 
 removal of vibration needs.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 import numpy as np

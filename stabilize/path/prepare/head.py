@@ -5,8 +5,6 @@ the grid of the mesh that says, from 0 to 1, how much of each cell the subject c
 followed by a half size (x, y).
 """
 
-from __future__ import annotations
-
 import cv2
 import numpy as np
 from numpy.typing import NDArray

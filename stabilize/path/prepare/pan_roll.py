@@ -4,8 +4,6 @@ A camera that looks up or down and pans about the vertical rolls in its own axes
 crop has no room to spread a large pan over time. If it spread the pan's roll, it would tilt the scene before and after.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import numpy as np

@@ -4,8 +4,6 @@ Lengths are in units of half the frame's long side, so 1 px of a 640 px frame is
 deviation of a Gaussian window in seconds. See "The path" in docs/internals/method.md.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass, field
 
 

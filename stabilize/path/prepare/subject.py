@@ -6,8 +6,6 @@ opposite. So each frequency band has its own weight. The solver stabilises the b
 never adds a jerk to the background (`prepare.acceleration_limit`).
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import numpy as np

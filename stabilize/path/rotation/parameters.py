@@ -1,7 +1,5 @@
 """The tunable parameters of the rotation solver. They are a group of `PathParameters`."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 

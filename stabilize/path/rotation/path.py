@@ -1,7 +1,5 @@
 """The result of the rotation-based solvers: the orientation and zoom of a virtual camera in each frame."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass, replace
 
 import numpy as np

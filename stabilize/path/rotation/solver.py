@@ -8,8 +8,6 @@ This solver enforces the crop limit itself. Fitting the default solver's crop to
 can fail under strong rolling shutter.
 """
 
-from __future__ import annotations
-
 import logging
 from collections.abc import Callable
 from dataclasses import dataclass

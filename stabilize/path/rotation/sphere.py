@@ -1,7 +1,5 @@
 """The rotation solver for 360-degree video, where no crop limits the virtual camera (Kopf 2016)."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from functools import partial
 

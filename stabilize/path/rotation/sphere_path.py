@@ -1,7 +1,5 @@
 """The path of a 360-degree video: one rotation of the whole sphere for each frame, without a crop."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass, replace
 
 import numpy as np

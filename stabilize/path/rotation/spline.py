@@ -5,8 +5,6 @@ discrete regression method on manifolds, 2011). A chordal mean cannot replace it
 the mean over half a turn or more is undefined.
 """
 
-from __future__ import annotations
-
 from typing import Any
 
 import numpy as np

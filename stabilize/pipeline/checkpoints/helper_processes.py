@@ -3,8 +3,6 @@
 Helpers only save time. They report no result and no error: what one of them leaves undone, the caller computes itself.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from concurrent.futures import wait
 from contextlib import ExitStack, suppress

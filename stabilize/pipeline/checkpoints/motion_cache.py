@@ -1,7 +1,5 @@
 """The cache of motion analyses, so that a run with other path or render settings starts at once."""
 
-from __future__ import annotations
-
 import logging
 import os
 import re

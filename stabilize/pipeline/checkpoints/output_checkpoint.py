@@ -3,8 +3,6 @@
 It holds the report. Its key includes the state of the output, so it is void once that file is changed or removed.
 """
 
-from __future__ import annotations
-
 import json
 import os
 from contextlib import suppress

@@ -1,7 +1,5 @@
 """Analyse a long video with a checkpoint for each part (`motion.parts`). The motion is that of `analysis.measure`."""
 
-from __future__ import annotations
-
 from collections import deque
 from contextlib import closing
 from dataclasses import dataclass, replace

@@ -1,7 +1,5 @@
 """The checkpoint of the solved path, so that a run that was interrupted while rendering does not solve again."""
 
-from __future__ import annotations
-
 import logging
 from dataclasses import replace
 

@@ -4,8 +4,6 @@ A stage is divided into numbered checkpoints (`storage.checkpoints`). A task com
 the input. An uninterrupted run in one process is a single task, so it decodes each frame once.
 """
 
-from __future__ import annotations
-
 import logging
 import math
 from collections.abc import Iterable, Iterator

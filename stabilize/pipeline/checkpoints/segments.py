@@ -3,8 +3,6 @@
 The encoder gets the same frames as in one pass, but starts each segment with a key frame.
 """
 
-from __future__ import annotations
-
 import logging
 import shutil
 from bisect import bisect_right

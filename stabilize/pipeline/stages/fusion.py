@@ -1,7 +1,5 @@
 """Stage 3, fusion: combine the visual motion and the rotation from a gyro log into the path that the camera took."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass, replace
 
 import numpy as np

@@ -1,7 +1,5 @@
 """Stage 1, motion: `analysis.measure`, wrapped in the motion cache and the checkpoints of a long video."""
 
-from __future__ import annotations
-
 import time
 from contextlib import nullcontext
 from dataclasses import dataclass

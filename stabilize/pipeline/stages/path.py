@@ -3,8 +3,6 @@
 The solver enforces the crop limit. For the default one, see `frame_constraints` in `path/crop_solver/constraints.py`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import replace
 from functools import partial

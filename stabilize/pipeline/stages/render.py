@@ -1,7 +1,5 @@
 """Stage 5, rendering: warp the frames along a path, into the outputs of a run or for a caller that takes frames."""
 
-from __future__ import annotations
-
 import time
 from collections.abc import Callable, Generator
 from contextlib import ExitStack, closing, suppress

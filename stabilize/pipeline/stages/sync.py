@@ -1,7 +1,5 @@
 """Stage 2, synchronisation: find the gyro logs of a video, and align one of them with the visual motion."""
 
-from __future__ import annotations
-
 import time
 from collections.abc import Iterator
 from contextlib import suppress

@@ -4,8 +4,6 @@ The frame is padded on all sides before it is warped. The borders therefore work
 format, and the frame's edge is interpolated like any other edge in the image, so it is not jagged.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 
 import cv2

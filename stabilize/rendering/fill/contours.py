@@ -4,8 +4,6 @@ Each side is treated as if it were the top one: `along` runs parallel to it, and
 crosses the edge at `along` continues to `along + slope * depth`.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 import cv2

@@ -4,8 +4,6 @@ The network gives the flow and the blending weight of each neighbour. With those
 their native planes, and they supply the high frequencies of the border.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import dataclass
 

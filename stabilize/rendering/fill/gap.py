@@ -3,8 +3,6 @@
 Several neighbours that align only roughly may fill a hole together, since their average flickers less than inpainting.
 """
 
-from __future__ import annotations
-
 import numpy as np
 
 from stabilize import kernels

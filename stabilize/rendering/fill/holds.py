@@ -4,8 +4,6 @@ While the output stands still, the camera may drift away for longer than the nei
 the mosaic are chosen from the path alone and read by a separate decoder, so they do not depend on where a run starts.
 """
 
-from __future__ import annotations
-
 from bisect import bisect_right
 from collections.abc import Callable, Generator, Iterator
 from contextlib import closing

@@ -1,7 +1,5 @@
 """Measure the invented area of each output frame: the part that shows no recorded frame, and is black in its mask."""
 
-from __future__ import annotations
-
 from threading import Lock
 
 import cv2

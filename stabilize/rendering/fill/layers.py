@@ -7,8 +7,6 @@ Partial matches are used although they gain no PSNR. Without them, an animal tha
 disappears and returns from frame to frame.
 """
 
-from __future__ import annotations
-
 import threading
 from dataclasses import dataclass
 

@@ -3,8 +3,6 @@
 Without this, a blank sky is rejected as misaligned whenever the exposure drifts.
 """
 
-from __future__ import annotations
-
 import cv2
 import numpy as np
 

@@ -3,8 +3,6 @@
 White is the frame itself, gray is neighbouring frames, and black is synthetic: a border or an inpainted area.
 """
 
-from __future__ import annotations
-
 import os
 from dataclasses import replace
 

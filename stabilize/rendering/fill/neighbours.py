@@ -7,8 +7,6 @@ weighted by the confidence of their alignment. What no neighbour covers is inpai
 separate layers.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 from functools import partial

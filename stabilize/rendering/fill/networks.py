@@ -3,8 +3,6 @@
 The area that the warped frame covers keeps its full resolution. The networks get downscaled RGB images.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 from functools import partial

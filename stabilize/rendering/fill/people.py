@@ -3,8 +3,6 @@
 A neighbour that is aligned by the background's motion shows a person in the wrong place, such as a mouth on a neck.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 import cv2

@@ -1,7 +1,5 @@
 """Interpolate missing values smoothly from known ones (push-pull, Gortler et al. 1996)."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import cv2

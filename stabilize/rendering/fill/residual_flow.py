@@ -1,7 +1,5 @@
 """Measure the residual flow between frames that are warped into one view. See `nets.fill.neighbours`."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 import cv2

@@ -4,8 +4,6 @@ Neighbours are ranked by how much of the gap they cover, weighted by their nearn
 than either criterion alone.
 """
 
-from __future__ import annotations
-
 import math
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass

@@ -7,8 +7,6 @@ A *patch* is a cell with a margin of context. Its *position* is the (y, x) of th
 A *target* is a patch whose cell has to be filled, and a *source* is a wholly usable patch, which may lie anywhere.
 """
 
-from __future__ import annotations
-
 import cv2
 import numpy as np
 from numpy.lib.stride_tricks import sliding_window_view

@@ -7,8 +7,6 @@ contours instead. No pixel inside the frame moves, so the path still describes a
 and `render --inverse` rely on. Moving recorded pixels would also make that edge of the frame shake and bend.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import dataclass
 

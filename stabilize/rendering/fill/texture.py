@@ -7,8 +7,6 @@ and depends on no other output: frames can be rendered in any order, and a resum
 Only the high frequencies of luma are copied. They have the full resolution, and so include the grain.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import dataclass
 from functools import partial

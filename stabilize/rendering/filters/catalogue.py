@@ -4,8 +4,6 @@ No short trial can show that a filter is not temporal, and a temporal one would 
 So only the filters that are listed as working on single frames allow segments.
 """
 
-from __future__ import annotations
-
 import difflib
 import os
 import re

@@ -4,8 +4,6 @@ Each output sample is looked up at its own position: luma with interpolated chro
 around its site. So chroma is never upsampled and downsampled again, which would blur it.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 import cv2

@@ -3,8 +3,6 @@
 FFmpeg's `lut3d` is not used, because it has no shaper, and its detour through integer RGB resamples chroma twice.
 """
 
-from __future__ import annotations
-
 import io
 import re
 from collections.abc import Iterable, Iterator

@@ -1,7 +1,5 @@
 """Run frames through an FFmpeg filter graph. A short trial finds its errors and the format of its output."""
 
-from __future__ import annotations
-
 import os
 import re
 from collections import deque

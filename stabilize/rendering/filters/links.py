@@ -1,7 +1,5 @@
 """Create the filters of a chain in a PyAV graph, and link them by their order and their labels."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from itertools import zip_longest
 from typing import Any, NamedTuple

@@ -1,7 +1,5 @@
 """The filter stage of every entry point: the LUT, then the FFmpeg chain, then the stated matrix and range."""
 
-from __future__ import annotations
-
 from collections.abc import Generator, Iterable
 from contextlib import ExitStack, closing
 from dataclasses import replace

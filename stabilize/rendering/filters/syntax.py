@@ -1,7 +1,5 @@
 """Parse FFmpeg's filtergraph syntax, for which PyAV has no function. FFmpeg itself parses each filter's options."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Collection
 from typing import NamedTuple

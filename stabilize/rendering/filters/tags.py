@@ -1,7 +1,5 @@
 """The colour tags and the HDR metadata of filtered video: what the user states, and what still holds of the input's."""
 
-from __future__ import annotations
-
 import re
 from dataclasses import replace
 

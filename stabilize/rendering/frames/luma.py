@@ -1,7 +1,5 @@
 """The luma of a frame: downscaled images for measurements such as optical flow, and corrections in place."""
 
-from __future__ import annotations
-
 import cv2
 import numpy as np
 

@@ -4,8 +4,6 @@ Frames are matched by timestamp (PTS). Two decodes of a damaged file may differ 
 Such a frame is warped like its nearest neighbour, so that a long run does not fail because of it.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Hashable, Iterable, Iterator
 from dataclasses import dataclass, field
 from functools import cached_property, partial

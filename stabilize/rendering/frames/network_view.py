@@ -1,7 +1,5 @@
 """An output frame and its neighbouring source frames as RGB inputs of a network."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import dataclass
 from typing import Any

@@ -1,7 +1,5 @@
 """Convert between native planes and RGB images, for networks that were trained on RGB."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 import cv2

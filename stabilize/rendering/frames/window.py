@@ -1,7 +1,5 @@
 """A sliding window of decoded frames, with bounded memory."""
 
-from __future__ import annotations
-
 from bisect import bisect_left, bisect_right
 from collections import deque
 from collections.abc import Callable, Iterable, Iterator, Sequence

@@ -3,8 +3,6 @@
 Copying keeps subtitles and logos in the bars. Frames are cropped before they are scaled, so no black reaches the area.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import dataclass, replace
 

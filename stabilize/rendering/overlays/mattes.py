@@ -5,8 +5,6 @@ camera motion and not by time, so a pause of any length lies between two of them
 decoder and depend only on the path, so a part of the video gets the same mattes as the whole.
 """
 
-from __future__ import annotations
-
 from bisect import bisect_right
 from collections import deque
 from collections.abc import Callable, Generator

@@ -5,8 +5,6 @@ The warp moves the overlay with the frame. That displaced copy is replaced by th
 overlay is copied from the input frame.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import cv2

@@ -9,8 +9,6 @@ Running digits, as in a clock, differ in every frame. They are recognised as edg
 fixed text, lie in line with it, and are in a region that has such edges in all the frames.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, replace
 from functools import cached_property

@@ -5,8 +5,6 @@ strongest. That alone would also copy whatever else a neighbour shows. A neighbo
 look like the frame, and is used only where it then does.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import dataclass
 

@@ -5,8 +5,6 @@ Blur misleads that flow, so one step of Lucas-Kanade refines it, between the fra
 step only moves the nodes of the neighbour's warp field; its pixels are resampled once.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, replace
 

@@ -1,7 +1,5 @@
 """Smooth maps over an image, such as flow and brightness, which are kept on a grid of small cells."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import cv2

@@ -4,8 +4,6 @@
 `transfer.py` applies the result. Only input frames are read, so no output frame depends on another.
 """
 
-from __future__ import annotations
-
 from stabilize.rendering.compose import Composed, Composer
 from stabilize.rendering.restore.parameters import DeblurParameters
 from stabilize.rendering.restore.sharpness import choose_neighbours

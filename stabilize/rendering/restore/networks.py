@@ -3,8 +3,6 @@
 The path warps the neighbours into the view of the output frame, so the network has little left to align.
 """
 
-from __future__ import annotations
-
 import numpy as np
 
 from stabilize.rendering.compose import Composed, Composer

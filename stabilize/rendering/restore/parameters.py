@@ -1,7 +1,5 @@
 """The parameters of deblurring."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 

@@ -1,7 +1,5 @@
 """Measure the sharpness of source frames, and choose the neighbours from which a frame can get detail."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import dataclass, replace
 

@@ -1,7 +1,5 @@
 """The Fourier transform of an image in overlapping tiles, its inverse, and averages of the spectra."""
 
-from __future__ import annotations
-
 import cv2
 import numpy as np
 from numpy.lib.stride_tricks import sliding_window_view

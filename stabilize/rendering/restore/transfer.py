@@ -5,8 +5,6 @@ the chroma, the neighbours are blended into the output's own planes. What that c
 is then replaced by the accumulated result.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import replace
 

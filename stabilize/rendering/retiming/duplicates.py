@@ -8,8 +8,6 @@
 The path stands still during a frozen duplicate (`fusion.duplicates`). The output skips that part of the path.
 """
 
-from __future__ import annotations
-
 from collections.abc import Container, Iterable, Iterator, Sequence
 from dataclasses import dataclass, replace
 

@@ -4,8 +4,6 @@ Both frames are warped to the output's pose, so that only the scene's own motion
 estimated once per pair of frames, in the view of a static camera at the time midway between them.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import dataclass, replace
 

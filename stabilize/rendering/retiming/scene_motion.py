@@ -6,8 +6,6 @@ flow then locates that position in both images. A position that is reached from 
 and is taken from where it is visible.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 import cv2

@@ -1,7 +1,5 @@
 """Schedules, which give the timestamps of the output frames for each source frame and the next."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass, replace
 from fractions import Fraction

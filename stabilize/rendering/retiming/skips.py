@@ -1,7 +1,5 @@
 """Return frames to their capture times after a conversion to a lower frame rate (`geometry.skipped_frames`)."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 from dataclasses import replace
 

@@ -1,7 +1,5 @@
 """The registry of warp backends, which resample frames along warp fields."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 
 from stabilize.core import WarpField

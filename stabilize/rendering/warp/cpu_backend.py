@@ -1,7 +1,5 @@
 """The CPU backend: warp native planes by a WarpField, each chroma plane at its own siting."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from functools import lru_cache
 

@@ -1,7 +1,5 @@
 """A warp field that is extrapolated beyond the edge of its output and can be inverted."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from typing import Self
 

@@ -5,8 +5,6 @@ sampler therefore doubles the plane with the Lanczos kernel, at whose fixed half
 reads the result with the exact cubic one.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable
 from typing import NamedTuple
 

@@ -1,7 +1,5 @@
 """Chroma siting: the positions of a plane's samples in luma pixels and in the node grid of a warp field."""
 
-from __future__ import annotations
-
 from functools import lru_cache
 
 import numpy as np

@@ -1,7 +1,5 @@
 """Compute the output size from the settings, and scale frames and their geometry to it."""
 
-from __future__ import annotations
-
 import math
 import re
 from dataclasses import replace

@@ -1,7 +1,5 @@
 """Resample an equirectangular plane along a rotation, into another one or into a flat view."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import dataclass
 from typing import NamedTuple

@@ -1,7 +1,5 @@
 """Warp a sphere into the flat view of `--view`."""
 
-from __future__ import annotations
-
 import cv2
 import numpy as np
 

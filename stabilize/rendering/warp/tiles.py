@@ -1,7 +1,5 @@
 """Blend a frame into parts of an output frame, in its native planes."""
 
-from __future__ import annotations
-
 import math
 from collections.abc import Iterator
 from dataclasses import dataclass

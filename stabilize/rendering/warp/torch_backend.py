@@ -1,7 +1,5 @@
 """The torch backend: warp native planes with `grid_sample`, on any PyTorch device."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from functools import partial
 from typing import Any

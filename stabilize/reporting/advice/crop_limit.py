@@ -1,7 +1,5 @@
 """The next crop limit to try, and the remark in a summary that the present one was reached."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from stabilize.notes.gain import STEADY_ROTATION_DEG, STEADY_SHAKE_PERCENT

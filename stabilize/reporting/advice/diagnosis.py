@@ -1,7 +1,5 @@
 """Say where a solved path falls short, and which options would help."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterator
 from dataclasses import replace
 from itertools import chain, islice

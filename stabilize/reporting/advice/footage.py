@@ -1,7 +1,5 @@
 """Suggest options for faults of the footage that no path removes: a lone object, motion blur and parallax."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterator
 
 import numpy as np

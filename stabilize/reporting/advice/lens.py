@@ -1,7 +1,5 @@
 """Tell the user what became of the lens settings in a run that has no rotation to carry such notes."""
 
-from __future__ import annotations
-
 from stabilize.geometry.rotation import StatedLens
 from stabilize.notes.gyro import lens_not_used
 from stabilize.notes.messages import Option

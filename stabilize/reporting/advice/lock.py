@@ -1,7 +1,5 @@
 """Warn where `--tripod` or `--lock-at` does not hold the view, and find a crop limit at which it would."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 import numpy as np

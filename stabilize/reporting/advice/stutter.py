@@ -1,7 +1,5 @@
 """Tell the user where duplicate or skipped frames still stutter: a warp evens out only one layer of the scene."""
 
-from __future__ import annotations
-
 import numpy as np
 
 from stabilize.core import Float, Motion

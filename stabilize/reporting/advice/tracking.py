@@ -1,7 +1,5 @@
 """Tell the user where the camera's motion is unknown or ambiguous, and what the analysis left out."""
 
-from __future__ import annotations
-
 import numpy as np
 from numpy.typing import NDArray
 

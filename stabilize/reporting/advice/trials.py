@@ -1,7 +1,5 @@
 """Try other settings on an excerpt of a path, so that only those that help are suggested."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import numpy as np

@@ -4,8 +4,6 @@ Errors name their options as data (`stabilize.notes.messages`). By default they 
 `--border fill`. When an error leaves a public function, that becomes `border="fill"`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from contextlib import contextmanager
 

@@ -1,7 +1,5 @@
 """Let the public functions accept the command line's options as keyword arguments: `max_crop=0.1` for `--max-crop`."""
 
-from __future__ import annotations
-
 import inspect
 import os
 from collections.abc import Callable, Collection, Iterator

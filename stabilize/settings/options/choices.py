@@ -5,8 +5,6 @@ the command line, and its *keyword* in Python is `max_crop`. An `Entry` describe
 type, and `extra` holds further properties, such as its option.
 """
 
-from __future__ import annotations
-
 import os
 import typing
 from collections.abc import Mapping

@@ -4,8 +4,6 @@ MP4 marks it with the SA3D box of Google's Spatial Audio RFC, and Opus with chan
 mean AmbiX: the channels W, Y, Z and X, of which the last three are a vector that points left, up and forward.
 """
 
-from __future__ import annotations
-
 import struct
 from dataclasses import dataclass
 from math import isqrt

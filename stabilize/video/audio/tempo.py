@@ -5,8 +5,6 @@ the previous block (WSOLA, Verhelst and Roelands 1993). FFmpeg's atempo filter h
 video when it is reconfigured during a stream.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from fractions import Fraction
 from math import ceil

@@ -1,7 +1,5 @@
 """Re-encode audio that is retimed, spliced or rotated, or that a container cannot hold in its codec or in sync."""
 
-from __future__ import annotations
-
 import math
 from collections.abc import Iterator
 from fractions import Fraction

@@ -1,7 +1,5 @@
 """Check that chapters can be stream-copied into one file, and carry differing codec parameter sets in-band."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, replace
 from pathlib import Path

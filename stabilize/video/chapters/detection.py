@@ -1,7 +1,5 @@
 """Recognise and order chapters by their names and container headers. No frame is read."""
 
-from __future__ import annotations
-
 import os
 import re
 from collections import defaultdict

@@ -1,7 +1,5 @@
 """Join the chapters of a recording into one temporary video, which all stages then read like any other file."""
 
-from __future__ import annotations
-
 import os
 import shutil
 from collections.abc import Callable, Iterable, Iterator, Sequence

@@ -1,7 +1,5 @@
 """The list of chapters beside a joined video, by which later stages find the original files and their logs."""
 
-from __future__ import annotations
-
 import json
 import os
 from dataclasses import asdict, dataclass

@@ -4,8 +4,6 @@ The video decides: each chapter's first frame follows the last frame of the one 
 offset to the video of its own chapter, so errors do not accumulate.
 """
 
-from __future__ import annotations
-
 import math
 import zlib
 from array import array

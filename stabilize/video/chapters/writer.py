@@ -1,7 +1,5 @@
 """Stream-copy placed chapters into one file. The same chapters always give the same bytes."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from fractions import Fraction
 from pathlib import Path

@@ -1,7 +1,5 @@
 """The active area of a video: the rectangle inside its black bars, detected or given by the settings."""
 
-from __future__ import annotations
-
 import logging
 from collections.abc import Generator, Iterator
 from contextlib import closing, suppress

@@ -4,8 +4,6 @@ Stars and distant lights shake with the rest of the frame. A logo stands still, 
 moves evenly, so none of them shares the scene's acceleration. Pixels are those of the `tracking_copy`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from itertools import pairwise
 

@@ -10,8 +10,6 @@ ignores noise, ringing and text. The black level and the noise are measured in e
 matter. Levels are those of 8 bits.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Sequence
 from dataclasses import dataclass
 from functools import cached_property, partial

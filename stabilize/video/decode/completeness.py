@@ -5,8 +5,6 @@ count only next to damage, since a gap alone means nothing in a video with varia
 of all their packets (MP4) have no such gaps.
 """
 
-from __future__ import annotations
-
 import math
 from array import array
 from dataclasses import dataclass

@@ -1,7 +1,5 @@
 """`stabilize.files.videos`, with the exceptions of this package."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from contextlib import suppress
 from typing import Any

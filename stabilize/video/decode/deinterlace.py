@@ -3,8 +3,6 @@
 The filter needs both neighbours of a frame, so reading a range begins one frame earlier.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Mapping
 from contextlib import suppress
 from dataclasses import dataclass

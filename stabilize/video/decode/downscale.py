@@ -1,7 +1,5 @@
 """Downscale an image plane by area averaging."""
 
-from __future__ import annotations
-
 import cv2
 import numpy as np
 

@@ -1,7 +1,5 @@
 """Decode the frames of a span with exact timestamps, and count those that are damaged or missing."""
 
-from __future__ import annotations
-
 import math
 import threading
 from collections.abc import Callable, Generator, Iterator

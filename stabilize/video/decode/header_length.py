@@ -1,7 +1,5 @@
 """The length of a video track according to its container."""
 
-from __future__ import annotations
-
 import re
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Decode on a GPU or a media engine, with the same frames in the same pixel format as the software decoder."""
 
-from __future__ import annotations
-
 import logging
 from collections.abc import Iterable
 from contextlib import suppress

@@ -4,8 +4,6 @@ Cameras store 25p and 30p footage as interlaced; capture cards and editors store
 flags.
 """
 
-from __future__ import annotations
-
 import logging
 from collections import Counter
 from dataclasses import replace

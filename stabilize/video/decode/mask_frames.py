@@ -1,7 +1,5 @@
 """Read one mask per frame from a video or an image sequence, as segmentation models and editors write them."""
 
-from __future__ import annotations
-
 import math
 import os
 from collections.abc import Generator, Iterable

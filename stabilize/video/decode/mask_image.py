@@ -1,7 +1,5 @@
 """Read a mask that was saved from an image editor, or any other single image."""
 
-from __future__ import annotations
-
 import io
 import warnings
 from contextlib import suppress

@@ -4,8 +4,6 @@ Labels are the numbers, palette indices or colours of objects, with 0 for none, 
 levels of a soft or a compressed mask differ from them in that most occur only in thin bands or single pixels.
 """
 
-from __future__ import annotations
-
 from typing import Any
 
 import cv2

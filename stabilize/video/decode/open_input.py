@@ -1,7 +1,5 @@
 """Reopen a probed video, for one reader, or for a reader and a writer that share it."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager

@@ -4,8 +4,6 @@ That is right if each packet holds one frame and a valid timestamp, as in nearly
 decoded, because the renderer must find the same timestamps, and only the decoder knows their frames and their order.
 """
 
-from __future__ import annotations
-
 import logging
 from contextlib import suppress
 from typing import Any

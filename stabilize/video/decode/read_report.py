@@ -1,7 +1,5 @@
 """Counts of the frames and defects that a reader has found, and their warnings."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import dataclass, field
 

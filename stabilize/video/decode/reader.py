@@ -1,7 +1,5 @@
 """Decode a video to native planes without a copy, or to small gray or RGB images of the same frames."""
 
-from __future__ import annotations
-
 from functools import partial
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Recognise the layout of 360-degree video from an image, for files whose metadata does not state it."""
 
-from __future__ import annotations
-
 from typing import Literal
 
 import cv2

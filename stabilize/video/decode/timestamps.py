@@ -3,8 +3,6 @@
 Restarts and jumps of the clock concern all tracks, and have been repaired before (`files.clock_repair`).
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Iterator
 from fractions import Fraction
 from typing import Any

@@ -1,7 +1,5 @@
 """Trim a video by playback time, for `--start` and `--end`, and sample frames from it."""
 
-from __future__ import annotations
-
 import math
 from collections.abc import Iterator
 from contextlib import suppress

@@ -4,8 +4,6 @@ FFmpeg ends such a file like a complete one, and the duration in the header is t
 Raw streams declare no sizes, and a stream without a total size shows nothing if it is cut between two of its units.
 """
 
-from __future__ import annotations
-
 import os
 from collections.abc import Callable
 from typing import BinaryIO

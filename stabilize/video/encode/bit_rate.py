@@ -1,7 +1,5 @@
 """Resolve the `encode.bitrate` setting, which may ask for the bit rate of the input."""
 
-from __future__ import annotations
-
 import os
 from functools import lru_cache
 from pathlib import Path

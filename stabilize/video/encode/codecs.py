@@ -1,7 +1,5 @@
 """Choose the encoder, its pixel format and its options."""
 
-from __future__ import annotations
-
 import os
 from dataclasses import dataclass, replace
 

@@ -4,8 +4,6 @@ PyAV opens an output URL without a timeout and without releasing the interpreter
 that wait. A child process therefore holds the connection. FFmpeg's `data` muxer writes each packet as it is.
 """
 
-from __future__ import annotations
-
 import errno
 import faulthandler
 import os

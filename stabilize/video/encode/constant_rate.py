@@ -1,7 +1,5 @@
 """Convert to a constant frame rate, for formats without timestamps (Y4M)."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 from fractions import Fraction
 

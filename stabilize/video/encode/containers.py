@@ -5,8 +5,6 @@ of an input, `track_trial` tries the result in the real muxer, and `losses` appl
 The table of docs/reference/files.md is built from their results.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass, replace
 from fractions import Fraction
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Set up the stream of a track that is copied, and cut a copied video track at its key frames."""
 
-from __future__ import annotations
-
 import io
 from fractions import Fraction
 from typing import Any

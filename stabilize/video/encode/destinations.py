@@ -1,7 +1,5 @@
 """Where live video goes if not into a file: standard output, a named pipe, or the network."""
 
-from __future__ import annotations
-
 import errno
 import os
 import re

@@ -1,7 +1,5 @@
 """Encode frames to packets, with an encoder set up for its container."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Iterator
 from contextlib import contextmanager, nullcontext, suppress

@@ -4,8 +4,6 @@ Encoding starts only after the analysis, and a trial would first have to fill th
 of a minute at 4K. So the time comes from a table. Footage and processor can change it by a factor of two or more.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 from stabilize.notes import output as output_notes

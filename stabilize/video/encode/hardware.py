@@ -1,7 +1,5 @@
 """The hardware encoders, and the translation of a software encoding into their pixel formats and options."""
 
-from __future__ import annotations
-
 import math
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass, replace

@@ -1,7 +1,5 @@
 """Limit the size and length of an output. Settings that are valid alone can multiply to a run that never ends."""
 
-from __future__ import annotations
-
 from stabilize.errors import UsageError
 from stabilize.files.videos import MAX_PIXELS, MAX_SIDE
 from stabilize.notes.messages import Message, Option

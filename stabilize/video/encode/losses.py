@@ -1,7 +1,5 @@
 """List the metadata and properties of the input that the output loses. `track_plan` does the same for tracks."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 from fractions import Fraction
 from typing import NamedTuple

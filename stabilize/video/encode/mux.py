@@ -1,7 +1,5 @@
 """Mux the tracks, tags and chapters into a file that gets its final name when it is complete."""
 
-from __future__ import annotations
-
 import io
 import os
 from collections.abc import Iterable, Iterator

@@ -1,7 +1,5 @@
 """The plan of one output file, which `plan` makes and the encoder and the muxer follow."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """Plan an output: container, encoding and losses. Nothing is written."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """Copy or convert the tracks other than the main video, interleaved with the video that is written."""
 
-from __future__ import annotations
-
 import math
 from collections import Counter
 from collections.abc import Iterable

@@ -4,8 +4,6 @@ A segment is a file of packets with a header that holds the codec configuration.
 times of the packets (milliseconds in Matroska, frame numbers in AVI, edit lists in MP4).
 """
 
-from __future__ import annotations
-
 import io
 import json
 import os

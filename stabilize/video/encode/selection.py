@@ -4,8 +4,6 @@ FFmpeg lists encoders and formats that the installed device may lack. The codec 
 software would use, so that `--encoder auto` writes the same kind of file on every machine.
 """
 
-from __future__ import annotations
-
 import io
 import sys
 from dataclasses import replace

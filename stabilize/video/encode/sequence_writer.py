@@ -1,7 +1,5 @@
 """Write frames as an image sequence, such as out%04d.png."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Collection, Iterable, Sequence
 from itertools import chain, count

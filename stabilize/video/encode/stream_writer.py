@@ -1,7 +1,5 @@
 """Encode live video with little delay, and mux it with its audio into a pipe or a network stream."""
 
-from __future__ import annotations
-
 import errno
 import io
 import signal

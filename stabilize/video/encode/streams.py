@@ -1,7 +1,5 @@
 """Set up the output container: the video track, tags and chapters."""
 
-from __future__ import annotations
-
 import math
 import os
 import re

@@ -1,7 +1,5 @@
 """Convert text subtitles to the codec of another container."""
 
-from __future__ import annotations
-
 from typing import Any
 
 

@@ -1,7 +1,5 @@
 """Propose by the table of `containers` which tracks are copied, converted or left out. `track_trial` decides."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import dataclass, replace
 from fractions import Fraction

@@ -1,7 +1,5 @@
 """Write a video in one pass, frame by frame."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from stabilize.files.contexts import GeneratorContext

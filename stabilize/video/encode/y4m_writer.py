@@ -1,7 +1,5 @@
 """Write frames to standard output or a named pipe as Y4M, for other programs and players."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator
 from contextlib import ExitStack, contextmanager
 from pathlib import Path

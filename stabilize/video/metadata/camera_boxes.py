@@ -3,8 +3,6 @@
 They are the maker's user data, such as GoPro's settings and HiLights, and the sample descriptions of timed metadata.
 """
 
-from __future__ import annotations
-
 import os
 import re
 from collections.abc import Collection, Iterator, Mapping, Sequence

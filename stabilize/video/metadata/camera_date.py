@@ -1,7 +1,5 @@
 """Read and write the recording date where FFmpeg does not: in AVCHD and DV frames, and in AVI headers."""
 
-from __future__ import annotations
-
 import os
 import re
 import struct

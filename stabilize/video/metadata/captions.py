@@ -1,7 +1,5 @@
 """Carry closed captions (CEA-608 and 708 in ATSC A/53 user data) from decoded frames to encoded ones."""
 
-from __future__ import annotations
-
 from collections import deque
 from collections.abc import Iterable, Iterator
 from dataclasses import replace

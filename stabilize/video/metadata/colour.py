@@ -1,7 +1,5 @@
 """Colour tags of a video, and FFmpeg's names of them."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 UNSPECIFIED = 2  # of primaries, transfer and matrix

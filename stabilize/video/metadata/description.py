@@ -1,7 +1,5 @@
 """Parse FFmpeg's text dump of a file, the only source of some stream properties in PyAV."""
 
-from __future__ import annotations
-
 import re
 from dataclasses import dataclass, field
 from typing import Any

@@ -1,7 +1,5 @@
 """Write HDR10 metadata into key frames. Hardware encoders take it only from side data, which PyAV cannot set."""
 
-from __future__ import annotations
-
 import struct
 
 from stabilize.video.metadata.sei import TRAILING_BITS, add_sei

@@ -5,8 +5,6 @@ within the same number of bytes, so that nothing else in the file moves. The pro
 reserved by spaces after the name of the track.
 """
 
-from __future__ import annotations
-
 import io
 import struct
 import zlib

@@ -1,7 +1,5 @@
 """Decide from its metadata and the settings whether a video is an equirectangular sphere."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 from stabilize.core.geometry import NO_BARS

@@ -4,8 +4,6 @@ They belong to `moov`, which lies at the end of what is written here, so that no
 The boxes of an audio track can also be read.
 """
 
-from __future__ import annotations
-
 import io
 import math
 import os

@@ -1,7 +1,5 @@
 """Parse the recording date in tags, and shift dates and timecodes to the start of a trimmed output."""
 
-from __future__ import annotations
-
 import math
 import re
 from collections.abc import Mapping

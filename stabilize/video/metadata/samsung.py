@@ -1,7 +1,5 @@
 """Read the slow-motion markers that Samsung phones append to an MP4 file, in their SEF trailer."""
 
-from __future__ import annotations
-
 import os
 import re
 import struct

@@ -1,7 +1,5 @@
 """Add SEI messages to encoded H.264 and HEVC frames. Encoders take them from side data, which PyAV cannot set."""
 
-from __future__ import annotations
-
 import re
 
 # Codec -> the start of a slice in Annex B, and the header of a (prefix) SEI NAL unit.

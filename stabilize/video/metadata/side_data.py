@@ -1,7 +1,5 @@
 """Parse the side data of a video stream: HDR10, Dolby Vision, 360-degree projection and stereo layout."""
 
-from __future__ import annotations
-
 import re
 import struct
 from contextlib import suppress

@@ -4,8 +4,6 @@ FFmpeg takes the timecode from the `rtmd` track, and the byte that it reads as t
 in drop-frame recordings too. The `NonRealTimeMeta` document, in the file's top-level `meta` box, has the real flag.
 """
 
-from __future__ import annotations
-
 import re
 from contextlib import suppress
 from fractions import Fraction

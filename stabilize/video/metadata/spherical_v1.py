@@ -1,7 +1,5 @@
 """Read and write the XML of Spherical Video V1. FFmpeg reads only its projection and stereo mode, and only in MP4."""
 
-from __future__ import annotations
-
 import re
 from dataclasses import replace
 

@@ -1,7 +1,5 @@
 """Determine the stereo layout of an input from its metadata and the settings, and signal it in the output."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from fractions import Fraction
 

@@ -4,8 +4,6 @@ Left out are coordinates in the frame, lens calibrations, development settings t
 embedded data, such as a depth map or the unedited original. All else is kept, also in a maker's own namespace.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator
 from typing import Any

@@ -1,7 +1,5 @@
 """Simulated matches of points at infinity, which move only with the camera's rotation."""
 
-from __future__ import annotations
-
 import numpy as np
 
 import samples

@@ -1,7 +1,5 @@
 """Feature tracks of the real recordings, and their synchronisation with a gyro log."""
 
-from __future__ import annotations
-
 from functools import cache
 
 from stabilize import analyse

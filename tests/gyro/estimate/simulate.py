@@ -4,8 +4,6 @@ Shares no code with `gyro`: rotation and rate come from closed-form Euler angles
 definition.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass, field, replace
 
 import numpy as np

@@ -1,7 +1,5 @@
 """Which pairs of frames show one image twice."""
 
-from __future__ import annotations
-
 import numpy as np
 import pytest
 

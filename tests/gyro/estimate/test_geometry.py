@@ -1,7 +1,5 @@
 """Axes, directions of translation and derivatives."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import numpy as np

@@ -1,7 +1,5 @@
 """Integration, compared with closed forms and properties of rotations."""
 
-from __future__ import annotations
-
 import subprocess
 import sys
 

@@ -1,7 +1,5 @@
 """Videos are found in the logs that belong to them, by motion, and where that says too little by their clocks."""
 
-from __future__ import annotations
-
 import numpy as np
 import pytest
 from scipy.spatial.transform import Rotation

@@ -1,7 +1,5 @@
 """Real recordings: matching logs are accepted, others are refused with the reason."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import av

@@ -1,7 +1,5 @@
 """The unit of a log that does not state it, by the video: the scale is one more unknown."""
 
-from __future__ import annotations
-
 import math
 from dataclasses import replace
 

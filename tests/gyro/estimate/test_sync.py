@@ -1,7 +1,5 @@
 """Synchronisation of simulated clips: values, standard errors, and refusals."""
 
-from __future__ import annotations
-
 import numpy as np
 import pytest
 from scipy.spatial.transform import Rotation

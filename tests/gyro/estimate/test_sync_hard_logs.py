@@ -1,7 +1,5 @@
 """What an ordinary model of camera and log leaves out: blur, slow and coarse logs, a lens that moves or zooms."""
 
-from __future__ import annotations
-
 from functools import cache
 
 import numpy as np

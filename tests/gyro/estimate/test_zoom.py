@@ -1,7 +1,5 @@
 """A lens that zooms is told from a camera that is driven forward, past things at all depths."""
 
-from __future__ import annotations
-
 import numpy as np
 import pytest
 from scipy.spatial.transform import Rotation

@@ -1,7 +1,5 @@
 """Calibration of OpenCV's sample images, and of rendered views through a known lens."""
 
-from __future__ import annotations
-
 from functools import cache
 from pathlib import Path
 

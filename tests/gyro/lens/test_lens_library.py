@@ -1,7 +1,5 @@
 """The modes of Gyroflow's real profiles, and the selection from a folder of them."""
 
-from __future__ import annotations
-
 import json
 import shutil
 from dataclasses import replace

@@ -1,7 +1,5 @@
 """Lens models: inverses, derivatives, and OpenCV as an independent reference."""
 
-from __future__ import annotations
-
 import cv2
 import numpy as np
 import pytest

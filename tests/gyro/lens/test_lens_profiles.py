@@ -1,7 +1,5 @@
 """Lens profiles of Gyroflow, EuRoC, Kalibr and OpenCV, and invalid files."""
 
-from __future__ import annotations
-
 import json
 from pathlib import Path
 

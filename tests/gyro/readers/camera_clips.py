@@ -1,7 +1,5 @@
 """Clips with embedded motion data: a generated capture, its format variants, and the real recordings."""
 
-from __future__ import annotations
-
 from functools import partial
 
 import pytest

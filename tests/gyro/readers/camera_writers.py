@@ -3,8 +3,6 @@
 They share no code with the readers. Each puts the true motion of a clip into its camera's axes, units and clock.
 """
 
-from __future__ import annotations
-
 import struct
 from dataclasses import dataclass
 from fractions import Fraction

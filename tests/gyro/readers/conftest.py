@@ -1,7 +1,5 @@
 """Real recordings, and a motion with ground truth to write logs of."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import dataclass
 from pathlib import Path

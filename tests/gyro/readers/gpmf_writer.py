@@ -1,7 +1,5 @@
 """Write GoPro's GPMF elements, payloads and tracks. This shares no code with the reader."""
 
-from __future__ import annotations
-
 import struct
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """What Android apps write: sensor events in JSON, clocks since boot, and rows with counters."""
 
-from __future__ import annotations
-
 import json
 
 import numpy as np

@@ -1,7 +1,5 @@
 """The readers of DJI, Sony, Insta360 and CAMM: real metadata, and generated files against their ground truth."""
 
-from __future__ import annotations
-
 import json
 import struct
 from dataclasses import replace

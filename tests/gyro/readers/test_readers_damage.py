@@ -1,7 +1,5 @@
 """Damage in a log is reported with its line and never filled silently."""
 
-from __future__ import annotations
-
 from itertools import combinations, pairwise
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """Tables with any column order, unit, clock and delimiter are detected, or options override detection."""
 
-from __future__ import annotations
-
 import math
 from pathlib import Path
 

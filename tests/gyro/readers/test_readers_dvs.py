@@ -1,7 +1,5 @@
 """The DVS dataset as its authors distribute it: one folder per clip."""
 
-from __future__ import annotations
-
 import numpy as np
 import pytest
 from scipy.spatial.transform import Rotation

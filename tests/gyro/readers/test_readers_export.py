@@ -1,7 +1,5 @@
 """Exports can be read again, and commands print what the library returns."""
 
-from __future__ import annotations
-
 import json
 import subprocess
 import sys

@@ -1,7 +1,5 @@
 """Formats with a signature: their metadata are read, and the files beside them."""
 
-from __future__ import annotations
-
 import importlib.machinery
 import math
 import sys

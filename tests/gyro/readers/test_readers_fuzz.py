@@ -1,7 +1,5 @@
 """For any bytes a reader returns a log or raises GyroError, in bounded time and memory."""
 
-from __future__ import annotations
-
 import csv
 import io
 import json

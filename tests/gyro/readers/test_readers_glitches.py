@@ -1,7 +1,5 @@
 """Single samples that jump are repaired and counted; quick turns are not."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import numpy as np

@@ -1,7 +1,5 @@
 """The timing of GoPro logs: thermal drift of the sample rate, time lapses, and a readout time of zero."""
 
-from __future__ import annotations
-
 import struct
 
 import numpy as np

@@ -1,7 +1,5 @@
 """Readout time and lens in the header of a GoPro's video, as recent models write them."""
 
-from __future__ import annotations
-
 import struct
 from collections.abc import Callable
 from dataclasses import replace

@@ -1,7 +1,5 @@
 """The log of the image that HyperSmooth has stabilised, from generated payloads with a known camera."""
 
-from __future__ import annotations
-
 import struct
 from dataclasses import replace
 

@@ -1,7 +1,5 @@
 """GoPro's format: the key-length-value tree, the clock of bursts, the axes, and four real cameras."""
 
-from __future__ import annotations
-
 import struct
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """Long logs are read and searched part by part, with the results of doing it at once."""
 
-from __future__ import annotations
-
 import numpy as np
 import pytest
 from scipy.ndimage import gaussian_filter1d

@@ -1,7 +1,5 @@
 """Long camera tracks: decoding in batches, memory, previews and the limit on the length."""
 
-from __future__ import annotations
-
 import errno
 import io
 import tracemalloc

@@ -1,7 +1,5 @@
 """A table that this project writes beside a clip, and by its name, is never taken for the clip's log."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import numpy as np

@@ -1,7 +1,5 @@
 """Logs as programs write them, with units and axes of their own, of a motion whose size says nothing about the unit."""
 
-from __future__ import annotations
-
 import io
 import json
 import math

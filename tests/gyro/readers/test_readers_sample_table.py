@@ -1,7 +1,5 @@
 """A data track that is read by its sample table has the same packets as with FFmpeg's demuxer."""
 
-from __future__ import annotations
-
 import struct
 from dataclasses import replace
 

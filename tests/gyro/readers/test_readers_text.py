@@ -1,7 +1,5 @@
 """The same log as spreadsheets, systems and people save it reads the same."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """VideoIMUCapture's protocol buffers, written here after the app's recording.proto."""
 
-from __future__ import annotations
-
 from types import SimpleNamespace
 
 import numpy as np

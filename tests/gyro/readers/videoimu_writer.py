@@ -1,7 +1,5 @@
 """Write the protobuf messages of a VideoIMUCapture recording."""
 
-from __future__ import annotations
-
 import struct
 
 import numpy as np

@@ -1,7 +1,5 @@
 """A pinhole camera whose small rotations are known in closed form, with its gyro samples and its image motion."""
 
-from __future__ import annotations
-
 import numpy as np
 from scipy.spatial.transform import Rotation
 

@@ -1,7 +1,5 @@
 """The buffer of a live log keeps what is in order, survives what is not, and stays bounded."""
 
-from __future__ import annotations
-
 import numpy as np
 import pytest
 

@@ -1,7 +1,5 @@
 """The rotation that a live log gives for frames whose times are uncertain."""
 
-from __future__ import annotations
-
 import numpy as np
 import pytest
 

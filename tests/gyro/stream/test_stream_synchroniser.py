@@ -1,7 +1,5 @@
 """A live log finds and keeps its true offset, and is not trusted where it is wrong."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import numpy as np

@@ -1,7 +1,5 @@
 """A table that arrives in pieces gives the numbers of the whole file."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import numpy as np

@@ -1,7 +1,5 @@
 """Scoring a dataset: layouts, resumption, broken clips, tables and statistics."""
 
-from __future__ import annotations
-
 import csv
 import io
 import json

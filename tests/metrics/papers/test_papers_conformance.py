@@ -1,7 +1,5 @@
 """The compatibility modes against what the original programs printed for the same frames."""
 
-from __future__ import annotations
-
 import json
 from functools import cache
 from pathlib import Path

@@ -1,7 +1,5 @@
 """The report in a real browser: it loads, plays, steps, asks for nothing, and shows hostile names as text."""
 
-from __future__ import annotations
-
 import re
 import sys
 from collections.abc import Iterator

@@ -1,7 +1,5 @@
 """Whether an edge of the output lies outside the input, where the picture is bent and the edge shows plain sky."""
 
-from __future__ import annotations
-
 import subprocess
 import sys
 from pathlib import Path

@@ -1,7 +1,5 @@
 """A stabilised clip keeps its scores when another program finishes it."""
 
-from __future__ import annotations
-
 from functools import cache
 
 import cv2

@@ -1,7 +1,5 @@
 """Somebody in front of the camera: told from the background by motion alone, and judged apart from it."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from pathlib import Path
 

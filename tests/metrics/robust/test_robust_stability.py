@@ -1,7 +1,5 @@
 """Stability and shake against clips whose motion is known in px, degrees and Hz."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from pathlib import Path
 

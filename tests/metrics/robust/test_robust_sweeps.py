@@ -1,7 +1,5 @@
 """What the judge says of a clip does not hang on how the phone was lowered at its end."""
 
-from __future__ import annotations
-
 import numpy as np
 import pytest
 from scipy.ndimage import gaussian_filter1d

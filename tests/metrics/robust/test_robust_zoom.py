@@ -1,7 +1,5 @@
 """Breathing and the speed of zooms against clips whose scale is known at every time."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """Which clips a batch has and how it shows them: any name, lists as people save them, several cards, late logs."""
 
-from __future__ import annotations
-
 import io
 import os
 import shutil

@@ -1,7 +1,5 @@
 """A batch on a cluster: a scheduler and two workers as processes of this machine, one of which is lost, or both."""
 
-from __future__ import annotations
-
 import json
 import os
 import signal

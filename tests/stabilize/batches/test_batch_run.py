@@ -1,8 +1,6 @@
 """Many clips: which they are, what is remembered of them, and that neither a broken clip nor a killed process loses or
 repeats any work."""
 
-from __future__ import annotations
-
 import json
 import os
 import signal

@@ -1,7 +1,5 @@
 """The command line in this process and in a new one; a clip."""
 
-from __future__ import annotations
-
 import hashlib
 import subprocess
 import sys

@@ -1,7 +1,5 @@
 """Write an image sequence in which each image shows its frame number."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from pathlib import Path
 

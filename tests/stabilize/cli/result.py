@@ -1,7 +1,5 @@
 """Result of a command line; root folder of the project."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """The evidence of an ordinary run, from which tests derive the cases of a summary."""
 
-from __future__ import annotations
-
 from stabilize.path.measure import Shake
 from stabilize.reporting.evidence import Evidence
 

@@ -1,7 +1,5 @@
 """`--version` and `info` name the kernels and encoders, and a run without kernels says once how to get them."""
 
-from __future__ import annotations
-
 import json
 import platform
 import shutil

@@ -1,7 +1,5 @@
 """`--flow` and `export` with a checkpoint file that is not installed."""
 
-from __future__ import annotations
-
 import json
 import os
 from pathlib import Path

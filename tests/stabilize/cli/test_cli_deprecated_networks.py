@@ -1,7 +1,5 @@
 """Deprecated networks are offered nowhere. `test_cli_train_frame_networks.py` shows that they still work."""
 
-from __future__ import annotations
-
 import json
 from pathlib import Path
 from typing import Any

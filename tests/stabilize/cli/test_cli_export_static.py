@@ -1,7 +1,5 @@
 """Static ONNX graphs: `export --size` and `--opset`, and the DVS network with its recurrent state."""
 
-from __future__ import annotations
-
 import json
 from pathlib import Path
 

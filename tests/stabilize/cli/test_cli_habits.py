@@ -1,7 +1,5 @@
 """The command line understands what users of FFmpeg and of other tools type."""
 
-from __future__ import annotations
-
 import json
 
 import av

@@ -1,7 +1,5 @@
 """The short and the full help, and the standard names beside those of earlier versions."""
 
-from __future__ import annotations
-
 import re
 import shlex
 

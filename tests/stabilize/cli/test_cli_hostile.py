@@ -1,7 +1,5 @@
 """Invalid inputs, targets and settings: one line, a documented exit code, and nothing left behind."""
 
-from __future__ import annotations
-
 import os
 import re
 import signal

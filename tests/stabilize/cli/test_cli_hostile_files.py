@@ -1,7 +1,5 @@
 """The collected hostile files with the commands they were made for: no internal error, no crash, bounded memory."""
 
-from __future__ import annotations
-
 import re
 import shutil
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Numbered pictures in and out."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Callable
 from datetime import datetime, timedelta

@@ -1,7 +1,5 @@
 """Every command with every kind of wrong input: one line, a documented exit code, in time, nothing left behind."""
 
-from __future__ import annotations
-
 import os
 import re
 import socket

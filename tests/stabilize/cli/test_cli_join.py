@@ -1,7 +1,5 @@
 """`run --join` and `batch --join`, and the note that suggests them."""
 
-from __future__ import annotations
-
 import json
 
 import pytest

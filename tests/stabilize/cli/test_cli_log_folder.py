@@ -1,7 +1,5 @@
 """A folder of logs in any order: each clip gets its own, by itself and in a batch."""
 
-from __future__ import annotations
-
 import json
 import shutil
 from collections.abc import Callable

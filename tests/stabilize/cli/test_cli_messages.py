@@ -1,7 +1,5 @@
 """Messages suggest a correction for typing errors, and never contain control characters."""
 
-from __future__ import annotations
-
 from fractions import Fraction
 
 import pytest

@@ -1,7 +1,5 @@
 """What comes out of `run`, and where it goes."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import numpy as np

@@ -1,7 +1,5 @@
 """`run -o -`: the picture stays in time, and a pipe may take no more."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Callable
 from fractions import Fraction

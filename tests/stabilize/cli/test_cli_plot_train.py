@@ -1,7 +1,5 @@
 """`plot` shows saved paths; `train path` writes weights that `--solver dvs` can use."""
 
-from __future__ import annotations
-
 import json
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """Ctrl-C and a kill at any time: no process goes on, and what is left of files goes with the next run."""
 
-from __future__ import annotations
-
 import os
 import shutil
 import signal

@@ -1,7 +1,5 @@
 """Outputs, reports and progress of successful commands."""
 
-from __future__ import annotations
-
 import json
 import os
 import pty

@@ -1,7 +1,5 @@
 """Options change the settings that they are documented to change."""
 
-from __future__ import annotations
-
 import tomllib
 from dataclasses import asdict
 from typing import Any, get_args

@@ -1,7 +1,5 @@
 """A stop signal at any time ends the program with one line and its exit code; temporary files of killed runs go."""
 
-from __future__ import annotations
-
 import os
 import signal
 import subprocess

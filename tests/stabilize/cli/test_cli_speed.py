@@ -1,7 +1,5 @@
 """Outputs with times of their own, from the command line."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from fractions import Fraction
 from pathlib import Path

@@ -1,7 +1,5 @@
 """`analyse`, `solve` and `render` in a row give the same output as `run`; invalid inputs of each."""
 
-from __future__ import annotations
-
 import hashlib
 import json
 import shutil

@@ -1,7 +1,5 @@
 """The command starts fast: it imports only what the command needs."""
 
-from __future__ import annotations
-
 import resource
 import shutil
 import subprocess

@@ -1,7 +1,5 @@
 """3-D videos: both eyes are steadied as one, and the output says how they lie."""
 
-from __future__ import annotations
-
 from fractions import Fraction
 from pathlib import Path
 

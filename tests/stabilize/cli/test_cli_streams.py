@@ -1,7 +1,5 @@
 """Standard streams that cannot be written - full disk, closed stream, broken pipe - cause no traceback."""
 
-from __future__ import annotations
-
 import shutil
 import subprocess
 import sys

@@ -1,7 +1,5 @@
 """The verdict of a run, from synthetic evidence."""
 
-from __future__ import annotations
-
 import re
 from dataclasses import replace
 from typing import Any

@@ -1,7 +1,5 @@
 """From `train` by way of `weights import` and `export` to a run."""
 
-from __future__ import annotations
-
 import csv
 import json
 import subprocess

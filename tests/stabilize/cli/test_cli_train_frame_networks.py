@@ -1,7 +1,5 @@
 """From pictures to weights, and from these to a video."""
 
-from __future__ import annotations
-
 import json
 from pathlib import Path
 from typing import Any

@@ -1,7 +1,5 @@
 """Values of settings as people write them, and messages for wrong ones that say what to write instead."""
 
-from __future__ import annotations
-
 import tomllib
 
 import pytest

@@ -1,7 +1,5 @@
 """The dataclasses between the stages check their values, so that no later stage has to."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from fractions import Fraction
 

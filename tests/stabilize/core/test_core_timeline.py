@@ -1,7 +1,5 @@
 """Times to frames and back: exact for the times of frames, with any clock."""
 
-from __future__ import annotations
-
 from fractions import Fraction
 from itertools import accumulate
 

@@ -1,7 +1,5 @@
 """What killed processes leave is removed by the next run, at once; what is in use is not."""
 
-from __future__ import annotations
-
 import os
 import signal
 import subprocess

@@ -1,7 +1,5 @@
 """A list reads the same in whatever way people and spreadsheets save it, or a message names the cause."""
 
-from __future__ import annotations
-
 import os
 import unicodedata
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Locks exclude each other and leave no files; writing works without locks, and by the rules of Windows."""
 
-from __future__ import annotations
-
 import errno
 import os
 from concurrent.futures import ThreadPoolExecutor

@@ -1,7 +1,5 @@
 """Reading: regular files only, at once, and never more than was asked for."""
 
-from __future__ import annotations
-
 import os
 import stat
 import subprocess

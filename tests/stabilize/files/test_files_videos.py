@@ -1,7 +1,5 @@
 """Opening a video: nothing that names other files or the network, and any name that a file may have."""
 
-from __future__ import annotations
-
 import os
 from pathlib import Path
 

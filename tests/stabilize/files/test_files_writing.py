@@ -1,7 +1,5 @@
 """Writing: all or nothing, never over an input, and nothing is left behind."""
 
-from __future__ import annotations
-
 import errno
 import os
 import resource

@@ -1,7 +1,5 @@
 """The specification of the clip in which tests embed a camera's motion data."""
 
-from __future__ import annotations
-
 import samples
 
 SPEC = samples.ClipSpec(

@@ -1,7 +1,5 @@
 """Generated cameras, each with a gyroscope that has no error."""
 
-from __future__ import annotations
-
 from fractions import Fraction
 from types import SimpleNamespace
 from typing import Any

@@ -1,7 +1,5 @@
 """The ground-truth motion and the gyro log of a generated clip, without rendering its frames."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from fractions import Fraction
 

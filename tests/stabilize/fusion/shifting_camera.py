@@ -1,7 +1,5 @@
 """Visual motion and gyro rotations that shift the whole frame by known amounts."""
 
-from __future__ import annotations
-
 from fractions import Fraction
 
 import numpy as np

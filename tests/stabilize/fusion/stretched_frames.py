@@ -1,7 +1,5 @@
 """The motion of frames that are stretched by known factors."""
 
-from __future__ import annotations
-
 import numpy as np
 
 from stabilize.core import Motion

@@ -1,7 +1,5 @@
 """A log's rotation and rolling shutter are used in the frames around which the image shows them."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import numpy as np

@@ -1,7 +1,5 @@
 """The gyroscope logs of joined chapters form one log."""
 
-from __future__ import annotations
-
 import numpy as np
 import pytest
 

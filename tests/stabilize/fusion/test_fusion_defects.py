@@ -3,8 +3,6 @@
 The motion is projected from the true camera instead of tracked in rendered frames, which keeps the cases quick.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import numpy as np

@@ -1,7 +1,5 @@
 """Clips with the motion data of DJI, Sony, Insta360 and CAMM cameras inside them, from file to result."""
 
-from __future__ import annotations
-
 import json
 import re
 import shlex

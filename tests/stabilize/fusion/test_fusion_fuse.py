@@ -1,7 +1,5 @@
 """How picture and gyroscope log are fused: synthetic motions whose parts are known."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from fractions import Fraction
 

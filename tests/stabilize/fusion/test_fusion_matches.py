@@ -1,7 +1,5 @@
 """From the matches of a motion to what synchronisation is given; which parts of a video they are kept of."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """Online fusion, against known motion and against the offline route."""
 
-from __future__ import annotations
-
 import gc
 import tracemalloc
 from fractions import Fraction

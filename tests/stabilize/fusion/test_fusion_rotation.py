@@ -1,7 +1,5 @@
 """What a gyroscope's rotation makes of points, against the truth of cameras that were never drawn."""
 
-from __future__ import annotations
-
 import shutil
 from dataclasses import replace
 from itertools import pairwise

@@ -1,7 +1,5 @@
 """What is wobble and what is not: a picture that pumps, and a face before a background that is straightened."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import numpy as np

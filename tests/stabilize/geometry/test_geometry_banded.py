@@ -1,7 +1,5 @@
 """Banded linear algebra, against dense matrices."""
 
-from __future__ import annotations
-
 import numpy as np
 import pytest
 

@@ -1,7 +1,5 @@
 """The group of similarities, against 3x3 matrices."""
 
-from __future__ import annotations
-
 import numpy as np
 import pytest
 from hypothesis import given

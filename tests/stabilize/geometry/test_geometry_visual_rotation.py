@@ -1,7 +1,5 @@
 """Focal length and orientations from homographies, against cameras that are formulas and were never drawn."""
 
-from __future__ import annotations
-
 from fractions import Fraction
 from itertools import pairwise
 

@@ -1,7 +1,5 @@
 """A short clip, its path and what `render` makes of them, against which every file for editors is held."""
 
-from __future__ import annotations
-
 import shutil
 import subprocess
 from collections.abc import Callable, Iterable

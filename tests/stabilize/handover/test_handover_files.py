@@ -1,7 +1,5 @@
 """What is written for editors, read by other means and applied to the filmed frames, is what `render` writes."""
 
-from __future__ import annotations
-
 import csv
 import json
 import os

@@ -1,7 +1,5 @@
 """`render --inverse` makes the filmed frames of the steady ones, with what was painted on those."""
 
-from __future__ import annotations
-
 from itertools import islice
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """The trajectory that `handover` exports, against the ground truth of a rendered walk."""
 
-from __future__ import annotations
-
 import json
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """The warnings about times at which an exported trajectory is unreliable."""
 
-from __future__ import annotations
-
 from fractions import Fraction
 from types import SimpleNamespace
 from typing import Any

@@ -1,7 +1,5 @@
 """FFmpeg's vid.stab reads our .trf files, and we read its own: text or binary, by its version."""
 
-from __future__ import annotations
-
 import struct
 from pathlib import Path
 

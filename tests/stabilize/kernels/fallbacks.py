@@ -1,7 +1,5 @@
 """Run a function with the compiled kernels and with their fallbacks."""
 
-from __future__ import annotations
-
 import pytest
 
 from stabilize import kernels

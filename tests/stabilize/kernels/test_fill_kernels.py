@@ -1,7 +1,5 @@
 """The kernels of border filling agree with their library fallbacks."""
 
-from __future__ import annotations
-
 import numpy as np
 import pytest
 

@@ -1,7 +1,5 @@
 """The compiled kernels give what the libraries give in their place, and touch nothing but their arrays."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import cv2

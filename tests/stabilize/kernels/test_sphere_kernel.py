@@ -1,7 +1,5 @@
 """The sphere kernel gives what OpenCV gives at exact positions, and writes only to its output."""
 
-from __future__ import annotations
-
 import numpy as np
 import pytest
 from scipy.spatial.transform import Rotation

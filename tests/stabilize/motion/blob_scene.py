@@ -1,7 +1,5 @@
 """A large scene with detail at all scales, for tests of blur and rolling shutter."""
 
-from __future__ import annotations
-
 from functools import cache
 
 import cv2

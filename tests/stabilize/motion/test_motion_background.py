@@ -1,7 +1,5 @@
 """Whose motion is taken where something large moves before the scene: made-up pictures of which the truth is known."""
 
-from __future__ import annotations
-
 from fractions import Fraction
 
 import numpy as np

@@ -1,7 +1,5 @@
 """Frames that are hard to track, with known motion, and the fallback methods of a source."""
 
-from __future__ import annotations
-
 import sys
 from fractions import Fraction
 from functools import cache

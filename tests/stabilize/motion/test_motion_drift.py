@@ -1,7 +1,5 @@
 """In tripod mode the ground is measured, not the clouds or the water that drift across it."""
 
-from __future__ import annotations
-
 from fractions import Fraction
 
 import cv2

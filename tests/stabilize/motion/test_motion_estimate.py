@@ -1,7 +1,5 @@
 """Motion on generated clips with known truth, and on pictures that show nothing."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import replace
 from fractions import Fraction

@@ -1,7 +1,5 @@
 """The bookkeeping of matches, the mesh and the row term, against plain loops and known motion."""
 
-from __future__ import annotations
-
 import numpy as np
 import pytest
 

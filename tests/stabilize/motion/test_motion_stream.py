@@ -1,7 +1,5 @@
 """The stream: frame by frame or all at once, it gives the same, and nothing later than it declares."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from fractions import Fraction
 from functools import cache

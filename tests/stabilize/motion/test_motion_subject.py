@@ -1,7 +1,5 @@
 """What is filmed, told from what passes: points of a made-up scene, of which every motion is known."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import replace
 from fractions import Fraction

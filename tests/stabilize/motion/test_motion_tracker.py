@@ -1,7 +1,5 @@
 """An object that is pointed at, in drawn pictures of which every motion is known."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from fractions import Fraction
 

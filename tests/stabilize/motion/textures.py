@@ -1,7 +1,5 @@
 """A random texture with smooth shading and corners to track."""
 
-from __future__ import annotations
-
 import cv2
 import numpy as np
 

@@ -1,7 +1,5 @@
 """The weights and the optical flow with which the reference vectors of DVS were made."""
 
-from __future__ import annotations
-
 import json
 from typing import Any
 

@@ -1,7 +1,5 @@
 """The weights that the vectors of the original programs were made with; see nets/zoo in the test data."""
 
-from __future__ import annotations
-
 import zlib
 from collections.abc import Callable, Mapping
 from typing import Any

@@ -1,7 +1,5 @@
 """The folder into which `make test-weights` fetches the person segmentation weights."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 # Not the default folder: weights there change the analysis in every other test.

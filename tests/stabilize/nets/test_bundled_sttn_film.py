@@ -1,7 +1,5 @@
 """The bundled STTN and FILM on real clips that they were not trained on, through the renderer."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import cv2

@@ -1,7 +1,5 @@
 """DUT's smoother on long paths; what the original says of short ones is in test_zoo.py."""
 
-from __future__ import annotations
-
 import pytest
 
 torch = pytest.importorskip("torch")

@@ -1,7 +1,5 @@
 """DVS against what the authors' own program said of the same numbers, and its path inside our crop."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from fractions import Fraction
 from functools import partial

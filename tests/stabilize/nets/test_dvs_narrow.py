@@ -1,7 +1,5 @@
 """The bundled DVS network through the real solver: its look-ahead, its inputs, and its result on a real recording."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """ONNX export of a tiny network. The slow tests export the real ones."""
 
-from __future__ import annotations
-
 import numpy as np
 import pytest
 

@@ -1,7 +1,5 @@
 """OVS, FILM and STTN do what their papers say; losses and costs are what they are called."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import numpy as np

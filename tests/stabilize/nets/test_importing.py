@@ -3,8 +3,6 @@
 The conformance tests import a file in its authors' format for each network that they cover; the others are here.
 """
 
-from __future__ import annotations
-
 import argparse
 import datetime
 import os

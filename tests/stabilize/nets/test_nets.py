@@ -1,7 +1,5 @@
 """Networks against what their authors' own programs said of the same pictures, and against known flow."""
 
-from __future__ import annotations
-
 import json
 import os
 from pathlib import Path

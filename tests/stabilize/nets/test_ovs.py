@@ -1,7 +1,5 @@
 """OVS: its chained flow, its sharpness at any frame size, its training, and the weights of earlier versions."""
 
-from __future__ import annotations
-
 from functools import partial
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """The network that finds people; `make test-weights` fetches its weights."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import av

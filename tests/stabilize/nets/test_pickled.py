@@ -1,7 +1,5 @@
 """Checkpoints that are a whole pickled module: their tensors are read, and nothing else happens."""
 
-from __future__ import annotations
-
 import io
 from pathlib import Path
 from typing import Any

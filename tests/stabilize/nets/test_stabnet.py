@@ -1,7 +1,5 @@
 """What StabNet sees of the frames before; what the original says of one frame is in test_zoo.py."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

@@ -1,7 +1,5 @@
 """Tiles keep to their area and leave no seam."""
 
-from __future__ import annotations
-
 import cv2
 import numpy as np
 import pytest

@@ -4,8 +4,6 @@ In the test data, nets/zoo has a folder for each: the names and shapes of its te
 The weights reach each network through `weights import`, from a file in its authors' format.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Mapping
 from pathlib import Path

@@ -1,7 +1,5 @@
 """An object that shows whether a checkpoint reader runs the code in a pickle."""
 
-from __future__ import annotations
-
 import os
 from pathlib import Path
 from typing import Any

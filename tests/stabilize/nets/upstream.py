@@ -4,8 +4,6 @@ The layouts follow the authors' saving and loading code. Where that does not sho
 they follow from the PyTorch version that the authors name.
 """
 
-from __future__ import annotations
-
 import datetime
 import os
 import pickle

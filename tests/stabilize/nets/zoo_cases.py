@@ -1,7 +1,5 @@
 """The published networks that have reference vectors in the test data, and how to compute each vector."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator, Mapping
 from dataclasses import dataclass
 from typing import Any

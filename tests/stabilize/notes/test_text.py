@@ -1,7 +1,5 @@
 """Strings of files do no harm in a terminal, a table of a spreadsheet or of Markdown, and still say what they said."""
 
-from __future__ import annotations
-
 import csv
 import io
 import unicodedata

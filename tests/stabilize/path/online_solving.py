@@ -1,7 +1,5 @@
 """Run the online path solver on known camera positions."""
 
-from __future__ import annotations
-
 from fractions import Fraction
 
 import numpy as np

@@ -1,7 +1,5 @@
 """Make outlooks of known camera paths, to test the online solver without fusion."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator
 
 import numpy as np

@@ -1,7 +1,5 @@
 """A camera with known rotations, lens distortion and readout time."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import dataclass
 from fractions import Fraction

@@ -1,7 +1,5 @@
 """A camera that shakes about a place with wobble, and whether its path stays inside the frame."""
 
-from __future__ import annotations
-
 from fractions import Fraction
 
 import numpy as np

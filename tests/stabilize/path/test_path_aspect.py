@@ -1,7 +1,5 @@
 """Outputs of another shape than the frame: a window that has room to move."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """Time between captures: the camera's motion tells true intervals from those that a recorder made up."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from fractions import Fraction
 

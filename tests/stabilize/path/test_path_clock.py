@@ -1,7 +1,5 @@
 """Clocks of every kind, and the time that many shots take."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from fractions import Fraction
 

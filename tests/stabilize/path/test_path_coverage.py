@@ -1,7 +1,5 @@
 """A filled border stays within what neighbouring frames show. The oracle rasterises the warp fields."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from fractions import Fraction
 from pathlib import Path

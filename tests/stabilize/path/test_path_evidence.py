@@ -1,7 +1,5 @@
 """What a report says of a crop: how much it breathes, and how often it is at its limit."""
 
-from __future__ import annotations
-
 import numpy as np
 import pytest
 

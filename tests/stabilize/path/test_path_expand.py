@@ -1,7 +1,5 @@
 """Outputs that are larger than the frame: every frame is seen whole, and no more room is made than that takes."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import numpy as np

@@ -3,8 +3,6 @@
 World point = C_j @ (rectified point of frame j). The output at a time shows the same world points from every frame.
 """
 
-from __future__ import annotations
-
 from fractions import Fraction
 
 import numpy as np

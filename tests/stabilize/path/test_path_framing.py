@@ -1,7 +1,5 @@
 """The window of `--aspect` holds the head, that of `--center` the middle: silhouettes whose place is known."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import cv2

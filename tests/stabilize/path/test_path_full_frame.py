@@ -1,7 +1,5 @@
 """Paths that crop nothing: their scale is 1, they reach beyond the frame up to the limit, and are steady within it."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import numpy as np

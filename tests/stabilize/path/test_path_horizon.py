@@ -1,7 +1,5 @@
 """A level horizon, and the static crop around a camera that rolls."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import numpy as np

@@ -1,7 +1,5 @@
 """The nearest motion with a bounded acceleration."""
 
-from __future__ import annotations
-
 import numpy as np
 import pytest
 

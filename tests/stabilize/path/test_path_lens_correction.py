@@ -1,7 +1,5 @@
 """The picture of a corrected lens against OpenCV's models of lenses."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """What the mesh networks are given, what becomes of their answer, and how the bundled ones do on a real clip."""
 
-from __future__ import annotations
-
 import json
 from fractions import Fraction
 from pathlib import Path

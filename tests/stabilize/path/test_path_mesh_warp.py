@@ -1,7 +1,5 @@
 """A network's mesh reaches the warp field, under the crop guarantee. The meshes here are given."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """The path while frames still come: inside the crop, steady, and blind to what comes later than it may know."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from fractions import Fraction
 

@@ -1,7 +1,5 @@
 """The online solver as a control system: its gain, its limits, and what it may know."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from fractions import Fraction
 

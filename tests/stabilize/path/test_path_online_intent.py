@@ -1,7 +1,5 @@
 """The online solver against the intended move: holds rest, moves go on, and steady input passes."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import numpy as np

@@ -1,7 +1,5 @@
 """The online solver's trained policy: its symmetry, what it gains, and its agreement with training and export."""
 
-from __future__ import annotations
-
 import numpy as np
 import pytest
 from scipy.ndimage import gaussian_filter1d

@@ -3,8 +3,6 @@
 A camera that is mirrored, rotated or reversed in time has the mirrored, rotated or reversed path.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass, replace
 from fractions import Fraction
 

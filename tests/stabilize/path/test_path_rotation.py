@@ -1,7 +1,5 @@
 """Paths of rotations against cameras whose lens, rolling shutter and rotation are known formulas."""
 
-from __future__ import annotations
-
 import tracemalloc
 from dataclasses import replace
 from fractions import Fraction

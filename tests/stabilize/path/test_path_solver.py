@@ -1,7 +1,5 @@
 """What the solver does with still, panning and shaking cameras, with shots it cannot solve, and with strengths."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import numpy as np

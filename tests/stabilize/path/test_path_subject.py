@@ -1,7 +1,5 @@
 """Somebody in front of the camera: the output follows him where he gains more than the background loses."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from typing import Any
 

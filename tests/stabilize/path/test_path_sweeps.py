@@ -1,7 +1,5 @@
 """A moment that no crop can follow costs nothing around it: the view there is as steady as without the moment."""
 
-from __future__ import annotations
-
 from fractions import Fraction
 
 import numpy as np

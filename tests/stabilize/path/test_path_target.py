@@ -1,7 +1,5 @@
 """Paths towards a target: met where the crop allows it, inside the frame in any case."""
 
-from __future__ import annotations
-
 import numpy as np
 import pytest
 

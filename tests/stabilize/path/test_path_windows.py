@@ -1,7 +1,5 @@
 """The crop stays inside the frame: margins, windows that are blended, one scale for a static zoom."""
 
-from __future__ import annotations
-
 import numpy as np
 import pytest
 

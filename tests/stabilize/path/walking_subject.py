@@ -1,7 +1,5 @@
 """The camera path of a hand-held shot with a walking subject."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import numpy as np

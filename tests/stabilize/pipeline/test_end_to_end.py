@@ -1,7 +1,5 @@
 """From file to file: the result is steadier by an independent measure, complete, and the same in one or three steps."""
 
-from __future__ import annotations
-
 import shutil
 import subprocess
 import sys

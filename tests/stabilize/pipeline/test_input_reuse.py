@@ -1,7 +1,5 @@
 """A run opens its input no more often than necessary, and parallel runs in one process are independent."""
 
-from __future__ import annotations
-
 import sys
 import threading
 from concurrent.futures import ThreadPoolExecutor

@@ -1,7 +1,5 @@
 """`--lens-correction` on the pixels of a chessboard, filmed by a wide lens that is a formula here."""
 
-from __future__ import annotations
-
 import json
 from fractions import Fraction
 from pathlib import Path

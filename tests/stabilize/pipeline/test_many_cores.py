@@ -1,7 +1,5 @@
 """More cores bring more threads and processes, and change no result."""
 
-from __future__ import annotations
-
 from dataclasses import asdict
 from fractions import Fraction
 from itertools import islice

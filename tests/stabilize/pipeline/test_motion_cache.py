@@ -1,7 +1,5 @@
 """Saved and kept motions: when they are made anew, what they say of their making, and that they replace nothing."""
 
-from __future__ import annotations
-
 import importlib.metadata
 import os
 import shutil

@@ -1,7 +1,5 @@
 """One video by several workers: the motion and the pictures are those of one process, the file is whole."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from concurrent.futures import Executor, Future, ThreadPoolExecutor
 from dataclasses import asdict

@@ -1,7 +1,5 @@
 """A preview shows what the whole run shows at its place."""
 
-from __future__ import annotations
-
 import json
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """A narrow window follows what is too small to be a subject, and stays where nothing deserves it."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Callable
 from dataclasses import replace

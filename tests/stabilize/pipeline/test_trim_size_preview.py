@@ -1,7 +1,5 @@
 """A part of a video, another size, input and output side by side, a preview: each shows what it says."""
 
-from __future__ import annotations
-
 import os
 from dataclasses import replace
 from fractions import Fraction

@@ -1,7 +1,5 @@
 """A tripod's view in which hardly any background shows."""
 
-from __future__ import annotations
-
 import numpy as np
 import pytest
 

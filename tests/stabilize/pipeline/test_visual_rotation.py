@@ -1,7 +1,5 @@
 """`--solver rotation` without a gyroscope log: on the pixels of a generated clip, by means that `stabilize` lacks."""
 
-from __future__ import annotations
-
 import json
 from dataclasses import replace
 from itertools import pairwise

@@ -1,7 +1,5 @@
 """Write a small clip of a walk."""
 
-from __future__ import annotations
-
 import av
 
 from tests.short_clips import small_pictures

@@ -4,8 +4,6 @@ frame should show is known at every pixel.
 The path is a second client of `StablePath`: shifts alone, without poses, wobble or numpy arrays behind it.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import dataclass
 from fractions import Fraction

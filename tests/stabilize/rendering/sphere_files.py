@@ -1,7 +1,5 @@
 """Small 360-degree files, and their rendering along known rotations. FFmpeg's programs write and read them."""
 
-from __future__ import annotations
-
 import json
 import shutil
 import struct

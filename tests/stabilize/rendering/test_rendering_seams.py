@@ -1,7 +1,5 @@
 """The seams of rendering, each by a second client: another path, a composer of two frames, two slots for each frame."""
 
-from __future__ import annotations
-
 import numpy as np
 import pytest
 

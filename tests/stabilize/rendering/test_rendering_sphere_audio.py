@@ -1,7 +1,5 @@
 """A tone in ambisonic audio comes from where the rotated image shows its source."""
 
-from __future__ import annotations
-
 import struct
 
 import av

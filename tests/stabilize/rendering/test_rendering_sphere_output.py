@@ -1,7 +1,5 @@
 """The file that a sphere or its view becomes: pixels against FFmpeg's v360, and metadata as ffprobe reads it."""
 
-from __future__ import annotations
-
 import numpy as np
 import pytest
 

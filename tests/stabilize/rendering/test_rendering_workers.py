@@ -1,7 +1,5 @@
 """The number of threads that compose frames grows with the cores, within a memory limit."""
 
-from __future__ import annotations
-
 import pytest
 
 from stabilize.rendering import renderer

@@ -1,7 +1,5 @@
 """The evidence of consecutive segments is combined by their lengths."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import numpy as np

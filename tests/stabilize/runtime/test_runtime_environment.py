@@ -1,7 +1,5 @@
 """What depends on where the program is installed: container limits, cache folders and the command to add a package."""
 
-from __future__ import annotations
-
 import sys
 import sysconfig
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Work that threads share."""
 
-from __future__ import annotations
-
 import threading
 from concurrent.futures import ThreadPoolExecutor
 from functools import partial

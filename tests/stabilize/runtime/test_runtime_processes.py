@@ -1,7 +1,5 @@
 """Child processes return results and errors, report their death, and end with their parent."""
 
-from __future__ import annotations
-
 import os
 import re
 import signal

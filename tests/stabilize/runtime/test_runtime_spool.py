@@ -1,7 +1,5 @@
 """Spooled arrays keep their values when released, and are in memory if there is no space for a file."""
 
-from __future__ import annotations
-
 import os
 import runpy
 import sys

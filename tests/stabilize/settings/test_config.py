@@ -1,7 +1,5 @@
 """Settings: written and read as TOML, unknown keys, wrong types, hostile values."""
 
-from __future__ import annotations
-
 import math
 import os
 import time

@@ -1,7 +1,5 @@
 """The options of the commands as keywords of the Python functions."""
 
-from __future__ import annotations
-
 import typing
 from fractions import Fraction
 from pathlib import Path

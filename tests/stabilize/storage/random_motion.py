@@ -1,7 +1,5 @@
 """A motion with random content, to save and load."""
 
-from __future__ import annotations
-
 from fractions import Fraction
 
 import numpy as np

@@ -1,7 +1,5 @@
 """Camera paths with random content, and their evidence, to save and load."""
 
-from __future__ import annotations
-
 from fractions import Fraction
 
 import numpy as np

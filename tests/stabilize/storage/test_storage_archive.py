@@ -1,7 +1,5 @@
 """Arrays of the size that real videos give."""
 
-from __future__ import annotations
-
 import numpy as np
 import pytest
 

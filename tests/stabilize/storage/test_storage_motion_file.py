@@ -1,7 +1,5 @@
 """Motions are saved and loaded; other files are refused."""
 
-from __future__ import annotations
-
 import io
 import json
 import os

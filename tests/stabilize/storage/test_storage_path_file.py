@@ -1,7 +1,5 @@
 """Paths are saved and loaded; other files are refused."""
 
-from __future__ import annotations
-
 import json
 import zipfile
 from collections.abc import Callable

@@ -1,7 +1,5 @@
 """Fixtures of the tests of live video."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 
 import pytest

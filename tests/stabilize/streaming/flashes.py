@@ -1,7 +1,5 @@
 """A clip whose flashes and beeps show whether video and audio are in step."""
 
-from __future__ import annotations
-
 import io
 from fractions import Fraction
 from pathlib import Path

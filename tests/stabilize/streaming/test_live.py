@@ -1,7 +1,5 @@
 """Live video: every frame comes out when it is due, whatever the source does; nothing is lost, and nothing piles up."""
 
-from __future__ import annotations
-
 import gc
 import subprocess
 import sys

@@ -1,7 +1,5 @@
 """Whatever ends live video: the output is whole, the exit code tells, and the process is gone."""
 
-from __future__ import annotations
-
 import fcntl
 import signal
 import socket

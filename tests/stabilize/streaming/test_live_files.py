@@ -1,7 +1,5 @@
 """`live` and `run` write the same file, but for the path of the picture: tags, tracks and clock."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from fractions import Fraction
 from pathlib import Path

@@ -1,7 +1,5 @@
 """`live --gyro` gives the same video for a finished log, a growing one and a pipe, and goes on without a usable one."""
 
-from __future__ import annotations
-
 import json
 import os
 import subprocess

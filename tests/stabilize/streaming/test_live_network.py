@@ -4,8 +4,6 @@ Every listener is this test's own, on the loopback interface. The jitter buffer 
 does not move.
 """
 
-from __future__ import annotations
-
 import json
 import time
 from fractions import Fraction

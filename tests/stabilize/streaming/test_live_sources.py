@@ -1,7 +1,5 @@
 """Live video from files, cameras and networks: nothing of it is lost, and whatever ends it is said."""
 
-from __future__ import annotations
-
 import json
 import os
 import threading

@@ -1,7 +1,5 @@
 """The object that is pushed to: its warps hold the true scene still, whatever the order of frames and samples."""
 
-from __future__ import annotations
-
 import gc
 import threading
 import tracemalloc

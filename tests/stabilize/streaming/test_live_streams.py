@@ -3,8 +3,6 @@
 Every listener is this test's own, on the loopback interface.
 """
 
-from __future__ import annotations
-
 import json
 import os
 import socket

@@ -1,7 +1,5 @@
 """The summary of `live` states the same quantities as that of `run`, under the same keys."""
 
-from __future__ import annotations
-
 import json
 
 import pytest

@@ -1,7 +1,5 @@
 """A stream carries only what its receivers can take. Every listener is this test's own, on the loopback interface."""
 
-from __future__ import annotations
-
 import io
 import socket
 import subprocess

@@ -1,7 +1,5 @@
 """Steady video as arrays, by pipes, and with plug-ins."""
 
-from __future__ import annotations
-
 import subprocess
 import sys
 from collections.abc import Iterator

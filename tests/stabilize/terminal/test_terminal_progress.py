@@ -1,7 +1,5 @@
 """Without a terminal, progress is a plain line with the speed and the remaining time."""
 
-from __future__ import annotations
-
 import subprocess
 import sys
 

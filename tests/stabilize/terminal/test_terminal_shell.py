@@ -1,7 +1,5 @@
 """Wildcards and quoting for the shells of Windows. `tests/windows` tries them on Windows Python."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

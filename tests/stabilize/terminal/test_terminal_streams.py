@@ -1,7 +1,5 @@
 """Standard streams that cannot fail in the middle."""
 
-from __future__ import annotations
-
 import os
 import subprocess
 import sys

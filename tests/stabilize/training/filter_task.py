@@ -1,7 +1,5 @@
 """A training task with a known solution: a linear filter with two taps."""
 
-from __future__ import annotations
-
 import numpy as np
 import torch
 

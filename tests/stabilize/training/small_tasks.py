@@ -1,7 +1,5 @@
 """The training tasks of the small networks, on one synthetic shot."""
 
-from __future__ import annotations
-
 from functools import partial
 
 import cv2

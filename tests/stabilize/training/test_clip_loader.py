@@ -1,7 +1,5 @@
 """Networks learn from shots, and are judged on others."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import av

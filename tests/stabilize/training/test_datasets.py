@@ -1,7 +1,5 @@
 """Sets of pictures are found in their layouts, and examples hold what they are said to."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import cv2

@@ -1,7 +1,5 @@
 """What a virtual camera is taught agrees with the authors' own figures, and it learns."""
 
-from __future__ import annotations
-
 from dataclasses import fields
 from functools import partial
 from pathlib import Path

@@ -1,7 +1,5 @@
 """`pwc-small` and `multigrid`: their training data, their learning, their older layouts and their bundled weights."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from functools import partial
 from pathlib import Path

@@ -1,7 +1,5 @@
 """The interpolation and restoration networks learn, from examples that hold what they should."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from pathlib import Path
 

@@ -3,8 +3,6 @@
 The tests that train a network see only the weighted sum, in which a negated term of small weight goes unnoticed.
 """
 
-from __future__ import annotations
-
 import numpy as np
 import pytest
 from scipy.spatial.transform import Rotation

@@ -1,7 +1,5 @@
 """The tasks of xu2018 and yu2020 reduce the true error, and older xu2018 weights keep working."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import cv2

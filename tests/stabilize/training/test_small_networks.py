@@ -1,7 +1,5 @@
 """The networks that are trained here: their geometry is right, their examples are true, and they learn."""
 
-from __future__ import annotations
-
 import cv2
 import numpy as np
 import pytest

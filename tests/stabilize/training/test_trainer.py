@@ -1,7 +1,5 @@
 """The trainer finds a known filter: alone, resumed, in bfloat16, rounded, and in two processes."""
 
-from __future__ import annotations
-
 import os
 import socket
 import subprocess

@@ -1,7 +1,5 @@
 """A colour texture, and a shaky training scene that is cut from it."""
 
-from __future__ import annotations
-
 import cv2
 import numpy as np
 

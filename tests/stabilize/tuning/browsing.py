@@ -1,7 +1,5 @@
 """Helpers that use the page in a real browser."""
 
-from __future__ import annotations
-
 import base64
 import sys
 from typing import Any

@@ -1,7 +1,5 @@
 """A second of a clip, and the page's server on loopback."""
 
-from __future__ import annotations
-
 import threading
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager

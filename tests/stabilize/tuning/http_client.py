@@ -1,7 +1,5 @@
 """Send requests to the tuning page's server."""
 
-from __future__ import annotations
-
 import json
 from http.client import HTTPConnection
 from typing import Any

@@ -1,7 +1,5 @@
 """Messages name the page's controls, and controls that cannot work on a clip say why."""
 
-from __future__ import annotations
-
 import shutil
 from contextlib import closing
 from pathlib import Path

@@ -1,7 +1,5 @@
 """The page in a real browser: it shows what `render` writes, solves again, plays and renders."""
 
-from __future__ import annotations
-
 import re
 import subprocess
 import sys

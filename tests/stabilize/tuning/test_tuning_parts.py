@@ -1,7 +1,5 @@
 """Settings as the page has them, exact pictures, and a motion that is known in part."""
 
-from __future__ import annotations
-
 import shlex
 import threading
 from contextlib import closing

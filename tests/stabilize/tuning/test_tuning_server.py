@@ -1,7 +1,5 @@
 """Nothing but the named clip can be reached through the page's server, and only with the page's own address."""
 
-from __future__ import annotations
-
 import time
 from pathlib import Path
 from typing import Any

@@ -3,8 +3,6 @@
 Shares no code with stabilize. Boxes are added only to `moov` at the end of a file, so that no sample moves.
 """
 
-from __future__ import annotations
-
 import struct
 from collections.abc import Iterator
 from pathlib import Path

@@ -3,8 +3,6 @@
 Uses PyAV and numpy only and nothing of stabilize.
 """
 
-from __future__ import annotations
-
 import re
 import shutil
 import struct

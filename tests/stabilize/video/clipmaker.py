@@ -3,8 +3,6 @@
 Uses PyAV only and nothing of stabilize: planes are filled by FFmpeg's description of the pixel format.
 """
 
-from __future__ import annotations
-
 import itertools
 from collections.abc import Callable, Iterable, Sequence
 from dataclasses import dataclass, field

@@ -1,7 +1,5 @@
 """Simulate a full disk in a subprocess."""
 
-from __future__ import annotations
-
 import os
 import resource
 from typing import Any

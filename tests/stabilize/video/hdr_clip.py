@@ -1,7 +1,5 @@
 """Write a clip with HDR10 colour tags and metadata."""
 
-from __future__ import annotations
-
 from fractions import Fraction
 from pathlib import Path
 from typing import Any

@@ -1,7 +1,5 @@
 """Write damaged files. Each function ends by verifying the defect with PyAV or in the bytes."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Callable
 from fractions import Fraction

@@ -3,8 +3,6 @@
 Uses PyAV and numpy only and nothing of stabilize.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator
 from fractions import Fraction
 from pathlib import Path

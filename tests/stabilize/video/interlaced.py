@@ -1,7 +1,5 @@
 """Interlaced clips of a known scene: each field is what the scene shows at its own moment. PyAV and numpy only."""
 
-from __future__ import annotations
-
 from fractions import Fraction
 from pathlib import Path
 from typing import Any

@@ -1,7 +1,5 @@
 """Encode the frames of a clip unchanged, in segments or in one piece."""
 
-from __future__ import annotations
-
 from itertools import pairwise
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """Sound that is encoded anew is heard when it was, whatever its codec, gaps and channels."""
 
-from __future__ import annotations
-
 from fractions import Fraction
 from pathlib import Path
 from typing import Any

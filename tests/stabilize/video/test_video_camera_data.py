@@ -1,7 +1,5 @@
 """What cameras store beside the video: timed metadata, user data, trailers, further video tracks and captions."""
 
-from __future__ import annotations
-
 import io
 import json
 import shutil

@@ -1,7 +1,5 @@
 """Joining chapters: frames, audio sync, refusals, and how chapters are recognised."""
 
-from __future__ import annotations
-
 import os
 import shutil
 from fractions import Fraction

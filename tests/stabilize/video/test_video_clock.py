@@ -1,7 +1,5 @@
 """A clock that does not begin at zero, as in recordings of broadcasts, streams and cameras: that of the output does."""
 
-from __future__ import annotations
-
 from fractions import Fraction
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """Missing frames are counted by evidence; intact files with unusual times have none."""
 
-from __future__ import annotations
-
 import shutil
 import subprocess
 from fractions import Fraction

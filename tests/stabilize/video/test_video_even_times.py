@@ -1,7 +1,5 @@
 """Frames of uneven times at even ones: each is shown when it is due, and the whole lasts as long."""
 
-from __future__ import annotations
-
 from fractions import Fraction
 
 import numpy as np

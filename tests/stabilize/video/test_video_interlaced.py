@@ -1,7 +1,5 @@
 """Interlaced video is read as whole pictures, each of one moment: in full, in parts, and whatever the flags say."""
 
-from __future__ import annotations
-
 import hashlib
 from pathlib import Path
 from typing import Any

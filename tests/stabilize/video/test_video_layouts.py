@@ -1,7 +1,5 @@
 """Every native layout agrees with FFmpeg's description of the format, also at odd sizes."""
 
-from __future__ import annotations
-
 from fractions import Fraction
 
 import av

@@ -1,7 +1,5 @@
 """What a file says of its pictures is read from every kind of file, and a 360-degree one is not taken for flat."""
 
-from __future__ import annotations
-
 import struct
 from fractions import Fraction
 from pathlib import Path

@@ -4,8 +4,6 @@ The table in docs/reference/files.md comes from the descriptions of formats from
 `python -m tests.stabilize.video.test_video_preservation` writes it anew.
 """
 
-from __future__ import annotations
-
 import re
 from contextlib import suppress
 from itertools import product

@@ -1,7 +1,5 @@
 """`probe` describes files correctly."""
 
-from __future__ import annotations
-
 import logging
 import os
 import shutil

@@ -1,7 +1,5 @@
 """Frames are read with exact planes and times, the same by both readers."""
 
-from __future__ import annotations
-
 import gc
 import itertools
 import os

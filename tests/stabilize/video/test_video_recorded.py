@@ -1,7 +1,5 @@
 """When and where a video was recorded stays true, also of a part, and stays where phones and editors look for it."""
 
-from __future__ import annotations
-
 import struct
 from fractions import Fraction
 from itertools import islice

@@ -1,7 +1,5 @@
 """Slow motion and other frame rates: when frames are shown, and how long everything else of the file lasts."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from fractions import Fraction
 from math import ceil

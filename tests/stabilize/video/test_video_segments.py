@@ -1,7 +1,5 @@
 """Segments encoded separately and joined are the same as the file of one pass."""
 
-from __future__ import annotations
-
 import shutil
 import subprocess
 from fractions import Fraction

@@ -1,7 +1,5 @@
 """Reading a span returns the same frames, times and samples as a full read does in that span."""
 
-from __future__ import annotations
-
 import hashlib
 from collections.abc import Callable
 from dataclasses import dataclass, field

@@ -1,7 +1,5 @@
 """For every encoder and container, tags and transparency are kept, or their loss is reported."""
 
-from __future__ import annotations
-
 import json
 import shutil
 import subprocess

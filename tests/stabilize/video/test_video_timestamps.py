@@ -1,7 +1,5 @@
 """Repaired times increase strictly; every frame is kept and valid times are unchanged."""
 
-from __future__ import annotations
-
 import itertools
 
 import pytest

@@ -1,7 +1,5 @@
 """Every container keeps the other tracks of a file, or those it cannot hold are reported before any work is done."""
 
-from __future__ import annotations
-
 from fractions import Fraction
 from pathlib import Path
 

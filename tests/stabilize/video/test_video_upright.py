@@ -1,7 +1,5 @@
 """An output without a rotation tag gets rotated pixels. FFmpeg's filters are the reference."""
 
-from __future__ import annotations
-
 import io
 from fractions import Fraction
 

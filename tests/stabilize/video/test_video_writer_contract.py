@@ -1,7 +1,5 @@
 """Frames, times and sample values are kept for every pixel layout, codec and container."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from fractions import Fraction
 from itertools import product

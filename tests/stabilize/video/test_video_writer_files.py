@@ -1,7 +1,5 @@
 """The output is complete or does not exist; the input and other files are never changed."""
 
-from __future__ import annotations
-
 import errno
 import os
 import subprocess

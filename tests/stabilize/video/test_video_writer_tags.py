@@ -1,7 +1,5 @@
 """Rotation, colour tags, HDR metadata and other metadata are kept, or their loss is reported."""
 
-from __future__ import annotations
-
 import os
 import shutil
 import struct

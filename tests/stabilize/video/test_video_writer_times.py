@@ -1,7 +1,5 @@
 """Frame times, their order and durations are the same in the output."""
 
-from __future__ import annotations
-
 import itertools
 import os
 from fractions import Fraction

@@ -1,7 +1,5 @@
 """Audio, subtitles, chapters, telemetry and attachments are kept, or their loss is reported."""
 
-from __future__ import annotations
-
 from fractions import Fraction
 from pathlib import Path
 from typing import Any

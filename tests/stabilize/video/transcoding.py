@@ -1,7 +1,5 @@
 """Write the frames of a video unchanged to another file."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from fractions import Fraction
 from itertools import islice

@@ -10,8 +10,6 @@ to about 2 Hz, and one of a small patch only if it is much faster. So correction
 nothing could be tracked, the field is interpolated, and weights that flicker cannot make it jitter.
 """
 
-from __future__ import annotations
-
 import logging
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass

@@ -8,8 +8,6 @@ Precision matters more than range here, so KLT leaves less acceleration than DIS
 the motion, because it takes 27 kB per frame.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass, field
 

@@ -9,8 +9,6 @@ track's measured acceleration on the acceleration that the bob predicts. Where t
 and nothing changes: in a flat scene, for a camera that only rotates or zooms, and for a wrong trajectory.
 """
 
-from __future__ import annotations
-
 import logging
 from dataclasses import dataclass
 

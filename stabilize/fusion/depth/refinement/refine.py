@@ -5,8 +5,6 @@ The corrections are computed in overlapping windows of frames, and merged into t
 result like any other wobble, so the crop still stays inside the frame, and each frame is still resampled only once.
 """
 
-from __future__ import annotations
-
 import logging
 from collections.abc import Callable, Iterable, Iterator
 from dataclasses import dataclass, replace

@@ -6,8 +6,6 @@ A *correction* is a complex array x + iy (n, rows, cols) in units: the content a
 This subtracts the correction's second difference along each track from the track's acceleration.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import dataclass, replace
 from functools import partial

@@ -7,8 +7,6 @@ A window has m frame pairs with s slots for matches each, and k tracks; arrays o
 the empty slots. `window.background` is each match's prior weight of belonging to the static scene.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import numpy as np

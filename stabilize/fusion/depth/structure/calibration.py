@@ -4,8 +4,6 @@ They are four numbers: the log of the focal length in units, a coefficient of ra
 shutter's delay along x and y in frame intervals per unit.
 """
 
-from __future__ import annotations
-
 import numpy as np
 
 from stabilize.core import Float

@@ -4,8 +4,6 @@ Rotation through a wrong lens, zoom, rolling shutter and motion in front of a pl
 field, which some translation imitates. Only parallax proves translation: motion that depends on each point's depth.
 """
 
-from __future__ import annotations
-
 import logging
 
 import numpy as np

@@ -6,8 +6,6 @@ stored as one *augmented* matrix `[J r]^T [J r]` of the Jacobian J and the resid
 gradient. Each track's inverse distance is eliminated before the solve, and recovered afterwards.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass, replace
 
 import numpy as np

@@ -5,8 +5,6 @@ pauses, and its end moves with the background. This does no harm, since a track 
 point.
 """
 
-from __future__ import annotations
-
 import logging
 
 import numpy as np

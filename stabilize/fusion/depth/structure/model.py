@@ -9,8 +9,6 @@ translation per pair, and one inverse distance per track, which ties the pairs t
 holds one match or is empty. Arrays are (m, ..., s) for m pairs, because NumPy is slow along a short last axis.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass, field
 
 import numpy as np

@@ -3,8 +3,6 @@
 The background motion that the analysis has measured tells where to search, and which tracks to trust.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from dataclasses import dataclass
 

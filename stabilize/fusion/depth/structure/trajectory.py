@@ -5,8 +5,6 @@ absolute distances, so each window has its own scale. The depths in the overlap 
 scale; where that fails, a new *segment* starts.
 """
 
-from __future__ import annotations
-
 import logging
 from collections.abc import Iterable
 from dataclasses import dataclass

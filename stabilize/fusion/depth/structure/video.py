@@ -4,8 +4,6 @@ The exported trajectory always tracks the frames again, which is several times m
 matches.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Iterator
 from contextlib import contextmanager
 from dataclasses import replace

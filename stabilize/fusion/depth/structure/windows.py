@@ -3,8 +3,6 @@
 With a gyro log, lens distortion, optical stabilisation and the rolling shutter's rotation are removed from the matches.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass, field
 from math import ceil
 

@@ -1,7 +1,5 @@
 """A walking camera, a board in front of the background, and an exact stand-in for their optical flow."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from fractions import Fraction
 

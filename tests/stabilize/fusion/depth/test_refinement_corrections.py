@@ -1,7 +1,5 @@
 """The corrections of `--quality high`, on exact flows of scenes whose motion is known."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from fractions import Fraction
 

@@ -1,7 +1,5 @@
 """`--quality high` from a video to a path and a file."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import cv2

@@ -1,7 +1,5 @@
 """The frames and the regions of a video from which the trajectory is estimated."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from pathlib import Path
 from unittest.mock import patch

@@ -1,7 +1,5 @@
 """The trajectory from tracks that `samples` projects, and from images."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from fractions import Fraction
 

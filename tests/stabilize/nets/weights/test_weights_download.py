@@ -1,7 +1,5 @@
 """Weights: what is stored is what was published, whatever servers, files and users do."""
 
-from __future__ import annotations
-
 import hashlib
 import io
 import os

@@ -1,7 +1,5 @@
 """A file server on this machine that can fail in the ways in which servers fail."""
 
-from __future__ import annotations
-
 import gzip
 import ssl
 import threading

@@ -1,7 +1,5 @@
 """Clips in which an object crosses the edge of a shaking frame, and what an ideal stabiliser would show."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 import cv2

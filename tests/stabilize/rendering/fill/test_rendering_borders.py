@@ -1,7 +1,5 @@
 """What the output shows beyond the frame: by formulas, and in every pixel format."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from typing import get_args
 

@@ -1,7 +1,5 @@
 """What neighbours fill in, against a world given by a formula; and how values spread."""
 
-from __future__ import annotations
-
 from itertools import islice
 
 import numpy as np

@@ -1,7 +1,5 @@
 """What no neighbour shows: its texture, its motion, its measured area, and the mosaic that avoids it in a hold."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import cv2

@@ -1,7 +1,5 @@
 """What a network makes is shown around the frame and nowhere else, and it sees frames where the output shows them."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 
 import numpy as np

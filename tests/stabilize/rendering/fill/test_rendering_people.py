@@ -1,7 +1,5 @@
 """A bright person who holds the camera, before a dark world that passes: both are formulas."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import numpy as np

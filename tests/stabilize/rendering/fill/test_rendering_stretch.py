@@ -1,7 +1,5 @@
 """Objects that cross the edge of a frame reach the edge of the output, and nothing else changes."""
 
-from __future__ import annotations
-
 import cv2
 import numpy as np
 import pytest

@@ -1,7 +1,5 @@
 """Frames of a second decode on the timeline of the first: what differs a little is placed, another video is refused."""
 
-from __future__ import annotations
-
 from fractions import Fraction
 
 import numpy as np

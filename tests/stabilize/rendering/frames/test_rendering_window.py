@@ -1,7 +1,5 @@
 """Windows: the right frames, and no more of them in memory than was said."""
 
-from __future__ import annotations
-
 import weakref
 from collections.abc import Iterator
 from itertools import pairwise

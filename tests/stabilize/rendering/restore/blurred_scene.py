@@ -1,7 +1,5 @@
 """A still world that a shaking camera films with an open shutter, so that each frame's sharp version is known."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, field
 from functools import cached_property

@@ -1,7 +1,5 @@
 """Detail for blurred frames, against worlds whose sharp view is known."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from functools import partial
 

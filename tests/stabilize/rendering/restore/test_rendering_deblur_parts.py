@@ -1,7 +1,5 @@
 """Deblurring gives the same frames in a part of a video, as workers and resumed runs render it, as in a whole pass."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """What a network that restores is given, and where its answer goes."""
 
-from __future__ import annotations
-
 import sys
 from types import SimpleNamespace
 

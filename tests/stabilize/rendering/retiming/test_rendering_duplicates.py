@@ -1,7 +1,5 @@
 """Frames that a conversion to a higher rate has repeated."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from itertools import pairwise
 from types import SimpleNamespace

@@ -1,7 +1,5 @@
 """Pictures between frames, against a world given by a formula: a ball rolls over it while the camera shakes."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from fractions import Fraction
 

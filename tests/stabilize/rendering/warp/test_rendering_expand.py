@@ -2,8 +2,6 @@
 its place, white in the mask where the frame itself is, gray where others are.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 from fractions import Fraction
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Fields that are read beyond their output, and backwards."""
 
-from __future__ import annotations
-
 import numpy as np
 
 from stabilize.core import WarpField

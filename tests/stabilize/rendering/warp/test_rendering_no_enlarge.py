@@ -1,7 +1,5 @@
 """With --no-upscale the output is as large as what the crop keeps, pixel for pixel."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from fractions import Fraction
 from pathlib import Path

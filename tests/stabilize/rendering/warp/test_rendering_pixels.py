@@ -3,8 +3,6 @@
 STABILIZE_TEST_DEVICE names the device of the torch backend (cpu); tests are skipped where it is not there.
 """
 
-from __future__ import annotations
-
 import os
 import sys
 

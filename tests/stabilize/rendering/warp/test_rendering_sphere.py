@@ -1,7 +1,5 @@
 """A rotated sphere, or a view of it, shows a known function of the direction at every sample."""
 
-from __future__ import annotations
-
 import numpy as np
 import pytest
 from scipy.spatial.transform import Rotation
