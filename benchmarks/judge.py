@@ -19,9 +19,9 @@ import numpy as np
 from numpy.typing import NDArray
 from scipy.ndimage import gaussian_filter1d
 
-Float = NDArray[np.float64]
-Bool = NDArray[np.bool_]
-Gray = NDArray[np.uint8]
+type Float = NDArray[np.float64]
+type Bool = NDArray[np.bool_]
+type Gray = NDArray[np.uint8]
 
 LONG_SIDE = 640
 SMOOTH_S, VIBRATION_S = 0.5, 0.1

@@ -15,9 +15,9 @@ from tests.recordings import TEST_DATA
 
 from .peers import CLIPS, ROOT
 
-Image = NDArray[np.uint8]
+type Image = NDArray[np.uint8]
 """(h, w, 3) BGR."""
-Edit = Callable[[Image, int], Image]
+type Edit = Callable[[Image, int], Image]
 """edit(frame, index): the frame of the scene. It may draw into its argument."""
 SAMPLES = "samples/clips/"
 """The folder of the generated clips in the repository."""

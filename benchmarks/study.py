@@ -8,7 +8,7 @@ from pathlib import Path
 from statistics import median
 from typing import Any
 
-Results = Mapping[str, Any]
+type Results = Mapping[str, Any]
 """What `Study.measure` returned, by case, after a round trip through JSON."""
 TEXT = None
 """The number of decimals of a column of text."""

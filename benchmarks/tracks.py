@@ -22,7 +22,7 @@ from stabilize.metrics.video import GrayFrame
 
 from .judge import FORWARD_BACKWARD_PX, LONG_SIDE, MIN_INLIERS, SMOOTH_S, Float, Gray, frames, smooth, spread_corners
 
-Region = tuple[float, float, float, float]
+type Region = tuple[float, float, float, float]
 """Left, top, right and bottom, as fractions of the frame's width and height."""
 WHOLE_FRAME: Region = (0.0, 0.0, 1.0, 1.0)
 CORNERS_PER_CELL = 2

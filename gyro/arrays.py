@@ -3,7 +3,7 @@
 import numpy as np
 from numpy.typing import NDArray
 
-Float = NDArray[np.float64]
+type Float = NDArray[np.float64]
 
 _CHECKED_ROWS = 1 << 16  # timestamps compared at once, so that checking a long log needs no further memory
 

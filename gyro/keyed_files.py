@@ -6,14 +6,14 @@ Files are untrusted, and the caller bounds their size.
 import json
 import re
 from contextlib import suppress
-from typing import Any, TypeAlias
+from typing import Any
 
 import yaml
 from defusedxml import ElementTree
 
 from stabilize.gyro.errors import LogError
 
-Value: TypeAlias = "float | str | list[Value] | dict[str, Value] | None"
+type Value = float | str | list[Value] | dict[str, Value] | None
 """What a key maps to. Every number is a float."""
 
 MAX_YAML_CHARACTERS = 1 << 20  # PyYAML needs up to 12 s for as many

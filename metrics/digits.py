@@ -4,7 +4,7 @@ import math
 from collections.abc import Sequence
 
 NO_VALUE = "–"
-Measurement = tuple[float | None, float | None]  # a value and its uncertainty
+type Measurement = tuple[float | None, float | None]  # a value and its uncertainty
 
 
 def rounded(value: float | None, uncertainty: float | None, unit: str, decimals: int = 2) -> str:

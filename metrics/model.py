@@ -19,8 +19,8 @@ VERSION = "15"
 # The fields of a `Score` in JSON, in their order there.
 _SCORE_KEYS = ("value", "input", "unit", "better", "failures", "total", "note", "uncertainty", "input_uncertainty")
 
-Better = Literal["higher", "lower", "neither"]
-Series = NDArray[np.float64]
+type Better = Literal["higher", "lower", "neither"]
+type Series = NDArray[np.float64]
 
 
 @dataclass(frozen=True)

@@ -6,8 +6,8 @@ from contextlib import contextmanager
 from stabilize.terminal import progress as reporter
 
 BAR_DELAY_S = 1.0  # many measurements are shorter, and their bars would only flicker
-Tick = Callable[[int], None]  # called with the number of steps done so far
-Progress = Callable[[int, int], None]  # the same with the total, where that is not known at the start
+type Tick = Callable[[int], None]  # called with the number of steps done so far
+type Progress = Callable[[int, int], None]  # the same with the total, where that is not known at the start
 
 
 @contextmanager

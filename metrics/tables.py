@@ -38,7 +38,7 @@ BEST_NOTE = f"{BEST_MARK} marks a value that is significantly the best."
 UNEXPECTED_KIND = "not of the kind that the script expects"  # the command's warning says in which way
 RATIO_KEYS = "vibration", "shake", "rotational_shake", "accumulated_flow"  # scores that are compared by their ratio
 
-Cell = tuple[int, int]  # row and column
+type Cell = tuple[int, int]  # row and column
 
 
 @dataclass(frozen=True)

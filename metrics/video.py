@@ -17,8 +17,8 @@ from stabilize.files.orientation import PixelOrientation, orientation_in_sequenc
 from stabilize.metrics.errors import MetricsError, VideoReadError, file_errors
 from stabilize.runtime.parallel import prefetch
 
-Gray = NDArray[np.uint8]
-Size = tuple[int, int]  # width, height in pixels, upright
+type Gray = NDArray[np.uint8]
+type Size = tuple[int, int]  # width, height in pixels, upright
 
 MIN_SIDE_PX = 16  # smaller frames have nothing to track
 FULL_RANGE = frozenset({"gray", "yuvj420p", "yuvj422p", "yuvj444p"})
@@ -69,9 +69,9 @@ class GrayFrame:
     """8 bits, full range, (H, W)."""
 
 
-FramePair = tuple[GrayFrame, GrayFrame | None]
+type FramePair = tuple[GrayFrame, GrayFrame | None]
 """An output frame with its input frame or None."""
-FramePairs = Iterable[FramePair]
+type FramePairs = Iterable[FramePair]
 
 
 @contextmanager

@@ -7,7 +7,7 @@ import numpy as np
 
 from stabilize.notes.gain import ROTATION_RESOLUTION_DEG, SHAKE_RESOLUTION_PERCENT, VIBRATION_RESOLUTION_PX
 
-Sample = Mapping[Any, tuple[float | None, float | None]]
+type Sample = Mapping[Any, tuple[float | None, float | None]]
 """The value of a score and its uncertainty, by clip."""
 # By unit, the smallest difference that means anything: about what encoding a video again changes.
 RESOLUTIONS = {

@@ -8,7 +8,7 @@ from numpy.typing import NDArray
 from .motion import Harmonics, band, tremor
 from .spec import ClipSpec, Lens
 
-Float = NDArray[np.float64]
+type Float = NDArray[np.float64]
 UNDISTORT_TABLE_SIZE = 4096
 
 

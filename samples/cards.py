@@ -10,7 +10,7 @@ from .textures import Float32, Rng, mural, muted, noise
 
 GAIT_PHASES = 16
 GAIT_HZ = 0.9  # double steps a second
-Point = tuple[float, float]
+type Point = tuple[float, float]
 
 
 class _Sketch:

@@ -11,7 +11,7 @@ from .camera import lens_shift_px
 from .motion import camera_track, frame_times
 from .spec import ClipSpec, Gyro
 
-Float = NDArray[np.float64]
+type Float = NDArray[np.float64]
 
 
 @dataclass(frozen=True, slots=True)

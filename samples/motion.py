@@ -8,7 +8,7 @@ from scipy.spatial.transform import Rotation
 
 from .spec import GRAVITY_M_S2, CameraMotion, ClipSpec
 
-Float = NDArray[np.float64]
+type Float = NDArray[np.float64]
 TREMOR_TERMS = 24
 DRIFT_TERMS = 6
 

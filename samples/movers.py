@@ -9,7 +9,7 @@ from scipy.spatial.transform import Rotation
 from .motion import Harmonics, harmonics
 from .spec import CameraMotion, ClipSpec, MovingCard
 
-Float = NDArray[np.float64]
+type Float = NDArray[np.float64]
 
 
 @dataclass(frozen=True, slots=True)

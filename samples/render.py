@@ -13,9 +13,9 @@ from .spec import ClipSpec
 from .textures import Float32, per_channel
 from .world import Backdrop, Surface, World, shots
 
-Float = NDArray[np.float64]
-UInt8 = NDArray[np.uint8]
-Pose = tuple[Float, Float]  # of a surface: axes (n, 3, 3) and position (n, 3)
+type Float = NDArray[np.float64]
+type UInt8 = NDArray[np.uint8]
+type Pose = tuple[Float, Float]  # of a surface: axes (n, 3, 3) and position (n, 3)
 SEARCH_CELL_PX = 8  # grid on which the bounding box of a surface is searched
 NEAR_PLANE_M = 0.15
 

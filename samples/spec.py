@@ -10,7 +10,7 @@ from dataclasses import dataclass
 EYE_HEIGHT_M = 1.6
 GRAVITY_M_S2 = 9.80665
 
-Vector = tuple[float, float, float]
+type Vector = tuple[float, float, float]
 
 
 @dataclass(frozen=True, slots=True)

@@ -15,9 +15,9 @@ import numpy as np
 from numpy.typing import NDArray
 from scipy import fft
 
-Float32 = NDArray[np.float32]
-Rng = np.random.Generator
-Box = tuple[int, int, int, int]  # left, top, width, height
+type Float32 = NDArray[np.float32]
+type Rng = np.random.Generator
+type Box = tuple[int, int, int, int]  # left, top, width, height
 PAD = 4  # texels around each mip level, for the support of a bicubic look-up
 
 

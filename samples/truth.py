@@ -15,8 +15,8 @@ from .render import NEAR_PLANE_M, Pose, plane_map
 from .spec import ClipSpec
 from .world import Surface, shots
 
-Float = NDArray[np.float64]
-Bool = NDArray[np.bool_]
+type Float = NDArray[np.float64]
+type Bool = NDArray[np.bool_]
 BACKDROP_M = 1e6  # stands for infinity: a walk of 10 m moves it by less than 0.01 px
 CONVERGED_PX = 1e-4  # a step of the iteration for the line times; the error that remains is a fraction of it
 

@@ -13,7 +13,7 @@ from .movers import Mover, movers
 from .spec import EYE_HEIGHT_M, ClipSpec
 from .textures import SURFACES, Atlas, atlas
 
-Float = NDArray[np.float64]
+type Float = NDArray[np.float64]
 
 
 @dataclass(frozen=True, slots=True)

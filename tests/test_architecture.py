@@ -53,7 +53,7 @@ LEAVES = (ast.Name, ast.Constant, ast.expr_context)  # most nodes are of these k
 IMPORTERS = {"import_module", "__import__"}  # functions that import by name
 COMPUTED = "?"  # a module whose name is not written where it is imported
 MAY_COMPUTE = {"__init__", "cli"}  # they import by tables of names
-Package = tuple[str, ...]
+type Package = tuple[str, ...]
 
 
 def _imports(source: str, package: Package) -> Iterator[tuple[str, bool]]:
@@ -296,6 +296,14 @@ def test_this_test_knows_which_arrows_are_wrong(own: str, name: str, wrong: bool
 )
 def test_this_test_knows_what_runs_at_import_time(source: str, at_import: bool) -> None:
     assert [eager for name, eager in _imports(source, ("stabilize",)) if name == "torch"] == [at_import]
+
+
+def test_aliases_are_type_statements_unless_they_are_read_at_run_time() -> None:
+    """The linter sees only the aliases that are marked as such. Typer and msgspec read those with `Annotated`."""
+    alias = re.compile(r"^_?[A-Z]\w*[a-z]\w* = (?!Annotated\[)[\w.]+(?:\[| \| )", re.MULTILINE)
+    files = source_files(*PACKAGES, "samples", "benchmarks", "pretraining")
+    with_aliases = {module_name(file) for file in files if alias.search(file.read_text(encoding="utf-8"))}
+    assert with_aliases == {"stabilize.cli.train"}  # the choices of its options
 
 
 def test_nothing_imports_from_a_test_file() -> None:

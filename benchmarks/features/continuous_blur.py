@@ -16,10 +16,10 @@ import numpy as np
 from numpy.typing import NDArray
 from scipy.interpolate import CubicSpline
 
-Image = NDArray[np.uint8]
+type Image = NDArray[np.uint8]
 """(rows, cols, 3) BGR."""
-Float = NDArray[np.float64]
-Edit = Callable[[Image, int, Float], Image]
+type Float = NDArray[np.float64]
+type Edit = Callable[[Image, int, Float], Image]
 """edit(frame, index, the camera's pose): the frame of the scene."""
 
 LONG_SIDE_PX = 640  # at most; downscaling hides some of a clip's own blur and compression

@@ -20,10 +20,10 @@ from stabilize.core import StablePath, field_nodes
 from ..peers import FFMPEG, call
 from .render import solve_clip
 
-UInt8 = NDArray[np.uint8]
-Float32 = NDArray[np.float32]
-Bool = NDArray[np.bool_]
-Float = NDArray[np.float64]
+type UInt8 = NDArray[np.uint8]
+type Float32 = NDArray[np.float32]
+type Bool = NDArray[np.bool_]
+type Float = NDArray[np.float64]
 MARGIN_SHARE = 0.15  # of the width, and of the height, that is withheld at each side
 SEAM_PX = 1.5  # beyond the outermost pixel centres of the cut frame: nearer places are interpolated with it
 SSIM_SIGMA_PX, SSIM_C1, SSIM_C2 = 1.5, (0.01 * 255) ** 2, (0.03 * 255) ** 2  # Wang et al. 2004

@@ -36,7 +36,7 @@ from ..scenes import clip_file
 from ..study import TEXT, Results, Study, method_rows, table
 from .held_out import Figures, judge_frames
 
-Pictures = NDArray[np.uint8]  # (n, 3 h / 2, w): the planes of yuv420p, one below the other
+type Pictures = NDArray[np.uint8]  # (n, 3 h / 2, w): the planes of yuv420p, one below the other
 LONG_SIDE_PX, STEADIED_S, JUDGED_FRAMES = 640, 2.0, 21
 RATE = 30
 

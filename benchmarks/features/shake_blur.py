@@ -17,8 +17,8 @@ from stabilize.core import Motion
 
 from .held_out import write_lossless
 
-UInt8 = NDArray[np.uint8]
-Float = NDArray[np.float64]
+type UInt8 = NDArray[np.uint8]
+type Float = NDArray[np.float64]
 GAPS_FRAMES = (5, 7, 6, 8)  # from one blurred frame to the next
 LENGTHS = (0.012, 0.02, 0.03)  # of the blur, mean over the frame, shares of the long side
 SAMPLES_A_PX = 2  # that the shutter sees along the way

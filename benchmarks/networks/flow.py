@@ -20,9 +20,9 @@ from ..peers import CLIPS
 from ..study import TEXT, Results, Study, table
 from .untrained import build_untrained
 
-Float32 = NDArray[np.float32]
-UInt8 = NDArray[np.uint8]
-Flow = Callable[[UInt8, UInt8], Float32]  # of two RGB images: (h, w, 2), px; NaN where nothing is found
+type Float32 = NDArray[np.float32]
+type UInt8 = NDArray[np.uint8]
+type Flow = Callable[[UInt8, UInt8], Float32]  # of two RGB images: (h, w, 2), px; NaN where nothing is found
 
 PAIRS = TEST_DATA / "flow"
 RAFT_SMALL = TEST_DATA / "nets" / "raft-small.pth"

@@ -18,7 +18,7 @@ from ..judge import Float, Gray
 from ..scenes import OVERLAYS
 from .near_layers import NearLayer, dirty_glass, mount, net, wiper
 
-Warp = Callable[[NDArray[np.floating], int], NDArray[np.floating]]
+type Warp = Callable[[NDArray[np.floating], int], NDArray[np.floating]]
 """warp(points (..., 2), index): the displacement of points in a frame of the clean clip."""
 RATE = 30
 HIDDEN_FROM = 0.8  # fraction of the frame
@@ -235,7 +235,7 @@ def compression(clip: Footage, rng: Generator) -> Footage:
     return replace(clip, crf=int(rng.integers(32, 41)))
 
 
-Disturbance = Callable[[Footage, Generator], Footage]
+type Disturbance = Callable[[Footage, Generator], Footage]
 
 
 def _in_front(make_layer: Callable[[Gray, Generator], NearLayer]) -> Disturbance:

@@ -19,7 +19,7 @@ from .depth_truth import Tracks, scene_tracks
 from .depth_warps import Warps
 from .ground_truth import TRUE_CLIPS, TrueClip
 
-Rectangle = tuple[int, int, int, int]  # left, top, width and height in px
+type Rectangle = tuple[int, int, int, int]  # left, top, width and height in px
 LOGO, DASHBOARD = (500, 16, 120, 56), (0, 250, 640, 110)
 CRF = 14  # Stronger compression moves the pixels away from the true points.
 

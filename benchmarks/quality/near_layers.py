@@ -14,7 +14,7 @@ from numpy.typing import NDArray
 
 from ..judge import Float, Gray
 
-Image = NDArray[np.float32]
+type Image = NDArray[np.float32]
 MARGIN_PX = 40
 
 

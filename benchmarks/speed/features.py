@@ -31,7 +31,7 @@ OUTPUT, STABILISED = "{folder}/out.mp4", "{folder}/{source.stem}-stabilised.mp4"
 ENCODING = {"codec": "h264", "crf": ENCODER.crf, "encoder_preset": ENCODER.preset}
 DETECT, TRANSFORM = "vidstabdetect=result={folder}/motions.trf", peers.vidstab_filter(Path("{folder}/motions.trf"))
 SIDE_BY_SIDE = f"split[input][copy];[copy]{TRANSFORM}[output];[input][output]hstack"
-Arguments = Sequence[str]
+type Arguments = Sequence[str]
 
 
 @dataclass(frozen=True, slots=True)

@@ -14,7 +14,7 @@ from stabilize.gyro.log import Float
 
 from .tracks import Int, Tracks
 
-Mask = NDArray[np.bool_]
+type Mask = NDArray[np.bool_]
 # Lengths are fractions of the frame's long side.
 STILL_MAX = 0.1 / 640  # what compression noise moves between two copies of an image
 MOVING_MIN = 0.3 / 640

@@ -19,7 +19,7 @@ SPEED_STD_M_S = 1.5  # prior of the travelling speed: a walk, unless the log sho
 CORRELATION_S = 1.0  # correlation time of the velocity about its trend: one stride of a walker
 TREND_RATIO = 1.5  # change of velocity over a window along one axis, over its RMS about the trend, in hand-held logs
 TILT_STD_MAX_RAD = np.pi / 2
-Complex = NDArray[np.complex128]
+type Complex = NDArray[np.complex128]
 
 
 def tilt_std(time_s: Float, force_world_m_s2: Float, yaw_rate_rad_s: Float) -> Float:

@@ -28,7 +28,7 @@ CLEAR_CORRELATION_MIN = 0.8  # of a place that is certain by motion alone
 # By how much more than the best place another must fail to correlate
 CLEAR_RIVAL_FACTOR, CLEAR_RIVAL_MARGIN = 3.0, 0.02
 
-Clock = tuple[str, int]
+type Clock = tuple[str, int]
 
 
 @dataclass(frozen=True, slots=True)

@@ -8,7 +8,7 @@ from numpy.typing import NDArray
 
 from stabilize.gyro.log import Float
 
-Int = NDArray[np.int64]
+type Int = NDArray[np.int64]
 
 
 @dataclass(frozen=True, slots=True)

@@ -14,7 +14,7 @@ from stabilize.gyro.arrays import Float
 from stabilize.gyro.errors import InputError, LensError, UsageError, file_errors
 from stabilize.gyro.lens.model import Lens
 
-Gray = NDArray[np.uint8]
+type Gray = NDArray[np.uint8]
 IMAGE_ENDINGS = {".jpg", ".jpeg", ".png", ".tif", ".tiff", ".bmp", ".webp"}
 MAX_VIEWS = 40  # time grows with the square of the views, and more gain little
 MIN_VIEWS = 4

@@ -29,7 +29,7 @@ COMMENTS = {
     **{name: quantity.meaning for name, quantity in QUANTITIES.items()},
 }
 _Side = Annotated[int, msgspec.Meta(ge=1, le=MAX_SIDE)]
-_Row = tuple[float, float, float]
+type _Row = tuple[float, float, float]
 
 
 class _Estimate(msgspec.Struct, forbid_unknown_fields=True):

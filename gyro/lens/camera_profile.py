@@ -51,7 +51,7 @@ class Quantity(NamedTuple):
     is_in_pixels: bool = False
 
 
-ShiftOrigin = Literal["timestamp", "middle"]
+type ShiftOrigin = Literal["timestamp", "middle"]
 MISALIGNMENT = tuple(f"misalignment_{axis}_deg" for axis in "xyz")
 OIS_MODEL = ("ois_gain", "ois_centring_x_s", "ois_centring_y_s", "ois_stroke_deg", "ois_delay_ms")
 OIS_SCALE = ("ois_right_per_x", "ois_right_per_y", "ois_down_per_x", "ois_down_per_y")

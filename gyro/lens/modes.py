@@ -13,7 +13,7 @@ import numpy as np
 
 from stabilize.gyro.lens.model import is_other_orientation
 
-Profile = dict[str, Any]
+type Profile = dict[str, Any]
 ASPECT_TOLERANCE = 0.015  # relative; proxies round their size, as 848x480 does for 16:9
 _IDENTIFIER = re.compile(r"(.*)-\d+x\d+@\d+(.*)")
 # By which these digital lenses widen the calibrated frame

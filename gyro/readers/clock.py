@@ -15,10 +15,10 @@ from stabilize.gyro.errors import LogError
 from stabilize.gyro.log import Damage, Float
 from stabilize.notes.messages import Message, Option
 
-Index = NDArray[np.intp]
-Lines = NDArray[np.int32]
+type Index = NDArray[np.intp]
+type Lines = NDArray[np.int32]
 """Line numbers of rows, starting at 1."""
-Rows = Index | slice
+type Rows = Index | slice
 """Some rows in their order; a slice stands for all of them, and selects them without a copy."""
 # Length of a gap in median steps: a regular clock shows one lost sample; phones jitter by a factor of 2 or 3.
 GAP_MIN_STEPS = 1.6

@@ -8,7 +8,7 @@ from typing import Any
 
 from stabilize.gyro.errors import LogError
 
-Record = dict[str, Any]
+type Record = dict[str, Any]
 
 KEYS_MAX = 100  # of a record
 ERRORS_MAX = 100  # places of damage in one file

@@ -8,7 +8,7 @@ from stabilize.gyro.errors import LogError
 
 MESSAGE_BYTES_MAX = 1 << 20  # of one that is not the file itself; parsing may need 50 times as much memory
 _VARINT, _BYTES, _FIXED_BYTES = 0, 2, {1: 8, 5: 4}
-Message = Any
+type Message = Any
 """A parsed message. A field that is absent or of another type is zero, or empty."""
 
 

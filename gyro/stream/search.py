@@ -24,7 +24,7 @@ RIVAL_RATIO_MIN, RIVAL_DISTANCE_S = 1.8, 0.12
 SHAKE_MIN_PX = 0.1  # RMS acceleration, below which the video has nothing to synchronise by
 SPIKE_MEDIANS = 6.0  # An acceleration with more energy counts less, because it may be a duplicate frame.
 
-Predict = Callable[[Float], tuple[Float, NDArray[np.bool_]]]
+type Predict = Callable[[Float], tuple[Float, NDArray[np.bool_]]]
 """Returns the log's position (n, 3) of the image at times (n,) on the grid, and which of those it covers."""
 
 

@@ -32,7 +32,7 @@ BIAS_PRIOR_RAD_S, BIAS_MAX_RAD_S = 0.02, 0.1  # standard deviation, and limit
 BIAS_WALK_RAD_S, BIAS_NOISE_RAD_S = 3e-4, 0.003  # its change in a second, and the error of a second's measurement
 PARALLAX_MEMORY_S, HIDDEN_PARALLAX = 0.5, 3.0  # So many times the parallax that is seen may pass for rotation.
 
-State = Literal["in use", "unconfirmed", "unsynchronised", "late"]
+type State = Literal["in use", "unconfirmed", "unsynchronised", "late"]
 
 
 class ImageMotion(NamedTuple):

@@ -25,7 +25,7 @@ EXPECTED = (
     f"<clip>_<method>.mp4; or a CSV with the columns {', '.join(MANIFEST)}. Give folders of results that are "
     "elsewhere after the dataset"
 )
-Videos = dict[tuple[str, str], Path]  # by (category, clip)
+type Videos = dict[tuple[str, str], Path]  # by (category, clip)
 
 
 @dataclass(frozen=True)

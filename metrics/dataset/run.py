@@ -25,9 +25,9 @@ from stabilize.runtime.memory import memory_shortage
 from stabilize.runtime.processes import process_pool
 
 POLL_S = 0.2
-Workers = Callable[[int], AbstractContextManager[Executor]]
+type Workers = Callable[[int], AbstractContextManager[Executor]]
 """workers(tasks): what runs so many tasks."""
-Result = tuple[dict[str, Any] | None, str]
+type Result = tuple[dict[str, Any] | None, str]
 """A judgement as plain values, or the reason why there is none."""
 
 

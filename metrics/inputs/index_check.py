@@ -34,7 +34,7 @@ PROBES_MIN = 4  # on which a margin must rest
 NOISE_FREE_RESIDUAL_MAX = 0.02  # rendered planes have up to 0.014, and real footage has 0.03 or more
 INSIDE_FRACTION_MIN = 0.8  # of the output's patches, which a stabiliser takes from within the input frame
 
-Points = NDArray[np.float32]  # (N, 2) px
+type Points = NDArray[np.float32]  # (N, 2) px
 
 
 @dataclass(frozen=True)

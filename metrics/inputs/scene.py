@@ -24,7 +24,7 @@ MOVING_FRACTION_MIN = 0.9  # of the corners outside the overlays
 OVERLAY_MAX = 1 / 3  # of the textured area
 OVERLAY_MARGIN_PX = 12  # covers the tracking window, and the digits that change in a timestamp
 
-Mask = NDArray[np.bool_]
+type Mask = NDArray[np.bool_]
 
 
 @dataclass(frozen=True)

@@ -30,7 +30,7 @@ CHANGE_MIN = 0.02  # less is interpolation error
 APART_MIN, APART_FACTOR = 0.05, 1.25  # the difference between the videos: absolute, and relative to their changes
 TEXTURE_PERCENTILES, TEXTURE_RATIO_MAX = (25, 50), 1.25
 
-Image = NDArray[np.float32]
+type Image = NDArray[np.float32]
 
 
 @dataclass(frozen=True)

@@ -84,7 +84,7 @@ class View:
     features: Features
 
 
-Views = tuple[View, View | None]  # of the output and of the input
+type Views = tuple[View, View | None]  # of the output and of the input
 
 
 def detect_views(pairs: FramePairs, size: Size | None, work: Work) -> Iterator[Views]:

@@ -9,7 +9,7 @@ from numpy.typing import NDArray
 from stabilize.metrics.opencv import cv2
 from stabilize.metrics.video import Gray
 
-Matrix = NDArray[np.float64]
+type Matrix = NDArray[np.float64]
 
 RATIO_MAX = 0.7
 MATCHES_MIN = 10  # a homography needs more than this

@@ -14,7 +14,7 @@ from stabilize.metrics.robust.motion import Matrix, PairMotion, Points, fit, tra
 from stabilize.metrics.video import Gray
 from stabilize.runtime.memory import trim_heap
 
-Positions = NDArray[np.float64]  # (N, 2) px
+type Positions = NDArray[np.float64]  # (N, 2) px
 SPARSE_POINTS_MIN = 160  # from this many corners on, every second one suffices to align two frames
 HALVED_SIDE_MIN_PX = 256  # Frames with at least this short side are aligned at half their size.
 BRIGHTNESS_WINDOWS = 12  # number of windows along the long side, in each of which the brightness is matched

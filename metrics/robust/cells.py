@@ -33,7 +33,7 @@ NEXT_TO_BLACK_FACTOR = 0.05
 FAINT_CORNER = 4e-4
 FROZEN_PX, FROZEN_FRACTION_MAX = 0.2, 0.3  # Tracks are frozen if so many of them move less than this.
 
-CellTracks = NDArray[np.float16]
+type CellTracks = NDArray[np.float16]
 """(..., cells, 5): x, y, dx and dy in px, and a confidence from 0 to 1. A lost track has a confidence of 0."""
 
 

@@ -25,7 +25,7 @@ from stabilize.metrics.robust.path import CUT, in_frames
 from stabilize.metrics.robust.series import Signal, true_runs
 from stabilize.metrics.video import Size
 
-Field = NDArray[Any]  # (pairs, cells), real or complex, in single precision
+type Field = NDArray[Any]  # (pairs, cells), real or complex, in single precision
 
 # These values were chosen on generated clips, and on real ones other than those of the study `quality.metrics`.
 SLOW_S, LEVEL_S = 0.25, 0.3  # standard deviations of the time over which a cell's velocity and noise are averaged

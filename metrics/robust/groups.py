@@ -14,8 +14,8 @@ from stabilize.metrics.robust.path import in_frames
 from stabilize.metrics.robust.series import Signal, gaussian
 from stabilize.metrics.video import Size
 
-Cells = NDArray[np.float32]  # (N, ROWS * COLUMNS) of N frame pairs
-Moves = NDArray[np.float32]  # (N, ROWS * COLUMNS, 2) shares of the long side
+type Cells = NDArray[np.float32]  # (N, ROWS * COLUMNS) of N frame pairs
+type Moves = NDArray[np.float32]  # (N, ROWS * COLUMNS, 2) shares of the long side
 
 COLUMNS, ROWS = 16, 9
 NOISE = 0.001  # of the long side, at which a departure from a group's motion is half an outlier

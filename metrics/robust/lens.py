@@ -15,8 +15,8 @@ from stabilize.metrics.opencv import cv2
 from stabilize.metrics.robust.motion import Matrix
 from stabilize.metrics.video import Gray, Size
 
-Positions = NDArray[np.floating]  # (..., 2)
-Vector = NDArray[np.float64]
+type Positions = NDArray[np.floating]  # (..., 2)
+type Vector = NDArray[np.float64]
 
 RADII = np.linspace(0, 4, 1601)  # in half diagonals, at which a map is tabulated for its inverse
 NODE_PX = 8  # between the points at which a warp is computed exactly

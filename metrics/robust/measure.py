@@ -26,7 +26,7 @@ from stabilize.metrics.video import FramePairs, GrayFrame, Size, VideoInfo
 
 FINISH_FRAMES = 48  # that are held at the start of a shot, until its finish has been estimated from them
 FAILED_FRAMES_MAX = 8  # in a row that cannot be aligned, after which the finish is doubted
-Overlays = tuple[Mask | None, Mask | None]  # of the output and of the input
+type Overlays = tuple[Mask | None, Mask | None]  # of the output and of the input
 
 
 @dataclass(frozen=True)

@@ -9,10 +9,10 @@ from stabilize.metrics.opencv import cv2
 from stabilize.metrics.robust.series import Signal
 from stabilize.metrics.video import Gray
 
-Points = NDArray[np.float32]  # (N, 2) px
-Matrix = NDArray[np.float64]  # (3, 3)
-Mask = NDArray[np.bool_]
-Complex = NDArray[np.complex128]
+type Points = NDArray[np.float32]  # (N, 2) px
+type Matrix = NDArray[np.float64]  # (3, 3)
+type Mask = NDArray[np.bool_]
+type Complex = NDArray[np.complex128]
 TO_COMPLEX: Complex = np.array([1, 1j])
 
 # OpenCV is fastest with a width of a multiple of 8 px or just above it. An even window drifts more, so it only checks.

@@ -8,7 +8,7 @@ from numpy.typing import NDArray
 
 from stabilize.metrics.robust.series import Signal, resample_linearly, resampled, true_runs, usual_interval_s
 
-Mask = NDArray[np.bool_]
+type Mask = NDArray[np.bool_]
 
 CUT = np.inf  # in place of a step between two scenes
 RESAMPLE_HZ = 60.0  # common rate, so that scores do not depend on the frame rate

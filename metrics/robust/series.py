@@ -7,7 +7,7 @@ import numpy as np
 from numpy.typing import NDArray
 from scipy.ndimage import gaussian_filter1d
 
-Signal = NDArray[np.float64]
+type Signal = NDArray[np.float64]
 
 TRUNCATE = 4.0  # standard deviations at which a Gaussian ends
 

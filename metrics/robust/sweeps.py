@@ -12,7 +12,7 @@ from stabilize.metrics.robust.series import Signal, gaussian, true_runs
 QUICK, PEAK = 0.75, 2.0
 SMOOTH_S = 0.1  # standard deviation of the mean speed: shake goes to and fro within it
 EDGE_S = 0.2  # before and after, in which a sweep begins and ends
-Times = tuple[tuple[float, float], ...]
+type Times = tuple[tuple[float, float], ...]
 
 
 def sweeps(t_s: Signal, step: Signal) -> Times:

@@ -10,7 +10,7 @@ from stabilize.metrics.model import Judgement
 from stabilize.metrics.names import FLAT_SPHERE_NOTE
 from stabilize.metrics.progress import Tick
 
-Measurement = Callable[[Tick | None], Judgement]
+type Measurement = Callable[[Tick | None], Judgement]
 
 
 def measure_both_ways(as_flat: Measurement, as_sphere: Measurement, tick: Tick | None) -> Judgement:

@@ -18,7 +18,7 @@ AXES = "yaw", "pitch", "roll"
 NO_SHAKE = "it needs one continuous second of trackable rotation, slower than 400 degrees per second"
 NO_JERK = "no three consecutive frames could be tracked"
 
-Link = tuple[SphereFrame | None, SphereFrame]
+type Link = tuple[SphereFrame | None, SphereFrame]
 """A frame after its predecessor in the same video."""
 
 

@@ -35,9 +35,9 @@ LEDGER = "stabilize-batch.jsonl"  # in the folder of a batch's results
 VIDEO_SUFFIXES = frozenset({*CONTAINERS, ".mpg", ".mpeg", ".wmv", ".insv"})  # of files that are taken from a folder
 LIST_SUFFIX = ".csv"
 LIST_BYTES_MAX = 1 << 24
-NoteCallback = Callable[[Note], None]
+type NoteCallback = Callable[[Note], None]
 """Called with a warning or note."""
-ConfigOf = Callable[[Path], Config]
+type ConfigOf = Callable[[Path], Config]
 """Returns the settings for a clip, before a clip list or the `tune` page overrides them."""
 
 

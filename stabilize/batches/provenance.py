@@ -17,10 +17,10 @@ from stabilize.storage.checkpoints import checksum
 from stabilize.storage.motion_file import fingerprint
 from stabilize.video.probe import MediaInfo, probe
 
-Record = Mapping[str, Any]
-Footage = list[list[Any]]
+type Record = Mapping[str, Any]
+type Footage = list[list[Any]]
 """Size and hash of each video file of a clip, as JSON holds them."""
-TimeRange = tuple[float, float | None]
+type TimeRange = tuple[float, float | None]
 """Start and end in seconds; None is the end of the footage."""
 LENGTH_TOLERANCE_FRAMES = 2  # per file; headers round their lengths
 

@@ -30,11 +30,11 @@ from stabilize.reporting.summary import verdict
 from stabilize.storage.input_files import clip_files, shared_files
 
 PAGE = "stabilize-batch.html"
-ClipProgress = Callable[[Job, str, int, int], None]
+type ClipProgress = Callable[[Job, str, int, int], None]
 """Progress callback of a batch, called as `progress(job, stage, done, total)`; see `StageProgress`."""
-NotesByTarget = dict[Path, tuple[Note, ...]]
-Running = dict[Future[JobResult], "_Running"]
-Event = tuple[Job, Progress] | Future[JobResult]
+type NotesByTarget = dict[Path, tuple[Note, ...]]
+type Running = dict[Future[JobResult], _Running]
+type Event = tuple[Job, Progress] | Future[JobResult]
 
 
 @dataclass(frozen=True, slots=True)

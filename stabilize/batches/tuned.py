@@ -19,7 +19,7 @@ from stabilize.settings.migrations import migrate_value
 
 TUNED = "stabilize-tuned.json"
 BYTES_MAX = 1 << 24
-Tuned = dict[str, dict[str, Any]]
+type Tuned = dict[str, dict[str, Any]]
 """Output -> full name of a setting -> value."""
 
 

@@ -9,7 +9,7 @@ from stabilize.errors import InputError
 from stabilize.storage.input_files import gyro_files
 
 LOOK_S = 3.0  # between two looks: a file that has not changed in between is complete
-State = tuple[tuple[int, int] | None, ...]
+type State = tuple[tuple[int, int] | None, ...]
 """Size and time of change of a clip and its logs."""
 
 

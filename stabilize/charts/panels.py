@@ -28,7 +28,7 @@ if TYPE_CHECKING:
     from matplotlib.axis import Axis
     from matplotlib.figure import Figure
 
-Float = NDArray[np.float64]
+type Float = NDArray[np.float64]
 
 # The first six are Okabe and Ito's palette for colour-blind readers.
 COLOURS = ("#0072b2", "#d55e00", "#009e73", "#cc79a7", "#e69f00", "#56b4e9", "#8a6d3b", "#7f3fbf")
@@ -103,7 +103,7 @@ class Events:
     """The fraction of the panel's height that a mark covers, from the bottom."""
 
 
-Mark = Line | Band | Spans | Events
+type Mark = Line | Band | Spans | Events
 
 
 @dataclass(frozen=True, slots=True)

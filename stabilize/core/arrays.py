@@ -10,11 +10,12 @@ from numpy.typing import NDArray
 from stabilize.core.checks import check_array, require, require_all
 from stabilize.runtime.spool import chunks
 
-Float = NDArray[np.float64]
-Float32 = NDArray[np.float32]
-Float16 = NDArray[np.float16]  # for meshes: every frame has one, and 11 bits are precise enough for small displacements
-Int = NDArray[np.int64]
-UInt8 = NDArray[np.uint8]
+type Float = NDArray[np.float64]
+type Float32 = NDArray[np.float32]
+# for meshes: every frame has one, and 11 bits are precise enough for small displacements
+type Float16 = NDArray[np.float16]
+type Int = NDArray[np.int64]
+type UInt8 = NDArray[np.uint8]
 MESH_NODES_MAX = 65  # largest number of nodes along either side of a mesh
 MESH_UNITS_MAX = 4.0  # largest displacement of a node: twice the long side of the frame
 

@@ -11,8 +11,8 @@ import numpy as np
 from stabilize.core.arrays import Float
 from stabilize.core.checks import require
 
-Sides = tuple[int, int, int, int]  # px at the left, top, right and bottom
-Projection = Literal["equirect"]
+type Sides = tuple[int, int, int, int]  # px at the left, top, right and bottom
+type Projection = Literal["equirect"]
 SIDE_PX_MAX = 1 << 16  # largest width or height of a frame
 QUARTER_TURNS_DEG = (0, 90, 180, 270)
 ASPECT_MAX = 1e10  # largest pixel aspect ratio; it allows every ratio of two 32-bit integers

@@ -4,7 +4,7 @@ import math
 from dataclasses import dataclass
 from typing import Literal
 
-OisUse = Literal["logged", "estimated", "none"]
+type OisUse = Literal["logged", "estimated", "none"]
 
 
 @dataclass(frozen=True, slots=True)

@@ -11,7 +11,7 @@ from stabilize.files.errors import SameFileError
 from stabilize.files.reading import PathLike
 
 STDIN, STDOUT = 0, 1
-File = PathLike | int | None
+type File = PathLike | int | None
 """A path, STDIN or STDOUT (which a shell may have redirected to a file), or None for an option that is not given."""
 
 

@@ -27,7 +27,7 @@ class Clip:
     file: Path
 
 
-Results = dict[Clip, Path]
+type Results = dict[Clip, Path]
 """The output videos of one method."""
 
 

@@ -22,7 +22,7 @@ UNIX_TIME_DIGITS_MIN = 9
 EVEN_STEP_RATIO_MAX = Decimal("1.5")  # allows for jitter, but not for a take that starts again at frame 1
 CAMERA_COUNTER_MAX = 9999  # after IMG_9999, a camera continues with IMG_0001
 ROLLOVER_STEP_MAX = 100  # allows for deleted photos around that point
-SplitNames = dict[Path, list[str]]
+type SplitNames = dict[Path, list[str]]
 """The stem of each file, split into text (at even positions) and digits (at odd ones)."""
 LAST_NUMBER = -2  # its position in a split name
 

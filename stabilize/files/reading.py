@@ -11,7 +11,7 @@ from typing import BinaryIO
 from stabilize.files.encoding import text_encoding
 from stabilize.files.errors import ReadError, reason
 
-PathLike = str | os.PathLike[str]
+type PathLike = str | os.PathLike[str]
 CHUNK_BYTES = 1 << 20
 # Do not block on opening, for example on a pipe without writer; no effect on regular files.
 _NON_BLOCKING = os.O_RDONLY | getattr(os, "O_NONBLOCK", 0) | getattr(os, "O_NOCTTY", 0) | getattr(os, "O_BINARY", 0)

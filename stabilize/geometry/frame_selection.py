@@ -9,7 +9,7 @@ from stabilize.core import CameraPath, Float, Float32, Subject, Timeline
 from stabilize.geometry.crop import IDENTITY
 from stabilize.runtime import spool
 
-Index = NDArray[np.intp]
+type Index = NDArray[np.intp]
 
 
 def frames_without(duplicate: NDArray[np.bool_] | Float32 | None) -> Index | None:

@@ -9,7 +9,7 @@ from numpy.typing import NDArray
 
 from stabilize.core import Float, Float32
 
-Complex = NDArray[np.complex128]
+type Complex = NDArray[np.complex128]
 LOG_ZOOM_MAX = 3.0  # no crop follows more, and a long shot's product could overflow
 
 

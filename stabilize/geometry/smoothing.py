@@ -17,7 +17,7 @@ from stabilize.geometry.similarity import complex_points
 from stabilize.runtime import spool
 from stabilize.runtime.interpolation import interpolate_columns
 
-Padding = Literal["edge", "symmetric", "reflect"]  # modes of numpy.pad
+type Padding = Literal["edge", "symmetric", "reflect"]  # modes of numpy.pad
 NARROW_COLUMNS_MAX = 3  # OpenCV filters so few columns faster when they are transposed
 KERNEL_SIGMAS = 3.0  # radius of a Gaussian kernel, in standard deviations
 SIGMA_FRAMES_MAX = 2000.0  # largest standard deviation; it limits a filter's memory and time

@@ -13,8 +13,9 @@ NODES = (19, 33)  # default rows and columns of nodes, which divide the frame in
 OFF_FRAME_UNITS = 16.0  # a coordinate far outside the frame, for points at which the lens model is undefined
 ALIGNED_PX = 2  # an expanded canvas has margins that are multiples of this, so that chroma keeps its siting
 
-Shape = tuple[int, int]  # rows, columns
-Margin = tuple[int, int]  # pixels (x, y) by which the output exceeds the frame on each side; negative if it is smaller
+type Shape = tuple[int, int]  # rows, columns
+# pixels (x, y) by which the output exceeds the frame on each side; negative if it is smaller
+type Margin = tuple[int, int]
 
 
 def window_margin(geometry: FrameGeometry, width_over_height: float | None) -> Margin:

@@ -13,7 +13,7 @@ from stabilize.path.whole_frame import active_area_field
 from stabilize.rendering.warp.extrapolated_field import ExtrapolatedField
 from stabilize.rendering.warp.tiles import nodes_to_pixels
 
-Size = tuple[int, int]  # (width, height) in px
+type Size = tuple[int, int]  # (width, height) in px
 MAP_HALF_EXTENT = (0.5, 0.5)  # half the width and height of an image in map coordinates
 INVERSE_NODES = (65, 65)  # minimum grid of an inverse map; it must resolve the kinks between the forward map's cells
 INVERSE_ITERATIONS_MAX = 50

@@ -17,7 +17,7 @@ from stabilize.handover.maps import Size, identity_map, input_size, output_size,
 from stabilize.motion.fitting.models import homography
 from stabilize.runtime.progress import StageProgress
 
-Fit = Literal["transform", "corner pin"]
+type Fit = Literal["transform", "corner pin"]
 CORNER_NAMES = ("upper_left", "upper_right", "lower_left", "lower_right")
 CORNERS = np.array([[0.0, 0], [1, 0], [0, 1], [1, 1]])
 ROUNDING_PX = 1e-3  # A warp field is float32, so a corner that is on the frame's edge may seem this far beyond it.

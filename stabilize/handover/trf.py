@@ -42,7 +42,7 @@ FIELD_ATTRIBUTES = (32, 0.5, 1.0)  # size, contrast and match error; constant, s
 TEXT_FRAME = re.compile(r"Frame (\d{1,9}) \(List (\d{1,9}) \[(.*)\]\)", re.ASCII)
 TEXT_FIELD = re.compile(r"\(LM" + r" (-?\d{1,5})" * 4 + " ", re.ASCII)
 RERUN_ADVICE = "run vidstabdetect again"
-LocalMotions = dict[int, Int]
+type LocalMotions = dict[int, Int]
 """Maps a frame number, from 1, to an array (k, 4) with dx, dy, x and y of each field."""
 
 

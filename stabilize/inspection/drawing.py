@@ -8,7 +8,7 @@ from numpy.typing import NDArray
 
 from stabilize.core import Float, UInt8
 
-Rgb = tuple[int, int, int]
+type Rgb = tuple[int, int, int]
 BACKGROUND: Rgb = (24, 26, 30)
 WHITE: Rgb = (245, 245, 245)
 YELLOW: Rgb = (255, 225, 50)

@@ -20,7 +20,7 @@ CAPTIONS = (
     "Input, centre row (horizontal motion)",
     "Output, centre row (horizontal motion)",
 )
-Slits = tuple[UInt8, ...]
+type Slits = tuple[UInt8, ...]
 """Four lines of pixels (length, 3), in the order of LABELS."""
 
 

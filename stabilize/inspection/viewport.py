@@ -14,7 +14,7 @@ from stabilize.video.frame import Frame, PixelLayout, Plane
 from stabilize.video.metadata.colour import MATRIX_CODES, Colour
 from stabilize.video.ycbcr import samples_from_rgb
 
-Size = tuple[int, int]  # (width, height) in px
+type Size = tuple[int, int]  # (width, height) in px
 # The matrix with which a video's own is shown. As in FFmpeg, BT.601 applies to all others and to untagged video.
 SHOWN_MATRICES = {"bt709": "bt709", "bt2020nc": "bt2020nc", "bt2020c": "bt2020nc"}
 ROTATIONS = {90: cv2.ROTATE_90_CLOCKWISE, 180: cv2.ROTATE_180, 270: cv2.ROTATE_90_COUNTERCLOCKWISE}

@@ -1,5 +1,4 @@
 # Arrays have contiguous rows; any other type or shape is a ValueError. One dimension (k,) stands for (1, k).
-from typing import TypeAlias
 
 import numpy as np
 from numpy.typing import NDArray
@@ -14,8 +13,8 @@ BORDER: int
 BLOCK: int
 MEAN_SIDE_MAX: int
 
-_Samples: TypeAlias = NDArray[np.uint8 | np.uint16]
-_Level: TypeAlias = NDArray[np.int16]
+type _Samples = NDArray[np.uint8 | np.uint16]
+type _Level = NDArray[np.int16]
 
 def warp_bicubic(
     source: _Samples, x: Float32, y: Float32, node_row: Float32, node_col: Float32, out: _Samples, deep: bool, /

@@ -86,7 +86,7 @@ class FrameMotion:
     """This pair's `Assignment.screen`; not stored."""
 
 
-PairCallback = Callable[[FrameMotion], None]
+type PairCallback = Callable[[FrameMotion], None]
 """Called with each frame whose motion is final, including its `tracked` and `fit`."""
 
 

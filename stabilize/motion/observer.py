@@ -40,5 +40,5 @@ class FitDetail:
     """The layers of its tracks, if they were classified."""
 
 
-FlowCallback = Callable[[TrackedPoints, DenseField | None], None]
+type FlowCallback = Callable[[TrackedPoints, DenseField | None], None]
 """Called in the tracking thread for each pair in turn, with the dense flow if the method gave one."""

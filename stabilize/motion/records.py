@@ -126,7 +126,7 @@ class Records:
         )
 
 
-FrameCallback = Callable[[Records], None]
+type FrameCallback = Callable[[Records], None]
 """Called when a frame's motion is final, with the records of all frames so far."""
 
 

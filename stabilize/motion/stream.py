@@ -34,7 +34,7 @@ from stabilize.nets.person_segmentation import people_net
 from stabilize.settings import MotionConfig
 
 SPHERE_WIDTH_FACTOR = 1.5  # Width of a 360-degree frame over `long_side`. The atlas has three quarters of that.
-Keep = Callable[[float], bool]  # whether to store the matches of a pair, given its end time in seconds
+type Keep = Callable[[float], bool]  # whether to store the matches of a pair, given its end time in seconds
 
 
 def analysis_size(geometry: FrameGeometry, long_side: int) -> tuple[int, int]:

@@ -20,7 +20,7 @@ NARROW_STATE_ROWS = 6  # three axes, of the motion and of its mirror image
 FLOW_SHAPE = (1, 4, 270, 480)
 COMPARED_STEPS = 10
 ERROR_MAX = 1e-4  # in the unit of the output; 1 % of a typical acceleration
-Shapes = dict[str, tuple[int, ...]]
+type Shapes = dict[str, tuple[int, ...]]
 
 
 class _NarrowStep(nn.Module):

@@ -16,7 +16,7 @@ from torch.nn import functional
 from stabilize.nets.blocks import resize_bilinear
 
 NOTHING = 1e-7  # added to the splatting weight of each pixel
-Outside = Literal["zeros", "border"]  # padding mode: zeros or the nearest pixel
+type Outside = Literal["zeros", "border"]  # padding mode: zeros or the nearest pixel
 
 
 def pixel_grid(like: Tensor) -> Tensor:

@@ -13,7 +13,7 @@ from stabilize.core import Float32
 OVERLAP_PX = 64  # extension of a tile into the next; the outer half is only context
 STEP_PX = 64  # tile alignment, which keeps a network's coarse grid the same as in the whole frame
 
-Tiles = list[tuple[slice, slice]]  # rows and columns
+type Tiles = list[tuple[slice, slice]]  # rows and columns
 
 
 def tiles_of(height: int, width: int, area_px: int) -> Tiles:

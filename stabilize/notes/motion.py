@@ -6,7 +6,7 @@ from typing import Literal
 from stabilize.notes.messages import Message, Option
 from stabilize.notes.note import Note, TimeRanges, describe_ranges
 
-Unmeasurable = Literal[
+type Unmeasurable = Literal[
     "short",
     "fast",
     "untracked",

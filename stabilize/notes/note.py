@@ -5,8 +5,8 @@ from typing import Any, Literal, Self, TypedDict
 
 from stabilize.notes.messages import Message
 
-Severity = Literal["warning", "note"]
-TimeRanges = Sequence[tuple[float, float]]
+type Severity = Literal["warning", "note"]
+type TimeRanges = Sequence[tuple[float, float]]
 """Start and end of each range, in seconds since the first frame."""
 
 NOTE_PREFIX = "note: "

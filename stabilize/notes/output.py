@@ -9,7 +9,7 @@ from fractions import Fraction
 from stabilize.notes.messages import Message, Option, join_messages
 from stabilize.notes.note import Note, Severity, TimeRanges, describe_ranges
 
-Size = tuple[int, int]  # (width, height) in px
+type Size = tuple[int, int]  # (width, height) in px
 
 # Encoding
 

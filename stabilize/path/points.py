@@ -9,7 +9,7 @@ from stabilize.core import Float, StablePath, field_nodes
 from stabilize.errors import UsageError
 from stabilize.path.whole_frame import whole_frame_field
 
-Size = tuple[int, int]  # (width, height) in px
+type Size = tuple[int, int]  # (width, height) in px
 ITERATIONS_MAX, TOLERANCE_PX = 20, 1e-4
 
 

@@ -29,7 +29,7 @@ from stabilize.settings import FuseConfig, PathConfig, SolverName
 from stabilize.settings.values import LEAST_SQUARES
 from stabilize.video.probe import MediaInfo
 
-Solver = Callable[
+type Solver = Callable[
     [CameraPath, CameraRotation | None, LensCorrection | None, PathConfig, SolverProgress | None], SolvedPath
 ]
 """The signature of every entry of SOLVERS: the first five fields of a `SolverTask`.

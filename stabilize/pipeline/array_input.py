@@ -11,7 +11,7 @@ from dataclasses import dataclass, replace
 from fractions import Fraction
 from functools import partial
 from pathlib import Path
-from typing import Any, TypeAlias
+from typing import Any
 
 import numpy as np
 from numpy.typing import ArrayLike
@@ -36,7 +36,7 @@ from stabilize.video.image_sequence import exact_rate
 from stabilize.video.probe import MediaInfo, probe
 from stabilize.video.rgb_planes import COLOUR, PIX_FMT, rgb_to_planes
 
-GyroInput: TypeAlias = PathLike | ArrayLike | GyroLog
+type GyroInput = PathLike | ArrayLike | GyroLog
 
 MICROSECOND = Fraction(1, 1_000_000)
 MEDIAN_INTERVAL_MAX_S = 2.0  # between frames; timestamps with longer intervals are not in seconds

@@ -21,9 +21,9 @@ from stabilize.video.probe import MediaInfo
 if TYPE_CHECKING:
     from stabilize.gyro.readers import Candidate
 
-Analysis = Callable[[MediaInfo | OpenInput, Config, StageProgress | None, bool], tuple[Motion, tuple[str, ...]]]
+type Analysis = Callable[[MediaInfo | OpenInput, Config, StageProgress | None, bool], tuple[Motion, tuple[str, ...]]]
 """A replacement for `measure`."""
-Rendering = Callable[[MediaInfo, Solution, PathLike, Config, StageProgress | None], tuple[str, ...]]
+type Rendering = Callable[[MediaInfo, Solution, PathLike, Config, StageProgress | None], tuple[str, ...]]
 """A replacement for `render_path`: it writes a solved video and returns warnings."""
 
 

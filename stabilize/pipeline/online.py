@@ -21,7 +21,7 @@ from stabilize.pipeline.parameters import DEFAULT_PARAMETERS, Parameters
 from stabilize.runtime import spool
 from stabilize.settings.config import Config
 
-RotationOf = Callable[[int, int], RotationFields | None]
+type RotationOf = Callable[[int, int], RotationFields | None]
 """Returns the log's rotation, if any, for a first frame and a number of frames. The first frame never goes back."""
 
 

@@ -8,7 +8,7 @@ from stabilize.files.images import is_pattern
 from stabilize.files.reading import PathLike
 
 PIPE = "-"
-Purpose = Literal["run", "render", "live", "tune", "handover", "inverse"]
+type Purpose = Literal["run", "render", "live", "tune", "handover", "inverse"]
 
 
 @dataclass(frozen=True, slots=True)

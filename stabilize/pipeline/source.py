@@ -22,7 +22,7 @@ from stabilize.video.metadata.stereo import with_stereo
 from stabilize.video.probe import MediaInfo, probe
 from stabilize.video.span import Span
 
-Source = PathLike | MediaInfo
+type Source = PathLike | MediaInfo
 
 
 def inspect_video(source: Source, config: Config) -> MediaInfo:

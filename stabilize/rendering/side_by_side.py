@@ -30,7 +30,7 @@ from stabilize.video.upright import AS_STORED, Orientation
 
 FRAMES_AHEAD = 4  # frames of each video that are decoded in advance
 INPUT_FIRST = (0, 270)  # display rotations at which the first stored half appears on the left
-Size = tuple[int, int]
+type Size = tuple[int, int]
 
 
 def check_side_by_side(info: MediaInfo, target: PathLike, encode: EncodeConfig) -> None:

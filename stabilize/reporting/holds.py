@@ -15,7 +15,7 @@ from stabilize.path.measure import SolvedPath, output_half_long_side
 from stabilize.path.residual import Residual
 from stabilize.runtime.interpolation import interpolate_columns
 
-Holds = tuple[tuple[float, float], ...]
+type Holds = tuple[tuple[float, float], ...]
 """The start and the end of each hold, in seconds from the path's first frame."""
 
 SPAN_S = 1 / 3  # over which a speed is measured

@@ -16,7 +16,7 @@ from stabilize.geometry.smoothing import running_sum, true_runs
 from stabilize.notes.motion import Unmeasurable
 from stabilize.reporting.doubt import is_doubtful
 
-Mask = NDArray[np.bool_]
+type Mask = NDArray[np.bool_]
 RUN_S_MIN = 1.0  # as in `metrics`: in less time, sway looks like a pan and every path like a perfect one
 UNTRACKED_MAX = 0.5  # fraction of the pairs
 SUPPORT_MIN = 0.2  # fraction of the frame; with less, `metrics` saw 1.2x steadier where the estimate said 95x

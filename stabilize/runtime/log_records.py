@@ -13,7 +13,7 @@ from typing import Any
 from stabilize.notes.escaping import clean
 
 LOGGER_NAME = "stabilize"
-RecordFields = dict[str, Any]
+type RecordFields = dict[str, Any]
 """The attributes of a `logging.LogRecord`, in a form that can be pickled."""
 
 

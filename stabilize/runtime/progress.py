@@ -2,11 +2,11 @@
 
 from collections.abc import Callable
 
-FrameProgress = Callable[[int], None]
+type FrameProgress = Callable[[int], None]
 """progress(done): frames done."""
-SolverProgress = Callable[[int, int], None]
+type SolverProgress = Callable[[int, int], None]
 """progress(done, total): frames done, of all frames."""
-StageProgress = Callable[[str, int, int], None]
+type StageProgress = Callable[[str, int, int], None]
 """Progress callback, called as `progress(stage, done, total)`.
 
 `stage` is a name such as "analyse", "gyro", "refine", "solve" or "render". `done` and `total` count frames; `total` is

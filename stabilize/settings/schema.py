@@ -6,7 +6,7 @@ import typing
 from collections.abc import Hashable, Mapping
 from functools import cache
 from itertools import pairwise
-from typing import Any, Literal, TypeAlias
+from typing import Any, Literal
 
 import msgspec
 from msgspec import Meta
@@ -21,7 +21,7 @@ THOUSANDS = re.compile(r"[1-9]\d{0,2}(,\d{3})+\D*", re.ASCII)
 PLUGIN_NAME = re.compile(r"[\w-]+(\.[\w-]+)+")
 KEY_FRAMES_TEXT = "a list of keyframes [seconds, value]"
 
-KeyFrames: TypeAlias = tuple[tuple[float, float], ...]
+type KeyFrames = tuple[tuple[float, float], ...]
 
 
 def about(  # noqa: PLR0917

@@ -49,7 +49,7 @@ DAMAGE_ERRORS = (
     struct.error,
     msgspec.MsgspecError,
 )
-Shape = tuple[int | None, ...]
+type Shape = tuple[int | None, ...]
 """Expected shape of an array in a file; the length of the first axis may be None for any."""
 
 

@@ -30,8 +30,8 @@ from stabilize.storage.archive import Archive, FileKind, Shape, read_archive, wr
 from stabilize.storage.motion_file import Fingerprint, read_video_header, video_header
 
 NOTES_BYTES_MAX, NOTE_CHARACTERS_MAX, NOTE_RANGES_MAX = 1 << 15, 1000, 100  # so that they fit into the header
-Arrays = dict[str, NDArray[Any]]
-Shots = tuple[slice, ...]
+type Arrays = dict[str, NDArray[Any]]
+type Shots = tuple[slice, ...]
 
 
 def _schema_6(archive: Archive) -> None:

@@ -43,7 +43,7 @@ from stabilize.video.upright import Orientation
 
 FORMATS = {"rgb": "rgb24", "bgr": "bgr24", "gray": "gray"}
 LOOK_AHEAD_MAX = 300  # frames
-Pixels = Literal["rgb", "bgr", "gray", "native"]
+type Pixels = Literal["rgb", "bgr", "gray", "native"]
 
 
 class StabilizedFrame(NamedTuple):

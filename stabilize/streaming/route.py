@@ -55,9 +55,9 @@ if TYPE_CHECKING:
     from stabilize.streaming.steadiness import Steadiness
 
 PAUSE_S = 1.0  # between two frames, after which the camera may be anywhere
-Gray = Callable[[Frame, tuple[int, int]], UInt8]
+type Gray = Callable[[Frame, tuple[int, int]], UInt8]
 """gray(frame, (width, height)): its gray levels, resized."""
-TurnOf = Callable[[int], Float | None]
+type TurnOf = Callable[[int], Float | None]
 """turn_of(pts): the rotation vector (3,) of the camera since the frame before, radians, in its axes; None: unknown."""
 
 

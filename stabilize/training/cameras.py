@@ -12,7 +12,7 @@ from scipy.spatial.transform import Rotation
 from stabilize.core import Float
 from stabilize.geometry.smoothing import gaussian_mean
 
-Range = tuple[float, float]
+type Range = tuple[float, float]
 STEP_S = 0.04  # interval at which the network rotates the virtual camera
 FOCAL = 1.575  # a phone's focal length in units of half the long side, as DVS assumes
 DRIFT_HZ: Range = (0.05, 0.5)
@@ -64,7 +64,7 @@ class Cameras:
     """(cameras, steps, 2) image shift that is not caused by rotation, as tangents of the view angle."""
 
 
-CameraMaker = Callable[[np.random.Generator, int, int], Cameras]
+type CameraMaker = Callable[[np.random.Generator, int, int], Cameras]
 """make(rng, count, steps) draws new cameras."""
 
 

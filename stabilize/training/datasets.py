@@ -57,7 +57,7 @@ class ImageDataset:
     held_out: Sequence[Scene]
 
 
-Parts = dict[str, list[Scene]]  # by the dataset's split name: train, val or test
+type Parts = dict[str, list[Scene]]  # by the dataset's split name: train, val or test
 
 
 def find_dataset(folder: Path) -> ImageDataset | None:

@@ -23,7 +23,7 @@ OBJECT_SPEED_PX = 0.2, 4.0  # range of an object's speed per frame, drawn on a l
 EXPOSURE_DRIFT = 0.006  # sigma of the log gain per frame
 BLUR_SIGMA_PX = 1.2  # largest blur of a neighbour
 
-WithFlow = Callable[[Float32, Sequence[int]], Float32]
+type WithFlow = Callable[[Float32, Sequence[int]], Float32]
 """See `rendering.fill.residual_flow.build_flow_layers`."""
 
 

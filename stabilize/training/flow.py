@@ -34,7 +34,7 @@ TRAINED_LEVELS = 4  # of `PwcFine`: its levels share their weights, and coarser 
 OCCLUSION_FRACTION, OCCLUSION_PX2 = 0.01, 0.5  # UnFlow, equation 1
 OCCLUDED_WEIGHT = 0.05  # above 0, because an untrained network is inconsistent everywhere and would never learn
 EDGE_LEVELS = 10.0  # gray-level difference between neighbours across which the flow may change
-Network = PwcFine | PwcSmall | Raft
+type Network = PwcFine | PwcSmall | Raft
 
 
 def flow_task(name: str, footage: Footage | None, weights: Mapping[str, float]) -> Task:

@@ -9,7 +9,7 @@ from stabilize.errors import UsageError
 from stabilize.settings import Device
 
 DEFAULT_STEPS = 1700
-Say = Callable[[str], None]
+type Say = Callable[[str], None]
 
 
 @dataclass(frozen=True, slots=True)

@@ -45,7 +45,7 @@ class Rollout:
     """(2) image shift since the previous step that is not caused by rotation, as tangents."""
 
 
-Loss = Callable[[Rollout], Tensor]
+type Loss = Callable[[Rollout], Tensor]
 
 
 def follow(rollout: Rollout) -> Tensor:

@@ -27,7 +27,7 @@ class Example:
     """(h, w) loss mask; None means everywhere."""
 
 
-Draw = Callable[[Scene, Generator, int], Example]
+type Draw = Callable[[Scene, Generator, int], Example]
 """draw(scene, rng, side in px)."""
 
 

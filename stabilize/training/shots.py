@@ -7,7 +7,7 @@ import numpy as np
 
 from stabilize.core import UInt8
 
-Shots = Sequence[UInt8]
+type Shots = Sequence[UInt8]
 """RGB arrays (frames, h, w, 3) of varying size, each without a cut."""
 
 

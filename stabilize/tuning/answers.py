@@ -30,7 +30,7 @@ from stabilize.tuning.trim import parse_trim
 from stabilize.video.metadata.stereo import one_eye
 from stabilize.video.span import WHOLE, Span
 
-PutBack = Callable[[Config, Mapping[str, Any]], None]
+type PutBack = Callable[[Config, Mapping[str, Any]], None]
 """Gives a clip's settings to its batch, with the changed ones by their full names. Raises if the clip would fail."""
 
 
@@ -278,7 +278,7 @@ def _settings_file(session: Session) -> Path:
     return session.target.with_name(f"{stem}.toml")
 
 
-Answer = Callable[[Session, Mapping[str, Any]], Any]
+type Answer = Callable[[Session, Mapping[str, Any]], Any]
 ANSWERS: dict[str, Answer] = {
     "clip": clip_facts,
     "state": state,

@@ -6,7 +6,7 @@ from starlette.datastructures import Headers
 from starlette.responses import Response
 from starlette.types import ASGIApp, Message, Receive, Scope, Send
 
-App = ASGIApp
+type App = ASGIApp
 PATH_CHARACTERS_MAX = 1024  # far more than the page asks for; Python refuses to parse numbers of 4300 digits
 HEADERS = {
     "content-security-policy": "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self' blob: data:; "

@@ -15,7 +15,7 @@ from stabilize.files import write_text
 from stabilize.notes.messages import Message, Option
 from stabilize.tuning.guard import App, Guard
 
-End = Callable[[], None]
+type End = Callable[[], None]
 HOST = "127.0.0.1"
 END_S = 1  # for answers that are under way when the server ends
 

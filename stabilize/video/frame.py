@@ -6,7 +6,7 @@ from typing import Any
 import numpy as np
 from numpy.typing import NDArray
 
-Plane = NDArray[Any]  # uint8 or uint16, (rows, cols) or (rows, cols, 2) for interleaved chroma
+type Plane = NDArray[Any]  # uint8 or uint16, (rows, cols) or (rows, cols, 2) for interleaved chroma
 
 
 @dataclass(frozen=True, slots=True)

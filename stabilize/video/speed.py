@@ -8,7 +8,7 @@ from functools import cached_property
 from stabilize.settings import RenderConfig
 
 BISECTIONS = 48  # of the time between two key frames: far below one audio sample
-Time = Fraction | float  # s; a float only where it is infinite
+type Time = Fraction | float  # s; a float only where it is infinite
 
 
 @dataclass(frozen=True)  # no slots: they leave no place for what is cached

@@ -13,7 +13,7 @@ ROOT = Path(__file__).parents[2]
 CLIPS = ROOT / "samples" / "clips"
 HOSTILE = TEST_DATA / "hostile"
 LOG_TEXT = "t,gx,gy,gz\n" + "".join(f"{i / 100},{i % 7 / 10},0.2,0.1\n" for i in range(300))
-Command = Callable[..., tuple[int, str]]
+type Command = Callable[..., tuple[int, str]]
 FISHEYE: dict[str, object] = {
     "camera_matrix": [[500.0, 0, 320], [0, 500, 240], [0, 0, 1]],
     "distortion_coeffs": [0.1, 0.0, 0.0, 0.0],

@@ -11,8 +11,8 @@ from numpy.typing import NDArray
 from stabilize.metrics.model import Judgement
 
 SIZE, SMALL = (320, 192), (224, 136)
-Map = NDArray[np.float64]  # (3, 3), frame px to scene px
-Frame = NDArray[np.uint8]  # (height, width), gray
+type Map = NDArray[np.float64]  # (3, 3), frame px to scene px
+type Frame = NDArray[np.uint8]  # (height, width), gray
 
 # The scene is a sum of plane waves of many lengths and directions, so it is smooth everywhere.
 LENGTHS_PX = np.geomspace(9, 120, 16)

@@ -23,7 +23,7 @@ IN_EXAMPLES = {
     "stabilize.video.frame": "Frame Frame.planes",
 }
 
-Found = Iterator[tuple[str, str]]
+type Found = Iterator[tuple[str, str]]
 """A module, and a name in it: `function`, `Class` or `Class.member`."""
 
 

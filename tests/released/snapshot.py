@@ -26,7 +26,7 @@ from tests.short_clips import SMALL, TWO_SECONDS, write_small
 CLIPS = ROOT / "samples" / "clips"
 # The keys within these are names, values and schemas of settings, which have their own record.
 SETTINGS_IN_ANSWERS = ("presets.", "controls.[].anyOf.", "controls.[].choices.")
-Names = dict[str, set[str]]
+type Names = dict[str, set[str]]
 
 
 def record() -> dict[str, Names]:

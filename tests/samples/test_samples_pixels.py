@@ -11,7 +11,7 @@ from scipy.ndimage import map_coordinates
 from samples import CLIPS, MOTIONS, CameraMotion, ClipSpec, Lens, MovingCard, Ois, Shutter, generate, truth
 from tests.generated import generated_frames
 
-Float = NDArray[np.float64]
+type Float = NDArray[np.float64]
 
 
 def gray_frames(spec: ClipSpec) -> list[Float]:

@@ -8,7 +8,7 @@ from scipy.stats import t as student_t
 
 from .scores import Scores
 
-Results = Mapping[str, Scores]
+type Results = Mapping[str, Scores]
 """By clip."""
 WORST_CLIPS = 5
 CORPUS_CLIPS = 65

@@ -13,7 +13,7 @@ from ..intent.scores import RADIUS_PX, REST_PX_S
 from .clips import Tracks
 from .deformation import curvature, swim
 
-Scores = dict[str, float]
+type Scores = dict[str, float]
 """By metric; NaN where a clip has too few tracks."""
 TILT_SIGMA_S = 1.0
 INVERSION_STEPS = 3

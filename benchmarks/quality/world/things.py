@@ -52,7 +52,7 @@ class Sheet:
         return result
 
 
-Thing = Callable[[Gray, Float, Generator], list[Sheet]]
+type Thing = Callable[[Gray, Float, Generator], list[Sheet]]
 """thing(texture, camera, rng), where `camera` is the path that anything in the scene shares."""
 
 

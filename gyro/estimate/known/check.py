@@ -39,7 +39,7 @@ from .sources import Recording, with_frames
 
 logger = logging.getLogger("stabilize.gyro.estimate")
 
-TrackExcerpt = Callable[[slice], Tracks | None]
+type TrackExcerpt = Callable[[slice], Tracks | None]
 """Returns the feature matches of a range of the recording's frames; None if they cannot be read."""
 
 EXCERPTS, EXCERPT_S = 3, 1.0

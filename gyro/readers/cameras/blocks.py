@@ -19,7 +19,7 @@ from stabilize.gyro.readers.tables.table import check_sample_count
 
 MEMORY_BYTES_MAX = 1 << 16  # a spool writes whatever exceeds this to a temporary file
 BLOCK_STEP_TOLERANCE = 0.2  # largest relative change of the sample interval that makes a block meet the next one
-_Layouts = list[tuple[np.dtype[Any], tuple[int, ...], int]]
+type _Layouts = list[tuple[np.dtype[Any], tuple[int, ...], int]]
 
 
 class ArraySpool:

@@ -13,8 +13,8 @@ from stabilize.gyro.readers.tables.labels import Label, Quantity, read_label, un
 from stabilize.gyro.readers.tables.programs import Program
 from stabilize.notes.messages import Message, Option
 
-Triple = tuple[int, int, int]
-Quadruple = tuple[int, int, int, int]
+type Triple = tuple[int, int, int]
+type Quadruple = tuple[int, int, int, int]
 FILLED_MIN = 0.5  # of the numbers in the fullest column; a column with fewer is not a sensor's
 GAPS_MAX = 4  # other steps than 1 among the first rows of a counter
 BUNCHED_FRACTION_MIN = 0.25  # of short steps, from which timestamps come in bunches

@@ -6,7 +6,7 @@ from typing import Literal
 
 from stabilize.gyro.readers.options import ACCEL_UNITS, GYRO_UNITS, TIME_UNITS
 
-Quantity = Literal["time", "gyro", "accel", "orientation", "other", ""]
+type Quantity = Literal["time", "gyro", "accel", "orientation", "other", ""]
 
 _SCALES: dict[Quantity, dict[str, float]] = {
     "gyro": GYRO_UNITS,

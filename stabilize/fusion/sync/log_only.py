@@ -36,7 +36,7 @@ from stabilize.notes.messages import Message, Option
 from stabilize.notes.note import Note, as_notes, describe_ranges, kind_of
 from stabilize.settings import GyroConfig
 
-AnalyseFrames = Callable[[slice], Motion | None]
+type AnalyseFrames = Callable[[slice], Motion | None]
 """Estimates the motion of a range of a run's frames; None if they cannot be read."""
 
 # A log with a longer gap, or with gaps in a larger fraction of the frames, does not cover the video.

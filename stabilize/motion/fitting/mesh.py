@@ -20,8 +20,8 @@ from stabilize.motion.fitting.models import robust_weight
 from stabilize.motion.fitting.parameters import MeshParameters
 from stabilize.motion.parameters import PARAMETERS, MotionParameters
 
-Index = NDArray[np.intp]
-Shape = tuple[int, int]
+type Index = NDArray[np.intp]
+type Shape = tuple[int, int]
 # Number of nodes along each side, as stored in motion files. The 9x16 cells are square in a 16:9 frame.
 SHORT_SIDE_NODES, LONG_SIDE_NODES = 10, 17
 UNFOLD_FACTOR = 0.7  # factor by which each attempt scales down a mesh that folds

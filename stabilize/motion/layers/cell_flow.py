@@ -15,9 +15,9 @@ from stabilize.geometry.similarity import complex_points
 from stabilize.motion.fitting.models import robust_weight
 from stabilize.motion.tracking.view import View
 
-Flow = NDArray[np.complex64]
+type Flow = NDArray[np.complex64]
 """Displacements x + iy."""
-Cells = NDArray[np.void]
+type Cells = NDArray[np.void]
 """An array (..., rows, cols) of the type CELL."""
 # The match that starts in a cell, which has no weight if there is none, and the cell's gray level and its change.
 CELL = np.dtype([("flow", "c8"), ("weight", "f4"), ("error", "f4"), ("level", "f4"), ("change", "f4")])

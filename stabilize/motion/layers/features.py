@@ -105,7 +105,7 @@ FEATURE_NAMES = (
     "other_shading_agreement",
     "relative_purity",
 )
-Features = dict[str, Float32]
+type Features = dict[str, Float32]
 """Some features (c,), by their names in FEATURE_NAMES."""
 BY_VELOCITY, BY_SHAKE, BY_PLACE = range(3)  # indices into the first axis of `CellGraph.affinity`
 

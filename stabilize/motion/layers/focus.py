@@ -23,7 +23,7 @@ from stabilize.nets.person_segmentation import PeopleNet
 from stabilize.runtime.interpolation import interpolate_columns
 from stabilize.runtime.parallel import cores, map_in_order
 
-Numbered = tuple[int, UInt8]  # a frame's index and its image
+type Numbered = tuple[int, UInt8]  # a frame's index and its image
 
 
 @dataclass(frozen=True, slots=True)

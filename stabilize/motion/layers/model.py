@@ -16,7 +16,7 @@ from stabilize.geometry.grid import node_points
 from stabilize.geometry.similarity import Complex
 from stabilize.motion.parameters import MotionParameters
 
-Index = NDArray[np.intp]
+type Index = NDArray[np.intp]
 
 
 @dataclass(frozen=True, slots=True)

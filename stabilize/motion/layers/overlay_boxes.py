@@ -16,7 +16,7 @@ from stabilize.motion.stage import push_all
 from stabilize.motion.tracking.tracks import follow_views
 from stabilize.motion.tracking.view import Shown, prepare_view
 
-Box = tuple[int, int, int, int]
+type Box = tuple[int, int, int, int]
 """Left, top, width and height in pixels of the displayed frame."""
 EXCERPT_FRAMES = PARAMETERS.classifier.window_steps // 2 + 1
 

@@ -12,7 +12,7 @@ from stabilize.motion.parameters import PARAMETERS, MotionParameters
 from stabilize.motion.sources.picture import Picture
 from stabilize.settings import Device
 
-Pixels = Literal["gray", "rgb"]
+type Pixels = Literal["gray", "rgb"]
 
 
 @dataclass(frozen=True, slots=True)
@@ -72,7 +72,7 @@ class DenseField:
     """(h, w) confidence from 0 (unusable) to 1, for example from a forward-backward check."""
 
 
-Follow = Callable[[Sequence[PicturePair]], Sequence[PointMatches | DenseField]]
+type Follow = Callable[[Sequence[PicturePair]], Sequence[PointMatches | DenseField]]
 
 
 @dataclass(frozen=True, slots=True)

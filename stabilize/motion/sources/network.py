@@ -13,7 +13,7 @@ from stabilize.motion.sources.contract import DenseField, Follow, MotionSource, 
 from stabilize.nets.devices import device_of, require_torch
 from stabilize.settings import Device
 
-BothWays = Callable[[Sequence[UInt8]], Sequence[tuple[Float32, Float32]]]
+type BothWays = Callable[[Sequence[UInt8]], Sequence[tuple[Float32, Float32]]]
 """Maps frames to the forward and the backward flow of each consecutive pair."""
 BATCH_PAIRS = 16  # with so many in a call, a GPU no longer waits for Python
 GREYSCALE_NETWORKS = ("pwc-small", "multigrid")  # the others were trained on colour images

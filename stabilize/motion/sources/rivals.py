@@ -21,7 +21,7 @@ from stabilize.motion.sources.contract import PicturePair, PointMatches
 from stabilize.motion.tracking.corners import CELL_PX
 from stabilize.motion.tracking.lucas_kanade import WINDOW_PX
 
-TrackFrom = Callable[[Float32, Float32, int], tuple[Float32, Float32, Float32]]
+type TrackFrom = Callable[[Float32, Float32, int], tuple[Float32, Float32, Float32]]
 """Tracks points (k, 2) from guesses (k, 2) on so many pyramid levels, and returns what `track_points` does."""
 
 PROBES, PROBE_LEVELS = 16, 4  # number of points that look for rivals, and of the pyramid levels that they use

@@ -18,11 +18,11 @@ from stabilize.motion.parameters import PARAMETERS, MotionParameters
 from stabilize.motion.tracking.levels import combine_levels
 from stabilize.motion.tracking.parameters import LucasKanadeParameters
 
-Level = NDArray[np.int16]
-Pyramid = tuple[Level, ...]
+type Level = NDArray[np.int16]
+type Pyramid = tuple[Level, ...]
 # The points (k, 2) in the first image, the gain (k,) from gray levels to contrast at each, and the current guesses
 # (k, 2) of their positions in the second image. Positions are pixels of level 0.
-_Tracked = tuple[Float32, Float32, Float32]
+type _Tracked = tuple[Float32, Float32, Float32]
 WINDOW_PX, BORDER_PX = 13, 20  # side of a tracking window, and padding around each level; both must match kernels.h
 # Side of the box filter that estimates the illumination on each level. It must be small to remove bands of flicker.
 LIGHT_PX = 9, 9, 9, 9, 31

@@ -13,9 +13,9 @@ from stabilize.motion.tracking.corners import Corners, corners
 from stabilize.video.decode.downscale import downscale_plane
 
 THUMBNAIL_PX = (64, 36)  # width, height
-Mask = NDArray[np.bool_]
+type Mask = NDArray[np.bool_]
 RIDER_MAX = 0.5  # `Assignment.rider` from which a cell counts as covered
-Shown = tuple[int, UInt8]
+type Shown = tuple[int, UInt8]
 """A timestamp, and the frame at the analysis size: gray (h, w) or RGB (h, w, 3)."""
 
 
@@ -26,7 +26,7 @@ class MaskReason(IntEnum):
     DRIFT = 3
 
 
-CellMasks = tuple[tuple[MaskReason, NDArray[np.bool_]], ...]
+type CellMasks = tuple[tuple[MaskReason, NDArray[np.bool_]], ...]
 """Masks (rows * cols,) of the tracking grid, in the order in which they were applied."""
 
 

@@ -20,7 +20,7 @@ MEAN_RGB, DEVIATION_RGB = (102.60, 113.97, 118.93), (72.45, 68.81, 69.85)
 STAGES = {64: 3, 128: 4, 256: 6, 512: 3}  # channels -> number of blocks
 MASK_SHARE = 0.5  # fraction of a patch's peak mask value at which the mask saturates
 
-Patch = tuple[slice, slice]
+type Patch = tuple[slice, slice]
 
 
 @dataclass(frozen=True)

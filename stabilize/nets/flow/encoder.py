@@ -6,7 +6,7 @@ from torch import Tensor, nn
 
 from stabilize.nets.blocks import padded_conv
 
-Norm = Callable[[int], nn.Module]
+type Norm = Callable[[int], nn.Module]
 
 
 class Residual(nn.Module):

@@ -14,7 +14,7 @@ from stabilize.nets.blocks import SLOPE, leaky, leaky_conv, padded_conv
 from stabilize.nets.sampling import cost_volume, warped
 from stabilize.nets.weights.state_dict import State, load_weights
 
-Layers = Mapping[str, tuple[int, int, int]]  # output channels, kernel size and stride of each convolution
+type Layers = Mapping[str, tuple[int, int, int]]  # output channels, kernel size and stride of each convolution
 _COARSE: Layers = {
     **{"conv3_1": (256, 3, 1), "conv4": (512, 3, 2), "conv4_1": (512, 3, 1)},
     **{"conv5": (512, 3, 2), "conv5_1": (512, 3, 1), "conv6": (1024, 3, 2), "conv6_1": (1024, 3, 1)},

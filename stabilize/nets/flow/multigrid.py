@@ -26,7 +26,7 @@ COARSEST_STRIDE = 16  # in both layouts
 SHARPNESS = 10.0  # of the softmax over matches, as published
 LONG_SIDE_PX = 320  # working size: the cost of the correlation grows with its fourth power
 MESH_PRIOR = 0.02  # weight that holds a vertex to the homography
-Encoded = tuple[list[Tensor], tuple[int, int]]  # features; height and width of the image
+type Encoded = tuple[list[Tensor], tuple[int, int]]  # features; height and width of the image
 
 
 @dataclass(frozen=True, slots=True)

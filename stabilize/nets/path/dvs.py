@@ -34,7 +34,7 @@ ACCELERATION_UNIT = 0.01  # margins per step squared: typical of a walking camer
 OUTPUT_MAX = 5.0  # before the sinh, which spans a tripod and a whip pan
 PRESSURE_ONSET, PRESSURE_SHARPNESS = 0.7, 6.0  # of the softplus of the fraction of the margin in use
 LOST_MARGINS, LOST_GAIN = 2.0, 0.5  # beyond this deviation, a damped spring brings the virtual camera back
-Memory = tuple[tuple[Tensor, Tensor], ...]  # (h, c) of each layer
+type Memory = tuple[tuple[Tensor, Tensor], ...]  # (h, c) of each layer
 
 
 class RotationNet(nn.Module):

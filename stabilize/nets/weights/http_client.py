@@ -39,7 +39,7 @@ RETRIES = _TolerantRetry(
     retry_after_max=60,
     raise_on_status=False,
 )
-ByteProgress = Callable[[int, int], None]
+type ByteProgress = Callable[[int, int], None]
 """progress(done, total): bytes; `total` is 0 if the server does not state it."""
 
 

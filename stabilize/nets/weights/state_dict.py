@@ -6,7 +6,7 @@ from torch import Tensor, nn
 
 from stabilize.errors import InputError
 
-State = Mapping[str, Tensor]  # tensors by name
+type State = Mapping[str, Tensor]  # tensors by name
 
 
 class UnusableWeightsError(InputError):

@@ -15,7 +15,7 @@ from stabilize.path.similarity import SimilarityPath
 from stabilize.runtime.progress import SolverProgress
 from stabilize.settings import AxisStrength, PathConfig
 
-Target = Callable[[slice], Float]
+type Target = Callable[[slice], Float]
 """target(frames of a shot): the wanted crop poses (n, 4), regardless of the limits. Their scale is ignored."""
 
 

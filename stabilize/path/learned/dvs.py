@@ -38,11 +38,11 @@ NO_PUBLISHED_WEIGHTS = Message(
     "run `stabilize weights fetch dvs`, or use ",
     Option("--solver", "dvs"),
 )
-Flow = Callable[[], Float]
+type Flow = Callable[[], Float]
 """flow(): forward and backward optical flow (4, 270, 480), computed only if a network needs it."""
-NextTurn = Callable[[Float, Flow], Float]
+type NextTurn = Callable[[Float, Flow], Float]
 """next_turn((92,) orientations, flow): a rotation (4,), as a quaternion (x, y, z, w)."""
-Poses = Callable[[Float], Rotation]
+type Poses = Callable[[Float], Rotation]
 """poses((k,) seconds): the real camera's orientations."""
 
 

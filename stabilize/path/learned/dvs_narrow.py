@@ -34,7 +34,7 @@ MARGIN_UNITS_MIN = 0.005  # keeps the inputs finite without a crop
 DERIVATIVE_RAD = 1e-3
 FLOW_PROBES, FLOW_EXTENT = (5, 7), 0.7  # rows and columns; the fraction of the frame that they span
 
-Accelerate = Callable[[Float, Float, Float, Float, Float], Float]
+type Accelerate = Callable[[Float, Float, Float, Float, Float], Float]
 """accelerate(*fields of `nets.path.dvs.Window`) returns the angular acceleration (3,)."""
 
 

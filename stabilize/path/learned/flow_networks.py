@@ -26,7 +26,7 @@ if TYPE_CHECKING:
     from stabilize.nets.path.dut import Smoother
     from stabilize.nets.path.yu2020 import Yu2020
 
-Extent = tuple[float, float]
+type Extent = tuple[float, float]
 DUT_LONG_SIDE_VERTICES = 40  # 16 px apart at 640 px, as in its training
 DUT_CHUNK_FRAMES = 1024  # smoothed at once, besides the frames around them
 

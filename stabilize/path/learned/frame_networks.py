@@ -23,7 +23,7 @@ from stabilize.video.decode.active_area import within
 from stabilize.video.decode.reader import read_luma
 from stabilize.video.probe import MediaInfo
 
-Predictor = tuple[tuple[int, int], Callable[[Iterator[UInt8]], Iterator[Float]]]
+type Predictor = tuple[tuple[int, int], Callable[[Iterator[UInt8]], Iterator[Float]]]
 """The width and height of a network's input, and a function from the gray frames of a shot to their mesh offsets."""
 
 

@@ -29,7 +29,7 @@ from stabilize.runtime import spool
 from stabilize.runtime.progress import SolverProgress
 from stabilize.settings import FuseConfig, PathConfig
 
-Meshes = Callable[[slice], Iterable[Float]]
+type Meshes = Callable[[slice], Iterable[Float]]
 """meshes(shot) yields, for each frame, the offsets (rows, cols, 2) from the vertices of a regular mesh over the output
 to their source in the input frame, in units. It is called for the shots in order."""
 

@@ -21,9 +21,9 @@ from typing import Any, NamedTuple
 
 import numpy as np
 
-Array = Any
+type Array = Any
 """An array of `xp`. Its leading axes are (..., 3) for x, y and roll, and its last axis holds features."""
-Weights = Mapping[str, Array]
+type Weights = Mapping[str, Array]
 
 WEIGHTS_FILE = Path(__file__).with_name("policy.npz")
 # Times after the frame that is decided, at which the policy sees the camera. They are denser where it must be exact.

@@ -87,7 +87,7 @@ class _Shot:
         return out
 
 
-Target = Callable[[slice], Rotation]
+type Target = Callable[[slice], Rotation]
 """target(frames of a shot): where the virtual camera would look if there were no crop."""
 
 

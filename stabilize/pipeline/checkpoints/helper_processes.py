@@ -16,7 +16,7 @@ from stabilize.runtime.resources import total_memory_bytes
 CORES_PER_HELPER = 3  # that an analysis uses before the interpreter lock limits it
 MEMORY_PER_HELPER_BYTES = 2 << 30  # of the machine: several times what a helper needs at 4K
 PROGRESS_INTERVAL_S = 0.2
-Work = Callable[[FrameProgress], object]
+type Work = Callable[[FrameProgress], object]
 """It can be pickled, and reports its position in the video."""
 
 

@@ -19,9 +19,9 @@ ALIGNED_PX = 4  # the padding is a multiple of this, so that chroma keeps its si
 BLUR_FRACTION = 0.02  # the standard deviation of the blur, as a fraction of the plane's long side
 BLUR_FADE_FRACTION = 0.05  # the distance from the edge at which the blur is complete, in the same unit
 
-Size = tuple[int, int]
+type Size = tuple[int, int]
 # Pads a plane by (columns, rows) on each side; the last argument is its black level.
-Surround = Callable[[Plane, Size, int], Plane]
+type Surround = Callable[[Plane, Size, int], Plane]
 
 
 def pad_black(plane: Plane, added: Size, level: int) -> Plane:

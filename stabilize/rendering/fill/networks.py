@@ -39,7 +39,7 @@ class FillResult:
     sources: Sequence[DetailSource] = ()
 
 
-Inpainter = Callable[[NetworkView], Float32 | FillResult]
+type Inpainter = Callable[[NetworkView], Float32 | FillResult]
 """inpaint(view) returns the whole output image (h, w, 3)."""
 
 

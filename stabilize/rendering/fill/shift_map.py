@@ -14,8 +14,8 @@ from numpy.typing import NDArray
 
 from stabilize.core import Float32
 
-Index = NDArray[np.intp]
-Mask = NDArray[np.bool_]
+type Index = NDArray[np.intp]
+type Mask = NDArray[np.bool_]
 
 CELL = 4  # side of a cell, in samples of the image
 CONTEXT = 2  # width of the surroundings of a cell that are compared, in samples

@@ -25,7 +25,7 @@ from stabilize.rendering.frames.window import Window
 from stabilize.rendering.warp.tiles import OPACITY_MIN, covering_tiles
 from stabilize.video.frame import Frame, Plane
 
-SceneMask = Callable[[SourceFrame], Float32 | None]
+type SceneMask = Callable[[SourceFrame], Float32 | None]
 
 GUIDE_SAMPLES = 120  # long side of the downscaled frame on which patches are compared
 EXTENSION_SAMPLES = 5 * CELL  # width of the extension; beyond it, the extended frame is mirrored

@@ -33,7 +33,7 @@ TRIAL_FRAMES = 3
 TRIAL_FRAMES_MAX = 140  # for filters that give nothing until their window is full; the longest has 129 frames
 TIME_TOLERANCE_S = Fraction(1, 1000)  # a filter with several inputs may round to another time base
 _SIZE_ADVICE = Message("choose a smaller size in ", Option("--vf"))
-Conversion = tuple[str, str]  # FFmpeg's names of the pixel formats before and after a scaler
+type Conversion = tuple[str, str]  # FFmpeg's names of the pixel formats before and after a scaler
 _ROTATIONS = {0: "null", 90: "transpose=clock", 180: "hflip,vflip", 270: "transpose=cclock"}  # by clockwise degrees
 
 

@@ -22,7 +22,7 @@ from stabilize.video.decode.active_area import active_part, align_bars
 from stabilize.video.decode.bar_detection import BLACK_MAX
 from stabilize.video.frame import Frame, PixelLayout
 
-Size = tuple[int, int]  # (width, height) in px
+type Size = tuple[int, int]  # (width, height) in px
 WIDE_BAR_PX, LIT_FRACTION = 16, 0.6  # a narrower bar may be mostly rim, and subtitles cover less of one
 
 TEXT_LEVEL_MIN, TEXT_PX_MIN = 128, 3  # ringing at the edge of a bar stays far darker

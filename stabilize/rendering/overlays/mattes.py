@@ -21,7 +21,7 @@ from stabilize.rendering.frames.matching import SourceFrame
 from stabilize.rendering.overlays.shapes import Edges, Shape, drop_faint_shapes, find_shapes, matte_size
 from stabilize.runtime.parallel import Shared
 
-ReadFrames = Callable[[int, int], Generator[SourceFrame]]
+type ReadFrames = Callable[[int, int], Generator[SourceFrame]]
 """read(first, last) yields the source frames from index `first` to `last` inclusive, as the composer gets them."""
 DISPLACEMENT_MIN_PX = (
     3.0  # motion between reference frames, in px of the downscaled frame, at which edges no longer overlap

@@ -23,8 +23,8 @@ from stabilize.geometry.coherence import BLOCK_PX, SOBEL_GAIN, Gradients, cohere
 from stabilize.rendering.frames.luma import downscaled_luma, downscaled_size
 from stabilize.video.frame import Frame
 
-Mask = NDArray[np.bool_]
-Box = tuple[slice, slice]
+type Mask = NDArray[np.bool_]
+type Box = tuple[slice, slice]
 LONG_SIDE_PX = 960  # the limit of the long side of the images in which overlays are found
 PANEL_EDGE, TEXT_EDGE, TEXT_CONTRAST = 2.0, 10.0, 35.0  # gray levels / px; the last is the upper quartile of a text
 ALIGNED = 0.9  # the least cosine between two gradients of the same edge

@@ -10,7 +10,7 @@ from stabilize.core import Float32
 from stabilize.rendering.restore.sharpness import SMOOTHING_PX
 from stabilize.rendering.warp.tiles import resample
 
-Spectra = NDArray[np.complex64]
+type Spectra = NDArray[np.complex64]
 """(tile rows, tile cols, TILE_PX, TILE_PX / 2 + 1)."""
 # Tiles that overlap by half, as in the paper, take twice as long and gain under 0.1 dB.
 TILE_PX, OVERLAP_PX = 64, 16

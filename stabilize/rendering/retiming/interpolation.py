@@ -58,7 +58,7 @@ class IntermediateFrame:
 
 
 # Fills the frame's planes from the composer's results for both sides, and returns weights like `Composer.fill`.
-Interpolator = Callable[[IntermediateFrame, Composer, Frame, Warp], Float32 | None]
+type Interpolator = Callable[[IntermediateFrame, Composer, Frame, Warp], Float32 | None]
 
 
 def with_interpolation(composer: Composer, config: RenderConfig) -> Composer:

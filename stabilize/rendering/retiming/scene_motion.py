@@ -34,7 +34,7 @@ class CellFlow:
     """(h, w) its confidence, from 0 to 1."""
 
 
-SceneMotion = tuple[CellFlow, CellFlow]
+type SceneMotion = tuple[CellFlow, CellFlow]
 
 
 def estimate_scene_motion(first: UInt8, second: UInt8) -> SceneMotion:

@@ -27,7 +27,7 @@ class Slot:
 
 # Maps a source frame and the next one (None after the last) to the slots whose windows are centred on that frame: those
 # from its own time up to the next one's. Their PTS increase strictly over the whole video.
-Schedule = Callable[[SourceFrame, SourceFrame | None], Sequence[Slot]]
+type Schedule = Callable[[SourceFrame, SourceFrame | None], Sequence[Slot]]
 
 
 def source_schedule(source: SourceFrame, following: SourceFrame | None) -> tuple[Slot, ...]:

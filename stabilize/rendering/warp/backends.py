@@ -11,9 +11,9 @@ from stabilize.settings import RenderConfig
 from stabilize.video.frame import Frame
 
 # Warps the first frame by the field into the planes of the second. Several threads may call it at once.
-Warp = Callable[[Frame, WarpField, Frame], None]
+type Warp = Callable[[Frame, WarpField, Frame], None]
 # A backend is opened with the settings and a chroma siting (FFmpeg's name of the location, by default left).
-Backend = Callable[[RenderConfig, str], Warp]
+type Backend = Callable[[RenderConfig, str], Warp]
 BACKENDS: Registry[Backend] = Registry("stabilize.renderers", {"cpu": CpuWarp, "torch": TorchWarp, "cuda": cuda_warp})
 
 

@@ -31,7 +31,7 @@ class Band(NamedTuple):
     y: Float32
 
 
-Sampler = Callable[[Plane, Iterable[Band], Plane], None]
+type Sampler = Callable[[Plane, Iterable[Band], Plane], None]
 
 
 def _remap(source: Plane, x: Float32, y: Float32, out: Plane, interpolation: int) -> None:

@@ -10,7 +10,7 @@ from stabilize.core import Float32, field_nodes
 # The position (x, y) of a chroma sample among its luma samples: 0 on the first, 1 midway, 2 on the last.
 SITING = {"left": (0, 1), "center": (1, 1), "topleft": (0, 0), "top": (1, 0), "bottomleft": (0, 2), "bottom": (1, 2)}
 DEFAULT_SITING = "left"
-Index = NDArray[np.intp]
+type Index = NDArray[np.intp]
 
 
 def chroma_siting(name: str) -> tuple[int, int]:

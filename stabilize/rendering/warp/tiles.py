@@ -23,7 +23,7 @@ OVERHEAD_CELLS = 32  # warping and blending this many takes about as long as the
 TILE_CELLS_MAX = 512  # keeps the temporary arrays in the cache
 OPACITY_MIN = 0.01  # the least opacity that is visible
 
-Pair = tuple[float, float]
+type Pair = tuple[float, float]
 
 
 @dataclass(frozen=True, slots=True)

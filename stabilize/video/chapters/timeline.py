@@ -22,7 +22,7 @@ from stabilize.video.decode.open_input import reopen
 from stabilize.video.decode.timestamps import nominal_step
 from stabilize.video.decode.truncation import is_truncated
 
-Ticks = NDArray[np.int64]
+type Ticks = NDArray[np.int64]
 CONTINUOUS_S_MAX = 1  # a chapter whose timestamps go on within this time keeps the interval
 REORDER_FRAMES_MAX = 64  # a packet that is displayed earlier than this shows that the clock restarted
 TICK_RATE_MAX = 30_000_000  # ticks/s: muxers store durations in 31 bits

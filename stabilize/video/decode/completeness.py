@@ -15,7 +15,7 @@ from numpy.typing import NDArray
 
 from stabilize.video.span import WHOLE, Span
 
-Times = NDArray[np.int64]
+type Times = NDArray[np.int64]
 _INDEXED_DEMUXERS = ("mov", "avi")  # prefixes of FFmpeg's demuxer names
 _CONTIGUOUS_DEMUXERS = ("matroska", "flv")  # only short headers lie between their packets
 # Bytes between two packets are unread data if they are more than the headers of a packet and a cluster, and more than

@@ -12,7 +12,7 @@ from typing import Any, Literal
 import av
 import av.filter
 
-Order = Literal["auto", "tff", "bff"]
+type Order = Literal["auto", "tff", "bff"]
 
 
 @dataclass(frozen=True, slots=True)

@@ -38,8 +38,8 @@ _PIXELS_PER_THREAD = 640 * 540  # that one thread decodes as fast as the analysi
 _SINGLE_THREAD_PIXELS_MAX = 1920 * 1088  # up to this size, the other stages keep a second core busy
 _LIVE_RECORD_FRAMES = 100_000  # after which it is counted what is missing, and forgotten: live video has no end
 _END_GAP_S_MAX = 0.5  # tolerated difference between the last frame and the duration in the header
-Source = PathLike | MediaInfo | OpenInput  # a probed file must not have changed since
-FrameFormat = tuple[int, int, PixelLayout]  # width, height, layout
+type Source = PathLike | MediaInfo | OpenInput  # a probed file must not have changed since
+type FrameFormat = tuple[int, int, PixelLayout]  # width, height, layout
 
 
 class _DrainError(Exception):

@@ -26,8 +26,8 @@ from stabilize.video.span import WHOLE, Span
 NOISE_LEVEL = 32  # of 255; darker pixels select nothing, which allows for compression and for limited-range black
 SAMPLED_MASKS = 12  # that tell how a sequence is encoded
 LOSSLESS_CODECS = ("ffv1", "png", "rawvideo", "qtrle", "utvideo", "huffyuv", "ffvhuff")  # others cannot hold labels
-Size = tuple[int, int]  # width, height
-Encoding = Literal["brightness", "alpha", "labels"]
+type Size = tuple[int, int]  # width, height
+type Encoding = Literal["brightness", "alpha", "labels"]
 """What selects a pixel. Of labels (`mask_labels.py`), every one but 0 does."""
 
 

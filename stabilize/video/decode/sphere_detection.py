@@ -7,7 +7,7 @@ import numpy as np
 
 from stabilize.core import Float32, UInt8
 
-Layout = Literal["equirect", "top and bottom", "side by side", "fisheyes", "other"]
+type Layout = Literal["equirect", "top and bottom", "side by side", "fisheyes", "other"]
 SIZE_PX = 256, 128  # at which an image is examined
 DETAIL_PX = 15  # Only finer structure counts, because both edges of any landscape are bright above and dark below.
 DETAIL_LEVELS_MIN = 1.0  # RMS of that structure below which nothing can be compared

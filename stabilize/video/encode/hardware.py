@@ -29,7 +29,7 @@ _LEVELS = (
 _LEVEL_RATE_FRACTION = 0.96  # NVENC has been reported to refuse a level's exact limit
 _HIGH_TIER = {"hevc": "high", "av1": "1"}
 _SPEEDS = ENCODERS["h264"].presets  # x264's ten presets, fastest first
-Options = dict[str, str]
+type Options = dict[str, str]
 
 
 @dataclass(frozen=True, slots=True)

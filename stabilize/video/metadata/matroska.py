@@ -25,7 +25,7 @@ PROJECTION_ROOM = " " * 64
 _HEAD_BYTES = 1 << 22  # Tracks ends within these, unless a codec header is unusually large
 _HEADER_BYTES_MAX = 12  # of an element: the longest ID and size
 _DISPLAY_SIDE_MAX = 0xFFFF  # a display size is written with two bytes per side
-Elements = list[tuple[bytes, bytes]]  # (ID, body) of EBML elements
+type Elements = list[tuple[bytes, bytes]]  # (ID, body) of EBML elements
 
 
 def set_pixel_aspect(path: Path, aspect: Fraction) -> bool:

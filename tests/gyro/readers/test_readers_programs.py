@@ -16,7 +16,7 @@ from stabilize.gyro.errors import LogError, NoLogError, NoMotionError
 from stabilize.gyro.readers import find_logs, read_log
 from tests.recordings import TEST_DATA
 
-Array = NDArray[np.float64]
+type Array = NDArray[np.float64]
 G = 9.80665
 REPORTS = TEST_DATA / "gyro" / "reports"
 WALK = Path(__file__).parents[3] / "samples" / "clips" / "walk.csv"

@@ -16,7 +16,7 @@ from stabilize.metrics.robust.judge import judge_robust
 from stabilize.metrics.video import GrayFrame, VideoInfo
 from tests.generated import generated_frames
 
-Float = NDArray[np.float64]
+type Float = NDArray[np.float64]
 SIZE, FPS, PAIRS = (640, 360), 30, 150
 T_S = np.arange(PAIRS + 1) / FPS
 CAMERA = 12 * np.stack([np.sin(5 * T_S), np.sin(8 * T_S + 1)], axis=1)  # px

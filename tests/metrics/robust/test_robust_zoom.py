@@ -13,7 +13,7 @@ from stabilize.metrics.robust.path import integrate
 from tests.metrics import scenes
 from tests.metrics.scenes import figure, similarity, small_view, write
 
-Scale = Callable[[float], float]  # log scale of the picture at a time
+type Scale = Callable[[float], float]  # log scale of the picture at a time
 SHAKE_AND_ZOOM_S = 5.0
 
 

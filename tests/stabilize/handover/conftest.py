@@ -46,7 +46,7 @@ class Case:
         return target
 
 
-Cases = Callable[[str], Case]
+type Cases = Callable[[str], Case]
 
 
 def exit_code(*words: object) -> int:

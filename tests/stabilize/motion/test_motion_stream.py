@@ -21,7 +21,7 @@ from stabilize.settings import MotionConfig
 from tests.short_clips import small_pictures
 
 GEOMETRY, TIME_BASE = FrameGeometry(320, 180), Fraction(1, 30)
-Shown = tuple[int, np.ndarray]
+type Shown = tuple[int, np.ndarray]
 CONFIGS = {
     "klt": MotionConfig(),
     "dis": MotionConfig(flow="dis"),

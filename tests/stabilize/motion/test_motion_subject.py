@@ -25,7 +25,7 @@ GEOMETRY, TIME_BASE, RATE = FrameGeometry(640, 360), Fraction(1, 30), 30
 HALF = np.array(GEOMETRY.half_extent)
 POINTS, NOISE_UNITS = 240, 0.0003
 PIXEL = 1 / 320
-Path = Callable[[float], np.ndarray]  # of time in s: turn in rad, x, y
+type Path = Callable[[float], np.ndarray]  # of time in s: turn in rad, x, y
 
 
 def shaken(seed: int, sway: float, turn_rad: float = 0.01) -> Path:

@@ -7,8 +7,8 @@ from typing import Any
 import numpy as np
 
 FIXED = {"running_mean": 0.0, "running_var": 1.0, "num_batches_tracked": 0}
-Gain = Callable[[str], float]
-Shapes = Mapping[str, list[int]]
+type Gain = Callable[[str], float]
+type Shapes = Mapping[str, list[int]]
 
 
 def weights_by_formula(shapes: Shapes, gain: Gain = lambda name: 1.0) -> dict[str, Any]:

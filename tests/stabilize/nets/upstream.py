@@ -24,7 +24,7 @@ from stabilize.nets.validation import build_network
 from stabilize.nets.weights.checkpoints import checkpoint
 from stabilize.nets.weights.importing import import_file
 
-State = Mapping[str, Any]
+type State = Mapping[str, Any]
 ADAM = {"state": {1: {"step": 9, "exp_avg": torch.zeros(2)}}, "param_groups": [{"lr": 1e-4, "betas": (0.9, 0.99)}]}
 
 

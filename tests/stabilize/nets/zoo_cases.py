@@ -24,8 +24,8 @@ from tests.stabilize.nets.formula import Gain
 ZOO = TEST_DATA / "nets" / "zoo"
 PAIR = "img0", "img1"
 ROOT = float(np.sqrt(2))  # the usual gain before half of the values become 0
-Vectors = Mapping[str, np.ndarray]
-Answers = Iterator[tuple[str, Any]]  # names of vectors, and what our network says instead
+type Vectors = Mapping[str, np.ndarray]
+type Answers = Iterator[tuple[str, Any]]  # names of vectors, and what our network says instead
 
 
 @dataclass(frozen=True)

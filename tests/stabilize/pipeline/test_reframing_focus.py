@@ -30,7 +30,7 @@ WOMAN = {0: 0.46, 24: 0.36, 48: 0.38, 72: 0.34, 96: 0.35, 108: 0.25, 120: 0.23, 
 WIDTH, HEIGHT, FPS = 320, 180, 15
 MOVER = 24, 40  # px: 1.7 % of the frame
 VERTICAL = with_settings(Config(), ["path.aspect=9:16"])
-Places = Callable[[float], list[tuple[float, float]]]
+type Places = Callable[[float], list[tuple[float, float]]]
 
 
 def texture(seed: int, width: int, height: int) -> np.ndarray:

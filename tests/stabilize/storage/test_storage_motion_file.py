@@ -24,7 +24,7 @@ from tests.stabilize.storage.random_motion import make_motion
 HOSTILE = TEST_DATA / "hostile"
 HOSTILE_MOTIONS = ["H_next_prev_zeros", "deepjson", "encrypted", "flip2", "geo_width_nan", "geo_width_st"]
 HOSTILE_MOTIONS += ["hugeshape", "method99", "notnpy", "tb_big"]
-Header = dict[str, Any]
+type Header = dict[str, Any]
 
 
 def test_saved_motion_is_loaded_unchanged(tmp_path: Path) -> None:

@@ -18,8 +18,8 @@ from stabilize.storage.path_file import load_path, save_path
 from tests.stabilize.storage.random_paths import EVIDENCE, FRAMES, rotation_path, similarity_path
 
 SOURCE = Fingerprint(12, "ab" * 32)
-Header = dict[str, Any]
-Change = Callable[[Header, dict[str, Any]], object]
+type Header = dict[str, Any]
+type Change = Callable[[Header, dict[str, Any]], object]
 
 
 def corrected_path() -> SimilarityPath:

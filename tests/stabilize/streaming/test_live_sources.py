@@ -21,7 +21,7 @@ from tests.stabilize.video import clipmaker, hostile
 
 pytestmark = pytest.mark.timeout(120)  # what does not come would be waited for
 QUICK = ["--look-ahead", "2", "--set", "motion.mesh=false", "--encoder-preset", "ultrafast"]
-Live = Callable[..., tuple[int, str, str]]
+type Live = Callable[..., tuple[int, str, str]]
 
 
 @pytest.fixture

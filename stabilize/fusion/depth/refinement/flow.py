@@ -28,8 +28,8 @@ from stabilize.geometry.similarity import inverse, to_complex, to_real
 from stabilize.geometry.warp import finite_points
 from stabilize.motion.sources import Follow, Picture, PicturePair, at_points, prepare
 
-Complex64 = NDArray[np.complex64]
-Mask = NDArray[np.bool_]
+type Complex64 = NDArray[np.complex64]
+type Mask = NDArray[np.bool_]
 # Cells of the fine grid along each side of a mesh cell. A fine cell is 13 px of 640, about one tracking window.
 SUBDIVISION = 3
 

@@ -26,7 +26,7 @@ from stabilize.motion.tracking.stored_matches import CELL_WEIGHT
 from stabilize.runtime import spool
 from stabilize.runtime.progress import FrameProgress
 
-Bool = NDArray[np.bool_]
+type Bool = NDArray[np.bool_]
 MARGIN_PX = WINDOW_PX // 2 + 1  # distance from the image's edge that a tracking window needs
 
 

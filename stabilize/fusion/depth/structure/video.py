@@ -30,7 +30,7 @@ from stabilize.video.span import Span
 
 READ_AHEAD_FRAMES = 8  # number of frames that another thread decodes in advance
 # A function that decodes a time range of a video at a size (width, height), and yields (timestamp, image).
-Read = Callable[[MediaInfo, tuple[int, int], Span], FrameReader[tuple[int, UInt8]]]
+type Read = Callable[[MediaInfo, tuple[int, int], Span], FrameReader[tuple[int, UInt8]]]
 
 
 def video_trajectory(

@@ -19,7 +19,7 @@ from stabilize.video.frame import Frame
 from stabilize.video.pixel_formats import LAYOUTS
 
 MARGIN = 24
-Edit = Callable[[np.ndarray, int], np.ndarray]
+type Edit = Callable[[np.ndarray, int], np.ndarray]
 """edit(world, index): the world (rows, cols, 3) of Y, Cb and Cr in 8-bit levels, as it is in a frame."""
 
 
