@@ -56,7 +56,7 @@ def film_photograph(folder: Path, camera: ClipSpec, width_px: int) -> Path:
     clip = folder / f"{camera.name}.mp4"
     with av.open(str(clip), "w") as out:
         stream = out.add_stream("libx264", rate=round(camera.fps), options={"crf": "14", "preset": "veryfast"})
-        stream.width, stream.height, stream.pix_fmt = camera.width, camera.height, "yuv420p"
+        stream.cctx.width, stream.cctx.height, stream.cctx.pix_fmt = camera.width, camera.height, "yuv420p"
         for time_s in frame_times(camera):
             view = virtual_view(image, time_s, camera)
             out.mux(stream.encode(av.VideoFrame.from_ndarray(view, format="rgb24")))

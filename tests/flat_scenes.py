@@ -58,8 +58,8 @@ def write_gray(file, images, codec="ffv1", pix_fmt="gray", rate=30):
     """Write gray or RGBA images as a video, by default without loss."""
     with av.open(str(file), "w") as out:
         stream = out.add_stream(codec, rate=rate)
-        stream.height, stream.width = images[0].shape[:2]
-        stream.pix_fmt = pix_fmt
+        stream.cctx.height, stream.cctx.width = images[0].shape[:2]
+        stream.cctx.pix_fmt = pix_fmt
         for image in images:
             frame = av.VideoFrame.from_ndarray(np.ascontiguousarray(image), "gray" if image.ndim == 2 else "rgba")
             out.mux(stream.encode(frame))

@@ -37,7 +37,7 @@ def write_small(name: str | Path, target: Path, count: int, size: tuple[int, int
     """The same pictures as a clip of 30 frames a second."""
     with av.open(str(target), "w") as out:
         stream = out.add_stream("libx264", rate=30, options={"crf": "18", "preset": "veryfast"})
-        stream.width, stream.height, stream.pix_fmt = *size, "yuv420p"
+        stream.cctx.width, stream.cctx.height, stream.cctx.pix_fmt = *size, "yuv420p"
         for picture in small_pictures(name, count, size):
             out.mux(stream.encode(av.VideoFrame.from_ndarray(picture)))
         out.mux(stream.encode(None))

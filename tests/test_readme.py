@@ -73,7 +73,7 @@ def upright(path: Path) -> None:
     quarter = [0, 1 << 16, 0, -(1 << 16), 0, 0, 0, 0, 1 << 30]
     with av.open(str(path), "w") as out:
         stream = out.add_stream("libx264", rate=30, width=160, height=96)
-        stream.pix_fmt = "yuv420p"
+        stream.cctx.pix_fmt = "yuv420p"
         stream.set_display_matrix(quarter)
         for n in range(12):
             gray = world[n % 3 + 20 :][:96, n % 5 + 20 :][:, :160]

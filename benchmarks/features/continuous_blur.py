@@ -37,8 +37,8 @@ def read_excerpt(source: Path, frames: int, long_side_px: int = LONG_SIDE_PX) ->
     first = max(0, (count - frames) // 2)
     with av.open(str(source)) as container:
         video = container.streams.video[0]
-        factor = min(1, long_side_px / max(video.width, video.height))
-        width, height = (2 * round(side * factor / 2) for side in (video.width, video.height))
+        factor = min(1, long_side_px / max(video.cctx.width, video.cctx.height))
+        width, height = (2 * round(side * factor / 2) for side in (video.cctx.width, video.cctx.height))
         decoded = islice(container.decode(video), first, first + frames)
         scaled = (frame.reformat(width, height, "bgr24", interpolation="AREA") for frame in decoded)
         return [np.asarray(frame.to_ndarray(), np.uint8) for frame in scaled]

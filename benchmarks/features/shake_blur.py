@@ -45,7 +45,7 @@ def _write(target: Path, sharp: Path, motion: Motion) -> None:
         video = container.streams.video[0]
         stream = out.add_stream("ffv1", rate=video.average_rate)
         context = stream.codec_context
-        context.width, context.height, context.pix_fmt = video.width, video.height, FORMAT
+        context.width, context.height, context.pix_fmt = video.cctx.width, video.cctx.height, FORMAT
         stream.time_base = video.time_base
         for index, frame in enumerate(container.decode(video)):
             shown = _blurred(frame, motion, index, lengths[index]) if index in lengths else frame

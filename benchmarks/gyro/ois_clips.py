@@ -146,7 +146,7 @@ def _write_video(file: Path, images: Iterable[Image], time_s: Float) -> None:
         stream.codec_context.time_base = time_base
         for index, (image, t_s) in enumerate(zip(images, time_s, strict=True)):
             if index == 0:
-                stream.height, stream.width = image.shape[:2]
+                stream.cctx.height, stream.cctx.width = image.shape[:2]
             frame = av.VideoFrame.from_ndarray(image, "rgb24")
             frame.pts, frame.time_base = round(t_s / time_base), time_base
             container.mux(stream.encode(frame))

@@ -70,10 +70,10 @@ def write(
     with av.open(str(path), "w") as container:
         stream = container.add_stream(codec, rate=fps, options=options or {})
         assert isinstance(stream, av.VideoStream)
-        stream.pix_fmt = "gray" if codec == "ffv1" else "yuv420p"
+        stream.cctx.pix_fmt = "gray" if codec == "ffv1" else "yuv420p"
         for index, gray in enumerate(frames):
             if index == 0:
-                stream.height, stream.width = gray.shape
+                stream.cctx.height, stream.cctx.width = gray.shape
             frame = av.VideoFrame.from_ndarray(gray, format="gray")
             if stamps is not None:
                 frame.pts, frame.time_base = stamps[index], Fraction(1, fps)

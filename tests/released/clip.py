@@ -9,7 +9,7 @@ def write_clip(path: str, frames: int = 36, size: tuple[int, int] = (160, 96)) -
     world = np.random.default_rng(0).integers(0, 255, (40, 60), dtype=np.uint8).repeat(6, 0).repeat(6, 1)
     with av.open(path, "w") as out:
         stream = out.add_stream("libx264", rate=30, width=size[0], height=size[1])
-        stream.pix_fmt = "yuv420p"
+        stream.cctx.pix_fmt = "yuv420p"
         for number in range(frames):
             x, y = 20 + number % 5, 20 + 2 * (number % 3)
             gray = world[y : y + size[1], x : x + size[0]]

@@ -53,7 +53,7 @@ def film(shot: Shot, file: Path, width: int) -> None:
     rng = np.random.default_rng(0)
     with av.open(str(file), "w") as container:
         stream = container.add_stream("libx264", shot.fps, options={"crf": "16", "preset": "ultrafast", "threads": "1"})
-        stream.width, stream.height = width, width * HEIGHT // WIDTH
+        stream.cctx.width, stream.cctx.height = width, width * HEIGHT // WIDTH
         for pose, is_duplicate in zip(shot.filmed, shot.duplicate, strict=True):
             if not is_duplicate:
                 image = draw_frame(pose, width, rng)

@@ -101,7 +101,7 @@ def test_a_video_of_a_board(tmp_path):
 
     with av.open(str(tmp_path / "board.mp4"), "w") as out:
         stream = out.add_stream("mpeg4", rate=4)
-        stream.width, stream.height, stream.pix_fmt, stream.bit_rate = *SIZE, "yuv420p", 8_000_000
+        stream.cctx.width, stream.cctx.height, stream.cctx.pix_fmt, stream.cctx.bit_rate = *SIZE, "yuv420p", 8_000_000
         for pose in POSES[:5]:
             picture = cv2.cvtColor(draw("polynomial", BARREL, pose), cv2.COLOR_GRAY2RGB).astype(np.uint8)
             for _ in range(2):  # a board that rests counts once

@@ -254,7 +254,7 @@ def write_sony_mxf(video: Path, path: Path, capture: Capture, **more) -> Path:
     rate = Fraction(capture.spec.fps)
     with av.open(str(video)) as source, av.open(str(path), "w", format="mxf") as out:
         frames = out.add_stream("mpeg2video", rate, {"qmin": "1", "qmax": "2", "b": "20M", "g": "12"})
-        frames.width, frames.height = capture.spec.width, capture.spec.height
+        frames.cctx.width, frames.cctx.height = capture.spec.width, capture.spec.height
         data = out.add_data_stream("smpte_436m_anc")
         data.time_base = 1 / rate
         for index, (frame, sets) in enumerate(zip(source.decode(video=0), sony_sets(capture, **more), strict=True)):

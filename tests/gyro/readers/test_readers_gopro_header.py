@@ -62,7 +62,7 @@ def video(tmp_path: Path) -> Path:
     path = tmp_path / "clip.mp4"
     with av.open(str(path), "w") as container:
         stream = container.add_stream("mpeg4", rate=Fraction(25))
-        stream.width, stream.height = 64, 36
+        stream.cctx.width, stream.cctx.height = 64, 36
         for packet in (*stream.encode(av.VideoFrame(64, 36, "yuv420p")), *stream.encode(None)):
             container.mux(packet)
     return path

@@ -14,7 +14,7 @@ from stabilize.files.videos import MAX_SIDE, check_size, open_video, pick_video
 def clip(path: Path) -> Path:
     with av.open(os.fspath(path), "w") as out:
         stream = out.add_stream("mpeg4", rate=25)
-        stream.width, stream.height, stream.pix_fmt = 64, 48, "yuv420p"
+        stream.cctx.width, stream.cctx.height, stream.cctx.pix_fmt = 64, 48, "yuv420p"
         for _ in range(3):
             out.mux(stream.encode(av.VideoFrame.from_ndarray(np.zeros((48, 64, 3), np.uint8), format="rgb24")))
         out.mux(stream.encode(None))

@@ -49,7 +49,7 @@ def shaken(count, seed=1):
 def write_clip(file, images, pix_fmt="yuv420p"):
     with av.open(str(file), "w") as out:
         stream = out.add_stream("libx264", rate=20, options={"crf": "12", "preset": "ultrafast"})
-        stream.height, stream.width, stream.pix_fmt = *images[0].shape, pix_fmt
+        stream.cctx.height, stream.cctx.width, stream.cctx.pix_fmt = *images[0].shape, pix_fmt
         for image in images:
             out.mux(stream.encode(av.VideoFrame.from_ndarray(np.dstack([image] * 3), "rgb24")))
         out.mux(stream.encode())

@@ -19,7 +19,7 @@ def write_clip(file, shown=range(FRAMES), edit=lambda number, packet: packet):
     images = list(small_pictures("walk", max(shown) + 1, SIZE))
     with av.open(str(file), "w") as out:
         stream = out.add_stream("libx264", rate=30, options={"preset": "ultrafast", "g": "6"})
-        stream.width, stream.height = SIZE
+        stream.cctx.width, stream.cctx.height = SIZE
         packets = [p for n in shown for p in stream.encode(av.VideoFrame.from_ndarray(images[n]))]
         for number, packet in enumerate([*packets, *stream.encode(None)]):
             out.mux(edit(number, packet) or [])

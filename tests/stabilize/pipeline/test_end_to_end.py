@@ -39,7 +39,7 @@ HOSTILE = TEST_DATA / "hostile"
 
 def _gray_frames(path: Path, count: int = 60) -> list[np.ndarray]:
     with av.open(str(path)) as container:
-        container.streams.video[0].thread_type = "SLICE"
+        container.streams.video[0].cctx.thread_type = "SLICE"
         return [to_gray(f) for f, _ in zip(container.decode(video=0), range(count), strict=False)]
 
 
@@ -222,7 +222,7 @@ def _clip(path: Path) -> Path:
     base = cv2.GaussianBlur(rng.integers(0, 255, (96, 160, 3), dtype=np.uint8), (5, 5), 0)
     with av.open(str(path), "w") as container:
         stream = container.add_stream("libx264", rate=30, options={"crf": "10"})
-        stream.width, stream.height, stream.pix_fmt = 160, 96, "yuv420p"
+        stream.cctx.width, stream.cctx.height, stream.cctx.pix_fmt = 160, 96, "yuv420p"
         for k in range(10):
             moved = np.asarray(np.roll(base, k * k % 5, axis=1), np.uint8)
             container.mux(stream.encode(av.VideoFrame.from_ndarray(moved)))
@@ -273,7 +273,7 @@ def test_video_replaced_during_a_run_is_an_input_error(tmp_path: Path, stage: st
     shutil.copy(CLIP, source)
     with av.open(str(other), "w") as out:
         stream = out.add_stream("libx264", rate=25)
-        stream.width, stream.height = 128, 96
+        stream.cctx.width, stream.cctx.height = 128, 96
         for _ in range(20):
             out.mux(stream.encode(av.VideoFrame(128, 96, "yuv420p")))
         out.mux(stream.encode(None))

@@ -60,7 +60,7 @@ def clip(tmp_path_factory: pytest.TempPathFactory) -> Path:
     scene = _scene()
     with av.open(str(path), "w") as container:
         stream = container.add_stream("ffv1", rate=Fraction(25))
-        stream.width, stream.height, stream.pix_fmt = WIDTH, HEIGHT, "gray"
+        stream.cctx.width, stream.cctx.height, stream.cctx.pix_fmt = WIDTH, HEIGHT, "gray"
         for turn in turns:
             container.mux(stream.encode(av.VideoFrame.from_ndarray(_filmed(scene, turn), format="gray")))
         container.mux(stream.encode(None))

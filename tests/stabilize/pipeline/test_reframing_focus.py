@@ -43,7 +43,7 @@ def film(file: Path, seconds: float, places: Places, *, in_frame: bool = False) 
     wall, mover, rng = texture(1, WIDTH + 40, HEIGHT + 40), texture(2, *MOVER), np.random.default_rng(3)
     with av.open(str(file), "w") as out:
         stream = out.add_stream("libx264", rate=FPS, options={"crf": "16", "preset": "ultrafast"})
-        stream.width, stream.height, stream.pix_fmt = WIDTH, HEIGHT, "yuv420p"
+        stream.cctx.width, stream.cctx.height, stream.cctx.pix_fmt = WIDTH, HEIGHT, "yuv420p"
         for index in range(round(seconds * FPS)):
             shake, image = rng.uniform(-3, 3, 2), np.zeros((HEIGHT, WIDTH), np.uint8)
             corners = [np.subtract(at, np.divide(MOVER, 2)) + (0 if in_frame else shake) for at in places(index / FPS)]

@@ -179,7 +179,7 @@ def test_a_preview_shows_where_the_camera_shakes_most(tmp_path: Path) -> None:
     world = (127 + 6 * (world - world.mean())).clip(0, 255).astype(np.uint8)
     with av.open(str(tmp_path / "clip.mp4"), "w") as out:
         stream = out.add_stream("libx264", rate=25, options={"g": "25", "preset": "ultrafast"})
-        stream.width, stream.height, stream.pix_fmt = 320, 240, "yuv420p"
+        stream.cctx.width, stream.cctx.height, stream.cctx.pix_fmt = 320, 240, "yuv420p"
         for number in range(300):
             x, y = (20, 20) if not 150 <= number < 200 else rng.integers(0, 40, 2)
             picture = np.ascontiguousarray(world[y : y + 240, x : x + 320])

@@ -35,7 +35,7 @@ def test_the_margin_is_black_and_transparent(
         plane[:] = 200
     with av.open(str(clip), "w") as output:
         stream = output.add_stream("ffv1", rate=25, width=size[0], height=size[1])
-        stream.pix_fmt = pix_fmt
+        stream.cctx.pix_fmt = pix_fmt
         stream.codec_context.color_range = frame.buffer.color_range = colour_range
         output.mux([*stream.encode(frame.buffer), *stream.encode(None)])
     write_side_by_side(probe(clip), clip, both, EncodeConfig(), (32, 24))

@@ -37,7 +37,7 @@ def write_with_audio(path, codec, rate_hz, layout):
     with av.open(frames) as source, av.open(path, "w") as out:
         copies = [out.add_stream_from_template(stream) for stream in source.streams]
         audio = out.add_stream(codec, rate=rate_hz, layout=layout)
-        tone = np.tile(0.3 * np.sin(np.arange(rate_hz, dtype=np.float32) / 8), (audio.layout.nb_channels, 1))
+        tone = np.tile(0.3 * np.sin(np.arange(rate_hz, dtype=np.float32) / 8), (audio.cctx.layout.nb_channels, 1))
         sound = av.AudioFrame.from_ndarray(tone, "fltp", layout)
         sound.sample_rate, sound.pts = rate_hz, 0
         out.mux([*audio.encode(sound), *audio.encode(None)])
@@ -77,7 +77,7 @@ def test_flv_gets_audio_that_every_reader_takes(form, written, tmp_path, capfdbi
     for data in (piped, file.read_bytes()):
         with av.open(io.BytesIO(data)) as container:
             (audio,) = container.streams.audio
-            assert (audio.codec.canonical_name, audio.layout.nb_channels) == written
+            assert (audio.cctx.codec.canonical_name, audio.cctx.layout.nb_channels) == written
             assert sum(frame.samples / frame.rate for frame in container.decode(audio)) == pytest.approx(1, abs=0.1)
 
 

@@ -16,7 +16,7 @@ def write_shots(target: Path, *lengths: int) -> Path:
     """Pans over scenes that have nothing in common."""
     with av.open(str(target), "w") as out:
         stream = out.add_stream("libx264", rate=30, options={"preset": "ultrafast"})
-        stream.width, stream.height = 160, 96
+        stream.cctx.width, stream.cctx.height = 160, 96
         for length in lengths:
             scene = cv2.resize(np.random.default_rng(length).integers(0, 255, (24, 80, 3), np.uint8), (320, 96))
             for x in range(length):

@@ -207,8 +207,8 @@ def write_with_cover(path: Path) -> Path:
     """Write an MP4 with a cover image."""
     with av.open(str(path), "w") as out:
         stream, cover = out.add_stream("libx264", rate=25), out.add_stream("mjpeg", rate=25)
-        stream.width, stream.height = cover.width, cover.height = 96, 64
-        cover.pix_fmt, cover.disposition = "yuvj420p", av.stream.Disposition.attached_pic
+        stream.cctx.width, stream.cctx.height = cover.cctx.width, cover.cctx.height = 96, 64
+        cover.cctx.pix_fmt, cover.disposition = "yuvj420p", av.stream.Disposition.attached_pic
         out.mux(cover.encode(picture(33, "yuvj420p")))
         out.mux(cover.encode(None))
         for number in range(5):

@@ -104,7 +104,7 @@ def _encode(path: Path, clip: Clip) -> Path:
     with av.open(str(path), "w", format=clip.format, container_options=clip.container_options) as out:
         stream = out.add_stream(clip.codec, rate=clip.rate, time_base=clip.time_base, options=clip.options)
         assert isinstance(stream, av.VideoStream)
-        stream.width, stream.height, stream.pix_fmt = *clip.size, clip.pix_fmt
+        stream.cctx.width, stream.cctx.height, stream.cctx.pix_fmt = *clip.size, clip.pix_fmt
         stream.time_base = clip.time_base
         clip.setup(out, stream)
         sounds = [_add_sound(out, clip.audio_codec, tags) for tags in clip.audio]
@@ -125,7 +125,7 @@ def _encode(path: Path, clip: Clip) -> Path:
 
 def _add_sound(out: Any, codec: str, tags: dict[str, str]) -> Any:
     sound = out.add_stream(codec, rate=48000)
-    sound.layout = "mono"
+    sound.cctx.layout = "mono"
     sound.metadata.update(tags)
     return sound
 

@@ -196,14 +196,14 @@ def one_frame(folder: Path) -> Path:
 def tiny(folder: Path) -> Path:
     path = write(folder / "tiny.mp4", size=(16, 16))
     with av.open(str(path)) as container:
-        assert (container.streams.video[0].width, container.streams.video[0].height) == (16, 16)
+        assert (container.streams.video[0].cctx.width, container.streams.video[0].cctx.height) == (16, 16)
     return path
 
 
 def odd(folder: Path) -> Path:
     path = write(folder / "odd.mkv", size=(161, 91), codec="ffv1", time_base=Fraction(1, 1000))
     with av.open(str(path)) as container:
-        assert (container.streams.video[0].width, container.streams.video[0].height) == (161, 91)
+        assert (container.streams.video[0].cctx.width, container.streams.video[0].cctx.height) == (161, 91)
     return path
 
 

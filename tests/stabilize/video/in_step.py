@@ -77,11 +77,12 @@ def write_in_step(
     """Write numbered pictures, 25 a second, and sound that begins with the first, from `start_s` on."""
     with av.open(str(path), "w", format=muxer, container_options=options or {}) as out:
         stream: Any = out.add_stream(video, rate=25, time_base=Fraction(1, TICKS_S), options={"bf": "0"})
-        stream.width, stream.height, stream.pix_fmt = 96, 64, "yuv422p10le" if "prores" in video else "yuv420p"
+        stream.cctx.width, stream.cctx.height = 96, 64
+        stream.cctx.pix_fmt = "yuv422p10le" if "prores" in video else "yuv420p"
         setup(out, stream)
         voices = [add_voice(out, sound) for _ in range(tracks)]
         for number in range(round(SECONDS * 25)):
-            frame = picture(number, stream.pix_fmt)
+            frame = picture(number, stream.cctx.pix_fmt)
             frame.pts, frame.time_base = start_s * TICKS_S + TICKS_S // 25 * number, Fraction(1, TICKS_S)
             out.mux(stream.encode(frame))
         out.mux(stream.encode(None))
@@ -94,7 +95,7 @@ def write_in_step(
 
 def add_voice(out: Any, codec: str) -> Any:
     voice = out.add_stream(codec, rate=RATE_HZ)
-    voice.layout = "mono"
+    voice.cctx.layout = "mono"
     return voice
 
 

@@ -44,7 +44,7 @@ def write(
         stream: Any = out.add_stream(
             codec, rate=25, time_base=time_base, options=_options(codec, flagged) | (options or {})
         )
-        stream.width, stream.height, stream.pix_fmt = *size, pix_fmt
+        stream.cctx.width, stream.cctx.height, stream.cctx.pix_fmt = *size, pix_fmt
         graph = av.filter.Graph()
         graph.link_nodes(
             graph.add_buffer(width=size[0], height=size[1], format=av.VideoFormat(pix_fmt), time_base=time_base),

@@ -24,7 +24,7 @@ def write_pcm(path: Path, pieces: dict[float, np.ndarray], layout: str = "mono")
     with av.open(str(video)) as source, av.open(str(path), "w") as out:
         stream = out.add_stream_from_template(source.streams.video[0])
         sound: Any = out.add_stream("pcm_s16le", rate=RATE_HZ)
-        sound.layout = layout
+        sound.cctx.layout = layout
         for packet in source.demux(video=0):
             if packet.size:
                 packet.stream = stream
@@ -75,7 +75,7 @@ def test_channels_stay_apart(tmp_path: Path, layout: str, channels: int) -> None
     writer = transcode(source, tmp_path / "out.ts")
     assert any(note.kind == "track_converted" and "aac" in note for note in writer.warnings)
     with av.open(str(tmp_path / "out.ts")) as container:
-        assert container.streams.audio[0].layout.name == layout
+        assert container.streams.audio[0].cctx.layout.name == layout
         sound = np.concatenate([frame.to_ndarray() for frame in container.decode(audio=0)], axis=1)
     middle = sound[:, RATE_HZ // 4 : RATE_HZ // 2]
     is_full = np.arange(channels) != (3 if channels == 6 else -1)  # the low-frequency channel is cut by the encoder

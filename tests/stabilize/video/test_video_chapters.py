@@ -28,8 +28,8 @@ def write_chapter(path, first, frames=FRAMES, audio="aac", extra_samples=0):
     """Encode the frames from `first` on, with their part of NOISE, on a clock that starts at 0."""
     with av.open(str(path), "w") as out:
         video = out.add_stream("mjpeg" if path.suffix == ".avi" else "libx264", rate=25, width=96, height=64)
-        video.pix_fmt = "yuvj420p" if path.suffix == ".avi" else "yuv420p"
-        video.options = {} if path.suffix == ".avi" else dict(GOP)
+        video.cctx.pix_fmt = "yuvj420p" if path.suffix == ".avi" else "yuv420p"
+        video.cctx.options = {} if path.suffix == ".avi" else dict(GOP)
         track = out.add_stream(audio, rate=RATE_HZ, layout="mono")
         for number in range(frames):
             frame = clipmaker.picture(first + number)

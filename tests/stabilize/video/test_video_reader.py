@@ -68,7 +68,7 @@ def test_red_is_red_after_conversion(tmp_path: Path) -> None:
     path = tmp_path / "red.mkv"
     with av.open(str(path), "w") as out:
         stream = out.add_stream("ffv1", rate=25)
-        stream.width, stream.height, stream.pix_fmt = 32, 32, "bgr0"
+        stream.cctx.width, stream.cctx.height, stream.cctx.pix_fmt = 32, 32, "bgr0"
         red = np.zeros((32, 32, 4), np.uint8)
         red[..., 2] = 255
         out.mux(stream.encode(av.VideoFrame.from_ndarray(red[..., :3].copy(), "bgr24").reformat(format="bgr0")))
@@ -208,7 +208,7 @@ def test_gif(tmp_path: Path, transparent: bool) -> None:
     path, times = tmp_path / "x.gif", [0, 4, 8, 20, 24]
     with av.open(str(path), "w") as out:
         stream = out.add_stream("gif", rate=25)
-        stream.width, stream.height, stream.pix_fmt, stream.time_base = 96, 64, "bgr8", Fraction(1, 100)
+        stream.cctx.width, stream.cctx.height, stream.cctx.pix_fmt, stream.time_base = 96, 64, "bgr8", Fraction(1, 100)
         for number, time in enumerate(times):
             rgb = clipmaker.picture(number).reformat(format="bgr8")
             rgb.pts, rgb.time_base = time, Fraction(1, 100)

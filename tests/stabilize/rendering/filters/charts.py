@@ -32,8 +32,8 @@ def write_chart(file, pix_fmt="yuv420p", matrix=BT709, colour_range=LIMITED, *, 
     height, width = (PATCH_PX * side for side in luma.shape)
     with av.open(str(file), "w") as out:
         stream = out.add_stream("ffv1", rate=25, width=width, height=height)
-        stream.pix_fmt, stream.colorspace, stream.color_range = pix_fmt, matrix, colour_range
-        stream.color_primaries = stream.color_trc = BT709
+        stream.cctx.pix_fmt, stream.cctx.colorspace, stream.cctx.color_range = pix_fmt, matrix, colour_range
+        stream.cctx.color_primaries = stream.cctx.color_trc = BT709
         if rotation:
             stream.set_display_rotation(rotation)
         for number in range(3):
