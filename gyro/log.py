@@ -49,7 +49,7 @@ class RawOis:
     """(n, 2) lens positions as they were logged."""
     is_in_pixels: bool = False
     """Whether they are the image shift to the right and down in pixels; otherwise scale and signs are unknown."""
-    source: str = field(default="", kw_only=True)
+    source: str = ""
     """Path of their file; empty for that of the gyro log."""
 
 
@@ -137,17 +137,17 @@ class GyroLog:
     """The lens or lens mode as Gyroflow's profiles name it, such as "Wide", if the file states it."""
     stabilization_mode: str | None = None
     """The mode of the camera's stabilisation as Gyroflow's profiles name it, such as "HS Boost"."""
-    raw_ois: RawOis | None = field(default=None, kw_only=True)
+    raw_ois: RawOis | None = None
     """OIS samples from a table. `match_logs` converts them to `ois` if the video confirms them."""
-    may_have_ois: bool = field(default=True, kw_only=True)
+    may_have_ois: bool = True
     """Whether synchronisation looks for OIS that is not in the log."""
-    has_given_frame_times: bool = field(default=False, kw_only=True)
+    has_given_frame_times: bool = False
     """Whether the user supplied `frame_time_s`. They are then the timestamps as recorded, not the frames' middles."""
-    frame_timestamp_s: Float | None = field(default=None, kw_only=True)
+    frame_timestamp_s: Float | None = None
     """The video's own time of each frame, from 0, if it may differ from `frame_time_s`. It locates a trimmed part."""
-    recorded_stamps: FrameStamps | None = field(default=None, kw_only=True)
+    recorded_stamps: FrameStamps | None = None
     """The recorded timestamps from which a reader has derived `frame_time_s`. They are ignored if that was changed."""
-    lead_s: float = field(default=0.0, kw_only=True)
+    lead_s: float = 0.0
     """Seconds from the file's first row to the first sample; 0 unless the first rows were damaged."""
 
     def __post_init__(self) -> None:

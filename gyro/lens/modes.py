@@ -6,7 +6,7 @@ A profile is calibrated in one mode and lists others in `compatible_settings`. E
 
 import re
 from collections.abc import Iterable
-from dataclasses import dataclass, field, replace
+from dataclasses import dataclass, replace
 from typing import Any
 
 import numpy as np
@@ -40,7 +40,7 @@ class VideoMode:
     """Mode of the camera's stabilisation as Gyroflow names it, such as "HS Boost" or "NO-EIS"."""
     profile: str | None = None
     """Name of the profile that the gyroscope log refers to."""
-    has_stated_lens: bool = field(default=False, kw_only=True)
+    has_stated_lens: bool = False
     """Whether the video states its own lens model, which is preferred to the unofficial profiles of a folder."""
 
     def __str__(self) -> str:

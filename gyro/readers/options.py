@@ -1,7 +1,7 @@
 """Options by which the user overrides detection."""
 
 import math
-from dataclasses import dataclass, field
+from dataclasses import dataclass
 
 from stabilize.gyro.errors import UsageError
 from stabilize.notes.messages import Message, Option
@@ -33,7 +33,7 @@ class ReadOptions:
     """"m/s2", "g", "mg", or a number as text (m/s² per count)."""
     format: str | None = None
     """Name of the format, a key of `READERS`."""
-    preview: bool = field(default=False, kw_only=True)
+    preview: bool = False
     """Whether reading may stop after about 100,000 samples, which is enough to describe the log."""
 
     @property

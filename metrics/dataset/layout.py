@@ -42,11 +42,11 @@ class Job:
     """The same result before it was cropped, if the method wrote both."""
     flat: bool = False
     """Whether 360-degree video is measured as flat video on request, and thus without a note."""
-    searched: tuple[Path, ...] = field(default=(), kw_only=True, compare=False)
+    searched: tuple[Path, ...] = field(default=(), compare=False)
     """For a result that was not found, the paths that it could have had, with any video extension."""
-    fps: float | None = field(default=None, kw_only=True)
+    fps: float | None = None
     """Frame rate of image sequences; None means that of the input if it is a video, or else that of `clock`."""
-    clock: Path | None = field(default=None, kw_only=True, compare=False)
+    clock: Path | None = field(default=None, compare=False)
     """For an input of images, the video whose frame rate they have. Without one, they have 30 fps."""
 
     def in_mode(self, mode: str) -> Job:

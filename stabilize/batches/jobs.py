@@ -5,7 +5,7 @@ import json
 import os
 from collections import Counter
 from collections.abc import Callable, Iterator, Sequence
-from dataclasses import dataclass, field, replace
+from dataclasses import dataclass, replace
 from itertools import groupby
 from pathlib import Path
 from typing import Unpack
@@ -55,7 +55,7 @@ class Job:
     """Path of a gyroscope log, or of its folder. None searches beside the video, then for a log embedded in it."""
     later_chapters: tuple[Path, ...] = ()
     """Further chapter files of the same recording, in order. They are joined to `source`."""
-    notes: tuple[Note, ...] = field(default=(), kw_only=True)
+    notes: tuple[Note, ...] = ()
     """Warnings from the search for the clip, such as for a missing chapter. They are added to its report."""
 
     @property

@@ -3,7 +3,7 @@
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from concurrent.futures import Future
 from contextlib import ExitStack
-from dataclasses import dataclass, field, replace
+from dataclasses import dataclass, replace
 from functools import partial
 from pathlib import Path
 from queue import SimpleQueue
@@ -53,11 +53,11 @@ class Result:
     """A one-line summary of the results."""
     error: str = ""
     """The error message if the status is "failed"."""
-    is_refused: bool = field(default=False, kw_only=True)
+    is_refused: bool = False
     """Whether it failed because its output exists and may not be replaced. Running it again does not help."""
-    peak_memory_bytes: int | None = field(default=None, kw_only=True)
+    peak_memory_bytes: int | None = None
     """Peak resident memory of the clip's process, without GPU memory; None if unknown or the status is not "done"."""
-    resumed: bool = field(default=False, kw_only=True)
+    resumed: bool = False
     """Whether it continued from checkpoints, so that time and memory cover only the remaining work."""
 
 

@@ -44,29 +44,29 @@ class CameraPath:
     unknown, and None if it is unknown throughout."""
     subject: Subject | None = None
     """The foreground subject in the rectified frames, if there is one."""
-    focus: Float | None = field(default=None, kw_only=True)
+    focus: Float | None = None
     """(n, 4) centre (x, y) and half size (x, y) of the salient region of each frame, as in `Motion.focus`.
 
     The crop window follows it when the video is reframed to another aspect ratio. It has no other effect on the path.
     """
-    error: Float | None = field(default=None, kw_only=True)
+    error: Float | None = None
     """(n-1,) standard error of each step in the unit frame, from the image and the gyro log together.
 
     Where a log makes up for a poor image, it leaves out slow drift and the parallax that a gyroscope cannot see.
     It is infinite where neither measured the step. None if `Motion.error` is None, and in a path loaded from a file.
     """
-    duplicate: NDArray[np.bool_] | None = field(default=None, kw_only=True)
+    duplicate: NDArray[np.bool_] | None = None
     """(n-1,) whether the later frame of each pair repeats the earlier one and should get its warp; None if never.
 
     The review of an `Outlook` marks all duplicates, because the online solver chooses among them.
     """
-    mismatch: Float32 | None = field(default=None, kw_only=True)
+    mismatch: Float32 | None = None
     """(n, k) running total of the change that step and wobble do not explain, at k points around the frame's outline.
 
     Where it differs by 1 between two frames, one is about as likely as not to fit the other's border. It is None
     unless the border is filled from neighbouring frames, and in a path loaded from a file.
     """
-    lens: ViewLens | None = field(default=None, kw_only=True)
+    lens: ViewLens | None = None
     """If given, the shift of each step is a turn through this lens, and the wobble lacks the perspective of that turn.
 
     Only the default solver gets such a path. It is None for plug-ins, and in the path that a solver returns.

@@ -141,38 +141,38 @@ class Motion:
     """Point matches for gyro synchronisation and depth estimation; a long video keeps only some of them."""
     subject: Subject | None = None
     """The foreground subject; None if there is none, or if an old file does not record one."""
-    match_residual: Float16 | None = field(default=None, kw_only=True)
+    match_residual: Float16 | None = None
     """(n-1, 6, 8, 2) median offset of the matches from the homography in each cell of the frame.
 
     It includes the foreground and is NaN for cells without matches. Fusion reads from it where the matches lie, and the
     path stage uses it to measure the motion that remains in the output. None in old files.
     """
-    texture: Float32 | None = field(default=None, kw_only=True)
+    texture: Float32 | None = None
     """(n-1,) fraction of the visible scene that has clear corners, in the later frame. None in old files."""
-    overlay: Float32 | None = field(default=None, kw_only=True)
+    overlay: Float32 | None = None
     """(n-1,) fraction of the frame covered by static overlays, such as logos and captions. None in old files."""
-    error: Float32 | None = field(default=None, kw_only=True)
+    error: Float32 | None = None
     """(n-1,) standard error of each measured motion, in the unit frame. None in old files."""
-    duplicate: Float32 | None = field(default=None, kw_only=True)
+    duplicate: Float32 | None = None
     """(n-1,) 1 where the later frame repeats the earlier one, else 0. None in old files."""
-    transition: Float32 | None = field(default=None, kw_only=True)
+    transition: Float32 | None = None
     """(n-1,) 1 in the middle of a dissolve or a wipe. Only versions 0.4 and 0.5 marked any; it has no effect."""
-    focus: Float | None = field(default=None, kw_only=True)
+    focus: Float | None = None
     """(n, 4) centre (x, y) and half size (x, y) of the salient region of each frame; NaN if there is none.
 
     When a video without a subject is reframed to another aspect ratio, the crop window follows this region. The solve
     stage searches the video for it when it is needed, so it is None after an analysis, and is not saved.
     """
-    ambiguity: Float32 | None = field(default=None, kw_only=True)
+    ambiguity: Float32 | None = None
     """(n-1,) from 0 to 1, how clearly two layers shake differently while either may be the scene. None in old files."""
-    rattle: Float32 | None = field(default=None, kw_only=True)
+    rattle: Float32 | None = None
     """(n-1,) fraction of the frame that rides with the camera but moves in the frame, such as a mount or a net."""
-    has_key_frames: bool | None = field(default=None, kw_only=True)
+    has_key_frames: bool | None = None
     """Whether frames were tracked against key frames, so that the errors of the pairs do not add up to a drift.
 
     None if that is unknown, as in old files and imported motion.
     """
-    contrast: Float32 | None = field(default=None, kw_only=True)
+    contrast: Float32 | None = None
     """(n-1,) standard deviation of the later frame's coarse gray levels, over their range. None in old files."""
 
     def __post_init__(self) -> None:

@@ -28,7 +28,7 @@ class Timeline:
     """(n,) strictly increasing, in units of `time_base`."""
     time_base: Fraction
     """Seconds per tick."""
-    source: SourceVideo | None = field(default=None, kw_only=True, compare=False, repr=False)
+    source: SourceVideo | None = field(default=None, compare=False, repr=False)
     """Identifies the analysed video for `render`; None if it is unknown. Its content is internal."""
 
     def __post_init__(self) -> None:

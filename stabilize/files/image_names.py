@@ -3,7 +3,7 @@
 import re
 from collections import defaultdict
 from collections.abc import Iterable, Sequence
-from dataclasses import dataclass, field
+from dataclasses import dataclass
 from decimal import Decimal
 from itertools import pairwise
 from pathlib import Path
@@ -38,7 +38,7 @@ class ImageSequence:
     files: tuple[Path, ...]
     others: tuple[Path, ...] = ()
     """The images that were given with them, but are named differently."""
-    incomplete_marker: Path | None = field(default=None, kw_only=True)
+    incomplete_marker: Path | None = None
     """The file that says that the run which wrote the images has not finished."""
 
     @property

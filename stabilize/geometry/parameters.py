@@ -64,7 +64,7 @@ class GapParameters:
 
     pan_sigma_s: float = 0.5
     """Standard deviation of the Gaussian filter that separates a pan from shake."""
-    memory_s: float = field(default=0.25, kw_only=True)
+    memory_s: float = 0.25
     """Time from the edge of a gap after which about a third of the shake there remains."""
 
 

@@ -72,11 +72,11 @@ class MotionParameters:
     """Error of the motion model. A match that is more precise than this gets no more weight."""
     distortion: float = 0.05
     """Standard deviation of zoom, shear and perspective, as a fraction of the shift."""
-    turn_keystone: float = field(default=0.5, kw_only=True)
+    turn_keystone: float = 0.5
     """The same for the perspective along the shift from a key frame. A turn gives 0.4 at 67 degrees, and 1.4 at 120."""
     support_min: float = 8.0
     """Number of inliers that determines a motion."""
-    precise_support_min: float = field(default=2.0, kw_only=True)
+    precise_support_min: float = 2.0
     """Support with which fewer inliers determine it too: that of about three sharp corners."""
     consensus_min: float = 1.5
     """Smallest squared support over the total weight. Agreement by chance grows with the total's square root."""
@@ -93,7 +93,7 @@ class MotionParameters:
     that trust, a track that disagrees with the prediction is not marked as foreground."""
     steady_weight: float = 0.1
     """Least weight of a track in the mesh of the acceleration fit. Half of it is added to its weight in that fit."""
-    visible_weight_range: tuple[float, float] = field(default=(3.0, 10.0), kw_only=True)
+    visible_weight_range: tuple[float, float] = (3.0, 10.0)
     """Total weights of the background's tracks between which the fits cease to need a swaying foreground."""
     drift_ratio: float = 4.0
     """Factor on a direct fit's standard error in the smoother, for errors that its residuals do not show."""
@@ -103,46 +103,46 @@ class MotionParameters:
     """Half the distance that a still camera may seem to move."""
     still_s: float = 0.33
     """Time for which it must stay there."""
-    settled_s: float = field(default=3.0, kw_only=True)
+    settled_s: float = 3.0
     """Time of rest over which that distance grows to twice its value."""
     duplicate_px: float = 0.08
     """Mean displacement of the tracks below which a frame may be a duplicate."""
 
-    tracking: TrackingParameters = field(default_factory=TrackingParameters, kw_only=True)
+    tracking: TrackingParameters = field(default_factory=TrackingParameters)
     """Which matches are used, and when a track continues."""
-    lucas_kanade: LucasKanadeParameters = field(default_factory=LucasKanadeParameters, kw_only=True)
+    lucas_kanade: LucasKanadeParameters = field(default_factory=LucasKanadeParameters)
     """The built-in tracker and its error model."""
-    rivals: RivalParameters = field(default_factory=RivalParameters, kw_only=True)
+    rivals: RivalParameters = field(default_factory=RivalParameters)
     """The choice between equally good matches, as on a repetitive pattern."""
-    camera: CameraParameters = field(default_factory=CameraParameters, kw_only=True)
+    camera: CameraParameters = field(default_factory=CameraParameters)
     """The reasons for a failure, key frames and stereo views."""
-    homography: HomographyParameters = field(default_factory=HomographyParameters, kw_only=True)
+    homography: HomographyParameters = field(default_factory=HomographyParameters)
     """RANSAC and iteratively reweighted least squares."""
-    mesh: MeshParameters = field(default_factory=MeshParameters, kw_only=True)
+    mesh: MeshParameters = field(default_factory=MeshParameters)
     """The regularisation of the mesh."""
-    vibration: VibrationParameters = field(default_factory=VibrationParameters, kw_only=True)
+    vibration: VibrationParameters = field(default_factory=VibrationParameters)
     """The detection of rolling-shutter vibration."""
-    classifier: ClassifierParameters = field(default_factory=ClassifierParameters, kw_only=True)
+    classifier: ClassifierParameters = field(default_factory=ClassifierParameters)
     """The decision between the background, things that ride with the camera, and things that move."""
-    layers: LayerParameters = field(default_factory=LayerParameters, kw_only=True)
+    layers: LayerParameters = field(default_factory=LayerParameters)
     """The probability that a track is background."""
-    overlays: OverlayParameters = field(default_factory=OverlayParameters, kw_only=True)
+    overlays: OverlayParameters = field(default_factory=OverlayParameters)
     """The report of overlays, and the regions that the user excludes."""
-    drift: DriftParameters = field(default_factory=DriftParameters, kw_only=True)
+    drift: DriftParameters = field(default_factory=DriftParameters)
     """The separation of the ground from drifting clouds or water in tripod mode."""
-    subject: SubjectParameters = field(default_factory=SubjectParameters, kw_only=True)
+    subject: SubjectParameters = field(default_factory=SubjectParameters)
     """The search for a subject that moves differently from the background."""
-    candidate: CandidateParameters = field(default_factory=CandidateParameters, kw_only=True)
+    candidate: CandidateParameters = field(default_factory=CandidateParameters)
     """The confirmation of a moving region as the subject."""
-    box_track: BoxTrackParameters = field(default_factory=BoxTrackParameters, kw_only=True)
+    box_track: BoxTrackParameters = field(default_factory=BoxTrackParameters)
     """Template tracking of the object's box."""
-    box_flow: BoxFlowParameters = field(default_factory=BoxFlowParameters, kw_only=True)
+    box_flow: BoxFlowParameters = field(default_factory=BoxFlowParameters)
     """The point tracks inside the object's box."""
-    shots: ShotParameters = field(default_factory=ShotParameters, kw_only=True)
+    shots: ShotParameters = field(default_factory=ShotParameters)
     """The detection of cuts and duplicate frames."""
-    look_ahead: LookAheadParameters = field(default_factory=LookAheadParameters, kw_only=True)
+    look_ahead: LookAheadParameters = field(default_factory=LookAheadParameters)
     """The number of later frames that each stage waits for."""
-    sphere: SphereParameters = field(default_factory=SphereParameters, kw_only=True)
+    sphere: SphereParameters = field(default_factory=SphereParameters)
     """The rotation fit of 360-degree video."""
 
 

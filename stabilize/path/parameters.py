@@ -47,7 +47,7 @@ class DiagnosisParameters:
     """Factor by which a trial may raise a shake without a visible loss."""
     crop_pays_ratio: float = 0.5
     """A crop that leaves less than this fraction of the shake is needed, so no smaller one is tried."""
-    shakier_area: float = field(default=0.1, kw_only=True)
+    shakier_area: float = 0.1
     """Fraction of the output from which another layer that got shakier rules out a gain, if that lasts a second."""
     lock_tolerance: float = PX
     """Distance by which the view may move in tripod mode and still count as locked."""

@@ -30,7 +30,7 @@ class Solution:
     """Shake, crop and warnings of the path."""
     seconds: dict[str, float]
     """Duration of each stage, in seconds."""
-    gyro_weight: Float | None = field(default=None, kw_only=True, compare=False)
+    gyro_weight: Float | None = field(default=None, compare=False)
     """(n,) weight of the gyro log in each frame of the motion, after any repair; None without a log or if loaded."""
 
     def after(self, seconds: dict[str, float], notes: tuple[str, ...]) -> Solution:

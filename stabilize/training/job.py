@@ -47,7 +47,7 @@ class TrainingJob:
     patch_size: int | None = None
     features: Path | None = None
     teacher: str | None = None
-    tensorboard: Path | None = field(default=None, kw_only=True)  # for every network
+    tensorboard: Path | None = None  # for every network
 
     def __post_init__(self) -> None:
         for name in ("steps", "minutes", "lr", "frames", "channels", "batch_size", "patch_size"):

@@ -93,7 +93,7 @@ class Frame:
     """In the track's time base; 0: unknown."""
     buffer: Any = field(default=None, repr=False, compare=False)
     """The av.VideoFrame behind the planes, or None. The encoder uses it instead of a copy of the planes."""
-    captions: bytes = field(default=b"", kw_only=True, repr=False)
+    captions: bytes = field(default=b"", repr=False)
     """The closed captions that are sent with the frame: `cc_data` of ATSC A/53, three bytes for each entry."""
 
     @property

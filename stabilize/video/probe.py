@@ -164,11 +164,11 @@ class VideoInfo:
     """Stereo layout; None: a single view, or not decided yet (`video.metadata.stereo`)."""
     bars: Bars | None = None
     """What lies around the active area; None: not decided (`video.decode.active_area`), and whole frames are used."""
-    hwaccel: HardwareDecoding | None = field(default=None, kw_only=True)
+    hwaccel: HardwareDecoding | None = None
     """How it is decoded; None: in software."""
-    projection: Projection | None = field(default=None, kw_only=True)
+    projection: Projection | None = None
     """How the frames are stabilised as a sphere; None: as flat, or not decided yet (`video.metadata.projection`)."""
-    top_field_first: bool = field(default=False, kw_only=True)
+    top_field_first: bool = False
     """Whether the first frame is flagged so."""
 
     @property
@@ -205,15 +205,15 @@ class MediaInfo:
     """The time that is 0 in the output, in the time base of the video: where the clock of the file or part begins."""
     skipped_s: Fraction = Fraction(0)
     """How much of the file lies before the part that is used, in s."""
-    is_previewed: bool = field(default=False, kw_only=True)
+    is_previewed: bool = False
     """Whether the output is tagged as a preview, which the next one may replace."""
-    is_recorded_in_output: bool = field(default=True, kw_only=True)
+    is_recorded_in_output: bool = True
     """Whether the output records this file's fingerprint, by which `metrics` finds its input."""
-    is_for_showing: bool = field(default=False, kw_only=True)
+    is_for_showing: bool = False
     """Whether the output is a comparison, a preview or the like, which gets no private data (`metadata.privacy`)."""
-    hides_content: bool = field(default=False, kw_only=True)
+    hides_content: bool = False
     """Whether the user filters or crops the output, so that other images of the scene could reveal what it hides."""
-    camera_data: CameraData = field(default=NO_CAMERA_DATA, kw_only=True)
+    camera_data: CameraData = NO_CAMERA_DATA
     """What the camera has stored in an MP4 or QuickTime file outside of its tracks and tags."""
     pace: TimeMap = NORMAL_SPEED
     """Speed map from the clock of the file to that of all other times here (`video.retiming`)."""
@@ -221,17 +221,17 @@ class MediaInfo:
     """Whether the pitch of retimed audio is kept."""
     slow_motion_s: tuple[tuple[float, float], ...] = ()
     """(start, end) in s of the ranges that a Samsung phone has marked for slow playback."""
-    decoder_note: str = field(default="", kw_only=True)
+    decoder_note: str = ""
     """What `--hwaccel auto` has chosen, for the user."""
-    timecode: str = field(default="", kw_only=True)
+    timecode: str = ""
     """SMPTE timecode of the first frame of the file; "" if it has none."""
-    timecode_rate: Fraction = field(default=Fraction(0), kw_only=True)
+    timecode_rate: Fraction = Fraction(0)
     """The frame rate at which the file's timecodes count, before any deinterlacing or retiming."""
-    may_start_with_bars: bool = field(default=True, kw_only=True)
+    may_start_with_bars: bool = True
     """False if no side of the file's first frame is black, so that the search for bars need not decode it again."""
-    scene_rotation: SceneRotation | None = field(default=None, kw_only=True)
+    scene_rotation: SceneRotation | None = None
     """For the output of a sphere, the rotation that its ambisonic audio must follow; otherwise None."""
-    has_time_jumps: bool = field(default=False, kw_only=True)
+    has_time_jumps: bool = False
     """Whether its clock restarts or jumps. All times here are then those of the repaired timeline."""
 
     @property

@@ -4,7 +4,7 @@ These are groups of `MotionParameters`. Pixels are those of the analysed frames;
 A penalty with a weight of 1 "in matches" counts as much as the squared residual of one precise match.
 """
 
-from dataclasses import dataclass, field
+from dataclasses import dataclass
 
 
 @dataclass(frozen=True)
@@ -15,15 +15,15 @@ class CameraParameters:
     """Mean gray level below which a frame of low contrast is dark: it may show nothing but noise."""
     dark_deviation_levels: float = 8.0
     """Standard deviation of the gray levels below which that contrast is low."""
-    noise_strength_max: float = field(default=1e-3, kw_only=True)
+    noise_strength_max: float = 1e-3
     """Strength of a corner beyond which it is no noise. Compressed noise reaches 0.0006, and a faint star 0.008."""
-    frozen_fraction: float = field(default=0.2, kw_only=True)
+    frozen_fraction: float = 0.2
     """Fraction of such a frame's matches that stand still, at which the others get half their weight."""
     blurred_sharpness_ratio: float = 0.45
     """Fraction of the usual sharpness below which an unmeasured frame is `BLURRED`."""
     sharpness_frames: int = 60
     """Number of recent frames whose median sharpness is the usual one."""
-    key_frame_mesh_noise_px: float = field(default=0.1, kw_only=True)
+    key_frame_mesh_noise_px: float = 0.1
     """RMS of a mesh against the key frame below which it is only noise; flat scenes gave up to about this."""
     key_frame_support_ratio: float = 0.4
     """Fraction of a key frame's initial support below which a new key frame is taken."""

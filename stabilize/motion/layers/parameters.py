@@ -100,13 +100,13 @@ class ClassifierParameters:
     """Probabilities of a rider between which a match loses its weight."""
     other_range: tuple[float, float] = (0.7, 1.0)
     """Probabilities of not being background between which a match ceases to count as such."""
-    apart_range: tuple[float, float] = field(default=(0.18, 0.3), kw_only=True)
+    apart_range: tuple[float, float] = (0.18, 0.3)
     """Probabilities of a mover between which a match that sways or shows a screen loses its weight."""
-    outline_sway: float = field(default=0.5, kw_only=True)
+    outline_sway: float = 0.5
     """Fraction of that loss which the neighbouring cells share, because their tracking windows may see both layers."""
     best_odds_min: float = 4.0
     """Odds of background to which the most probable cells are raised, and all others by the same factor."""
-    background_weight_min: float = field(default=12.0, kw_only=True)
+    background_weight_min: float = 12.0
     """Total weight of matches that the background needs. The noise of a plain, compressed sky has 3 to 8."""
     ambiguity_range: tuple[float, float] = (0.15, 0.35)
     """Doubts about the most probable background cells between which the choice becomes ambiguous."""
@@ -114,25 +114,25 @@ class ClassifierParameters:
     """Prior log odds of a still layer against a shaking one."""
     shaking_log_odds: float = 12.0
     """Those of the shaking layer instead, if the user or a gyro log says that the scene shakes."""
-    straightness_range: tuple[float, float] = field(default=(0.6, 0.85), kw_only=True)
+    straightness_range: tuple[float, float] = (0.6, 0.85)
     """Ratios of a mover's travel to the length of its path between which it ceases to sway. A train has almost 1."""
-    parallax_range: tuple[float, float] = field(default=(0.25, 0.5), kw_only=True)
+    parallax_range: tuple[float, float] = (0.25, 0.5)
     """Correlations of its relative motion with the camera's motion, between which it ceases to sway by itself."""
-    inertia_range: tuple[float, float] = field(default=(0.55, 0.75), kw_only=True)
+    inertia_range: tuple[float, float] = (0.55, 0.75)
     """Mean cosines between its directions in consecutive steps, between which it ceases to resemble noise.
     Noise has 0, the jello of a vibrating sensor about 0.35, and plants in the wind 0.8."""
-    sliding_range: tuple[float, float] = field(default=(0.5, 0.7), kw_only=True)
+    sliding_range: tuple[float, float] = (0.5, 0.7)
     """Certainties that a layer's outline stays with its surround, between which it becomes a screen, and no subject.
     A screen has 0.3 to 1, by how far its image moves. A runner can have as much, but is seldom enclosed."""
-    screen_enclosure_range: tuple[float, float] = field(default=(0.35, 0.6), kw_only=True)
+    screen_enclosure_range: tuple[float, float] = (0.35, 0.6)
     """The same for its enclosure by the other layer, which is above 0.65 for screens."""
-    still_sliding_range: tuple[float, float] = field(default=(0.0, 0.2), kw_only=True)
+    still_sliding_range: tuple[float, float] = (0.0, 0.2)
     """Certainties about the outline between which a screen of the previous window remains one."""
     coherence_min: float = 0.25
     """Gradient coherence from which a rider is an overlay. Text of 30 % opacity has 0.3 to 0.8."""
-    riders: RiderParameters = field(default_factory=RiderParameters, kw_only=True)
+    riders: RiderParameters = field(default_factory=RiderParameters)
     """The separation of a rider that shares its cells with the scene."""
-    doubt: DoubtParameters = field(default_factory=DoubtParameters, kw_only=True)
+    doubt: DoubtParameters = field(default_factory=DoubtParameters)
     """The choice between two layers that the classifier leaves open."""
 
 

@@ -40,11 +40,11 @@ class PicturePair:
     """The later frame."""
     points: Float32
     """(k, 2) pixel coordinates (x, y) in `prev`."""
-    parameters: MotionParameters = field(default=PARAMETERS, kw_only=True, repr=False)
+    parameters: MotionParameters = field(default=PARAMETERS, repr=False)
     """The thresholds of the analysis, which the built-in methods read."""
-    is_aligned: bool = field(default=False, kw_only=True)
+    is_aligned: bool = False
     """Whether the camera's motion has been removed, so that the points move by a few pixels at most."""
-    expected_shift: tuple[float, float] = field(default=(0.0, 0.0), kw_only=True)
+    expected_shift: tuple[float, float] = (0.0, 0.0)
     """The shift (x, y) in pixels that the preceding pairs suggest. It decides between equally good matches."""
 
 
@@ -58,7 +58,7 @@ class PointMatches:
     """(k,) confidence from 0 (not found) to 1."""
     error_px: Float32 | None = None
     """(k,) standard error of each position in pixels. With None, it is derived from the weight and the texture."""
-    ambiguity_px: float = field(default=0.0, kw_only=True)
+    ambiguity_px: float = 0.0
     """RMS error in pixels that all matches share because others fit as well, as on a repetitive pattern."""
 
 

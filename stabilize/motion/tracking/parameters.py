@@ -3,7 +3,7 @@
 These are groups of `MotionParameters`. Pixels are those of the analysed frames; a unit is half their long side.
 """
 
-from dataclasses import dataclass, field
+from dataclasses import dataclass
 
 
 @dataclass(frozen=True)
@@ -34,9 +34,9 @@ class TrackingParameters:
     noise_laplacian_ratio: float = 0.3
     """Mean absolute Laplacian at half size divided by that at full size, below which a frame is too noisy for OpenCV's
     DIS optical flow. Pure noise has 0.2."""
-    retry_weight_max: float = field(default=0.4, kw_only=True)
+    retry_weight_max: float = 0.4
     """Mean weight of the matches below which a few points are also tracked on the fine pyramid levels alone."""
-    retry_gain_min: float = field(default=0.2, kw_only=True)
+    retry_gain_min: float = 0.2
     """Mean weight that those points must gain for all to be tracked that way."""
 
 
@@ -53,9 +53,9 @@ class LucasKanadeParameters:
     """Update below which the iteration on the finest level has converged."""
     pixel_locking_px: float = 0.02
     """Amplitude of the bias with which bilinear interpolation draws a match to the middle between two pixels."""
-    downscaled_locking_gain: float = field(default=1.75, kw_only=True)
+    downscaled_locking_gain: float = 1.75
     """Factor on that amplitude for strongly downscaled frames, which have detail up to the Nyquist frequency."""
-    downscale_range: tuple[float, float] = field(default=(2.0, 3.0), kw_only=True)
+    downscale_range: tuple[float, float] = (2.0, 3.0)
     """Downscaling factors at which that gain starts, and is complete. Measured on real video against spline tracking.
     """
     noise_levels: tuple[float, ...] = (0.8, 0.55, 0.35, 0.2, 0.1)

@@ -26,7 +26,7 @@ class OpenInput:
     """Yields its packets in place of `container.demux`: live video is more than that can read."""
     skips: Callable[[Any], bool] = lambda _: False
     """Says of each video packet whether to leave it undecoded, as live video does to catch up."""
-    first_packets: tuple[Any, ...] = field(default=(), kw_only=True)
+    first_packets: tuple[Any, ...] = ()
     """Of live video, which cannot be read again: the first packets of the other tracks, to try the output with."""
 
 

@@ -31,7 +31,7 @@ class ReadReport:
     """Frames missing at the end, by the count or duration in the header."""
     failure: str = ""
     """Why reading stopped before the end of the file."""
-    conversion: Note | None = field(default=None, kw_only=True, compare=False)
+    conversion: Note | None = field(default=None, compare=False)
     """What the conversion of the pixel format does, if any frame is converted."""
 
     @property

@@ -60,7 +60,7 @@ class FlowMeter:
     """The blocks (rows, cols) of the input in which nothing may be tracked, or those of each frame (n, rows, cols)."""
     threads: int = 1
     """Number of threads that may call `follow` at once."""
-    parameters: DepthParameters = field(default_factory=DepthParameters, kw_only=True)
+    parameters: DepthParameters = field(default_factory=DepthParameters)
     """Thresholds; only the group `flow` is used."""
 
     @property

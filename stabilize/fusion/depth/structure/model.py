@@ -57,7 +57,7 @@ class Window:
     """(m, 3) rotation vectors of `R_next_prev` from the gyro log."""
     gyro_weight: Float
     """(m,) confidence in them, from 0 to 1."""
-    parameters: DepthParameters = field(default_factory=DepthParameters, kw_only=True)
+    parameters: DepthParameters = field(default_factory=DepthParameters)
     """The thresholds with which the window is fitted."""
 
     @property

@@ -34,7 +34,7 @@ class Observations:
     """(n-1,) duration of each pair, relative to `interval_s`."""
     rotation: CameraRotation | None
     """The rotation and the lens from a gyro log, if there is one."""
-    parameters: DepthParameters = field(default_factory=DepthParameters, kw_only=True)
+    parameters: DepthParameters = field(default_factory=DepthParameters)
     """The thresholds with which windows are made and fitted."""
 
     def spans(self) -> list[slice]:
