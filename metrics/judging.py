@@ -14,7 +14,7 @@ from stabilize.metrics.modes import MODE_TABLE, check_mode
 from stabilize.metrics.open_videos import OpenVideos
 from stabilize.metrics.progress import Tick
 from stabilize.metrics.robust.selection import Selection
-from stabilize.metrics.route import Request, measure_output
+from stabilize.metrics.route import MeasureRequest, measure_output
 from stabilize.metrics.sphere.combine import measure_both_ways
 from stabilize.metrics.sphere.projection import choose_sphere, flat_only
 from stabilize.metrics.video import probe, unchanged
@@ -143,7 +143,8 @@ class Session:
 
     def judge(self, out: Path, tick: Tick | None = None, mode: str | None = None) -> Judgement:
         """Measure one output in one of the session's modes, by default the first. An error affects no other call."""
-        request = Request(out, mode or self.modes[0], self.threads, self.selection, self.is_sphere, self.main_only)
+        mode = mode or self.modes[0]
+        request = MeasureRequest(out, mode, self.threads, self.selection, self.is_sphere, self.main_only)
         measure = partial(measure_output, request, self._videos)
         with unchanged(out, self.ref):
             if self._sphere is None or request.mode_name != "robust":

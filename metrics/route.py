@@ -34,7 +34,7 @@ MEMORY_FRACTION_MAX = 0.5  # of the machine's, for the SIFT pyramids of all thre
 
 
 @dataclass(frozen=True)
-class Request:
+class MeasureRequest:
     """What is to be measured. `judging.Session` describes the fields."""
 
     out: Path
@@ -50,7 +50,7 @@ class Request:
         return SPHERE_MODE if self.is_sphere else MODE_TABLE[self.mode_name]
 
 
-def measure_output(request: Request, videos: OpenVideos, tick: Tick | None = None) -> Judgement:
+def measure_output(request: MeasureRequest, videos: OpenVideos, tick: Tick | None = None) -> Judgement:
     """Measure one output in one mode. Raises like `judge`."""
     logger.info(
         "measuring %s in mode %s; input for comparison: %s", request.out, request.mode_name, videos.ref or "none"
@@ -63,7 +63,7 @@ def measure_output(request: Request, videos: OpenVideos, tick: Tick | None = Non
     return report(request, opened, paired, scored)
 
 
-def pair_frames(request: Request, opened: Opened, videos: OpenVideos, work: Work, tick: Tick | None) -> Paired:
+def pair_frames(request: MeasureRequest, opened: Opened, videos: OpenVideos, work: Work, tick: Tick | None) -> Paired:
     """Find which input frame each output frame shows. Raises `MismatchError` if they show different footage."""
     mode, output, source = request.mode, opened.output, opened.source
     if source is None:
@@ -96,7 +96,7 @@ def pair_frames(request: Request, opened: Opened, videos: OpenVideos, work: Work
     )
 
 
-def report(request: Request, opened: Opened, paired: Paired, scored: Judgement) -> Judgement:
+def report(request: MeasureRequest, opened: Opened, paired: Paired, scored: Judgement) -> Judgement:
     """Complete the scores with the properties of the videos, and with the notes on how those were read."""
     mode, output, source = request.mode, opened.output, opened.source
     if source is not None:
@@ -141,7 +141,7 @@ def _as_decoded(info: VideoInfo, footage: Footage) -> VideoInfo:
     return replace(info, frames=frames, duration_s=info.duration_s * frames / info.frames)
 
 
-def _thread_count(request: Request, opened: Opened) -> int:
+def _thread_count(request: MeasureRequest, opened: Opened) -> int:
     """Limit the threads of the modes that detect SIFT features at full size: each needs 0.5 GB at 1080p."""
     if not request.mode.has_full_size_features:
         return request.threads

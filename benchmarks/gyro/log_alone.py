@@ -22,7 +22,7 @@ from stabilize.gyro.readers.ois_table import select_ois
 from stabilize.pipeline import Solution
 from stabilize.pipeline.context import Run
 from stabilize.pipeline.plan import plan_run
-from stabilize.pipeline.request import Request
+from stabilize.pipeline.request import RunRequest
 from stabilize.pipeline.route import solve_motion, solve_run
 from stabilize.pipeline.stages.sync import synchronise_motion
 
@@ -101,7 +101,7 @@ def _real(case: str, folder: Path) -> dict[str, float]:
         run_ffmpeg("-i", video, "-vf", FOG, "-frames:v", FOG_FRAMES, "-preset", "ultrafast", folder / "fog.mp4")
         path = _solve_with_log(pipeline.analyse(folder / "fog.mp4"), log_file, config).path
         return {"alone": remaining_acceleration(withheld[:, : FOG_FRAMES - 2], path)}
-    plan = plan_run(video, replace(config, motion=MotionConfig(flow="none")), Request(gyro=log_file))
+    plan = plan_run(video, replace(config, motion=MotionConfig(flow="none")), RunRequest(gyro=log_file))
     alone = solve_run(Run(plan)).solution.path
     scores = {"alone": remaining_acceleration(withheld, alone)}
     if accepted_match(motion_tracks(motion), log):  # Otherwise the result would be that of the image alone.

@@ -13,7 +13,7 @@ from stabilize.gyro.readers import read_log
 from stabilize.notes.note import as_notes
 from stabilize.pipeline.context import Run
 from stabilize.pipeline.plan import plan_run
-from stabilize.pipeline.request import Request
+from stabilize.pipeline.request import RunRequest
 from stabilize.pipeline.route import solve_run
 from stabilize.reporting.solution import Solution
 from stabilize.settings.options.calls import with_options
@@ -33,7 +33,7 @@ def solve(video: Path, *, check: bool = True, **options: Any) -> Solution | None
     """Solve a video from the phone's log alone; None if the log is refused."""
     config = with_options(None, flow="none", set=f"gyro.check={str(check).lower()}", **options)
     try:
-        return solve_run(Run(plan_run(video, config, Request(gyro=PHONE_LOG)))).solution
+        return solve_run(Run(plan_run(video, config, RunRequest(gyro=PHONE_LOG)))).solution
     except SyncError:
         return None
 

@@ -20,7 +20,7 @@ from stabilize.gyro.estimate.diagnostics import video_start_s
 from stabilize.gyro.readers import read_log
 from stabilize.pipeline.context import Run
 from stabilize.pipeline.plan import plan_run
-from stabilize.pipeline.request import Request
+from stabilize.pipeline.request import RunRequest
 from stabilize.pipeline.route import solve_motion, solve_run
 from stabilize.pipeline.stages.sync import synchronise_motion
 from tests.gyro import dvs_recording as dvs
@@ -65,7 +65,7 @@ def _live_fields(frames: list[judge.Gray], options: dict[str, Any], *, with_ois:
 
 
 def _from_log_alone(log: Path, gyro: GyroConfig) -> StablePath:
-    plan = plan_run(dvs.VIDEO, replace(Config(), motion=MotionConfig(flow="none"), gyro=gyro), Request(gyro=log))
+    plan = plan_run(dvs.VIDEO, replace(Config(), motion=MotionConfig(flow="none"), gyro=gyro), RunRequest(gyro=log))
     return solve_run(Run(plan)).solution.path
 
 

@@ -6,7 +6,7 @@ from statistics import median
 from stabilize.gyro.readers import read_log
 from stabilize.pipeline.context import Run
 from stabilize.pipeline.plan import plan_run
-from stabilize.pipeline.request import Request
+from stabilize.pipeline.request import RunRequest
 from stabilize.pipeline.route import solve_run
 from stabilize.settings.options.calls import with_options
 
@@ -33,7 +33,7 @@ def _check_ratios(folder: Path) -> list[float]:
     configs = with_options(known, flow="none"), with_options(known, duration=3)
     ratios = []
     for _ in range(ROUNDS):
-        runs = (solve_run(Run(plan_run(PHONE / "walk301.mp4", one, Request(gyro=PHONE_LOG)))) for one in configs)
+        runs = (solve_run(Run(plan_run(PHONE / "walk301.mp4", one, RunRequest(gyro=PHONE_LOG)))) for one in configs)
         check_s, short_s = (run.visual.duration_s + run.gyro.duration_s for run in runs)
         ratios.append(check_s / short_s)
     return ratios

@@ -75,7 +75,7 @@ class BatchError(StabilizeError):
 
 
 @dataclass(frozen=True, slots=True)
-class Request:
+class BatchRequest:
     """The files and settings that the command line gives for a batch."""
 
     sources: list[Path]
@@ -113,7 +113,7 @@ def batch(
         raise UsageError("no input was given: name videos, folders or a .csv list (SRC...)")
     memory_max_bytes = None if max_memory is None else round(max_memory * 1e9)
     limits = {"at_once": at_once, "memory_max_bytes": memory_max_bytes, "scheduler": scheduler}
-    request = Request(sources, output, config, choices.file, logs, join)
+    request = BatchRequest(sources, output, config, choices.file, logs, join)
     if tune:
         if watch or as_json:
             raise UsageError("--tune is interactive and cannot be used with --watch or --json; remove them")
@@ -125,12 +125,12 @@ def batch(
     steady(request, quiet, as_json, **limits)
 
 
-def steady_clips(request: Request, quiet: bool, as_json: bool, **limits: Any) -> None:
+def steady_clips(request: BatchRequest, quiet: bool, as_json: bool, **limits: Any) -> None:
     """Stabilise all clips into a folder, show the results, and raise BatchError where any failed."""
     _steady(_job_finder(request, quiet or as_json)(), _folder(request.output), quiet, as_json, request.logs, **limits)
 
 
-def watch_clips(request: Request, quiet: bool, as_json: bool, **limits: Any) -> None:
+def watch_clips(request: BatchRequest, quiet: bool, as_json: bool, **limits: Any) -> None:
     """Steady the clips of folders as they arrive. Ends only by a signal."""
     from stabilize.batches.watch import arriving
 
@@ -141,7 +141,7 @@ def watch_clips(request: Request, quiet: bool, as_json: bool, **limits: Any) -> 
             complain(str(error))
 
 
-def _job_finder(request: Request, quiet: bool) -> Callable[[], list[Job]]:
+def _job_finder(request: BatchRequest, quiet: bool) -> Callable[[], list[Job]]:
     """Return a function that finds the clips and checks all files of the batch. It prints each note once."""
     from stabilize.batches.jobs import collect_jobs, with_rate_of
     from stabilize.batches.run import check_jobs
@@ -174,7 +174,7 @@ def _job_finder(request: Request, quiet: bool) -> Callable[[], list[Job]]:
     return find
 
 
-def _tune_clips(request: Request, quiet: bool, *, port: int, browser: bool, **limits: Any) -> None:
+def _tune_clips(request: BatchRequest, quiet: bool, *, port: int, browser: bool, **limits: Any) -> None:
     """Stabilise all clips, serve their page, and steady those again that were tuned there."""
     from stabilize.batches.jobs import with_tuned
 

@@ -161,14 +161,14 @@ def render(
     if video is not None and not inverse:
         raise UsageError("--video has no effect without --inverse")
     from stabilize.cli.run import open_source, write_clip
-    from stabilize.pipeline.request import Request
+    from stabilize.pipeline.request import RunRequest
     from stabilize.video.encode.containers import default_output, output_suffix
 
     pictures = find_sequence([source])
     name, codec = base_name(source, pictures), config.encode.named_codec
     shaken = name.with_name(f"{name.stem}_shaken{output_suffix(name, codec)}")
     target = output_file(output, shaken if inverse else default_output(name.absolute(), codec))
-    request = Request(target, "inverse" if inverse else "run", gyro=gyro, mask=mask, named=choices.named)
+    request = RunRequest(target, "inverse" if inverse else "run", gyro=gyro, mask=mask, named=choices.named)
     with open_source(source, pictures, config, request, [motion, path, video, choices.file], quiet=quiet) as opened:
         if inverse and path is not None:
             from stabilize.cli.inverse import run_inverse

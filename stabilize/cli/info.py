@@ -13,7 +13,7 @@ from stabilize.notes import output as output_notes
 from stabilize.notes.note import Note, as_notes, notes_json
 from stabilize.pipeline.plan import plan_run
 from stabilize.pipeline.preview import detected_overlays, proposed_preset
-from stabilize.pipeline.request import Request
+from stabilize.pipeline.request import RunRequest
 from stabilize.pipeline.source import Source
 from stabilize.settings.config import Config
 from stabilize.video.decode.active_area import area_text
@@ -47,7 +47,7 @@ def plan(
     source: Source, target: Path, config: Config, frame_numbers: Sequence[int] = (), input_notes: Sequence[str] = ()
 ) -> Plan:
     """Inspect a video and plan its run. Raises UsageError or InputError for what `run` would refuse."""
-    run = plan_run(source, config, Request(target, frame_numbers=tuple(frame_numbers)))
+    run = plan_run(source, config, RunRequest(target, frame_numbers=tuple(frame_numbers)))
     info, config = run.source, run.config
     output = with_tried_tracks(plan_output(run.output, target, config.encode, run.size))
     output = replace(output, warnings=(*as_notes(input_notes), *output.warnings))

@@ -73,7 +73,7 @@ def inspect(
     from stabilize.inspection.request import InspectionRequest
     from stabilize.inspection.run import write_inspection
     from stabilize.notes.note import notes_json
-    from stabilize.pipeline.request import Request
+    from stabilize.pipeline.request import RunRequest
     from stabilize.terminal.progress import progress
 
     sequence = find_sequence([source])
@@ -85,7 +85,7 @@ def inspect(
     )
     prepare_process()
     with video_file(source, sequence, target, config, quiet=silent) as opened:
-        run = Request(gyro=gyro, frame_numbers=() if sequence is None else tuple(sequence.numbers))
+        run = RunRequest(gyro=gyro, frame_numbers=() if sequence is None else tuple(sequence.numbers))
         plan, saved_motion, solution = saved.plan_saved(opened.file, config, run, motion, path, silent)
         if saved_motion is None:
             announce_substitute(config.motion.flow)

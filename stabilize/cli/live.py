@@ -141,7 +141,7 @@ def live(
     as_json: Json = False,
 ) -> None:
     """Stabilise a camera or a stream in real time. The output lags by --look-ahead frames. Ctrl-C stops it."""
-    from stabilize.pipeline.request import Request
+    from stabilize.pipeline.request import RunRequest
     from stabilize.pipeline.rules import check_live_log, check_rules
     from stabilize.runtime.parallel import prepare_process
     from stabilize.storage.input_files import run_inputs
@@ -151,7 +151,7 @@ def live(
     from stabilize.video.encode.destinations import STANDARD_OUTPUT, find_destination
 
     config, destination = choices.resolve(), find_destination(output, format_name)
-    check_rules(config, Request(STDOUT if destination else output, "live", named=choices.named))
+    check_rules(config, RunRequest(STDOUT if destination else output, "live", named=choices.named))
     check_live_log(config, has_log=gyro is not None)
     if destination == STANDARD_OUTPUT:
         choices.check_unused("encode", reason="standard output is not encoded; add -o FILE or --format NAME")
@@ -182,10 +182,10 @@ def _check_output(inputs: list[File], output: str, destination: Destination | No
     from stabilize.errors import file_errors
     from stabilize.files import check_distinct
     from stabilize.pipeline.plan import check_outputs
-    from stabilize.pipeline.request import Request
+    from stabilize.pipeline.request import RunRequest
 
     if destination is None or destination.is_standard_output:
-        check_outputs(inputs, Request(output, "live"), overwrite)
+        check_outputs(inputs, RunRequest(output, "live"), overwrite)
     elif not destination.scheme:
         with file_errors():
             check_distinct(inputs, [output])

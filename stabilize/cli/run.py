@@ -43,7 +43,7 @@ if TYPE_CHECKING:
     from stabilize.core import Motion
     from stabilize.files.image_names import ImageSequence
     from stabilize.pipeline.plan import RunPlan
-    from stabilize.pipeline.request import Request
+    from stabilize.pipeline.request import RunRequest
     from stabilize.reporting.solution import Solution
     from stabilize.settings.config import Config
 
@@ -104,9 +104,9 @@ def run(
     warnings = search_warnings(sources, chapters, silent) if join else ()
     source, pictures = (chapters[0], None) if join else (source, find_sequence(sources))
     from stabilize.pipeline.plan import plan_run
-    from stabilize.pipeline.request import Request
+    from stabilize.pipeline.request import RunRequest
 
-    request = Request(
+    request = RunRequest(
         None if output is None else Path(output),
         gyro=gyro,
         mask=mask,
@@ -147,12 +147,12 @@ def open_source(
     source: Path,
     pictures: ImageSequence | None,
     config: Config,
-    request: Request,
+    request: RunRequest,
     others: Sequence[File],
     *,
     quiet: bool,
     chapters: Sequence[Path] = (),
-) -> Iterator[tuple[Input, Request]]:
+) -> Iterator[tuple[Input, RunRequest]]:
     """Refuse what can be refused without the video, then provide the source as a video file.
 
     `others` are the other files that the command reads. The request comes back with the numbers of an image sequence.
@@ -212,7 +212,7 @@ def write_clip(
     show_report(report if source is None else replace(report, source=str(source)), quiet, as_json, sizes_text(plan))
 
 
-def _executor(request: Request) -> AbstractContextManager[Executor | None]:
+def _executor(request: RunRequest) -> AbstractContextManager[Executor | None]:
     if request.workers == 1:
         return nullcontext()
     from stabilize.batches.workers import cluster_executor, process_executor
@@ -222,7 +222,7 @@ def _executor(request: Request) -> AbstractContextManager[Executor | None]:
 
 
 def _run_several(
-    sources: list[Path], config: Config, request: Request, config_file: Path | None, *, quiet: bool, as_json: bool
+    sources: list[Path], config: Config, request: RunRequest, config_file: Path | None, *, quiet: bool, as_json: bool
 ) -> None:
     from stabilize.video.encode.containers import CONTAINERS
 
@@ -240,11 +240,11 @@ def _run_several(
     from stabilize.cli import batch
 
     folder = None if request.target is None else Path(request.target)
-    clips = batch.Request(sources, folder, config, config_file)
+    clips = batch.RunRequest(sources, folder, config, config_file)
     batch.steady_clips(clips, quiet, as_json, scheduler=request.scheduler)
 
 
-def _default_output(source: Path, pictures: ImageSequence | None, config: Config, request: Request) -> Path:
+def _default_output(source: Path, pictures: ImageSequence | None, config: Config, request: RunRequest) -> Path:
     from stabilize.video.encode.containers import default_output
 
     if str(source) == PIPE:

@@ -11,7 +11,7 @@ if TYPE_CHECKING:
     from stabilize.cli.options import Choices
     from stabilize.core import Motion
     from stabilize.pipeline.plan import RunPlan
-    from stabilize.pipeline.request import Request
+    from stabilize.pipeline.request import RunRequest
     from stabilize.reporting.solution import Solution
     from stabilize.runtime.progress import StageProgress
     from stabilize.settings.config import Config
@@ -21,7 +21,7 @@ if TYPE_CHECKING:
 def plan_saved(  # noqa: PLR0917
     source: Path,
     config: Config,
-    request: Request,
+    request: RunRequest,
     motion_file: Path | None,
     path_file: Path | None,
     silent: bool,

@@ -46,14 +46,14 @@ def tune(
     source, config = require_video(source), choices.resolve()
     check_libraries()
     from stabilize.pipeline.plan import plan_run
-    from stabilize.pipeline.request import Request
+    from stabilize.pipeline.request import RunRequest
     from stabilize.storage.input_files import run_inputs
     from stabilize.tuning.answers import Session
     from stabilize.tuning.app import page_app
     from stabilize.tuning.clip import Clip
     from stabilize.video.encode.containers import default_output
 
-    plan = plan_run(source, config, Request(purpose="tune", gyro=gyro))
+    plan = plan_run(source, config, RunRequest(purpose="tune", gyro=gyro))
     info, config = plan.info, plan.config
     target = output_file(output, default_output(info.path.absolute(), config.encode.named_codec))
     with file_errors():  # the page asks before it replaces an existing output

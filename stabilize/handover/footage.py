@@ -14,7 +14,7 @@ from stabilize.notes import handover as handover_notes
 from stabilize.path.measure import SolvedPath
 from stabilize.pipeline.context import Run
 from stabilize.pipeline.plan import plan_run
-from stabilize.pipeline.request import Request
+from stabilize.pipeline.request import RunRequest
 from stabilize.pipeline.route import solve_motion, solve_run
 from stabilize.pipeline.source import Source, with_saved_projection
 from stabilize.pipeline.stages.motion import analyse_motion
@@ -60,7 +60,7 @@ class Footage:
     ) -> None:
         if (saved := saved_path or saved_motion) is not None:
             config = with_saved_projection(config, saved.geometry)
-        plan = plan_run(info, config, Request(purpose="handover", gyro=gyro, cached=True))
+        plan = plan_run(info, config, RunRequest(purpose="handover", gyro=gyro, cached=True))
         self.plan, self.info, self.config, self.progress = plan, plan.info, plan.config, progress
         self.notes: tuple[str, ...] = ()
         self._run = Run(plan, progress, saved_motion=saved_motion)

@@ -16,7 +16,7 @@ from stabilize.handover import maps
 from stabilize.notes import handover as handover_notes
 from stabilize.notes.messages import Message, Option
 from stabilize.pipeline.plan import plan_run
-from stabilize.pipeline.request import Request
+from stabilize.pipeline.request import RunRequest
 from stabilize.pipeline.source import with_saved_projection
 from stabilize.rendering.fill.borders import pad_black, pad_for_field
 from stabilize.rendering.overlays.bars import scaled_bars
@@ -69,7 +69,7 @@ def render_inverse(
         MotionError: The edit has more frames than the path, or another aspect ratio than its output.
         InputError: The original has fewer frames than the path.
     """
-    edited = plan_run(edited, with_saved_projection(config, path.geometry), Request(target, "inverse")).info
+    edited = plan_run(edited, with_saved_projection(config, path.geometry), RunRequest(target, "inverse")).info
     with file_errors():
         check_distinct([edited.path, None if original is None else original.path], [target])
     path = _as_rendered(path, edited)

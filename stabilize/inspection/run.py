@@ -21,7 +21,7 @@ from stabilize.notes.messages import Message, Option
 from stabilize.notes.note import Note
 from stabilize.pipeline.mask_arrays import takes_mask_arrays
 from stabilize.pipeline.plan import RunPlan, plan_run
-from stabilize.pipeline.request import Request
+from stabilize.pipeline.request import RunRequest
 from stabilize.pipeline.sinks import check_components
 from stabilize.pipeline.source import Source, inspect_video, with_saved_part, with_saved_projection
 from stabilize.reporting.solution import Solution
@@ -125,7 +125,7 @@ def inspect_run(
     if (saved := saved_path or saved_motion) is not None:
         info = with_saved_rate(info, config.decode, saved.timeline)
         config = with_saved_part(with_saved_projection(config, saved.geometry), info, saved.timeline)
-    plan = plan_run(info, config, Request(gyro=gyro), saved_path)
+    plan = plan_run(info, config, RunRequest(gyro=gyro), saved_path)
     return write_inspection(plan, request, progress, motion=saved_motion, solution=solution, title=info.path.name)
 
 

@@ -1,7 +1,7 @@
 """The public functions of the pipeline.
 
 `stabilize_video` runs all stages, and `solve_video` and `stabilize_path` are its two halves. They work as the command
-line does: `plan_run` validates a `Request` against the video and the settings, and `route` calls the stages in turn.
+line does: `plan_run` validates a `RunRequest` against the video and the settings, and `route` calls the stages in turn.
 
 The other functions are single steps, for programs that analyse once and solve or render many times: `analyse`,
 `gyro_rotation`, `solve` and `render`. A *note* is a warning or a remark for the user.
@@ -23,7 +23,7 @@ from stabilize.pipeline.mask_arrays import takes_mask_arrays
 from stabilize.pipeline.other_video import for_other_video, frame_count_notes
 from stabilize.pipeline.parameters import Parameters, parameters_or_default
 from stabilize.pipeline.plan import plan_run
-from stabilize.pipeline.request import Request
+from stabilize.pipeline.request import RunRequest
 from stabilize.pipeline.route import fuse_and_smooth, solve_run
 from stabilize.pipeline.sinks import check_files_of
 from stabilize.pipeline.solve_plan import plan_solve
@@ -97,7 +97,7 @@ def stabilize_video(
         print(report.shake_after.shift_percent, report.cropping_ratio, report.warnings)
         ```
     """
-    plan = plan_run(source, with_options(config, **options), Request(target, gyro=gyro, mask=mask))
+    plan = plan_run(source, with_options(config, **options), RunRequest(target, gyro=gyro, mask=mask))
     return write_run(Run(plan, progress, analysis=analysis, rendering=rendering))
 
 
@@ -114,7 +114,7 @@ def solve_video(
         info: The description of the video, trimmed to the time range that the settings select.
         solution: The stabilised path, with the measurements and warnings that a report needs.
     """
-    plan = plan_run(source, config, Request(gyro=gyro))
+    plan = plan_run(source, config, RunRequest(gyro=gyro))
     solved = solve_run(Run(plan, progress, analysis=analysis))
     return plan.info, solved.solution
 
@@ -141,7 +141,7 @@ def stabilize_path(
     Returns:
         The report, including the measurements and warnings of the earlier stages.
     """
-    plan = plan_run(source, config, Request(target, mask=mask), solution.path)
+    plan = plan_run(source, config, RunRequest(target, mask=mask), solution.path)
     return write_run(Run(plan, progress, saved_solution=solution))
 
 
@@ -338,7 +338,7 @@ def render(
     if not check_source:
         source = with_saved_rate(inspect_video(source, config), config.decode, path.timeline)
         path = for_other_video(path, source, config.render)
-    plan = plan_run(source, config, Request(target, "render", mask=mask), path)
+    plan = plan_run(source, config, RunRequest(target, "render", mask=mask), path)
     check_files_of(plan)  # refuses outputs that cannot be written, before any work is done
     source_notes = (
         check_source_video(plan.source, path) if check_source else frame_count_notes(path, plan.source, config)

@@ -26,7 +26,7 @@ from stabilize.fusion.sync.find import with_tables
 from stabilize.gyro.log import GyroLog
 from stabilize.pipeline.context import Run
 from stabilize.pipeline.plan import plan_run
-from stabilize.pipeline.request import Request
+from stabilize.pipeline.request import RunRequest
 from stabilize.pipeline.sinks import check_components
 from stabilize.pipeline.source import with_frame_count_kept
 from stabilize.runtime.progress import StageProgress
@@ -73,7 +73,7 @@ def open_run(source: ArrayInput, config: Config, progress: StageProgress | None 
         if is_in_memory(ois):
             ois = _write_table(ois, folder / "ois", (OIS_HEADER_PX if source.ois_in_pixels else OIS_HEADER,))
         config = with_frame_count_kept(with_options(config, ois=ois))
-        plan = plan_run(_write_frames(source, folder / "frames"), config, Request(gyro=gyro))
+        plan = plan_run(_write_frames(source, folder / "frames"), config, RunRequest(gyro=gyro))
         check_components(plan)
         read_logs = None
         if log is not None and config.gyro.use != "off":

@@ -13,7 +13,7 @@ from stabilize.gyro.estimate import Match
 from stabilize.notes.messages import Message, Option
 from stabilize.notes.note import notes_of_kind
 from stabilize.pipeline.plan import RunPlan, check_outputs, plan_run
-from stabilize.pipeline.request import Request
+from stabilize.pipeline.request import RunRequest
 from stabilize.pipeline.sinks import check_sinks
 from stabilize.pipeline.stages.render import render_path
 from stabilize.rendering.ois_free import OisFreePath
@@ -26,7 +26,7 @@ from stabilize.video.probe import MediaInfo
 
 def plan_ois_free(info: MediaInfo, target: Path, inputs: Iterable[Path | str], overwrite: bool) -> RunPlan:
     """Check that a video or an image sequence can be written to `target`. Raises UsageError, OutputError."""
-    request = Request(target, "render")
+    request = RunRequest(target, "render")
     if request.is_pipe:
         raise UsageError(Message(Option("--ois-free"), " cannot write to standard output: give a file name"))
     check_outputs(inputs, request, overwrite)

@@ -15,7 +15,7 @@ from stabilize.motion.stream import picture_size
 from stabilize.notes.messages import Message, Option
 from stabilize.path.crop_solver.chosen_view import check_lock_time
 from stabilize.pipeline.preview import is_preview
-from stabilize.pipeline.request import Request
+from stabilize.pipeline.request import RunRequest
 from stabilize.pipeline.rules import check_rules
 from stabilize.pipeline.source import Source, inspect_video, with_frame_count_kept, with_saved_projection
 from stabilize.pipeline.sphere_rules import check_sphere_rules
@@ -46,7 +46,7 @@ class RunPlan:
 
     config: Config
     """The settings; the frame rate of the output is always in `render.fps`."""
-    request: Request
+    request: RunRequest
     source: MediaInfo
     """The whole input, as it is read."""
     info: MediaInfo
@@ -63,7 +63,7 @@ class RunPlan:
     """For a preview: the longer run whose path it shows a part of."""
 
 
-def plan_run(source: Source, config: Config | None, request: Request, saved: StablePath | None = None) -> RunPlan:
+def plan_run(source: Source, config: Config | None, request: RunRequest, saved: StablePath | None = None) -> RunPlan:
     """Probe the source and check the settings and the request against it. Nothing is written.
 
     Args:
@@ -140,7 +140,7 @@ def with_output_rate(config: Config) -> Config:
     return replace(config, decode=replace(config.decode, fps=None), render=replace(config.render, fps=fps))
 
 
-def check_outputs(inputs: Iterable[collisions.File], request: Request, overwrite: bool) -> None:
+def check_outputs(inputs: Iterable[collisions.File], request: RunRequest, overwrite: bool) -> None:
     """Refuse an output that is an input or another output, that exists, or that cannot be written.
 
     It needs no video, so commands call it before they read a pipe or convert an image sequence.

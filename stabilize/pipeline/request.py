@@ -12,7 +12,7 @@ type Purpose = Literal["run", "render", "live", "tune", "handover", "inverse"]
 
 
 @dataclass(frozen=True, slots=True)
-class Request:
+class RunRequest:
     """The arguments of a run that are not settings."""
 
     target: PathLike | None = None

@@ -6,7 +6,7 @@ from stabilize.errors import UsageError
 from stabilize.motion.layers.moving_regions import has_moving_regions
 from stabilize.notes.messages import Message, Option
 from stabilize.path.solvers import FRAME_SOLVERS, NETWORKS, is_default_or_plugin
-from stabilize.pipeline.request import Purpose, Request
+from stabilize.pipeline.request import Purpose, RunRequest
 from stabilize.settings import AxisStrength, Border, RenderConfig
 from stabilize.settings.config import Config, entries
 from stabilize.settings.entry import Entry
@@ -21,7 +21,7 @@ RENDER: tuple[Purpose, ...] = (*RUN, "render")
 
 def check_rules(
     config: Config,
-    request: Request,
+    request: RunRequest,
     *,
     border: Border | None = None,
     stereo: bool | None = None,

@@ -5,7 +5,7 @@ from typing import Any
 
 from stabilize.errors import UsageError
 from stabilize.notes.messages import Message, Option
-from stabilize.pipeline.request import Request
+from stabilize.pipeline.request import RunRequest
 from stabilize.settings.config import Config, entries
 from stabilize.settings.presets import PRESETS
 
@@ -45,7 +45,7 @@ UNSUPPORTED_PURPOSES = {
 }
 
 
-def check_sphere_rules(config: Config, request: Request, *, is_sphere: bool) -> None:
+def check_sphere_rules(config: Config, request: RunRequest, *, is_sphere: bool) -> None:
     """Raise UsageError for a setting or an output that does not fit the projection of the video."""
     projection = Option("--projection", "equirect")
     if config.motion.flat and config.decode.projection == "equirect":

@@ -20,7 +20,7 @@ from stabilize.pipeline.array_input import ArrayInput, GyroInput, is_in_memory, 
 from stabilize.pipeline.context import Run
 from stabilize.pipeline.mask_arrays import takes_mask_arrays
 from stabilize.pipeline.plan import plan_run
-from stabilize.pipeline.request import Request
+from stabilize.pipeline.request import RunRequest
 from stabilize.pipeline.route import solve_run
 from stabilize.pipeline.stages.render import render_frames
 from stabilize.runtime.callers import level_of_caller
@@ -205,7 +205,7 @@ def stabilize_frames(
     if is_in_memory(gyro) or is_in_memory(ois):
         raise UsageError("gyro and OIS samples in memory need frames in memory: for a video file, give their paths")
     config = without_idle_networks(with_options(config, ois=cast("PathLike | None", ois)))
-    run = Run(plan_run(os.fsdecode(source), config, Request(gyro=cast("PathLike | None", gyro))))
+    run = Run(plan_run(os.fsdecode(source), config, RunRequest(gyro=cast("PathLike | None", gyro))))
     convert = _converter(run.plan.output, pixels)
     path = solve_run(run).solution.path
     for time_s, frame in render_frames(run, path):

@@ -18,7 +18,7 @@ from stabilize.notes.messages import Message, Option
 from stabilize.notes.note import Note
 from stabilize.path.online.smoothness import smoothness_notes
 from stabilize.pipeline.plan import RunPlan, plan_run
-from stabilize.pipeline.request import PIPE, Request
+from stabilize.pipeline.request import PIPE, RunRequest
 from stabilize.pipeline.sinks import open_live_sink
 from stabilize.reporting.evidence import Evidence
 from stabilize.settings.config import Config
@@ -150,7 +150,7 @@ def _plan(info: MediaInfo, config: Config, target: PathLike) -> RunPlan:
         )
     if not config.motion.flat:
         check_flat(info.path, info.video.marks)
-    return plan_run(info, config, Request(target, "live"))
+    return plan_run(info, config, RunRequest(target, "live"))
 
 
 def _is_recorded(plan: RunPlan) -> bool:

@@ -15,7 +15,7 @@ from stabilize.notes.messages import Message, Option
 from stabilize.notes.note import Note
 from stabilize.path.whole_frame import active_area_field
 from stabilize.pipeline.plan import plan_run
-from stabilize.pipeline.request import Request
+from stabilize.pipeline.request import RunRequest
 from stabilize.runtime.callers import level_of_caller
 from stabilize.settings.config import Config
 from stabilize.settings.options.advice import keyword_advice, with_keywords
@@ -235,7 +235,7 @@ class LiveStabilizer:
 
     def _open(self, first: Frame) -> LiveRoute:
         config = self._config
-        plan = plan_run(image_info(first, self._rate, config), array_settings(config), Request(purpose="live"))
+        plan = plan_run(image_info(first, self._rate, config), array_settings(config), RunRequest(purpose="live"))
         form = planned_format(replace(plan, config=config), fixed_size=False, gray=gray_of_image)
         form, geometry = replace(form, time_base=Fraction(1, TICKS_PER_S)), plan.info.video.geometry
         if self._has_rotations:

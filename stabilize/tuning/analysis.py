@@ -17,7 +17,7 @@ from stabilize.pipeline.analysis import measure
 from stabilize.pipeline.context import Run
 from stabilize.pipeline.networks import download_motion_weights
 from stabilize.pipeline.plan import plan_run
-from stabilize.pipeline.request import Request
+from stabilize.pipeline.request import RunRequest
 from stabilize.pipeline.stages.motion import analyse_motion
 from stabilize.pipeline.stages.sync import choose_log, find_gyro_logs
 from stabilize.runtime.memory import memory_shortage
@@ -116,7 +116,7 @@ class Analysis:
 
     def _measure(self) -> None:
         config = replace(self.config, render=RenderConfig())  # the analysis outlives a wrong output setting
-        plan = plan_run(self.info, config, Request(gyro=self._gyro, cached=True))
+        plan = plan_run(self.info, config, RunRequest(gyro=self._gyro, cached=True))
         self.info = plan.info  # with its active area: the track overlay must analyse the same pixels
         run = Run(plan, self._report, on_frame=self._heard)
         logs = find_gyro_logs(run)

@@ -9,7 +9,7 @@ from stabilize.errors import OutputError, UsageError, file_errors
 from stabilize.files import check_target, write_text
 from stabilize.files.reading import PathLike
 from stabilize.pipeline.plan import check_outputs
-from stabilize.pipeline.request import Request
+from stabilize.pipeline.request import RunRequest
 from stabilize.settings.config import Config
 from stabilize.settings.config_file import to_toml
 from stabilize.settings.overrides import with_overwrite
@@ -102,7 +102,7 @@ class Session:
         target = self.file_of(asked, self.target)
         with file_errors():
             check_target(target, self.inputs, overwrite=True)  # An input is refused as such, whatever its format.
-        check_outputs(self.inputs, Request(target), overwrite)
+        check_outputs(self.inputs, RunRequest(target), overwrite)
         return target
 
 

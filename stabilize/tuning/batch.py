@@ -19,7 +19,7 @@ from stabilize.batches.tuned import output_name, put_back
 from stabilize.errors import UsageError
 from stabilize.files.reading import PathLike
 from stabilize.pipeline.plan import plan_run
-from stabilize.pipeline.request import Request as RunRequest
+from stabilize.pipeline.request import RunRequest
 from stabilize.pipeline.sinks import check_sinks
 from stabilize.pipeline.source import select_video
 from stabilize.settings.config import Config

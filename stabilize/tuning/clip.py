@@ -14,7 +14,7 @@ from stabilize.motion.layers.focus import find_focus
 from stabilize.path.measure import SolvedPath
 from stabilize.pipeline.focus import with_focus
 from stabilize.pipeline.plan import plan_run
-from stabilize.pipeline.request import Request
+from stabilize.pipeline.request import RunRequest
 from stabilize.pipeline.route import solve_motion
 from stabilize.pipeline.stages.sync import GyroResult
 from stabilize.reporting.solution import Solution
@@ -78,7 +78,7 @@ class Clip:
     def plan(self, config: Config, trim: Span) -> Need:
         """Return the part and the settings that `stabilize run` gets. Raises UsageError for what it would refuse."""
         info, config = trim_video(self.info, trim), self.run_config(config, trim)
-        plan_run(info, config, Request(purpose="tune"))
+        plan_run(info, config, RunRequest(purpose="tune"))
         return Need(info, config)
 
     def request(self, tab: str, config: Config, trim: Span) -> Status:

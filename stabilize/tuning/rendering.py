@@ -9,7 +9,7 @@ from stabilize.files import LocalFileError
 from stabilize.notes.messages import Message
 from stabilize.pipeline.context import Run
 from stabilize.pipeline.plan import plan_run
-from stabilize.pipeline.request import Request
+from stabilize.pipeline.request import RunRequest
 from stabilize.pipeline.writing import write_run
 from stabilize.reporting.summary import summary_message
 from stabilize.runtime.memory import memory_shortage
@@ -28,7 +28,7 @@ class Rendering:
         self.target = target
         self.number = next(_numbers)
         """Tells it from earlier renderings, which may have had the same target."""
-        self.is_video_file = Request(target).is_video_file
+        self.is_video_file = RunRequest(target).is_video_file
         self.stage = Stage("analyse")
         self.said = ""
         """What became of it: the verdict, or why it failed."""
@@ -63,7 +63,7 @@ class Rendering:
         while analysis is not None and not analysis.ended.wait(0.1):
             self._report(analysis.stage.name, analysis.stage.done, analysis.stage.total)
         self._report("analyse", 0, 0)
-        request = Request(self.target, gyro=self._clip.gyro, cached=True)
+        request = RunRequest(self.target, gyro=self._clip.gyro, cached=True)
         plan = plan_run(self._clip.info.path, self._planned.config, request)
         return summary_message(write_run(Run(plan, self._report)))
 

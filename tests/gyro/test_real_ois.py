@@ -11,7 +11,7 @@ from benchmarks.tracks import track_acceleration
 from stabilize.cli.boundary import run
 from stabilize.pipeline.context import Run
 from stabilize.pipeline.plan import plan_run
-from stabilize.pipeline.request import Request
+from stabilize.pipeline.request import RunRequest
 from stabilize.pipeline.route import solve_run
 from stabilize.settings.options.calls import with_options
 from tests.gyro import dvs_recording as dvs
@@ -69,7 +69,7 @@ def test_a_few_seconds_reveal_the_lens_although_translation_could_explain_it(tmp
     camera = {"focal": 2 * dvs.FOCAL_PX, "gyro_axes": "yxz", "readout": 1000 * dvs.READOUT_S, "gyro_start": 0.005}
     config, request = (
         with_options(None, flow="none", end=4, **camera),
-        Request(gyro=dvs.write_rates(tmp_path / "g.csv")),
+        RunRequest(gyro=dvs.write_rates(tmp_path / "g.csv")),
     )
     assert solve_run(Run(plan_run(dvs.VIDEO, config, request))).solution.evidence.gyro_sync.ois == "estimated"
 

@@ -24,7 +24,7 @@ from stabilize.inspection.tracks import Layer, TrackRecorder
 from stabilize.inspection.viewport import Viewport
 from stabilize.pipeline.analysis import measure
 from stabilize.pipeline.plan import plan_run
-from stabilize.pipeline.request import Request
+from stabilize.pipeline.request import RunRequest
 from stabilize.pipeline.source import select_video
 from stabilize.video.buffers import plane_views
 from stabilize.video.frame import Frame
@@ -136,7 +136,7 @@ def test_observing_does_not_change_the_motion(clip):
 @pytest.mark.parametrize("solver", ["least-squares", "online", "rotation"])
 def test_the_crop_window_contains_the_output(portrait, solver):
     config = stabilize.with_options(solver=solver, active_area=PORTRAIT_AREA, remove_bars=True, start=0.1, focal=900)
-    run = observe_run(plan_run(portrait, config, Request()), None, None, None, None)
+    run = observe_run(plan_run(portrait, config, RunRequest()), None, None, None, None)
     with closing(SheetRenderer(run, ["crop"], WIDTH).frames(slice(4, 5))) as frames:
         _, frame = next(frames)
     path = run.solution.path

@@ -19,7 +19,7 @@ from stabilize.inspection.timeline import run_panels
 from stabilize.inspection.tracks import Layer, TrackRecorder
 from stabilize.pipeline.analysis import measure
 from stabilize.pipeline.plan import plan_run
-from stabilize.pipeline.request import Request
+from stabilize.pipeline.request import RunRequest
 from stabilize.pipeline.source import inspect_video
 from tests.metrics import scenes
 from tests.metrics.spheres import film, panorama, rotations
@@ -46,7 +46,7 @@ def clip(tmp_path_factory):
 
 def plan_of(clip, gyro=None):
     config = stabilize.with_options(None, projection="equirect", tripod=gyro is not None)
-    return plan_run(inspect_video(clip, config), config, Request(gyro=gyro))
+    return plan_run(inspect_video(clip, config), config, RunRequest(gyro=gyro))
 
 
 def test_the_tracks_on_the_hand_are_fixed_and_the_others_agree(clip):

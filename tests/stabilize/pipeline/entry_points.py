@@ -4,13 +4,13 @@ from stabilize.pipeline import analysis
 from stabilize.pipeline.checkpoints.motion_cache import through_cache
 from stabilize.pipeline.context import Run
 from stabilize.pipeline.plan import plan_run
-from stabilize.pipeline.request import Request
+from stabilize.pipeline.request import RunRequest
 from stabilize.pipeline.writing import write_run
 
 
 def stabilize_in_parts(source, target, config, executor, *, segments):
     """Run as with `--workers`, on the given executor."""
-    return write_run(Run(plan_run(source, config, Request(target, workers=segments)), executor=executor))
+    return write_run(Run(plan_run(source, config, RunRequest(target, workers=segments)), executor=executor))
 
 
 def measure_cached(info, config):

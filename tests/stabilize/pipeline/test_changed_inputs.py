@@ -20,7 +20,7 @@ from stabilize.nets.weights import weights_name
 from stabilize.pipeline.checkpoints import motion_cache, output_checkpoint, parts, segments
 from stabilize.pipeline.checkpoints.path_checkpoint import PathCheckpoint
 from stabilize.pipeline.plan import plan_run
-from stabilize.pipeline.request import Request
+from stabilize.pipeline.request import RunRequest
 from stabilize.settings.config import Config
 from stabilize.settings.overrides import with_settings
 from stabilize.storage.input_files import FILE_SETTINGS, run_inputs
@@ -140,7 +140,7 @@ class SavedWork:
     def repeated(self, job, video=None):
         """Return the work that is not taken from the previous call. `video` is that of an image sequence."""
         work, path, target = set(), self.solved.path, Path("out.mkv")
-        plan = plan_run(video or job.source, None, Request(target))
+        plan = plan_run(video or job.source, None, RunRequest(target))
         divided = segments.plan_segments(plan, path, None)
         plan = replace(plan, config=job.config, request=replace(plan.request, gyro=job.gyro))
         if not target.exists():

@@ -8,7 +8,7 @@ from stabilize import analyse
 from stabilize.config import Config
 from stabilize.pipeline.context import Run
 from stabilize.pipeline.plan import plan_run
-from stabilize.pipeline.request import Request
+from stabilize.pipeline.request import RunRequest
 from stabilize.pipeline.route import solve_motion, solve_run
 from stabilize.pipeline.stages.sync import synchronise_motion
 from stabilize.tuning import clip as tuning
@@ -17,7 +17,7 @@ from tests.metrics import scenes
 
 
 def run(video):
-    return solve_run(Run(plan_run(video, None, Request()))).solution
+    return solve_run(Run(plan_run(video, None, RunRequest()))).solution
 
 
 def solve(video):

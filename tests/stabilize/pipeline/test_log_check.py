@@ -5,7 +5,7 @@ import pytest
 from stabilize.gyro.errors import SyncError
 from stabilize.pipeline.context import Run
 from stabilize.pipeline.plan import plan_run
-from stabilize.pipeline.request import Request
+from stabilize.pipeline.request import RunRequest
 from stabilize.pipeline.route import solve_run
 from stabilize.settings.options.calls import with_options
 from tests.short_clips import CLIPS, write_small
@@ -20,7 +20,7 @@ def video(tmp_path_factory):
 
 
 def evidence(video, log="shutter.csv", **options):
-    plan = plan_run(video, with_options(None, **KNOWN | options), Request(gyro=CLIPS / log))
+    plan = plan_run(video, with_options(None, **KNOWN | options), RunRequest(gyro=CLIPS / log))
     return solve_run(Run(plan)).solution.evidence
 
 

@@ -17,7 +17,7 @@ from stabilize.gyro.errors import SyncError
 from stabilize.pipeline.checkpoints import segments
 from stabilize.pipeline.context import Run
 from stabilize.pipeline.plan import plan_run
-from stabilize.pipeline.request import Request
+from stabilize.pipeline.request import RunRequest
 from stabilize.pipeline.route import solve_run
 from stabilize.reporting.summary import evidence_rows
 from stabilize.settings.options.calls import with_options
@@ -55,7 +55,7 @@ def recording(tmp_path_factory):
 
 
 def solve_clip(recording, **options):
-    return solve_run(Run(plan_run(recording[0], with_options(None, **KNOWN | options), Request(gyro=recording[1]))))
+    return solve_run(Run(plan_run(recording[0], with_options(None, **KNOWN | options), RunRequest(gyro=recording[1]))))
 
 
 def acceleration_ratio(path, first=0):
@@ -71,7 +71,7 @@ def acceleration_ratio(path, first=0):
 @pytest.mark.slow_after_first
 @pytest.mark.parametrize("solver", ["least-squares", "rotation", "online"])
 def test_the_log_alone_removes_the_shake_without_decoding(recording, solver, monkeypatch):
-    plan = plan_run(recording[0], with_options(None, **KNOWN, solver=solver), Request(gyro=recording[1]))
+    plan = plan_run(recording[0], with_options(None, **KNOWN, solver=solver), RunRequest(gyro=recording[1]))
     monkeypatch.setattr(FrameReader, "__next__", lambda _: pytest.fail("a frame was decoded"))
     clip = solve_run(Run(plan))
     assert acceleration_ratio(clip.solution.path) < 0.15
@@ -143,7 +143,7 @@ def test_entry_points_that_need_the_analysis_refuse(recording):
     with pytest.raises(UsageError, match="skips the analysis"):
         stabilize.analyse(recording[0], flow="none")
     with pytest.raises(UsageError, match="skips the analysis"):
-        plan_run(recording[0], with_options(None, flow="none"), Request(purpose="tune"))
+        plan_run(recording[0], with_options(None, flow="none"), RunRequest(purpose="tune"))
     with pytest.raises(UsageError, match="needs a gyroscope"):
         next(stabilize.live([np.zeros((64, 64), np.uint8)], flow="none"))
 

@@ -11,7 +11,7 @@ from stabilize.cli.boundary import run
 from stabilize.config import with_settings
 from stabilize.pipeline.context import Run
 from stabilize.pipeline.plan import plan_run
-from stabilize.pipeline.request import Request
+from stabilize.pipeline.request import RunRequest
 from stabilize.pipeline.stages.motion import analyse_motion
 from stabilize.pipeline.stages.sync import find_gyro_logs, synchronise_run
 from stabilize.storage.path_file import load_path
@@ -109,7 +109,8 @@ def test_the_comparison_shows_a_stereo_input_at_full_size(tmp_path):
 def test_the_gyro_offset_does_not_depend_on_the_start(tmp_path):
     source, offsets_ms = write_small("walk", tmp_path / "walk.mp4", 90, SMALL), []
     for start_s in (0, 1):
-        plan = plan_run(source, with_settings(Config(), [f"part.start_s={start_s}"]), Request(gyro=CLIPS / "walk.csv"))
+        config = with_settings(Config(), [f"part.start_s={start_s}"])
+        plan = plan_run(source, config, RunRequest(gyro=CLIPS / "walk.csv"))
         run = Run(plan)
         motion = analyse_motion(run, has_log=True).motion
         comparison = synchronise_run(run, motion, find_gyro_logs(run)).comparison

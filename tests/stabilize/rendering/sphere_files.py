@@ -14,7 +14,7 @@ from scipy.spatial.transform import Rotation
 from stabilize.core import Timeline
 from stabilize.path.rotation.sphere_path import SpherePath
 from stabilize.pipeline.plan import plan_run
-from stabilize.pipeline.request import Request
+from stabilize.pipeline.request import RunRequest
 from stabilize.pipeline.stages.render import render_path
 from stabilize.settings import DecodeConfig, RenderConfig
 from stabilize.settings.config import Config
@@ -50,7 +50,7 @@ def video_stream(file):
 def render_turned(source, target, angles_deg=(0, 0, 0), render=None, *, part=None, **of_path):
     """Render with the virtual camera at yaw (right), pitch (up) and roll, (3,) or (10, 3). Returns the notes' kinds."""
     sections = {"render": render or RenderConfig(), **({"part": part} if part else {})}
-    plan = plan_run(source, Config(decode=DecodeConfig(projection="equirect"), **sections), Request(target=target))
+    plan = plan_run(source, Config(decode=DecodeConfig(projection="equirect"), **sections), RunRequest(target=target))
     with av.open(str(source)) as container:
         pts = np.sort([packet.pts for packet in container.demux(video=0) if packet.size])
         timeline = Timeline(pts, Fraction(container.streams.video[0].time_base))

@@ -12,7 +12,7 @@ from stabilize.motion import parts
 from stabilize.pipeline.analysis import measure
 from stabilize.pipeline.checkpoints.motion_cache import through_cache
 from stabilize.pipeline.plan import plan_run
-from stabilize.pipeline.request import Request
+from stabilize.pipeline.request import RunRequest
 from stabilize.tuning import tracks
 from stabilize.tuning.analysis import Analysis
 from tests.metrics.chromium import Chromium
@@ -34,7 +34,7 @@ def test_a_cached_motion_gets_the_tracks_that_measured_it(clip: Path, tmp_path: 
     monkeypatch.setattr(parts, "PART_S", 0.5)
     monkeypatch.setattr(parts, "WARM_UP_S", 0.125)
     monkeypatch.setattr(tracks, "ANSWER_S", 0)
-    info, config = plan_run(clip, Config(), Request(purpose="tune")).info, Config()
+    info, config = plan_run(clip, Config(), RunRequest(purpose="tune")).info, Config()
     with TrackRecorder(info.video.geometry) as recorder, closing(tracks.TrackOverlay()) as overlay:
         motion, _ = through_cache(info, config, False, lambda: measure(info, config, None, False, on_pair=recorder.add))
         analysis = Analysis(info, config, None)

@@ -9,7 +9,7 @@ import pytest
 from stabilize.cli.boundary import run
 from stabilize.config import Config, with_settings
 from stabilize.pipeline.plan import plan_run
-from stabilize.pipeline.request import Request
+from stabilize.pipeline.request import RunRequest
 from stabilize.video.chapters.joining import join
 from stabilize.video.decode.reader import read_frames
 from stabilize.video.encode.plan import plan_output
@@ -74,7 +74,7 @@ def test_a_container_without_timecodes_names_the_loss(sony):
 
 def test_the_timecode_of_a_part_is_that_of_its_first_frame(sony):
     target = sony.with_name("out.mov")
-    info = plan_run(sony, with_settings(Config(), ["part.start_s=0.2"]), Request(target)).output
+    info = plan_run(sony, with_settings(Config(), ["part.start_s=0.2"]), RunRequest(target)).output
     with VideoWriter(info, target) as writer, read_frames(info) as frames:
         for frame in frames:
             writer.write(frame)

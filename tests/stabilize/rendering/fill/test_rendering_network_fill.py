@@ -8,7 +8,7 @@ import pytest
 from stabilize import Config
 from stabilize.core import Float32
 from stabilize.errors import UsageError
-from stabilize.pipeline.request import Request
+from stabilize.pipeline.request import RunRequest
 from stabilize.pipeline.rules import check_rules
 from stabilize.pipeline.sinks import require_networks
 from stabilize.rendering.compose import COMPOSERS
@@ -100,9 +100,9 @@ def test_a_network_sees_frames_where_the_output_shows_them(monkeypatch: pytest.M
 
 
 def test_settings_that_cannot_work_are_refused() -> None:
-    check_rules(Config(), Request(), border="crop")
+    check_rules(Config(), RunRequest(), border="crop")
     with pytest.raises(UsageError, match="--border fill"):
-        check_rules(Config(render=RenderConfig(fill_net="fusta")), Request(), border="crop")
+        check_rules(Config(render=RenderConfig(fill_net="fusta")), RunRequest(), border="crop")
 
 
 @pytest.mark.parametrize("name", network_fill.NETWORKS)
