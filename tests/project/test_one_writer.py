@@ -9,7 +9,7 @@ from pathlib import Path
 
 import pytest
 
-ROOT = Path(__file__).parents[1]
+ROOT = Path(__file__).parents[2]
 PACKAGES = ("stabilize", "gyro", "metrics")
 ALLOWED = {  # (file, what it calls): why that reaches no path of a user
     ("stabilize/runtime/resources.py", "(PROCESS / 'clear_refs').write_text"): "a request to the kernel",

@@ -12,7 +12,7 @@ import pytest
 import stabilize
 from tests.source_tree import PACKAGES, module_name, source_files
 
-ROOT = Path(__file__).parents[1]
+ROOT = Path(__file__).parents[2]
 LAYERS = [
     {"errors", "notes", "core", "settings", "runtime", "kernels", "files", "terminal", "charts"},
     {"geometry", "video", "nets"},

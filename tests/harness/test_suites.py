@@ -27,7 +27,7 @@ def test_sampled(case): ...
 @pytest.fixture
 def collect(pytester, monkeypatch):
     monkeypatch.setenv("PYTEST_DISABLE_PLUGIN_AUTOLOAD", "1")
-    monkeypatch.setenv("PYTHONPATH", str(Path(__file__).parents[1]))
+    monkeypatch.setenv("PYTHONPATH", str(Path(__file__).parents[2]))
     pytester.makeini("[pytest]\nmarkers =\n slow\n slow_after_first\n exhaustive\n ci_cases")
 
     def call(tests, suite):
@@ -70,6 +70,6 @@ def test_ci_runs_every_pair_of_a_matrix():
 
 
 def test_the_portable_tests_of_the_github_workflow_exist():
-    clone = Path(__file__).parents[1]
+    clone = Path(__file__).parents[2]
     names = (clone / ".ci" / "portable-tests.txt").read_text().splitlines()
     assert [name for name in names if not (clone / name).exists()] == []

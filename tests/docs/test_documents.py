@@ -19,7 +19,7 @@ from stabilize.cli.app import command
 from stabilize.cli.boundary import run
 from stabilize.config import Config, load_config
 from stabilize.pipeline.plan import with_output_rate
-from stabilize.pipeline.request import Request
+from stabilize.pipeline.request import RunRequest
 from stabilize.pipeline.rules import check_rules
 from tests.documented_commands import commands
 from tests.flat_scenes import write_masks
@@ -58,7 +58,7 @@ def validate(words: list[str]) -> None:
     with open("resolved.toml", "w") as file, contextlib.redirect_stdout(file):
         command().main([*words, "--print-config"], standalone_mode=False)
     if words[0] == "run":
-        check_rules(with_output_rate(load_config(Path("resolved.toml"), Config())), Request(None))
+        check_rules(with_output_rate(load_config(Path("resolved.toml"), Config())), RunRequest(None))
 
 
 @pytest.mark.parametrize("page", PAGES, ids=lambda page: str(page.relative_to(ROOT)))

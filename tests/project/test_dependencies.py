@@ -10,7 +10,7 @@ import pytest
 
 from stabilize import dependencies
 
-PROJECT = tomllib.loads((Path(__file__).parents[1] / "pyproject.toml").read_text())["project"]
+PROJECT = tomllib.loads((Path(__file__).parents[2] / "pyproject.toml").read_text())["project"]
 
 
 def names(requirements):
@@ -34,7 +34,7 @@ def test_an_old_opencv_and_an_unknown_extra_are_refused(monkeypatch):
 
 
 def test_ci_installs_every_extra():
-    makefile = (Path(__file__).parents[1] / "Makefile").read_text()
+    makefile = (Path(__file__).parents[2] / "Makefile").read_text()
     installed = " ".join(re.findall(r"^install-.*call extras,(.*?)\)", makefile, re.MULTILINE)).split()
     offered = [extra for extra in PROJECT["optional-dependencies"] if not extra.startswith("dev")]
     assert set(dependencies.requirements(offered)) <= set(dependencies.requirements([*installed, "dev-test"]))
@@ -42,4 +42,4 @@ def test_ci_installs_every_extra():
 
 def test_the_module_loads_before_any_dependency_is_installed():
     without_site_packages = [sys.executable, "-S", "-c", "import stabilize.dependencies"]
-    subprocess.run(without_site_packages, check=True, cwd=Path(__file__).parents[1])
+    subprocess.run(without_site_packages, check=True, cwd=Path(__file__).parents[2])

@@ -23,7 +23,7 @@ from tests.recordings import NO_TEST_DATA, TEST_DATA
 from tests.short_clips import write_small
 from tests.user_scripts import check_beside_users_modules
 
-ROOT = Path(__file__).parents[1]
+ROOT = Path(__file__).parents[2]
 KERNELS = "stabilize/kernels/_compiled.abi3.so"
 PROJECT = tomllib.loads((ROOT / "pyproject.toml").read_text())["project"]
 

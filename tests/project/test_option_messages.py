@@ -13,7 +13,7 @@ from stabilize.notes.messages import Message, Option, join_messages
 from stabilize.notes.note import Note
 from stabilize.settings.options.advice import keyword_advice, with_keywords
 
-ROOT = Path(__file__).parents[1]
+ROOT = Path(__file__).parents[2]
 PACKAGES = ("stabilize", "gyro", "metrics")
 EXEMPT = (
     # Only commands show these texts.

@@ -1,6 +1,6 @@
 """The table in docs/reference/limits.md is generated from the limits that the code enforces.
 
-`python -m tests.test_limits` writes it, and needs the extras `nets` and `ui`.
+`python -m tests.docs.test_limits` writes it, and needs the extras `nets` and `ui`.
 """
 
 import pkgutil
@@ -8,7 +8,7 @@ from pathlib import Path
 
 import pytest
 
-PAGE = Path(__file__).parents[1] / "docs/reference/limits.md"
+PAGE = Path(__file__).parents[2] / "docs/reference/limits.md"
 START, END = "<!-- table -->\n", "<!-- end of table -->\n"
 HEADER = ["| Subject | Quantity | Limit | Unit |", "| --- | --- | ---: | --- |"]
 UNIT_BYTES = {"KiB": 1 << 10, "MiB": 1 << 20}
@@ -100,7 +100,7 @@ def split_page():
 
 
 def test_the_table_has_no_other_rows():
-    assert len(split_page()[1]) == len(HEADER) + len(LIMITS), "run `python -m tests.test_limits`"
+    assert len(split_page()[1]) == len(HEADER) + len(LIMITS), "run `python -m tests.docs.test_limits`"
 
 
 @pytest.mark.parametrize("limit", LIMITS, ids=lambda limit: f"{limit[0]}: {limit[1]}")
@@ -109,7 +109,7 @@ def test_a_stated_limit_is_that_of_the_code(limit):
         pytest.importorskip("torch")
     if limit[-1].startswith("tuning."):
         pytest.importorskip("starlette", reason="needs the extra [ui]")
-    assert table_row(*limit) in split_page()[1], "run `python -m tests.test_limits`"
+    assert table_row(*limit) in split_page()[1], "run `python -m tests.docs.test_limits`"
 
 
 if __name__ == "__main__":
