@@ -240,7 +240,7 @@ def _run_several(
     from stabilize.cli import batch
 
     folder = None if request.target is None else Path(request.target)
-    clips = batch.RunRequest(sources, folder, config, config_file)
+    clips = batch.BatchRequest(sources, folder, config, config_file)
     batch.steady_clips(clips, quiet, as_json, scheduler=request.scheduler)
 
 

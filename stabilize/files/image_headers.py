@@ -78,7 +78,7 @@ def _read_with_pillow(data: bytes, codec: str) -> tuple[dict[Any, Any], list[tup
     from PIL import JpegImagePlugin, PngImagePlugin, WebPImagePlugin  # imported late: video does not need Pillow
 
     # Unlike `Image.open`, these classes have no size limit of their own.
-    readers = {
+    readers: dict[str, Any] = {
         "mjpeg": JpegImagePlugin.JpegImageFile,
         "png": PngImagePlugin.PngImageFile,
         "webp": WebPImagePlugin.WebPImageFile,

@@ -34,7 +34,7 @@ KEPT_TAGS = RESOLUTION_TAGS | {
 }
 FIRST_PRIVATE_TAG = 0x8000  # of TIFF; GeoTIFF and the formats of microscopes use those
 # Tags of the Exif directory that a warp and a crop make false, with the names by which a message calls them.
-OUTDATED_TAGS = {
+OUTDATED_TAGS: dict[int, str] = {
     Base.MakerNote: "the maker note",  # it holds previews, and offsets into its file
     Base.FocalLengthIn35mmFilm: "the 35 mm focal length",
     **dict.fromkeys((0x9214, Base.SubjectLocation), "the subject area"),

@@ -67,7 +67,7 @@ def _read_curve(tag: bytes, values: Float) -> Float:
         raise ValueError("not a curve")
     function = struct.unpack_from(">H", tag, 8)[0]
     stated = [number / _ONE for number in struct.unpack_from(f">{_PARAMETER_COUNTS[function]}i", tag, 12)]
-    gamma, a, b, c, d, e, f = (*stated, *(1.0, 1.0, 0.0, 0.0, 0.0, 0.0, 0.0)[len(stated) :])
+    gamma, a, b, c, d, e, f = stated + [1.0, 1.0, 0.0, 0.0, 0.0, 0.0, 0.0][len(stated) :]
     with np.errstate(all="ignore"):
         power = np.maximum(a * values + b, 0) ** gamma
     linear = power + c if function < 3 else np.where(values >= d, power + e, c * values + f)
