@@ -228,7 +228,7 @@ def sync_facts(match: Match, notes: tuple[str, ...] = ()) -> dict[str, object]:
     }
 
 
-def sync_lines(match: Match, notes: tuple[str, ...]) -> list[str]:
+def sync_lines(match: Match, notes: tuple[str, ...], *, ignores_ois: bool = False) -> list[str]:
     """Return the lines of a synchronisation: values with standard errors, and whether the clip determines them."""
     from stabilize.gyro.describe import ois_text
     from stabilize.gyro.estimate.diagnostics import misalignment_deg, video_start_s
@@ -256,7 +256,7 @@ def sync_lines(match: Match, notes: tuple[str, ...]) -> list[str]:
         # A video that is too still to synchronise is not searched for OIS.
         if result.ois_model or (may_have_unlogged_ois and not match.is_assumed and not match.settings.ois_model):
             found = f"estimated {ois_text(result.ois_model)}" if result.ois_model else "none was detected"
-            lines.append(f"{'OIS':>9}  not logged; {found}")
+            lines.append(f"{'OIS':>9}  {'any samples are ignored' if ignores_ois else 'not logged'}; {found}")
         lines += _residual_lines(match)
         notes += (*result.notes, *_clock_notes(match))
     warnings = notes_of_kind(notes, "gyro_contradicted")

@@ -99,6 +99,7 @@ def sync(  # noqa: PLR0917
     from stabilize.gyro.estimate import StatedValues, check_priors
     from stabilize.gyro.readers import Candidate, find_logs, read_log
     from stabilize.gyro.readers.discovery import check_given_log
+    from stabilize.gyro.readers.ois_table import OIS_OFF
     from stabilize.settings import GyroConfig
     from stabilize.video.metadata.stereo import one_eye
 
@@ -118,7 +119,7 @@ def sync(  # noqa: PLR0917
     check_priors(focal_px, lens, (round(geometry.width * geometry.pixel_aspect), geometry.height))
     synchronise = partial(_match_video, video, candidates, focal_px=focal_px, lens=lens, stated=stated)
     match, notes = _track_and_sync(info, synchronise, files, quiet=as_json)
-    _save_and_print(match, notes, files, as_json=as_json)
+    _save_and_print(match, notes, files, as_json=as_json, ignores_ois=ois == OIS_OFF)
 
 
 @dataclass(frozen=True, slots=True)
@@ -166,7 +167,9 @@ def _check_outputs(files: _SyncFiles, ois: str | None) -> None:
         logs.check_output(output, [*files.inputs, *files.results[:index]], files.overwrite)
 
 
-def _save_and_print(match: Match, notes: tuple[str, ...], files: _SyncFiles, *, as_json: bool) -> None:
+def _save_and_print(
+    match: Match, notes: tuple[str, ...], files: _SyncFiles, *, as_json: bool, ignores_ois: bool
+) -> None:
     """Write and print the results. Then fail if the log was refused, or if a requested file would have no content."""
     if files.plot is not None:
         from stabilize.gyro.plot import plot_sync
@@ -176,7 +179,7 @@ def _save_and_print(match: Match, notes: tuple[str, ...], files: _SyncFiles, *, 
     profile = files.profile and _save_profile(match, files.profile, files.inputs, files.overwrite)
     notes += logs.profile_notes(match) if profile else ()
     written = {"ois_free": files.ois_free, "ois_file": ois_file, "profile": profile, "plot": files.plot}
-    _print_sync(match, notes, written, as_json=as_json)
+    _print_sync(match, notes, written, as_json=as_json, ignores_ois=ignores_ois)
     if not match.sync.accepted:
         raise typer.Exit(1)
     if files.ois_table and not ois_file:
@@ -185,13 +188,16 @@ def _save_and_print(match: Match, notes: tuple[str, ...], files: _SyncFiles, *, 
         raise SyncError(f"{files.profile} was not written: this clip does not calibrate the camera; {logs.CLIP_ADVICE}")
 
 
-def _print_sync(match: Match, notes: tuple[str, ...], written: dict[str, Path | None], *, as_json: bool) -> None:
+def _print_sync(
+    match: Match, notes: tuple[str, ...], written: dict[str, Path | None], *, as_json: bool, ignores_ois: bool
+) -> None:
     """Print a synchronisation, and the files that were written, by their keys in the JSON."""
     if as_json:
         logs.say_json(logs.sync_facts(match, notes) | written)
         return
     labels = {"ois_free": "OIS-free", "ois_file": "OIS file", "profile": "profile", "plot": "plot"}
-    lines = logs.sync_lines(match, (*notes, *match.log.warnings))  # The JSON has all notes of the reader.
+    # The JSON has all notes of the reader.
+    lines = logs.sync_lines(match, (*notes, *match.log.warnings), ignores_ois=ignores_ois)
     for line in [*lines, *(f"{labels[key]:>9}  {file}" for key, file in written.items() if file is not None)]:
         logs.say(line)
 

@@ -198,7 +198,9 @@ def test_sync_names_its_log_and_tries_all_candidates(
     assert run([*by_option, str(tmp_path / "clip_gyro.txt")]) == 2
 
 
-def test_sync_uses_the_log_of_the_lens(tmp_path: Path, monkeypatch: pytest.MonkeyPatch, command: Command) -> None:
+def test_sync_uses_the_log_of_the_lens(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch, command: Command, capsys: pytest.CaptureFixture[str]
+) -> None:
     """With X_ois.txt beside X_gyro.txt the log is synchronised again without the lens shift."""
     (tmp_path / "v_gyro.txt").write_text("".join(f"{i * 2500} 0.1 0.{i % 5} 0.3 0 {i}\n" for i in range(400)))
     (tmp_path / "v_ois.txt").write_text("".join(f"{i} 40.32 0 {i * 10_000_000}\n" for i in range(90)))
@@ -213,9 +215,12 @@ def test_sync_uses_the_log_of_the_lens(tmp_path: Path, monkeypatch: pytest.Monke
     assert command("gyro", "sync", CLIPS / "walk.mp4", tmp_path / "v_gyro.txt") == (0, "")
     first, held = seen
     np.testing.assert_allclose(first.prev_px - held.prev_px, np.tile([6.4, 0.0], (len(held.pair), 1)), atol=1e-6)
+    assert run(["gyro", "sync", str(CLIPS / "walk.mp4"), str(tmp_path / "v_gyro.txt"), "--ois", "off"]) == 0
+    printed = capsys.readouterr().out
+    assert len(seen) == 3 and "ignored" in printed and "not logged" not in printed
     (tmp_path / "v_ois.txt").unlink()
     assert command("gyro", "sync", CLIPS / "walk.mp4", tmp_path / "v_gyro.txt") == (0, "")
-    assert len(seen) == 3
+    assert len(seen) == 4
 
 
 def test_nothing_is_said_of_ois_if_the_video_could_not_show_it() -> None:
