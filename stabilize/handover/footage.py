@@ -11,6 +11,8 @@ from stabilize.fusion.depth.structure.trajectory import Trajectory
 from stabilize.fusion.depth.structure.video import video_trajectory
 from stabilize.handover.placement import Fit, Placement, fit_placement
 from stabilize.notes import handover as handover_notes
+from stabilize.notes.note import as_notes
+from stabilize.notes.path import without_full_frame
 from stabilize.path.measure import SolvedPath
 from stabilize.pipeline.context import Run
 from stabilize.pipeline.plan import plan_run
@@ -132,6 +134,7 @@ class Footage:
 
     def _add_path_notes(self, notes: tuple[str, ...]) -> None:
         """Take over a solution's notes, which include the earlier ones. A second path adds only new kinds."""
+        notes = tuple(map(without_full_frame, as_notes(notes)))
         if self._paths:
             known = {getattr(note, "kind", note) for note in self.notes}
             notes = (*self.notes, *(note for note in notes if getattr(note, "kind", note) not in known))

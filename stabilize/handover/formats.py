@@ -192,7 +192,7 @@ def _write_target(footage: Footage, target: Path, request: ExportRequest) -> Exp
         footage.notes += (handover_notes.zoomed_to_fit(target.name, placement.added_zoom[fit], is_filled=is_filled),)
     if suffix == ".mlt":
         use += f" of {float(mlt.project_rate(footage.rate)):.5g} fps"
-        use += "; melt needs the frei0r plug-ins" if mlt.needs_corner_pin(placement) else ""
+        use += "; without the frei0r plug-ins, melt renders it unstabilised" if mlt.needs_corner_pin(placement) else ""
     return ExportResult(str(target), 1, use, fit, placement.error_px[fit])
 
 

@@ -32,6 +32,16 @@ def without_suggestions(messages: Iterable[str]) -> list[Note]:
     ]
 
 
+def without_full_frame(note: Note) -> Note:
+    """Return a note about the crop limit without its advice to fill the border, which only our own renderer can do."""
+    options = [part for part in note.parts if isinstance(part, Option)]
+    if FULL_FRAME not in options or note.kind not in ("still_shakes", "crop_limit_binds"):
+        return note
+    others = [option for option in options if option != FULL_FRAME]
+    remedy = Message("try ", join_messages(" or ", others)) if others else None
+    return Note(note.kind, note.severity, note.text, remedy, note.ranges_s)
+
+
 def round_up_limit(fraction: float) -> float:
     """Round a crop or fill limit up to a multiple of 0.05, for a suggestion."""
     return ceil(20 * fraction) / 20

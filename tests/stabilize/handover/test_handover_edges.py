@@ -7,6 +7,8 @@ import cv2
 import numpy as np
 import pytest
 
+from stabilize.notes.messages import Message, Option
+from stabilize.notes.path import FULL_FRAME, crop_limit_binds, still_shakes, without_full_frame
 from stabilize.storage.path_file import load_path
 from tests.stabilize.handover.conftest import SIZE, luma, melt, program, stabilize
 
@@ -104,3 +106,26 @@ def test_melt_darkens_no_pixel_of_a_white_clip(cases, tmp_path, graph, options):
     document.find(".//property[@name='resource']").text = str(white)
     document.write(project)
     assert melt(project).min() > luma(white).min() - 4
+
+
+def test_a_melt_without_the_corner_pin_leaves_no_edge_and_the_user_is_told(cases, tmp_path, capsys):
+    case, project = cases("tight"), tmp_path / "a.mlt"
+    [written] = exported(capsys, case.video, "--path", case.path, "-o", project)["written"]
+    assert "frei0r.c0rners" in project.read_text() and "frei0r" in written["use"]
+    project.write_text(project.read_text().replace("frei0r.c0rners", "not_installed"))
+    assert np.abs(melt(project).astype(int) - case.filmed).max() <= 4
+
+
+def test_an_export_does_not_suggest_a_filled_border(cases, tmp_path, capsys):
+    case, limit = cases("tight"), ("--max-crop", 0.01)
+    capsys.readouterr()
+    stabilize("solve", case.motion, *limit, "-o", tmp_path / "path.npz", "--json")
+    [advice] = [note for note in json.loads(capsys.readouterr().out)["notes"] if "--full-frame" in str(note)]
+    result = exported(capsys, case.video, "--motion", case.motion, *limit, "-o", tmp_path / "a.nk")
+    assert "--full-frame" not in str(result) and advice["text"] in [note["text"] for note in result["notes"]]
+
+
+def test_the_other_advice_about_the_crop_limit_stays():
+    both = crop_limit_binds(Message(Option("--max-crop", "0.3"), " or ", FULL_FRAME))
+    assert without_full_frame(both).remedy == "try --max-crop 0.3"
+    assert without_full_frame(still_shakes([(0, 1)], FULL_FRAME)).remedy is None
