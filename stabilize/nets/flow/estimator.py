@@ -1,9 +1,9 @@
 """Estimate optical flow between two frames with a network, on NumPy arrays."""
 
+import sys
 from collections.abc import Callable, Sequence
 from dataclasses import fields, is_dataclass, replace
 from functools import partial
-from itertools import batched
 from typing import Any, Protocol, Self
 
 import numpy as np
@@ -84,6 +84,7 @@ class FlowEstimator:
             self._network = (flow_network(name) if isinstance(name, str) else name).to(self._device)
         self._last: tuple[UInt8, Any] | None = None
         self._pair_bytes: dict[tuple[int, ...], float] = {}  # the memory that one pair takes, by the frames' shape
+        self._pairs_max = sys.maxsize  # per call; it is lowered whenever the memory runs out
 
     def __call__(self, first: UInt8, second: UInt8) -> tuple[Float32, Float32]:
         """Return the forward and backward flow (h, w, 2), in px, of gray (h, w) or RGB (h, w, 3) frames."""
@@ -91,11 +92,16 @@ class FlowEstimator:
 
     def along(self, frames: Sequence[UInt8]) -> list[tuple[Float32, Float32]]:
         """Return both flows of each pair of consecutive frames. A GPU computes many pairs at once."""
-        flows, previous = [], frames[0]
+        flows: list[tuple[Float32, Float32]] = []
         with device_lock(self._device), torch.inference_mode():
-            for batch in batched(frames[1:], self._pairs_per_call(frames), strict=False):
-                flows += self._flows(previous, batch)
-                previous = batch[-1]
+            while remaining := frames[len(flows) + 1 :]:
+                batch = remaining[: min(self._pairs_per_call(frames), self._pairs_max)]
+                try:
+                    flows += self._flows(frames[len(flows)], batch)
+                except torch.OutOfMemoryError:  # Other programs, or other clips of a batch, may share the GPU.
+                    if len(batch) == 1:
+                        raise
+                    self._pairs_max = len(batch) // 2
         return flows
 
     def _pairs_per_call(self, frames: Sequence[UInt8]) -> int:

@@ -65,3 +65,26 @@ def test_tracks_along_dense_flow_do_not_depend_on_the_batch_size():
         np.testing.assert_array_equal(one.matches.points, other.matches.points)
         np.testing.assert_array_equal(one.corners.origin, other.corners.origin)
         assert np.mean(other.corners.origin >= 0) > 0.5
+
+
+@pytest.mark.slow
+def test_a_batch_that_runs_out_of_memory_is_divided(monkeypatch):
+    network, images, sizes = flow_network("pwc-small"), frames(5), []
+    single, flow = np.array(FlowEstimator(network).along(images)), network.flow
+
+    def flow_with_room_for(pairs):
+        def limited_flow(first, second):
+            result = flow(first, second)
+            sizes.append(len(result))
+            if len(result) > pairs:
+                raise torch.OutOfMemoryError
+            return result
+
+        monkeypatch.setattr(network, "flow", limited_flow)
+        return FlowEstimator(network).along(images)
+
+    monkeypatch.setattr(FlowEstimator, "_pairs_per_call", lambda *_: 4)
+    np.testing.assert_allclose(flow_with_room_for(2), single, atol=0.01)
+    assert sizes == [4, 2, 2, 2, 2]
+    with pytest.raises(torch.OutOfMemoryError):
+        flow_with_room_for(0)
