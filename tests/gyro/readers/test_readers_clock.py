@@ -31,14 +31,16 @@ STRAYS = {
     "extra digit": lambda stamp: "9" + stamp,
     "negative": lambda stamp: "-" + stamp,
 }
-# Places are fractions of the log. A gap within its first rows cannot be told from a stray start, so none lies there.
+# Places are fractions of the log. Too few rows before a gap are a stray start, so none lies in its first 1 %.
 PLACES = st.sampled_from([0.0, 0.002, 1.0]) | st.floats(0, 1)
+GAP_PLACES = st.just(0.01) | st.floats(0.01, 1)
 DAMAGE = st.tuples(
-    st.lists(st.tuples(st.floats(0.03, 1), st.sampled_from([0.005, 0.055, 0.2, 0.6])), max_size=2),
+    st.lists(st.tuples(GAP_PLACES, st.sampled_from([0.005, 0.055, 0.2, 0.6])), max_size=2),
     st.dictionaries(PLACES, st.sampled_from(list(STRAYS)), max_size=3),
 )
 AT_BOTH_ENDS = [(0.85, 0.055)], {0.0: "torn", 1.0: "extra digit"}
 AROUND_A_GAP = [(0.5, 0.6)], {0.0: "zero", 0.4995: "zero"}
+WITHIN_THE_VIDEO = [(0.4, 0.2), (0.6, 0.055)], {0.35: "torn", 0.5: "extra digit", 0.65: "zero"}
 
 
 @cache
@@ -91,7 +93,7 @@ def tracks():
 def synchronised(text):
     log = read_file(text)
     sync = synchronize(tracks(), log)
-    return sync, sync.offset_s - log.start_s
+    return sync, sync.offset_s - log.start_s, log.origin_s
 
 
 @pytest.mark.slow
@@ -120,15 +122,20 @@ def test_damage_leaves_the_clock_as_it_was(clock, damage):
 
 
 @pytest.mark.slow
-@settings(max_examples=5, deadline=None, derandomize=True, database=None)
-@given(st.sampled_from(["whole ms", "ticks of 10 ms"]), DAMAGE)
-@example("whole ms", AT_BOTH_ENDS)
+@pytest.mark.parametrize("clock", CLOCKS)
+@pytest.mark.ci_cases("whole ms", "ticks of 10 ms")
+@settings(max_examples=4, deadline=None, derandomize=True, database=None)
+@given(DAMAGE)
+@example(AT_BOTH_ENDS)
+@example(WITHIN_THE_VIDEO)
 def test_a_damaged_log_has_the_synchronisation_of_the_clean_one(clock, damage):
-    clean, _ = synchronised(damaged_text(clock))
-    sync, start_s = synchronised(damaged_text(clock, *damage))
+    clean, _, clean_origin_s = synchronised(damaged_text(clock))
+    sync, start_s, origin_s = synchronised(damaged_text(clock, *damage))
     assert clean.accepted and sync.accepted and sync.axes == "XYZ"
-    assert sync.offset_s == pytest.approx(clean.offset_s, abs=5e-4)
-    assert start_s == pytest.approx(2.0, abs=5e-4 if clock == "whole ms" else 3e-3)
+    assert sync.offset_s + (origin_s - clean_origin_s) == pytest.approx(clean.offset_s, abs=5e-4)
+    assert start_s == pytest.approx(2.0, abs=3e-3 if CLOCKS[clock][0] == 416 else 5e-4)
+    assert sync.focal_px == pytest.approx(clean.focal_px, rel=0.01)
+    assert sync.readout_s == pytest.approx(clean.readout_s, abs=5e-4)
 
 
 @pytest.mark.parametrize("count", [1, 6, 30])
