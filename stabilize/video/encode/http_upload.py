@@ -6,12 +6,14 @@ FFmpeg's own client does not read the answer to an upload, so a stream that the 
 import base64
 import errno
 import http.client
+import os
 import select
 import socket
 import ssl
+import time
 from contextlib import suppress
 from urllib import request
-from urllib.parse import quote, unquote, urlsplit
+from urllib.parse import SplitResult, quote, unquote, urlsplit
 
 from stabilize.errors import OutputError, UsageError
 from stabilize.video.encode.destinations import Destination
@@ -26,19 +28,23 @@ class HttpUpload:
 
     def __init__(self, destination: Destination, timeout_s: float) -> None:
         self._name, self._timeout_s = destination.name, timeout_s
+        kind = http.client.HTTPSConnection if destination.scheme == "https" else http.client.HTTPConnection
         try:
             self._url = url = urlsplit(destination.place)
-            kind = http.client.HTTPSConnection if url.scheme == "https" else http.client.HTTPConnection
-            self._connection = kind(url.hostname or "", url.port or kind.default_port, timeout=timeout_s)
-        except (ValueError, http.client.InvalidURL):  # their text may quote the login
+            self._address = _address(url, kind.default_port)
+            self._connection = kind(*self._address, timeout=timeout_s)
+        except ValueError, http.client.InvalidURL:  # their text may quote the login
             raise UsageError(f"{self._name}: the host or port of this URL is not valid") from None
         self._target = quote((url.path or "/") + (f"?{url.query}" if url.query else ""), _URL_SYMBOLS)
+        self._request_target = self._target
+        self._headers = {"User-Agent": "stabilize", "Transfer-Encoding": "chunked", "Connection": "close"}
+        self._use_proxy()
         self._received = b""
         self._status: int | None = None  # of the final answer
         self._challenges: list[str] = []
 
     def connect(self) -> None:
-        """Begin the request. A login is sent only when the server asks for it, in the scheme that it names."""
+        """Begin the request. A login is sent as a digest if the server asks for one, and otherwise as basic."""
         if self._url.username is None:
             self._begin({})
             return
@@ -57,22 +63,62 @@ class HttpUpload:
 
     def finish(self) -> None:
         """End the body, and wait until the server has accepted it."""
+        self._check_early_answer()
+        has_answered_early = self._status is not None
         self._send(b"0\r\n\r\n")
         while self._status is None:
             self._receive(self._timeout_s)
         self._check_status()
+        if has_answered_early:
+            self._await_hang_up()
 
     def close(self) -> None:
         """Disconnect."""
         self._connection.close()
 
+    def _use_proxy(self) -> None:
+        """Follow FFmpeg, which reads the inputs: `http_proxy` serves both protocols, except for `no_proxy`."""
+        variable, (host, port) = os.environ.get("http_proxy", ""), self._address
+        if not variable.startswith("http://") or request.proxy_bypass_environment(host):  # type: ignore[attr-defined]
+            return
+        try:
+            proxy = urlsplit(variable)
+            proxy_address = _address(proxy, http.client.HTTP_PORT)
+            self._connection = type(self._connection)(*proxy_address, timeout=self._timeout_s)
+        except ValueError, http.client.InvalidURL:
+            raise UsageError("the host or port in the variable http_proxy is not valid") from None
+        login = {} if proxy.username is None else {"Proxy-Authorization": _basic_authorization(proxy)}
+        if self._url.scheme == "https":
+            self._connection.set_tunnel(host, port, login)
+            return
+        authority = f"[{host}]:{port}" if ":" in host else f"{host}:{port}"
+        self._request_target = f"http://{authority}{self._target}"
+        self._headers |= login
+
     def _begin(self, headers: dict[str, str]) -> None:
         self.close()
         self._received, self._status = b"", None
-        self._connection.putrequest("POST", self._target, skip_accept_encoding=True)
-        for name, value in ({"Transfer-Encoding": "chunked", "Connection": "close"} | headers).items():
+        try:
+            self._connection.connect()
+        except ssl.SSLCertVerificationError as error:
+            problem = f"{self._name}: the server's certificate is not trusted ({error.verify_message})"
+            raise OutputError(f"{problem}; to trust your own, name its PEM file in SSL_CERT_FILE") from None
+        except http.client.HTTPException:
+            raise OutputError(f"{self._name}: the proxy does not speak HTTP; check http_proxy") from None
+        self._connection.putrequest("POST", self._request_target, skip_accept_encoding=True)
+        for name, value in (self._headers | headers).items():
             self._connection.putheader(name, value)
         self._connection.endheaders()
+
+    def _await_hang_up(self) -> None:
+        """Closing a socket with unread data resets the connection, which discards the part that is not yet sent."""
+        link, deadline_s = self._connection.sock, time.monotonic() + self._timeout_s
+        with suppress(OSError):  # the server has accepted the stream, so the way in which it hangs up is no error
+            link.shutdown(socket.SHUT_WR)
+            while (left_s := deadline_s - time.monotonic()) > 0:
+                link.settimeout(left_s)
+                if not link.recv(_HEAD_BYTES_MAX):
+                    return
 
     def _authorization(self) -> str:
         """Return the header for a digest challenge (RFC 7616), or else that of basic authentication."""
@@ -87,7 +133,7 @@ class HttpUpload:
                     if answer := handler.get_authorization(request.Request(address, method="POST"), fields):
                         return f"Digest {answer}"
                 raise OutputError(f"{self._name}: the server asks for a kind of login that is not supported")
-        return "Basic " + base64.b64encode(f"{user}:{password}".encode()).decode()
+        return _basic_authorization(self._url)
 
     def _send(self, data: bytes) -> None:
         try:
@@ -129,3 +175,15 @@ class HttpUpload:
                 headers = (line.partition(":") for line in lines)
                 self._challenges = [value.strip() for name, _, value in headers if name.lower() == "www-authenticate"]
                 self._status = int(status)
+
+
+def _address(url: SplitResult, default_port: int) -> tuple[str, int]:
+    """Return the host in ASCII, and the port. Raises ValueError if either is not valid."""
+    if not url.hostname:
+        raise ValueError("no host")
+    return url.hostname.encode("idna").decode(), url.port or default_port
+
+
+def _basic_authorization(url: SplitResult) -> str:
+    login = f"{unquote(url.username or '')}:{unquote(url.password or '')}"
+    return "Basic " + base64.b64encode(login.encode()).decode()

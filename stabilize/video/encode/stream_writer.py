@@ -34,6 +34,7 @@ from stabilize.video.encode.output_plan import OutputPlan
 from stabilize.video.encode.plan import as_recording, plan_output
 from stabilize.video.encode.remux import TrackCopy
 from stabilize.video.encode.track_trial import with_tried_tracks
+from stabilize.video.ffmpeg_log import failure_reason
 from stabilize.video.frame import Frame
 
 if TYPE_CHECKING:
@@ -227,7 +228,7 @@ class StreamWriter(GeneratorContext):
             if getattr(error, "errno", None) in READER_GONE or (self._is_open and isinstance(error, av.EOFError)):
                 raise reader_gone(self._destination) from None
             advice = "; check the address, and that its server is running" if scheme else ""
-            raise OutputError(f"{name}: cannot be written ({str(error.strerror).lower()}){advice}") from None
+            raise OutputError(f"{name}: cannot be written ({failure_reason(error)}){advice}") from None
 
 
 def _plan_stream(

@@ -7,8 +7,6 @@ import ssl
 import time
 import traceback
 from dataclasses import replace
-from datetime import UTC, datetime
-from ipaddress import ip_address
 
 import pytest
 
@@ -20,6 +18,7 @@ from stabilize.nets.weights.locations import MIRROR_VARIABLE
 from stabilize.pipeline import networks
 from stabilize.settings import MotionConfig
 from stabilize.settings.config import Config
+from tests.stabilize.certificates import write_certificate
 from tests.stabilize.nets.weights.weights_server import serving
 
 CONTENT = b"\x80" + bytes(range(256)) * 400
@@ -131,20 +130,6 @@ def test_a_proxy_is_used(server, monkeypatch):
         monkeypatch.setenv("http_proxy", proxy.url)
         assert_delivered()
     assert (proxy.requests, server.requests) == (1, 0)
-
-
-def write_certificate(file):
-    """Write a self-signed certificate for loopback, and its key."""
-    from cryptography import x509
-    from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PrivateKey
-    from cryptography.hazmat.primitives.serialization import Encoding, NoEncryption, PrivateFormat
-
-    key, name = Ed25519PrivateKey.generate(), x509.Name.from_rfc4514_string("CN=test")
-    validity = datetime(2020, 1, 1, tzinfo=UTC), datetime(2120, 1, 1, tzinfo=UTC)
-    hosts = x509.SubjectAlternativeName([x509.IPAddress(ip_address("127.0.0.1"))])
-    builder = x509.CertificateBuilder(name, name, key.public_key(), 1, *validity).add_extension(hosts, critical=False)
-    private = key.private_bytes(Encoding.PEM, PrivateFormat.PKCS8, NoEncryption())
-    file.write_bytes(builder.sign(key, None).public_bytes(Encoding.PEM) + private)
 
 
 @pytest.mark.slow
