@@ -174,7 +174,7 @@ def _stabilize(job: Job, progress: StageProgress) -> Report:
             notes += write_sequence_video(images, config.decode.fps, video, progress, converts_colour=converts_colour)
             # The video now has this rate. Left in the settings, it would ask for the video to be retimed.
             config = replace(config, decode=replace(config.decode, fps=None))
-            notes += sequence_warnings(images)
+            notes += sequence_warnings(images, job.target)
         elif job.later_chapters:
             from stabilize.video.chapters.joining import join
 

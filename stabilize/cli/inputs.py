@@ -38,9 +38,18 @@ class Input:
 
 @contextmanager
 def video_file(
-    source: Path, pictures: ImageSequence | None, output: Path | None, config: Config, *, quiet: bool = True
+    source: Path,
+    pictures: ImageSequence | None,
+    output: Path | None,
+    config: Config,
+    *,
+    quiet: bool = True,
+    is_for_showing: bool = False,
 ) -> Iterator[Input]:
-    """Yield the source itself, or a temporary video of its images near the output."""
+    """Yield the source itself, or a temporary video of its images near the output.
+
+    An output that `is_for_showing` is not meant to keep their metadata, so no note names it.
+    """
     if pictures is None:
         yield Input(source, source)
         return
@@ -53,7 +62,7 @@ def video_file(
         with progress(not quiet) as step:
             converts_colour = converts_to_srgb(output, config.render)
             warnings = write_sequence_video(pictures, config.decode.fps, file, step, converts_colour=converts_colour)
-        warnings += sequence_warnings(pictures)
+        warnings += sequence_warnings(pictures, None if is_for_showing else output)
         yield Input(file, name, pictures, source, warnings)
 
 

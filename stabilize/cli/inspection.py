@@ -84,7 +84,7 @@ def inspect(
         [motion, path, choices.file, *source_files(source, sequence, config, gyro)], config.encode.overwrite
     )
     prepare_process()
-    with video_file(source, sequence, target, config, quiet=silent) as opened:
+    with video_file(source, sequence, target, config, quiet=silent, is_for_showing=True) as opened:
         run = RunRequest(gyro=gyro, frame_numbers=() if sequence is None else tuple(sequence.numbers))
         plan, saved_motion, solution = saved.plan_saved(opened.file, config, run, motion, path, silent)
         if saved_motion is None:

@@ -18,6 +18,7 @@ EXIF_PREFIX = b"Exif\0\0"  # which only JPEG needs before the data
 PNG_SIGNATURE_BYTES = 8
 PNG_IPTC_KEYWORD = "Raw profile type iptc"  # of the text chunk in which ImageMagick and ExifTool store IPTC data
 IPTC_RESOURCE = b"8BIM\x04\x04"  # the signature and number of Photoshop's resource that holds it
+_PNG_INFO_CHUNKS = b"IHDR", b"iCCP", b"tEXt", b"zTXt", b"iTXt"  # those that Pillow is asked to decode
 # The starts of the JPEG segments that are read, or that only describe the encoding.
 _KNOWN_SEGMENTS = (b"JFIF", EXIF_PREFIX, b"http://ns.adobe.com/xap/", b"ICC_PROFILE", b"Photoshop 3.0", b"Adobe")
 # Pillow raises all of these for damaged metadata.
@@ -56,13 +57,10 @@ def read_stored_metadata(data: bytes) -> StoredMetadata:
         embedded = (directories.get(0, {}).pop(tag, None) for tag in (ICC_TAG, XMP_TAG, IPTC_TAG))
         icc_profile, xmp, iptc = (value.data if value else b"" for value in embedded)
         return StoredMetadata(directories, icc_profile, xmp, iptc)
+    if codec == "png":
+        return _read_png(data)
     info, segments = _read_with_pillow(data, codec)
     icc_profile, xmp, exif = (_bytes_or_empty(info.get(key)) for key in ("icc_profile", "xmp", "exif"))
-    if codec == "png":
-        chunks = tuple(_png_chunks(data))
-        directories = read_directories(dict(chunks).get(b"eXIf", b"").removeprefix(EXIF_PREFIX))
-        comments = tuple(str(info[key]).encode(errors="replace") for key in ("Comment", "comment") if key in info)
-        return StoredMetadata(directories, icc_profile, xmp, _png_iptc(info), comments, chunks)
     return StoredMetadata(
         read_directories(exif.removeprefix(EXIF_PREFIX)),
         icc_profile,
@@ -70,6 +68,26 @@ def read_stored_metadata(data: bytes) -> StoredMetadata:
         iptc=_bytes_or_empty(info.get("photoshop", {}).get(int.from_bytes(IPTC_RESOURCE[4:]))),
         comments=tuple(body for name, body in segments if name == "COM"),
         has_other_segments=any(name != "COM" and not body.startswith(_KNOWN_SEGMENTS) for name, body in segments),
+    )
+
+
+def _read_png(data: bytes) -> StoredMetadata:
+    from PIL import PngImagePlugin
+
+    # Pillow reads only the chunks before the pixels, but ImageMagick writes its text after them.
+    chunks, reordered = tuple(_png_chunks(data)), io.BytesIO()
+    reordered.write(data[:PNG_SIGNATURE_BYTES])
+    for kind, body in (*(chunk for chunk in chunks if chunk[0] in _PNG_INFO_CHUNKS), (b"IDAT", b"")):
+        PngImagePlugin.putchunk(reordered, kind, body)
+    info = _read_with_pillow(reordered.getvalue(), "png")[0] or _read_with_pillow(data, "png")[0]
+    exif = dict(chunks).get(b"eXIf") or _raw_profile(info, "exif") or _raw_profile(info, "APP1")
+    return StoredMetadata(
+        read_directories(exif.removeprefix(EXIF_PREFIX)),
+        _bytes_or_empty(info.get("icc_profile")),
+        _bytes_or_empty(info.get("xmp")) or _raw_profile(info, "xmp"),
+        iptc=re.sub(b"^" + IPTC_RESOURCE + b"\0\0....", b"", _raw_profile(info, "iptc"), flags=re.DOTALL),
+        comments=tuple(str(info[key]).encode(errors="replace") for key in ("Comment", "comment") if key in info),
+        png_chunks=chunks,
     )
 
 
@@ -107,9 +125,8 @@ def _png_chunks(data: bytes) -> Iterator[tuple[bytes, bytes]]:
         start = stop + checksum_bytes
 
 
-def _png_iptc(info: dict[Any, Any]) -> bytes:
-    """The text has a name, a length and hexadecimal data, which may be wrapped in a resource of Photoshop."""
+def _raw_profile(info: dict[Any, Any], name: str) -> bytes:
+    """Return the data in a text chunk of ImageMagick or Exiv2, which has a name, a length and hexadecimal digits."""
     with suppress(ValueError, IndexError):
-        data = bytes.fromhex(str(info.get(PNG_IPTC_KEYWORD, "")).split(maxsplit=2)[2])
-        return re.sub(b"^" + IPTC_RESOURCE + b"\0\0....", b"", data, flags=re.DOTALL)
+        return bytes.fromhex(str(info.get(f"Raw profile type {name}", "")).split(maxsplit=2)[2])
     return b""

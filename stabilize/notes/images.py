@@ -32,6 +32,11 @@ def metadata_lost(kinds: Sequence[str]) -> Note:
     return Note("image_metadata_lost", "warning", text, remedy="ExifTool's -TagsFromFile can copy such metadata")
 
 
+def metadata_not_in_video(kinds: Sequence[str]) -> Note:
+    text = f"a video cannot hold the metadata of the input images ({', '.join(kinds)})"
+    return Note("image_metadata_lost", "note", text, remedy="write JPEG, PNG or TIFF images to keep it")
+
+
 def metadata_outdated(names: Sequence[str]) -> Note:
     return Note("image_metadata_outdated", "note", f"metadata of the original pixels is left out ({_listed(names)})")
 

@@ -35,6 +35,7 @@ from stabilize.notes.note import Note
 from stabilize.runtime.parallel import cores, map_in_order
 from stabilize.runtime.progress import StageProgress
 from stabilize.settings import RenderConfig
+from stabilize.video.encode.containers import CONTAINERS
 from stabilize.video.encode.mux import output_errors
 from stabilize.video.image_formats import (
     METADATA_SUFFIXES,
@@ -82,8 +83,11 @@ def _only_sequence(found: list[ImageSequence]) -> ImageSequence:
     return found[0]
 
 
-def sequence_warnings(images: ImageSequence) -> tuple[Note, ...]:
-    """Return the warnings about what the temporary video of an image sequence no longer shows."""
+def sequence_warnings(images: ImageSequence, output: Path | None = None) -> tuple[Note, ...]:
+    """Return the warnings about what the temporary video of an image sequence no longer shows.
+
+    An `output` that is a video file gets a note on the metadata that it lacks, judged by the first image.
+    """
     notes = []
     if images.incomplete_marker:
         notes.append(incomplete_sequence(images.incomplete_marker.name))
@@ -91,6 +95,12 @@ def sequence_warnings(images: ImageSequence) -> tuple[Note, ...]:
         notes.append(sequence_gaps(images.missing))
     if images.others:
         notes.append(unused_images(len(images.others), images.others[0].name))
+    if output is not None and output.suffix.lower() in CONTAINERS:
+        from stabilize.video.image_encoding import lost_metadata  # imported late: most runs do not need Pillow
+        from stabilize.video.image_metadata import read_metadata
+
+        if kinds := lost_metadata(read_metadata(images.files[0]), output.suffix):
+            notes.append(image_notes.metadata_not_in_video(kinds))
     return tuple(notes)
 
 

@@ -1,5 +1,6 @@
 """Output images keep the Exif data and the ICC profile of their inputs, less what no longer holds."""
 
+import io
 import json
 import struct
 import subprocess
@@ -198,3 +199,40 @@ def test_only_a_resolution_that_measures_the_scene_follows_the_zoom(dpi, details
     with Image.open(tmp_path / "out.png") as image:
         assert image.info["dpi"] == pytest.approx((expected, expected), rel=1e-3)
     assert read_metadata(tmp_path / "in.jpg", magnification=None).lacks_scale == (expected != dpi)
+
+
+def raw_profile(name, data):
+    """Return the text chunk in which ImageMagick and Exiv2 store metadata."""
+    return b"tEXt", f"Raw profile type {name}\0\n{name}\n{len(data):8}\n{data.hex()}\n".encode()
+
+
+@pytest.mark.parametrize("place", [b"IDAT", b"IEND"], ids=["before the pixels", "after them"])
+@pytest.mark.parametrize(
+    "xmp", [(b"iTXt", b"XML:com.adobe.xmp" + bytes(5) + XMP), raw_profile("xmp", XMP)], ids=["iTXt", "raw"]
+)
+def test_the_metadata_in_the_text_chunks_of_a_png_file_is_kept(place, xmp, tmp_path):
+    exif, chunks = Image.Exif(), io.BytesIO()
+    exif[Base.Copyright] = "Ann"
+    for chunk in (raw_profile("exif", exif.tobytes()), raw_profile("iptc", IPTC), xmp, (b"tEXt", b"comment\0heron")):
+        PngImagePlugin.putchunk(chunks, *chunk)
+    png = cv2.imencode(".png", SCENE)[1].tobytes()
+    start = png.index(place) - 4
+    (tmp_path / "in.png").write_bytes(png[:start] + chunks.getvalue() + png[start:])
+    with Image.open(io.BytesIO(encode_image(SCENE, ".jpg", read_metadata(tmp_path / "in.png")))) as image:
+        assert image.getexif()[Base.Copyright] == "Ann" and b'xmp:Rating="4"' in image.info["xmp"]
+        assert image.info["comment"] == b"heron" and IptcImagePlugin.getiptcinfo(image)[2, 25] == b"heron"
+
+
+@pytest.mark.slow
+def test_a_video_of_images_names_the_metadata_that_it_lacks(tmp_path, capsys):
+    for number in range(3):
+        write_drone_photo(tmp_path / f"drone{number}.jpg")
+        Image.fromarray(SCENE).save(tmp_path / f"bare{number}.jpg")
+
+    def losses(stem):
+        assert run(["run", str(tmp_path / f"{stem}%d.jpg"), "-o", str(tmp_path / f"{stem}.mp4"), "--json"]) == 0
+        return [note for note in json.loads(capsys.readouterr().out)["notes"] if note["kind"] == "image_metadata_lost"]
+
+    (note,) = losses("drone")
+    assert note["severity"] == "note" and "IPTC" in str(note) and "XMP" in str(note)
+    assert not losses("bare")
