@@ -83,6 +83,8 @@ class Container:
     """Codecs to which unsupported audio is converted: one for lossy sources, one for lossless sources."""
     spare_audio: tuple[str, ...] = ()
     """Codecs that are tried next, in this order, if that one cannot take the audio."""
+    is_stream: bool = False
+    """Whether it is sent to a pipe or the network, which gets none of the input's global tags."""
     needs_layout: bool = False
     """Whether it holds PCM only with a layout that names a loudspeaker for each channel."""
     text: str = ""
@@ -262,7 +264,7 @@ CONTAINERS: dict[str, Container] = {
 
 
 def _streamed(container: Container, *, fixed_header: bool = False) -> Container:
-    return replace(container.for_live_input(), fixed_header=fixed_header, negative_times=False)
+    return replace(container.for_live_input(), fixed_header=fixed_header, negative_times=False, is_stream=True)
 
 
 _RTSP = Container(

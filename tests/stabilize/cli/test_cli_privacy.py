@@ -7,6 +7,10 @@ from fractions import Fraction
 import av
 import pytest
 
+from stabilize.video.encode.containers import CONTAINERS, STREAMS
+from stabilize.video.encode.destinations import FORMATS
+from stabilize.video.encode.losses import position_notes
+from stabilize.video.probe import probe
 from tests.stabilize.video.boxes import add, box
 from tests.stabilize.video.camera_files import POSITION, captioned, captions_of, telemetry
 from tests.stabilize.video.clipmaker import write
@@ -86,3 +90,9 @@ def test_a_preview_has_no_captions(cli, tmp_path):
 def test_the_note_follows_what_the_output_holds(cli, tmp_path, make, output, is_kept):
     result = cli("info", make(tmp_path), "-o", tmp_path / output, "--json")
     assert ("position_kept" in kinds_of(result, "typed_notes")) == is_kept
+
+
+@pytest.mark.parametrize("muxer", ["matroska", "flv", "mp4", "nut"])
+def test_a_stream_is_not_said_to_keep_the_position_tag_that_it_lacks(tmp_path, muxer):
+    info = probe(revealing_clip(tmp_path))
+    assert position_notes(info, CONTAINERS[FORMATS[muxer]], ()) and not position_notes(info, STREAMS[muxer], ())
