@@ -193,7 +193,7 @@ def _pipe(path: str | None, decode: DecodeConfig, fps: float | None) -> Opened:
         info = with_hwaccel(raw_info(header), decode.hwaccel)
         return Opened(OpenInput(info, None), frames, header, lambda: tuple(warnings))
     pipe = SimpleNamespace(read=stream.read1)  # FFmpeg gets what is there at once, instead of waiting for more
-    options = {"format_whitelist": DEMUXERS} | _rate_option(fps)
+    options = {"format_whitelist": ",".join((DEMUXERS, *MJPEG_DEMUXERS))} | _rate_option(fps)
     return _stream(partial(_open, name, pipe, None, options), name, decode, fps=fps)
 
 
@@ -238,7 +238,8 @@ def _stream(
     """
     container = open_container()
     try:
-        if fps is not None and not container.format.flags & av.format.Flags.no_timestamps.value:
+        lacks_timestamps = container.format.flags & av.format.Flags.no_timestamps.value
+        if fps is not None and not (lacks_timestamps or container.format.name in MJPEG_DEMUXERS):
             raise _own_rate_error(name)
         select_rendition(container)
         stream = pick_video(container, name)

@@ -5,6 +5,8 @@ Every server is this test's own, on the loopback interface.
 
 import io
 import json
+import os
+import threading
 import time
 from fractions import Fraction
 from types import SimpleNamespace
@@ -86,6 +88,19 @@ def test_fps_is_the_rate_of_a_stream_without_timestamps_only(live, tmp_path):
     with tcp_source(section(10)) as url:
         code, _, said = live(url, "-o", tmp_path / "other.mkv", "--fps", "8", *QUICK)
     assert code == 2 and "--fps" in said
+
+
+@pytest.mark.slow
+@pytest.mark.skipif(not hasattr(os, "mkfifo"), reason="needs named pipes")
+def test_jpeg_images_without_a_container_are_read_at_the_stated_rate(live, tmp_path):
+    images, pipe = mjpeg_part().partition(b"\r\n\r\n")[2][:-2] * 20, tmp_path / "pipe"
+    os.mkfifo(pipe)
+    threading.Thread(target=pipe.write_bytes, args=(images,), daemon=True).start()
+    with tcp_source(images) as url:
+        for source in (pipe, url):
+            code, _, said = live(source, "-o", tmp_path / "out.mkv", "--overwrite", "--fps", "8", *QUICK)
+            assert code == 0, said
+            np.testing.assert_allclose(frame_times_s(tmp_path / "out.mkv"), np.arange(20) / 8, atol=0.001)
 
 
 def stamped_s(arrivals_s):
