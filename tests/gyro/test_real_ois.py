@@ -9,6 +9,7 @@ import pytest
 
 from benchmarks.tracks import track_acceleration
 from stabilize.cli.boundary import run
+from stabilize.notes.note import notes_of_kind
 from stabilize.pipeline.context import Run
 from stabilize.pipeline.plan import plan_run
 from stabilize.pipeline.request import RunRequest
@@ -64,14 +65,25 @@ def test_the_estimated_lens_moves_as_the_logged_one(video, tmp_path, capsys):
     assert np.linalg.norm(estimated_px - logged_px) < 0.35 * np.linalg.norm(logged_px)
 
 
+def evidence_from_rates(folder, **options):
+    """Solve a part of the recording from its rates alone, given the true camera."""
+    camera = {"focal": 2 * dvs.FOCAL_PX, "gyro_axes": "yxz", "readout": 1000 * dvs.READOUT_S, "gyro_start": 0.005}
+    config = with_options(None, flow="none", **(camera | options))
+    request = RunRequest(gyro=dvs.write_rates(folder / "g.csv"))
+    return solve_run(Run(plan_run(dvs.VIDEO, config, request))).solution.evidence
+
+
 def test_a_few_seconds_reveal_the_lens_although_translation_could_explain_it(tmp_path):
     """Otherwise the log alone removes the shake a second time, and the output vibrates more than the input."""
-    camera = {"focal": 2 * dvs.FOCAL_PX, "gyro_axes": "yxz", "readout": 1000 * dvs.READOUT_S, "gyro_start": 0.005}
-    config, request = (
-        with_options(None, flow="none", end=4, **camera),
-        RunRequest(gyro=dvs.write_rates(tmp_path / "g.csv")),
-    )
-    assert solve_run(Run(plan_run(dvs.VIDEO, config, request))).solution.evidence.gyro_sync.ois == "estimated"
+    assert evidence_from_rates(tmp_path, end=4).gyro_sync.ois == "estimated"
+
+
+@pytest.mark.parametrize(("axes", "warnings"), [("yxz", 0), ("Xyz", 1)], ids=["true", "turned"])
+@pytest.mark.ci_cases("true")
+def test_the_estimated_lens_contradicts_only_wrong_axes(tmp_path, axes, warnings):
+    """In these two seconds, its errors look like a sensor that is turned by 7 degrees about the optical axis."""
+    notes = evidence_from_rates(tmp_path, start=4, end=6, gyro_axes=axes).notes
+    assert len(notes_of_kind(notes, "gyro_contradicted")) == warnings
 
 
 ROUTES = {  # the command, and the largest fraction of the input's acceleration that may remain

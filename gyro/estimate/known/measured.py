@@ -23,6 +23,9 @@ FOCAL_REL_STD_MAX, AXES_STD_MAX_DEG, OIS_REL_STD_MAX = 0.12, 15.0, 0.6
 # With OIS, focal length and gain are each uncertain, but the image motion that they predict together is not.
 OIS_FOCAL_REL_STD_MAX = 0.35
 STD_MAX = {"k1": 0.06, "readout_ms": 7.0, "ois_delay_ms": 2.0} | dict.fromkeys(MISALIGNMENT, 2.0)
+# OIS cancels most of the pitch and yaw that show the mount's angle about the optical axis, and errors of its estimate
+# bias that angle. This is the error from one second of video: 2 s of a running phone give -5 to 7 degrees for a true 0.
+OIS_ROLL_STD_DEG = 5.5
 SIGMAS = 3.0  # A value that is this many standard errors from 0 is better than none, whatever its error.
 TIME_SHIFT_MAX_S = 0.25  # a larger difference from the stated time belongs to an edited clip, not to the camera
 INFERRED_EXPOSURE_STD_S = 0.006  # an exposure time that is inferred from a shift includes twice the gyroscope's delay
@@ -46,6 +49,9 @@ def measured_profile(match: Match, recording: Recording) -> CameraProfile:
     rotation_std_deg = np.degrees([sync.std.get(f"rotation_{axis}", 0.0) for axis in "xyz"]).tolist()
     has_axes = 0 < max(rotation_std_deg) < AXES_STD_MAX_DEG and not match.of_image
     if has_axes:
+        if sync.ois_model:
+            tracked_s = len(np.unique(match.tracks.pair)) * match.tracks.interval_s
+            rotation_std_deg[2] = float(np.hypot(rotation_std_deg[2], OIS_ROLL_STD_DEG / np.sqrt(tracked_s)))
         values.update(zip(MISALIGNMENT, map(Known, misalignment_deg, rotation_std_deg, strict=True), strict=True))
     held = {"readout_ms" if name == "readout_s" else name for name in sync.unobservable}  # they repeat their priors
     values = {name: known for name, known in values.items() if name not in held and _is_determined(name, known)}
