@@ -12,7 +12,8 @@ from typing import Any
 import numpy as np
 from numpy.typing import NDArray
 
-from stabilize.files.clock_repair import ClockRepair, may_restart
+from stabilize.files.clock_repair import SENDER_CLOCK_DEMUXERS, ClockRepair, may_restart
+from stabilize.files.clock_samples import may_have_jumps
 from stabilize.files.orientation import PixelOrientation, orientation_in_sequence
 from stabilize.metrics.errors import MetricsError, VideoReadError, file_errors
 from stabilize.runtime.parallel import prefetch
@@ -86,12 +87,19 @@ def _opened(path: Path) -> Iterator[tuple[Any, Any]]:
         _check_size(stream.codec_context.width, stream.codec_context.height, path)
         # Frame threads can hang when decoding stops before the end of the file; slices cannot.
         stream.codec_context.thread_type = "SLICE"
+        if _may_be_joined(container, path):  # FFmpeg's guesses for missing presentation times reach across a jump
+            container.flags &= ~av.container.Flags.gen_pts.value
         try:
             yield container, stream
         except av.FFmpegError as error:
             raise VideoReadError(
                 f"{path}: reading failed midway ({error.strerror}); the file may be incomplete"
             ) from error
+
+
+def _may_be_joined(container: Any, path: Path) -> bool:
+    """Return whether an open file may consist of recordings with clocks of their own."""
+    return container.format.name in SENDER_CLOCK_DEMUXERS and may_have_jumps(path)
 
 
 def image_files(path: Path) -> tuple[Path, ...]:
@@ -159,7 +167,16 @@ def probe(path: Path, fps: float | None = None) -> VideoInfo:
         # PyAV frees the name of a PNG's ICC profile twice once the frame's side data has been read.
         projection = "" if stream.codec_context.name in ("png", "apng") else _projection(frame)
         bits = frame.format.components[0].bits
-        return VideoInfo(path, size, float(rate or 0), stream.frames, float(duration), rotation, projection, bits=bits)
+        info = VideoInfo(path, size, float(rate or 0), stream.frames, float(duration), rotation, projection, bits=bits)
+        is_duration_unsafe = _may_be_joined(container, path)
+    return _with_measured_length(info) if is_duration_unsafe else info
+
+
+def _with_measured_length(info: VideoInfo) -> VideoInfo:
+    """Measure joined recordings, for which FFmpeg subtracts two timestamps of different clocks."""
+    times_s = frame_times(info)
+    last_frame_s = 1 / info.fps if info.fps else 0.0
+    return replace(info, frames=len(times_s), duration_s=float(times_s.max(initial=0)) + last_frame_s)
 
 
 def _projection(frame: Any) -> str:
@@ -361,10 +378,11 @@ def _in_order(
             stated, stored_size = PixelOrientation.from_frame(frame, codec), (frame.width, frame.height)
             first = first or (stated, stored_size)
             orientation = orientation_in_sequence(stated, stored_size, *first)
-        if frame.pts is None:
+        pts = frame.dts if frame.pts is None else frame.pts  # a program stream omits many PTS
+        if pts is None:
             log.untimed += 1
             continue
-        heapq.heappush(times, frame.pts)
+        heapq.heappush(times, pts)
         waiting.append(_upright(frame, orientation, size, form))
         if len(waiting) > REORDER_WINDOW_FRAMES:
             yield heapq.heappop(times), waiting.popleft()

@@ -96,7 +96,7 @@ def restart_timestamps(number, packet):
 @pytest.mark.parametrize("is_probed", [True, False])
 def test_repaired_timestamps_and_their_warning_survive_resuming_and_workers(tmp_path, monkeypatch, is_probed):
     """A restart that the probe's samples miss is found while decoding, and rules out seeking."""
-    monkeypatch.setattr("stabilize.video.decode.time_jumps._has_regular_samples", lambda *_: not is_probed)
+    monkeypatch.setattr("stabilize.video.decode.time_jumps.may_have_jumps", lambda _: is_probed)
     first = write_clip(tmp_path / "a.ts", range(20), restart_timestamps)
     source = tmp_path / "in.ts"
     source.write_bytes(first.read_bytes() + write_clip(tmp_path / "b.ts", range(20, FRAMES)).read_bytes())

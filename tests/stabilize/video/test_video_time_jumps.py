@@ -204,6 +204,14 @@ def test_the_metrics_read_every_frame(tmp_path):
     np.testing.assert_allclose(metrics_video.frame_times(info), np.arange(100) / FPS)
 
 
+@pytest.mark.parametrize("suffix", [".ts", ".vob"])
+def test_the_metrics_know_the_whole_duration_in_which_to_find_a_trimmed_output(tmp_path, suffix):
+    info = metrics_video.probe(write_joined(tmp_path / f"in{suffix}", STARTS_S))
+    assert info.frames == 100 and info.duration_s == pytest.approx(100 / FPS, abs=2 / FPS)
+    flashes_s = [frame.t_s for frame in metrics_video.read_gray(info.path) if frame.gray.mean() > 200]
+    assert flashes_s == pytest.approx([second + FLASH_FRAME / FPS for second in range(4)])
+
+
 def test_an_intact_file_is_not_read_whole_by_the_probe(tmp_path, monkeypatch):
     monkeypatch.setattr(time_jumps, "ClockRepair", None)
     for suffix in (".ts", ".vob"):
