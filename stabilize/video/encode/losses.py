@@ -68,7 +68,10 @@ def check_retention(info: MediaInfo, container: Container, encoding: Encoding) -
 def position_notes(info: MediaInfo, container: Container, tracks: Iterable[TrackPlan]) -> tuple[Note, ...]:
     """Return a note if the output keeps the position of the recording, or a track that may hold it."""
     holds_tag = "position" not in container.lacks and not container.is_stream
-    if holds_tag and gps_position(info.metadata) is not None:
+    position_boxes = set(info.camera_data.position_boxes if container.user_data else ())
+    if position_boxes and reveals_in_stills(info):
+        position_boxes -= set(info.camera_data.image_boxes)
+    if position_boxes or (holds_tag and gps_position(info.metadata) is not None):
         return (privacy_notes.position_kept(),)
     kept = (plan.track for plan in tracks if not plan.is_lost)
     has_telemetry = any(

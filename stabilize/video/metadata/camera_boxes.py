@@ -27,6 +27,7 @@ _WRITTEN_BY_MUXER = _PADDING | {
 _TEXT_TAG = b"\xa9"  # the first byte of the type of QuickTime's text tags
 _TEXT_HEAD_BYTES = 4  # length and language
 _IMAGE_START = re.compile(rb"\xff\xd8\xff[\xc0-\xfe]|\x89PNG|/9j/")  # JPEG, PNG, and JPEG in XMP's Base64
+_XMP_POSITION = re.compile(rb"Gps(?:Latitude|Longitude)", re.IGNORECASE)  # of Exif's namespace, and of DJI's
 TRAILER = "trailer"
 
 
@@ -42,6 +43,8 @@ class CameraData:
     """Further boxes at the top of the file, and `TRAILER` for bytes after the last box. They are never copied."""
     image_boxes: tuple[str, ...] = ()
     """The boxes of user data that hold a thumbnail, as those of Canon, Nikon and Panasonic do."""
+    position_boxes: tuple[str, ...] = ()
+    """The boxes of user data whose XMP holds a GPS position."""
 
 
 NO_CAMERA_DATA = CameraData()
@@ -56,7 +59,8 @@ def find_camera_data(path: Path, tags: Mapping[str, str]) -> CameraData:
         outside = tuple(dict.fromkeys(_outside_of_movie(file)))
     timed = (_name(kind) for kind, body in boxes if _has_hilights(kind, body))
     images = (_name(kind) for kind, body in boxes if _IMAGE_START.search(body))
-    return CameraData(tuple(_name(kind) for kind, _ in boxes), tuple(timed), outside, tuple(images))
+    positions = (_name(kind) for kind, body in boxes if _XMP_POSITION.search(body))
+    return CameraData(tuple(_name(kind) for kind, _ in boxes), tuple(timed), outside, tuple(images), tuple(positions))
 
 
 def copy_user_data(source: Path, target: Path, data: CameraData, *, keeps_times: bool, keeps_images: bool) -> bool:

@@ -42,6 +42,12 @@ def revealing_clip(folder):
     return add(path, (b"moov", b"udta"), box(b"LENS", SECRET.encode()))
 
 
+def geotagged_clip(folder):
+    """Write a clip whose position is only in XMP, where ExifTool and photo managers put it."""
+    xmp = b"<rdf:Description><exif:GPSLatitude>48,7.404N</exif:GPSLatitude></rdf:Description>"
+    return add(write(folder / "geotagged.mov"), (b"moov", b"udta"), box(b"XMP_", xmp))
+
+
 def kinds_of(result, key="notes"):
     assert result.code == 0, result.err
     return {note["kind"] for note in json.loads(result.out)[key]}
@@ -84,6 +90,8 @@ def test_a_preview_has_no_captions(cli, tmp_path):
         (telemetry, "out.mp4", True),
         (telemetry, "out.mkv", False),
         (revealing_clip, "out.ts", False),
+        (geotagged_clip, "out.mov", True),
+        (geotagged_clip, "out.mkv", False),
         (lambda folder: write(folder / "plain.mp4"), "out.mp4", False),
     ],
 )
