@@ -34,7 +34,7 @@ from stabilize.files.leftovers import temporary_folder
 from stabilize.runtime.parallel import prepare_process, run_meanwhile
 from stabilize.settings.parsing import parse_clock
 from stabilize.terminal.printing import complain
-from stabilize.terminal.progress import duration, progress
+from stabilize.terminal.progress import progress
 from stabilize.terminal.shell import quote
 
 if TYPE_CHECKING:
@@ -266,7 +266,7 @@ def _plan_preview(plan: RunPlan, text: str, *, silent: bool) -> RunPlan:
     preview = plan_preview(plan, length_s, at_s)
     if not silent:
         part = preview.config.part
-        complain(f"preview: from {duration(part.start_s)} to {duration(part.end_s or 0)}")
+        complain(f"preview: from {part.start_s:.1f} to {part.end_s or 0:.1f} s")
     return preview
 
 
