@@ -10,11 +10,11 @@ from stabilize.files.datasets import Clip, Results, match_results, recognise_dat
 from stabilize.files.errors import reason
 from stabilize.files.images import is_sequence_folder
 from stabilize.files.lists import read_list
+from stabilize.files.videos import FOOTAGE_SUFFIXES
 from stabilize.metrics.dataset.result_names import original_names
 from stabilize.metrics.errors import DatasetError, file_errors
 from stabilize.metrics.protocols import UNCROPPED_MODES
 
-SUFFIXES = frozenset({".mp4", ".m4v", ".mov", ".avi", ".mkv", ".webm", ".mpg", ".mpeg", ".ts", ".mts", ".3gp", ".wmv"})
 INPUT_FOLDERS = ("input", "inputs", "original", "originals", "unstable", "source")
 UNCROPPED_ENDINGS = {"_stab_crop": "_stab", "_cut": ""}  # DVS and StabNet write both versions of a result
 MANIFEST = ("method", "category", "clip", "input", "output")
@@ -197,7 +197,7 @@ def _videos(folder: Path) -> dict[str, Path]:
 
 
 def _video_files(folder: Path) -> dict[str, Path]:
-    named = (p for p in sorted(folder.iterdir()) if p.suffix.lower() in SUFFIXES and not p.name.startswith("."))
+    named = (p for p in sorted(folder.iterdir()) if p.suffix.lower() in FOOTAGE_SUFFIXES and p.name[0] != ".")
     return {p.stem: p for p in named if p.is_file()}
 
 

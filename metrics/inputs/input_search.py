@@ -8,8 +8,7 @@ from pathlib import Path
 
 from stabilize.files.errors import LocalFileError
 from stabilize.files.images import folder_entries, is_sequence_folder
-from stabilize.files.videos import FINGERPRINT_KEY, SOURCE_KEY, open_video, source_fingerprint
-from stabilize.metrics.dataset.layout import SUFFIXES
+from stabilize.files.videos import FINGERPRINT_KEY, FOOTAGE_SUFFIXES, SOURCE_KEY, open_video, source_fingerprint
 from stabilize.metrics.errors import MismatchError, UsageError, VideoReadError
 from stabilize.metrics.inputs.footage import Footage
 from stabilize.metrics.inputs.matching import find_timing
@@ -21,8 +20,8 @@ from stabilize.notes.messages import Message, Option
 
 OUTPUT_ENDING = "_stabilized"
 NAME_LENGTH_MAX = 255  # the limit of common file systems
-INPUT_SUFFIXES = SUFFIXES | {".m2ts", ".mxf", ".flv", ".ogv", ".dv", ".vob", ".y4m", ".gif"}
-CAMERA_SUFFIXES = {".lrv", ".lrf", ".insv", ".360", ".qt", ".nut"}  # of inputs that a folder is not expanded to
+INPUT_SUFFIXES = FOOTAGE_SUFFIXES | {".y4m", ".gif"}
+CAMERA_SUFFIXES = {".lrv", ".lrf", ".insv", ".360"}  # of inputs that a folder is not expanded to
 
 
 def expand_folders(paths: Sequence[Path]) -> list[Path]:

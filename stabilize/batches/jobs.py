@@ -17,6 +17,7 @@ from stabilize.errors import InputError, UsageError, file_errors
 from stabilize.files.datasets import recognise_dataset
 from stabilize.files.images import folder_entries, is_pattern, is_sequence_folder, sequence_at
 from stabilize.files.lists import Row, read_list
+from stabilize.files.videos import FOOTAGE_SUFFIXES
 from stabilize.gyro.readers import logs_beside
 from stabilize.notes import files as notes
 from stabilize.notes.messages import Message
@@ -29,10 +30,10 @@ from stabilize.settings.overrides import with_overwrite
 from stabilize.storage.input_files import fingerprint_inputs
 from stabilize.storage.motion_file import fingerprint
 from stabilize.video.chapters.detection import group_chapters, left_out_among
-from stabilize.video.encode.containers import CONTAINERS, output_suffix
+from stabilize.video.encode.containers import output_suffix
 
 LEDGER = "stabilize-batch.jsonl"  # in the folder of a batch's results
-VIDEO_SUFFIXES = frozenset({*CONTAINERS, ".mpg", ".mpeg", ".wmv", ".insv"})  # of files that are taken from a folder
+VIDEO_SUFFIXES = FOOTAGE_SUFFIXES | {".insv"}  # of files that are taken from a folder
 LIST_SUFFIX = ".csv"
 LIST_BYTES_MAX = 1 << 24
 type NoteCallback = Callable[[Note], None]
@@ -143,7 +144,10 @@ def collect_jobs(
     if _same_target(jobs):
         jobs = _all_jobs(sources, folder, config_of, _shared_folder(jobs), None)
     if clash := _same_target(jobs):
-        raise UsageError(f"{clash[0].source} and {clash[1].source} would both be written to {clash[0].target}")
+        raise UsageError(
+            f"{clash[0].source} and {clash[1].source} would both be written to {clash[0].target}; "
+            "rename one, or name the outputs in a list of clips"
+        )
     return with_tuned(_join_chapters(jobs, note) if join else jobs, folder)
 
 

@@ -21,6 +21,11 @@ DEMUXERS = (
     "hevc,vvc,vc1,vc1test,dv,yuv4mpegpipe,mjpeg,mpjpeg,gxf,lxf,wtv,rm,bink,smk,swf,nsv,nuv,dirac,gif,ser,"
     "mp3,wav,w64,flac,aac,ac3,eac3,aiff,caf,au,amr"  # audio only: for a helpful message
 )
+# Of the files that `batch`, `score` and `metrics` take from a folder. Cameras' proxies, such as .lrv, are left out.
+FOOTAGE_SUFFIXES = frozenset(
+    {".mp4", ".m4v", ".mov", ".qt", ".3gp", ".mkv", ".webm", ".avi", ".wmv", ".flv", ".nut", ".ogv"}
+    | {".ts", ".mts", ".m2ts", ".mpg", ".mpeg", ".vob", ".mxf", ".dv"}
+)
 FINGERPRINT_KEY = "stabilize_source_fingerprint"  # the tag with the `source_fingerprint` of an output's input
 SOURCE_KEY = "stabilize_source"  # the tag in which outputs up to 0.8.0 name their input; Matroska has both in capitals
 OWN_ENCODER = "stabilize"  # the first word of the encoder's name in the video track of an output

@@ -238,3 +238,12 @@ def test_the_files_of_a_list_are_never_taken_from_the_working_folder(setting, tm
     named, off = (getattr(job.config.gyro, setting) for job in find_jobs([Path("card/list.csv")], Path("out")))
     assert Path(named) == Path("card/values")
     assert (off == "off") == (setting == "ois")
+
+
+def test_a_folder_gives_the_footage_of_broadcast_cameras_and_discs_but_no_proxies(tmp_path):
+    card = tmp_path / "card"
+    card.mkdir()
+    footage = ["A001.MXF", "VTS_01_1.VOB", "tape.dv"]
+    for name in (*footage, "GL010123.LRV", "A001M01.XML"):
+        (card / name).touch()
+    assert sorted(job.source.name for job in find_jobs([card], tmp_path / "out", Config())) == footage
