@@ -336,7 +336,8 @@ def lost_spans(time_s: Float, line: Lines, lost_line: Lines) -> tuple[Float, lis
     """
     if len(time_s) < 2:
         return np.zeros((0, 2)), []
-    limit_s = gap_limit_s(typical_steps(time_s))
+    typical_s = typical_steps(time_s)
+    limit_s = gap_limit_s(typical_s)
     long_steps = np.concatenate(
         [rows.start + np.flatnonzero(np.diff(time_s[rows]) > limit_s) for rows in row_chunks(len(time_s), overlap=1)]
     )
@@ -346,7 +347,9 @@ def lost_spans(time_s: Float, line: Lines, lost_line: Lines) -> tuple[Float, lis
         Damage(int(line[i]), float(time_s[i]), f"no data for {time_s[i + 1] - time_s[i]:.3g} s")
         for i in np.setdiff1d(long_steps, explained)[:MAX_DAMAGE]
     ]
-    gaps = np.union1d(long_steps, explained)
+    # On a regular clock, every lost sample makes a long step. A line without one, such as a status, displaced none.
+    is_regular = limit_s <= GAP_MIN_STEPS * np.median(typical_s)
+    gaps = long_steps if is_regular else np.union1d(long_steps, explained)
     starts = gaps[np.diff(gaps, prepend=-2) > 1]
     ends = gaps[np.diff(gaps, append=len(time_s)) > 1] + 1
     return np.stack([time_s[starts], time_s[ends]], axis=1), damage

@@ -227,3 +227,9 @@ def test_times_that_differ_by_less_than_a_float_of_seconds_are_one(tmp_path):
     rows = [f"{count},0,1,2,3" for count in ("0", "51e-320", *(5_000_000 * i for i in range(2, 60)))]
     (tmp_path / "x_gyro.csv").write_text("\n".join(["time,seconds_elapsed,z,y,x", *rows]) + "\n")
     assert len(read_log(tmp_path / "x_gyro.csv").time_s) == 59
+
+
+def test_a_status_line_between_consecutive_samples_is_no_gap(tmp_path):
+    lines = [f"{number / 500:.3f},0.1,0.2,{number % 7 / 10}" for number in range(1000)]
+    log = read(tmp_path, [*lines[:700], "battery low, 3.4 V", *lines[700:]])
+    assert (len(log.time_s), len(log.damage), len(log.gaps_s)) == (1000, 1, 0)
