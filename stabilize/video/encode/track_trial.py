@@ -7,17 +7,18 @@ render. `track_plan` therefore only proposes, and the first proposal that passes
 
 import io
 import logging
+import os
 from collections import defaultdict
 from collections.abc import Callable, Iterable
 from contextlib import AbstractContextManager, ExitStack
-from dataclasses import dataclass, replace
+from dataclasses import dataclass, field, replace
 from fractions import Fraction
-from functools import partial
+from functools import lru_cache, partial
 from typing import Any
 
 import av
 
-from stabilize.errors import UsageError
+from stabilize.errors import UsageError, file_errors
 from stabilize.notes.messages import Message, Option
 from stabilize.notes.note import as_notes
 from stabilize.runtime.memory import memory_shortage
@@ -55,28 +56,55 @@ def with_tried_tracks(
 
     Raises UsageError if audio would be lost, and InputError if the input has changed since it was probed.
     """
-    info, container = plan.info, plan.container
-    written = [one for one in plan.tracks if not (one.is_lost or is_regenerated(one.track, container))]
-    tried: dict[int, TrackPlan] = {}
-    if written:
-        as_file = partial(
-            open_output, info=info, container=container, recording=plan.is_recording, late_audio=plan.has_late_audio
-        )
-        with ExitStack() as stack:
-            if source is not None and not source.info.size_bytes:
-                packets: Iterable[Any] = source.first_packets
-            else:
-                copies_video = any(one.track.kind == "video" for one in written)
-                source = stack.enter_context(reopen(source.info if source else info, without_frames=not copies_video))
-                packets = read_packets(source.container)
-            trial = _Trial(plan, source.container, _first_packets(packets, written), open_muxer or as_file)
-            tried = {one.track.index: trial.first_accepted(one) for one in written}
+    written = [one for one in plan.tracks if not (one.is_lost or is_regenerated(one.track, plan.container))]
+    run_trial = partial(_try_tracks, plan, written, source, open_muxer)
+    info = source.info if source else plan.info
+    if not written:
+        tried = {}
+    elif open_muxer is None and info.size_bytes:
+        with file_errors():
+            state = os.stat(info.path)
+        facts = state.st_ino, state.st_mtime_ns, info, plan.container, written, plan.is_recording, plan.has_late_audio
+        tried = _remembered(_FileTrial(repr(facts), run_trial))
+    else:
+        tried = run_trial()
     tracks = tuple(tried.get(one.track.index, one) for one in plan.tracks)
     _check_audio(plan, tracks)
     proposed_notes = {one.note for one in plan.tracks}
     messages = [note for note in plan.warnings if note not in proposed_notes]
     messages += as_notes(one.note for one in tracks if one.note)
     return replace(plan, tracks=tracks, warnings=as_notes(messages))
+
+
+@dataclass(frozen=True, slots=True)
+class _FileTrial:
+    key: str
+    """All that its result depends on."""
+    run: Callable[[], dict[int, TrackPlan]] = field(compare=False)
+
+
+@lru_cache(maxsize=8)  # a run checks its output before the analysis, and plans it again to write it
+def _remembered(trial: _FileTrial) -> dict[int, TrackPlan]:
+    return trial.run()
+
+
+def _try_tracks(
+    plan: OutputPlan, written: list[TrackPlan], source: OpenInput | None, open_muxer: OpenMuxer | None
+) -> dict[int, TrackPlan]:
+    """Return the accepted handling of each track that is to be written, by its index."""
+    info, container = plan.info, plan.container
+    as_file = partial(
+        open_output, info=info, container=container, recording=plan.is_recording, late_audio=plan.has_late_audio
+    )
+    with ExitStack() as stack:
+        if source is not None and not source.info.size_bytes:
+            packets: Iterable[Any] = source.first_packets
+        else:
+            copies_video = any(one.track.kind == "video" for one in written)
+            source = stack.enter_context(reopen(source.info if source else info, without_frames=not copies_video))
+            packets = read_packets(source.container)
+        trial = _Trial(plan, source.container, _first_packets(packets, written), open_muxer or as_file)
+        return {one.track.index: trial.first_accepted(one) for one in written}
 
 
 def _first_packets(packets: Iterable[Any], tracks: list[TrackPlan]) -> dict[int, list[Any]]:

@@ -60,24 +60,24 @@ def opened_files(monkeypatch: pytest.MonkeyPatch) -> list[str]:
 
 @pytest.mark.slow
 @pytest.mark.parametrize("suffix", [".mp4", ".mkv"])
-def test_a_run_opens_its_input_three_times(tmp_path: Path, opened_files: list[str], suffix: str) -> None:
-    """To probe it, to analyse and to render."""
+def test_a_run_opens_its_input_four_times(tmp_path: Path, opened_files: list[str], suffix: str) -> None:
+    """To probe it, to try its audio in the muxer, to analyse and to render."""
     source, target = write_shaky_clip(tmp_path / f"in{suffix}", 1), tmp_path / f"out{suffix}"
     threads = cv2.getNumThreads()
     try:
         assert boundary.run(["run", str(source), "-o", str(target), "--quiet"]) == 0
     finally:
         cv2.setNumThreads(threads)  # the command line sets it for its process, which is ours here
-    assert opened_files == [str(source)] * 3
+    assert opened_files == [str(source)] * 4
     assert [track.kind for track in probe(target).tracks] == ["video", "audio"]
 
 
 @pytest.mark.slow
-def test_stabilize_video_opens_a_probed_input_twice(tmp_path: Path, opened_files: list[str]) -> None:
+def test_stabilize_video_opens_a_probed_input_three_times(tmp_path: Path, opened_files: list[str]) -> None:
     info = probe(write_shaky_clip(tmp_path / "in.mp4", 1))
     opened_files.clear()
     stabilize.stabilize_video(info, tmp_path / "out.mp4")
-    assert len(opened_files) == 2
+    assert len(opened_files) == 3
 
 
 def planes(path: Path) -> list[bytes]:
