@@ -53,6 +53,7 @@ CAMERAS: dict[str, dict[str, str]] = {
 NEWEST, AT_ONCE = {"fflags": "nobuffer"}, {"analyzeduration": "500000"}
 # A file that grows has no end yet, where FFmpeg would look for its duration, and wait.
 FOLLOW = AT_ONCE | {"follow": "1", "skip_estimate_duration_from_pts": "1"}
+PIPE_BUFFER_BYTES = 4096  # A stop loses what is buffered, and the default would hold several small frames.
 PLAYLISTS = (".m3u8", ".mpd")  # of HLS and DASH
 SEGMENT_PAUSE_S = 15.0  # A segment lasts up to 10 s, and FFmpeg may notice the next one half a segment late.
 
@@ -180,7 +181,7 @@ def _pipe(path: str | None, decode: DecodeConfig, fps: float | None) -> Opened:
     """Open a named pipe, or standard input for None."""
     # Not sys.stdin: Python closes that at its end, and would abort where a thread still waits for a frame there.
     with file_errors():
-        stream: Any = open(path or os.dup(0), "rb")  # noqa: SIM115
+        stream: Any = open(path or os.dup(0), "rb", PIPE_BUFFER_BYTES)  # noqa: SIM115
     start = stream.peek(len(MAGIC))
     name = path or STDIN_NAME
     if start.startswith(MAGIC) and fps is not None:
