@@ -214,5 +214,5 @@ def _clean_matches(matches: PointMatches, corners: Corners, parameters: MotionPa
     )
     weight = np.where(is_valid, weight, 0)
     error_px = np.where(is_valid, error_px, thresholds.error_max_px)
-    points, weight, error_px = (np.asarray(values, np.float32) for values in (points, weight, error_px))
-    return PointMatches(points, weight, error_px, matches.ambiguity_px)
+    as_float32 = partial(np.asarray, dtype=np.float32)
+    return PointMatches(as_float32(points), as_float32(weight), as_float32(error_px), matches.ambiguity_px)

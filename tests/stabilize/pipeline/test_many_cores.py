@@ -110,7 +110,8 @@ def test_helpers_end_with_an_interrupted_run(long_clip, tmp_path, pretend_cores)
 
     def interrupt(stage, done, total):
         helpers.update(set(psutil.Process().children()) - before)
-        raise KeyboardInterrupt
+        if helpers:  # the stage is announced before they start
+            raise KeyboardInterrupt
 
     pretend_cores(9)
     with pytest.raises(KeyboardInterrupt):
