@@ -142,10 +142,13 @@ def recurring_steps(step: Float) -> Float:
     step = step[step > 0]
     if not len(step):
         return step
-    typical = float(np.median(step))
+    typical = float(np.median(step, overwrite_input=True))
     quantum = STEP_TOLERANCE * typical
-    step = np.sort(step[step <= 2 * typical + quantum])  # the resolution is at most the shorter of two steps
-    starts = np.flatnonzero(np.diff(np.rint(step / quantum), prepend=-1))
+    step.sort()
+    step = step[: np.searchsorted(step, 2 * typical + quantum, "right")]  # the resolution is at most the shorter step
+    quanta = step / quantum
+    np.rint(quanta, out=quanta)
+    starts = np.flatnonzero(np.append(True, quanta[1:] != quanta[:-1]))
     counts = np.diff(starts, append=len(step))
     return np.asarray(step[starts[counts >= max(RECURRING_STEPS_MIN, RECURRING_FRACTION_MIN * len(step))]])
 
