@@ -22,9 +22,9 @@ class CommandPage:
 
 
 OPTION_GROUPS = {
-    "Stabilisation": "--preset --quality --smoothness --max-crop --full-frame --tripod --lock-at --gyro --ignore "
-    "--track-region --scene --pin-overlays --subject --stabilize-on --strength --model --zoom --border --max-fill "
-    "--max-invented --no-stretch --frame --deblur --flow",
+    "Stabilisation": "--preset --quality --smoothness --max-crop --max-borrow --full-frame --tripod --lock-at --gyro "
+    "--ignore --track-region --scene --pin-overlays --subject --stabilize-on --strength --model --zoom --border "
+    "--max-fill --max-invented --no-stretch --frame --deblur --flow",
     "Trimming, framing and speed": "--start --end --duration --aspect --center --output-size --scale --no-upscale "
     "--view --remove-bars --uncropped --speed --slow --hyperlapse --output-fps --vfr --pitch",
     "Encoding": "--format --codec --crf --bitrate --encoder --encoder-preset --pix-fmt --no-audio --interpolation",

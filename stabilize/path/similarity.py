@@ -14,6 +14,7 @@ from stabilize.geometry.crop import (
     edge_crop,
     edge_middles,
     fraction_outside,
+    half_span,
     output_span,
     place,
 )
@@ -28,8 +29,10 @@ from stabilize.path.whole_frame import warn_of_active_area
 from stabilize.runtime import spool
 from stabilize.settings import Border
 from stabilize.settings.schema import brief
+from stabilize.settings.values import MAX_BORROW_LIMIT
 
 LOCKED_TOLERANCE = 1e-10  # of the zoom and roll between two frames of a locked view, which are zero but for rounding
+OUTSIDE_TOLERANCE_UNITS = 1e-4  # by which rounding may put a plain crop outside its frame: 0.03 px of 640
 
 
 def largest_margin(geometry: FrameGeometry) -> tuple[int, int]:
@@ -62,7 +65,7 @@ class SimilarityPath:
     correction: LensCorrection | None = None
     """Lens correction between the rectified frames and the input frames, or None."""
     border: Border = "crop"
-    """How areas outside the source frame are filled. With "crop", the output never extends there."""
+    """How areas outside the source frame are filled. With "crop", the output extends there only if it `borrows`."""
     margin: tuple[int, int] = (0, 0)
     """Pixels (x, y) by which the output extends beyond the frame on each side.
 
@@ -72,6 +75,11 @@ class SimilarityPath:
     """Shortest and longest smoothing time, if the solver chose it. A path file has it in its evidence only."""
     coverage: Coverage | None = None
     """The corridor within which a filled border was solved, for plots. Rendering does not need it."""
+    max_borrow: float = 0.0
+    """The widest strip that a crop was allowed to take from neighbouring frames, as a fraction of the width or height.
+
+    It is 0 for a plain crop and for every other border.
+    """
 
     def __post_init__(self) -> None:
         check_array(self.crop_pose, "crop_pose", np.float64, (len(self.camera.timeline), 4))
@@ -79,6 +87,8 @@ class SimilarityPath:
             raise ValueError(f"coverage must have {len(self.crop_pose)} frames, or be None")
         if self.border not in get_args(Border):
             raise ValueError(f"border must be one of {', '.join(get_args(Border))}, not {brief(self.border)}")
+        if not 0 <= self.max_borrow <= (MAX_BORROW_LIMIT if self.border == "crop" else 0):
+            raise ValueError(f"max_borrow must be from 0 to {MAX_BORROW_LIMIT:g}, and 0 with a border other than crop")
         if not (np.abs(self.crop_pose) <= SHIFT_UNITS_MAX).all() or not self._scale.all():
             raise ValueError(f"crop_pose must be finite, have a scale above 0, and be within {SHIFT_UNITS_MAX:g} units")
         most = (0, 0) if self.border == "crop" else largest_margin(self.geometry)
@@ -119,6 +129,19 @@ class SimilarityPath:
         outline = border_points(output_span(self.geometry, self.margin))
         parts = spool.chunks(len(self.timeline), size=CHUNK_FRAMES)
         return np.concatenate([fraction_outside(self.source_points(part, outline), self.geometry) for part in parts])
+
+    @property
+    def borrows(self) -> bool:
+        """Whether this is a crop that may take a strip from neighbouring frames, and whose warp leaves some frame.
+
+        It reads the outline of every frame up to the first that does, so do not ask once per frame.
+        """
+        if self.max_borrow == 0:
+            return False
+        outline = border_points(output_span(self.geometry, self.margin), max(nodes_for(self.camera.wobble)))
+        limit = half_span(self.geometry) + OUTSIDE_TOLERANCE_UNITS
+        parts = spool.chunks(len(self.timeline), size=CHUNK_FRAMES)
+        return any((np.abs(self.source_points(part, outline)) > limit).any() for part in parts)
 
     @property
     def edge_crop(self) -> Float:

@@ -15,6 +15,7 @@ from stabilize.settings.values import (
     LEAST_SQUARES,
     Aspect,
     Border,
+    Borrow,
     Fill,
     FrameSize,
     KeyedCrop,
@@ -27,6 +28,7 @@ from stabilize.settings.values import (
 )
 
 SMOOTHNESS_S = 1.0
+MAX_BORROW = 0.04
 MAX_INVENTED = 0.02
 WOBBLE_LIMIT = 0.03
 
@@ -192,6 +194,15 @@ class PathConfig(Settings):
             details="It may vary over time, as keyframes SECONDS:VALUE.",
         ),
     ] = 0.2
+    max_borrow: Annotated[
+        Borrow,
+        about(
+            "Widest strip that the crop may take from neighbouring frames; 0 gives a plain crop.",
+            "--max-borrow",
+            metavar="FRACTION",
+            details="It is a fraction of the frame's width or height, at each side.",
+        ),
+    ] = MAX_BORROW
     zoom: Annotated[
         Zoom,
         about(
@@ -376,6 +387,12 @@ class PathConfig(Settings):
                 Message(Option("--solver", self.solver), " cannot centre a subject: remove ", Option("--center", True))
             )
         return border
+
+    @property
+    def borrow_limit(self) -> float:
+        """The `max_borrow` in effect. It is 0 unless the default solver crops with a mesh, and without `lock_at_s`."""
+        is_default_warp = self.solver == LEAST_SQUARES and self.model == "mesh" and self.lock_at_s is None
+        return self.max_borrow if is_default_warp and self.output_border == "crop" else 0.0
 
     @property
     def invented_limit(self) -> float | None:

@@ -84,6 +84,8 @@ Crop: TypeAlias = Annotated[float, Meta(ge=0, le=0.6)]
 Tilt: TypeAlias = Annotated[float, Meta(ge=0, le=45)]
 Speed: TypeAlias = Annotated[float, Meta(ge=0.01, le=100)]
 Fill: TypeAlias = Annotated[float, Meta(ge=0.01, le=0.5)]
+MAX_BORROW_LIMIT = 0.1
+Borrow: TypeAlias = Annotated[float, Meta(ge=0, le=MAX_BORROW_LIMIT)]
 # A setting that varies over time: (seconds since the first frame, value), linear in between, constant beyond the ends.
 KeyedShare: TypeAlias = Share | tuple[tuple[Second, Share], ...]
 KeyedSmoothness: TypeAlias = Smoothness | tuple[tuple[Second, Smoothness], ...]

@@ -22,6 +22,7 @@ SECTIONS: dict[str, dict[str, str]] = {
         "path.smoothness_s": "Smoothness",
         "path.auto_smoothness": "Automatic smoothing",
         "path.max_crop": "Maximum crop",
+        "path.max_borrow": "Maximum borrowed strip",
         "path.zoom": "Zoom mode",
         "path.horizon_deg": "Maximum horizon tilt",
         "path.strength.x": "Horizontal strength",
@@ -105,7 +106,7 @@ SECTIONS: dict[str, dict[str, str]] = {
 LABELS = {name: label for labels in SECTIONS.values() for name, label in labels.items()}
 OPEN_SECTION = "Stabilisation"
 """The section that is open at first. It fills a laptop's screen, so the sections after it need scrolling."""
-PERCENT_SETTINGS = ("path.max_crop", "path.max_fill")
+PERCENT_SETTINGS = ("path.max_crop", "path.max_borrow", "path.max_fill")
 """Fractions that the page shows in percent, as the summary and the timeline do."""
 LIMIT_SLIDER_ENDS = {"path.horizon_deg": ("level", "off")}
 """The labels at both ends of the slider of an optional upper limit. The right end removes the limit."""

@@ -106,6 +106,7 @@ class _Path(_Tripod, total=False):
     solver: values.SolverName | str | None
     smoothness: Keyed | None
     max_crop: Keyed | None
+    max_borrow: Number | None
     zoom: values.Zoom | None
     model: values.WarpModel | None
     frame: values.FrameSize | None
