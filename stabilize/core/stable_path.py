@@ -35,7 +35,7 @@ class StablePath(Protocol):
 
     @property
     def border(self) -> Border:
-        """How areas outside the source frame are filled. With "crop", the output never extends there."""
+        """How areas outside the source frame are filled. With "crop", that is at most a borrowed strip."""
 
     def resized(self, geometry: FrameGeometry) -> Self:
         """Return the same path for a scaled version of the video.

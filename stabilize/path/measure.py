@@ -86,6 +86,11 @@ def window_cropping_ratio(path: SolvedPath) -> float | None:
     return min(cropping_ratio(path) / _window_fraction(path), 1.0) if min(path.margin) < 0 else None
 
 
+def borrows(path: StablePath) -> bool:
+    """Return whether a path is a crop that takes strips from neighbouring frames. Only a `SimilarityPath` can be."""
+    return bool(getattr(path, "borrows", False))
+
+
 def at_crop_limit(path: SolvedPath, max_crop: Float) -> NDArray[np.bool_]:
     """Return which frames (n,) are cropped as far as their limit (n,) allows; none if the border is filled."""
     return np.asarray((path.crop >= AT_LIMIT_SHARE * max_crop) & (path.border == "crop"))
@@ -94,8 +99,8 @@ def at_crop_limit(path: SolvedPath, max_crop: Float) -> NDArray[np.bool_]:
 def area_fractions(path: SolvedPath) -> Float:
     """Return the cropping ratio (n,) of each frame: the area that the warp's outline encloses in the input frame.
 
-    What lies beside a reframed output counts as cropped. With a filled border, only the size of the window counts,
-    because `filled` says how much of it is outside the frame.
+    What lies beside a reframed output counts as cropped, and a borrowed strip as retained. With a filled border, only
+    the size of the window counts, because `filled` says how much of it is outside the frame.
     """
     if path.border != "crop" or path.geometry.is_sphere:
         return np.asarray(path.width_share**2 * _window_fraction(path))

@@ -25,7 +25,7 @@ def points_to_input(path: StablePath, frame: int, points: ArrayLike) -> Float:
         points: (..., 2) positions in the output.
 
     Returns:
-        (..., 2) positions in the input.
+        (..., 2) positions in the input. A point of a borrowed strip or a filled border lies outside it.
 
     Raises:
         UsageError: The path has no such frame or is that of 360-degree video, or the points have another shape.

@@ -78,7 +78,7 @@ class SimilarityPath:
     max_borrow: float = 0.0
     """The widest strip that a crop was allowed to take from neighbouring frames, as a fraction of the width or height.
 
-    It is 0 for a plain crop and for every other border.
+    It is 0 for a plain crop, and every other border sets it to 0.
     """
 
     def __post_init__(self) -> None:
@@ -87,8 +87,10 @@ class SimilarityPath:
             raise ValueError(f"coverage must have {len(self.crop_pose)} frames, or be None")
         if self.border not in get_args(Border):
             raise ValueError(f"border must be one of {', '.join(get_args(Border))}, not {brief(self.border)}")
-        if not 0 <= self.max_borrow <= (MAX_BORROW_LIMIT if self.border == "crop" else 0):
-            raise ValueError(f"max_borrow must be from 0 to {MAX_BORROW_LIMIT:g}, and 0 with a border other than crop")
+        if not 0 <= self.max_borrow <= MAX_BORROW_LIMIT:
+            raise ValueError(f"max_borrow must be from 0 to {MAX_BORROW_LIMIT:g}")
+        if self.border != "crop":  # so that `replace(path, border=...)` works on a default path
+            object.__setattr__(self, "max_borrow", 0.0)
         if not (np.abs(self.crop_pose) <= SHIFT_UNITS_MAX).all() or not self._scale.all():
             raise ValueError(f"crop_pose must be finite, have a scale above 0, and be within {SHIFT_UNITS_MAX:g} units")
         most = (0, 0) if self.border == "crop" else largest_margin(self.geometry)
@@ -166,10 +168,13 @@ class SimilarityPath:
         return replace(self, camera=replace(self.camera, geometry=geometry), margin=margin)
 
     def without_zoom(self) -> SimilarityPath:
-        """Return the path with the same centre and roll in every frame, at the scale of the input."""
+        """Return the path with the same centre and roll in every frame, at the scale of the input.
+
+        It borrows nothing, because its border is much wider than a strip.
+        """
         pose = self.crop_pose.copy()
         pose[:, :2] /= self._scale[:, None]
-        return replace(self, crop_pose=pose)
+        return replace(self, crop_pose=pose, max_borrow=0.0)
 
     def at_input_scale(self) -> SimilarityPath | None:
         """Return the path of an output of whole pixels in which every locked view has exactly the scale of the input.

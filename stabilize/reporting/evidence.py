@@ -22,6 +22,7 @@ from stabilize.path.measure import (
     SolvedPath,
     area_fractions,
     at_crop_limit,
+    borrows,
     in_output,
     measured_steps,
     path_intervals,
@@ -130,6 +131,10 @@ class Evidence:
     """The same for `shake_after.shift_percent`."""
     worst_moment: WorstMoment | None = None
     """The `time_s` and `shake_percent` of the output's strongest shake; None if that is unknown or not visible."""
+    borrowed: float = 0.0
+    """Mean fraction of the output's area that a crop takes from neighbouring frames; 0 with any other border."""
+    most_borrowed: float = 0.0
+    """Highest such fraction."""
 
     def __post_init__(self) -> None:
         shares = (self.crop_kept, self.least_crop_kept, self.crop_breathing, self.crop_limit, self.at_crop_limit)
@@ -143,8 +148,8 @@ class Evidence:
         predicted = self.vibration_before_px, self.vibration_after_px, self.vibration_bound_px, self.shake_bound_percent
         if not all(0 <= (value or 0) < np.inf for value in predicted):
             raise ValueError("the vibration and the upper bounds must be finite, and 0 or more")
-        if not 0 <= self.filled <= self.most_filled <= 1:
-            raise ValueError("filled fractions must be 0 to 1, and their mean must not exceed their maximum")
+        if not (0 <= self.filled <= self.most_filled <= 1 and 0 <= self.borrowed <= self.most_borrowed <= 1):
+            raise ValueError("filled and borrowed fractions must be 0 to 1, and no mean may exceed its maximum")
 
 
 def evidence(  # noqa: PLR0917
@@ -164,6 +169,8 @@ def evidence(  # noqa: PLR0917
     stages. `subject` is its shake in the input and in the output. Without `tracking`, all steps count as measured.
     """
     filled, areas, cropped = path.filled, area_fractions(path), path.border == "crop"
+    mean_filled, most_filled = min(float(filled.mean()), float(filled.max())), float(filled.max())
+    borrowed, most_borrowed = (mean_filled, most_filled) if borrows(path) else (0.0, 0.0)
     pairs, interval_s, parts = len(path.timeline) - 1, path.timeline.interval_s, steadied_parts(path)
     tracking = tracking or Tracking(np.ones(pairs, bool), support=support)
     runs = tracking.runs(parts, interval_s)
@@ -187,8 +194,10 @@ def evidence(  # noqa: PLR0917
         crop_limit=_limit_reached(path, max_crop) if cropped else 0.0,
         at_crop_limit=float(at_crop_limit(path, max_crop).mean()),
         border=path.border,
-        filled=min(float(filled.mean()), float(filled.max())),
-        most_filled=float(filled.max()),
+        filled=mean_filled,
+        most_filled=most_filled,
+        borrowed=borrowed,
+        most_borrowed=most_borrowed,
         notes=tuple(dict.fromkeys((*notes, *path.notes, *tracking_unreliable(unknown)))),
         support=support,
         subject_before=subject and subject[0],

@@ -107,8 +107,8 @@ class Report:
     without_pans_after: Shake | None = None
     """The same for the output."""
     invented: float | None = None
-    """Mean fraction of the output's area that no usable frame shows and that was inpainted, including the seam.
-    Apart from that seam it is a part of `filled`. It is None unless the border is "fill"."""
+    """Mean fraction of the output's area that no usable frame shows and that was inpainted or stretched, including the
+    seam. Apart from that seam it is a part of `filled`. It is None unless the border is "fill" or the crop borrows."""
     most_invented: float | None = None
     """Largest invented fraction of any frame."""
     most_invented_s: float | None = None
@@ -130,6 +130,11 @@ class Report:
     """The `time_s` and `shake_percent` of the output's strongest shake; None if that is unknown or not visible."""
     deblur: bool = False
     """Whether the frames were rendered with `deblur`."""
+    borrowed: float = 0.0
+    """Mean fraction of the output's area that the crop took from neighbouring frames. With the border "crop", it is
+    the same as `filled`; with any other, it is 0."""
+    most_borrowed: float = 0.0
+    """Largest borrowed fraction of any frame."""
 
     @property
     def cropping_ratio(self) -> float:

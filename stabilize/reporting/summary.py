@@ -15,6 +15,7 @@ CONSTANT_ZOOM_RATIO = 1.002  # of the highest to the lowest zoom: 2 px at the ed
 BREATHING_PERCENT = 0.5  # a smaller variation of the zoom is not visible
 DRIFT_PERCENT_S = 2.0  # a lower median zoom speed is not visible
 NOTHING_CROPPED_MIN = 0.999  # cropping ratio that counts as no crop
+PRINTED_FRACTION_MIN = 0.001  # a smaller upper bound of an area would be printed as 0.0 %
 GYRO_THROUGHOUT = 0.995  # fraction of the frames; it is printed as 100 %
 WORST_MOMENT = "worst moment"  # the label of a row
 MEASURED_THROUGHOUT = 0.95  # fraction of the pairs; cuts alone leave out a few
@@ -40,12 +41,14 @@ def summary_message(figures: Report | Evidence) -> Message:
     facts = [headline(figures), _kept(figures)]
     if figures.border != "crop":
         facts.append(f"{_percent(figures.filled)} filled on average, {_percent(figures.most_filled)} at most")
-        if isinstance(figures, Report) and figures.most_invented:
-            facts.append(f"up to {_percent(figures.most_invented)} invented")
     elif _is_uncropped(figures):
         facts[0] = f"rendered uncropped; if cropped: {facts[0]}"
     elif figures.zoom_range and figures.least_crop_kept < NOTHING_CROPPED_MIN and facts[0] != ALREADY_STEADY:
         facts.append(_zoom(figures.zoom_range, figures.crop_breathing, figures.crop_speed))
+    if figures.most_borrowed:
+        facts.append(f"up to {_percent(max(figures.most_borrowed, PRINTED_FRACTION_MIN))} borrowed")
+    if isinstance(figures, Report) and figures.most_invented:
+        facts.append(f"up to {_percent(max(figures.most_invented, PRINTED_FRACTION_MIN))} invented")
     if isinstance(figures, Report) and figures.deblur:
         facts.append(Message("rendered with ", Option("--deblur", True)))
     return join_messages("; ", [join_messages(", ", facts), *crop_limit_summary(figures)])
@@ -93,6 +96,7 @@ def evidence_rows(source: Report | Evidence, summary: str, frames: int, shots: i
         *([("held still", _held(source.held_fraction, len(source.holds_s)))] if source.held_fraction else []),
         *([] if source.projection else [("cropping ratio", _cropping(source))]),
         *([] if source.border == "crop" else [("filled", _filled(source))]),
+        *([("borrowed", _borrowed(source))] if source.most_borrowed else []),
         *_invented_rows(source),
         *([] if source.shake_unknown else _shake_rows(source)),
         *_worst_moment_rows(source),
@@ -172,6 +176,8 @@ def _cropping(source: Report | Evidence) -> str:
         text += f", {source.window_cropping_ratio:.3f} of the largest window with this aspect ratio"
     if _is_uncropped(source):
         return f"{text}, if cropped"
+    if source.borrowed >= PRINTED_FRACTION_MIN / 2:  # less does not change the digits above
+        return f"{text}, counting the borrowed area"
     return text if source.border == "crop" else f"{text}, counting the filled area"
 
 
@@ -180,12 +186,19 @@ def _filled(source: Report | Evidence) -> str:
     return Message(f"{mean:.1f} % of the frame area (maximum {most:.1f} %) with ", Option("--border", source.border))
 
 
+def _borrowed(source: Report | Evidence) -> str:
+    mean, most = (f"{100 * area:.2f}" for area in (source.borrowed, source.most_borrowed))
+    mean, most = ("under 0.01" if percent == "0.00" else percent for percent in (mean, most))
+    text = f"{mean} % of the frame area (maximum {most} %), from neighbouring frames"
+    return f"{text}, if cropped" if _is_uncropped(source) else text
+
+
 def _invented_rows(source: Report | Evidence) -> list[tuple[str, str]]:
     """Return the row of the area that no frame shows, which is known only after rendering."""
     if not isinstance(source, Report) or source.invented is None or source.most_invented is None:
         return []
     if source.most_invented_s is None:
-        return [("invented", "nothing")]
+        return [] if source.border == "crop" else [("invented", "nothing")]
     worst = f"maximum {100 * source.most_invented:.1f} %, at {source.most_invented_s:.2f} s"
     return [("invented", f"{100 * source.invented:.1f} % of the frame area ({worst})")]
 

@@ -46,15 +46,21 @@ def _schema_6(archive: Archive) -> None:
     header["evidence"]["shake_unknown"] = tracking.unmeasurable(shots, shots, timeline.interval_s)
 
 
+def _schema_9(archive: Archive) -> None:
+    """Migrate from schema 8, in which a crop never borrowed from neighbouring frames."""
+    if isinstance(facts := archive.header.get("similarity"), dict):
+        facts["max_borrow"] = 0.0
+
+
 PATH = FileKind(
-    8,
+    9,
     "a path file saved by `stabilize solve`",
     "solve the path again",
     "shot_stops",
     # Schema 3 has one array more, `weight`, which nothing needs; schema 4 has no bars (`read_video_header`).
     # Schema 6 lacks the optional fields of the evidence from `gyro_sync` on, the array `holds_s`, and the coverage.
     # Schema 7 lacks those from `vibration_before_px` on, and `gyro_sync.start_s`.
-    {3: lambda _: None, 4: lambda _: None, 5: _schema_6, 6: lambda _: None, 7: lambda _: None},
+    {3: lambda _: None, 4: lambda _: None, 5: _schema_6, 6: lambda _: None, 7: lambda _: None, 8: _schema_9},
 )
 
 
@@ -187,7 +193,8 @@ def _similarity_specs(frames: int, geometry: FrameGeometry, facts: Any) -> dict[
 def _similarity_facts(path: SimilarityPath) -> dict[str, Any]:
     correction = None if path.correction is None else _correction_facts(path.correction)
     mesh = path.camera.wobble.shape[1:3]
-    facts = {"correction": correction, "border": path.border, "margin": path.margin, "mesh": mesh}
+    facts: dict[str, Any] = {"correction": correction, "border": path.border, "margin": path.margin, "mesh": mesh}
+    facts["max_borrow"] = float(path.max_borrow)
     return facts if path.coverage is None else facts | {"max_fill": path.coverage.max_fill}
 
 
@@ -203,7 +210,13 @@ def _read_similarity(
         max_fill = msgspec.convert(facts["max_fill"], float)
         coverage = Coverage(arrays["covered_radius"], arrays["invented_budget"], max_fill)
     return SimilarityPath(
-        camera, crop_pose, correction=correction, border=facts["border"], margin=margin, coverage=coverage
+        camera,
+        crop_pose,
+        correction=correction,
+        border=facts["border"],
+        margin=margin,
+        coverage=coverage,
+        max_borrow=msgspec.convert(facts["max_borrow"], float),
     )
 
 

@@ -83,6 +83,7 @@ def test_a_path_keeps_every_stored_value(file):
     if header["kind"] == "sphere":
         assert path.is_levelled == facts["is_levelled"]
         return
+    assert getattr(path, "max_borrow", 0) == facts.get("max_borrow", 0)
     if "max_fill" in facts:
         assert path.coverage.max_fill == facts["max_fill"]
     assert (path.border, list(path.margin)) == (facts.get("border", "crop"), facts.get("margin", [0, 0]))

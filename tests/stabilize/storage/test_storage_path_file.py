@@ -14,7 +14,7 @@ from stabilize.errors import MotionError
 from stabilize.path.measure import SolvedPath
 from stabilize.path.similarity import SimilarityPath
 from stabilize.storage.motion_file import Fingerprint, save_motion
-from stabilize.storage.path_file import load_path, save_path
+from stabilize.storage.path_file import load_path, path_digest, save_path
 from tests.stabilize.storage.random_paths import EVIDENCE, FRAMES, rotation_path, similarity_path
 
 SOURCE = Fingerprint(12, "ab" * 32)
@@ -32,6 +32,7 @@ PATHS: dict[str, Callable[[], SolvedPath]] = {
     "full frame": lambda: replace(similarity_path(), border="mirror"),
     "expanded": lambda: replace(similarity_path(), border="fill", margin=(24, 10)),
     "rotation": rotation_path,
+    "borrowing": lambda: replace(similarity_path(), max_borrow=0.04),
 }
 kinds = pytest.mark.parametrize("kind", PATHS)
 
@@ -70,6 +71,23 @@ def _rewrite(file: Path, change: Change) -> Path:
     change(header, arrays)
     np.savez(file, header=np.frombuffer(json.dumps(header).encode(), np.uint8), **arrays)
     return file
+
+
+def test_the_widest_strip_is_stored_and_changes_the_digest(tmp_path: Path) -> None:
+    loaded = load_path(_save("borrowing", tmp_path))[0]
+    assert loaded.max_borrow == 0.04
+    assert path_digest(loaded) == path_digest(PATHS["borrowing"]()) != path_digest(similarity_path())
+
+
+def test_a_path_of_schema_8_is_a_plain_crop_even_if_it_leaves_its_frame(tmp_path: Path) -> None:
+    def as_schema_8(header: Header, arrays: dict[str, Any]) -> None:
+        header["schema"] = 8
+        del header["similarity"]["max_borrow"], header["evidence"]["borrowed"], header["evidence"]["most_borrowed"]
+        arrays["crop_pose"][:, 2] += 0.3
+
+    path, evidence, _ = load_path(_rewrite(_save("borrowing", tmp_path), as_schema_8))
+    assert path.filled.min() > 0 and evidence == EVIDENCE
+    assert path.max_borrow == 0 and not path.borrows
 
 
 def _set_evidence(**parts: Any) -> Change:
@@ -117,6 +135,10 @@ CHANGES: dict[str, tuple[str, Change, str]] = {
     "frames at the limit not a number": ("similarity", _set_evidence(at_crop_limit=float("nan")), "finite"),
     "border unknown": ("similarity", _set_similarity(border="glue"), "border"),
     "border list": ("similarity", _set_similarity(border=["crop"]), "border"),
+    "strip too wide": ("borrowing", _set_similarity(max_borrow=0.5), "max_borrow"),
+    "strip not a number": ("borrowing", _set_similarity(max_borrow=float("nan")), "max_borrow"),
+    "strip string": ("borrowing", _set_similarity(max_borrow="thin"), "str"),
+    "borrowed above 1": ("borrowing", _set_evidence(most_borrowed=1.5), "borrowed"),
     "margin without a border": ("expanded", _set_similarity(border="crop"), "margin"),
     "margin that leaves nothing": ("expanded", _set_similarity(margin=[-320, 0]), "margin"),
     "margin larger than half the frame": ("expanded", _set_similarity(margin=[322, 0]), "margin"),
