@@ -7,13 +7,18 @@ from stabilize.core import Float, StablePath, UInt8
 from stabilize.inspection.drawing import BACKGROUND, RED, YELLOW, Rgb, draw_lines, tint
 from stabilize.inspection.layout import Key
 from stabilize.inspection.panel import BARS_KEY, Panel, PanelContext, PanelFrame
-from stabilize.path.measure import area_fractions
+from stabilize.path.measure import area_fractions, borrows
 from stabilize.path.whole_frame import active_area_field
 from stabilize.rendering.fill.mask import NEIGHBOURS, SYNTHETIC
 
 NEIGHBOUR_COLOUR: Rgb = (40, 200, 255)
 WINDOW_CLEARANCE = 0.02  # fraction of the frame that is left around the window, for its roll and wobble
 FILL_OPACITY = 0.6
+
+
+def leaves_frame(path: StablePath) -> bool:
+    """Return whether the output may show more than its own input frame: a border, or a borrowed strip."""
+    return path.border != "crop" or borrows(path)
 
 
 def crop_outline(path: StablePath, index: int) -> Float:
@@ -26,9 +31,9 @@ def crop_panel(context: PanelContext) -> Panel:
     """Return the panel of the input with the part of it that the output shows."""
     view, geometry = context.input_view, context.input_view.geometry
     frame_area = 4 * geometry.half_extent[0] * geometry.half_extent[1]
-    # Where borders are filled, the window reaches beyond the frame, which is drawn smaller to leave room for it.
+    # A filled or borrowing window reaches beyond the frame, which is drawn smaller to leave room for it.
     overhang = max(-float(context.run.solution.path.edge_crop.min()), 0.0)
-    scale = 1.0 if context.path.border == "crop" else 1 / (1 + 2 * (overhang + WINDOW_CLEARANCE))
+    scale = 1 / (1 + 2 * (overhang + WINDOW_CLEARANCE)) if leaves_frame(context.path) else 1.0
     offset_px = (1 - scale) * (np.array(view.size) - 1) / 2
     cropping_ratio, is_uncropped = area_fractions(context.run.solution.path), context.run.plan.config.render.uncropped
     bar_fraction = 1 - geometry.width * geometry.height / (geometry.whole.width * geometry.whole.height)
@@ -71,7 +76,7 @@ def fill_panel(context: PanelContext) -> Panel:
         gray = cv2.cvtColor(frame.output, cv2.COLOR_RGB2GRAY)
         image = np.asarray(cv2.cvtColor(gray, cv2.COLOR_GRAY2RGB), np.uint8)
         if frame.fill_mask is None:
-            return image, "Nothing is filled, because the output is cropped."
+            return image, "Nothing is borrowed or filled: the crop stays inside every frame."
         mask = context.output_view.spread(frame.fill_mask)
         is_borrowed, is_synthetic = mask == NEIGHBOURS, mask == SYNTHETIC
         tint(image, is_borrowed, NEIGHBOUR_COLOUR, FILL_OPACITY)
@@ -81,7 +86,7 @@ def fill_panel(context: PanelContext) -> Panel:
     legend = [
         Key("area", (150, 150, 150), "this frame"),
         Key("area", NEIGHBOUR_COLOUR, "other frames"),
-        Key("area", RED, "inpainted or padded"),
+        Key("area", RED, "invented or padded"),
     ]
     return Panel("Source of each output pixel", legend, draw)
 

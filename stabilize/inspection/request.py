@@ -74,7 +74,7 @@ class InspectionRequest:
         return float(time_s)
 
     def panels(self, has_fill: bool, is_sphere: bool = False) -> list[str]:
-        """Return the names of the panels in order. By default, `fill` is among them only if the run fills borders."""
+        """Return the names of the panels in order. By default, `fill` is among them only with `has_fill`."""
         if self.show is None:
             return [name for name in (SPHERE_PANELS if is_sphere else PANELS) if name != "fill" or has_fill]
         lists = [self.show] if isinstance(self.show, str) else self.show

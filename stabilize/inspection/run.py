@@ -12,6 +12,7 @@ from stabilize.files.reading import PathLike
 from stabilize.inspection import writers
 from stabilize.inspection.flow import FlowRecorder
 from stabilize.inspection.observed import Recorders, observe_run
+from stabilize.inspection.output_panels import leaves_frame
 from stabilize.inspection.request import InspectionRequest
 from stabilize.inspection.sheets import ANALYSIS_PANELS, SheetRenderer
 from stabilize.inspection.tracks import TrackRecorder
@@ -144,12 +145,14 @@ def write_inspection(
     if saved is not None:
         check_video(plan.info, saved)
     check_components(plan)
-    names = request.panels(has_fill=plan.border != "crop", is_sphere=plan.info.video.geometry.is_sphere)
+    is_sphere = plan.info.video.geometry.is_sphere
     target, long_side = request.target, request.long_side(plan)
     if request.suffix not in (".png", ".html"):
         writers.sheet_writer(plan.info, target, plan.config.encode, (long_side, long_side)).dry_run()
     with spool.use_folder_of(target), ExitStack() as stack:
-        run = observe_run(plan, _open_recorders(plan, request, names, motion, stack), motion, solution, progress)
+        recorders = _open_recorders(plan, request, request.panels(has_fill=False, is_sphere=is_sphere), motion, stack)
+        run = observe_run(plan, recorders, motion, solution, progress)
+        names = request.panels(has_fill=leaves_frame(run.solution.path), is_sphere=is_sphere)
         sheets = SheetRenderer(run, names, long_side)
         first = int(sheets.indices[0])
         if request.suffix == ".png":

@@ -11,7 +11,7 @@ from stabilize.inspection.hold_strip import draw_hold_strip
 from stabilize.inspection.layout import TEXT_WIDTH_PX_MIN, Sheet
 from stabilize.inspection.motion_panels import flow_panel, mesh_panel, overlay_fit_notes, tracks_panel
 from stabilize.inspection.observed import ObservedRun
-from stabilize.inspection.output_panels import crop_panel, fill_panel, output_panel, slits_panel
+from stabilize.inspection.output_panels import crop_panel, fill_panel, leaves_frame, output_panel, slits_panel
 from stabilize.inspection.panel import Panel, PanelContext, PanelFrame
 from stabilize.inspection.slits import ClipScans, ScrollingScans, slits_of
 from stabilize.inspection.viewport import Viewport
@@ -40,7 +40,7 @@ class SheetRenderer:
     def __init__(self, run: ObservedRun, names: Sequence[str], long_side: int) -> None:
         plan, path = run.plan, run.solution.path
         self.run = run
-        self._has_masks = "fill" in names and (path.border != "crop" or plan.config.render.uncropped)
+        self._has_masks = "fill" in names and (leaves_frame(path) or plan.config.render.uncropped)
         self._own_notes = overlay_fit_notes(run) if run.unavailable is None else (run.unavailable,)
         self._has_slits = "slits" in names
         render = plan.config.render

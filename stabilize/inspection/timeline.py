@@ -17,7 +17,7 @@ from stabilize.geometry.smoothing import true_runs
 from stabilize.inspection.sphere_angles import input_curves, log_curves, output_curves
 from stabilize.inspection.timeline_path import input_position, output_path, velocity
 from stabilize.inspection.timeline_weights import source_weights
-from stabilize.path.measure import SolvedPath
+from stabilize.path.measure import SolvedPath, borrows
 from stabilize.path.similarity import SimilarityPath
 from stabilize.reporting.displayed import EDGES, displayed_edge_crop
 from stabilize.reporting.holds import Holds
@@ -116,6 +116,8 @@ def path_panels(
             low, high = solved[0].low[:, axis], solved[0].high[:, axis]
             label = "fill corridor" if outputs[0].path.border == "fill" else "crop corridor"
             marks.append(Band(outputs[0].time_s, low, high, label, outputs[0].colour))
+            if (limits := solved[0].strip_limits) is not None:
+                marks.append(Band(outputs[0].time_s, limits[0][:, axis], limits[1][:, axis], "widest strip", GREY))
         panels.append(_panel(title, [*marks, _cuts(inputs)], span_min))
     holds = outputs[0].hold_marks() if len(outputs) == 1 else []
     for axis, (title, span_min) in enumerate(VELOCITIES):
@@ -142,8 +144,10 @@ def _cuts(inputs: Sequence[Series]) -> Events:
 
 
 def _crop_panels(outputs: Sequence[Series]) -> list[Panel]:
-    """Return the zoom and the crop: in one panel for a single output, otherwise in one for each edge."""
+    """Return the zoom, any borrowed area, and the crop: in one panel for a single output, else one for each edge."""
     panels = [_panel("Zoom (%)", [series.line(100 / series.path.width_share) for series in outputs], 1.0)]
+    if borrowed := [series.line(100 * series.path.filled) for series in outputs if borrows(series.path)]:
+        panels.append(_panel("Borrowed area (%)", borrowed, 1.0))
     crops = [100 * displayed_edge_crop(series.path).T for series in outputs]
     if len(outputs) == 1:
         lines = [Line(outputs[0].time_s, *edge) for edge in zip(crops[0], EDGES, EDGE_COLOURS, strict=True)]

@@ -35,6 +35,8 @@ class OutputPath:
     border, what neighbouring frames cover. NaN for other borders."""
     high: Float
     """(n, 3) how far it could rise."""
+    strip_limits: tuple[Float, Float] | None = None
+    """`low` and `high` with the widest strip that the crop was allowed to borrow; None unless it borrows."""
 
 
 def input_position(path: SolvedPath) -> Float:
@@ -50,6 +52,8 @@ def output_path(path: SolvedPath, progress: StageProgress | None = None) -> Outp
     edge_distance_px = np.abs((half_size_px / EDGE_NORMALS).real)
 
     offset, room_below, room_above = np.full((3, frames, 3), np.nan)
+    max_borrow = path.max_borrow if isinstance(path, SimilarityPath) and path.borrows else 0.0
+    strip_room = np.empty((2, frames, 3))
     for chunk in spool.chunks(frames):
         in_output, in_input = (complex_points(points) * to_px for points in trace_to_source(path, chunk, OUTLINE))
         centre = in_input.mean(axis=1)
@@ -60,6 +64,8 @@ def output_path(path: SolvedPath, progress: StageProgress | None = None) -> Outp
         elif isinstance(path, SimilarityPath) and path.coverage is not None:
             fill_limit = _room(in_input, edge_distance_px * (1 + 2 * path.coverage.max_fill))
             room_below[chunk], room_above[chunk] = _covered_room(path, path.coverage, chunk, np.array(fill_limit))
+        if max_borrow:
+            strip_room[:, chunk] = _room(in_input, edge_distance_px * (1 + 2 * max_borrow))
         if progress:
             progress("timeline", chunk.stop, frames)
 
@@ -68,7 +74,8 @@ def output_path(path: SolvedPath, progress: StageProgress | None = None) -> Outp
     position, window = np.cumsum(steps, axis=0), input_position(path) + offset
     for shot in path.shots:
         position[shot] += np.median(window[shot] - position[shot], axis=0)
-    return OutputPath(position, position - room_below, position + room_above)
+    strip_limits = (position - strip_room[0], position + strip_room[1]) if max_borrow else None
+    return OutputPath(position, position - room_below, position + room_above, strip_limits)
 
 
 def velocity(path: SolvedPath, position: Float) -> Float:

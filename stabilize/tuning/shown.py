@@ -7,7 +7,7 @@ import numpy as np
 from stabilize.core import Float, Float32, FrameGeometry, StablePath
 from stabilize.geometry.smoothing import true_runs
 from stabilize.notes.gain import STEADY_SHAKE_PERCENT, Change, reduction_text
-from stabilize.path.measure import SolvedPath, cropping_ratio, shake_along, steadied_parts
+from stabilize.path.measure import SolvedPath, borrows, cropping_ratio, shake_along, steadied_parts
 from stabilize.path.whole_frame import active_area_field
 from stabilize.reporting.displayed import displayed_edge_crop, scene_motion
 from stabilize.reporting.evidence import Evidence
@@ -58,7 +58,7 @@ def outline(path: SolvedPath, first: int) -> dict[str, Any]:
         "first": first,
         "frames": len(path.timeline),
         "nodes": active_area_field(path, 0, 0.0).source_px.shape[:2],
-        "output": {"width": width, "height": height, "border": path.border},
+        "output": {"width": width, "height": height, "border": path.border, "borrows": borrows(path)},
         "kept": cropping_ratio(path),
     }
 

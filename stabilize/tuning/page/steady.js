@@ -61,7 +61,7 @@ export class Steady {
 
   // A frame by the field of a path with these facts, at `scale` times the size of its bitmap.
   draw(bitmap, field, { nodes, output }, scale = 1) {
-    const gl = this.#gl, mode = BORDERS[output.border], { width, height, rotation } = this.#clip;
+    const gl = this.#gl, mode = BORDERS[output.borrows ? "fill" : output.border], { width, height, rotation } = this.#clip;
     const size = [(bitmap.width * output.width) / width, (bitmap.height * output.height) / height].map((side) => Math.round(side * scale));
     if (rotation % 180) size.reverse();
     if (this.#canvas.width !== size[0] || this.#canvas.height !== size[1]) [this.#canvas.width, this.#canvas.height] = size;

@@ -7,7 +7,7 @@ import pytest
 
 from stabilize.charts.panels import Line
 from stabilize.fusion.gyro.blend import PairFields, blend_sources, log_weight
-from stabilize.inspection.timeline import frame_events, run_panels
+from stabilize.inspection.timeline import Series, frame_events, path_panels, run_panels
 from stabilize.inspection.timeline_path import input_position, output_path
 from stabilize.path.similarity import SimilarityPath
 from stabilize.reporting.displayed import displayed_edge_crop
@@ -30,6 +30,19 @@ def test_the_corridor_is_the_room_of_a_known_window(rotation, offset, below, abo
     np.testing.assert_allclose(crop_px, (below[0], above[0], below[1], above[1]))
     for angle in np.radians([-output.low[5, 2], output.high[5, 2]]):  # a corner reaches the edge that is 10 px away
         assert 288 * np.sin(angle) + 162 * np.cos(angle) == pytest.approx(172)
+
+
+def test_a_borrowing_window_leaves_the_corridor_and_stays_within_the_widest_strip():
+    camera = solved(motion_of(0 * SHIFT)).path.camera
+    inside = SimilarityPath(camera, np.tile([0.9, 0, 0, 0], (FRAMES, 1)), max_borrow=0.04)
+    outside = replace(inside, crop_pose=inside.crop_pose + np.array([0, 0, 42 * PX, 0]))  # 10 px beyond the right edge
+    assert output_path(inside).strip_limits is None
+    output = output_path(outside)
+    np.testing.assert_allclose((output.high - output.position)[:, 0], -10)
+    np.testing.assert_allclose((output.strip_limits[1] - output.position)[:, 0], 0.04 * 640 - 10)
+    plain_panels, panels = (path_panels(*2 * [[Series(path, "output", "red")]]) for path in (inside, outside))
+    (added,) = (panel for panel in panels if panel.title not in [plain.title for plain in plain_panels])
+    np.testing.assert_allclose(added.marks[0].y, 100 * 10 / 576, rtol=0.01)
 
 
 @pytest.mark.slow
